@@ -41,6 +41,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "protocol",
             "throttle",
             "shard",
+            "tools",
         ],
     ),
     ("tools", &["types", "errors", "format"]),

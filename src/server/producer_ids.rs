@@ -63,6 +63,11 @@ impl ProducerIds {
         self.next = self.next.max(id.saturating_add(1));
     }
 
+    /// No id at or above this one has been handed out.
+    pub fn next(&self) -> i64 {
+        self.next
+    }
+
     /// Returns a new id, after reserving it durably.
     fn take<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) -> Result<i64, Errno> {
         if self.next >= self.reserved {

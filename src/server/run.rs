@@ -5,6 +5,7 @@
 
 use std::io::Write;
 use std::net::SocketAddr;
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::thread::JoinHandle;
@@ -17,8 +18,9 @@ use super::dirs::DataDirs;
 use super::error::RunError;
 use super::metrics::{self, MetricsEndpoint, Readiness};
 use super::notify::Notifier;
+use super::remote::RemoteMonitor;
 use super::remote::download::{self, Downloader};
-use super::remote::store::StoreCounters;
+use super::remote::upload::{self, UploadParams, Uploader};
 use super::shard_threads::{ShardThreads, ShardTuning};
 use super::tuning::calibration;
 use super::tuning::descriptors::DescriptorBudget;
@@ -32,7 +34,7 @@ use crate::io::probe::{DirFacts, Features};
 use crate::io::process::{affinity, heap, signal};
 use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::shard::Hello;
-use crate::shard::mailbox::{FromShard, MAILBOX_MESSAGES_MAX};
+use crate::shard::mailbox::{FromShard, MAILBOX_MESSAGES_MAX, ShardBox};
 use crate::types::AckLevel;
 
 /// Retry delay for a checkpoint that failed for lack of file descriptors or memory.
@@ -40,6 +42,13 @@ const CHECKPOINT_RETRY: Duration = Duration::from_secs(1);
 
 /// The native and the Kafka address of each shard.
 type Listeners = (Vec<SocketAddr>, Vec<SocketAddr>);
+
+/// The places where the control thread reports its state to other threads.
+struct Reports {
+    ready: SyncSender<Listeners>,
+    readiness: Readiness,
+    remote: Option<RemoteMonitor>,
+}
 
 /// A running server.
 pub struct RunningServer {
@@ -127,13 +136,15 @@ fn launch(
     raise_limits(&config);
     let (to_control, from_shards) = sync_channel(MAILBOX_MESSAGES_MAX);
     let readiness = Readiness::default();
-    let endpoint = |at| MetricsEndpoint::start(at, to_control.clone(), readiness.clone());
+    let remote = config.remote().map(|remote| RemoteMonitor::new(&remote.location.url));
+    let endpoint =
+        |at| MetricsEndpoint::start(at, to_control.clone(), readiness.clone(), remote.clone());
     let metrics = config.metrics.as_deref().map(endpoint).transpose()?;
     let (ready, is_ready) = sync_channel(1);
-    let sender = to_control.clone();
+    let (sender, reports) = (to_control.clone(), Reports { ready, readiness, remote });
     let thread = std::thread::Builder::new()
         .name("control".to_string())
-        .spawn(move || serve(config, sender, &from_shards, &ready, &readiness, before_listening))
+        .spawn(move || serve(config, sender, &from_shards, &reports, before_listening))
         .map_err(|e| RunError::Failed(format!("starting the control thread: {e}")))?;
     match is_ready.recv() {
         Ok((addresses, kafka)) => {
@@ -167,8 +178,7 @@ fn serve(
     mut config: ServerConfig,
     sender: SyncSender<FromShard>,
     messages: &Receiver<FromShard>,
-    ready: &SyncSender<Listeners>,
-    readiness: &Readiness,
+    Reports { ready, readiness, remote }: &Reports,
     before_listening: impl FnOnce(SyncSender<FromShard>) -> Result<(), RunError>,
 ) -> Result<(), RunError> {
     let mut chosen = choose_engine(&config)?;
@@ -178,7 +188,7 @@ fn serve(
     let mut blocking = BlockingFs::new(&mut io, Pool::new(64 << 20));
     let (data_dirs, topics) = DataDirs::open_locked(&mut blocking, &config)?;
     let dirs = probe(&data_dirs);
-    let store_counters = Arc::<StoreCounters>::default();
+    let store_counters = remote.as_ref().map(|it| Arc::clone(it.counters())).unwrap_or_default();
     let downloader = Downloader::start(&config, data_dirs.first(), &store_counters)?;
 
     let (results, mut calibration) =
@@ -194,8 +204,11 @@ fn serve(
     threads.begin_serving(&config, hello(&config, &chosen, &data_dirs, &addresses), downloads);
     log_partition_count(&config, descriptors, data_dirs.found().count());
     let interval = config.checkpoint_interval;
+    let first_dir = data_dirs.first().to_path_buf();
     let mut control = Control::new(io, config, data_dirs, topics, mailboxes.clone())?;
     control.set_own_mailbox(sender.clone());
+    control.set_remote_monitor(remote.clone());
+    let uploader = start_uploader(control.config(), &first_dir, remote, &sender, &mailboxes)?;
     control.open_all();
     let (mut before_listening, mut calibrating) = (Some(before_listening), None);
     let mut cleaner = None;
@@ -228,8 +241,27 @@ fn serve(
     drop((calibrating, cleaner));
     threads.join();
     drop(downloader);
+    if let Some(uploader) = uploader {
+        uploader.finish(control.inventory(0));
+    }
     // Dropping `control` releases the directory locks.
     control.failure().map_or(Ok(()), |why| Err(RunError::Failed(why)))
+}
+
+fn start_uploader(
+    config: &ServerConfig,
+    first_dir: &Path,
+    monitor: &Option<RemoteMonitor>,
+    control: &SyncSender<FromShard>,
+    shards: &[ShardBox],
+) -> Result<Option<Uploader>, RunError> {
+    let is_memory_small = config.memory.is_small();
+    let start = |(config, monitor)| {
+        let (control, shards) = (control.clone(), shards.to_vec());
+        let params = UploadParams { config, first_dir, is_memory_small, monitor, control, shards };
+        Uploader::start(params).map_err(RunError::Failed)
+    };
+    config.remote().zip(monitor.clone()).map(start).transpose()
 }
 
 fn start_shards(
@@ -356,8 +388,9 @@ fn hello(
 
 fn descriptors(config: &ServerConfig) -> Result<DescriptorBudget, RunError> {
     let metrics = config.metrics.as_ref().map_or(0, |_| metrics::DESCRIPTORS_MAX);
-    let downloads = download::descriptors_max(config);
-    let limit = kernel::nofile().soft.map(|limit| limit.saturating_sub(metrics + downloads));
+    let uploads = config.remote().map_or(0, |_| upload::DESCRIPTORS_MAX);
+    let remote = uploads + download::descriptors_max(config);
+    let limit = kernel::nofile().soft.map(|limit| limit.saturating_sub(metrics + remote));
     let descriptors =
         DescriptorBudget::new(limit, u64::from(config.shards), config.connections_max as u64);
     descriptors.map_err(|few| RunError::Failed(few.to_string()))

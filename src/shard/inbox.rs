@@ -87,6 +87,7 @@ impl<I: Io> Shard<I> {
             ToShard::Learnt(update) => self.recalibrate(*update),
             ToShard::StartSaved(handle, saved) => partitions.start_saved(handle, saved, now),
             ToShard::Compact(handle, order) => partitions.compact(cx, handle, *order),
+            ToShard::Upload(call) => partitions.upload(call.0, now, cx.events.wall()),
             ToShard::RemoveNow => partitions.remove_now(),
             ToShard::Catalogue(catalogue) => self.catalogue = catalogue,
             ToShard::Groups(mailbox) => parts.forwarder.groups_started(mailbox),

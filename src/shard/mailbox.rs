@@ -25,6 +25,7 @@ use crate::shard::histograms::{Buckets, Counters, Stages};
 use crate::shard::internal::{InternalCall, InternalError};
 use crate::shard::kafka::Call;
 use crate::shard::kafka::groups_mailbox::GroupsMailbox;
+use crate::shard::upload::{Inventory, UploadCall};
 use crate::types::{Handle, Offset, ShardId};
 
 pub use super::config::MAILBOX_MESSAGES_MAX;
@@ -121,6 +122,8 @@ pub enum ToShard {
     Stop,
     /// A request from the thread that owns an internal topic.
     Internal(Box<InternalCall>),
+    /// A request from the upload thread.
+    Upload(Box<UploadCall>),
 }
 
 /// A compacted topic in which the server keeps state of its own.
@@ -132,7 +135,7 @@ pub(crate) struct InternalTopic {
 
 pub(crate) type PreparedTopic = Result<Arc<TopicEntry>, InternalError>;
 
-/// A request to the control thread from the owner of an internal topic, or from the metrics thread.
+/// A request to the control thread from a thread that is not a shard.
 #[derive(Debug)]
 pub struct ControlCall(pub(crate) ControlRequest);
 
@@ -144,6 +147,8 @@ pub(crate) enum ControlRequest {
     OffsetsDeleted(Vec<[u8; 16]>),
     /// The metrics thread asks for the consumer lag.
     Lag(oneshot::Sender<LagReport>),
+    /// The upload thread asks for the topics, unless it has this revision of them.
+    Inventory { known: u64, to: oneshot::Sender<Inventory> },
 }
 
 /// The lag of all consumer groups.

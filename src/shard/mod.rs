@@ -33,6 +33,7 @@ pub mod kafka;
 pub mod mailbox;
 
 pub(crate) mod internal;
+pub(crate) mod upload;
 
 mod config;
 mod connections;

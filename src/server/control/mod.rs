@@ -21,12 +21,14 @@ use super::groups::LagRecipient;
 use super::kafka::{self, TopicJobs};
 use super::metrics::StatsCollector;
 use super::producer_ids::ProducerIds;
+use super::remote::RemoteMonitor;
 use super::topics::{FinishedChange, ReplyTo, TopicFile, Topics};
 use crate::io::Io;
 use crate::io::probe::ProbeResults;
 use crate::shard::internal::InternalError;
 use crate::shard::mailbox::{CalibrationUpdate, Closed, ControlRequest, FromShard, Recovered};
 use crate::shard::mailbox::{MAILBOX_MESSAGES_MAX, ShardBox, ToShard};
+use crate::shard::upload::Inventory;
 use crate::types::{Handle, ShardId};
 use lifecycle::Lifecycle;
 
@@ -45,6 +47,8 @@ pub struct Control<I: Io> {
     kafka_jobs: TopicJobs,
     /// Partitions whose log start offset awaits a checkpoint, each with its waiting shard.
     log_start_requests: Vec<(ShardId, Handle)>,
+    /// `None` without `--remote`.
+    remote: Option<RemoteMonitor>,
 }
 
 impl<I: Io> Control<I> {
@@ -62,9 +66,17 @@ impl<I: Io> Control<I> {
         let mut cx = Context { config, disk: Disk::new(io), dirs, removals, shards };
         let producer_ids = ProducerIds::load(&mut cx.disk.blocking(), cx.dirs.first())?;
         let topics = Topics::recover(&mut cx, file)?;
-        let (kafka_jobs, log_start_requests) = Default::default();
-        let mut control =
-            Control { cx, lifecycle, topics, producer_ids, stats, kafka_jobs, log_start_requests };
+        let (kafka_jobs, log_start_requests, remote) = Default::default();
+        let mut control = Control {
+            cx,
+            lifecycle,
+            topics,
+            producer_ids,
+            stats,
+            kafka_jobs,
+            log_start_requests,
+            remote,
+        };
         control.stop_if_all_dirs_failed();
         Ok(control)
     }
@@ -92,6 +104,21 @@ impl<I: Io> Control<I> {
     /// Sets the mailbox through which the group coordinator reaches this thread.
     pub(super) fn set_own_mailbox(&mut self, mailbox: SyncSender<FromShard>) {
         self.topics.set_control_mailbox(mailbox);
+    }
+
+    pub(super) fn set_remote_monitor(&mut self, monitor: Option<RemoteMonitor>) {
+        self.remote = monitor;
+    }
+
+    /// Describes the server to the upload thread, which has the revision `known` of the topics.
+    pub(super) fn inventory(&self, known: u64) -> Inventory {
+        let revision = self.topics.revision();
+        Inventory {
+            cluster_id: self.cx.dirs.cluster_id().to_string(),
+            next_producer_id: self.producer_ids.next(),
+            revision,
+            topics: (revision != known).then(|| self.topics.inventory(&self.cx.dirs)),
+        }
     }
 
     /// Creates a cleaner without a thread, for tests that step all threads themselves.
@@ -182,7 +209,11 @@ impl<I: Io> Control<I> {
             ControlRequest::Lag(to) if self.phase() == Phase::Serving => {
                 self.topics.request_lag(&self.cx, LagRecipient::Prometheus(to));
             }
-            ControlRequest::Lag(_) => {}
+            // The send fails only if the upload thread has stopped waiting.
+            ControlRequest::Inventory { known, to } if self.phase() == Phase::Serving => {
+                drop(to.send(self.inventory(known)));
+            }
+            ControlRequest::Lag(_) | ControlRequest::Inventory { .. } => {}
         }
     }
 

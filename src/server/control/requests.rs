@@ -4,7 +4,7 @@ use super::Control;
 use crate::io::Io;
 use crate::protocol::api::{Api, Message};
 use crate::protocol::log_dirs::{LogDirsRequest, LogDirsResponse};
-use crate::protocol::stats::LagRequest;
+use crate::protocol::stats::{LagRequest, RemoteRequest};
 use crate::protocol::topics::{
     AddPartitionsRequest, AlterRequest, AlterResponse, ConfigEntry, CreateRequest, CreateResponse,
     DeleteRequest, DeleteResponse, DescribeRequest, DescribeResponse, Notices, PartitionInfo,
@@ -61,6 +61,11 @@ impl<I: Io> Control<I> {
                 encode(&LogDirsResponse { dirs }).map(Some)
             }
             Some(Api::Stats) => {
+                if let Ok(RemoteRequest { topic }) = RemoteRequest::parse(body) {
+                    let off = || invalid_request("this server runs without --remote");
+                    let monitor = self.remote.as_ref().ok_or_else(off)?;
+                    return encode(&monitor.status().response(monitor.url(), topic)).map(Some);
+                }
                 match LagRequest::parse(body) {
                     Ok(LagRequest { lags_max }) => {
                         topics.request_lag(cx, LagRecipient::Client { to: from, lags_max });

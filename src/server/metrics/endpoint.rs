@@ -17,6 +17,7 @@ use super::http::{self, Resource};
 use super::prometheus;
 use crate::io::process::affinity;
 use crate::server::error::RunError;
+use crate::server::remote::RemoteMonitor;
 use crate::shard::mailbox::{ControlCall, ControlRequest, FromShard};
 
 /// At this limit, a new connection evicts the oldest one that is waiting for its client.
@@ -62,6 +63,7 @@ impl MetricsEndpoint {
         at: &str,
         control: SyncSender<FromShard>,
         readiness: Readiness,
+        remote: Option<RemoteMonitor>,
     ) -> Result<MetricsEndpoint, RunError> {
         let failed = |why| RunError::Metrics { address: at.to_string(), why };
         let listener = std::net::TcpListener::bind(at).map_err(failed)?;
@@ -81,7 +83,7 @@ impl MetricsEndpoint {
                     Err(error) => return tracing::error!("metrics are not served: {error}"),
                 };
                 let (started, pages) = (SystemTime::now(), Mutex::default());
-                let cache = PageCache { control, readiness, started, pages };
+                let cache = PageCache { control, readiness, remote, started, pages };
                 tokio::spawn(accept_loop(listener, Arc::new(cache)));
                 let _ = stopped.await; // the wait ends when the sender is dropped
             });
@@ -174,6 +176,7 @@ async fn serve_connection(mut socket: TcpStream, cache: &PageCache, awaits_page:
 struct PageCache {
     control: SyncSender<FromShard>,
     readiness: Readiness,
+    remote: Option<RemoteMonitor>,
     started: SystemTime,
     pages: Mutex<Pages>,
 }
@@ -214,12 +217,12 @@ impl PageCache {
         self.control.try_send(FromShard::FiguresAsked(to_metrics)).ok()?;
         let metrics = timeout(COLLECT_TIMEOUT, metrics).await.ok()?.ok()?;
         let lag = timeout(LAG_TIMEOUT, lag).await.ok().and_then(Result::ok);
-        let started = self.started;
+        let (remote, started) = (self.remote.clone(), self.started);
         // On another thread, a hanging `statvfs` cannot fail the health checks, and the work can
         // yield its core to a shard.
         let rendered = spawn_blocking(move || {
             affinity::lower_priority();
-            prometheus::text(metrics, lag, started).into()
+            prometheus::text(metrics, lag, remote, started).into()
         });
         rendered.await.ok()
     }

@@ -30,6 +30,17 @@ pub(super) fn gauges(
     Ok(())
 }
 
+/// A counter without labels.
+pub(super) fn counter(
+    encoder: &mut DescriptorEncoder<'_>,
+    name: &str,
+    help: &str,
+    value: u64,
+) -> std::fmt::Result {
+    let descriptor = encoder.encode_descriptor(name, help, None, MetricType::Counter)?;
+    ConstCounter::new(value).encode(descriptor)
+}
+
 /// The encoder appends `_total` to the name.
 pub(super) fn counters(
     encoder: &mut DescriptorEncoder<'_>,

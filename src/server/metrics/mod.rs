@@ -1,6 +1,6 @@
 //! Metrics, for the Stats request and for Prometheus. `collector` merges the shards' counters and
 //! histograms on the control thread; `endpoint` serves them over HTTP from its own thread.
-//! `prometheus` renders the page, with the parts `topics`, `groups` and `process`.
+//! `prometheus` renders the page, with the parts `topics`, `groups`, `remote` and `process`.
 
 mod busiest;
 mod collector;
@@ -10,6 +10,7 @@ mod groups;
 mod http;
 mod process;
 mod prometheus;
+mod remote;
 mod topics;
 
 pub(super) use collector::StatsCollector;

@@ -11,8 +11,9 @@ use prometheus_client::registry::Registry;
 
 use super::family::{counters, gauge, gauges};
 use super::process::ProcessMetrics;
-use super::{groups, topics};
+use super::{groups, remote, topics};
 use crate::io::host::volume;
+use crate::server::remote::RemoteMonitor;
 use crate::shard::catalogue::STATE_NAMES;
 use crate::shard::histograms::{BUCKETS_US, Buckets, COUNTERS, CounterKind, STAGES};
 use crate::shard::mailbox::{LagReport, MetricsSnapshot};
@@ -30,12 +31,15 @@ const LABELLED: [(&str, &str, &str, &str); 4] = [
 pub(super) fn text(
     metrics: MetricsSnapshot,
     lag: Option<LagReport>,
+    remote: Option<RemoteMonitor>,
     started: SystemTime,
 ) -> String {
     let mut registry = Registry::default();
-    registry
-        .sub_registry_with_prefix("ringlog")
-        .register_collector(Box::new(Page { metrics, lag }));
+    registry.sub_registry_with_prefix("ringlog").register_collector(Box::new(Page {
+        metrics,
+        lag,
+        remote,
+    }));
     let process = Box::new(ProcessMetrics { started });
     registry.sub_registry_with_prefix("process").register_collector(process);
     let mut text = String::new();
@@ -48,6 +52,7 @@ pub(super) fn text(
 struct Page {
     metrics: MetricsSnapshot,
     lag: Option<LagReport>,
+    remote: Option<RemoteMonitor>,
 }
 
 impl Collector for Page {
@@ -58,6 +63,7 @@ impl Collector for Page {
         self.labelled_counters(&mut encoder)?;
         self.latencies(&mut encoder)?;
         topics::encode(&mut encoder, &self.metrics.catalogue)?;
+        self.remote.iter().try_for_each(|monitor| remote::encode(&mut encoder, monitor))?;
         groups::encode(&mut encoder, self.lag.as_ref())
     }
 }

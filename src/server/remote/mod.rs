@@ -1,8 +1,15 @@
 //! Tiered storage: copies of the logs in an object store.
+//!
+//! A server with `--remote` has two more threads, `upload` and `download`, each with its own client
+//! of the `store`. `commit` makes uploads visible, and fences. `restore` and `verify` need no server.
 
 pub(crate) mod commit;
+pub(super) mod download;
 mod extents;
 pub(crate) mod restore;
-pub(super) mod download;
+mod status;
 pub(crate) mod store;
+pub(super) mod upload;
 pub(crate) mod verify;
+
+pub(super) use status::{RemoteMonitor, RemoteState};

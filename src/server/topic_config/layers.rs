@@ -57,6 +57,17 @@ pub(crate) struct EffectiveSettings {
     pub notices: Vec<String>,
 }
 
+impl EffectiveSettings {
+    /// The overrides that give a topic these settings whatever a server's defaults are.
+    pub fn to_restore(&self) -> BTreeMap<String, String> {
+        let rows = self.rows.iter().zip(SETTINGS.iter());
+        let wanted = rows.filter(|(row, setting)| {
+            setting.effect == super::table::Effect::Applied || row.source == ConfigSource::Topic
+        });
+        wanted.map(|(row, _)| (row.name.to_owned(), row.value.clone())).collect()
+    }
+}
+
 /// Validates a setting and returns its value in stored form.
 pub(crate) fn canonical(name: &str, text: &str) -> Result<String, String> {
     parse(name, text).map(|(_, value)| value.to_string())

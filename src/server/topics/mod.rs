@@ -36,6 +36,7 @@ use crate::io::Io;
 use crate::shard::catalogue::{Catalogue, PartitionEntry, TopicEntry};
 use crate::shard::kafka::Caller;
 use crate::shard::mailbox::{FromShard, ToCompact, ToShard};
+use crate::shard::upload::InventoryTopic;
 use crate::types::{Handle, Offset};
 use create::PendingCreate;
 use delete::PendingDelete;
@@ -198,6 +199,32 @@ impl Topics {
         let mut settings = self.defaults.resolve_lenient(&topic.configs);
         settings.notices.extend(adoption::pause_notice(self.file(), topic));
         settings
+    }
+
+    pub fn revision(&self) -> u64 {
+        self.store.revision()
+    }
+
+    /// All topics, as the root in the object store describes them.
+    pub fn inventory(&self, dirs: &DataDirs) -> Vec<InventoryTopic> {
+        let describe = |StoredTopic { name, id, configs, .. }: &StoredTopic| {
+            let entry = Arc::clone(self.catalogue().topic(name)?);
+            let effective = self.defaults.resolve_lenient(configs);
+            let mut settings = effective.to_restore();
+            // A restore must not confirm a policy that was only inferred.
+            if self.file().compaction_paused.contains(id) {
+                settings.insert(adoption::CLEANUP_POLICY.to_owned(), String::new());
+            }
+            let dir = |index| Some(dirs.online(dirs.place(name, index)?)?.log_dir(name, index));
+            let dirs = entry.partitions.iter().map(|one| dir(one.index)).collect();
+            Some(InventoryTopic {
+                entry,
+                settings,
+                mode: effective.settings.log.tiering.mode,
+                dirs,
+            })
+        };
+        self.file().topics.iter().filter_map(describe).collect()
     }
 
     /// The partitions that the log cleaner may compact.

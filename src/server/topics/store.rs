@@ -29,6 +29,8 @@ pub(super) struct TopicStore {
     /// The file on disk lacks changes, so the next checkpoint rewrites it.
     is_dirty: bool,
     is_closed: bool,
+    /// This grows with every change, whether or not it is rolled back.
+    revision: u64,
 }
 
 impl TopicStore {
@@ -40,7 +42,8 @@ impl TopicStore {
     ) -> Result<Self, ControlError> {
         file.generation = file.generation.wrapping_add(1);
         let (dir, writer) = (dir.to_path_buf(), TopicWriter::default());
-        let mut store = TopicStore { dir, file, writer, is_dirty: true, is_closed: false };
+        let mut store =
+            TopicStore { dir, file, writer, is_dirty: true, is_closed: false, revision: 1 };
         match store.rewrite(disk.blocking()) {
             // A full disk must not abort startup: records can still be read, and the next change
             // writes the file. A restart before that reuses the handles, for the same topics.
@@ -54,6 +57,10 @@ impl TopicStore {
 
     pub fn file(&self) -> &TopicFile {
         &self.file
+    }
+
+    pub fn revision(&self) -> u64 {
+        self.revision
     }
 
     /// Adds a topic whose partitions do not exist yet.
@@ -139,6 +146,7 @@ impl TopicStore {
         edit: impl FnOnce(&mut TopicFile),
     ) -> Saved {
         edit(&mut self.file);
+        self.revision += 1;
         self.rewrite(disk.blocking()).map_err(|errno| self.error(errno))
     }
 
@@ -157,6 +165,7 @@ impl TopicStore {
     /// Makes the current state of one topic name durable.
     fn commit<I: Io>(&mut self, disk: &mut Disk<I>, name: &str, if_full: IfFull) -> Saved {
         self.is_dirty = true;
+        self.revision += 1;
         if self.writer.append(&mut disk.blocking(), &self.dir, &self.file, name) {
             return Ok(());
         }

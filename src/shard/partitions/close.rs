@@ -107,6 +107,8 @@ impl Partitions {
                 cx.control.send(FromShard::Dropped { shard: cx.config.id, handle });
             }
             Closing::Stop => {
+                let (partition, now) = (&self.slots[slot as usize], cx.events.now());
+                partition.iter().for_each(|one| self.uploads.report_closed(one, now));
                 self.remove(slot, handle);
                 self.closed.push(Closed { handle, clean });
                 self.stopping.closing -= 1;

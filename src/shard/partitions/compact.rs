@@ -31,6 +31,8 @@ impl Partitions {
             CompactionOrder::Look { wants_producers, to } => {
                 let named = self.first_journaled_segment(handle);
                 let looked = self.with(handle, |partition| {
+                    // The cleaner skips a log whose segments it could not swap anyway.
+                    let named = if partition.upload.is_pinned { 0 } else { named };
                     let log = &mut partition.log;
                     (!log.take_new_settings()).then(|| LogToCompact {
                         closed: before(log.closed_segments(), named),
@@ -43,7 +45,11 @@ impl Partitions {
                 let named = self.first_journaled_segment(handle);
                 let is_free = old.iter().all(|segment| segment.base < named);
                 let held = self.with(handle, |partition| {
-                    is_free && !partition.log.has_new_settings() && partition.log.hold(&old)
+                    let is_free = is_free && !partition.upload.is_pinned;
+                    let log = &mut partition.log;
+                    let is_held = is_free && !log.has_new_settings() && log.hold(&old);
+                    partition.upload.swaps += u64::from(is_held);
+                    is_held
                 });
                 answer(&to, held);
             }

@@ -20,6 +20,7 @@ mod plan;
 mod reopen;
 mod tail_caches;
 mod totals;
+mod upload;
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
@@ -42,6 +43,7 @@ use open_files::OpenFiles;
 
 use parallel_recovery::ParallelRecovery;
 use totals::Totals;
+use upload::Uploads;
 
 pub use journal::JournalConfig;
 pub(super) use open_partition::OpenPartition;
@@ -86,6 +88,7 @@ pub(super) struct Partitions {
     offline: HashMap<Handle, Arc<str>>,
     flushes: Flushes,
     journals: Journals,
+    uploads: Uploads,
     open_files: OpenFiles,
     /// The clock hand of `bound_tail_caches`.
     next_tail_cache: u32,

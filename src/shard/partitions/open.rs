@@ -75,6 +75,7 @@ impl Partitions {
                 let mut partition = OpenPartition::new(spec, log, now, retain_at);
                 partition.reopen = Reopen::new(now, usable);
                 partition.link = self.journals.link(&partition.spec, shard.0);
+                self.uploads.apply_refusal(&mut partition);
                 partition.publish();
                 let slot = self.add(partition);
                 self.count_files(slot);

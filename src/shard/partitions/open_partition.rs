@@ -16,6 +16,17 @@ use crate::types::{Handle, Micros};
 /// Each partition warns at most this often of records older than `retention.ms`.
 const OLD_RECORDS_WARNED_EVERY: Micros = Micros(60_000_000);
 
+/// What the upload thread has asked of a partition, and what it needs to know of the cleaner.
+#[derive(Default)]
+pub(super) struct UploadFlags {
+    /// Compacted segments are being uploaded, so the cleaner may not swap any.
+    pub is_pinned: bool,
+    /// The number of the cleaner's segment swaps.
+    pub swaps: u64,
+    /// The lag exceeds `--remote-lag-max`.
+    pub is_throttled: bool,
+}
+
 pub(crate) struct OpenPartition {
     pub(super) handle: Handle,
     pub(super) log: Partition,
@@ -33,6 +44,7 @@ pub(crate) struct OpenPartition {
     pub(super) is_changed: bool,
     pub(super) watchers: Watchers,
     pub(super) reopen: Reopen,
+    pub(super) upload: UploadFlags,
     /// The number of open files at the last count.
     pub(super) files_counted: usize,
     /// The reference bit of the clock algorithm in `open_files`.
@@ -72,6 +84,7 @@ impl OpenPartition {
             is_changed: false,
             watchers: Watchers::new(&log),
             reopen: Reopen::new(now, None),
+            upload: UploadFlags::default(),
             files_counted: 0,
             used: false,
             retain_at,

@@ -85,7 +85,7 @@ impl Partitions {
         log_events.replaced.push((handle, "the partition is being reopened: try again".into()));
         let Ok(log) = self.open_log(cx, &spec) else { return self.remove(slot, handle) };
         self.retire_counts(slot);
-        let Some(partition) = self.get(slot) else { return };
+        let Some(partition) = &mut self.slots[slot as usize] else { return };
         let usable = cx.events.io().usable_bytes(&spec.dir);
         partition.reopen = match log.state() {
             PartitionState::ReadOnly => partition.reopen.after_failure(now, usable),
@@ -95,6 +95,7 @@ impl Partitions {
             tracing::info!("{} takes appends again", partition.name());
         }
         partition.log = log;
+        self.uploads.apply_refusal(partition);
         partition.closing = Closing::No;
         // The readers that were notified above must see the new leader epoch.
         partition.publish();

@@ -1,0 +1,31 @@
+//! The metrics of uploads and of the object store. Those of remote reads are the shards' counters.
+
+use std::collections::BTreeMap;
+
+use prometheus_client::encoding::DescriptorEncoder;
+
+use super::family::{counter, counters, gauge, gauges};
+use crate::server::remote::{RemoteMonitor, RemoteState};
+
+pub(super) fn encode(
+    encoder: &mut DescriptorEncoder<'_>,
+    monitor: &RemoteMonitor,
+) -> std::fmt::Result {
+    let status = monitor.status();
+    let states = RemoteState::NAMES
+        .map(|state| ([("state", state)], u64::from(state == status.state.name())));
+    gauges(encoder, "remote_state", "1 for the current state of tiered storage.", states)?;
+    let help = "Time for which the oldest record that is not in the object store has waited.";
+    gauge(encoder, "remote_lag_seconds", help, status.lag_ms() as f64 / 1e3)?;
+    let help = "Bytes of records that wait for their upload.";
+    gauge(encoder, "remote_pending_bytes", help, status.pending_bytes())?;
+    counter(encoder, "remote_commits", "Commits of the root object.", status.commits)?;
+
+    let (mut requests, mut bytes) = (Vec::new(), BTreeMap::<_, u64>::new());
+    for row in monitor.counters().rows() {
+        requests.push(([("operation", row.operation), ("result", row.result)], row.requests));
+        *bytes.entry([("operation", row.operation)]).or_default() += row.bytes;
+    }
+    counters(encoder, "remote_requests", "Requests to the object store.", requests)?;
+    counters(encoder, "remote_bytes", "Bytes sent to or received from the object store.", bytes)
+}

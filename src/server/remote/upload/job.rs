@@ -1,0 +1,217 @@
+//! One partition's uploads for one commit: from a view of its log to a staged manifest.
+
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tokio::time::sleep;
+
+use super::plan::{UploadPlan, first_local, plan, trimmed};
+use super::shared::UploadContext;
+use super::tracked::{CopyPhase, Tracked, conflict};
+use super::transfer::UploadRoute;
+use crate::format::remote::{Document, Manifest, TailPiece, UploadId};
+use crate::policy::tiering::TieringMode;
+use crate::server::remote::store::StoreError;
+use crate::shard::upload::{LogOrder, LogView};
+
+/// The active segment rolls at this many tail pieces, which bounds a manifest and a restore.
+const PIECES_MAX: usize = 256;
+/// A job waits this long for a flush, and then uploads what is durable.
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
+const FLUSH_POLL_INTERVAL: Duration = Duration::from_millis(5);
+
+/// Starts a job if the partition is idle and has work.
+pub(super) fn start_if_due(cx: &Rc<UploadContext>, partition: &Rc<Tracked>) {
+    let mut progress = partition.progress.borrow_mut();
+    let is_waiting = progress.retry_at.is_some_and(|at| cx.link.is_closed() || Instant::now() < at);
+    if is_waiting || !matches!(progress.phase, CopyPhase::Idle) {
+        return;
+    }
+    let (Some(view), committed) = (progress.view.clone(), progress.committed.clone()) else {
+        return;
+    };
+    let (log, none) = (&view.state, Manifest::default());
+    let is_trimmed = committed.as_ref().is_some_and(|copy| copy.log_start < log.log_start);
+    // A log forgets its manifest when it is reopened, or when tiering is switched off and on.
+    if let Some(copy) = &committed
+        && log.mode != TieringMode::Delete
+        && !view.manifest.as_ref().is_some_and(|known| Arc::ptr_eq(known, copy))
+    {
+        cx.link.order(&partition.id.entry, LogOrder::Committed(Arc::clone(copy)));
+    }
+    let mut is_rewrite = false;
+    let has_work = match partition.id.mode(log.mode) {
+        TieringMode::Keep => is_trimmed,
+        TieringMode::Delete => committed.is_some(),
+        TieringMode::Copy => {
+            let copy = committed.as_deref().unwrap_or(&none);
+            let planned = plan(copy, log);
+            let ready = planned.as_ref().ok().and_then(Option::as_ref);
+            is_rewrite = ready.is_some_and(|plan| plan.is_rewrite);
+            progress.due_end.take_if(|end| copy.end() >= *end && !is_rewrite);
+            // A rewrite waits for the interval, so that a compaction pass can end first.
+            let has_segments = ready.is_some_and(|plan| !plan.segments.is_empty());
+            progress.due_end.is_some()
+                || planned.is_err()
+                || (!is_rewrite && (has_segments || is_trimmed))
+        }
+    };
+    if has_work {
+        progress.phase = CopyPhase::Uploading;
+        tokio::task::spawn_local(run(Rc::clone(cx), Rc::clone(partition), is_rewrite));
+    } else {
+        drop(progress);
+        partition.succeed();
+    }
+}
+
+/// An append-only job that meets a segment swap is discarded. The rewrite that follows pins the
+/// segments, so that the copy advances however often the cleaner runs.
+async fn run(cx: Rc<UploadContext>, partition: Rc<Tracked>, pins: bool) {
+    let _permit = cx.jobs.acquire().await;
+    let job = UploadJob { cx: &cx, partition: &partition };
+    let mut staged = Ok(None);
+    if cx.may_upload() {
+        pins.then(|| job.order(LogOrder::Pin(true)));
+        staged = job.stage().await;
+        pins.then(|| job.order(LogOrder::Pin(false)));
+    }
+    let phase = staged.unwrap_or_else(|error| {
+        partition.fail(error, cx.tick);
+        None
+    });
+    let mut progress = partition.progress.borrow_mut();
+    if phase.is_none() {
+        progress.uploads.clear();
+        progress.retry_at.get_or_insert_with(Instant::now);
+    } else {
+        progress.retry_at = None;
+    }
+    progress.phase = phase.unwrap_or(CopyPhase::Idle);
+}
+
+struct UploadJob<'a> {
+    cx: &'a UploadContext,
+    partition: &'a Tracked,
+}
+
+impl UploadJob<'_> {
+    /// Returns `None` if there is nothing to commit.
+    async fn stage(&self) -> Result<Option<CopyPhase>, StoreError> {
+        let Some(view) = self.flushed_view().await else { return Ok(None) };
+        let committed = self.partition.progress.borrow().committed.clone();
+        let manifest = match (self.partition.id.mode(view.state.mode), &committed) {
+            (TieringMode::Copy, _) => {
+                self.copy(&committed.clone().unwrap_or_default(), &view).await?
+            }
+            (_, None) => None,
+            (TieringMode::Keep, Some(copy)) => {
+                Some(trimmed(Manifest::clone(copy), view.state.log_start))
+            }
+            (TieringMode::Delete, Some(_)) => return Ok(Some(self.forget(&view).await)),
+        };
+        let Some(manifest) = manifest.filter(|new| committed.as_deref() != Some(new)) else {
+            return Ok(None);
+        };
+        manifest
+            .validate()
+            .map_err(|why| conflict(format!("the log and its copy differ: {why}")))?;
+        Ok(Some(CopyPhase::Staged(Some(Arc::new(manifest)))))
+    }
+
+    /// Returns a view in which the records that are due are durable, if the disk is quick enough.
+    async fn flushed_view(&self) -> Option<Rc<LogView>> {
+        let due_end = self.partition.progress.borrow().due_end.unwrap_or(0);
+        let (began, mut view) = (Instant::now(), self.view().await?);
+        let is_behind = |view: &LogView| view.state.tail.end < due_end.min(view.state.staged_end);
+        if is_behind(&view) && !self.cx.link.is_closed() {
+            self.order(LogOrder::Flush);
+            while is_behind(&view) && began.elapsed() < FLUSH_TIMEOUT {
+                sleep(FLUSH_POLL_INTERVAL).await;
+                view = self.view().await?;
+            }
+        }
+        Some(view)
+    }
+
+    /// Switches tiering off. The log has let go of the copy, and so must its saved manifest before
+    /// the commit does. Otherwise a restart could rely on objects that are deleted.
+    async fn forget(&self, view: &LogView) -> CopyPhase {
+        let empty = Manifest { log_start: view.state.log_start, ..Manifest::default() };
+        let Err(error) = self.partition.id.save(&self.cx.url, Some(&empty)).await else {
+            return CopyPhase::Staged(None);
+        };
+        // It is unknown which manifest the file has now.
+        self.partition.fail(error, self.cx.tick);
+        self.partition.progress.borrow_mut().was_settled = false;
+        CopyPhase::Unsettled
+    }
+
+    async fn copy(
+        &self,
+        committed: &Manifest,
+        view: &LogView,
+    ) -> Result<Option<Manifest>, StoreError> {
+        let plan = plan(committed, &view.state).map_err(conflict)?;
+        let Some(plan) = plan.filter(|_| !view.state.is_swapping) else { return Ok(None) };
+        let mut manifest = plan.kept.clone();
+        let uploaded = self.upload(&plan, view, &mut manifest).await;
+        // The files may have changed while they were read: the cleaner replaces them, and those
+        // that retention deletes are reused for new segments.
+        let after = self.view().await.filter(|after| after.swaps == view.swaps);
+        let Some(after) = after else { return Ok(None) };
+        if let Err(error) = uploaded {
+            let oldest = plan.segments.first().map_or(view.state.tail.base, |first| first.base);
+            if plan.is_rewrite || manifest.segments.len() == plan.kept.segments.len() {
+                let is_expired = first_local(&after.state) > oldest;
+                return if is_expired { Ok(None) } else { Err(error) };
+            }
+        }
+        if first_local(&after.state) > view.state.tail.base {
+            manifest.tail.clear();
+        }
+        manifest.segments.sort_by_key(|segment| segment.base);
+        let mut manifest = trimmed(manifest, after.state.log_start);
+        let (end, epochs) = (manifest.end(), view.state.epochs.iter());
+        manifest.epochs = epochs.filter(|one| one.start_offset <= end).copied().collect();
+        if manifest.tail.len() >= PIECES_MAX && after.state.tail.base == view.state.tail.base {
+            self.order(LogOrder::Roll);
+        }
+        Ok(Some(manifest))
+    }
+
+    /// Adds each upload to `manifest` as it completes.
+    async fn upload(
+        &self,
+        plan: &UploadPlan<'_>,
+        view: &LogView,
+        manifest: &mut Manifest,
+    ) -> Result<(), StoreError> {
+        let (id, transfers) = (&self.partition.id, &self.cx.transfers);
+        let route = UploadRoute { dir: &id.dir, prefix: &id.prefix, is_direct: view.is_direct };
+        for segment in &plan.segments {
+            manifest.segments.push(transfers.segment(route, segment, self.new_id()).await?);
+        }
+        let is_due = self.partition.progress.borrow().due_end.is_some();
+        if let Some(piece) = plan.piece.filter(|_| is_due || plan.is_rewrite) {
+            let piece = TailPiece { upload: self.new_id(), ..piece };
+            manifest.tail.push(transfers.piece(route, piece).await?);
+        }
+        Ok(())
+    }
+
+    fn new_id(&self) -> UploadId {
+        let id = UploadId::random();
+        self.partition.progress.borrow_mut().uploads.push(id);
+        id
+    }
+
+    async fn view(&self) -> Option<Rc<LogView>> {
+        self.cx.link.view(&self.partition.id.entry).await
+    }
+
+    fn order(&self, order: LogOrder) {
+        self.cx.link.order(&self.partition.id.entry, order);
+    }
+}

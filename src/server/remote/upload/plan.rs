@@ -1,0 +1,107 @@
+//! Compares a log with its committed manifest, and decides what to keep and what to upload.
+//!
+//! A manifest is the evicted segments followed by a mirror of the local log. Each that is committed
+//! is a prefix of the log as it was at one moment.
+
+use crate::format::remote::{Manifest, RemoteSegment, TailPiece};
+use crate::log::{CopyState, LocalSegment};
+
+/// One job uploads at most this much, so that a backlog is committed and evicted in steps.
+const JOB_BYTES_MAX: u64 = 256 << 20;
+const JOB_SEGMENTS_MAX: usize = 64;
+
+pub(super) struct UploadPlan<'a> {
+    /// The part of the committed manifest that stays.
+    pub kept: Manifest,
+    pub segments: Vec<&'a LocalSegment>,
+    /// The active segment's durable batches that no piece has. Its id and checksum are not set.
+    pub piece: Option<TailPiece>,
+    /// The uploads replace committed segments, so either all of them are committed or none: a mix
+    /// of old and compacted segments could lose a tombstone and keep its value.
+    pub is_rewrite: bool,
+}
+
+/// The base offset of the first segment on the disk.
+pub(super) fn first_local(log: &CopyState) -> i64 {
+    log.sealed.first().unwrap_or(&log.tail).base
+}
+
+/// Drops what lies before the log start offset. A segment's pieces stay or go together.
+pub(super) fn trimmed(mut manifest: Manifest, log_start: i64) -> Manifest {
+    manifest.log_start = manifest.log_start.max(log_start);
+    manifest.segments.retain(|segment| segment.end > log_start);
+    if manifest.tail.last().is_some_and(|last| last.end <= log_start) {
+        manifest.tail.clear();
+    }
+    manifest
+}
+
+/// Returns `None` while the log is still flushing or sealing what the manifest has. Fails if the
+/// log has lost records, whose only copy the bucket then holds.
+pub(super) fn plan<'a>(
+    committed: &Manifest,
+    log: &'a CopyState,
+) -> Result<Option<UploadPlan<'a>>, String> {
+    let mut kept = trimmed(committed.clone(), log.log_start);
+    let copied_end = kept.tail.last().map(|piece| piece.end).or(kept.segments_end()).unwrap_or(0);
+    // Recovery begins a new leader epoch where it cuts a log, and the offsets are used again.
+    let last_epoch = committed.epochs.last().map_or(-1, |last| last.epoch);
+    let new_epoch = log.epochs.iter().find(|one| one.epoch > last_epoch);
+    let valid_end = new_epoch.map_or(log.staged_end, |one| one.start_offset).min(copied_end);
+    if valid_end < copied_end && log.staged_end <= valid_end {
+        return Err(format!(
+            "the log ends at offset {}, but its copy at {copied_end}: restore the lost records \
+             with `ringlog remote restore`, or the next append replaces them",
+            log.staged_end
+        ));
+    }
+    if log.tail.end < valid_end
+        || kept
+            .segments
+            .last()
+            .is_some_and(|last| last.end <= valid_end && last.end > log.tail.base)
+    {
+        return Ok(None);
+    }
+    let (first_local, before) = (first_local(log), kept.segments.len());
+    let is_evicted = |row: &RemoteSegment| row.base.max(log.log_start) < first_local;
+    let is_local = |row: &RemoteSegment| {
+        let at = log.sealed.binary_search_by_key(&row.base, |segment| segment.base);
+        row.end <= valid_end && at.is_ok_and(|at| is_copy_of(row, &log.sealed[at]))
+    };
+    kept.segments.retain(|row| is_evicted(row) || is_local(row));
+    let is_rewrite = kept.segments.len() < before || valid_end < copied_end;
+    let fits = |last: &TailPiece| {
+        last.segment_base == log.tail.base && last.position + last.bytes <= log.tail.bytes
+    };
+    if valid_end < copied_end || !kept.tail.last().is_some_and(fits) {
+        kept.tail.clear();
+    }
+    let is_kept = |base| kept.segments.binary_search_by_key(&base, |row| row.base).is_ok();
+    let mut segments: Vec<_> = log.sealed.iter().filter(|one| !is_kept(one.base)).collect();
+    let count = if is_rewrite { segments.len() } else { fitting_one_job(&segments) };
+    let piece = next_piece(&kept.tail, &log.tail).filter(|_| count == segments.len());
+    segments.truncate(count);
+    Ok(Some(UploadPlan { kept, segments, piece, is_rewrite }))
+}
+
+fn is_copy_of(row: &RemoteSegment, segment: &LocalSegment) -> bool {
+    (row.base, row.end, row.bytes) == (segment.base, segment.end, segment.bytes)
+}
+
+fn fitting_one_job(segments: &[&LocalSegment]) -> usize {
+    let mut bytes = 0;
+    let fits = |segment: &&&LocalSegment| {
+        bytes += segment.bytes;
+        bytes - segment.bytes < JOB_BYTES_MAX
+    };
+    segments.iter().take(JOB_SEGMENTS_MAX).take_while(fits).count()
+}
+
+fn next_piece(pieces: &[TailPiece], active: &LocalSegment) -> Option<TailPiece> {
+    let (base, position) =
+        pieces.last().map_or((active.base, 0), |last| (last.end, last.position + last.bytes));
+    let bytes = active.bytes.checked_sub(position).filter(|bytes| *bytes > 0)?;
+    let (segment_base, end) = (active.base, active.end);
+    Some(TailPiece { segment_base, position, base, end, bytes, ..TailPiece::default() })
+}

@@ -1,0 +1,179 @@
+//! Reads a range of a `.log` file once: checks its batches, builds the chunk rows from them, and
+//! cuts the same bytes into the parts of an upload. It blocks.
+
+use std::fs::File;
+use std::io::{self, IoSliceMut};
+use std::num::NonZeroU64;
+use std::ops::Range;
+use std::os::unix::fs::FileExt;
+use std::path::PathBuf;
+use std::time::UNIX_EPOCH;
+
+use bytes::Bytes;
+use rustix::fs::{Advice, fadvise};
+use rustix::io::{Errno, ReadWriteFlags, preadv2};
+
+use crate::format::batch::{BatchHeader, NO_TIMESTAMP};
+use crate::format::checksum::Crc32c;
+use crate::format::remote::{CHUNK_BYTES, ChunkRow};
+use crate::server::remote::store::PART_BYTES;
+use crate::tools::source::{self, ReadAt, STEP_BYTES, read_full};
+use crate::tools::walk::{Item, Walk};
+
+/// The whole batches to read.
+pub(super) struct LogRange {
+    pub path: PathBuf,
+    pub bytes: Range<u64>,
+    pub offsets: Range<i64>,
+    /// The file is written with `O_DIRECT`.
+    pub is_direct: bool,
+}
+
+pub(super) struct ScannedRange {
+    /// Positions count from the start of the range.
+    pub rows: Vec<ChunkRow>,
+    /// The CRC-32C of the whole range.
+    pub crc: u32,
+    pub modified_ms: i64,
+}
+
+/// A file up to `end`, whose reads do not populate the page cache.
+#[derive(Copy, Clone)]
+struct Uncached<'a> {
+    file: &'a File,
+    end: u64,
+}
+
+impl ReadAt for Uncached<'_> {
+    fn read_at(&self, into: &mut [u8], pos: u64) -> io::Result<usize> {
+        let flags = ReadWriteFlags::from_bits_retain(libc::RWF_DONTCACHE as u32);
+        match preadv2(self.file, &mut [IoSliceMut::new(into)], pos, flags) {
+            Err(Errno::OPNOTSUPP | Errno::NOSYS) => FileExt::read_at(self.file, into, pos),
+            read => Ok(read?),
+        }
+    }
+
+    fn size(&self) -> io::Result<u64> {
+        Ok(self.end)
+    }
+}
+
+/// Passes each part to `emit`, which returns false to cancel the scan.
+pub(super) fn scan(range: &LogRange, emit: impl FnMut(Bytes) -> bool) -> io::Result<ScannedRange> {
+    let file = source::open(&range.path)?;
+    let modified = file.metadata()?.modified()?.duration_since(UNIX_EPOCH).unwrap_or_default();
+    // A buffered read that races with a direct write can leave a stale page in the cache. So
+    // nothing is read ahead, and nothing that is cached is trusted or left behind.
+    let drop_cache = || match range.is_direct {
+        true => fadvise(&file, 0, None::<NonZeroU64>, Advice::DontNeed).and(fadvise(
+            &file,
+            0,
+            None::<NonZeroU64>,
+            Advice::Random,
+        )),
+        false => Ok(()),
+    };
+    drop_cache()?;
+    let mut cutter = Cutter::new(range, emit);
+    let walked = walk(Uncached { file: &file, end: range.bytes.end }, range, &mut cutter);
+    drop_cache()?;
+    walked?;
+    cutter.emit_part()?;
+    let modified_ms = i64::try_from(modified.as_millis()).unwrap_or(i64::MAX);
+    Ok(ScannedRange { rows: cutter.rows, crc: cutter.crc.value(), modified_ms })
+}
+
+fn walk(
+    source: Uncached<'_>,
+    range: &LogRange,
+    cutter: &mut Cutter<impl FnMut(Bytes) -> bool>,
+) -> io::Result<()> {
+    let mut walk = Walk::part(source, range.bytes.start, u64::MAX)?;
+    while let Some(item) = walk.next_item()? {
+        match item {
+            Item::Batch(batch) => {
+                // No checksum covers the base offset.
+                let is_valid = batch.fault.is_none()
+                    && batch.header.base_offset >= cutter.next_offset
+                    && batch.header.next_offset() <= range.offsets.end;
+                cutter.push(batch.bytes, is_valid.then_some(&batch.header))?;
+            }
+            Item::Bad(bad) => {
+                let end = bad.pos + bad.len;
+                for pos in (bad.pos..end).step_by(STEP_BYTES) {
+                    let mut bytes = vec![0; (end - pos).min(STEP_BYTES as u64) as usize];
+                    if read_full(&source, &mut bytes, pos)? < bytes.len() {
+                        return Err(io::ErrorKind::UnexpectedEof.into());
+                    }
+                    cutter.push(&bytes, None)?;
+                }
+            }
+        }
+    }
+    if cutter.left > 0 { Err(io::ErrorKind::UnexpectedEof.into()) } else { Ok(()) }
+}
+
+/// Cuts a sequence of batches and damaged bytes into chunks, and independently into parts.
+struct Cutter<F> {
+    emit: F,
+    part: Vec<u8>,
+    rows: Vec<ChunkRow>,
+    row_crc: Crc32c,
+    crc: Crc32c,
+    position: u64,
+    left: u64,
+    next_offset: i64,
+}
+
+impl<F: FnMut(Bytes) -> bool> Cutter<F> {
+    fn new(range: &LogRange, emit: F) -> Cutter<F> {
+        let (part, rows, row_crc, crc) = Default::default();
+        let (left, next_offset) = (range.bytes.end - range.bytes.start, range.offsets.start);
+        Cutter { emit, part, rows, row_crc, crc, position: 0, left, next_offset }
+    }
+
+    /// Adds a batch or, without a header, damaged bytes.
+    fn push(&mut self, mut bytes: &[u8], header: Option<&BatchHeader>) -> io::Result<()> {
+        let (position, is_damaged) = (self.position, header.is_none());
+        let continues =
+            |row: &ChunkRow| row.is_damaged == is_damaged && position - row.position < CHUNK_BYTES;
+        let last = self.rows.last();
+        if !last.is_some_and(continues) {
+            // The offsets between damage and the next batch belong to the damage. The header of a
+            // compressed legacy message set has only its last offset.
+            let follows_damage = last.is_some_and(|row| row.is_damaged);
+            let exact = header.filter(|header| follows_damage && !header.is_legacy());
+            let first_offset = exact.map_or(self.next_offset, |header| header.base_offset);
+            let max_timestamp = NO_TIMESTAMP;
+            self.rows.push(ChunkRow { first_offset, position, max_timestamp, crc: 0, is_damaged });
+            self.row_crc = Crc32c::default();
+        }
+        let row = self.rows.last_mut().expect("one was just pushed");
+        self.row_crc.update(bytes);
+        self.crc.update(bytes);
+        row.crc = self.row_crc.value();
+        if let Some(header) = header {
+            row.max_timestamp = row.max_timestamp.max(header.max_timestamp);
+            self.next_offset = header.next_offset();
+        }
+        self.position += bytes.len() as u64;
+        while !bytes.is_empty() {
+            if self.part.is_empty() {
+                self.part.reserve_exact(self.left.min(PART_BYTES as u64) as usize);
+            }
+            let (taken, rest) = bytes.split_at(bytes.len().min(PART_BYTES - self.part.len()));
+            self.part.extend_from_slice(taken);
+            (bytes, self.left) = (rest, self.left - taken.len() as u64);
+            if self.part.len() == PART_BYTES {
+                self.emit_part()?;
+            }
+        }
+        Ok(())
+    }
+
+    fn emit_part(&mut self) -> io::Result<()> {
+        let part = std::mem::take(&mut self.part);
+        let is_taken = part.is_empty() || (self.emit)(part.into());
+        if is_taken { Ok(()) } else { Err(io::ErrorKind::BrokenPipe.into()) }
+    }
+}

@@ -1,0 +1,144 @@
+//! What the upload thread knows of one partition.
+
+use std::path::PathBuf;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use ringlog_kafka::stored::OFFSETS_TOPIC;
+
+use super::saved;
+use super::transfer::on_disk;
+use crate::format::remote::{Document, Manifest, PartitionPrefix, SavedManifest, UploadId};
+use crate::policy::tiering::TieringMode;
+use crate::protocol::stats::CopiedPartition;
+use crate::server::remote::status::PartitionStatus;
+use crate::server::remote::store::{StoreError, StoreErrorKind};
+use crate::shard::catalogue::{PartitionEntry, TopicEntry};
+use crate::shard::upload::LogView;
+
+/// A partition's names. They never change.
+pub(super) struct Identity {
+    pub topic: Arc<TopicEntry>,
+    pub entry: PartitionEntry,
+    pub prefix: PartitionPrefix,
+    /// Empty if the partition is offline.
+    pub dir: PathBuf,
+}
+
+impl Identity {
+    pub fn is_offsets_topic(&self) -> bool {
+        self.topic.name == OFFSETS_TOPIC
+    }
+
+    /// Group offsets are always copied, because a restore needs them.
+    pub fn mode(&self, of_topic: TieringMode) -> TieringMode {
+        if self.is_offsets_topic() { TieringMode::Copy } else { of_topic }
+    }
+
+    /// Saves a manifest in the partition's directory, or removes the saved one.
+    pub async fn save(&self, url: &str, manifest: Option<&Manifest>) -> Result<(), StoreError> {
+        let saved =
+            |manifest: &Manifest| SavedManifest { url: url.into(), manifest: manifest.clone() };
+        let (id, bytes) = (self.topic.id, manifest.map(|manifest| saved(manifest).render()));
+        on_disk(self.dir.clone(), move |dir| saved::replace(dir, id, bytes.as_deref())).await
+    }
+}
+
+/// The steps of a partition's cycle, in order.
+#[derive(Clone, Debug, Default)]
+pub(super) enum CopyPhase {
+    /// The committed manifest is yet to be saved and sent to the shard.
+    #[default]
+    Unsettled,
+    Idle,
+    Uploading,
+    /// The uploads are done, and this manifest awaits its commit. `None` drops the copy.
+    Staged(Option<Arc<Manifest>>),
+    /// The disk and the bucket disagree. Neither is changed until a restart.
+    Halted,
+}
+
+/// The part of a partition's state that changes.
+#[derive(Default)]
+pub(super) struct CopyProgress {
+    pub phase: CopyPhase,
+    /// The mode by the topic's settings. A view's mode may be newer.
+    pub mode: TieringMode,
+    pub committed: Option<Arc<Manifest>>,
+    /// The shard has had a committed manifest of this run, or there was none.
+    pub was_settled: bool,
+    /// The latest view; `None` if the log is not open or was not surveyed.
+    pub view: Option<Rc<LogView>>,
+    /// The ids of this cycle's uploads, which the sweep must spare.
+    pub uploads: Vec<UploadId>,
+    /// The log end offset at the last interval, until the copy has reached it.
+    pub due_end: Option<i64>,
+    pub is_throttled: bool,
+    pub error: Option<StoreError>,
+    pub failures: u32,
+    pub retry_at: Option<Instant>,
+}
+
+pub(super) struct Tracked {
+    pub id: Identity,
+    pub progress: std::cell::RefCell<CopyProgress>,
+}
+
+impl Tracked {
+    /// Records an error, and logs it unless it continues a series.
+    pub fn fail(&self, error: StoreError, tick: Duration) {
+        let mut progress = self.progress.borrow_mut();
+        if progress.error.as_ref().is_none_or(|last| last.kind != error.kind) {
+            tracing::warn!("{}-{} is not copied: {error}", self.id.topic.name, self.id.entry.index);
+        }
+        progress.retry_at = Some(Instant::now() + backoff(tick, progress.failures));
+        progress.failures = progress.failures.saturating_add(1);
+        progress.error = Some(error);
+    }
+
+    pub fn succeed(&self) {
+        let mut progress = self.progress.borrow_mut();
+        (progress.error, progress.failures, progress.retry_at) = (None, 0, None);
+    }
+
+    /// Returns `None` if the partition is not open, or is not copied and has no copy.
+    pub fn status(&self) -> Option<PartitionStatus> {
+        let progress = self.progress.borrow();
+        let view = progress.view.as_ref()?;
+        let (log, none) = (&view.state, Manifest::default());
+        let is_copied = self.id.mode(log.mode) == TieringMode::Copy;
+        let saved = view.manifest.as_deref().filter(|_| !progress.was_settled);
+        let copy = progress.committed.as_deref().or(saved);
+        let copy = copy.or((is_copied || progress.error.is_some()).then_some(&none))?;
+        let segments_end = copy.segments_end().unwrap_or(copy.log_start);
+        let tail_bytes: u64 = copy.tail.iter().map(|piece| piece.bytes).sum();
+        let uncopied = log.sealed.iter().filter(|segment| segment.end > segments_end);
+        let uncopied = uncopied.map(|segment| segment.bytes).sum::<u64>() + log.unsealed_bytes;
+        let row = CopiedPartition {
+            topic: "",
+            partition: self.id.entry.index,
+            log_start: log.log_start,
+            local_start: log.local_start,
+            segments_end,
+            copied_end: copy.end(),
+            end: log.staged_end,
+            remote_bytes: copy.segments.iter().map(|one| one.bytes).sum::<u64>() + tail_bytes,
+            pending_bytes: if is_copied { uncopied.saturating_sub(tail_bytes) } else { 0 },
+            lag_ms: if is_copied { view.lag.as_millis() as u64 } else { 0 },
+            error: "",
+        };
+        let error = progress.error.as_ref().map(ToString::to_string).unwrap_or_default();
+        Some(PartitionStatus { topic: Arc::clone(&self.id.topic), error, row })
+    }
+}
+
+/// The pause after a failure that follows `failures` others: from one tick up to sixteen.
+pub(super) fn backoff(tick: Duration, failures: u32) -> Duration {
+    tick * (1 << failures.min(4))
+}
+
+/// An error that only an operator can fix.
+pub(super) fn conflict(message: String) -> StoreError {
+    StoreError { kind: StoreErrorKind::Invalid, message }
+}

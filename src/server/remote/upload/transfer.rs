@@ -1,0 +1,178 @@
+//! Uploads one segment or one tail piece, within the limits on memory and rate.
+
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::future::try_join_all;
+use futures_util::stream::unfold;
+use tokio::sync::{Semaphore, mpsc};
+use tokio::task::spawn_blocking;
+use tokio::time::{Instant, sleep_until};
+
+use super::scan::{LogRange, ScannedRange, scan};
+use crate::format::name::{FileKind, file_name};
+use crate::format::remote::{
+    ChunkTable, Document, PartitionPrefix, RemoteSegment, TailPiece, UploadId,
+};
+use crate::log::LocalSegment;
+use crate::server::remote::store::{Store, StoreError, StoreErrorKind};
+use crate::tools::source;
+
+/// A larger upload holds a few parts in memory, so only some of them run at once.
+const SMALL_BYTES_MAX: u64 = 1 << 20;
+/// The size limit of an index or a snapshot.
+const SIDE_FILE_BYTES_MAX: u64 = 256 << 20;
+
+/// The two ends of a partition's uploads.
+#[derive(Clone, Copy)]
+pub(super) struct UploadRoute<'a> {
+    pub dir: &'a Path,
+    pub prefix: &'a PartitionPrefix,
+    pub is_direct: bool,
+}
+
+pub(super) struct Transfers {
+    store: Store,
+    large: Semaphore,
+    pacer: Pacer,
+}
+
+impl Transfers {
+    pub fn new(store: Store, large_max: usize, rate_bytes: Option<u64>) -> Transfers {
+        let pacer = Pacer { rate_bytes, free_at: Arc::new(Mutex::new(Instant::now())) };
+        Transfers { store, large: Semaphore::new(large_max), pacer }
+    }
+
+    pub async fn segment(
+        &self,
+        route: UploadRoute<'_>,
+        segment: &LocalSegment,
+        upload: UploadId,
+    ) -> Result<RemoteSegment, StoreError> {
+        let &LocalSegment { base, end, bytes, max_timestamp, .. } = segment;
+        let aborted = u32::try_from(segment.aborted).unwrap_or(u32::MAX);
+        let mut row = RemoteSegment {
+            upload,
+            base,
+            end,
+            bytes,
+            max_timestamp,
+            aborted,
+            ..Default::default()
+        };
+        let path = route.dir.join(file_name(base, FileKind::Log));
+        let range =
+            LogRange { path, bytes: 0..bytes, offsets: base..end, is_direct: route.is_direct };
+        let scanned = self.range(row.key(route.prefix, FileKind::Log), range).await?;
+        if let Some(damaged) = scanned.rows.iter().find(|row| row.is_damaged) {
+            let (dir, offset) = (route.dir.display(), damaged.first_offset);
+            tracing::warn!("{dir}: segment {base} is uploaded with damage at offset {offset}");
+        }
+        let read = |offset, kind| read_side_file(route.dir.join(file_name(offset, kind)));
+        let mut files = Vec::new();
+        // No read depends on the indexes, and recovery rebuilds empty ones.
+        for kind in [FileKind::OffsetIndex, FileKind::TimeIndex] {
+            files.push((row.key(route.prefix, kind), read(base, kind).await.unwrap_or_default()));
+        }
+        if aborted > 0 {
+            let kind = FileKind::TxnIndex;
+            files.push((row.key(route.prefix, kind), read(base, kind).await?));
+        }
+        if let Ok(snapshot) = read(end, FileKind::Snapshot).await {
+            row.has_snapshot = true;
+            files.push((row.key(route.prefix, FileKind::Snapshot), snapshot));
+        }
+        let table = ChunkTable { bytes, rows: scanned.rows };
+        files.push((route.prefix.chunks(upload), table.render().into()));
+        try_join_all(files.iter().map(|(key, bytes)| self.store.put(key, bytes.clone()))).await?;
+        Ok(RemoteSegment { modified_ms: scanned.modified_ms, ..row })
+    }
+
+    /// Returns the piece with its checksum.
+    pub async fn piece(
+        &self,
+        route: UploadRoute<'_>,
+        piece: TailPiece,
+    ) -> Result<TailPiece, StoreError> {
+        let range = LogRange {
+            path: route.dir.join(file_name(piece.segment_base, FileKind::Log)),
+            bytes: piece.position..piece.position + piece.bytes,
+            offsets: piece.base..piece.end,
+            is_direct: route.is_direct,
+        };
+        Ok(TailPiece { crc: self.range(piece.key(route.prefix), range).await?.crc, ..piece })
+    }
+
+    async fn range(&self, key: String, range: LogRange) -> Result<ScannedRange, StoreError> {
+        let is_large = range.bytes.end - range.bytes.start > SMALL_BYTES_MAX;
+        let _permit = if is_large { self.large.acquire().await.ok() } else { None };
+        let (to, parts) = mpsc::channel(1);
+        let path = range.path.clone();
+        let scanning = spawn_blocking(move || {
+            // Without the error, the store would complete a truncated object.
+            scan(&range, |part| to.blocking_send(Ok(part)).is_ok())
+                .inspect_err(|error| drop(to.blocking_send(Err(io::Error::from(error.kind())))))
+        });
+        let parts = unfold((parts, self.pacer.clone()), |(mut parts, pacer)| async move {
+            let part: io::Result<Bytes> = parts.recv().await?;
+            pacer.wait(part.as_ref().map_or(0, Bytes::len)).await;
+            Some((part, (parts, pacer)))
+        });
+        let put = self.store.put_parts(&key, Box::pin(parts)).await;
+        match (scanning.await.unwrap_or_else(|panic| Err(panic.into())), put) {
+            (Err(error), Err(put)) if error.kind() == io::ErrorKind::BrokenPipe => Err(put),
+            (Err(error), _) => Err(local_error(&path, &error)),
+            (Ok(scanned), put) => put.map(|()| scanned),
+        }
+    }
+}
+
+/// Spaces parts so that all uploads together keep to `--remote-rate`.
+#[derive(Clone)]
+struct Pacer {
+    rate_bytes: Option<u64>,
+    free_at: Arc<Mutex<Instant>>,
+}
+
+impl Pacer {
+    async fn wait(&self, bytes: usize) {
+        let Some(rate) = self.rate_bytes.filter(|rate| *rate > 0) else { return };
+        let turn = {
+            let mut free_at = self.free_at.lock().unwrap_or_else(PoisonError::into_inner);
+            let turn = Instant::now().max(*free_at);
+            *free_at = turn + Duration::from_secs_f64(bytes as f64 / rate as f64);
+            turn
+        };
+        sleep_until(turn).await;
+    }
+}
+
+async fn read_side_file(path: PathBuf) -> Result<Bytes, StoreError> {
+    on_disk(path, |path| {
+        let file = source::open(path)?;
+        if file.metadata()?.len() > SIDE_FILE_BYTES_MAX {
+            return Err(io::ErrorKind::FileTooLarge.into());
+        }
+        let mut bytes = Vec::new();
+        file.take(SIDE_FILE_BYTES_MAX).read_to_end(&mut bytes)?;
+        Ok(bytes.into())
+    })
+    .await
+}
+
+/// Runs blocking work on a file, off the upload thread.
+pub(super) async fn on_disk<T: Send + 'static>(
+    path: PathBuf,
+    work: impl FnOnce(&Path) -> io::Result<T> + Send + 'static,
+) -> Result<T, StoreError> {
+    let named = path.clone();
+    let done = spawn_blocking(move || work(&path)).await;
+    done.unwrap_or_else(|panic| Err(panic.into())).map_err(|error| local_error(&named, &error))
+}
+
+fn local_error(path: &Path, error: &io::Error) -> StoreError {
+    StoreError { kind: StoreErrorKind::Local, message: format!("{}: {error}", path.display()) }
+}
