@@ -75,6 +75,8 @@ impl Common {
 pub struct Partition {
     common: Common,
     leader_epoch: i32,
+    /// The base offset of the segment that was active when the log was opened.
+    active_at_open: Offset,
     segments: Segments,
     producers: Producers,
     /// `None` if the shard has no journal for this log.
@@ -129,6 +131,7 @@ impl Partition {
         let open_transaction = producers.first_unstable(None).and_then(Offset::new);
         let mut partition = Partition {
             leader_epoch: found.leader_epoch,
+            active_at_open: active.base(),
             journal: None,
             tail: JournalTail::new(end.end),
             write: if config.direct {

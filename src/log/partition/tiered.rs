@@ -31,7 +31,8 @@ pub struct LocalSegment {
 pub struct CopyState {
     pub mode: TieringMode,
     pub is_compacted: bool,
-    /// The cleaner is replacing segments, so the files may not match `sealed`. Copy none of them.
+    /// The cleaner is replacing segments, or their indexes are being rewritten after a crash. The
+    /// files may not match `sealed`, so none may be copied now.
     pub is_swapping: bool,
     pub log_start: i64,
     /// The records from `log_start` up to this offset are only in the store.
@@ -107,16 +108,19 @@ impl Partition {
     #[doc(hidden)]
     pub fn to_copy(&self) -> CopyState {
         let start = self.log_start();
-        let pairs = self.segments.iter().zip(self.segments.iter().skip(1));
-        let sealed = pairs
-            .take_while(|(segment, _)| segment.phase() == Phase::Sealed)
+        let pairs = || self.segments.iter().zip(self.segments.iter().skip(1));
+        let count = pairs().take_while(|(segment, next)| self.is_final(segment, next)).count();
+        let sealed = pairs()
+            .take(count)
             .filter(|(_, next)| next.base() > start)
             .map(|(one, next)| part_of(one, Mark { end: next.base(), ..one.progress().staged() }));
-        let tail = self.segments.live().next().expect("the active segment is live");
+        let is_resealing = self.segments.iter().take(count).any(|it| it.phase() != Phase::Sealed);
+        let unsealed = || self.segments.iter().skip(count);
+        let tail = unsealed().next().expect("the last segment is never final");
         CopyState {
             mode: self.common.config.tiering.mode,
             is_compacted: self.common.config.compacted,
-            is_swapping: self.is_held || self.has_temp_names,
+            is_swapping: self.is_held || self.has_temp_names || is_resealing,
             log_start: start.get(),
             local_start: self.local_start().get(),
             epochs: self.retention.epochs().to_vec(),
@@ -124,9 +128,18 @@ impl Partition {
             // Bytes that are durable in the journal may not be in the file yet.
             tail: part_of(tail, tail.progress().durable().min(tail.progress().written())),
             staged_end: self.staged_end().get(),
-            unsealed_bytes: self.segments.live().map(|one| one.progress().staged().pos).sum(),
+            unsealed_bytes: unsealed().map(|one| one.progress().staged().pos).sum(),
             uncopied_since: self.uncopied_since(),
         }
+    }
+
+    /// Returns true if `segment` may be offered as sealed. It must then be offered after every
+    /// restart too: the uploader drops the copy of a segment that is not, and the log could evict
+    /// by that copy meanwhile. So its successor must survive a crash, and a segment that recovery
+    /// has scanned counts before it is sealed again.
+    fn is_final(&self, segment: &Segment, next: &Segment) -> bool {
+        let is_followed = next.phase() == Phase::Sealed || next.file().is_name_durable();
+        next.base() <= self.active_at_open || (segment.phase() == Phase::Sealed && is_followed)
     }
 }
 

@@ -220,6 +220,23 @@ fn a_power_cut_at_any_step_leaves_no_hole() {
     }
 }
 
+/// The uploader drops the copies of segments that the log does not offer.
+#[test]
+fn a_segment_that_was_offered_is_offered_after_every_crash() {
+    for steps in 0..40 {
+        let world = world(steps);
+        let mut driver = Driver::fresh(&world, config());
+        fill(&mut driver, 6);
+        world.cut_after(steps);
+        driver.log.roll(driver.io.wall_ms()).unwrap();
+        _ = driver.rest();
+        let before = driver.log.to_copy().sealed;
+        let after = crash(driver, config()).log.to_copy();
+        assert!(after.sealed.starts_with(&before), "after {steps} steps: {after:?}");
+        assert!(after.is_swapping, "their indexes are not written yet");
+    }
+}
+
 #[test]
 fn nothing_is_evicted_without_proof_of_ownership() {
     let world = world(7);
