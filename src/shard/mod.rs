@@ -60,7 +60,8 @@ use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
 use crate::io::op::OpenHow;
 use crate::io::{FileId, Io};
-use crate::types::Micros;
+use crate::log::Partition;
+use crate::types::{Handle, Micros};
 use catalogue::Catalogue;
 use connections::Connections;
 use connections::receive_buffer::CHUNK_BYTES_MIN;
@@ -203,6 +204,16 @@ impl<I: Io> Shard<I> {
         let files_max = (self.config.files_max / 8).clamp(1, CHUNK_FILES_MAX);
         self.config.files_max -= files_max;
         self.fetches.use_downloads(link, files_max);
+    }
+
+    /// Runs `work` on an open log. A simulation takes the uploader's place with it.
+    #[doc(hidden)]
+    pub fn simulate_on_log<R>(
+        &mut self,
+        handle: Handle,
+        work: impl FnOnce(&mut Partition) -> R,
+    ) -> Option<R> {
+        self.partitions.with(handle, |partition| work(partition.log()))
     }
 
     /// Chooses the send path by a fixed rule, without trials.

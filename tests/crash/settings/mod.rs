@@ -3,10 +3,12 @@
 //!
 //! The control thread, a shard and the cleaner are the real ones, on the simulated machine
 //! (`process`). `model` says which records must still be there, and `values` has the settings to
-//! choose from. `RINGLOG_SEED=n` replays one seed, and `RINGLOG_SEEDS=n` runs n of them.
+//! choose from. `tiering` adds an object store. `RINGLOG_SEED=n` replays one seed, and
+//! `RINGLOG_SEEDS=n` runs n of them.
 
 mod model;
 pub mod process;
+mod tiering;
 mod values;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -23,6 +25,7 @@ use ringlog::types::{AckLevel, Micros};
 use crate::support::log_capture::warnings;
 use model::{Model, Record};
 use process::{Crashed, DATA_DIR, Process};
+use tiering::Uploader;
 
 /// Processes that one seed starts and stops.
 const PROCESSES: usize = 8;
@@ -45,19 +48,30 @@ struct Coverage {
     crashes_in_a_pass: u32,
     /// Starts of a log with offset gaps whose topic is not compacted any more.
     starts_once_compacted: u32,
+    starts_with_evicted: u32,
+    alterations_with_evicted: u32,
 }
 
 struct Simulation<'a> {
     world: World,
     prng: Prng,
     model: Model,
+    has_store: bool,
+    uploader: Uploader,
     coverage: &'a mut Coverage,
 }
 
 impl Simulation<'_> {
+    fn new(seed: u64, has_store: bool, coverage: &mut Coverage) -> Simulation<'_> {
+        let (world, prng) = (World::new(seed), Prng::new(seed ^ 0x5e77));
+        Process::create_topic(&world, if has_store { &values::TIERED } else { &[] });
+        let (model, uploader) = Default::default();
+        Simulation { world, prng, model, has_store, uploader, coverage }
+    }
+
     /// Starts a process on the files that are there, and checks what it serves.
     fn start(&mut self, last_stop: Stop) -> Process {
-        let (process, lines) = warnings(|| Process::start(&self.world));
+        let (process, lines) = warnings(|| Process::start_with(&self.world, self.has_store));
         let mut process = process.expect("no crash is planned");
         let is_expected = |line: &&String| {
             let is_repair = line.contains(" cut ") || line.contains("finished a compaction");
@@ -66,11 +80,13 @@ impl Simulation<'_> {
         let alarms: Vec<_> = lines.iter().filter(|line| !is_expected(line)).collect();
         assert!(alarms.is_empty(), "false alarms after {last_stop:?}: {alarms:#?}");
         self.model.set_settings(process.settings(), self.now_ms());
-        let read = process.read_all(&mut self.model).expect("no crash is planned");
+        let read = process.read_all(&mut self.model, &self.uploader.store).unwrap();
         self.model.recover(&read, last_stop == Stop::PowerCut);
         self.model.check(&read, self.now_ms());
         let has_gaps = (read.records.len() as i64) < read.end - read.start;
         self.coverage.starts_once_compacted += u32::from(has_gaps && !self.model.is_compacted());
+        self.coverage.starts_with_evicted += u32::from(has_evicted(&mut process));
+        self.uploader.restart();
         process
     }
 
@@ -112,6 +128,9 @@ impl Simulation<'_> {
 
     /// Performs one random client action, or advances the clock.
     fn act(&mut self, process: &mut Process) -> Result<(), Crashed> {
+        if self.has_store && self.prng.below(2) == 0 {
+            (0..=self.prng.below(4)).try_for_each(|_| self.upload(process))?;
+        }
         let model = &mut self.model;
         match self.prng.below(24) {
             0..=3 => self.alter(process),
@@ -124,7 +143,7 @@ impl Simulation<'_> {
             }
             11 => {
                 process.drain(model)?;
-                let read = process.read_all(model)?;
+                let read = process.read_all(model, &self.uploader.store)?;
                 self.model.check(&read, self.now_ms());
                 Ok(())
             }
@@ -133,8 +152,14 @@ impl Simulation<'_> {
     }
 
     fn alter(&mut self, process: &mut Process) -> Result<(), Crashed> {
-        let changes = values::random_changes(&mut self.prng);
-        process.alter(&mut self.model, &changes)
+        let choose =
+            if self.has_store { values::random_tiering_changes } else { values::random_changes };
+        self.coverage.alterations_with_evicted += u32::from(has_evicted(process));
+        process.alter(&mut self.model, &choose(&mut self.prng))
+    }
+
+    fn upload(&mut self, process: &mut Process) -> Result<(), Crashed> {
+        self.uploader.step(&self.world, process, &mut self.model)
     }
 
     fn append(&mut self, process: &mut Process) -> Result<(), Crashed> {
@@ -188,6 +213,10 @@ impl Simulation<'_> {
     }
 }
 
+fn has_evicted(process: &mut Process) -> bool {
+    process.with_log(|log| !log.remote_segments().is_empty())
+}
+
 #[derive(Default)]
 struct Findings(Vec<Finding>);
 
@@ -230,11 +259,8 @@ fn verify(world: &World, stop: Stop) {
     assert!(findings.0.is_empty(), "false alarms after {stop:?}: {:?} in {files:?}", findings.0);
 }
 
-fn simulate(seed: u64, coverage: &mut Coverage) {
-    let world = World::new(seed);
-    Process::create_topic(&world);
-    let mut simulation =
-        Simulation { world, prng: Prng::new(seed ^ 0x5e77), model: Model::default(), coverage };
+fn simulate(seed: u64, has_store: bool, coverage: &mut Coverage) {
+    let mut simulation = Simulation::new(seed, has_store, coverage);
     let mut stop = Stop::Clean;
     for _ in 0..PROCESSES {
         let process = simulation.start(stop);
@@ -243,20 +269,31 @@ fn simulate(seed: u64, coverage: &mut Coverage) {
     simulation.start(stop);
 }
 
-#[test]
-fn no_change_of_settings_loses_a_record_that_had_to_stay() {
+/// Simulates `seeds` seeds, or those that the environment names. Returns their number and their
+/// coverage, unless it names a single one.
+fn sweep(has_store: bool, seeds: u64) -> Option<(u64, Coverage)> {
     let number = |name| std::env::var(name).ok().map(|text| text.parse::<u64>().expect(name));
     let mut coverage = Coverage::default();
     let (first, count) = match (number("RINGLOG_SEED"), number("RINGLOG_SEEDS")) {
-        (Some(seed), None) => return simulate(seed, &mut coverage),
-        (first, count) => (first.unwrap_or(0), count.unwrap_or(40)),
+        (Some(seed), None) => {
+            simulate(seed, has_store, &mut coverage);
+            return None;
+        }
+        (first, count) => (first.unwrap_or(0), count.unwrap_or(seeds)),
     };
-    let fails =
-        |seed: &u64| catch_unwind(AssertUnwindSafe(|| simulate(*seed, &mut coverage))).is_err();
+    let fails = |seed: &u64| {
+        catch_unwind(AssertUnwindSafe(|| simulate(*seed, has_store, &mut coverage))).is_err()
+    };
     let failed: Vec<u64> = (first..first + count).filter(fails).collect();
     assert_eq!(failed, [0; 0], "these seeds fail");
     println!("{coverage:?}");
-    let Coverage { alterations_in_a_pass, crashes_in_a_pass, starts_once_compacted } = coverage;
+    Some((count, coverage))
+}
+
+#[test]
+fn no_change_of_settings_loses_a_record_that_had_to_stay() {
+    let Some((count, coverage)) = sweep(false, 40) else { return };
+    let Coverage { alterations_in_a_pass, crashes_in_a_pass, starts_once_compacted, .. } = coverage;
     let rarest = alterations_in_a_pass.min(crashes_in_a_pass).min(starts_once_compacted);
     assert!(u64::from(rarest) >= count / 8, "these runs test little");
 }
@@ -265,17 +302,15 @@ fn no_change_of_settings_loses_a_record_that_had_to_stay() {
 #[test]
 fn a_half_removed_segment_of_an_interrupted_pass_raises_no_alarm() {
     for seed in [68, 306] {
-        simulate(seed, &mut Coverage::default());
+        simulate(seed, false, &mut Coverage::default());
     }
 }
 
 /// A topic with many partitions fills a shard's mailbox with its alteration.
 #[test]
 fn an_append_after_an_acked_alteration_meets_the_new_settings() {
-    let (world, coverage) = (World::new(0), &mut Coverage::default());
-    Process::create_topic(&world);
-    let mut simulation =
-        Simulation { world, prng: Prng::new(0), model: Model::default(), coverage };
+    let coverage = &mut Coverage::default();
+    let mut simulation = Simulation::new(0, false, coverage);
     let mut process = simulation.start(Stop::Clean);
     process.alter(&mut simulation.model, &[("cleanup.policy", None)]).unwrap();
     (0..500).for_each(|_| assert!(process.try_alter(&[("flush.policy", Some("os"))])));
@@ -287,7 +322,7 @@ fn an_append_after_an_acked_alteration_meets_the_new_settings() {
 #[test]
 fn the_model_test_alters_every_topic_setting() {
     let world = World::new(0);
-    Process::create_topic(&world);
+    Process::create_topic(&world, &[]);
     let mut process = Process::start(&world).unwrap();
     let names: Vec<String> = process.settings().into_keys().collect();
     let altered: Vec<&str> = values::VALUES.iter().map(|(name, _)| *name).collect();

@@ -71,6 +71,8 @@ pub struct Model {
     start_min: i64,
     start_max: i64,
     round_began_ms: i64,
+    /// The greatest end offset of a segment that was copied to the object store.
+    copied_end: i64,
 }
 
 fn number(settings: &Settings, name: &str) -> i64 {
@@ -113,6 +115,10 @@ impl Model {
     pub fn exchange_asked(&mut self, offsets: Range<i64>, active_base: i64, now_ms: i64) {
         let round_began_ms = self.round_began_ms;
         self.permit(Permission::Exchange { offsets, active_base, round_began_ms }, now_ms);
+    }
+
+    pub fn copied(&mut self, end: Option<i64>) {
+        self.copied_end = self.copied_end.max(end.unwrap_or(0));
     }
 
     pub fn deletion_asked(&mut self, before: i64) {
@@ -200,13 +206,19 @@ impl Model {
     }
 
     fn apply(&mut self, permission: Permission, settings: &Settings, now_ms: i64) {
+        let is = |name, value: &str| settings.get(name).is_some_and(|set| set == value);
+        if is("remote.storage.enable", "false") && is("remote.log.delete.on.disable", "true") {
+            self.start_max = self.start_max.max(self.copied_end);
+        }
         match permission {
             Permission::Exchange { offsets, active_base, round_began_ms }
                 if cleans_by(settings, "compact") =>
             {
                 let old_ms = now_ms - number(settings, "min.compaction.lag.ms");
                 let horizon_ms = round_began_ms + number(settings, "delete.retention.ms");
-                let closed = &mut self.log[..active_base as usize];
+                // A crash may have lost the end of a rolled segment that was not sealed yet.
+                let closed_end = active_base.min(self.end());
+                let closed = &mut self.log[..closed_end as usize];
                 for offset in offsets.start as usize..offsets.end as usize {
                     let (entry, later) = closed[offset..].split_first_mut().unwrap();
                     let Record { key, value_len, time_ms, .. } = entry.record;

@@ -15,6 +15,7 @@ use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
 use ringlog::io::op::Waker;
 use ringlog::io::sim::{SimIo, SimSocket, World};
+use ringlog::log::Partition;
 use ringlog::protocol::api::{Api, Message, Request, ResponseHeader, encode_request};
 use ringlog::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
 use ringlog::protocol::frame::{Frame, PREFIX, Scan, scan_response};
@@ -30,9 +31,10 @@ use ringlog::types::{AckLevel, Handle, Micros, ShardId};
 
 use super::model::{Contents, Model, Record, Settings};
 use super::values::Change;
+use crate::support::model_store::{ModelStore, STORE_URL};
 
 pub const DATA_DIR: &str = "/data";
-const LOG_DIR: &str = "/data/t-0";
+pub const LOG_DIR: &str = "/data/t-0";
 /// Marks the requests that the test gives to the control thread directly.
 const TEST: Waiter = Waiter(u64::MAX);
 /// Simulated time of one step.
@@ -100,9 +102,23 @@ pub fn shard_config() -> ShardConfig {
     }
 }
 
+/// Recovers the control thread's state. No thread is started, so nothing contacts a store.
+fn control(mut io: SimIo, has_store: bool, shard: ShardBox) -> Result<Control<SimIo>, String> {
+    let mut b = BlockingFs::new(&mut io, Pool::new(16 << 20));
+    let (homes, topics) = DataDirs::open(&mut b, &[DATA_DIR.into()], &mut |_| Ok(None)).unwrap();
+    let flags = Flags {
+        data_dir: Some(vec![DATA_DIR.into()]),
+        remote: has_store.then(|| STORE_URL.into()),
+        remote_endpoint: has_store.then(|| "http://127.0.0.1:1".into()),
+        ..Flags::default()
+    };
+    let config = ServerConfig::resolve(flags, &[0]).unwrap();
+    Control::new(io, config, homes, topics, vec![shard]).map_err(|error| error.to_string())
+}
+
 impl Process {
-    /// Leaves a data directory with the topic "t", after a clean stop.
-    pub fn create_topic(world: &World) {
+    /// Leaves a data directory with the topic "t", after these changes and a clean stop.
+    pub fn create_topic(world: &World, changes: &[Change]) {
         let (mut process, model) = (Process::start(world).unwrap(), &mut Model::default());
         let configs = vec![
             ("cleanup.policy", "compact"),
@@ -112,23 +128,29 @@ impl Process {
         ];
         process.ask_control(&CreateRequest { name: "t", partitions: 1, configs });
         process.run_until(model, |process, _| process.reply.is_some()).unwrap();
+        assert!(changes.is_empty() || process.try_alter(changes));
         process.stop(model);
         world.kill();
     }
 
     pub fn start(world: &World) -> Result<Process, Crashed> {
-        let (mut io, mut shard_io) = (world.engine(), world.engine());
-        let mut b = BlockingFs::new(&mut io, Pool::new(16 << 20));
-        let (homes, topics) =
-            DataDirs::open(&mut b, &[DATA_DIR.into()], &mut |_| Ok(None)).unwrap();
-        let flags = Flags { data_dir: Some(vec![DATA_DIR.into()]), ..Flags::default() };
+        Process::start_with(world, false)
+    }
+
+    /// The reason why a server without `--remote` does not start, if there is one.
+    pub fn refusal_without_store(world: &World) -> Option<String> {
+        let (to_shard, _inbox) = ShardBox::new(world.engine().waker());
+        control(world.engine(), false, to_shard).err()
+    }
+
+    pub fn start_with(world: &World, has_store: bool) -> Result<Process, Crashed> {
+        let (io, mut shard_io) = (world.engine(), world.engine());
         let (listener, address) = shard_io.listen("127.0.0.1:0".parse().unwrap()).unwrap();
         let waker = shard_io.waker();
         let (intercepted, for_shard) = ShardBox::new(waker.clone());
         let (to_shard, inbox) = ShardBox::new(waker.clone());
         let (to_control, for_control) = sync_channel(1024);
-        let config = ServerConfig::resolve(flags, &[0]).unwrap();
-        let control = Control::new(io, config, homes, topics, vec![intercepted]).unwrap();
+        let control = control(io, has_store, intercepted).unwrap();
         let (pool, control_box) = (Pool::new(64 << 20), ControlBox::new(to_control.clone()));
         let mut shard = Shard::new(shard_io, pool, shard_config(), listener, inbox, control_box);
         // The processes of a seed differ: with write-behind, with write-through, without a journal.
@@ -160,6 +182,10 @@ impl Process {
         self.drain(model).unwrap();
         self.control.handle(FromShard::StopAsked);
         self.run_until(model, |process, _| process.control.phase() == Phase::Ended).unwrap();
+    }
+
+    pub fn with_log<R>(&mut self, work: impl FnOnce(&mut Partition) -> R) -> R {
+        self.shard.as_mut().unwrap().simulate_on_log(self.handle, work).expect("the log is open")
     }
 
     pub fn to_control(&self) -> SyncSender<FromShard> {
@@ -344,11 +370,15 @@ impl Process {
         Ok(())
     }
 
-    /// Reads as a consumer that starts at offset 0, up to the high watermark.
-    pub fn read_all(&mut self, model: &mut Model) -> Result<Contents, Crashed> {
+    /// Reads as a consumer that starts at offset 0, up to the high watermark. Evicted segments come
+    /// straight from `store`.
+    pub fn read_all(&mut self, model: &mut Model, store: &ModelStore) -> Result<Contents, Crashed> {
         let (mut contents, mut offset) = (Contents::default(), 0);
-        let mut unpacker = Unpacker::new(1 << 20);
         loop {
+            let (evicted, local_start) =
+                self.with_log(|log| (store.read(log.remote_segments()), log.local_start().get()));
+            add_records(&evicted, &mut contents);
+            offset = offset.max(local_start);
             let parts =
                 [FetchPart { handle: self.handle, offset, last_epoch: -1, max_bytes: 9000 }];
             let (isolation, parts) = (Isolation::ReadUncommitted, Parts::List(&parts));
@@ -357,8 +387,7 @@ impl Process {
             let response = self.call(model, &request)?;
             let part = FetchResponse::parse(&response.body).unwrap().parts[0];
             (contents.start, contents.end) = (part.head.start, part.head.high_watermark);
-            if offset < contents.start {
-                offset = contents.start;
+            if offset < self.with_log(|log| log.local_start().get()) {
                 continue;
             }
             assert_eq!(part.head.error, 0, "{}", String::from_utf8_lossy(part.bytes));
@@ -366,23 +395,30 @@ impl Process {
                 contents.records = contents.records.split_off(&contents.start);
                 return Ok(contents);
             }
-            assert!(!part.bytes.is_empty(), "a consumer is stuck at offset {offset}");
-            for batch in scan(part.bytes) {
-                assert!(batch.crc_ok());
-                let mut records = unpacker.open(&batch).unwrap();
-                while let Some(unpacked) = records.next() {
-                    let mut record = unpacked.unwrap().record;
-                    let id = record.headers.next().unwrap().value.unwrap();
-                    let read = Record {
-                        id: u64::from_be_bytes(id.try_into().unwrap()),
-                        key: record.key.map(|key| key[0]),
-                        value_len: record.value.map(<[u8]>::len),
-                        time_ms: record.timestamp,
-                    };
-                    contents.records.insert(record.offset, read);
-                }
-                offset = batch.header.next_offset();
-            }
+            let next = add_records(part.bytes, &mut contents);
+            offset = next.unwrap_or_else(|| panic!("a consumer is stuck at offset {offset}"));
         }
     }
+}
+
+/// Adds the records of these batches, and returns the offset after the last one.
+fn add_records(batches: &[u8], contents: &mut Contents) -> Option<i64> {
+    let (mut unpacker, mut next) = (Unpacker::new(1 << 20), None);
+    for batch in scan(batches) {
+        assert!(batch.crc_ok());
+        let mut records = unpacker.open(&batch).unwrap();
+        while let Some(unpacked) = records.next() {
+            let mut record = unpacked.unwrap().record;
+            let id = record.headers.next().unwrap().value.unwrap();
+            let read = Record {
+                id: u64::from_be_bytes(id.try_into().unwrap()),
+                key: record.key.map(|key| key[0]),
+                value_len: record.value.map(<[u8]>::len),
+                time_ms: record.timestamp,
+            };
+            contents.records.insert(record.offset, read);
+        }
+        next = Some(batch.header.next_offset());
+    }
+    next
 }

@@ -77,3 +77,23 @@ pub fn random_changes(prng: &mut Prng) -> Vec<Change> {
     }
     changes
 }
+
+/// The settings with which a tiered topic begins, and to which it often returns.
+pub const TIERED: [Change; 5] = [
+    ("cleanup.policy", Some("delete")),
+    ("local.retention.bytes", Some("1")),
+    ("remote.log.copy.disable", None),
+    ("remote.storage.enable", Some("true")),
+    ("retention.bytes", None),
+];
+
+/// Chooses one alteration of a tiered topic.
+pub fn random_tiering_changes(prng: &mut Prng) -> Vec<Change> {
+    let off = ("remote.storage.enable", Some("false"));
+    match prng.below(10) {
+        0..=2 => TIERED.to_vec(),
+        3 => vec![off, ("remote.log.delete.on.disable", Some("true"))],
+        4 => vec![("cleanup.policy", Some("compact"))],
+        _ => random_changes(prng),
+    }
+}
