@@ -511,6 +511,7 @@ impl<I: Io> Recovery<'_, '_, I> {
             Some(empty) => empty.base,
             None => self.segments.back().map_or(start, after),
         };
+        self.close_last()?;
         let path = path_of(self.dir, base, FileKind::Log);
         let exclusive = reused.is_none();
         let how = OpenHow { write: true, create: true, exclusive, ..OpenHow::default() };
