@@ -101,6 +101,13 @@ async fn take_over(
     let accepted = Committer::unfinished_restore(dir).map_err(|error| error.to_string())?;
     let read_root = async || {
         let root: Root = store.get_document(ROOT_KEY).await.map_err(|e| no_root(store, &e))?;
+        if root.cluster_id.is_empty() {
+            let url = store.url();
+            return Err(format!(
+                "{url} has nothing to restore: a server has claimed it, but committed no topics. \
+                 If that server is gone, delete {url}/{ROOT_KEY} to use the prefix again"
+            ));
+        }
         if !options.force && !accepted.contains(&root.commit) {
             require_silent_owner(store, &root)?;
         }
