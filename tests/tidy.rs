@@ -242,6 +242,7 @@ const METHODS_STAND_IN: &[(&str, &str, &[&str])] = &[
             "src/log/partition/close.rs",
             "src/log/partition/compacted.rs",
             "src/log/partition/journaled.rs",
+            "src/log/partition/tiered.rs",
         ],
     ),
     (
