@@ -103,9 +103,9 @@ impl Listing {
 
     /// The segments that are only in the object store, given the checkpointed log start offset.
     pub(crate) fn evicted(&self, log_start: Option<i64>) -> &[RemoteSegment] {
-        let Some(Ok(SavedManifest { manifest, .. })) = &self.remote else { return &[] };
+        let Some(Ok(saved)) = &self.remote else { return &[] };
         let first_local = self.log_bases().first().copied().unwrap_or(i64::MAX);
-        manifest.segments_between(log_start.unwrap_or(0).max(manifest.log_start), first_local)
+        saved.manifest.segments_between(saved.log_start(log_start), first_local)
     }
 
     fn put(&mut self, name: &str, metadata: &fs::Metadata) {

@@ -75,7 +75,7 @@ impl ModelStore {
         let mut b = BlockingFs::new(&mut io, Pool::new(1 << 20));
         match &self.committed {
             Some(manifest) => {
-                let saved = SavedManifest { url: STORE_URL.into(), manifest: (**manifest).clone() };
+                let saved = SavedManifest::new(STORE_URL, manifest);
                 b.replace_file(&path, &saved.render())
             }
             None if world.read_file(&path).is_none() => b.sync_dir(dir),

@@ -65,6 +65,22 @@ pub struct SavedManifest {
     /// The value of `--remote`: `s3://BUCKET/PREFIX`.
     pub url: String,
     pub manifest: Manifest,
+    /// The log start offset of a run that lacked this file, and so knew only the local segments.
+    /// That run checkpoints it, although the evicted records were never deleted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub false_start: Option<i64>,
+}
+
+impl SavedManifest {
+    pub fn new(url: &str, manifest: &Manifest) -> SavedManifest {
+        SavedManifest { url: url.into(), manifest: manifest.clone(), false_start: None }
+    }
+
+    /// The log start offset, given the checkpointed one.
+    pub fn log_start(&self, checkpointed: Option<i64>) -> i64 {
+        let checkpointed = checkpointed.filter(|_| checkpointed != self.false_start);
+        checkpointed.unwrap_or(0).max(self.manifest.log_start)
+    }
 }
 
 impl RemoteSegment {

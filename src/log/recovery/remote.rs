@@ -30,8 +30,9 @@ pub(crate) fn store_with_evicted<I: Io>(
     dir: &Path,
     log_start: Option<Offset>,
 ) -> Result<Option<String>, OpenError> {
-    let Some(SavedManifest { url, manifest }) = read(b, dir)? else { return Ok(None) };
-    let start = log_start.map_or(0, Offset::get).max(manifest.log_start);
+    let Some(saved) = read(b, dir)? else { return Ok(None) };
+    let start = saved.log_start(log_start.map(Offset::get));
+    let SavedManifest { url, manifest, .. } = saved;
     let Some(oldest) = manifest.segments_between(start, i64::MAX).first() else { return Ok(None) };
     let entries = b.list(dir).map_err(OpenError::io("listing", dir))?;
     let files = entries.iter().filter_map(|entry| SegmentFile::parse(&entry.name));
@@ -54,10 +55,11 @@ impl SavedRemote {
         params: &OpenParams,
         listing: &mut DirListing,
     ) -> Result<(SavedRemote, OpenParams), OpenError> {
-        let Some(SavedManifest { manifest, .. }) = read(b, dir)? else {
+        let Some(saved) = read(b, dir)? else {
             return Ok((SavedRemote(None), params.clone()));
         };
-        let start = offset(manifest.log_start).max(params.log_start.unwrap_or_default());
+        let start = offset(saved.log_start(params.log_start.map(Offset::get)));
+        let manifest = saved.manifest;
         let first_local = listing.logs.first().map_or(i64::MAX, |log| log.base.get());
         let evicted = manifest.segments_between(start.get(), first_local);
         listing.orphans.retain(|(base, kind)| {

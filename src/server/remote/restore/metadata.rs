@@ -42,7 +42,7 @@ pub(super) fn write(
             let log_dir = dir.join(dir_name(&topic.name, partition));
             write_partition(&log_dir, topic, manifest, epoch)?;
             if let Some(manifest) = manifest {
-                let saved = SavedManifest { url: url.into(), manifest: manifest.clone() };
+                let saved = SavedManifest::new(url, manifest);
                 write_file(&log_dir.join(SAVED_MANIFEST_FILE), saved.render())?;
                 let row = |offset| OffsetRow { topic: topic.name.clone(), partition, offset };
                 starts.push(row(manifest.log_start));

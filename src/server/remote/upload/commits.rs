@@ -11,7 +11,7 @@ use futures_util::stream::iter;
 use super::plan::first_local;
 use super::shared::{UploadContext, state_of};
 use super::tracked::{CopyPhase, Tracked, backoff, conflict};
-use crate::format::remote::{Manifest, SAVED_MANIFEST_FILE};
+use crate::format::remote::{Manifest, SAVED_MANIFEST_FILE, SavedManifest};
 use crate::policy::tiering::TieringMode;
 use crate::server::remote::commit::{CommitError, Committer};
 use crate::server::remote::status::RemoteState;
@@ -178,13 +178,17 @@ async fn settle(
     } else {
         // A partition that is offline keeps its copy as it is.
         let Some(view) = cx.link.view(&id.entry).await else { return Ok(()) };
-        let checked = check_first(&view, committed.as_deref());
-        if view.manifest != committed && (checked.is_ok() || view.manifest.is_none()) {
-            id.save(&cx.url, committed.as_deref()).await?;
-        }
-        if let Err(why) = checked {
+        if let Err(why) = check_first(&view, committed.as_deref()) {
+            if let (None, Some(copy)) = (&view.manifest, &committed) {
+                let (saved, false_start) =
+                    (SavedManifest::new(&cx.url, copy), Some(view.state.log_start));
+                id.replace_saved(Some(SavedManifest { false_start, ..saved })).await?;
+            }
             partition.progress.borrow_mut().phase = CopyPhase::Halted;
             return Err(conflict(why));
+        }
+        if view.manifest != committed {
+            id.save(&cx.url, committed.as_deref()).await?;
         }
     }
     if let Some(manifest) = &committed {
@@ -214,6 +218,14 @@ fn check_first(view: &LogView, committed: Option<&Manifest>) -> Result<(), Strin
             "{SAVED_MANIFEST_FILE} was missing, and is restored from the bucket: restart the \
              server to serve the records before offset {}",
             log.log_start
+        ));
+    }
+    let segments_end = committed.and_then(Manifest::segments_end).unwrap_or(0);
+    if is_lost && log.staged_end < segments_end {
+        return Err(format!(
+            "the log ends at offset {}, but its copy at {segments_end}: stop the server and move \
+             the partition's .log files away, to continue from the copy",
+            log.staged_end
         ));
     }
     Ok(())

@@ -9,7 +9,7 @@ use ringlog_kafka::stored::OFFSETS_TOPIC;
 
 use super::saved;
 use super::transfer::on_disk;
-use crate::format::remote::{Document, Manifest, PartitionPrefix, SavedManifest, UploadId};
+use crate::format::remote::{Manifest, PartitionPrefix, SavedManifest, UploadId};
 use crate::policy::tiering::TieringMode;
 use crate::protocol::stats::CopiedPartition;
 use crate::server::remote::status::PartitionStatus;
@@ -38,10 +38,12 @@ impl Identity {
 
     /// Saves a manifest in the partition's directory, or removes the saved one.
     pub async fn save(&self, url: &str, manifest: Option<&Manifest>) -> Result<(), StoreError> {
-        let saved =
-            |manifest: &Manifest| SavedManifest { url: url.into(), manifest: manifest.clone() };
-        let (id, bytes) = (self.topic.id, manifest.map(|manifest| saved(manifest).render()));
-        on_disk(self.dir.clone(), move |dir| saved::replace(dir, id, bytes.as_deref())).await
+        self.replace_saved(manifest.map(|manifest| SavedManifest::new(url, manifest))).await
+    }
+
+    pub async fn replace_saved(&self, saved: Option<SavedManifest>) -> Result<(), StoreError> {
+        let id = self.topic.id;
+        on_disk(self.dir.clone(), move |dir| saved::replace(dir, id, saved)).await
     }
 }
 
