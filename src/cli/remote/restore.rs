@@ -14,6 +14,7 @@ use crate::server::config::remote::StoreArgs;
 use crate::server::remote::restore::{RestoreOptions, RestoreReport, restore};
 
 #[derive(Args, Debug)]
+#[command(override_usage = "ringlog remote restore [OPTIONS] --data-dir <DIR> --remote <URL>")]
 #[command(after_help = "\
 Examples:
   ringlog remote restore --remote s3://logs/prod --data-dir d
