@@ -1,8 +1,13 @@
 //! Tiered storage through the real program, against the S3 mock.
 
 mod bucket;
+mod fencing;
+mod history;
+mod kills;
 mod log;
+mod outages;
 mod reads;
 mod restore;
+mod round_trip;
 mod site;
 mod upload;

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 use std::process::Command;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use crate::support::process::Server;
 use crate::support::s3::S3;
@@ -66,6 +66,12 @@ impl Site {
         bases
     }
 
+    /// Copies a data directory.
+    pub fn copy(&self, from: &str, to: &str) {
+        let status = Command::new("cp").arg("-a").args([self.path(from), self.path(to)]).status();
+        assert!(status.unwrap().success());
+    }
+
     /// Points a command at the mock. The keys are explicit, and no proxy is in the way.
     fn add_store(&self, command: &mut Command) {
         command.args(["--remote", URL, "--remote-endpoint", &self.s3.endpoint()]);
@@ -78,7 +84,8 @@ impl Site {
 /// Polls until `is_done`. Fails with the server's log instead of waiting for ever.
 #[track_caller]
 pub fn wait_until(server: &Server, what: &str, mut is_done: impl FnMut() -> bool) {
-    for _ in 0..3_000 {
+    let deadline = Instant::now() + Duration::from_secs(60);
+    while Instant::now() < deadline {
         if is_done() {
             return;
         }

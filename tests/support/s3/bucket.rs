@@ -27,6 +27,10 @@ impl Bucket {
         self.objects.keys().cloned().collect()
     }
 
+    pub fn objects(&self) -> BTreeMap<String, Bytes> {
+        self.objects.iter().map(|(key, object)| (key.clone(), object.bytes.clone())).collect()
+    }
+
     pub fn get(&self, key: &str) -> Option<Vec<u8>> {
         self.objects.get(key).map(|object| object.bytes.to_vec())
     }

@@ -3,6 +3,7 @@
 mod bucket;
 mod http;
 
+use std::collections::BTreeMap;
 use std::io::BufReader;
 use std::net::{TcpListener, TcpStream};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard};
@@ -113,6 +114,11 @@ impl S3 {
 
     pub fn keys(&self) -> Vec<String> {
         self.state().bucket.keys()
+    }
+
+    /// All objects at one instant.
+    pub fn objects(&self) -> BTreeMap<String, bytes::Bytes> {
+        self.state().bucket.objects()
     }
 
     pub fn get(&self, key: &str) -> Option<Vec<u8>> {
