@@ -92,11 +92,10 @@ impl Uploader {
         let (stop, stopped) = oneshot::channel();
         let body = move || {
             let large_max = if is_memory_small { 1 } else { LARGE_UPLOADS_MAX };
-            let tick = config.lag_max.map_or(TICK_MAX, |most| TICK_MAX.min(most / 8));
             let cx = UploadContext {
                 url: store.url().to_owned(),
                 interval: config.interval,
-                tick: tick.min(config.interval / 4),
+                tick: TICK_MAX.min(config.interval / 4),
                 lag_max: config.lag_max,
                 link: UploadLink::new(mailboxes),
                 transfers: Transfers::new(store, large_max, config.rate),

@@ -13,14 +13,12 @@ use crate::policy::tiering::TieringMode;
 use crate::shard::upload::LogOrder;
 
 pub(super) async fn run(cx: Rc<UploadContext>) {
-    // Tail pieces must come often enough for the bound on the lag.
-    let period = cx.lag_max.map_or(cx.interval, |most| cx.interval.min(most / 2));
     let mut due_at = Instant::now();
     while !cx.link.is_closed() {
         let now = Instant::now();
         let are_tails_due = now >= due_at;
         if are_tails_due {
-            due_at = now + period;
+            due_at = now + cx.interval;
         }
         cx.refresh().await;
         survey(&cx, are_tails_due).await;
