@@ -1,1 +1,386 @@
 //! What is uploaded, and when.
+
+use std::collections::BTreeMap;
+use std::io::{Read, Write};
+use std::os::unix::fs::FileExt;
+use std::time::{Duration, Instant};
+
+use ringlog::client::Error;
+use ringlog::format::batch::{self, Codec};
+use ringlog::format::builder::BatchBuilder;
+use ringlog::format::checksum::crc32c;
+use ringlog::format::name::{FileKind, file_name};
+use ringlog::format::record::records;
+use ringlog::format::remote::{
+    CHUNK_BYTES, ChunkTable, Document, Manifest, PartitionPrefix, Root, SAVED_MANIFEST_FILE,
+};
+use ringlog::protocol::produce::ProduceRequest;
+use ringlog::protocol::stats::{CopiedPartition, RemoteRequest, RemoteResponse};
+use ringlog::types::AckLevel;
+
+use super::site::{Site, wait_until};
+use crate::support::process::{Server, free_address};
+use crate::support::s3::Fault;
+
+const ENABLE: &str = "remote.storage.enable";
+const EVICT: (&str, &str) = ("local.retention.bytes", "1");
+
+fn create(server: &Server, configs: &[(&str, &str)]) {
+    let common = [(ENABLE, "true"), ("retention.ms", "-1"), ("file.delete.delay.ms", "0")];
+    server.client().create_topic("t", 1, &[&common, configs].concat()).unwrap();
+}
+
+fn alter(server: &Server, configs: &[(&str, &str)]) {
+    let changes: Vec<_> = configs.iter().map(|(name, value)| (*name, Some(*value))).collect();
+    server.client().alter_topic("t", &changes).unwrap();
+}
+
+/// Appends a batch of one record, without asking for a flush.
+fn try_put(server: &Server, key: &str, value: Option<&[u8]>) -> Result<(), Error> {
+    let mut builder = BatchBuilder::new();
+    builder.append(Some(key.as_bytes()), value, &[], 1_000);
+    let (batches, ack) = (builder.finish(Codec::None, None).unwrap(), AckLevel::Written);
+    let mut client = server.client();
+    let owner = client.partition("t", 0)?;
+    client.call(owner.shard, &ProduceRequest { handle: owner.handle, ack, batches }).map(drop)
+}
+
+fn put(server: &Server, key: &str) {
+    try_put(server, key, Some(b"value")).unwrap();
+}
+
+fn roll(server: &Server) {
+    server.client().roll("t", 0).unwrap();
+}
+
+fn status(server: &Server) -> Option<CopiedPartition<'static>> {
+    let mut client = server.client();
+    let connection = client.call(client.info().shard, &RemoteRequest { topic: "t" }).unwrap();
+    let row = *connection.response::<RemoteResponse<'_>>().unwrap().partitions.first()?;
+    Some(CopiedPartition { topic: "", error: if row.error.is_empty() { "" } else { "yes" }, ..row })
+}
+
+#[track_caller]
+fn wait_for(server: &Server, what: &str, is_done: impl Fn(CopiedPartition<'_>) -> bool) {
+    wait_until(server, what, || status(server).is_some_and(&is_done));
+}
+
+/// A committed copy of the topic's partition, with all objects that were ever uploaded.
+struct BucketCopy {
+    prefix: PartitionPrefix,
+    manifest: Manifest,
+    objects: BTreeMap<String, Vec<u8>>,
+}
+
+impl BucketCopy {
+    /// The copy that each commit so far has named, in order.
+    fn history(site: &Site) -> Vec<BucketCopy> {
+        let (mut objects, mut copies) = (BTreeMap::new(), Vec::new());
+        for request in site.s3.log().into_iter().filter_map(|it| it.status.and(Some(it.request))) {
+            if request.is_commit() {
+                let root = Root::parse(&request.body).unwrap();
+                let found = root.manifests().find(|(it, _)| it.to_string().starts_with("t-"));
+                let Some((prefix, id)) = found else { continue };
+                let manifest: &Vec<u8> = &objects[&prefix.manifest(id)];
+                let manifest = Manifest::parse(manifest).unwrap();
+                copies.push(BucketCopy { prefix, manifest, objects: objects.clone() });
+            } else if request.method == "PUT" {
+                objects.insert(request.key["prefix/".len()..].to_owned(), request.body.to_vec());
+            }
+        }
+        copies
+    }
+
+    fn last(site: &Site) -> BucketCopy {
+        BucketCopy::history(site).pop().expect("a commit with the topic's manifest")
+    }
+
+    /// The key of each record, with a `-` in front for a tombstone.
+    fn keys(&self) -> Vec<String> {
+        let segments = self.manifest.segments.iter().map(|it| it.key(&self.prefix, FileKind::Log));
+        let names = segments.chain(self.manifest.tail.iter().map(|it| it.key(&self.prefix)));
+        let bytes: Vec<u8> = names.flat_map(|name| self.objects[&name].clone()).collect();
+        let all = batch::scan(&bytes).flat_map(|one| records(one.payload(), &one.header));
+        let text = |key: Option<&[u8]>| String::from_utf8(key.unwrap().to_vec()).unwrap();
+        all.map(Result::unwrap)
+            .map(|it| it.value.map_or("-", |_| "").to_owned() + &text(it.key))
+            .collect()
+    }
+}
+
+fn is_segment_upload(key: &str) -> bool {
+    key.ends_with(".log")
+}
+
+fn wait_for_upload_request(site: &Site, server: &Server) {
+    wait_until(server, "an upload begins", || {
+        site.s3.count(|it| it.fault.is_some() && is_segment_upload(&it.request.key)) > 0
+    });
+}
+
+fn pause_uploads(site: &Site) {
+    site.s3.inject(|request| is_segment_upload(&request.key).then_some(Fault::Pause));
+}
+
+fn topic_objects(site: &Site) -> Vec<String> {
+    site.s3.keys().into_iter().filter(|key| key.starts_with("prefix/t-")).collect()
+}
+
+#[test]
+fn a_quiet_partition_is_flushed_and_copied_in_pieces_that_its_sealed_segment_replaces() {
+    let site = Site::new();
+    let server = site.serve("a", &["--flush", "os"]);
+    create(&server, &[]);
+    for (end, key) in (1..).zip(["a", "b", "c"]) {
+        put(&server, key);
+        wait_for(&server, "the record is copied", |it| it.copied_end == end);
+    }
+    let copy = BucketCopy::last(&site);
+    assert_eq!((copy.manifest.tail.len(), copy.keys().join("")), (3, "abc".into()));
+    for piece in &copy.manifest.tail {
+        assert_eq!(piece.crc, crc32c(&copy.objects[&piece.key(&copy.prefix)]));
+    }
+    assert_eq!(site.local_segments("a/t-0"), [0], "a tail piece rolls nothing");
+    roll(&server);
+    wait_for(&server, "the segment is copied", |it| it.segments_end == 3 && it.pending_bytes == 0);
+    let copy = BucketCopy::last(&site);
+    assert_eq!((copy.manifest.tail.len(), copy.keys().join("")), (0, "abc".into()));
+    wait_until(&server, "the pieces are deleted", || {
+        topic_objects(&site).iter().filter(|key| is_segment_upload(key)).count() == 1
+    });
+}
+
+#[test]
+#[ignore = "slow: it takes 256 commits"]
+fn a_segment_rolls_at_256_tail_pieces() {
+    let site = Site::new();
+    let server = site.serve("a", &["--remote-interval", "10ms"]);
+    create(&server, &[]);
+    wait_until(&server, "the segment rolls", || {
+        put(&server, "a");
+        site.local_segments("a/t-0").len() > 1
+    });
+    let manifests = site.s3.log().into_iter().filter(|it| it.request.key.ends_with("/manifest"));
+    let pieces =
+        manifests.filter_map(|it| Some(Manifest::parse(&it.request.body).ok()?.tail.len()));
+    assert!(matches!(pieces.max(), Some(255 | 256)));
+}
+
+#[test]
+fn a_hung_upload_shows_as_lag_and_the_bound_refuses_appends_until_it_ends() {
+    let (site, metrics) = (Site::new(), free_address());
+    let server = site.serve("a", &["--remote-lag-max", "200ms", "--metrics", &metrics]);
+    create(&server, &[]);
+    pause_uploads(&site);
+    put(&server, "a");
+    wait_for(&server, "the lag shows", |it| it.lag_ms > 200 && it.pending_bytes > 0);
+    let refusal = try_put(&server, "b", Some(b"")).unwrap_err().to_string();
+    assert!(refusal.contains("--remote-lag-max"), "{refusal}");
+
+    let (mut socket, mut page) = (std::net::TcpStream::connect(&metrics).unwrap(), String::new());
+    socket.write_all(b"GET /metrics HTTP/1.1\r\nHost: here\r\n\r\n").unwrap();
+    socket.read_to_string(&mut page).unwrap();
+    let value = |name: &str| -> f64 {
+        let line = page.lines().find_map(|line| line.strip_prefix(name));
+        line.unwrap_or_else(|| panic!("no {name} in {page}")).trim().parse().unwrap()
+    };
+    assert!(value("ringlog_remote_lag_seconds") > 0.2);
+    assert!(value("ringlog_remote_pending_bytes") > 0.0);
+    assert!(value("ringlog_remote_commits_total") > 0.0);
+    assert_eq!(value("ringlog_remote_state{state=\"ok\"}"), 1.0);
+
+    site.s3.heal();
+    wait_for(&server, "the lag ends", |it| it.copied_end == 1 && it.lag_ms == 0);
+    put(&server, "c");
+}
+
+#[test]
+fn neither_damage_nor_missing_side_files_block_an_upload() {
+    let site = Site::new();
+    let server = site.serve("a", &[]);
+    create(&server, &[("remote.log.copy.disable", "true")]);
+    ["a", "b", "c", "d", "e"].iter().for_each(|key| put(&server, key));
+    roll(&server);
+    let file = |offset, kind| site.path("a/t-0").join(file_name(offset, kind));
+    wait_until(&server, "the segment is sealed", || file(5, FileKind::Snapshot).exists());
+    std::fs::remove_file(file(5, FileKind::Snapshot)).unwrap();
+    std::fs::write(file(0, FileKind::OffsetIndex), b"not an index").unwrap();
+    let log = std::fs::File::options().write(true).open(file(0, FileKind::Log)).unwrap();
+    let len = log.metadata().unwrap().len() / 5;
+    // One batch gets a wrong length, and one a base offset, which no checksum covers.
+    log.write_all_at(&[0x7f], len + 8).unwrap();
+    log.write_all_at(&[0x7f], 3 * len + 4).unwrap();
+    alter(&server, &[("remote.log.copy.disable", "false")]);
+    wait_for(&server, "the segment is copied", |it| it.segments_end == 5);
+
+    let BucketCopy { prefix, manifest, objects } = BucketCopy::last(&site);
+    let segment = manifest.segments[0];
+    assert!(!segment.has_snapshot);
+    let bytes = &objects[&segment.key(&prefix, FileKind::Log)];
+    assert_eq!(*bytes, std::fs::read(file(0, FileKind::Log)).unwrap());
+    let table = ChunkTable::parse(&objects[&prefix.chunks(segment.upload)]).unwrap();
+    let rows = table.rows.iter().map(|row| (row.first_offset, row.position, row.is_damaged));
+    assert!(rows.eq((0..5).map(|at| (at as i64, at * len, at % 2 == 1))), "{table:?}");
+}
+
+#[test]
+fn a_large_segment_goes_up_in_parts_and_its_chunks_are_whole_batches() {
+    let site = Site::new();
+    let server = site.serve("a", &["--remote-interval", "1h"]);
+    create(&server, &[]);
+    (0..10).for_each(|_| try_put(&server, "a", Some(&vec![7; 900_000])).unwrap());
+    roll(&server);
+    wait_for(&server, "the segment is copied", |it| it.segments_end == 10);
+    assert_eq!(site.s3.count(|it| it.request.query.contains_key("partNumber")), 2);
+    let BucketCopy { prefix, manifest, objects } = BucketCopy::last(&site);
+    let segment = manifest.segments[0];
+    let bytes = site.s3.get(&format!("prefix/{}", segment.key(&prefix, FileKind::Log))).unwrap();
+    assert!(bytes == std::fs::read(site.path("a/t-0").join(file_name(0, FileKind::Log))).unwrap());
+    let table = ChunkTable::parse(&objects[&prefix.chunks(segment.upload)]).unwrap();
+    assert!(table.rows.len() == 2 && table.rows[1].position >= CHUNK_BYTES, "{table:?}");
+    for (at, row) in table.rows.iter().enumerate() {
+        let range = table.range(at).unwrap();
+        let chunk = &bytes[range.start as usize..range.end as usize];
+        assert_eq!((row.crc, row.max_timestamp), (crc32c(chunk), 1_000));
+        assert_eq!(batch::parse_header(chunk).unwrap().base_offset, row.first_offset);
+    }
+}
+
+#[test]
+fn uploads_keep_to_the_rate() {
+    let site = Site::new();
+    let server = site.serve("a", &["--remote-rate", "1MiB"]);
+    create(&server, &[("remote.log.copy.disable", "true")]);
+    for _ in 0..3 {
+        try_put(&server, "a", Some(&vec![7; 256 << 10])).unwrap();
+        roll(&server);
+    }
+    let began = Instant::now();
+    alter(&server, &[("remote.log.copy.disable", "false")]);
+    wait_for(&server, "the segments are copied", |it| it.segments_end == 3);
+    assert!(began.elapsed() >= Duration::from_millis(500), "a slow machine only adds to this");
+}
+
+#[test]
+fn a_compacted_topic_is_mirrored_and_no_commit_brings_a_deleted_key_back() {
+    let site = Site::new();
+    let server = site.serve("a", &["--compaction-interval", "10ms"]);
+    let eager = [("min.cleanable.dirty.ratio", "0"), ("delete.retention.ms", "0")];
+    create(&server, &[&eager[..], &[EVICT, ("cleanup.policy", "compact")]].concat());
+    put(&server, "gone");
+    put(&server, "kept");
+    roll(&server);
+    wait_for(&server, "the value is copied", |it| it.segments_end == 2);
+    // The cleaner removes the value and its tombstone while the tombstone's upload is under way.
+    pause_uploads(&site);
+    try_put(&server, "gone", None).unwrap();
+    wait_for_upload_request(&site, &server);
+    wait_until(&server, "the key is compacted away", || {
+        put(&server, "filler");
+        roll(&server);
+        let read = |base| std::fs::read(site.path("a/t-0").join(file_name(base, FileKind::Log)));
+        let has_key = |bytes: Vec<u8>| bytes.windows(4).any(|window| window == b"gone");
+        !site.local_segments("a/t-0").into_iter().any(|base| read(base).map_or(true, has_key))
+    });
+    site.s3.heal();
+    let end = server.client().flush("t", 0).unwrap().get();
+    wait_until(&server, "the copy is compacted", || {
+        let copy = BucketCopy::last(&site);
+        copy.manifest.end() == end && copy.keys() == ["kept", "filler"]
+    });
+    for copy in BucketCopy::history(&site).iter().filter(|copy| copy.manifest.end() > 2) {
+        let keys = copy.keys();
+        let last = keys.iter().rfind(|key| key.ends_with("gone"));
+        assert!(last.is_none_or(|key| key == "-gone"), "{keys:?}");
+    }
+    assert_eq!(status(&server).unwrap().local_start, 0, "a compacted log is never evicted");
+}
+
+#[test]
+fn an_upload_for_a_deleted_topic_never_reaches_its_successor() {
+    let site = Site::new();
+    let server = site.serve("a", &[]);
+    create(&server, &[]);
+    put(&server, "old");
+    wait_for(&server, "the record is copied", |it| it.copied_end == 1);
+    let old = topic_objects(&site);
+    // The commit of a sealed segment is under way, so its manifest is yet to be saved.
+    let mut has_manifest = false;
+    site.s3.inject(move |request| {
+        has_manifest |= request.key.ends_with("/manifest");
+        (has_manifest && request.is_commit()).then_some(Fault::Pause)
+    });
+    roll(&server);
+    wait_until(&server, "the commit begins", || site.s3.count(|it| it.fault.is_some()) > 0);
+    server.client().delete_topic("t").unwrap();
+    create(&server, &[("remote.log.copy.disable", "true")]);
+    site.s3.heal();
+    wait_until(&server, "the old objects are deleted", || topic_objects(&site).is_empty());
+    assert!(!old.is_empty() && !site.path("a/t-0").join(SAVED_MANIFEST_FILE).exists());
+    alter(&server, &[("remote.log.copy.disable", "false")]);
+    put(&server, "new");
+    wait_until(&server, "the record is copied", || BucketCopy::last(&site).keys() == ["new"]);
+}
+
+#[test]
+fn switching_tiering_off_and_on_during_a_commit_evicts_nothing_whose_copy_is_deleted() {
+    let site = Site::new();
+    let server = site.serve("a", &[]);
+    create(&server, &[]);
+    for key in ["a", "b"] {
+        put(&server, key);
+        roll(&server);
+    }
+    wait_for(&server, "the segments are copied", |it| it.segments_end == 2);
+    let old = topic_objects(&site);
+    site.s3.inject(|request| {
+        let drops =
+            request.is_commit() && Root::parse(&request.body).unwrap().manifests().count() == 0;
+        drops.then_some(Fault::Pause)
+    });
+    alter(&server, &[(ENABLE, "false"), ("remote.log.delete.on.disable", "true")]);
+    wait_until(&server, "the commit begins", || site.s3.count(|it| it.fault.is_some()) > 0);
+    alter(&server, &[(ENABLE, "true"), EVICT]);
+    put(&server, "c");
+    wait_for(&server, "some retention passes have run", |it| it.lag_ms > 100);
+    assert_eq!(site.local_segments("a/t-0"), [0, 1, 2]);
+    site.s3.heal();
+    wait_for(&server, "all is copied again", |it| it.local_start > 0 && it.copied_end == 3);
+    let (copy, keys) = (BucketCopy::last(&site), site.s3.keys());
+    assert_eq!(copy.keys(), ["a", "b", "c"]);
+    assert!(
+        copy.manifest.keys(&copy.prefix).iter().all(|it| keys.contains(&format!("prefix/{it}")))
+    );
+    assert!(old.iter().all(|key| !keys.contains(key)));
+
+    alter(&server, &[(ENABLE, "false")]);
+    wait_until(&server, "the copy is deleted", || topic_objects(&site).is_empty());
+    assert!(!site.path("a/t-0").join(SAVED_MANIFEST_FILE).exists());
+}
+
+#[test]
+fn a_clean_stop_commits_all_records_and_a_restart_continues_the_tail() {
+    let site = Site::new();
+    for key in ["a", "b"] {
+        let mut server = site.serve("a", &["--remote-interval", "1h", "--flush", "os"]);
+        if key == "a" {
+            create(&server, &[]);
+        }
+        put(&server, key);
+        assert!(server.stop().success());
+        assert_eq!(BucketCopy::last(&site).keys().last().unwrap(), key, "{}", server.log_text());
+    }
+    assert_eq!(BucketCopy::last(&site).keys(), ["a", "b"]);
+}
+
+#[test]
+fn a_hung_store_does_not_keep_the_server_from_stopping() {
+    let site = Site::new();
+    let mut server = site.serve("a", &[]);
+    create(&server, &[]);
+    pause_uploads(&site);
+    put(&server, "a");
+    wait_for_upload_request(&site, &server);
+    assert!(server.stop().success());
+    assert!(server.log_text().contains("bytes that are not copied"), "{}", server.log_text());
+}
