@@ -185,6 +185,17 @@ def dashboard_queries(instance: str) -> list[str]:
     return [re.sub(r"\$(\w+)", lambda name: values[name[1]], query) for query in queries]
 
 
+def unreachable_store(stack: contextlib.ExitStack) -> list[str]:
+    """Flags that give the page its series of tiered storage: a port of ours that never listens."""
+    port = stack.enter_context(socket.socket())
+    port.bind(("127.0.0.1", 0))
+    os.environ.update(AWS_ACCESS_KEY_ID="dummykey", AWS_SECRET_ACCESS_KEY="dummysecret")
+    os.environ["NO_PROXY"] = "127.0.0.1"
+    os.environ.pop("AWS_SESSION_TOKEN", None)
+    flags = ["--remote", "s3://bucket/prefix", "--remote-credentials", "env"]
+    return [*flags, "--remote-endpoint", f"http://127.0.0.1:{port.getsockname()[1]}"]
+
+
 def check_page(page: str) -> None:
     subprocess.run(["promtool", "check", "metrics"], input=page, text=True, check=True)
     print("promtool finds no fault in the page")
@@ -198,7 +209,7 @@ def check(stack: contextlib.ExitStack, home: Path) -> None:
         require(shutil.which(program), f"{program} is missing: install Debian's package prometheus")
     subprocess.run(["promtool", "check", "rules", "--lint-fatal", RULES], check=True)
     subprocess.run(["promtool", "test", "rules", RULES.with_suffix(".test.yml")], check=True)
-    server = Server(stack, home, [])
+    server = Server(stack, home, unreachable_store(stack))
     instance = urllib.parse.urlparse(server.page).netloc
     for path in ("healthz", "readyz"):
         require(get(f"http://{instance}/{path}") == b"ok\n", f"/{path} is not ok")

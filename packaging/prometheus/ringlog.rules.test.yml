@@ -186,3 +186,43 @@ tests:
           - exp_labels: {severity: warning, job: ringlog}
             exp_annotations:
               summary: "The server is near its limit on open files. Raise LimitNOFILE or ulimit -n."
+
+  - name: an outage of the store alerts as a failure and then as lag, and fencing only as itself
+    interval: 1m
+    input_series:
+      - series: ringlog_remote_state{instance="cut",state="ok"}
+        values: 0x20
+      - series: ringlog_remote_state{instance="cut",state="fenced"}
+        values: 0x20
+      - series: ringlog_remote_lag_seconds{instance="cut"}
+        values: 0+60x20
+      - series: ringlog_remote_state{instance="old",state="ok"}
+        values: 0x20
+      - series: ringlog_remote_state{instance="old",state="fenced"}
+        values: 1x20
+      - series: ringlog_remote_state{instance="well",state="ok"}
+        values: 1x20
+      - series: ringlog_remote_state{instance="well",state="fenced"}
+        values: 0x20
+      - series: ringlog_remote_lag_seconds{instance="well"}
+        values: 61x20
+    alert_rule_test:
+      - {eval_time: 4m, alertname: RinglogRemoteFailing, exp_alerts: []}
+      - eval_time: 6m
+        alertname: RinglogRemoteFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: cut}
+            exp_annotations:
+              summary: Uploads to the object store fail. See ringlog remote status.
+      - eval_time: 1m
+        alertname: RinglogRemoteFenced
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: old, state: fenced}
+            exp_annotations:
+              summary: Another server has taken the bucket over, so this one refuses appends.
+      - eval_time: 17m
+        alertname: RinglogRemoteLagHigh
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: cut}
+            exp_annotations:
+              summary: "Records have waited 17m 0s for their copy in the object store."

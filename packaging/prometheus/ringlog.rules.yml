@@ -102,3 +102,25 @@ groups:
         labels: {severity: info}
         annotations:
           summary: The smallest topics or lags have no series, so no alert covers them.
+
+      # The rules below have no series without --remote.
+      - alert: RinglogRemoteFenced
+        expr: ringlog_remote_state{state="fenced"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: Another server has taken the bucket over, so this one refuses appends.
+
+      - alert: RinglogRemoteFailing
+        expr: ringlog_remote_state{state="ok"} + ignoring (state) ringlog_remote_state{state="fenced"} == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Uploads to the object store fail. See ringlog remote status.
+
+      # A healthy server is up to two intervals behind. This suits the default --remote-interval.
+      - alert: RinglogRemoteLagHigh
+        expr: ringlog_remote_lag_seconds > 600
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Records have waited {{ $value | humanizeDuration }} for their copy in the object store."
