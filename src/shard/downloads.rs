@@ -68,7 +68,7 @@ pub struct DownloadReply {
 
 impl DownloadReply {
     pub fn send(self, result: Downloaded) {
-        // The channel has room for all downloads in flight, so this fails only if the shard is gone.
+        // The channel has room for all downloads in flight, so this fails only after a shutdown.
         let _ = self.results.try_send((self.key, result));
         self.waker.wake();
     }

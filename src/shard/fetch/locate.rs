@@ -6,7 +6,7 @@ use super::Fetches;
 use super::lookup::{lost_index_error, poll_lookup};
 use super::part::{PartResult, Source};
 use super::remote::by_offset::{RemoteLookup, RemoteQuery};
-use super::remote::cache::{ChunkCache, Requester, Unavailable};
+use super::remote::cache::{ChunkCache, ChunkReader, Unavailable};
 use super::remote::cursor::RemoteAccess;
 use super::request::{Fetch, NextPart, Phase};
 use crate::errors::ErrorCode;
@@ -141,8 +141,8 @@ fn poll_remote<I: Io>(
         let query = RemoteQuery { offset, max_bytes, whole_first, view, lists_aborted };
         Box::new(RemoteLookup::new(query))
     });
-    let requester = Requester { task: fetch.id, handle: part.handle, since: fetch.arrived };
-    let access = &mut RemoteAccess { cx, cache, requester };
+    let reader = ChunkReader { task: fetch.id, handle: part.handle, since: fetch.arrived };
+    let access = &mut RemoteAccess { cx, cache, reader };
     Poll::Ready(match ready!(lookup.poll(access, log, done.take())) {
         Ok(Some(located)) => {
             if let Some(kafka) = kafka.filter(|_| fetch.phase == Phase::Locating) {

@@ -7,7 +7,7 @@ use std::task::{Poll, ready};
 use super::lookup::{lost_index_error, poll_lookup};
 use super::part::view;
 use super::remote::by_time::TieredTimeLookup;
-use super::remote::cache::{ChunkCache, Requester, Unavailable};
+use super::remote::cache::{ChunkCache, ChunkReader, Unavailable};
 use crate::errors::ErrorCode;
 use crate::format::txn_index::AbortedTxn;
 use crate::io::{Completion, Errno, FileId, Io};
@@ -132,8 +132,8 @@ impl Search {
             Query::PendingUpload => Ok(listed_at(log, log.copied_end())),
             Query::Time(lookup) => {
                 let since = *self.since.get_or_insert(cx.events.now());
-                let requester = Requester { task: id, handle: self.handle, since };
-                match ready!(lookup.poll(cx, chunks, requester, log, done)) {
+                let reader = ChunkReader { task: id, handle: self.handle, since };
+                match ready!(lookup.poll(cx, chunks, reader, log, done)) {
                     Ok(Some(at)) => Ok(listed(at.offset.get(), at.timestamp, at.leader_epoch)),
                     Ok(None) => Ok(listed(-1, -1, -1)),
                     Err(Unavailable::Failed(error)) => Err(error),

@@ -93,7 +93,7 @@ impl RemoteLookup {
                     }
                 }
                 Stage::Transactions(first, lookup) => {
-                    let task = access.requester.task;
+                    let task = access.reader.task;
                     let list = ready!(poll_lookup(access.cx, task, lookup, log, done.take()));
                     let list = list.and_then(|list| list.map_err(lost_index_error));
                     let mut list = list.map_err(Unavailable::Failed)?;

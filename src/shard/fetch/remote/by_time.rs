@@ -6,7 +6,7 @@
 
 use std::task::{Poll, ready};
 
-use super::cache::{ChunkCache, Requester, Unavailable};
+use super::cache::{ChunkCache, ChunkReader, Unavailable};
 use super::cursor::{CursorItem, RemoteAccess, RemoteCursor, SpanRead};
 use crate::format::batch::BatchRef;
 use crate::format::stored;
@@ -63,7 +63,7 @@ impl TieredTimeLookup {
         &mut self,
         cx: &mut Context<'_, I>,
         mut cache: Option<&mut ChunkCache>,
-        requester: Requester,
+        reader: ChunkReader,
         log: &mut Partition,
         mut done: Option<Completion>,
     ) -> Poll<Result<Option<TimeMatch>, Unavailable>> {
@@ -73,14 +73,14 @@ impl TieredTimeLookup {
         loop {
             let (Stage::Local(lookup) | Stage::LocalMax(lookup)) = &mut self.stage else {
                 let cache = cache.as_deref_mut().expect("remote stages have a cache");
-                let access = &mut RemoteAccess { cx, cache, requester };
+                let access = &mut RemoteAccess { cx, cache, reader };
                 if let Some(found) = ready!(self.poll_remote(access, log, done.take()))? {
                     let end = log.end_for(self.view);
                     return Poll::Ready(Ok(found.filter(|found| found.offset < end)));
                 }
                 continue;
             };
-            let found = ready!(poll_lookup(cx, requester.task, lookup, log, done.take()));
+            let found = ready!(poll_lookup(cx, reader.task, lookup, log, done.take()));
             self.local_max = found.map_err(Unavailable::Failed)?;
             if matches!(self.stage, Stage::Local(_)) {
                 return Poll::Ready(Ok(self.local_max));

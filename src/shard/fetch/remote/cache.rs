@@ -34,7 +34,7 @@ const ENTRY_BYTES: u64 = 1024;
 
 /// The task that needs an entry.
 #[derive(Copy, Clone, Debug)]
-pub(in crate::shard::fetch) struct Requester {
+pub(in crate::shard::fetch) struct ChunkReader {
     pub task: u32,
     pub handle: Handle,
     /// The time at which its request began.
@@ -202,11 +202,11 @@ impl ChunkCache {
         &mut self,
         cx: &mut Context<'_, I>,
         key: CacheKey,
-        requester: Requester,
+        reader: ChunkReader,
     ) -> Result<Content, Unavailable> {
         let now = cx.events.now();
         let Some(entry) = self.entries.get_mut(&key) else {
-            if now.since(requester.since) < WAIT_MAX {
+            if now.since(reader.since) < WAIT_MAX {
                 return Err(Unavailable::Pending(now.plus(ROOM_RETRY_AFTER)));
             }
             let why = "no download could start for 10 s: the store is slow, or --remote-cache is \
@@ -229,7 +229,7 @@ impl ChunkCache {
         if entry.error_at == Micros::NEVER || idle > WAIT_MAX.plus(WAIT_MAX) {
             entry.error_at = now.plus(WAIT_MAX);
         }
-        self.wait(cx, key, requester)
+        self.wait(cx, key, reader)
     }
 
     /// Registers a reader of an entry that has not arrived, and repeats a failed download.
@@ -237,14 +237,14 @@ impl ChunkCache {
         &mut self,
         cx: &mut Context<'_, I>,
         key: CacheKey,
-        requester: Requester,
+        reader: ChunkReader,
     ) -> Result<Content, Unavailable> {
         let now = cx.events.now();
         let entry = self.entries.get_mut(&key).expect("the caller has found it");
         if now >= entry.error_at {
             (entry.last_error_at, entry.error_at) = (Some(now), now.plus(WAIT_MAX));
         }
-        if entry.last_error_at.is_some_and(|at| at >= requester.since) {
+        if entry.last_error_at.is_some_and(|at| at >= reader.since) {
             let why = entry.failure.as_deref().unwrap_or("the store has not sent it within 10 s");
             return Err(failed(cx, format!("downloading {}: {why}", entry.download.object())));
         }
@@ -256,7 +256,7 @@ impl ChunkCache {
             State::Failed { .. } => self.order(cx, key),
             State::Downloading | State::Ready(_) => {}
         }
-        let keys = self.waiting.entry(requester.task).or_default();
+        let keys = self.waiting.entry(reader.task).or_default();
         if !keys.contains(&key) {
             keys.push(key);
         }

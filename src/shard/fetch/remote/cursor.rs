@@ -7,7 +7,7 @@ use std::task::{Poll, ready};
 
 use uuid::Uuid;
 
-use super::cache::{ChunkCache, Content, Requester, Unavailable};
+use super::cache::{ChunkCache, ChunkReader, Content, Unavailable};
 use super::index::{ChunkIndex, SPAN_BYTES};
 use crate::format::batch::HEADER_LEN;
 use crate::format::name::FileKind;
@@ -27,7 +27,7 @@ const PREFETCH_CHUNKS: usize = 8;
 pub(in crate::shard::fetch) struct RemoteAccess<'a, 'cx, I: Io> {
     pub cx: &'a mut Context<'cx, I>,
     pub cache: &'a mut ChunkCache,
-    pub requester: Requester,
+    pub reader: ChunkReader,
 }
 
 /// An open chunk. The cache keeps it while this exists.
@@ -78,7 +78,7 @@ impl SpanRead {
         log: &mut Partition,
         done: Option<Completion>,
     ) -> Poll<Result<(), Unavailable>> {
-        match ready!(poll_lookup(access.cx, access.requester.task, self, log, done)) {
+        match ready!(poll_lookup(access.cx, access.reader.task, self, log, done)) {
             Ok(true) => Poll::Ready(Ok(())),
             Ok(false) | Err(_) => Poll::Ready(Err(access.unreadable(&self.chunk))),
         }
@@ -170,7 +170,7 @@ impl RemoteCursor {
                     access.cache.finish(key);
                     continue;
                 };
-                let Some(file) = access.cache.file(access.cx, key, access.requester.task) else {
+                let Some(file) = access.cache.file(access.cx, key, access.reader.task) else {
                     return Poll::Pending;
                 };
                 let chunk = OpenChunk { key, file, index, segment: offset(segment.base) };
@@ -201,8 +201,7 @@ fn chunk_key(segment: &RemoteSegment, number: usize) -> CacheKey {
 impl<I: Io> RemoteAccess<'_, '_, I> {
     fn prefix(&self) -> Result<PartitionPrefix, Unavailable> {
         let prefix = self.cx.catalogue.topics().iter().find_map(|topic| {
-            let partition =
-                topic.partitions.iter().find(|one| one.handle == self.requester.handle)?;
+            let partition = topic.partitions.iter().find(|one| one.handle == self.reader.handle)?;
             Some(PartitionPrefix::new(&topic.name, Uuid::from_bytes(topic.id), partition.index))
         });
         prefix.ok_or_else(|| Unavailable::Failed(RequestError::storage("the topic is deleted")))
@@ -233,7 +232,7 @@ impl<I: Io> RemoteAccess<'_, '_, I> {
             let download = self.table_download(segment)?;
             self.cache.request(self.cx, key, download);
         }
-        match self.cache.get(self.cx, key, self.requester)? {
+        match self.cache.get(self.cx, key, self.reader)? {
             Content::Table(table) => Ok(table),
             Content::Chunk(_) => unreachable!("a table's key has a chunk"),
         }
@@ -250,7 +249,7 @@ impl<I: Io> RemoteAccess<'_, '_, I> {
             let download = self.chunk_download(segment, table, number)?;
             self.cache.request(self.cx, key, download);
         }
-        match self.cache.get(self.cx, key, self.requester)? {
+        match self.cache.get(self.cx, key, self.reader)? {
             Content::Chunk(index) => Ok(index),
             Content::Table(_) => unreachable!("a chunk's key has a table"),
         }
