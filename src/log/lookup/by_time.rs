@@ -294,6 +294,8 @@ impl TimeLookup {
         }
         match scanned {
             HeaderScan::Found(pos, header) => {
+                // If the batch has no match, the next one must not count as the walk's first.
+                self.walk.pass(Offset::new(header.base_offset));
                 self.state = State::Batch(number, file, pos, header.total_len());
             }
             HeaderScan::More(at) if at > pos => self.state = State::Scan(number, file, at),
