@@ -220,7 +220,8 @@ impl ChunkCache {
             self.by_use.insert(entry.stamp, key);
         }
         if let State::Ready(content) = &entry.state {
-            if key.chunk.is_none() {
+            // A chunk counts as read only once its file is open.
+            if key.chunk.is_none() || entry.usage != Usage::Requested {
                 entry.usage = Usage::Reading;
             }
             return Ok(content.clone());
