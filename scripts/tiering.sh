@@ -103,7 +103,8 @@ step="kill -9 during the upload"
 start first
 # A segment of 9 MB takes a multipart upload, and has three chunks.
 "$ringlog" topic create events --config remote.storage.enable=true --config segment.bytes=9000000 \
-  --config local.retention.bytes=5000000 --config file.delete.delay.ms=0 >/dev/null
+  --config local.retention.bytes=5000000 --config retention.ms=-1 \
+  --config file.delete.delay.ms=0 >/dev/null
 append 30
 await bucket_has /chunks
 kill_last
@@ -124,14 +125,14 @@ if [ -n "$client" ]; then
   kill_last
   start first
   java_client <<<"consume events $work/java.json"
-  sed -E 's/.*"value":"([^"]*)".*/\1/' "$work/java.json" | cmp - "$work/acked"
+  cut -d '"' -f 12 "$work/java.json" | cmp - "$work/acked"
   "$ringlog" consume events --offset earliest --json | cmp - "$work/java.json"
   ok
 
   step="Kafka's lookups by time equal those of an untiered twin"
-  "$ringlog" topic create twin >/dev/null
+  "$ringlog" topic create twin --config retention.ms=-1 >/dev/null
   "$ringlog" produce twin --input json --file "$work/java.json" >/dev/null
-  sed -E 's/.*"timestamp":([0-9]+).*/\1/' "$work/java.json" | uniq >"$work/times"
+  cut -d , -f 3 "$work/java.json" | cut -d : -f 2 | uniq >"$work/times"
   printf '%s\n' -1 -2 -3 0 >>"$work/times"
   for topic in events twin; do
     sed "s/^/$topic 0 /" "$work/times" >"$work/questions"
