@@ -9,6 +9,7 @@ mod fair;
 mod fetching;
 mod harness;
 mod kafka;
+mod remote;
 mod sessions;
 mod storage;
 mod stored;
