@@ -5,7 +5,6 @@
 
 use std::io::Write;
 use std::net::SocketAddr;
-use std::path::Path;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::thread::JoinHandle;
@@ -204,14 +203,11 @@ fn serve(
     threads.begin_serving(&config, hello(&config, &chosen, &data_dirs, &addresses), downloads);
     log_partition_count(&config, descriptors, data_dirs.found().count());
     let interval = config.checkpoint_interval;
-    let first_dir = data_dirs.first().to_path_buf();
     let mut control = Control::new(io, config, data_dirs, topics, mailboxes.clone())?;
     control.set_own_mailbox(sender.clone());
-    control.set_remote_monitor(remote.clone());
-    let uploader = start_uploader(control.config(), &first_dir, remote, &sender, &mailboxes)?;
+    let uploader = start_uploader(&mut control, remote, &sender, &mailboxes)?;
     control.open_all();
-    let (mut before_listening, mut calibrating) = (Some(before_listening), None);
-    let mut cleaner = None;
+    let (mut before_listening, mut calibrating, mut cleaner) = (Some(before_listening), None, None);
     let mut next = Instant::now() + interval;
     while control.phase() != Phase::Ended {
         let left = next.saturating_duration_since(Instant::now());
@@ -249,15 +245,16 @@ fn serve(
 }
 
 fn start_uploader(
-    config: &ServerConfig,
-    first_dir: &Path,
+    control: &mut Control<SyscallIo>,
     monitor: &Option<RemoteMonitor>,
-    control: &SyncSender<FromShard>,
+    sender: &SyncSender<FromShard>,
     shards: &[ShardBox],
 ) -> Result<Option<Uploader>, RunError> {
+    control.set_remote_monitor(monitor.clone());
+    let (config, first_dir) = (control.config(), control.first_dir());
     let is_memory_small = config.memory.is_small();
     let start = |(config, monitor)| {
-        let (control, shards) = (control.clone(), shards.to_vec());
+        let (control, shards) = (sender.clone(), shards.to_vec());
         let params = UploadParams { config, first_dir, is_memory_small, monitor, control, shards };
         Uploader::start(params).map_err(RunError::Failed)
     };

@@ -11,6 +11,7 @@ mod requests;
 #[cfg(test)]
 mod tests;
 
+use std::path::Path;
 use std::sync::mpsc::SyncSender;
 
 use super::cleaner::Rounds;
@@ -99,6 +100,10 @@ impl<I: Io> Control<I> {
 
     pub(super) fn config(&self) -> &ServerConfig {
         &self.cx.config
+    }
+
+    pub(super) fn first_dir(&self) -> &Path {
+        self.cx.dirs.first()
     }
 
     /// Sets the mailbox through which the group coordinator reaches this thread.
