@@ -33,7 +33,7 @@ pub fn fit_logs(plan: &TrialPlan, write_bytes_max: u64) -> LogSizes {
             Workload::Fetch(fetch) => format!("{:?}", fetch.replies.as_ref().map(|one| &one.batch)),
             Workload::Endtoend(live) if live.behind.is_some() => "appended".to_string(),
             Workload::Restart(_) => "restart".to_string(),
-            Workload::Remote(_) => "remote".to_string(),
+            Workload::Remote(remote) => format!("remote {}", remote.load.appends_to_log()),
             _ => "None".to_string(),
         };
         let log =

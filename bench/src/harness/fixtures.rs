@@ -95,7 +95,8 @@ pub(super) struct FixturePool {
     /// Topics with many partitions, with their targets and partition counts. Creating one takes
     /// seconds.
     crowds: Vec<(ServerSpec, u32, Rc<BenchTopic>)>,
-    tiered: Option<Rc<TieredLog>>,
+    /// The tiered log that is only read, and the one that live records are appended to.
+    tiered: [Option<Rc<TieredLog>>; 2],
     /// The shape of each case's writes, by its name, for `--like`.
     writes: HashMap<String, WriteShape>,
     trials: u32,
@@ -103,8 +104,8 @@ pub(super) struct FixturePool {
 
 impl FixturePool {
     pub fn new(servers: Servers) -> Self {
-        let (logs, free, crowds, writes) = Default::default();
-        Self { servers, logs, free, crowds, tiered: None, writes, trials: 0 }
+        let (logs, free, crowds, tiered, writes) = Default::default();
+        Self { servers, logs, free, crowds, tiered, writes, trials: 0 }
     }
 
     /// IDs of the processes that are measured, so that their work doesn't count as that of other
@@ -153,7 +154,7 @@ impl FixturePool {
 
     pub fn end(&mut self) -> io::Result<()> {
         self.logs.clear();
-        self.tiered = None;
+        self.tiered = Default::default();
         self.servers.end()
     }
 
@@ -226,17 +227,20 @@ impl FixturePool {
         })
     }
 
-    /// All remote workloads of a run share one log, which the first of them writes.
+    /// Remote workloads share their logs, and the first that needs one writes it.
     fn remote(&mut self, ctx: &TrialContext<'_>, row: &RemoteWorkload) -> io::Result<RemoteDriver> {
         let RemoteWorkload { records, target, bucket, log, load } = row;
-        let log = match self.tiered.clone() {
+        let at = usize::from(load.appends_to_log());
+        let log = match self.tiered[at].clone() {
             Some(log) => log,
             None => {
                 // The tiered server takes its calibration from the first server of the run.
                 self.servers.of(target)?;
                 let (data_dir, target) =
                     (self.servers.new_dir(target), self.servers.complete(target));
-                self.tiered.insert(TieredLog::write(ctx, bucket, &target, data_dir, *log)?).clone()
+                self.tiered[at]
+                    .insert(TieredLog::write(ctx, bucket, &target, data_dir, *log)?)
+                    .clone()
             }
         };
         Ok(RemoteDriver { log, load: *load, live: batches::from_spec(records)? })

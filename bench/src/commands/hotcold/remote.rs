@@ -12,7 +12,7 @@ use crate::trials::metric::Metric;
 // No doc comment: clap would show it as the command's help text.
 #[derive(Args, Clone, Debug, Default)]
 pub struct BucketArgs {
-    /// Also measure reads from this object store, in a new prefix that is removed at the end. The
+    /// Also measure reads from this object store, in new prefixes that are removed at the end. The
     /// keys come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; the default budget is 120s
     #[arg(long, value_name = "s3://BUCKET/PREFIX")]
     remote: Option<String>,

@@ -54,6 +54,12 @@ pub enum LiveCondition {
 }
 
 impl RemoteLoad {
+    /// True if live records go to the tiered log. Other readers cannot share it then, because they
+    /// would prefetch the new segments.
+    pub fn appends_to_log(self) -> bool {
+        matches!(self, Self::Live(_, LiveCondition::Behind))
+    }
+
     pub fn words(self) -> &'static str {
         match self {
             Self::Fetch => "remote",
