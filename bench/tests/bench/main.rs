@@ -7,5 +7,6 @@ mod experiments;
 mod flush;
 mod kafka;
 mod neighbours;
+mod remote;
 mod shapes;
 mod smoke;
