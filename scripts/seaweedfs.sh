@@ -14,16 +14,16 @@ seaweedfs_install() {
 }
 
 # Starts SeaweedFS on 127.0.0.1, without telemetry, and creates the bucket `ringlog`. Sets
-# `seaweedfs_pid` and `endpoint`, and exports dummy keys. Its data and its log go to FOLDER; a second
-# call with that folder starts it again at the same endpoint.
+# `seaweedfs_pid` and `endpoint`, and exports dummy keys. Its data and its log go to FOLDER; a
+# second call with that folder starts it again at the same endpoint.
 seaweedfs_start() { # FOLDER
   local folder=$1 port
   mkdir -p "$folder"
   [ -e "$folder/port" ] || free_ports >"$folder/port"
   port=$(<"$folder/port")
   endpoint=http://127.0.0.1:$((port + 3))
-  export AWS_ACCESS_KEY_ID=dummykey AWS_SECRET_ACCESS_KEY=dummysecret AWS_EC2_METADATA_DISABLED=true
-  export NO_PROXY=127.0.0.1 no_proxy=127.0.0.1
+  export AWS_ACCESS_KEY_ID=dummykey AWS_SECRET_ACCESS_KEY=dummysecret
+  export AWS_EC2_METADATA_DISABLED=true NO_PROXY=127.0.0.1 no_proxy=127.0.0.1
   unset AWS_SESSION_TOKEN RINGLOG_REMOTE_CREDENTIALS
   # The paths are relative because that of a Unix socket is limited to 107 bytes.
   (cd "$folder" && exec "$weed" server -dir=. -ip=127.0.0.1 -ip.bind=127.0.0.1 \
@@ -46,8 +46,8 @@ seaweedfs_start() { # FOLDER
   return 1
 }
 
-# Kills SeaweedFS, which takes many seconds to stop by itself, and removes the sockets that it always
-# creates in /tmp.
+# Kills SeaweedFS, which takes many seconds to stop by itself, and removes the sockets that it
+# always creates in /tmp.
 seaweedfs_stop() {
   [ -n "${seaweedfs_pid:-}" ] || return 0
   kill_trees "$seaweedfs_pid"

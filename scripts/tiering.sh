@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Tests tiered storage against SeaweedFS, a real S3 server, in a network namespace with only loopback
-# if the kernel grants one.
+# Tests tiered storage against SeaweedFS, a real S3 server, in a network namespace with only
+# loopback if the kernel grants one.
 #
 #   1. A topic of ten times its local retention is written. The server is killed during the upload.
-#   2. The topic is evicted, and reads back byte for byte. With `java`, Kafka's consumer reads it too,
-#      and Kafka's lookups by time must equal those of an untiered twin.
+#   2. The topic is evicted, and reads back byte for byte. With `java`, Kafka's consumer reads it
+#      too, and Kafka's lookups by time must equal those of an untiered twin.
 #   3. The store is killed. Appends continue, nothing more is evicted, and the upload resumes.
 #   4. A second server takes over from the bucket alone. It has every record and the group's offset,
 #      and the first server is fenced.

@@ -6,8 +6,8 @@ use super::history::{History, LOCAL_BYTES, wait_for_state};
 use super::site::{Site, wait_until};
 use crate::support::s3::Fault;
 
-/// Appends, and kills and starts the server, while every request gets `fault`. The server must report
-/// `state`, if one is given, and must catch up by itself once the store works.
+/// Appends, and kills and starts the server, while every request gets `fault`. The server must
+/// report `state`, if one is given, and must catch up by itself once the store works.
 fn outlast(fault: Fault, state: Option<&str>) {
     let site = Site::new();
     let server = site.serve("a", &[]);
