@@ -167,7 +167,8 @@ ok
 
 step="the first server is fenced, and the second one writes"
 RINGLOG_SERVER=$first await status_has '"state": ?"fenced"'
-[[ $("$ringlog" produce events --server "$first" --retries 0 <<<refused 2>&1 || true) = *taken\ over* ]]
+refusal=$("$ringlog" produce events --server "$first" --retries 0 <<<refused 2>&1 || true)
+[[ $refusal = *"taken over"* ]]
 append 1
 await is_copied
 "$ringlog" remote verify --deep "${store[@]}" >/dev/null
