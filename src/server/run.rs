@@ -202,24 +202,15 @@ fn serve(
     let downloads = downloader.as_ref().map(Downloader::link);
     threads.begin_serving(&config, hello(&config, &chosen, &data_dirs, &addresses), downloads);
     log_partition_count(&config, descriptors, data_dirs.found().count());
-    let interval = config.checkpoint_interval;
     let mut control = Control::new(io, config, data_dirs, topics, mailboxes.clone())?;
     control.set_own_mailbox(sender.clone());
     let uploader = start_uploader(&mut control, remote, &sender, &mailboxes)?;
     control.open_all();
     let (mut before_listening, mut calibrating, mut cleaner) = (Some(before_listening), None, None);
-    let mut next = Instant::now() + interval;
+    let mut next_checkpoint = Instant::now() + control.config().checkpoint_interval;
     while control.phase() != Phase::Ended {
-        let left = next.saturating_duration_since(Instant::now());
-        let wait = control.removal_due().map_or(left, |due| due.min(left));
-        match messages.recv_timeout(wait) {
-            Ok(message) => control.handle_all(message, messages.try_iter()),
-            Err(RecvTimeoutError::Timeout) if Instant::now() >= next => {
-                let pause = if control.checkpoint() { interval } else { CHECKPOINT_RETRY };
-                next = Instant::now() + pause.min(interval);
-            }
-            Err(RecvTimeoutError::Timeout) => control.remove_some(),
-            Err(RecvTimeoutError::Disconnected) => break,
+        if !step(&mut control, messages, &mut next_checkpoint) {
+            break;
         }
         readiness.set(control.phase() == Phase::Serving);
         if control.phase() == Phase::Serving
@@ -242,6 +233,27 @@ fn serve(
     }
     // Dropping `control` releases the directory locks.
     control.failure().map_or(Ok(()), |why| Err(RunError::Failed(why)))
+}
+
+/// Waits for messages or a timer, and handles them. Returns false if all senders are gone.
+fn step(
+    control: &mut Control<SyscallIo>,
+    messages: &Receiver<FromShard>,
+    next_checkpoint: &mut Instant,
+) -> bool {
+    let left = next_checkpoint.saturating_duration_since(Instant::now());
+    let wait = control.removal_due().map_or(left, |due| due.min(left));
+    match messages.recv_timeout(wait) {
+        Ok(message) => control.handle_all(message, messages.try_iter()),
+        Err(RecvTimeoutError::Timeout) if Instant::now() >= *next_checkpoint => {
+            let interval = control.config().checkpoint_interval;
+            let pause = if control.checkpoint() { interval } else { CHECKPOINT_RETRY };
+            *next_checkpoint = Instant::now() + pause.min(interval);
+        }
+        Err(RecvTimeoutError::Timeout) => control.remove_some(),
+        Err(RecvTimeoutError::Disconnected) => return false,
+    }
+    true
 }
 
 fn start_uploader(

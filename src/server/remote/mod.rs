@@ -1,7 +1,8 @@
 //! Tiered storage: copies of the logs in an object store.
 //!
 //! A server with `--remote` has two more threads, `upload` and `download`, each with its own client
-//! of the `store`. `commit` makes uploads visible, and fences. `restore` and `verify` need no server.
+//! of the `store`. `commit` makes uploads visible, and fences. `restore` and `verify` run without a
+//! server.
 
 pub(crate) mod commit;
 pub(super) mod download;

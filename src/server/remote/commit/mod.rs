@@ -252,7 +252,7 @@ impl Committer {
         self.save_pending(Root::default())
     }
 
-    /// Refuses a commit that could not be read back, or that would replace another cluster's topics.
+    /// Refuses a commit that could not be read back, or would replace another cluster's topics.
     fn check(&self, root: &Root, changed: &Manifests) -> CommitResult<()> {
         let (url, owner) = (self.store.url(), &self.root.cluster_id);
         if !owner.is_empty() && *owner != root.cluster_id {
