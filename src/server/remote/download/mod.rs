@@ -16,6 +16,7 @@ use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use super::store::{Store, StoreCounters, StoreError, StoreErrorKind};
 use crate::format::checksum::crc32c;
 use crate::format::remote::ChunkTable;
+use crate::io::process::affinity;
 use crate::log::datadir::REMOTE_CACHE_DIR;
 use crate::server::config::ServerConfig;
 use crate::server::error::RunError;
@@ -57,6 +58,7 @@ impl Downloader {
         let (orders, inbox) = unbounded_channel();
         let (stop, mut stopped) = tokio::sync::watch::channel(false);
         let run = move || {
+            affinity::lower_priority();
             runtime.spawn(serve(store, inbox, downloads_max));
             // An error means that the sender is gone, which asks for the same.
             let _ = runtime.block_on(stopped.changed());

@@ -179,12 +179,13 @@ impl Store {
     ) -> StoreResult<(Bytes, Option<String>)> {
         let (client, path) = (self.client()?, self.path(key));
         let bytes_max = range.as_ref().map_or(DOCUMENT_BYTES_MAX as u64, |it| it.end - it.start);
+        let expected = range.as_ref().map_or(0, |_| bytes_max.min(PART_BYTES as u64) as usize);
         let options = GetOptions { range: range.map(Into::into), ..GetOptions::default() };
-        // The buffer grows with the bytes that arrive, never by the length that the store claims.
+        // Beyond one part, the buffer grows with the bytes that arrive, never by a claimed length.
         let download = async {
             let response = client.get_opts(&path, options).await?;
             let tag = response.meta.e_tag.clone();
-            let (mut body, mut bytes) = (response.into_stream(), Vec::new());
+            let (mut body, mut bytes) = (response.into_stream(), Vec::with_capacity(expected));
             while bytes.len() as u64 <= bytes_max {
                 let Some(piece) = body.try_next().await? else { break };
                 bytes.extend_from_slice(&piece);

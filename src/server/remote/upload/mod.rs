@@ -34,6 +34,7 @@ use tokio::time::{sleep, timeout};
 use super::commit::Committer;
 use super::status::{RemoteMonitor, RemoteState, RemoteStatus};
 use super::store::Store;
+use crate::io::process::affinity;
 use crate::server::config::remote::RemoteConfig;
 use crate::shard::mailbox::{FromShard, ShardBox};
 use crate::shard::upload::Inventory;
@@ -91,6 +92,7 @@ impl Uploader {
         let runtime = runtime.thread_name("upload-disk").enable_all().build().map_err(failed)?;
         let (stop, stopped) = oneshot::channel();
         let body = move || {
+            affinity::lower_priority();
             let large_max = if is_memory_small { 1 } else { LARGE_UPLOADS_MAX };
             let cx = UploadContext {
                 url: store.url().to_owned(),
