@@ -264,10 +264,10 @@ fn start_uploader(
 ) -> Result<Option<Uploader>, RunError> {
     control.set_remote_monitor(monitor.clone());
     let (config, first_dir) = (control.config(), control.first_dir());
-    let is_memory_small = config.memory.is_small();
+    let large_max = config.memory.large_uploads_max;
     let start = |(config, monitor)| {
         let (control, shards) = (sender.clone(), shards.to_vec());
-        let params = UploadParams { config, first_dir, is_memory_small, monitor, control, shards };
+        let params = UploadParams { config, first_dir, large_max, monitor, control, shards };
         Uploader::start(params).map_err(RunError::Failed)
     };
     config.remote().zip(monitor.clone()).map(start).transpose()

@@ -31,6 +31,8 @@ pub struct LocalSegment {
 pub struct CopyState {
     pub mode: TieringMode,
     pub is_compacted: bool,
+    /// A segment is known to be damaged or missing.
+    pub has_damage: bool,
     /// The cleaner is replacing segments, or their indexes are being rewritten after a crash. The
     /// files may not match `sealed`, so none may be copied now.
     pub is_swapping: bool,
@@ -120,6 +122,7 @@ impl Partition {
         CopyState {
             mode: self.common.config.tiering.mode,
             is_compacted: self.common.config.compacted,
+            has_damage: self.lookup.has_damage(),
             is_swapping: self.is_held || self.has_temp_names || is_resealing,
             log_start: start.get(),
             local_start: self.local_start().get(),

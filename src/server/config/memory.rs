@@ -13,6 +13,8 @@
 //! | with `--remote`: downloads, and indexes of chunks    | 1/32 and 1/128     | 5 MiB      |
 //! | the program, its threads and rings                   | fixed              | 9 MiB      |
 //!
+//! With `--remote`, upload buffers first take 48 to 112 MiB, and the table splits the rest.
+//!
 //! Each share is an upper bound, and most are capped on large machines. Unused memory serves as
 //! page cache. A flag overrides its own share and changes no other.
 
@@ -36,6 +38,11 @@ const GROUPS_BYTES_MAX: u64 = GIB;
 const COMPACTION_KEYS_BYTES_MAX: u64 = 128 * MIB;
 const CONNECTIONS_MAX: u64 = 8192;
 const DOWNLOADS_MAX: u64 = 32;
+const LARGE_UPLOADS_MAX: u64 = 3;
+/// A multipart upload holds four parts: one being read, one queued, and two being sent.
+const LARGE_UPLOAD_BYTES: u64 = 32 * MIB;
+/// Each of the 16 upload jobs may hold an object of up to 1 MiB instead.
+const SMALL_UPLOADS_BYTES: u64 = 16 * MIB;
 
 /// By default there is at most one shard per this much memory.
 const LIMIT_PER_SHARD_BYTES: u64 = 128 * MIB;
@@ -63,6 +70,8 @@ pub(crate) struct MemoryBudget {
     pub decompressed_bytes_max: u64,
     /// Most chunks that are being downloaded. Each is in memory until it is checked.
     pub downloads_max: usize,
+    /// Most concurrent multipart uploads.
+    pub large_uploads_max: usize,
     /// Each shard's memory for the tables and indexes of its chunk cache.
     pub chunk_index_bytes: u64,
     // `ServerConfig` copies these into the fields of their flags.
@@ -118,7 +127,11 @@ impl MemoryBudget {
         (limit_bytes / LIMIT_PER_SHARD_BYTES).max(1)
     }
 
-    pub(super) fn split(flags: &Flags, limit_bytes: u64, shards: u64) -> Result<Self, ConfigError> {
+    pub(super) fn split(flags: &Flags, whole_bytes: u64, shards: u64) -> Result<Self, ConfigError> {
+        let large_uploads = (whole_bytes / 8 / LARGE_UPLOAD_BYTES).clamp(1, LARGE_UPLOADS_MAX);
+        let uploads = large_uploads * LARGE_UPLOAD_BYTES + SMALL_UPLOADS_BYTES;
+        let uploads = if flags.remote.is_some() { uploads } else { 0 };
+        let limit_bytes = whole_bytes - uploads.min(whole_bytes / 2);
         let per_shard = limit_bytes / shards;
         let buffers = Buffers::new(flags, per_shard / 8)?;
         let groups = (limit_bytes / 8).min(GROUPS_BYTES_MAX);
@@ -133,22 +146,23 @@ impl MemoryBudget {
         let partitions =
             within("partitions-max", flags.partitions_max.unwrap_or(usual), 1..=1 << 20)?;
         let decompressed = (per_shard / 16).clamp(4 * MIB, DECOMPRESSED_BYTES_MAX);
-        let shard = shard_limits(flags, &buffers, limit_bytes, per_shard);
+        let shard = shard_limits(flags, &buffers, whole_bytes, per_shard);
         let shard_total = shard_peak_bytes(&shard, buffers.pool_bytes, decompressed)
             + u64::from(connections) * CONNECTION_BYTES;
         let shared_total =
             PROCESS_BYTES + groups + compaction + u64::from(partitions) * PARTITION_BYTES;
         let downloads = (limit_bytes / 32 / CHUNK_BYTES).clamp(1, DOWNLOADS_MAX);
         let chunk_index_bytes = per_shard / 128;
-        let remote_total = downloads * CHUNK_BYTES + shards * chunk_index_bytes;
+        let remote_total = uploads + downloads * CHUNK_BYTES + shards * chunk_index_bytes;
         let remote_total = if flags.remote.is_some() { remote_total } else { 0 };
         Ok(MemoryBudget {
-            limit_bytes,
+            limit_bytes: whole_bytes,
             groups_bytes: groups as usize,
             compaction_bytes: compaction as usize,
             shard,
             decompressed_bytes_max: decompressed,
             downloads_max: downloads as usize,
+            large_uploads_max: large_uploads as usize,
             chunk_index_bytes,
             pool_bytes: buffers.pool_bytes as usize,
             frame_bytes_max: buffers.frame_bytes_max as usize,

@@ -13,6 +13,7 @@ use ringlog::format::name::{FileKind, file_name};
 use ringlog::format::record::records;
 use ringlog::format::remote::{
     CHUNK_BYTES, ChunkTable, Document, Manifest, PartitionPrefix, Root, SAVED_MANIFEST_FILE,
+    TailPiece, UploadId,
 };
 use ringlog::protocol::produce::ProduceRequest;
 use ringlog::protocol::stats::{CopiedPartition, RemoteRequest, RemoteResponse};
@@ -151,19 +152,128 @@ fn a_quiet_partition_is_flushed_and_copied_in_pieces_that_its_sealed_segment_rep
 }
 
 #[test]
-#[ignore = "slow: it takes 256 commits"]
 fn a_segment_rolls_at_256_tail_pieces() {
     let site = Site::new();
-    let server = site.serve("a", &["--remote-interval", "10ms"]);
+    let mut server = site.serve("a", &[]);
     create(&server, &[]);
-    wait_until(&server, "the segment rolls", || {
-        put(&server, "a");
-        site.local_segments("a/t-0").len() > 1
+    put(&server, "a");
+    wait_for(&server, "the record is copied", |it| it.copied_end == 1);
+    assert!(server.stop().success());
+    // Empty pieces stand in for 253 commits.
+    let root = Root::parse(&site.s3.get("prefix/root").unwrap()).unwrap();
+    let (prefix, id) = root.manifests().next().unwrap();
+    let mut manifest = BucketCopy::last(&site).manifest;
+    let empty = (1..=253).map(|id| TailPiece { upload: UploadId(id), ..TailPiece::default() });
+    manifest.tail.splice(0..0, empty);
+    site.s3.put(&format!("prefix/{}", prefix.manifest(id)), manifest.render());
+
+    let server = site.serve("a", &[]);
+    put(&server, "b");
+    wait_for(&server, "the 255th piece is copied", |it| it.copied_end == 2);
+    put(&server, "c");
+    wait_for(&server, "the sealed segment is copied", |it| it.segments_end == 3);
+    assert_eq!(site.local_segments("a/t-0"), [0, 3]);
+}
+
+/// Appends a record for each letter, and rolls at each `|`.
+fn fill(server: &Server, keys: &str) {
+    keys.chars()
+        .for_each(|key| if key == '|' { roll(server) } else { put(server, &key.to_string()) });
+}
+
+/// Leaves a stopped server whose log, and its copy, were filled with `keys`.
+fn copied_site(configs: &[(&str, &str)], keys: &str) -> Site {
+    let site = Site::new();
+    let mut server = site.serve("a", &[]);
+    create(&server, configs);
+    fill(&server, keys);
+    let end = keys.replace('|', "").len() as i64;
+    wait_for(&server, "all is copied", |it| it.copied_end == end && it.pending_bytes == 0);
+    assert!(server.stop().success());
+    site
+}
+
+/// Starts the server while no commit can succeed, and appends `keys` before the first does.
+fn outgrow_copy(site: &Site, keys: &str) -> Server {
+    site.s3.inject(|request| request.is_commit().then_some(Fault::Pause));
+    let server = site.serve("a", &[]);
+    fill(&server, keys);
+    site.s3.heal();
+    server
+}
+
+#[track_caller]
+fn assert_copy_stays(site: &Site, mut server: Server, keys: &str) {
+    let copied = || BucketCopy::last(site).keys().join("");
+    wait_until(&server, "the difference is reported", || {
+        assert_eq!(copied(), keys);
+        server.log_text().contains("the copy is left as it is")
     });
-    let manifests = site.s3.log().into_iter().filter(|it| it.request.key.ends_with("/manifest"));
-    let pieces =
-        manifests.filter_map(|it| Some(Manifest::parse(&it.request.body).ok()?.tail.len()));
-    assert!(matches!(pieces.max(), Some(255 | 256)));
+    assert!(server.stop().success());
+    assert_eq!(copied(), keys);
+}
+
+#[test]
+fn a_log_that_was_cut_replaces_its_copy_only_on_request_and_keeps_the_evicted_part() {
+    let site = copied_site(&[EVICT], "a|bc");
+    let path = site.path("a/t-0").join(file_name(1, FileKind::Log));
+    let log = std::fs::File::options().write(true).open(path).unwrap();
+    log.set_len(log.metadata().unwrap().len() / 2).unwrap();
+    assert_copy_stays(&site, outgrow_copy(&site, "xy"), "abc");
+
+    let request = site.path("a/t-0/ringlog-remote.replace");
+    std::fs::write(&request, "").unwrap();
+    let server = site.serve("a", &[]);
+    wait_until(&server, "it is replaced", || BucketCopy::last(&site).keys().join("") == "abxy");
+    assert!(!request.exists());
+}
+
+#[test]
+fn an_emptied_log_that_outgrows_its_copy_in_segments_of_equal_size_loses_neither_side() {
+    for (old, new) in [("a|b|", "x|y|z|"), ("a|b", "x|yz")] {
+        let site = copied_site(&[EVICT], old);
+        for file in std::fs::read_dir(site.path("a/t-0")).unwrap().map(|it| it.unwrap().path()) {
+            if !file.ends_with("partition.metadata") {
+                std::fs::remove_file(file).unwrap();
+            }
+        }
+        assert_copy_stays(&site, outgrow_copy(&site, new), "ab");
+        assert_copy_stays(&site, site.serve("a", &[]), "ab");
+        assert_eq!(site.local_segments("a/t-0")[0], 0, "no copy has these records");
+    }
+}
+
+#[test]
+fn a_segment_that_is_lost_from_the_disk_stays_in_the_bucket() {
+    for policy in ["delete", "compact"] {
+        let configs = [("cleanup.policy", policy), ("min.compaction.lag.ms", "9000000000000")];
+        let site = copied_site(&configs, "a|b|c|d");
+        std::fs::remove_file(site.path("a/t-0").join(file_name(1, FileKind::Log))).unwrap();
+        assert_copy_stays(&site, site.serve("a", &[]), "abcd");
+    }
+}
+
+#[test]
+fn a_segment_that_rots_before_its_upload_does_not_replace_its_tail_pieces() {
+    let site = copied_site(&[], "ab");
+    let server = site.serve("a", &[]);
+    put(&server, "c");
+    wait_for(&server, "the record is copied", |it| it.copied_end == 3);
+    let path = site.path("a/t-0").join(file_name(0, FileKind::Log));
+    std::fs::File::options().write(true).open(path).unwrap().write_all_at(b"rot", 62).unwrap();
+    roll(&server);
+    assert_copy_stays(&site, server, "abc");
+}
+
+#[test]
+fn retention_shrinks_the_manifest_and_the_bucket() {
+    let site = copied_site(&[EVICT], "a|b|c|d");
+    let server = site.serve("a", &[]);
+    alter(&server, &[("retention.bytes", "1")]);
+    wait_until(&server, "only the tail is left", || {
+        let copy = BucketCopy::last(&site);
+        copy.manifest.segments.is_empty() && copy.keys() == ["d"] && topic_objects(&site).len() == 2
+    });
 }
 
 #[test]

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use futures_util::StreamExt;
 use futures_util::stream::iter;
 
+use super::divergence::{self, Continuity};
 use super::plan::first_local;
 use super::shared::{UploadContext, state_of};
 use super::tracked::{CopyPhase, Tracked, backoff, conflict};
@@ -186,6 +187,21 @@ async fn settle(
             }
             partition.progress.borrow_mut().phase = CopyPhase::Halted;
             return Err(conflict(why));
+        }
+        if let Some(copy) = committed.as_ref().filter(|_| view.state.mode != TieringMode::Delete) {
+            match divergence::check(cx, id, &view, copy).await? {
+                Continuity::Continues => {}
+                Continuity::Unknown => return Ok(()),
+                Continuity::Diverges(why) => {
+                    partition.progress.borrow_mut().phase = CopyPhase::Halted;
+                    return Err(conflict(why));
+                }
+                Continuity::Replaced(rest) => {
+                    tracing::warn!("{}: the log replaces its copy", id.dir.display());
+                    partition.progress.borrow_mut().phase = CopyPhase::Staged(Some(Arc::new(rest)));
+                    return Ok(());
+                }
+            }
         }
         if view.manifest != committed {
             id.save(&cx.url, committed.as_deref()).await?;

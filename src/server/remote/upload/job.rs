@@ -1,5 +1,6 @@
 //! One partition's uploads for one commit: from a view of its log to a staged manifest.
 
+use std::cell::Cell;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -8,7 +9,7 @@ use tokio::time::sleep;
 
 use super::plan::{UploadPlan, first_local, plan, trimmed};
 use super::shared::UploadContext;
-use super::tracked::{CopyPhase, Tracked, conflict};
+use super::tracked::{CopyPhase, Tracked, conflict, explain};
 use super::transfer::UploadRoute;
 use crate::format::remote::{Document, Manifest, TailPiece, UploadId};
 use crate::policy::tiering::TieringMode;
@@ -46,7 +47,7 @@ pub(super) fn start_if_due(cx: &Rc<UploadContext>, partition: &Rc<Tracked>) {
         TieringMode::Delete => committed.is_some(),
         TieringMode::Copy => {
             let copy = committed.as_deref().unwrap_or(&none);
-            let planned = plan(copy, log);
+            let planned = plan(copy, &view);
             let ready = planned.as_ref().ok().and_then(Option::as_ref);
             is_rewrite = ready.is_some_and(|plan| plan.is_rewrite);
             progress.due_end.take_if(|end| copy.end() >= *end && !is_rewrite);
@@ -70,7 +71,7 @@ pub(super) fn start_if_due(cx: &Rc<UploadContext>, partition: &Rc<Tracked>) {
 /// segments, so that the copy advances however often the cleaner runs.
 async fn run(cx: Rc<UploadContext>, partition: Rc<Tracked>, pins: bool) {
     let _permit = cx.jobs.acquire().await;
-    let job = UploadJob { cx: &cx, partition: &partition };
+    let job = UploadJob { cx: &cx, partition: &partition, is_halted: Cell::new(false) };
     let mut staged = Ok(None);
     if cx.may_upload() {
         pins.then(|| job.order(LogOrder::Pin(true)));
@@ -79,7 +80,7 @@ async fn run(cx: Rc<UploadContext>, partition: Rc<Tracked>, pins: bool) {
     }
     let phase = staged.unwrap_or_else(|error| {
         partition.fail(error, cx.tick);
-        None
+        job.is_halted.get().then_some(CopyPhase::Halted)
     });
     let mut progress = partition.progress.borrow_mut();
     if phase.is_none() {
@@ -94,6 +95,8 @@ async fn run(cx: Rc<UploadContext>, partition: Rc<Tracked>, pins: bool) {
 struct UploadJob<'a> {
     cx: &'a UploadContext,
     partition: &'a Tracked,
+    /// The job's error needs an operator, and each retry would upload a segment in vain.
+    is_halted: Cell<bool>,
 }
 
 impl UploadJob<'_> {
@@ -153,14 +156,20 @@ impl UploadJob<'_> {
         committed: &Manifest,
         view: &LogView,
     ) -> Result<Option<Manifest>, StoreError> {
-        let plan = plan(committed, &view.state).map_err(conflict)?;
+        let plan = plan(committed, view).map_err(conflict)?;
         let Some(plan) = plan.filter(|_| !view.state.is_swapping) else { return Ok(None) };
-        let mut manifest = plan.kept.clone();
-        let uploaded = self.upload(&plan, view, &mut manifest).await;
+        let (mut manifest, mut damage) = (plan.kept.clone(), Vec::new());
+        let uploaded = self.upload(&plan, view, &mut manifest, &mut damage).await;
         // The files may have changed while they were read: the cleaner replaces them, and those
         // that retention deletes are reused for new segments.
         let after = self.view().await.filter(|after| after.swaps == view.swaps);
         let Some(after) = after else { return Ok(None) };
+        // Damage must not replace the tail pieces or the segments that have those records intact.
+        let copied = first_local(&after.state).max(committed.log_start)..committed.end();
+        if let Some(offset) = damage.iter().find(|offset| copied.contains(offset)) {
+            self.is_halted.set(true);
+            return Err(conflict(explain(format!("the log is damaged at offset {offset}"))));
+        }
         if let Err(error) = uploaded {
             let oldest = plan.segments.first().map_or(view.state.tail.base, |first| first.base);
             if plan.is_rewrite || manifest.segments.len() == plan.kept.segments.len() {
@@ -181,17 +190,20 @@ impl UploadJob<'_> {
         Ok(Some(manifest))
     }
 
-    /// Adds each upload to `manifest` as it completes.
+    /// Adds each upload to `manifest` as it completes, and its first damaged offset to `damage`.
     async fn upload(
         &self,
         plan: &UploadPlan<'_>,
         view: &LogView,
         manifest: &mut Manifest,
+        damage: &mut Vec<i64>,
     ) -> Result<(), StoreError> {
         let (id, transfers) = (&self.partition.id, &self.cx.transfers);
         let route = UploadRoute { dir: &id.dir, prefix: &id.prefix, is_direct: view.is_direct };
         for segment in &plan.segments {
-            manifest.segments.push(transfers.segment(route, segment, self.new_id()).await?);
+            let (row, damaged) = transfers.segment(route, segment, self.new_id()).await?;
+            manifest.segments.push(row);
+            damage.extend(damaged);
         }
         let is_due = self.partition.progress.borrow().due_end.is_some();
         if let Some(piece) = plan.piece.filter(|_| is_due || plan.is_rewrite) {

@@ -9,6 +9,7 @@
 //! | `commits` | commits the jobs' manifests, saves them (`saved`), and lets the shards evict  |
 
 mod commits;
+mod divergence;
 mod job;
 mod link;
 mod plan;
@@ -48,8 +49,6 @@ const TICK_MAX: Duration = Duration::from_secs(1);
 const JOBS_MAX: usize = 16;
 /// File descriptors for the jobs' files and connections, the commits, and the tokio runtime.
 pub(in crate::server) const DESCRIPTORS_MAX: u64 = 6 * JOBS_MAX as u64 + 32;
-/// The number of concurrent multipart uploads, unless memory is scarce.
-const LARGE_UPLOADS_MAX: usize = 3;
 /// A shutdown waits this long for the last uploads and their commit.
 const LAST_COMMIT_TIMEOUT: Duration = Duration::from_secs(3);
 const LAST_COMMIT_POLL_INTERVAL: Duration = Duration::from_millis(5);
@@ -60,7 +59,8 @@ pub(in crate::server) struct UploadParams<'a> {
     pub config: RemoteConfig,
     /// The data directory with the state of the commits.
     pub first_dir: &'a Path,
-    pub is_memory_small: bool,
+    /// The number of concurrent multipart uploads.
+    pub large_max: usize,
     pub monitor: RemoteMonitor,
     pub control: SyncSender<FromShard>,
     pub shards: Vec<ShardBox>,
@@ -76,7 +76,7 @@ impl Uploader {
     /// Makes no request to the store. It must be called before the shards serve, because a server
     /// that was fenced in an earlier run must not ack a single append.
     pub fn start(params: UploadParams<'_>) -> Result<Uploader, String> {
-        let UploadParams { config, first_dir, is_memory_small, monitor, control, shards } = params;
+        let UploadParams { config, first_dir, large_max, monitor, control, shards } = params;
         let store = Store::open(&config.location, Arc::clone(monitor.counters()));
         let store = store.map_err(|error| error.to_string())?;
         let committer = Committer::open(store.clone(), first_dir).map_err(|e| e.to_string())?;
@@ -93,7 +93,6 @@ impl Uploader {
         let (stop, stopped) = oneshot::channel();
         let body = move || {
             affinity::lower_priority();
-            let large_max = if is_memory_small { 1 } else { LARGE_UPLOADS_MAX };
             let cx = UploadContext {
                 url: store.url().to_owned(),
                 interval: config.interval,

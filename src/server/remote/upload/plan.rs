@@ -3,8 +3,10 @@
 //! A manifest is the evicted segments followed by a mirror of the local log. Each that is committed
 //! is a prefix of the log as it was at one moment.
 
+use super::tracked::explain;
 use crate::format::remote::{Manifest, RemoteSegment, TailPiece};
 use crate::log::{CopyState, LocalSegment};
+use crate::shard::upload::LogView;
 
 /// One job uploads at most this much, so that a backlog is committed and evicted in steps.
 const JOB_BYTES_MAX: u64 = 256 << 20;
@@ -26,6 +28,10 @@ pub(super) fn first_local(log: &CopyState) -> i64 {
     log.sealed.first().unwrap_or(&log.tail).base
 }
 
+pub(super) fn is_evicted(row: &RemoteSegment, log: &CopyState) -> bool {
+    row.base.max(log.log_start) < first_local(log)
+}
+
 /// Drops what lies before the log start offset. A segment's pieces stay or go together.
 pub(super) fn trimmed(mut manifest: Manifest, log_start: i64) -> Manifest {
     manifest.log_start = manifest.log_start.max(log_start);
@@ -40,41 +46,38 @@ pub(super) fn trimmed(mut manifest: Manifest, log_start: i64) -> Manifest {
 /// log has lost records, whose only copy the bucket then holds.
 pub(super) fn plan<'a>(
     committed: &Manifest,
-    log: &'a CopyState,
+    view: &'a LogView,
 ) -> Result<Option<UploadPlan<'a>>, String> {
+    let log = &view.state;
     let mut kept = trimmed(committed.clone(), log.log_start);
-    let copied_end = kept.tail.last().map(|piece| piece.end).or(kept.segments_end()).unwrap_or(0);
     // Recovery begins a new leader epoch where it cuts a log, and the offsets are used again.
     let last_epoch = committed.epochs.last().map_or(-1, |last| last.epoch);
     let new_epoch = log.epochs.iter().find(|one| one.epoch > last_epoch);
-    let valid_end = new_epoch.map_or(log.staged_end, |one| one.start_offset).min(copied_end);
-    if valid_end < copied_end && log.staged_end <= valid_end {
-        return Err(format!(
-            "the log ends at offset {}, but its copy at {copied_end}: restore the lost records \
-             with `ringlog remote restore`, or the next append replaces them",
-            log.staged_end
-        ));
+    let (valid_end, end) = (new_epoch.map_or(log.staged_end, |one| one.start_offset), kept.end());
+    if valid_end < end && end > log.log_start {
+        let lost = format!("the log was cut at offset {valid_end}, but its copy ends at {end}");
+        return Err(explain(lost));
     }
-    if log.tail.end < valid_end
-        || kept
-            .segments
-            .last()
-            .is_some_and(|last| last.end <= valid_end && last.end > log.tail.base)
-    {
+    let copied_end = kept.tail.last().map(|piece| piece.end).or(kept.segments_end()).unwrap_or(0);
+    if log.tail.end < copied_end || kept.segments_end().is_some_and(|end| end > log.tail.base) {
         return Ok(None);
     }
-    let (first_local, before) = (first_local(log), kept.segments.len());
-    let is_evicted = |row: &RemoteSegment| row.base.max(log.log_start) < first_local;
-    let is_local = |row: &RemoteSegment| {
+    let stays = |row: &RemoteSegment| {
         let at = log.sealed.binary_search_by_key(&row.base, |segment| segment.base);
-        row.end <= valid_end && at.is_ok_and(|at| is_copy_of(row, &log.sealed[at]))
+        is_evicted(row, log) || at.is_ok_and(|at| is_copy_of(row, &log.sealed[at]))
     };
-    kept.segments.retain(|row| is_evicted(row) || is_local(row));
-    let is_rewrite = kept.segments.len() < before || valid_end < copied_end;
+    // Only the cleaner may change a sealed segment, and it leaves a damaged log alone.
+    let changed = kept.segments.iter().find(|row| !stays(row)).map(|row| row.base);
+    let may_change = (log.is_compacted || view.swaps > 0) && !log.has_damage;
+    if let Some(base) = changed.filter(|_| !may_change) {
+        return Err(explain(format!("the local segment {base} or the next has lost records")));
+    }
+    kept.segments.retain(stays);
+    let is_rewrite = changed.is_some();
     let fits = |last: &TailPiece| {
         last.segment_base == log.tail.base && last.position + last.bytes <= log.tail.bytes
     };
-    if valid_end < copied_end || !kept.tail.last().is_some_and(fits) {
+    if !kept.tail.last().is_some_and(fits) {
         kept.tail.clear();
     }
     let is_kept = |base| kept.segments.binary_search_by_key(&base, |row| row.base).is_ok();

@@ -17,6 +17,9 @@ use crate::server::remote::store::{StoreError, StoreErrorKind};
 use crate::shard::catalogue::{PartitionEntry, TopicEntry};
 use crate::shard::upload::LogView;
 
+/// The file in a partition's directory by which an operator lets the log replace its copy.
+pub(super) const REPLACE_FILE: &str = "ringlog-remote.replace";
+
 /// A partition's names. They never change.
 pub(super) struct Identity {
     pub topic: Arc<TopicEntry>,
@@ -138,6 +141,15 @@ impl Tracked {
 /// The pause after a failure that follows `failures` others: from one tick up to sixteen.
 pub(super) fn backoff(tick: Duration, failures: u32) -> Duration {
     tick * (1 << failures.min(4))
+}
+
+/// Adds the operator's choices to the description of a difference.
+pub(super) fn explain(difference: String) -> String {
+    format!(
+        "{difference}, so the copy is left as it is. Recover its records with `ringlog remote \
+         restore`; or, to replace them with the local ones, create {REPLACE_FILE} in the \
+         partition's directory and restart the server"
+    )
 }
 
 /// An error that only an operator can fix.

@@ -46,12 +46,28 @@ impl Transfers {
         Transfers { store, large: Semaphore::new(large_max), pacer }
     }
 
+    pub fn store(&self) -> &Store {
+        &self.store
+    }
+
+    /// Returns the CRC-32C of a range, or `None` if the file is missing or too short.
+    pub async fn checksum(&self, range: LogRange) -> Result<Option<u32>, StoreError> {
+        let _permit = self.large.acquire().await;
+        let lacking = [io::ErrorKind::NotFound, io::ErrorKind::UnexpectedEof];
+        on_disk(range.path.clone(), move |_| match scan(&range, |_| true) {
+            Err(error) if lacking.contains(&error.kind()) => Ok(None),
+            scanned => scanned.map(|scanned| Some(scanned.crc)),
+        })
+        .await
+    }
+
+    /// Returns the segment's row, and the offset of its first damage.
     pub async fn segment(
         &self,
         route: UploadRoute<'_>,
         segment: &LocalSegment,
         upload: UploadId,
-    ) -> Result<RemoteSegment, StoreError> {
+    ) -> Result<(RemoteSegment, Option<i64>), StoreError> {
         let &LocalSegment { base, end, bytes, max_timestamp, .. } = segment;
         let aborted = u32::try_from(segment.aborted).unwrap_or(u32::MAX);
         let mut row = RemoteSegment {
@@ -67,8 +83,9 @@ impl Transfers {
         let range =
             LogRange { path, bytes: 0..bytes, offsets: base..end, is_direct: route.is_direct };
         let scanned = self.range(row.key(route.prefix, FileKind::Log), range).await?;
-        if let Some(damaged) = scanned.rows.iter().find(|row| row.is_damaged) {
-            let (dir, offset) = (route.dir.display(), damaged.first_offset);
+        let damage = scanned.rows.iter().find(|row| row.is_damaged).map(|row| row.first_offset);
+        if let Some(offset) = damage {
+            let dir = route.dir.display();
             tracing::warn!("{dir}: segment {base} is uploaded with damage at offset {offset}");
         }
         let read = |offset, kind| read_side_file(route.dir.join(file_name(offset, kind)));
@@ -88,7 +105,7 @@ impl Transfers {
         let table = ChunkTable { bytes, rows: scanned.rows };
         files.push((route.prefix.chunks(upload), table.render().into()));
         try_join_all(files.iter().map(|(key, bytes)| self.store.put(key, bytes.clone()))).await?;
-        Ok(RemoteSegment { modified_ms: scanned.modified_ms, ..row })
+        Ok((RemoteSegment { modified_ms: scanned.modified_ms, ..row }, damage))
     }
 
     /// Returns the piece with its checksum.

@@ -1,0 +1,97 @@
+//! Checks, once a run, that a log continues its copy. A log that was cut, emptied or put back from
+//! a backup uses offsets again, and with records of one size even its segments look the same. Its
+//! uploads would replace the only copy of acked records, and its own records would be evicted.
+
+use std::io::ErrorKind;
+
+use super::plan::{first_local, is_evicted, plan};
+use super::scan::LogRange;
+use super::shared::UploadContext;
+use super::tracked::{Identity, REPLACE_FILE, explain};
+use super::transfer::on_disk;
+use crate::format::name::{FileKind, file_name};
+use crate::format::remote::Manifest;
+use crate::log::CopyState;
+use crate::server::remote::extents::{chunk_table, is_damage};
+use crate::server::remote::store::StoreError;
+use crate::shard::upload::LogView;
+
+pub(super) enum Continuity {
+    Continues,
+    /// The log has changed during the check.
+    Unknown,
+    /// The copy must stay as it is, for this reason.
+    Diverges(String),
+    /// The operator has given the copy up, or it has no records. This part of it stays.
+    Replaced(Manifest),
+}
+
+pub(super) async fn check(
+    cx: &UploadContext,
+    id: &Identity,
+    view: &LogView,
+    copy: &Manifest,
+) -> Result<Continuity, StoreError> {
+    let request = on_disk(id.dir.join(REPLACE_FILE), |path| match std::fs::remove_file(path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
+        removed => removed.map(|()| true),
+    });
+    let planned = plan(copy, view).map(drop);
+    if request.await? || (planned.is_err() && copy.uploads().next().is_none()) {
+        return Ok(Continuity::Replaced(evicted_part(copy, &view.state)));
+    }
+    if let Err(why) = planned {
+        return Ok(Continuity::Diverges(why));
+    }
+    if ends_alike(cx, id, view, copy).await? {
+        return Ok(Continuity::Continues);
+    }
+    // Retention or the cleaner may have taken the file away while it was read.
+    let files = |view: &LogView| (first_local(&view.state), view.swaps);
+    if cx.link.view(&id.entry).await.is_none_or(|after| files(&after) != files(view)) {
+        return Ok(Continuity::Unknown);
+    }
+    let end = copy.end();
+    Ok(Continuity::Diverges(explain(format!("the log and its copy differ before offset {end}"))))
+}
+
+fn evicted_part(copy: &Manifest, log: &CopyState) -> Manifest {
+    let segments = copy.segments.iter().filter(|row| is_evicted(row, log)).copied().collect();
+    let mut part = Manifest { log_start: log.log_start, segments, ..Manifest::default() };
+    let end = part.end();
+    part.epochs = log.epochs.iter().filter(|one| one.start_offset <= end).copied().collect();
+    part
+}
+
+/// Compares the copy's last piece or chunk with the disk. A log that has used offsets again differs
+/// from there on, so earlier bytes need no check.
+async fn ends_alike(
+    cx: &UploadContext,
+    id: &Identity,
+    view: &LogView,
+    copy: &Manifest,
+) -> Result<bool, StoreError> {
+    let log = &view.state;
+    let is_comparable = |base| {
+        let may_be_compacted = (log.is_compacted || view.swaps > 0) && base < log.tail.base;
+        copy.end() > log.log_start && base >= first_local(log) && !may_be_compacted
+    };
+    let (base, bytes, crc) = match (copy.tail.last(), copy.segments.last()) {
+        (Some(piece), _) if is_comparable(piece.segment_base) => {
+            (piece.segment_base, piece.position..piece.position + piece.bytes, piece.crc)
+        }
+        (None, Some(row)) if is_comparable(row.base) => {
+            let table = match chunk_table(cx.transfers.store(), &id.prefix, row).await {
+                Err(error) if is_damage(&error) => return Ok(false),
+                table => table?,
+            };
+            let last = table.rows.len().saturating_sub(1);
+            let Some(bytes) = table.range(last) else { return Ok(true) };
+            (row.base, bytes, table.rows[last].crc)
+        }
+        _ => return Ok(true),
+    };
+    let path = id.dir.join(file_name(base, FileKind::Log));
+    let range = LogRange { path, bytes, offsets: base..copy.end(), is_direct: view.is_direct };
+    Ok(cx.transfers.checksum(range).await? == Some(crc))
+}
