@@ -120,7 +120,7 @@ fn evict(world: &World, layout: &Layout, bases: &[i64]) -> HashMap<String, Vec<u
             unlink(world, &path(kind));
         }
     }
-    let saved = SavedManifest { url: STORE_URL.into(), manifest };
+    let saved = SavedManifest { url: STORE_URL.into(), manifest, false_start: None };
     world.write_file_durably(dir.join(SAVED_MANIFEST_FILE), saved.render());
     objects
 }
