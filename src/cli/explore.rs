@@ -78,8 +78,15 @@ pub fn run(args: &ExploreArgs) -> Result<(), Failure> {
         return print_line(&value.to_string());
     }
     let mut text = overview(&picture);
-    for (title, lookup) in [("lookup by offset", by_offset), ("lookup by time", by_time)] {
-        text += &lookup.map_or(String::new(), |lookup| steps(title, &lookup));
+    if let Some((offset, lookup)) = args.lookup.zip(by_offset) {
+        let evicted = picture.evicted.as_ref().filter(|it| (it.start..it.end).contains(&offset));
+        let absent = evicted.map_or("nothing".to_owned(), |it| {
+            format!("offset {offset} is evicted: a server reads it from {}", it.url.escape_debug())
+        });
+        text += &steps("lookup by offset", &lookup, &absent);
+    }
+    if let Some(lookup) = by_time {
+        text += &steps("lookup by time", &lookup, "nothing");
     }
     print_line(text.trim_end())
 }
@@ -151,7 +158,8 @@ fn segments(picture: &PartitionSummary) -> String {
     lines(&rows) + "\n"
 }
 
-fn steps(title: &str, lookup: &LookupTrace) -> String {
+/// `absent` is the result if the lookup has found no batch on the disk.
+fn steps(title: &str, lookup: &LookupTrace, absent: &str) -> String {
     let mut text = format!("\n{title}\n");
     let mut read = 0;
     for (number, step) in lookup.steps.iter().enumerate() {
@@ -162,7 +170,7 @@ fn steps(title: &str, lookup: &LookupTrace) -> String {
         }
     }
     let found = match &lookup.found {
-        None => "nothing".to_owned(),
+        None => absent.to_owned(),
         Some(hit) => {
             let record = hit.offset.map_or(String::new(), |offset| format!("offset {offset} in "));
             let (first, last, pos) = (hit.base_offset, hit.last_offset, hit.position);

@@ -2,6 +2,7 @@
 //! [`crate::server::config`] defines.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use clap::{Args, Command};
 
@@ -10,14 +11,16 @@ use super::output::{eprint_line, print_line};
 use crate::io::process::affinity;
 use crate::server::RunError;
 use crate::server::config::{ConfigError, Flags, ServerConfig, Sources, sample};
+use crate::server::remote::store::Store;
 
 /// The common flags, in help order. The rest appear by subject, and only with `--help`.
-const FIRST: [&str; 9] = [
+const FIRST: [&str; 10] = [
     "data_dir",
     "listen",
     "kafka",
     "flush",
     "topic_default",
+    "remote",
     "metrics",
     "config",
     "check",
@@ -115,6 +118,10 @@ fn report(
     config: &ServerConfig,
     defaults: &ServerConfig,
 ) -> Result<(), Failure> {
+    // This reads the credentials, as a start does, and sends no request.
+    if let Some(Err(error)) = config.remote().map(|it| Store::open(&it.location, Arc::default())) {
+        refuse(&error.to_string());
+    }
     for contradiction in config.contradictions() {
         eprint_line(&format!("warning: {contradiction}"));
     }

@@ -18,7 +18,10 @@ pub enum AppendError {
     NoMemory,
     #[error("the partition is read-only")]
     ReadOnly,
-    #[error("another server has taken over this one's --remote prefix: append to that server")]
+    #[error(
+        "another server has taken over this one's --remote prefix, or had it first: \
+             append to that server, or see `ringlog remote status`"
+    )]
     Fenced,
     #[error("uploads lag by more than --remote-lag-max: see `ringlog remote status`")]
     RemoteLag,

@@ -18,6 +18,7 @@ use super::error::RunError;
 use super::metrics::{self, MetricsEndpoint, Readiness};
 use super::notify::Notifier;
 use super::remote::RemoteMonitor;
+use super::remote::commit::Committer;
 use super::remote::download::{self, Downloader};
 use super::remote::upload::{self, UploadParams, Uploader};
 use super::shard_threads::{ShardThreads, ShardTuning};
@@ -264,6 +265,9 @@ fn start_uploader(
 ) -> Result<Option<Uploader>, RunError> {
     control.set_remote_monitor(monitor.clone());
     let (config, first_dir) = (control.config(), control.first_dir());
+    if monitor.is_none() {
+        Committer::require_no_prefix(first_dir).map_err(|e| RunError::Failed(e.to_string()))?;
+    }
     let large_max = config.memory.large_uploads_max;
     let start = |(config, monitor)| {
         let (control, shards) = (sender.clone(), shards.to_vec());

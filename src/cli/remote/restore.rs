@@ -17,8 +17,8 @@ use crate::server::remote::restore::{RestoreOptions, RestoreReport, restore};
 #[command(override_usage = "ringlog remote restore [OPTIONS] --data-dir <DIR> --remote <URL>")]
 #[command(after_help = "\
 Examples:
-  ringlog remote restore --remote s3://logs/prod --data-dir d
-  ringlog serve --remote s3://logs/prod --data-dir d
+  ringlog remote restore --remote s3://logs/prod --data-dir d &&
+    ringlog serve --remote s3://logs/prod --data-dir d
 
 It fences the server that owns the prefix: that one refuses appends from its
 next commit on. Topics, settings and group offsets return. Sealed segments stay

@@ -6,7 +6,7 @@ use std::fs;
 use ringlog::format::remote::{Document, Root, SAVED_MANIFEST_FILE, UploadId, upload_of_key};
 
 use super::history::{History, LOCAL_BYTES, wait_for_state};
-use super::site::{Site, wait_until};
+use super::site::{Site, URL, wait_until};
 use crate::support::process::Server;
 use crate::support::s3::{Fault, Request};
 
@@ -89,15 +89,85 @@ fn a_root_that_has_vanished_is_never_created_again_and_nothing_is_deleted() {
 }
 
 #[test]
-fn an_empty_directory_never_adopts_a_prefix() {
+fn an_empty_directory_never_adopts_a_prefix_and_refuses_appends_until_it_gets_a_free_one() {
     let site = Site::new();
     assert!(tiered(&site, &[]).0.stop().success());
     let writes = || site.s3.count(|one| one.request.is_write());
     let before = writes();
     let mut server = site.serve("b", &[]);
     wait_for_failure(&server, "belongs to another data directory");
+    let mut history = History::tiered(&server, "t");
+    let error = history.try_append(&server, 1).unwrap_err().to_string();
+    assert!(error.contains("--remote prefix"), "{error}");
+    assert!(!server.log_text().contains(&format!("{URL}: {URL}")));
     server.stop();
     assert_eq!(writes(), before);
+
+    site.s3.keys().iter().for_each(|key| _ = site.s3.remove(key));
+    let server = site.serve("b", &[]);
+    history.append(&server, 1);
+    history.wait_until_tiered(&site, "b", &server);
+}
+
+#[test]
+fn a_directory_that_is_copied_starts_without_remote_only_after_giving_the_bucket_up() {
+    let site = Site::new();
+    let mut server = site.serve("a", &[]);
+    let mut history = History::tiered(&server, "t");
+    history.append(&server, 1);
+    history.wait_until_tiered(&site, "a", &server);
+    assert!(server.stop().success());
+    let mut command = crate::ringlog();
+    command.args(["serve", "--listen", "127.0.0.1:0", "--shards", "1", "--data-dir"]);
+    command.arg(site.path("a"));
+    let error = refusal(command);
+    assert!(
+        error.contains(URL) && error.contains("remove its ringlog-remote-owner.json"),
+        "{error}"
+    );
+
+    fs::remove_file(site.path("a/ringlog-remote-owner.json")).unwrap();
+    let server = site.serve_local("a", &[]);
+    history.append(&server, 1);
+    history.assert_served(&server);
+}
+
+#[test]
+fn a_missing_bucket_is_a_failure_and_errors_show_the_code_and_message_without_xml() {
+    let missing = "<Error><Code>NoSuchBucket</Code><Message>It isn&apos;t here</Message></Error>";
+    let denied = "<Error><Code>AccessDenied</Code><Message>Not yours.</Message></Error>";
+    for (fault, state, text) in [
+        (Fault::Answer(404, missing), "failed", "NoSuchBucket: It isn't here; create the bucket"),
+        (Fault::Answer(403, denied), "denied", "AccessDenied: Not yours"),
+    ] {
+        let site = Site::new();
+        site.s3.inject(move |_| Some(fault));
+        let server = site.serve("a", &[]);
+        wait_for_state(&server, state);
+        let log = server.log_text();
+        assert!(log.contains(text) && !log.contains("<Code>"), "{log}");
+        site.s3.heal();
+        wait_for_state(&server, "ok");
+    }
+}
+
+#[test]
+fn a_check_of_the_settings_reads_the_credentials_and_sends_no_request() {
+    let site = Site::new();
+    let mut command = serve_command(&site);
+    assert!(command.arg("--check").output().unwrap().status.success());
+    command.arg("--remote-credentials").arg(format!("file:{}", site.path("nofile").display()));
+    assert!(refusal(command).contains("nofile does not exist"));
+    assert!(site.s3.log().is_empty());
+}
+
+#[test]
+fn explore_says_where_an_evicted_offset_is() {
+    let site = Site::new();
+    assert!(tiered(&site, &[]).0.stop().success());
+    let (_, out, _) =
+        crate::run(&["explore", site.path("a/t-0").to_str().unwrap(), "--lookup", "0"]);
+    assert!(out.contains(&format!("offset 0 is evicted: a server reads it from {URL}")), "{out}");
 }
 
 #[test]

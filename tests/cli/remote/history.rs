@@ -21,10 +21,11 @@ use crate::support::s3::S3;
 pub const SEGMENT_BYTES: usize = 4096;
 pub const LOCAL_BYTES: usize = 2 * SEGMENT_BYTES;
 
-/// The acked batches of partition 0 of a topic.
+/// The acked batches of a partition.
 #[derive(Clone)]
 pub struct History {
     topic: &'static str,
+    partition: u32,
     prng: Prng,
     /// The batches with their offsets, and with the leader epoch 0.
     bytes: Vec<u8>,
@@ -34,18 +35,36 @@ pub struct History {
 impl History {
     /// Creates a topic that is copied, and keeps [`LOCAL_BYTES`] on the disk.
     pub fn tiered(server: &Server, topic: &'static str) -> History {
+        History::tiered_partitions(server, topic, 1).remove(0)
+    }
+
+    /// Like [`Self::tiered`], with a history of other records for each partition.
+    pub fn tiered_partitions(server: &Server, topic: &'static str, count: u32) -> Vec<History> {
         let local = LOCAL_BYTES.to_string();
         let configs = [("remote.storage.enable", "true"), ("local.retention.bytes", &local)];
-        History::create(server, topic, &configs)
+        History::create_partitions(server, topic, count, &configs)
     }
 
     /// Creates a topic with small segments. All histories draw the same records.
     pub fn create(server: &Server, topic: &'static str, configs: &[(&str, &str)]) -> History {
+        History::create_partitions(server, topic, 1, configs).remove(0)
+    }
+
+    fn create_partitions(
+        server: &Server,
+        topic: &'static str,
+        count: u32,
+        configs: &[(&str, &str)],
+    ) -> Vec<History> {
         let size = SEGMENT_BYTES.to_string();
         let common =
             [("segment.bytes", &*size), ("retention.ms", "-1"), ("file.delete.delay.ms", "0")];
-        server.client().create_topic(topic, 1, &[&common, configs].concat()).unwrap();
-        History { topic, prng: Prng::new(1), bytes: Vec::new(), timestamps: Vec::new() }
+        server.client().create_topic(topic, count as _, &[&common, configs].concat()).unwrap();
+        let history = |partition| {
+            let prng = Prng::new(1 + u64::from(partition));
+            History { topic, partition, prng, bytes: Vec::new(), timestamps: Vec::new() }
+        };
+        (0..count).map(history).collect()
     }
 
     /// A copy that continues with other records.
@@ -68,7 +87,7 @@ impl History {
 
     pub fn try_append(&mut self, server: &Server, bytes: usize) -> Result<(), Error> {
         let mut client = server.client();
-        let owner = client.partition(self.topic, 0)?;
+        let owner = client.partition(self.topic, self.partition)?;
         let mut connection = client.open(owner.shard)?;
         let goal = self.bytes.len() + bytes;
         while self.bytes.len() < goal {
@@ -102,8 +121,14 @@ impl History {
     #[track_caller]
     pub fn assert_served(&self, server: &Server) {
         let mut client = server.client();
-        assert_eq!(client.list_offsets(self.topic, 0, special::EARLIEST).unwrap().0, 0);
-        assert_eq!(client.list_offsets(self.topic, 0, special::LATEST).unwrap().0, self.end());
+        assert_eq!(
+            client.list_offsets(self.topic, self.partition, special::EARLIEST).unwrap().0,
+            0
+        );
+        assert_eq!(
+            client.list_offsets(self.topic, self.partition, special::LATEST).unwrap().0,
+            self.end()
+        );
         self.assert_served_from(server, 0);
     }
 
@@ -126,7 +151,7 @@ impl History {
     }
 
     fn fetch(&self, client: &mut Client, offset: i64) -> Vec<u8> {
-        let owner = client.partition(self.topic, 0).unwrap();
+        let owner = client.partition(self.topic, self.partition).unwrap();
         let parts = [FetchPart { handle: owner.handle, offset, last_epoch: -1, max_bytes: 3_000 }];
         let request = FetchRequest {
             max_bytes: 3_000,
@@ -152,7 +177,9 @@ impl History {
         let root = objects.get("prefix/root").map(|bytes| Root::parse(bytes).unwrap());
         let topics = root.map_or(Vec::new(), |root| root.topics);
         let topic = topics.iter().find(|topic| topic.name == self.topic);
-        let found = topic.and_then(|topic| Some((topic.prefix(0), topic.partitions[0]?)));
+        let found = topic.and_then(|topic| {
+            Some((topic.prefix(self.partition), topic.partitions[self.partition as usize]?))
+        });
         let Some((prefix, upload)) = found else { return Manifest::default() };
         let manifest = Manifest::parse(get(&prefix.manifest(upload))).unwrap();
         manifest.keys(&prefix).iter().for_each(|key| _ = get(key));
@@ -173,7 +200,7 @@ impl History {
     }
 
     pub fn local_segments(&self, site: &Site, name: &str) -> Vec<i64> {
-        site.local_segments(&format!("{name}/{}-0", self.topic))
+        site.local_segments(&format!("{name}/{}-{}", self.topic, self.partition))
     }
 
     /// Waits until all records are in the bucket, and the disk is within the local retention.

@@ -22,6 +22,26 @@ fn a_topic_ten_times_its_local_retention_reads_back_byte_for_byte() {
     history.assert_served(&server);
 }
 
+#[test]
+fn the_partitions_of_two_shards_are_evicted_and_read_back_also_after_a_restart() {
+    let site = Site::new();
+    let mut server = site.serve_sharded("a", 2, &[]);
+    let mut histories = History::tiered_partitions(&server, "t", 4);
+    let shard_of = |partition| server.client().partition("t", partition).unwrap().shard;
+    assert!((1..4).any(|partition| shard_of(partition) != shard_of(0)));
+    for _ in 0..2 {
+        histories.iter_mut().for_each(|one| one.append(&server, 2 * LOCAL_BYTES));
+        for history in &histories {
+            history.wait_until_tiered(&site, "a", &server);
+            assert!(history.local_segments(&site, "a")[0] > 0);
+            history.assert_served(&server);
+        }
+        assert!(server.stop().success());
+        server = site.serve_sharded("a", 2, &[]);
+    }
+    histories.iter().for_each(|one| one.assert_served(&server));
+}
+
 /// Compares the lookups at and just after each record's timestamp, and the special ones.
 fn assert_lookups_are_equal(history: &History, tiered: &Server, twin: &Server) {
     let near = history.timestamps().iter().flat_map(|time| [*time, time + 1]);

@@ -34,7 +34,11 @@ impl Site {
 
     /// Starts a server with one shard and `--remote`, over the data directory `name`.
     pub fn serve(&self, name: &str, args: &[&str]) -> Server {
-        Server::start(&self.path(name), 1, args, |command| self.add_store(command.envs(QUICK)))
+        self.serve_sharded(name, 1, args)
+    }
+
+    pub fn serve_sharded(&self, name: &str, shards: usize, args: &[&str]) -> Server {
+        Server::start(&self.path(name), shards, args, |command| self.add_store(command.envs(QUICK)))
     }
 
     /// Like [`Self::serve`], without `--remote`.

@@ -30,6 +30,8 @@ pub enum Fault {
     ApplyAndDrop,
     /// Responds with this HTTP error, without applying the request.
     Status(u16),
+    /// Responds with this HTTP status and body, without applying the request.
+    Answer(u16, &'static str),
     /// Applies the request, and responds with this HTTP error.
     ApplyAndStatus(u16),
     /// Flips a bit in the middle of the response's body.
@@ -156,6 +158,7 @@ impl S3 {
         match fault {
             Some(Fault::Down) => return None,
             Some(Fault::Status(status)) => return Some(Response::error(status)),
+            Some(Fault::Answer(status, body)) => return Some(Response::new(status, body)),
             Some(Fault::Slow(delay)) => {
                 state = self.hook_replaced.wait_timeout_while(state, delay, is_current).unwrap().0;
             }

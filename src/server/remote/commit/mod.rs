@@ -20,7 +20,7 @@ use super::store::{ETag, Store, StoreError, StoreErrorKind};
 use crate::format::remote::{
     Document, Manifest, PartitionPrefix, ROOT_KEY, Root, UploadId, upload_of_key,
 };
-use ownership::Ownership;
+use ownership::{Ownership, STATE_FILE};
 
 pub(crate) use error::CommitError;
 pub(crate) use probe::probe;
@@ -70,6 +70,19 @@ impl Committer {
             _ => Ownership { url: url.to_string(), ..Ownership::default() },
         };
         Ok(Committer::new(store, data_dir, ownership))
+    }
+
+    /// Fails if `data_dir` has committed to a prefix: a forgotten `--remote` must not end the copy.
+    pub(crate) fn require_no_prefix(data_dir: &Path) -> CommitResult<()> {
+        match Ownership::load(data_dir)?.filter(|saved| saved.committed.is_some()) {
+            None => Ok(()),
+            Some(saved) => Err(CommitError::Refused(format!(
+                "{} is copied to a bucket: start with --remote {}, or remove its {STATE_FILE} to \
+                 give the bucket up for good",
+                data_dir.display(),
+                saved.url.escape_debug()
+            ))),
+        }
     }
 
     /// Makes `data_dir` the owner of the prefix if its root is still `seen`, which fences the
@@ -241,9 +254,9 @@ impl Committer {
     async fn prepare_claim(&mut self) -> CommitResult<Root> {
         let listed = self.store.list().await?;
         if let Some(object) = listed.iter().find(|object| upload_of_key(&object.key).is_some()) {
-            return Err(CommitError::Refused(format!(
+            return Err(CommitError::Occupied(format!(
                 "{} has no root, but it has another server's objects, such as {}; put its root \
-                 back, or choose another prefix",
+                 back, or restart with another prefix. Appends are refused",
                 self.store.url(),
                 object.key
             )));
@@ -327,9 +340,9 @@ impl Committer {
             ));
         }
         if self.ownership.committed.is_none() {
-            return CommitError::Refused(format!(
-                "{url} belongs to another data directory; choose another prefix, or take it over \
-                 with `ringlog remote restore`"
+            return CommitError::Occupied(format!(
+                "{url} belongs to another data directory, so appends are refused; restart with \
+                 another prefix, or take it over with `ringlog remote restore` into a new directory"
             ));
         }
         self.ownership.fenced_by = Some(found);

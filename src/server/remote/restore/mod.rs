@@ -85,7 +85,8 @@ fn require_empty(dir: &Path) -> Result<(), String> {
         || Committer::unfinished_restore(dir).is_ok_and(|roots| !roots.is_empty());
     match found.filter(|_| !is_unfinished) {
         Some(name) => Err(format!(
-            "{} is not empty (it holds {name:?}): restore into a new directory",
+            "{} is not empty (it holds {name:?}): restore into a new directory, or, if this one \
+             has no records that you need, stop its server and remove it",
             dir.display()
         )),
         None => Ok(()),

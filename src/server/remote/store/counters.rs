@@ -38,7 +38,7 @@ impl StoreCounters {
             None => 0,
             Some(StoreErrorKind::Unreachable) => 1,
             Some(StoreErrorKind::Denied) => 2,
-            Some(StoreErrorKind::NotFound) => 3,
+            Some(StoreErrorKind::NotFound | StoreErrorKind::NoBucket) => 3,
             Some(StoreErrorKind::Precondition) => 4,
             Some(StoreErrorKind::Invalid | StoreErrorKind::Local) => 5,
         };

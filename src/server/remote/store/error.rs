@@ -8,6 +8,16 @@ const MESSAGE_CHARS_MAX: usize = 600;
 /// status 400 for an expired token.
 const DENIALS: [&str; 6] =
     ["code: 401", "code: 403", "AccessDenied", "ExpiredToken", "InvalidToken", "TokenRefresh"];
+/// XML's escapes. `&amp;` is last, so that nothing is unescaped twice.
+const ENTITIES: [(&str, &str); 7] = [
+    ("&lt;", "<"),
+    ("&gt;", ">"),
+    ("&quot;", "\""),
+    ("&#34;", "\""),
+    ("&apos;", "'"),
+    ("&#39;", "'"),
+    ("&amp;", "&"),
+];
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum StoreErrorKind {
@@ -15,6 +25,8 @@ pub(crate) enum StoreErrorKind {
     Unreachable,
     Denied,
     NotFound,
+    /// The bucket does not exist, which says nothing about an object.
+    NoBucket,
     /// A conditional write got 412 or 409. An earlier attempt of it may have been applied.
     Precondition,
     /// The object or the response is damaged.
@@ -47,7 +59,9 @@ impl From<Error> for StoreError {
         if let Some(cause) = cause.filter(|cause| !message.contains(cause)) {
             message = format!("{message}: {cause}");
         }
+        let code = element(&message, "Code");
         let kind = match error {
+            _ if code == Some("NoSuchBucket") => StoreErrorKind::NoBucket,
             Error::NotFound { .. } => StoreErrorKind::NotFound,
             Error::Precondition { .. } | Error::AlreadyExists { .. } => {
                 StoreErrorKind::Precondition
@@ -58,6 +72,22 @@ impl From<Error> for StoreError {
             _ if DENIALS.iter().any(|sign| message.contains(sign)) => StoreErrorKind::Denied,
             _ => StoreErrorKind::Unreachable,
         };
-        StoreError::new(kind, message)
+        let Some(code) = code else { return StoreError::new(kind, message) };
+        let mut answer = format!("the store answers {code}");
+        if let Some(text) = element(&message, "Message") {
+            let text =
+                ENTITIES.iter().fold(text.to_owned(), |text, (from, to)| text.replace(from, to));
+            answer = format!("{answer}: {}", text.trim_end_matches('.'));
+        }
+        if kind == StoreErrorKind::NoBucket {
+            answer += "; create the bucket, or correct --remote or --remote-endpoint";
+        }
+        StoreError::new(kind, answer)
     }
+}
+
+/// The text of an element of S3's error document, which `object_store` only quotes in its message.
+fn element<'a>(message: &'a str, name: &str) -> Option<&'a str> {
+    let (_, rest) = message.split_once(&format!("<{name}>"))?;
+    Some(rest.split_once('<')?.0.trim()).filter(|text| !text.is_empty())
 }

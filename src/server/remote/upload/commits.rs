@@ -32,17 +32,27 @@ pub(super) struct CommitLoop {
     heartbeat_at: Instant,
     sweep_at: Instant,
     failures: u32,
+    /// The shards refuse appends until a restart, so the prefix is not claimed if it becomes free.
+    is_occupied: bool,
 }
 
 impl CommitLoop {
     pub fn new(cx: Rc<UploadContext>, committer: Committer) -> CommitLoop {
         let (heartbeat_at, sweep_at) = (Instant::now(), Instant::now() + cx.interval);
-        CommitLoop { cx, committer, revision: 0, heartbeat_at, sweep_at, failures: 0 }
+        CommitLoop {
+            cx,
+            committer,
+            revision: 0,
+            heartbeat_at,
+            sweep_at,
+            failures: 0,
+            is_occupied: false,
+        }
     }
 
     /// Commits if there is a reason to. Returns the pause before the next call.
     pub async fn step(&mut self) -> Duration {
-        if self.cx.health.borrow().state == RemoteState::Fenced {
+        if self.is_occupied || self.cx.health.borrow().state == RemoteState::Fenced {
             return self.cx.interval;
         }
         let (state, error) = match self.try_step().await {
@@ -52,6 +62,11 @@ impl CommitLoop {
             }
             Err(CommitError::Store(error)) => (state_of(&error), error.to_string()),
             Err(error @ CommitError::Refused(_)) => (RemoteState::Failed, error.to_string()),
+            Err(CommitError::Occupied(why)) => {
+                self.cx.link.fence();
+                self.is_occupied = true;
+                (RemoteState::Failed, why)
+            }
             Err(error @ CommitError::Fenced(_)) => {
                 self.cx.link.fence();
                 (RemoteState::Fenced, error.to_string())
@@ -152,10 +167,10 @@ impl CommitLoop {
     fn report(&self, state: RemoteState, error: String) {
         let (mut health, url) = (self.cx.health.borrow_mut(), &self.cx.url);
         match state {
-            _ if state == health.state => {}
+            _ if state == health.state && !self.is_occupied => {}
             RemoteState::Ok => tracing::info!("copying to {url}"),
-            RemoteState::Fenced | RemoteState::Failed => tracing::error!("{url}: {error}"),
-            _ => tracing::warn!("nothing is copied to {url} for now: {error}"),
+            RemoteState::Fenced | RemoteState::Failed => tracing::error!("{error}"),
+            _ => tracing::warn!("nothing is copied for now: {error}"),
         }
         (health.state, health.error) = (state, error);
         drop(health);

@@ -83,7 +83,7 @@ impl Uploader {
         let mailboxes = UploadMailboxes::attach(control, shards);
         let mut health = RemoteStatus::default();
         if let Some(why) = committer.fenced() {
-            tracing::error!("{}: {why}", store.url());
+            tracing::error!("{why}");
             mailboxes.fence();
             (health.state, health.error) = (RemoteState::Fenced, why.to_owned());
         }
