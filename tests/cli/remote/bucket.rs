@@ -103,7 +103,7 @@ fn an_empty_directory_never_adopts_a_prefix_and_refuses_appends_until_it_gets_a_
     server.stop();
     assert_eq!(writes(), before);
 
-    site.s3.keys().iter().for_each(|key| _ = site.s3.remove(key));
+    site.s3.keys().iter().for_each(|key| site.s3.remove(key));
     let server = site.serve("b", &[]);
     history.append(&server, 1);
     history.wait_until_tiered(&site, "b", &server);
