@@ -46,7 +46,13 @@ error_codes! {
     RecordListTooLarge = 18, "RECORD_LIST_TOO_LARGE", "the records do not fit in one segment";
     NotEnoughReplicas = 19, "NOT_ENOUGH_REPLICAS", "too few replicas are in sync";
     TopicAuthorizationFailed = 29, "TOPIC_AUTHORIZATION_FAILED", "no permission for the topic";
+    GroupAuthorizationFailed = 30, "GROUP_AUTHORIZATION_FAILED", "no permission for the group";
+    ClusterAuthorizationFailed = 31, "CLUSTER_AUTHORIZATION_FAILED",
+        "no permission for the cluster";
     InvalidTimestamp = 32, "INVALID_TIMESTAMP", "a record's timestamp is out of range";
+    UnsupportedSaslMechanism = 33, "UNSUPPORTED_SASL_MECHANISM",
+        "the server does not have this SASL mechanism";
+    IllegalSaslState = 34, "ILLEGAL_SASL_STATE", "a step of the login is out of order";
     UnsupportedVersion = 35, "UNSUPPORTED_VERSION", "the version of this api is not supported";
     TopicAlreadyExists = 36, "TOPIC_ALREADY_EXISTS", "a topic with this name exists already";
     InvalidPartitions = 37, "INVALID_PARTITIONS", "the number of partitions is not legal";
@@ -65,7 +71,11 @@ error_codes! {
         "the server has not given out this producer id";
     TransactionCoordinatorFenced = 52, "TRANSACTION_COORDINATOR_FENCED",
         "a newer transaction coordinator has written";
+    TransactionalIdAuthorizationFailed = 53, "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
+        "no permission for the transactional id";
+    SecurityDisabled = 54, "SECURITY_DISABLED", "the server has no logins and no ACLs";
     KafkaStorageError = 56, "KAFKA_STORAGE_ERROR", "the partition's storage failed";
+    SaslAuthenticationFailed = 58, "SASL_AUTHENTICATION_FAILED", "the login is missing or refused";
     FencedLeaderEpoch = 74, "FENCED_LEADER_EPOCH", "the leader epoch is older than the partition's";
     UnknownLeaderEpoch = 75, "UNKNOWN_LEADER_EPOCH", "the partition does not know the leader epoch";
     UnsupportedCompressionType = 76, "UNSUPPORTED_COMPRESSION_TYPE",

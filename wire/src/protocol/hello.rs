@@ -28,7 +28,7 @@ pub mod features {
 pub struct HelloRequest<'a> {
     /// The client's name and version for the server's log, such as "ringlog-cli 0.1.0".
     pub client: &'a str,
-    /// Reserved for authentication. Servers ignore it.
+    /// The login, as `user:password`. A server without logins ignores it.
     pub token: Option<&'a str>,
 }
 
