@@ -2,6 +2,7 @@
 
 #![allow(dead_code, unused_imports, reason = "each test binary uses its part of this")]
 
+pub mod certs;
 pub mod compacted;
 pub mod confine;
 mod driver;
