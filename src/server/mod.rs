@@ -14,6 +14,7 @@ pub mod dirs;
 pub(crate) mod error;
 mod groups;
 mod kafka;
+mod login;
 mod metrics;
 mod notify;
 #[doc(hidden)]

@@ -124,8 +124,8 @@ fn launch(
 ) -> Result<RunningServer, RunError> {
     let cores = affinity::allowed_cores().map_err(|e| RunError::Failed(e.to_string()))?;
     let config = ServerConfig::fitted(flags, &cores)?;
-    for contradiction in config.contradictions() {
-        tracing::warn!("{contradiction}");
+    for warning in config.contradictions().into_iter().chain(config.exposures()) {
+        tracing::warn!("{warning}");
     }
     if config.memory.is_small() {
         heap::return_freed_memory();

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use super::config::{ColdReadsFlag, ServerConfig, ValidateFlag};
 use super::error::RunError;
+use super::login::LoginThreads;
 use super::tuning::descriptors::DescriptorBudget;
 use crate::format::validate::Depth;
 use crate::io::buffers::Pool;
@@ -24,6 +25,7 @@ use crate::log::datadir::META;
 use crate::shard::downloads::DownloadLink;
 use crate::shard::kafka::cluster::Cluster;
 use crate::shard::mailbox::{ControlBox, FromShard, ShardBox, ToShard};
+use crate::shard::security::ShardSecurity;
 use crate::shard::{ColdReads, FetchConfig, Hello, Shard, ShardConfig, ShardLimits};
 use crate::types::{Micros, ShardId};
 
@@ -65,6 +67,7 @@ pub(super) struct ShardThreads {
     pub addresses: Vec<SocketAddr>,
     /// Empty without `--kafka`.
     pub kafka: Vec<SocketAddr>,
+    logins: LoginThreads,
 }
 
 impl ShardThreads {
@@ -74,7 +77,8 @@ impl ShardThreads {
         tuning: ShardTuning,
         control: &SyncSender<FromShard>,
     ) -> Result<ShardThreads, RunError> {
-        let mut threads = ShardThreads::default();
+        let logins = LoginThreads::start(config)?;
+        let mut threads = ShardThreads { logins, ..ShardThreads::default() };
         for (shard, &core) in config.cores.iter().enumerate() {
             let id = ShardId(shard as u16);
             let (ready, is_ready) = sync_channel(1);
@@ -85,6 +89,7 @@ impl ShardThreads {
                 config: config.clone(),
                 kind: chosen.kind,
                 tuning,
+                security: threads.logins.link(shard),
                 control: control.clone(),
                 ready,
                 start_signal,
@@ -146,6 +151,7 @@ struct ShardThread {
     config: ServerConfig,
     kind: EngineKind,
     tuning: ShardTuning,
+    security: Option<ShardSecurity>,
     control: SyncSender<FromShard>,
     ready: SyncSender<Result<ShardReady, RunError>>,
     start_signal: Receiver<StartSignal>,
@@ -287,6 +293,9 @@ impl ShardThread {
         shard.set_limits(self.config.memory.shard);
         if let Some(listener) = kafka_listener {
             shard.listen_for_kafka(listener, cluster);
+        }
+        if let Some(security) = &self.security {
+            shard.secure(security);
         }
         if let Some(journal) = self.config.storage.journal() {
             shard.use_journal(journal);

@@ -33,6 +33,7 @@ pub mod kafka;
 pub mod mailbox;
 
 pub(crate) mod internal;
+pub(crate) mod security;
 pub(crate) mod upload;
 
 mod config;
@@ -185,6 +186,12 @@ impl<I: Io> Shard<I> {
     /// Adds a listener for Kafka's clients, before the shard serves. It belongs to its engine.
     pub fn listen_for_kafka(&mut self, listener: FileId, cluster: Cluster) {
         self.connections.listen_for_kafka(listener, cluster);
+    }
+
+    /// Turns on TLS or logins, before the shard serves.
+    pub(crate) fn secure(&mut self, security: &security::ShardSecurity) {
+        let waker = self.events.io().waker();
+        self.connections.secure(security, &waker);
     }
 
     /// Makes the journal the flush method under the policy `group`, before any partition is opened.

@@ -14,6 +14,7 @@ mod kafka;
 mod kill;
 mod memory;
 mod metrics;
+mod security;
 mod signals;
 #[path = "../support/mod.rs"]
 mod support;

@@ -8,6 +8,7 @@ use std::str::FromStr;
 use clap::ValueEnum;
 use serde::Serialize;
 
+use super::security::LoginFlag;
 use super::units::{ByteSize, TimeSpan};
 use super::{BusyPollFlag, FetchPathFlag, FlushMethodFlag, IoFlag, PreallocFlag, WritePathFlag};
 use crate::policy::flush::FlushPolicy;
@@ -129,6 +130,21 @@ flags! {
     /// Serve Prometheus metrics at http://HOST:PORT/metrics, and the health checks /healthz and
     /// /readyz; port 0 picks a free port [default: off]
     metrics: String, "RINGLOG_METRICS" [value_name = "HOST:PORT"];
+
+    "Security":
+    /// PEM file with the server's certificate, followed by any intermediate ones. Turns on TLS for
+    /// all listeners. The TLS files are reloaded when they change [default: off]
+    tls_cert: String, "RINGLOG_TLS_CERT" [value_name = "FILE"];
+    /// PEM file with the unencrypted private key of --tls-cert
+    tls_key: String, "RINGLOG_TLS_KEY" [value_name = "FILE"];
+    /// Require client certificates (mTLS) from a CA in this PEM file. A certificate's common name
+    /// counts as a login [default: off]
+    tls_client_ca: String, "RINGLOG_TLS_CLIENT_CA" [value_name = "FILE"];
+    /// Logins and ACLs, which `ringlog user` and `ringlog acl` manage [default: off]
+    login: LoginFlag, "RINGLOG_LOGIN" [];
+    /// Listeners that have no TLS and give every client all rights, separated by commas: native,
+    /// kafka, metrics [default: none]
+    unsecured: String, "RINGLOG_UNSECURED" [value_name = "LIST"];
 
     "Topics":
     /// Default for a topic setting; repeatable. For example, retention.ms=-1 keeps records forever

@@ -9,6 +9,7 @@ mod kafka;
 mod memory;
 pub(crate) mod remote;
 mod sample;
+pub(crate) mod security;
 mod storage;
 mod units;
 
@@ -31,6 +32,7 @@ pub use super::tuning::write_path::WritePathFlag;
 use crate::log::LogConfig;
 use crate::policy::flush::FlushPolicy;
 use remote::RemoteConfig;
+use security::SecurityConfig;
 use units::{ByteSize, TimeSpan};
 
 #[doc(hidden)]
@@ -41,6 +43,7 @@ pub use flags::{AutotuneFlag, ColdReadsFlag, EngineFlag, Flags, TopicDefault, Va
 pub use kafka::KafkaConfig;
 pub(crate) use memory::MemoryBudget;
 pub use sample::sample;
+pub use security::LoginFlag;
 pub use storage::Storage;
 
 pub const DEFAULT_LISTEN: &str = "127.0.0.1:7440";
@@ -116,6 +119,8 @@ pub struct ServerConfig {
     pub allow_unlocked: bool,
     #[serde(flatten)]
     remote: RemoteConfig,
+    #[serde(flatten)]
+    pub(crate) security: SecurityConfig,
 }
 
 fn as_text<T: Display, S: Serializer>(v: &T, s: S) -> Result<S::Ok, S::Error> {
@@ -308,6 +313,7 @@ impl ServerConfig {
         Ok(ServerConfig {
             kafka: KafkaConfig::resolve(&flags, cores.len() as u16)?,
             remote: RemoteConfig::resolve(&flags)?,
+            security: SecurityConfig::resolve(&flags)?,
             data_dirs: resolve_data_dirs(flags.data_dir.unwrap_or_default())?,
             listen: flags
                 .listen

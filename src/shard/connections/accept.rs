@@ -6,12 +6,14 @@ use super::Connections;
 use super::connection::Connection;
 use super::protocol::Protocol;
 use super::transport::Transport;
+use crate::io::op::Waker;
 use crate::io::{Errno, FileId, Io, Op, Outcome};
 use crate::shard::context::Context;
 use crate::shard::ids::ConnId;
 use crate::shard::kafka::cluster::Cluster;
 use crate::shard::kafka::protocol::KafkaProtocol;
 use crate::shard::label::{Label, Listener};
+use crate::shard::security::ShardSecurity;
 use crate::types::Micros;
 
 /// A connection that has sent nothing this long after its accept may be evicted.
@@ -26,6 +28,8 @@ impl Connections {
     pub fn listen_for_kafka(&mut self, listener: FileId, cluster: Cluster) {
         self.kafka = Some((listener, Arc::new(cluster)));
     }
+
+    pub fn secure(&mut self, _security: &ShardSecurity, _waker: &Waker) {}
 
     /// Starts accepting, once the partitions are open.
     pub fn serve<I: Io>(&mut self, cx: &mut Context<'_, I>) {
