@@ -28,6 +28,7 @@ pub mod shard;
 #[doc(hidden)]
 pub mod tools;
 
+mod access;
 mod compat;
 mod text;
 mod throttle;

@@ -23,9 +23,10 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("log", &["types", "errors", "throttle", "format", "policy", "io", "compaction"]),
     ("protocol", &["types", "errors"]),
     ("client", &["types", "errors", "format", "protocol"]),
+    ("access", &["types"]),
     (
         "shard",
-        &["types", "errors", "throttle", "format", "policy", "io", "compaction", "log", "protocol"],
+        &["access", "types", "errors", "throttle", "format", "policy", "io", "compaction", "log", "protocol"],
     ),
     (
         "server",
@@ -40,6 +41,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "log",
             "protocol",
             "throttle",
+            "access",
             "shard",
             "tools",
         ],
@@ -57,6 +59,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "compaction",
             "client",
             "protocol",
+            "access",
             "server",
             "tools",
         ],

@@ -25,6 +25,13 @@ impl ApiKey {
             || matches!(self, OffsetCommit | OffsetFetch | OffsetDelete)
             || matches!(self, DescribeGroups | ListGroups | DeleteGroups)
     }
+
+    /// True for the requests that manage users and ACLs.
+    pub fn is_about_access(self) -> bool {
+        use ApiKey::*;
+        matches!(self, DescribeAcls | CreateAcls | DeleteAcls)
+            || matches!(self, DescribeUserScramCredentials | AlterUserScramCredentials)
+    }
 }
 
 macro_rules! apis {
@@ -116,9 +123,12 @@ apis! {
     InitProducerId = 22, 0..=5, 2, InitProducerIdRequest, InitProducerIdResponse;
     OffsetForLeaderEpoch = 23, 2..=4, 4, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse;
     DescribeAcls = 29, 1..=3, 2, DescribeAclsRequest, DescribeAclsResponse;
+    CreateAcls = 30, 1..=3, 2, CreateAclsRequest, CreateAclsResponse;
+    DeleteAcls = 31, 1..=3, 2, DeleteAclsRequest, DeleteAclsResponse;
     DescribeConfigs = 32, 1..=4, 4, DescribeConfigsRequest, DescribeConfigsResponse;
     AlterConfigs = 33, 0..=2, 2, AlterConfigsRequest, AlterConfigsResponse;
     DescribeLogDirs = 35, 1..=5, 2, DescribeLogDirsRequest, DescribeLogDirsResponse;
+    SaslAuthenticate = 36, 0..=2, 2, SaslAuthenticateRequest, SaslAuthenticateResponse;
     CreatePartitions = 37, 0..=3, 2, CreatePartitionsRequest, CreatePartitionsResponse;
     DeleteGroups = 42, 0..=3, 2, DeleteGroupsRequest, DeleteGroupsResponse;
     ElectLeaders = 43, 0..=2, 2, ElectLeadersRequest, ElectLeadersResponse;
@@ -127,6 +137,10 @@ apis! {
     ListPartitionReassignments = 46, 0..=0, 0,
         ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse;
     OffsetDelete = 47, 0..=0, NEVER, OffsetDeleteRequest, OffsetDeleteResponse;
+    DescribeUserScramCredentials = 50, 0..=0, 0,
+        DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse;
+    AlterUserScramCredentials = 51, 0..=0, 0,
+        AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse;
     DescribeCluster = 60, 0..=2, 0, DescribeClusterRequest, DescribeClusterResponse;
     DescribeProducers = 61, 0..=0, 0, DescribeProducersRequest, DescribeProducersResponse;
     ListConfigResources = 74, 0..=1, 0, ListConfigResourcesRequest, ListConfigResourcesResponse;

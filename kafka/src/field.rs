@@ -29,6 +29,16 @@ impl RecordsRange {
     }
 }
 
+/// Bytes that hold a password or stand for one. `Debug` does not show them.
+#[derive(Clone, Default, PartialEq, Eq)]
+pub struct SecretBytes(pub Vec<u8>);
+
+impl std::fmt::Debug for SecretBytes {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("<hidden>")
+    }
+}
+
 /// A frame without its record batches.
 #[derive(Clone, Debug, Default)]
 pub struct EncodedFrame {
@@ -338,6 +348,16 @@ impl<T: Field> LengthPrefixed for Vec<T> {
     fn write_with_length(&self, to: &mut Writer) {
         to.length(Self::WIDTH, Some(self.len()));
         self.iter().for_each(|item| item.write(to));
+    }
+}
+
+impl Field for SecretBytes {
+    fn read(from: &mut Reader<'_>) -> Result<SecretBytes, Malformed> {
+        Vec::read(from).map(SecretBytes)
+    }
+
+    fn write(&self, to: &mut Writer) {
+        self.0.write(to);
     }
 }
 

@@ -26,6 +26,6 @@ pub use api::{ApiKey, ApiRequest, Request, Response};
 pub use code::Code;
 #[doc(hidden)]
 pub use compat::root::*;
-pub use field::{EncodedFrame, ITEMS_MAX, Malformed, RecordsRange, TopicId};
+pub use field::{EncodedFrame, ITEMS_MAX, Malformed, RecordsRange, SecretBytes, TopicId};
 pub use frame::{ParsedRequest, RequestError, RequestHead};
 pub use produce_stream::{ProduceStep, ProduceStream};

@@ -25,6 +25,7 @@ use super::shard_threads::{ShardThreads, ShardTuning};
 use super::tuning::calibration;
 use super::tuning::descriptors::DescriptorBudget;
 use super::tuning::{busy_poll, write_path};
+use crate::access::SharedRules;
 use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
 use crate::io::engine::{self, EngineChoice, EngineKind};
@@ -48,6 +49,7 @@ struct Reports {
     ready: SyncSender<Listeners>,
     readiness: Readiness,
     remote: Option<RemoteMonitor>,
+    rules: SharedRules,
 }
 
 /// A running server.
@@ -135,13 +137,13 @@ fn launch(
     }
     raise_limits(&config);
     let (to_control, from_shards) = sync_channel(MAILBOX_MESSAGES_MAX);
-    let readiness = Readiness::default();
+    let (readiness, rules) = (Readiness::default(), SharedRules::default());
     let remote = config.remote().map(|remote| RemoteMonitor::new(&remote.location.url));
     let endpoint =
         |at| MetricsEndpoint::start(at, to_control.clone(), readiness.clone(), remote.clone());
     let metrics = config.metrics.as_deref().map(endpoint).transpose()?;
     let (ready, is_ready) = sync_channel(1);
-    let (sender, reports) = (to_control.clone(), Reports { ready, readiness, remote });
+    let (sender, reports) = (to_control.clone(), Reports { ready, readiness, remote, rules });
     let thread = std::thread::Builder::new()
         .name("control".to_string())
         .spawn(move || serve(config, sender, &from_shards, &reports, before_listening))
@@ -178,7 +180,7 @@ fn serve(
     mut config: ServerConfig,
     sender: SyncSender<FromShard>,
     messages: &Receiver<FromShard>,
-    Reports { ready, readiness, remote }: &Reports,
+    Reports { ready, readiness, remote, rules }: &Reports,
     before_listening: impl FnOnce(SyncSender<FromShard>) -> Result<(), RunError>,
 ) -> Result<(), RunError> {
     let mut chosen = choose_engine(&config)?;

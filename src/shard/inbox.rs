@@ -90,6 +90,7 @@ impl<I: Io> Shard<I> {
             ToShard::Upload(call) => partitions.upload(call.0, now, cx.events.wall()),
             ToShard::RemoveNow => partitions.remove_now(),
             ToShard::Catalogue(catalogue) => self.catalogue = catalogue,
+            ToShard::Access(rules) => self.rules = rules,
             ToShard::Groups(mailbox) => parts.forwarder.groups_started(mailbox),
             ToShard::Reply { to, error, body } => self.forwarded_reply(to, error, body),
             ToShard::Internal(call) => self.internal_call(*call),

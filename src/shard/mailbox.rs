@@ -10,6 +10,7 @@ use std::sync::mpsc::{Receiver, SyncSender, TrySendError, sync_channel};
 
 use tokio::sync::oneshot;
 
+use crate::access::AccessRules;
 use crate::compaction::filter::LastBatch;
 use crate::compaction::{NewSegment, OldSegment, PassResult};
 use crate::errors::ErrorCode;
@@ -124,6 +125,8 @@ pub enum ToShard {
     Internal(Box<InternalCall>),
     /// A request from the upload thread.
     Upload(Box<UploadCall>),
+    /// The users and ACLs. A server with logins sends them before `Serve`, and after each change.
+    Access(Arc<AccessRules>),
 }
 
 /// A compacted topic in which the server keeps state of its own.

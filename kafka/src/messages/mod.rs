@@ -9,9 +9,11 @@ mod cluster;
 mod groups;
 mod partitions;
 mod records;
+mod security;
 
 pub use admin::*;
 pub use cluster::*;
 pub use groups::*;
 pub use partitions::*;
 pub use records::*;
+pub use security::*;

@@ -103,6 +103,10 @@ impl Cluster {
                 let error_code = Code::UNSUPPORTED_SASL_MECHANISM;
                 SaslHandshakeResponse { error_code, mechanisms: Vec::new() }.into()
             }
+            Request::SaslAuthenticate(_) => {
+                let error_code = Code::ILLEGAL_SASL_STATE;
+                SaslAuthenticateResponse { error_code, ..Default::default() }.into()
+            }
             Request::DescribeAcls(_) => Response::DescribeAcls(DescribeAclsResponse {
                 error_code: Code::SECURITY_DISABLED,
                 error_message: Some("ringlog has no access control".into()),

@@ -1,0 +1,26 @@
+//! Who may connect, and what each may do. Nothing here does I/O.
+//!
+//! | File          | Purpose                                                             |
+//! |---------------|---------------------------------------------------------------------|
+//! | `acl.rs`      | Kafka's ACL bindings: principals, operations and resources          |
+//! | `filter.rs`   | selects bindings, as DescribeAcls and DeleteAcls do                 |
+//! | `level.rs`    | `read`, `write` and `admin` as shorthand for bindings               |
+//! | `verifier.rs` | what is stored in place of a password                               |
+//! | `rules.rs`    | an immutable snapshot of all users and ACLs, and how threads get it |
+//! | `index.rs`    | finds the bindings that apply to a request                          |
+
+mod acl;
+mod filter;
+mod index;
+mod level;
+mod rules;
+mod verifier;
+
+pub(crate) use acl::{
+    AclBinding, CLUSTER_NAME, Operation, PatternType, Permission, Principal, Resource,
+    ResourcePattern, ResourceType, WILDCARD,
+};
+pub(crate) use filter::{AclFilter, PatternFilter};
+pub(crate) use level::AccessLevel;
+pub(crate) use rules::{AccessData, AccessRules, SharedRules, check_user_name};
+pub(crate) use verifier::{SCRAM_ITERATIONS, ScramHash, ScramVerifier, random_bytes};
