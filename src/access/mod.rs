@@ -7,10 +7,12 @@
 //! | `level.rs`    | `read`, `write` and `admin` as shorthand for bindings               |
 //! | `verifier.rs` | what is stored in place of a password                               |
 //! | `rules.rs`    | an immutable snapshot of all users and ACLs, and how threads get it |
+//! | `identity.rs` | who is at the other end of a connection                             |
 //! | `index.rs`    | finds the bindings that apply to a request                          |
 
 mod acl;
 mod filter;
+mod identity;
 mod index;
 mod level;
 mod rules;
@@ -21,6 +23,7 @@ pub(crate) use acl::{
     ResourcePattern, ResourceType, WILDCARD,
 };
 pub(crate) use filter::{AclFilter, PatternFilter};
+pub(crate) use identity::{Identity, Peer};
 pub(crate) use level::AccessLevel;
 pub(crate) use rules::{AccessData, AccessRules, SharedRules, check_user_name};
 pub(crate) use verifier::{SCRAM_ITERATIONS, ScramHash, ScramVerifier, random_bytes};

@@ -7,6 +7,7 @@ use super::framing::NextFrame;
 use super::protocol::Protocol;
 use super::queue::{PendingRequest, RequestQueue, RequestState};
 use super::transport::Transport;
+use crate::access::Identity;
 use crate::io::buffers::{Pool, Slice};
 use crate::shard::ShardLimits;
 use crate::shard::fetch::read_ahead::ReadAheadState;
@@ -34,6 +35,8 @@ pub(super) struct Connection {
     peer: String,
     transport: Transport,
     protocol: Protocol,
+    /// `None` until the login has succeeded.
+    identity: Option<Identity>,
     requests: RequestQueue,
     timed: VecDeque<TimedResponse>,
     read_ahead: ReadAheadState,
@@ -53,6 +56,7 @@ impl Connection {
             peer,
             transport,
             protocol,
+            identity: Some(Identity::UNRESTRICTED),
             requests: RequestQueue::default(),
             timed: VecDeque::new(),
             read_ahead: ReadAheadState::default(),
@@ -69,6 +73,11 @@ impl Connection {
 
     pub fn peer(&self) -> &str {
         &self.peer
+    }
+
+    #[inline]
+    pub fn identity(&self) -> Option<&Identity> {
+        self.identity.as_ref()
     }
 
     pub fn transport(&self) -> &Transport {

@@ -34,6 +34,7 @@ use super::kafka::cluster::Cluster;
 use super::kafka::protocol::KafkaProtocol;
 use super::label::Label;
 use super::response::Response;
+use crate::access::Identity;
 use crate::io::{FileId, Io, Op};
 use crate::log::Waiter;
 use crate::protocol::api::RequestHeader;
@@ -204,6 +205,12 @@ impl Connections {
     /// The address and port of the peer.
     pub fn peer(&mut self, id: ConnId) -> String {
         self.get(id).map(|connection| connection.peer().to_owned()).unwrap_or_default()
+    }
+
+    /// Who the peer is. `None` if the connection is gone, or has not logged in yet.
+    #[inline]
+    pub fn identity(&self, id: ConnId) -> Option<&Identity> {
+        self.slots.get(id.slot as usize)?.as_ref().filter(|one| one.id() == id)?.identity()
     }
 
     pub fn transport(&mut self, id: ConnId) -> Option<&Transport> {
