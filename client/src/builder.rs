@@ -8,7 +8,10 @@ use std::time::Duration;
 use crate::consume::open::ConsumerConfig;
 use crate::error::{Error, Result};
 use crate::net::Net;
+use crate::net::security::Security;
 use crate::net::session::{Session, SessionConfig};
+#[cfg(feature = "tls")]
+use crate::net::tls::Tls;
 use crate::produce::config::ProducerConfig;
 use crate::produce::partitioner::Partitioner;
 use crate::raw::Options;
@@ -32,6 +35,7 @@ impl<C> ClientBuilder<C> {
     pub(crate) fn new() -> ClientBuilder<C> {
         let settings = SessionConfig {
             options: Options::default(),
+            security: Security::default(),
             reconnect: Duration::from_secs(30),
             tell: |_| {},
         };
@@ -44,7 +48,28 @@ impl<C> ClientBuilder<C> {
         self
     }
 
-    /// The authentication token, if the server requires one.
+    /// Logs in as this user. Without TLS the password is sent only to `localhost` and to loopback
+    /// addresses.
+    pub fn login(mut self, user: &str, password: &str) -> Self {
+        self.settings.security = self.settings.security.login(user, password);
+        self
+    }
+
+    /// Encrypts all connections, and verifies the server's certificate.
+    #[cfg(feature = "tls")]
+    pub fn tls(mut self, tls: Tls) -> Self {
+        self.settings.security = self.settings.security.tls(tls);
+        self
+    }
+
+    /// Replaces both the login and the TLS settings.
+    pub fn security(mut self, security: Security) -> Self {
+        self.settings.security = security;
+        self
+    }
+
+    /// The raw token of the hello request, which is sent even over a plain connection. Prefer
+    /// [`login`](Self::login), which overrides it.
     pub fn token(mut self, token: &str) -> Self {
         self.settings.options.token = Some(token.to_owned());
         self
@@ -88,7 +113,9 @@ impl<C> ClientBuilder<C> {
                 Err(cause) if cause.is_disconnect() && began.elapsed() < self.wait => {
                     net.timer(LOOK_AGAIN).await;
                 }
-                Err(cause) => return Err(Error::not_connected(cause)),
+                Err(cause) => {
+                    return Err(Error::not_connected(cause, self.settings.security.has_tls()));
+                }
                 Ok(session) => return Ok(session),
             }
         }

@@ -47,6 +47,11 @@ pub enum ErrorKind {
     /// A commit was refused, because the group has rebalanced without this consumer. The records
     /// since its last commit will be read again. The next `recv` rejoins the group.
     Rebalanced,
+    /// The login or a certificate was refused, by either side, or cannot be used. The client does
+    /// not retry.
+    Authentication,
+    /// The server's access rules do not allow this user the operation.
+    Authorization,
 }
 
 /// Whether the records of a failed send may be in the log.
@@ -124,12 +129,14 @@ impl Error {
     }
 
     /// A failure of the first connection. Any disconnect counts as [`ErrorKind::Connect`].
-    pub(crate) fn not_connected(cause: Cause) -> Error {
+    pub(crate) fn not_connected(cause: Cause, has_tls: bool) -> Error {
         let (kind, fate, partition) = (ErrorKind::Connect, Fate::NotAppended, None);
         if !cause.is_disconnect() || kind_of(&cause) == kind {
             return Error::because(cause, fate, About::Server);
         }
-        let text = format!("{cause}. {}", advice(kind));
+        // A TLS port closes a plain connection without an answer.
+        let question = if has_tls { "" } else { " Does it expect TLS?" };
+        let text = format!("{cause}. {}{question}", advice(kind));
         let cause = Some(Arc::new(cause));
         Error(Arc::new(Parts { kind, fate, is_retriable: true, partition, text, cause }))
     }
@@ -194,6 +201,7 @@ impl std::error::Error for Error {}
 fn kind_of(cause: &Cause) -> ErrorKind {
     match cause {
         _ if cause.is_wrong_server() => ErrorKind::WrongServer,
+        _ if cause.is_authentication_failure() => ErrorKind::Authentication,
         Cause::Io { action: "connecting", .. } => ErrorKind::Connect,
         Cause::Io { .. } | Cause::Closed { .. } | Cause::Protocol { .. } => ErrorKind::Disconnected,
         Cause::TimedOut { .. } => ErrorKind::TimedOut,
@@ -205,6 +213,14 @@ fn kind_of(cause: &Cause) -> ErrorKind {
         Cause::OutOfRange { start, end, .. } => ErrorKind::OutOfRange { start: *start, end: *end },
         Cause::Server(error) => match (error.code(), error.detail) {
             (Some(ErrorCode::UnknownTopicOrPartition), _) => ErrorKind::NoSuchTopic,
+            (
+                Some(
+                    ErrorCode::TopicAuthorizationFailed
+                    | ErrorCode::GroupAuthorizationFailed
+                    | ErrorCode::ClusterAuthorizationFailed,
+                ),
+                _,
+            ) => ErrorKind::Authorization,
             (Some(ErrorCode::TopicAlreadyExists), _) => ErrorKind::TopicExists,
             (Some(ErrorCode::MessageTooLarge | ErrorCode::RecordListTooLarge), _) => {
                 ErrorKind::TooLarge
@@ -244,6 +260,7 @@ fn is_rejected_before_append(error: &ServerError) -> bool {
                 | ErrorCode::OutOfOrderSequenceNumber
                 | ErrorCode::InvalidProducerEpoch
                 | ErrorCode::InvalidTxnState
+                | ErrorCode::TopicAuthorizationFailed
         )
     )
 }

@@ -103,11 +103,18 @@
 //! The crate's `examples/` has a producer, a consumer that stores its positions, a member of a
 //! group, and a program that tails a log file.
 //!
+//! # Security
+//!
+//! [`login`](ClientBuilder::login) names a user and a password. The feature `tls` adds encryption
+//! and client certificates. Both apply to every connection of the client, its producers and its
+//! consumers. [`ErrorKind::Authentication`] and [`ErrorKind::Authorization`] are not retried.
+//!
 //! # Features
 //!
 //! | Feature | What it adds |
 //! |---|---|
 //! | `tokio`, on by default | the async API |
+//! | `tls` | `Tls` and `ClientBuilder::tls`, by rustls; it needs a C compiler |
 //! | `zstd` | zstd by its C library, which is faster and has all levels; it needs a C compiler |
 //!
 //! [`raw`] is for programs that fill batches themselves or bring their own sockets, such as load
@@ -131,6 +138,9 @@ pub use builder::{ClientBuilder, ConsumerBuilder, ProducerBuilder};
 #[cfg(feature = "tokio")]
 pub use client::{Client, Consumer, Producer};
 pub use error::{Error, ErrorKind, Fate, Result};
+pub use net::security::Security;
+#[cfg(feature = "tls")]
+pub use net::tls::Tls;
 #[cfg(feature = "tokio")]
 pub use produce::delivery::Delivery;
 pub use produce::partitioner::Partitioner;

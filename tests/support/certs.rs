@@ -50,6 +50,11 @@ impl Authority {
         self.issuer.pem()
     }
 
+    /// A client's TLS settings that trust only this CA.
+    pub fn tls(&self) -> ringlog_client::Tls {
+        ringlog_client::Tls::with_ca(self.pem().as_bytes()).unwrap()
+    }
+
     /// A server certificate for `localhost` and 127.0.0.1.
     pub fn server(&self) -> Issued {
         self.server_for(&["localhost", "127.0.0.1"])

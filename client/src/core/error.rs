@@ -65,6 +65,15 @@ impl Error {
     pub fn is_disconnect(&self) -> bool {
         matches!(self, Error::Io { .. } | Error::Closed { .. } | Error::Protocol { .. })
             && !self.is_wrong_server()
+            && !self.is_authentication_failure()
+    }
+
+    /// True if a login or a certificate was refused, by either side. A retry cannot help.
+    pub fn is_authentication_failure(&self) -> bool {
+        match self {
+            Error::Io { source, .. } => AuthenticationFailure::is_cause_of(source),
+            _ => self.server_code() == Some(ErrorCode::SaslAuthenticationFailed),
+        }
     }
 
     /// True if a connection reached the wrong server or shard.
@@ -109,6 +118,24 @@ impl WrongServer {
 
     pub(crate) fn is_cause_of(error: &io::Error) -> bool {
         error.get_ref().is_some_and(|inner| inner.is::<WrongServer>())
+    }
+}
+
+/// The TLS handshake failed, or the login cannot be sent. Like [`WrongServer`], this is wrapped in
+/// [`Error::Io`].
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub(crate) struct AuthenticationFailure(pub(crate) String);
+
+impl AuthenticationFailure {
+    pub(crate) fn is_cause_of(error: &io::Error) -> bool {
+        error.get_ref().is_some_and(|inner| inner.is::<AuthenticationFailure>())
+    }
+}
+
+impl From<AuthenticationFailure> for io::Error {
+    fn from(failure: AuthenticationFailure) -> io::Error {
+        io::Error::new(io::ErrorKind::PermissionDenied, failure)
     }
 }
 

@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 use ringlog_kafka::Code;
 use ringlog_kafka::consumer::{Assignment, PROTOCOL_TYPE, Subscription};
 use ringlog_kafka::messages::*;
+use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::protocol::metadata::PartitionMeta;
 
 use super::assignor::{self, PartitionCounts};
@@ -356,7 +357,12 @@ impl Membership {
     }
 
     fn refused(&self, code: Code) -> Error {
+        let is_forbidden =
+            [ErrorCode::GroupAuthorizationFailed, ErrorCode::TopicAuthorizationFailed]
+                .map(ErrorCode::code)
+                .contains(&code.0);
         let why = match code {
+            _ if is_forbidden => "a member needs the right to read both the group and the topic",
             Code::UNKNOWN_TOPIC_OR_PARTITION => return no_topic(&self.subscription.topic),
             Code::INCONSISTENT_GROUP_PROTOCOL => {
                 "its members do not use the `range` assignor: choose another group"
@@ -369,6 +375,7 @@ impl Membership {
             _ => "the server refuses this member",
         };
         let text = format!("group {:?}: {why} ({code})", self.subscription.group);
-        Error::new(ErrorKind::Refused, None, text)
+        let kind = if is_forbidden { ErrorKind::Authorization } else { ErrorKind::Refused };
+        Error::new(kind, None, text)
     }
 }

@@ -7,6 +7,7 @@ use std::pin::pin;
 use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant};
 
+use super::channel::Channel;
 use super::link::Link;
 use super::transport::{Received, dial};
 use super::{Net, Stream, Timer};
@@ -59,17 +60,68 @@ impl Link<Blocking> {
     /// Sends the queued request, followed by `batch`.
     pub(crate) fn send(&mut self, batch: &[u8]) -> Result<(), Error> {
         let timeout = self.request_timeout();
-        let sent = self.stream.send(&mut self.machine, batch, timeout);
+        let sent = self.stream.send_all(&mut self.machine, batch, timeout);
         sent.map_err(|error| Error::io(self.address(), "sending", error))
     }
 
     /// Waits up to `timeout` for the next response. A timeout loses no bytes.
     pub(crate) fn receive(&mut self, timeout: Duration) -> Result<Option<Answer>, Error> {
-        self.stream.set_deadline(timeout);
+        self.stream.socket().set_deadline(timeout);
         match self.poll_answer(&mut context()) {
             Poll::Ready(answer) => answer.map(Some),
             Poll::Pending => Ok(None),
         }
+    }
+}
+
+/// A blocking socket, bare or inside a [`Channel`].
+trait BlockingStream: Stream {
+    fn blocking(&mut self) -> &mut Blocking;
+
+    /// See [`Blocking::send`].
+    fn send_all(
+        &mut self,
+        machine: &mut Machine,
+        mut tail: &[u8],
+        patience: Duration,
+    ) -> io::Result<()> {
+        let mut last_progress = Instant::now();
+        while !machine.output().is_empty() || !tail.is_empty() {
+            if let Poll::Ready(sent) = self.poll_output(&mut context(), machine, tail)? {
+                tail = tail.get(sent..).unwrap_or_default();
+                last_progress = Instant::now();
+                continue;
+            }
+            while let Received::Bytes(_) = self.receive_within(machine, Duration::ZERO)? {
+                last_progress = Instant::now();
+            }
+            if last_progress.elapsed() >= patience {
+                return Err(io::ErrorKind::TimedOut.into());
+            }
+        }
+        Ok(())
+    }
+
+    /// See [`Blocking::receive`].
+    fn receive_within(&mut self, machine: &mut Machine, timeout: Duration) -> io::Result<Received> {
+        self.blocking().set_deadline(timeout);
+        Ok(match self.poll_input(&mut context(), machine)? {
+            Poll::Ready(0) => Received::Closed,
+            Poll::Ready(len) => Received::Bytes(len),
+            Poll::Pending => Received::Nothing,
+        })
+    }
+}
+
+impl BlockingStream for Channel<Blocking> {
+    fn blocking(&mut self) -> &mut Blocking {
+        self.socket()
+    }
+}
+
+impl BlockingStream for Blocking {
+    fn blocking(&mut self) -> &mut Blocking {
+        self
     }
 }
 
@@ -98,34 +150,15 @@ impl Blocking {
     pub fn send(
         &mut self,
         machine: &mut Machine,
-        mut tail: &[u8],
+        tail: &[u8],
         patience: Duration,
     ) -> io::Result<()> {
-        let mut last_progress = Instant::now();
-        while !machine.output().is_empty() || !tail.is_empty() {
-            if let Poll::Ready(sent) = self.poll_output(&mut context(), machine, tail)? {
-                tail = tail.get(sent..).unwrap_or_default();
-                last_progress = Instant::now();
-                continue;
-            }
-            while let Received::Bytes(_) = self.receive(machine, Duration::ZERO)? {
-                last_progress = Instant::now();
-            }
-            if last_progress.elapsed() >= patience {
-                return Err(io::ErrorKind::TimedOut.into());
-            }
-        }
-        Ok(())
+        self.send_all(machine, tail, patience)
     }
 
     /// Waits up to `timeout` for bytes. With zero it does not block.
     pub fn receive(&mut self, machine: &mut Machine, timeout: Duration) -> io::Result<Received> {
-        self.set_deadline(timeout);
-        Ok(match self.poll_input(&mut context(), machine)? {
-            Poll::Ready(0) => Received::Closed,
-            Poll::Ready(len) => Received::Bytes(len),
-            Poll::Pending => Received::Nothing,
-        })
+        self.receive_within(machine, timeout)
     }
 
     fn set_deadline(&mut self, timeout: Duration) {

@@ -1,13 +1,16 @@
 //! One pipelined connection to one shard: a protocol state machine and its socket. A
 //! [`Session`](super::session) routes and reconnects.
 
+use std::io;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use super::channel::Channel;
 use super::options::Options;
+use super::security::Security;
 use super::server_info::ServerInfo;
 use super::{Net, Stream};
-use crate::core::error::{Error, ServerError};
+use crate::core::error::{AuthenticationFailure, Error, ServerError};
 use crate::core::machine::{Answer, Machine, MachineError, SendError, Ticket};
 use crate::core::sending::SendQueues;
 use ringlog_wire::protocol::hello::HelloRequest;
@@ -17,12 +20,22 @@ use ringlog_wire::types::{AckLevel, Handle, ShardId};
 /// The caller is warned if hello is unanswered for this long.
 const HELLO_WARN_AFTER: Duration = Duration::from_secs(3);
 
+/// Where and how to connect.
+#[derive(Copy, Clone)]
+pub struct Endpoint<'a> {
+    pub address: &'a str,
+    /// The address that the user has named. The server's certificate must name its host.
+    pub bootstrap: &'a str,
+    pub options: &'a Options,
+    pub security: &'a Security,
+}
+
 pub struct Link<S> {
     address: String,
     info: ServerInfo,
     request_timeout: Duration,
     pub(super) machine: Machine,
-    pub(super) stream: S,
+    pub(super) stream: Channel<S>,
     /// Length of the batch that follows the machine's output.
     batch_len: usize,
     batch_sent: usize,
@@ -31,27 +44,29 @@ pub struct Link<S> {
 }
 
 impl<S: Stream> Link<S> {
-    /// Connects, performs the hello handshake, and applies the server's limits. `tell` gets a
-    /// warning if the handshake is slow.
+    /// Connects, performs the TLS and hello handshakes, and applies the server's limits. `tell`
+    /// gets a warning if the handshakes are slow.
     pub async fn open<N: Net<Stream = S>>(
         net: &N,
-        address: &str,
-        options: &Options,
+        endpoint: Endpoint<'_>,
         mut tell: impl FnMut(&str),
     ) -> Result<Link<S>, Error> {
-        let dialled = net.dial(address, options.connect_timeout).await;
+        let Endpoint { address, bootstrap, options, security } = endpoint;
+        let failed = |error: io::Error| Error::io(address, "connecting", error);
+        let login = security.token(address).map_err(|error| failed(error.into()))?;
+        let socket = net.dial(address, options.connect_timeout).await.map_err(failed)?;
         let mut link = Link {
             address: address.to_owned(),
             info: ServerInfo::placeholder(),
             request_timeout: options.request_timeout,
             machine: Machine::new(options.in_flight_max),
-            stream: dialled.map_err(|error| Error::io(address, "connecting", error))?,
+            stream: security.channel(socket, bootstrap).map_err(|error| failed(error.into()))?,
             batch_len: 0,
             batch_sent: 0,
             has_progressed: false,
         };
-        let hello = HelloRequest { client: &options.client_name, token: options.token.as_deref() };
-        link.queue(&hello)?;
+        let token = login.as_deref().or(options.token.as_deref());
+        link.queue(&HelloRequest { client: &options.client_name, token })?;
         let timeout = options.request_timeout;
         let mut answer = net.round_trip(&mut link, timeout.min(HELLO_WARN_AFTER)).await?;
         if answer.is_none() && timeout > HELLO_WARN_AFTER {
@@ -151,7 +166,7 @@ impl<S: Stream> Link<S> {
                 return Poll::Ready(Ok(answer));
             }
             let received = ready!(self.stream.poll_input(cx, &mut self.machine));
-            if received.map_err(|error| Error::io(&self.address, "receiving", error))? == 0 {
+            if received.map_err(|error| self.receive_error(error))? == 0 {
                 return Poll::Ready(Err(self.closed()));
             }
         }
@@ -226,6 +241,12 @@ impl<S: Stream> Link<S> {
 
     pub fn timed_out(&self, api: Api, after: Duration) -> Error {
         Error::TimedOut { address: self.address.clone(), api, after }
+    }
+
+    /// The TLS handshake fails while the response to hello is awaited.
+    fn receive_error(&self, error: io::Error) -> Error {
+        let is_handshake = AuthenticationFailure::is_cause_of(&error);
+        Error::io(&self.address, if is_handshake { "connecting" } else { "receiving" }, error)
     }
 
     fn protocol_error(&self, error: impl Into<MachineError>) -> Error {

@@ -12,6 +12,7 @@
 pub mod admin;
 pub mod backoff;
 pub mod blocking;
+mod channel;
 pub mod descriptions;
 pub mod link;
 pub mod metadata;
@@ -19,8 +20,11 @@ pub mod options;
 pub mod polled;
 pub mod reconnect;
 pub mod routes;
+pub mod security;
 pub mod server_info;
 pub mod session;
+#[cfg(feature = "tls")]
+pub mod tls;
 #[cfg(feature = "tokio")]
 pub mod tokio;
 pub mod transport;
@@ -74,7 +78,8 @@ pub trait Stream: Send + Sync + 'static {
     /// Returns the byte count; 0 means EOF.
     fn poll_read(&mut self, cx: &mut Context<'_>, into: &mut [u8]) -> Poll<io::Result<usize>>;
 
-    /// A vectored write, which may be partial.
+    /// A vectored write, which may be partial. After `Pending`, the next call must offer the same
+    /// bytes again: TLS may have encrypted them already.
     fn poll_write(
         &mut self,
         cx: &mut Context<'_>,

@@ -120,8 +120,9 @@ impl Routes {
 
     /// Adds advice to the error of a shard that is unreachable while the bootstrap address works.
     pub(crate) fn explain(&self, shard: ShardId, error: Error) -> Error {
+        let is_disconnect = error.is_disconnect();
         match error {
-            Error::Io { address, action, source } if !WrongServer::is_cause_of(&source) => {
+            Error::Io { address, action, source } if is_disconnect => {
                 let text = format!("{source}; {}. {FORWARDING_ADVICE}", self.origin(shard));
                 Error::Io { address, action, source: io::Error::new(source.kind(), text) }
             }

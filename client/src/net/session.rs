@@ -5,23 +5,33 @@ use std::time::Duration;
 
 use super::Net;
 use super::backoff::Backoff;
-use super::link::Link;
+use super::link::{Endpoint, Link};
 use super::metadata::{Metadata, Topic};
 use super::options::Options;
 use super::routes::{LOOKUPS_MAX, Routes, ServerId};
+use super::security::Security;
 use super::server_info::ServerInfo;
-use crate::core::error::Error;
-use ringlog_wire::protocol::Request;
+use crate::core::error::{Error, ServerError};
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::error::Detail;
 use ringlog_wire::protocol::metadata::{MetadataRequest, MetadataResponse, PartitionMeta};
+use ringlog_wire::protocol::{Api, Request};
 use ringlog_wire::types::ShardId;
 
 #[derive(Clone, Debug)]
 pub struct SessionConfig {
     pub options: Options,
+    pub security: Security,
     /// How long producers and consumers keep trying to reconnect.
     pub reconnect: Duration,
     /// Receives warnings for the user, such as a slow handshake.
     pub tell: fn(&str),
+}
+
+impl SessionConfig {
+    fn endpoint<'a>(&'a self, address: &'a str, bootstrap: &'a str) -> Endpoint<'a> {
+        Endpoint { address, bootstrap, options: &self.options, security: &self.security }
+    }
 }
 
 /// How a session retries single requests. Producers and consumers retry on top of this.
@@ -74,7 +84,7 @@ impl<N: Net> Session<N> {
         settings: SessionConfig,
         tell: impl FnMut(&str),
     ) -> Result<Session<N>, Error> {
-        let (link, id) = dial(&net, address, &settings.options, tell).await?;
+        let (link, id) = dial(&net, settings.endpoint(address, address), tell).await?;
         let routes = Routes::new(address, link.info(), id);
         let (retries, metadata) = Default::default();
         Ok(Session { net, settings, retries, routes, links: vec![link], metadata })
@@ -176,7 +186,7 @@ impl<N: Net> Session<N> {
     }
 
     async fn dial(&self, address: &str) -> Result<(Link<N::Stream>, ServerId), Error> {
-        dial(&self.net, address, &self.settings.options, self.settings.tell).await
+        dial(&self.net, self.settings.endpoint(address, self.address()), self.settings.tell).await
     }
 
     /// Takes the connection to a shard out of the pool, or opens one.
@@ -312,6 +322,7 @@ impl<N: Net> Session<N> {
                 Some(_) => self.metadata.update(&response),
                 None => self.metadata.replace(&response),
             }
+            require_authorized(&response)?;
         }
         Ok(&self.metadata)
     }
@@ -340,15 +351,24 @@ impl<N: Net> Session<N> {
     }
 }
 
+/// Fails if a topic is forbidden, which would otherwise look as if it did not exist.
+fn require_authorized(response: &MetadataResponse<'_>) -> Result<(), Error> {
+    let number = ErrorCode::TopicAuthorizationFailed.code();
+    let Some(topic) = response.topics.iter().find(|topic| topic.error == number) else {
+        return Ok(());
+    };
+    let message = format!("no permission for topic {}", topic.name.escape_debug());
+    Err(Error::Server(ServerError { api: Api::Metadata, number, message, detail: Detail::None }))
+}
+
 /// Opens a connection and reads the server's identity.
 async fn dial<N: Net>(
     net: &N,
-    address: &str,
-    options: &Options,
+    endpoint: Endpoint<'_>,
     tell: impl FnMut(&str),
 ) -> Result<(Link<N::Stream>, ServerId), Error> {
-    let mut link = Link::open(net, address, options, tell).await?;
-    link.call(net, &ServerId::request(), options.request_timeout).await?;
+    let mut link = Link::open(net, endpoint, tell).await?;
+    link.call(net, &ServerId::request(), endpoint.options.request_timeout).await?;
     let id = ServerId::read(&link.response()?);
     Ok((link, id))
 }

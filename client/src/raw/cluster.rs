@@ -8,6 +8,7 @@ use super::connection::{Connection, Options, ServerInfo};
 use super::error::Error;
 use super::metadata::Metadata;
 use crate::net::blocking::{BlockingNet, block_on};
+use crate::net::security::Security;
 use crate::net::session::{RetryPolicy, Session, SessionConfig};
 use ringlog_wire::protocol::metadata::PartitionMeta;
 use ringlog_wire::protocol::{Message, Request};
@@ -43,7 +44,19 @@ impl Client {
         backoff: Backoff,
         tell: &mut dyn FnMut(&str),
     ) -> Result<Client, Error> {
-        let settings = SessionConfig { options, reconnect: Duration::ZERO, tell: |_| {} };
+        Client::connect_secured(server, options, Security::default(), backoff, tell)
+    }
+
+    /// Like [`Self::connect_telling`], with a login or TLS for all connections. A refused login or
+    /// certificate is not retried.
+    pub fn connect_secured(
+        server: &str,
+        options: Options,
+        security: Security,
+        backoff: Backoff,
+        tell: &mut dyn FnMut(&str),
+    ) -> Result<Client, Error> {
+        let settings = SessionConfig { options, security, reconnect: Duration::ZERO, tell: |_| {} };
         let (mut attempts, mut began) = (0, Some(Instant::now()));
         let session = loop {
             attempts += 1;
@@ -87,6 +100,10 @@ impl Client {
 
     pub fn options(&self) -> &Options {
         &self.session.settings().options
+    }
+
+    pub fn security(&self) -> &Security {
+        &self.session.settings().security
     }
 
     /// The cached metadata, as of the last refresh.

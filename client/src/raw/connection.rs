@@ -5,8 +5,9 @@ use std::time::Duration;
 use super::error::Error;
 use super::machine::{Answer, Ticket};
 use crate::net::blocking::{Blocking, BlockingNet, block_on};
-use crate::net::link::Link;
+use crate::net::link::{Endpoint, Link};
 pub use crate::net::options::Options;
+use crate::net::security::Security;
 pub use crate::net::server_info::ServerInfo;
 use ringlog_wire::protocol::{Message, Request};
 use ringlog_wire::types::{AckLevel, Handle};
@@ -34,7 +35,26 @@ impl Connection {
         options: &Options,
         tell: &mut dyn FnMut(&str),
     ) -> Result<Connection, Error> {
-        block_on(Link::open(&BlockingNet, address, options, tell)).map(Connection::new)
+        Connection::dial(address, options, &Security::default(), tell)
+    }
+
+    /// Like [`Self::open`], with a login or TLS.
+    pub fn open_secured(
+        address: &str,
+        options: &Options,
+        security: &Security,
+    ) -> Result<Connection, Error> {
+        Connection::dial(address, options, security, &mut |_| {})
+    }
+
+    fn dial(
+        address: &str,
+        options: &Options,
+        security: &Security,
+        tell: &mut dyn FnMut(&str),
+    ) -> Result<Connection, Error> {
+        let endpoint = Endpoint { address, bootstrap: address, options, security };
+        block_on(Link::open(&BlockingNet, endpoint, tell)).map(Connection::new)
     }
 
     pub fn info(&self) -> &ServerInfo {

@@ -70,6 +70,9 @@ pub use crate::net::{backoff, blocking};
 
 pub use crate::core::growth::METADATA_MAX_AGE;
 pub use crate::core::identity::IDEMPOTENT_IN_FLIGHT_MAX;
+pub use crate::net::security::Security;
+#[cfg(feature = "tls")]
+pub use crate::net::tls::Tls;
 pub use backoff::Backoff;
 pub use cluster::Client;
 pub use connection::{Connection, Options, ServerInfo};

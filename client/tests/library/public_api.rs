@@ -23,6 +23,8 @@ const CLIENT: &[(&str, &str)] = &[
     ("net/descriptions.rs", "raw::admin"),
     ("net/metadata.rs", "raw::metadata"),
     ("net/options.rs", "raw::connection"),
+    ("net/security.rs", ""),
+    ("net/tls/mod.rs", ""),
     ("net/server_info.rs", "raw::connection"),
     ("net/transport.rs", "raw::transport"),
     ("core/ack.rs", "raw::delivery"),
