@@ -34,6 +34,9 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
+#[doc(hidden)]
+pub use connection::security::SecurityArgs;
+
 /// A thread-per-core log server on io_uring that writes Kafka's log format.
 #[derive(Parser, Debug)]
 #[command(name = "ringlog", version, max_term_width = 80)]

@@ -7,6 +7,8 @@ use std::sync::Arc;
 use clap::{Args, Command};
 
 use super::Failure;
+use super::connection::ServerArgs;
+use super::connection::security::PASSWORD_VARIABLE;
 use super::output::{eprint_line, print_line};
 use crate::io::process::affinity;
 use crate::server::RunError;
@@ -144,7 +146,10 @@ fn report(
 fn unknown_variables() {
     let command = ServeArgs::augment_args(Command::new("serve"));
     let known = command.get_arguments().filter_map(|arg| arg.get_env()?.to_str());
-    let known: Vec<&str> = known.chain(["RINGLOG_SERVER", "RINGLOG_LOG"]).collect();
+    let client = ServerArgs::augment_args(clap::Command::new("client"));
+    let of_clients = client.get_arguments().filter_map(|arg| arg.get_env()?.to_str());
+    let known: Vec<&str> =
+        known.chain(of_clients).chain([PASSWORD_VARIABLE, "RINGLOG_LOG"]).collect();
     for (name, _) in std::env::vars_os() {
         let Some(name) = name.to_str().filter(|name| name.starts_with("RINGLOG_")) else {
             continue;

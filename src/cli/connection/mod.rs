@@ -2,17 +2,20 @@
 
 pub mod coordinator;
 pub mod partitions;
+pub mod security;
 
 use std::io::ErrorKind;
 use std::net::IpAddr;
+use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use ringlog_client::{ClientBuilder, blocking};
+use ringlog_client::{ClientBuilder, Security, blocking};
 
 use super::Failure;
 use super::output::eprint_line;
 use crate::client::{Backoff, Client, Error, Options};
+use security::SecurityArgs;
 
 /// The client name in the server's log.
 const CLIENT_NAME: &str = concat!("ringlog ", env!("CARGO_PKG_VERSION"));
@@ -26,6 +29,8 @@ const SERVER_FLAG_HINT: &str = "Name another server with --server or RINGLOG_SER
 const CLOSED: &str = "It accepted the connection and closed it without an answer. A ringlog server \
                       does so when it has too many connections, and on the ports of --kafka. \
                       Other programs do so, too, for example a Kafka broker.";
+const TLS_HINT: &str = "If the server has TLS, give --tls-ca FILE or --tls.";
+const LOGIN_HINT: &str = "Log in with --user, and RINGLOG_PASSWORD or --password-file.";
 
 #[derive(Args, Clone, Debug)]
 pub struct ServerArgs {
@@ -39,6 +44,11 @@ pub struct ServerArgs {
         value_parser = address
     )]
     pub address: String,
+    #[command(flatten)]
+    security: SecurityArgs,
+    /// The files are read once, because one may be a pipe.
+    #[arg(skip)]
+    loaded: OnceLock<Security>,
 }
 
 /// Requires HOST:PORT. A bare host would fail later with a less helpful message.
@@ -57,13 +67,26 @@ pub fn failed(error: ringlog_client::Error) -> Failure {
 impl ServerArgs {
     /// Connects with a single attempt, so that a wrong address is reported at once.
     pub fn connect(&self) -> Result<blocking::Client, Failure> {
-        let dial = || self.builder().connect(&self.address);
-        self.wait_for_listener(dial, |error| error.cause().is_some_and(is_refused))
-            .map_err(|error| error.cause().map_or_else(|| failed(error.clone()), explain))
+        let builder = self.builder()?;
+        let dial = || builder.connect(&self.address);
+        self.wait_for_listener(dial, |error| error.cause().is_some_and(is_refused)).map_err(
+            |error| {
+                error.cause().map_or_else(|| failed(error.clone()), |cause| self.explain(cause))
+            },
+        )
     }
 
-    pub fn builder(&self) -> ClientBuilder<blocking::Client> {
-        blocking::Client::builder().name(CLIENT_NAME).tell(eprint_line)
+    pub fn builder(&self) -> Result<ClientBuilder<blocking::Client>, Failure> {
+        let security = self.security()?.clone();
+        Ok(blocking::Client::builder().name(CLIENT_NAME).tell(eprint_line).security(security))
+    }
+
+    fn security(&self) -> Result<&Security, Failure> {
+        if let Some(loaded) = self.loaded.get() {
+            return Ok(loaded);
+        }
+        let security = self.security.load()?;
+        Ok(self.loaded.get_or_init(|| security))
     }
 
     /// Like [`Self::connect`], for requests that only [`crate::client`] offers.
@@ -73,15 +96,42 @@ impl ServerArgs {
 
     /// Connects with retries. The client also uses `backoff` to reconnect.
     pub fn connect_with(&self, backoff: Backoff) -> Result<Client, Failure> {
-        self.dial(backoff).map_err(|error| explain(&error))
-    }
-
-    fn dial(&self, backoff: Backoff) -> Result<Client, Error> {
+        let security = self.security()?;
         let dial = || {
             let options = Options { client_name: CLIENT_NAME.to_owned(), ..Options::default() };
-            Client::connect_telling(&self.address, options, backoff.clone(), &mut eprint_line)
+            let (security, backoff) = (security.clone(), backoff.clone());
+            Client::connect_secured(&self.address, options, security, backoff, &mut eprint_line)
         };
-        self.wait_for_listener(dial, is_refused)
+        self.wait_for_listener(dial, is_refused).map_err(|error| self.explain(&error))
+    }
+
+    /// Adds advice to a connection error.
+    fn explain(&self, error: &Error) -> Failure {
+        let is_closed = match error {
+            Error::Io { source, .. } => source.kind() == ErrorKind::ConnectionReset,
+            _ => matches!(error, Error::Closed { .. }),
+        };
+        let advice = match error {
+            Error::Server(_) if error.is_authentication_failure() => {
+                return Failure(format!("{error}\n{LOGIN_HINT}"));
+            }
+            // The error of a TLS handshake says why the server may have closed the connection.
+            Error::Io { source, .. } if source.kind() == ErrorKind::UnexpectedEof => {
+                return Failure(error.to_string());
+            }
+            Error::Protocol { .. } => "That is not a ringlog server.",
+            Error::TimedOut { .. } => {
+                "It accepted the connection but did not respond: it hangs, or is not a ringlog \
+                 server."
+            }
+            _ if is_closed && self.security.has_tls() => CLOSED,
+            _ if is_closed => &format!("{CLOSED} {TLS_HINT}"),
+            _ if error.is_disconnect() => {
+                "Is a server listening there? Start one with `ringlog serve --data-dir DIR`."
+            }
+            _ => return Failure(error.to_string()),
+        };
+        Failure(format!("{error}\n{advice} {SERVER_FLAG_HINT}"))
     }
 
     /// Retries for up to [`STARTUP_TIMEOUT`] if a local server refuses the connection: a script may
@@ -113,36 +163,16 @@ fn is_refused(error: &Error) -> bool {
     matches!(error, Error::Io { source, .. } if source.kind() == ErrorKind::ConnectionRefused)
 }
 
-/// Adds advice to a connection error.
-fn explain(error: &Error) -> Failure {
-    let odd = match error {
-        Error::Protocol { .. } => "That is not a ringlog server.",
-        Error::TimedOut { .. } => {
-            "It accepted the connection but did not respond: it hangs, or is not a ringlog server."
-        }
-        Error::Closed { .. } => CLOSED,
-        Error::Io { source, .. } if source.kind() == ErrorKind::ConnectionReset => CLOSED,
-        _ => "",
-    };
-    if !odd.is_empty() {
-        return Failure(format!("{error}\n{odd} {SERVER_FLAG_HINT}"));
-    }
-    if error.is_disconnect() {
-        return Failure(format!(
-            "{error}\nIs a server listening there? Start one with `ringlog serve --data-dir \
-             DIR`. {SERVER_FLAG_HINT}"
-        ));
-    }
-    Failure(error.to_string())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn only_servers_of_this_machine_are_waited_for() {
-        let is_local = |address: &str| ServerArgs { address: address.into() }.is_local();
+        let is_local = |address: &str| {
+            let (security, loaded) = Default::default();
+            ServerArgs { address: address.into(), security, loaded }.is_local()
+        };
         assert!(["127.0.0.1:7440", "[::1]:7440", "localhost:1"].into_iter().all(is_local));
         assert!(!["10.0.0.1:7440", "log.example:7440", "[::]:1"].into_iter().any(is_local));
     }

@@ -141,7 +141,7 @@ fn isolation(text: &str) -> Result<Isolation, String> {
 pub fn run(args: &ConsumeArgs) -> Result<(), Failure> {
     let selected = args.select_partitions()?;
     let reconnect = if args.follow { RESTART_TIMEOUT } else { RECONNECT_BRIEFLY };
-    let client = args.server.builder().reconnect(reconnect).connect(&args.server.address);
+    let client = args.server.builder()?.reconnect(reconnect).connect(&args.server.address);
     let progress = ReadProgress::default();
     let bounds = |flag: &str, given: &PartitionBounds, time: &Option<TimeArg>| {
         let bounds = given.for_topic(&args.topic, selected.count, time.as_ref());
@@ -204,7 +204,8 @@ impl ConsumeArgs {
         const HINT: &str = "The same command resumes from the group's offsets.";
         interrupt::defer_signals(|| format!("ended. {HINT}"));
         // Even without --follow, the member outlasts a restart, so that its commits are not lost.
-        let client = self.server.builder().reconnect(RESTART_TIMEOUT).connect(&self.server.address);
+        let client =
+            self.server.builder()?.reconnect(RESTART_TIMEOUT).connect(&self.server.address);
         let member = client.and_then(|client| client.group_member(&self.topic, group));
         let member = Arc::new(member.map_err(|error| self.member_failed(error))?);
         reader.member = Some(Arc::clone(&member));
