@@ -26,7 +26,18 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("access", &["types"]),
     (
         "shard",
-        &["access", "types", "errors", "throttle", "format", "policy", "io", "compaction", "log", "protocol"],
+        &[
+            "access",
+            "types",
+            "errors",
+            "throttle",
+            "format",
+            "policy",
+            "io",
+            "compaction",
+            "log",
+            "protocol",
+        ],
     ),
     (
         "server",

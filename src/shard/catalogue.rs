@@ -121,8 +121,8 @@ pub struct Catalogue {
     /// Positions in `topics`.
     by_name: HashTable<u32>,
     by_id: HashTable<u32>,
-    /// Indexed by [`handle_index`].
-    owners: Vec<Option<(Handle, ShardId)>>,
+    /// Indexed by [`handle_index`]. The number is the position of the partition's topic.
+    owners: Vec<Option<(Handle, ShardId, u32)>>,
     partitions: usize,
 }
 
@@ -141,15 +141,17 @@ impl Catalogue {
     }
 
     fn insert(&mut self, topic: Arc<TopicEntry>) {
+        let known = self.position(&topic.name);
+        let position = known.unwrap_or(self.topics.len()) as u32;
         for partition in &topic.partitions {
             let at = handle_index(partition.handle);
             if self.owners.len() <= at {
                 self.owners.resize(at + 1, None);
             }
-            let before = self.owners[at].replace((partition.handle, partition.shard));
+            let before = self.owners[at].replace((partition.handle, partition.shard, position));
             self.partitions += usize::from(before.is_none());
         }
-        if let Some(at) = self.position(&topic.name) {
+        if let Some(at) = known {
             self.topics[at] = topic;
             return;
         }
@@ -185,9 +187,16 @@ impl Catalogue {
         self.by_id.find(self.hasher.hash_one(id), has_id).map(|at| &self.topics[*at as usize])
     }
 
+    /// The topic of a partition, unless the handle is stale.
+    #[inline]
+    pub(crate) fn topic_of(&self, handle: Handle) -> Option<&TopicEntry> {
+        let (current, _, position) = (*self.owners.get(handle_index(handle))?)?;
+        (current == handle).then(|| &*self.topics[position as usize])
+    }
+
     pub fn owner(&self, handle: Handle) -> Owner {
         match self.owners.get(handle_index(handle)).copied().flatten() {
-            Some((current, shard)) if current == handle => Owner::Shard(shard),
+            Some((current, shard, _)) if current == handle => Owner::Shard(shard),
             _ => Owner::Stale,
         }
     }

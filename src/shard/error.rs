@@ -2,7 +2,9 @@
 
 use crate::errors::ErrorCode;
 use crate::log::DeleteRecordsError;
+use crate::protocol::api::{Api, Message};
 use crate::protocol::error::Detail;
+use crate::types::Handle;
 
 #[derive(Clone, Debug)]
 pub(super) struct RequestError {
@@ -23,9 +25,20 @@ impl RequestError {
         RequestError::new(ErrorCode::KafkaStorageError, message)
     }
 
+    pub fn stale(handle: Handle) -> RequestError {
+        let message = format!("handle {:#x} is stale: refresh the metadata", handle.0);
+        RequestError::new(ErrorCode::StaleHandle, message)
+    }
+
     pub fn with_detail(self, detail: Detail) -> RequestError {
         RequestError { detail, ..self }
     }
+}
+
+/// Decodes the body of a native request.
+pub(super) fn parse<'a, M: Message<'a>>(api: Api, body: &'a [u8]) -> Result<M, RequestError> {
+    let invalid = |error| format!("{}: {error}", api.name());
+    M::parse(body).map_err(|error| RequestError::new(ErrorCode::InvalidRequest, invalid(error)))
 }
 
 impl From<DeleteRecordsError> for RequestError {

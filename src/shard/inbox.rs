@@ -1,6 +1,8 @@
 //! Handles the messages in a shard's mailbox: partitions to open, close or alter, responses to
 //! forwarded requests, internal requests, and requests for metrics.
 
+use std::sync::Arc;
+
 use super::error::RequestError;
 use super::ids::RequestId;
 use super::internal::{InternalCall, InternalError, InternalReply, InternalRequest};
@@ -66,7 +68,7 @@ impl<I: Io> Shard<I> {
     fn handle_message(&mut self, message: ToShard) {
         let (shard, now) = (self.config.id, self.events.now());
         let is_opening = matches!(self.lifecycle, Lifecycle::Opening);
-        let (ShardRefs { cx, connections, partitions }, parts) = &mut self.split();
+        let (ShardRefs { cx, connections, partitions, guard }, parts) = &mut self.split();
         if is_opening && !matches!(message, ToShard::Open(_)) {
             partitions.open_queued(cx);
         }
@@ -89,8 +91,14 @@ impl<I: Io> Shard<I> {
             ToShard::Compact(handle, order) => partitions.compact(cx, handle, *order),
             ToShard::Upload(call) => partitions.upload(call.0, now, cx.events.wall()),
             ToShard::RemoveNow => partitions.remove_now(),
-            ToShard::Catalogue(catalogue) => self.catalogue = catalogue,
-            ToShard::Access(rules) => self.rules = rules,
+            ToShard::Catalogue(catalogue) => {
+                guard.forget_verdicts();
+                self.catalogue = catalogue;
+            }
+            ToShard::Access(rules) => {
+                guard.set_rules(Arc::clone(&rules));
+                self.rules = rules;
+            }
             ToShard::Groups(mailbox) => parts.forwarder.groups_started(mailbox),
             ToShard::Reply { to, error, body } => self.forwarded_reply(to, error, body),
             ToShard::Internal(call) => self.internal_call(*call),

@@ -22,6 +22,7 @@ use crate::policy::compaction::CompactionConfig;
 use crate::policy::flush::FlushMethod;
 use crate::policy::prealloc::Prealloc;
 use crate::shard::catalogue::{Catalogue, Marks, TopicEntry};
+use crate::shard::guard::Rights;
 use crate::shard::histograms::{Buckets, Counters, Stages};
 use crate::shard::internal::{InternalCall, InternalError};
 use crate::shard::kafka::Call;
@@ -148,6 +149,8 @@ pub(crate) enum ControlRequest {
     PrepareTopic { topic: InternalTopic, reply: SyncSender<PreparedTopic> },
     /// The tombstones for all offsets in the deleted topics with these ids are durable.
     OffsetsDeleted(Vec<[u8; 16]>),
+    /// A request that a shard forwards for a client that does not have all rights.
+    Limited { request: Box<FromShard>, rights: Rights },
     /// The metrics thread asks for the consumer lag.
     Lag(oneshot::Sender<LagReport>),
     /// The upload thread asks for the topics, unless it has this revision of them.
@@ -355,6 +358,17 @@ pub enum FromShard {
     FiguresAsked(oneshot::Sender<MetricsSnapshot>),
     /// A request from a thread that is not a shard.
     Internal(ControlCall),
+}
+
+impl FromShard {
+    /// Attaches a client's rights to its forwarded request.
+    pub(super) fn limited_to(self, rights: Rights) -> FromShard {
+        if rights.is_unrestricted() {
+            return self;
+        }
+        let request = Box::new(self);
+        FromShard::Internal(ControlCall(ControlRequest::Limited { request, rights }))
+    }
 }
 
 /// The counters and latency summaries of all shards.

@@ -18,6 +18,7 @@
 //! | when logs are planned, flushed, opened, closed     | `partitions/`             |
 //! | group commit across partitions                     | `partitions/journal/`     |
 //! | a small native request, or a new one               | `requests.rs`             |
+//! | the right that a request needs                     | `guard/`                  |
 //! | Kafka's requests                                   | `kafka/`                  |
 //! | messages of other threads                          | `inbox.rs`, `mailbox.rs`  |
 //! | appends and reads for internal topics              | `internal_requests.rs`    |
@@ -32,6 +33,7 @@ pub mod histograms;
 pub mod kafka;
 pub mod mailbox;
 
+pub(crate) mod guard;
 pub(crate) mod internal;
 pub(crate) mod security;
 pub(crate) mod upload;
@@ -70,6 +72,8 @@ use connections::receive_buffer::CHUNK_BYTES_MIN;
 use context::Context;
 use event_loop::EventLoop;
 use fetch::Fetches;
+use guard::{Guard, Rights};
+use ids::ConnId;
 use internal_requests::InternalRequests;
 use kafka::Forwarder;
 use kafka::cluster::Cluster;
@@ -105,6 +109,7 @@ pub struct Shard<I: Io> {
     events: EventLoop<I>,
     metrics: ShardMetrics,
     connections: Connections,
+    guard: Guard,
     partitions: Partitions,
     produce: Produce,
     fetches: Fetches,
@@ -122,11 +127,20 @@ pub struct Shard<I: Io> {
     lifecycle: Lifecycle,
 }
 
-/// The [`Context`] together with the two parts that request handlers work with.
+/// The [`Context`] together with the parts that request handlers work with.
 struct ShardRefs<'a, I: Io> {
     cx: Context<'a, I>,
     connections: &'a mut Connections,
     partitions: &'a mut Partitions,
+    guard: &'a mut Guard,
+}
+
+impl<I: Io> ShardRefs<'_, I> {
+    /// The rights of a connection under the current rules.
+    #[inline]
+    fn rights(&mut self, conn: ConnId) -> Rights {
+        self.guard.rights(conn, self.connections.identity(conn))
+    }
 }
 
 /// The parts that only [`Shard`] itself uses. Other parts may be given those in [`ShardRefs`].
@@ -164,6 +178,7 @@ impl<I: Io> Shard<I> {
             metrics: ShardMetrics::default(),
             connections: Connections::new(listener, config.connections_max, config.frame_bytes_max),
             partitions: Partitions::new(syncfs_file),
+            guard: Guard::default(),
             produce: Produce::new(),
             fetches: Fetches::new(&config.fetch, config.id),
             forwarder: Forwarder::default(),
@@ -246,8 +261,12 @@ impl<I: Io> Shard<I> {
             pool: &self.pool,
             catalogue: &self.catalogue,
         };
-        let refs =
-            ShardRefs { cx, connections: &mut self.connections, partitions: &mut self.partitions };
+        let refs = ShardRefs {
+            cx,
+            connections: &mut self.connections,
+            partitions: &mut self.partitions,
+            guard: &mut self.guard,
+        };
         let parts = Parts {
             produce: &mut self.produce,
             fetches: &mut self.fetches,

@@ -9,20 +9,23 @@ use std::sync::LazyLock;
 
 use super::catalogue::{STATE_NOT_OPEN, TopicEntry};
 use super::connections::queue::RequestState;
-use super::error::RequestError;
+use super::error::{RequestError, parse};
 use super::fetch::request::FetchSpec;
 use super::fetch::search::Search;
+use super::guard::{self, Rights};
+use super::histograms::RefusedFor;
 use super::ids::{ConnId, RequestId};
 use super::mailbox::FromShard;
-use super::produce::ProduceOutcome;
+use super::produce::{ProduceOutcome, count_refused};
 use super::response::Response;
 use super::{Shard, kafka};
+use crate::access::Operation::Describe;
 use crate::errors::ErrorCode;
 use crate::io::Io;
 use crate::io::buffers::Slice;
 use crate::log::{AppendError, Partition};
 use crate::protocol::aborted::AbortedRequest;
-use crate::protocol::api::{Api, BODY_AT, Message, RequestHeader};
+use crate::protocol::api::{Api, BODY_AT, RequestHeader};
 use crate::protocol::epochs::{EpochEndRequest, EpochEndResponse};
 use crate::protocol::fetch::DeferrableFetch;
 use crate::protocol::frame::{Frame, PREFIX};
@@ -74,11 +77,22 @@ impl<I: Io> Shard<I> {
             refs.connections.close(&mut refs.cx, id);
             return false;
         };
-        match header.admit(body.len()) {
+        let (admitted, rights) = (header.admit(body.len()), refs.rights(id));
+        if let Ok(api) = admitted
+            && !rights.is_unrestricted()
+            && let Err(error) = guard::native::check(&rights, refs.cx.catalogue, api, body)
+        {
+            if api == Api::Produce {
+                count_refused(&mut refs.cx, RefusedFor::Invalid);
+            }
+            self.respond(id, header, error.into());
+            return true;
+        }
+        match admitted {
             Ok(Api::Produce) => return self.produce(id, header, frame),
             Ok(Api::Groups) => return parts.forwarder.forward_wrapped(refs, id, header, frame),
             Ok(api) => {
-                if let Err(error) = self.handle_api(id, header, api, &frame[BODY_AT..]) {
+                if let Err(error) = self.handle_api(id, header, api, &frame[BODY_AT..], rights) {
                     self.respond(id, header, error.into());
                 }
             }
@@ -119,6 +133,7 @@ impl<I: Io> Shard<I> {
         header: RequestHeader,
         api: Api,
         body: &[u8],
+        rights: Rights,
     ) -> Result<(), RequestError> {
         let (now, waiter) = (self.events.now(), self.connections.next_waiter(id));
         match api {
@@ -126,7 +141,7 @@ impl<I: Io> Shard<I> {
                 let _: HelloRequest = parse(api, body)?;
                 self.respond(id, header, self.hello());
             }
-            Api::Metadata => self.respond(id, header, self.metadata(&parse(api, body)?)),
+            Api::Metadata => self.respond(id, header, self.metadata(&parse(api, body)?, &rights)),
             Api::Fetch => {
                 let request: DeferrableFetch<'_> = parse(api, body)?;
                 let bytes_max = self.config.fetch_bytes_max;
@@ -172,7 +187,8 @@ impl<I: Io> Shard<I> {
             _ => {
                 self.push(id, header, RequestState::Deferred);
                 let (shard, body) = (self.config.id, body.to_vec());
-                self.control.send(FromShard::Request { shard, waiter, api: header.api, body });
+                let request = FromShard::Request { shard, waiter, api: header.api, body };
+                self.control.send(request.limited_to(rights));
             }
         }
         Ok(())
@@ -203,14 +219,16 @@ impl<I: Io> Shard<I> {
         })
     }
 
-    fn metadata(&self, request: &MetadataRequest<'_>) -> Response {
+    fn metadata(&self, request: &MetadataRequest<'_>, rights: &Rights) -> Response {
         let catalogue = &self.catalogue;
+        let find = |name| match (rights.check_topic(Describe, name), catalogue.topic(name)) {
+            (Err(denied), _) => missing(name, denied.code()),
+            (_, Some(topic)) => known(topic),
+            (_, None) => unknown(name),
+        };
         let topics = match request {
-            MetadataRequest::All => catalogue.topics().iter().map(|topic| known(topic)).collect(),
-            MetadataRequest::Names(names) => names
-                .iter()
-                .map(|name| catalogue.topic(name).map_or_else(|| unknown(name), |t| known(t)))
-                .collect(),
+            MetadataRequest::All => rights.topics(catalogue).map(|topic| known(topic)).collect(),
+            MetadataRequest::Names(names) => names.iter().copied().map(find).collect(),
         };
         let (cluster_id, server_id) = (&self.config.hello.cluster_id, self.config.hello.node_id);
         Response::native(&MetadataResponse { cluster_id, server_id, topics })
@@ -240,11 +258,6 @@ impl<I: Io> Shard<I> {
     fn push(&mut self, id: ConnId, header: RequestHeader, state: RequestState) -> RequestId {
         self.connections.push(id, Some(header), self.events.now(), state)
     }
-}
-
-fn parse<'a, M: Message<'a>>(api: Api, body: &'a [u8]) -> Result<M, RequestError> {
-    let invalid = |error| format!("{}: {error}", api.name());
-    M::parse(body).map_err(|error| RequestError::new(ErrorCode::InvalidRequest, invalid(error)))
 }
 
 fn roll_error(refusal: AppendError) -> RequestError {
@@ -279,5 +292,9 @@ fn unknown(name: &str) -> TopicMeta<'_> {
         Ok(()) => ErrorCode::UnknownTopicOrPartition,
         Err(_) => ErrorCode::InvalidTopicException,
     };
+    missing(name, error)
+}
+
+fn missing(name: &str, error: ErrorCode) -> TopicMeta<'_> {
     TopicMeta { name, id: [0; 16], error: error.code(), partitions: Vec::new() }
 }

@@ -26,6 +26,7 @@ use super::remote::RemoteMonitor;
 use super::topics::{FinishedChange, ReplyTo, TopicFile, Topics};
 use crate::io::Io;
 use crate::io::probe::ProbeResults;
+use crate::shard::guard::Rights;
 use crate::shard::internal::InternalError;
 use crate::shard::mailbox::{CalibrationUpdate, Closed, ControlRequest, FromShard, Recovered};
 use crate::shard::mailbox::{MAILBOX_MESSAGES_MAX, ShardBox, ToShard};
@@ -141,13 +142,25 @@ impl<I: Io> Control<I> {
 
     /// Handles one message. Errors go to the client or the log.
     pub fn handle(&mut self, message: FromShard) {
+        self.handle_for(message, Rights::All);
+    }
+
+    /// `rights` are those of the client whose request the message is.
+    fn handle_for(&mut self, message: FromShard, rights: Rights) {
         let Control { cx, topics, stats, .. } = self;
         match message {
             FromShard::Request { shard, waiter, api, body } => {
-                self.on_request(Requester { shard, waiter }, api, &body);
+                self.on_request(Requester { shard, waiter }, api, &body, rights);
             }
             FromShard::Kafka(call) => {
-                kafka::handle(call, cx, topics, &mut self.kafka_jobs, &mut self.producer_ids);
+                kafka::handle(
+                    call,
+                    rights,
+                    cx,
+                    topics,
+                    &mut self.kafka_jobs,
+                    &mut self.producer_ids,
+                );
             }
             FromShard::Internal(call) => self.on_internal_request(call.0),
             FromShard::Opened { handle, result, .. } => {
@@ -210,6 +223,7 @@ impl<I: Io> Control<I> {
                 // The send fails only if the requesting thread has exited.
                 let _ = reply.try_send(prepared);
             }
+            ControlRequest::Limited { request, rights } => self.handle_for(*request, rights),
             ControlRequest::OffsetsDeleted(ids) => self.topics.on_offsets_deleted(ids),
             ControlRequest::Lag(to) if self.phase() == Phase::Serving => {
                 self.topics.request_lag(&self.cx, LagRecipient::Prometheus(to));

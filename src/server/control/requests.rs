@@ -1,6 +1,8 @@
-//! The native protocol's admin requests: decodes them, calls a part, and encodes the response.
+//! The native protocol's admin requests: decodes them, calls a part, and encodes the response. The
+//! shard has authorized them; here only the lists are limited to what the client may describe.
 
 use super::Control;
+use crate::access::{Operation, Resource};
 use crate::io::Io;
 use crate::protocol::api::{Api, Message};
 use crate::protocol::log_dirs::{LogDirsRequest, LogDirsResponse};
@@ -16,16 +18,23 @@ use crate::server::groups::LagRecipient;
 use crate::server::topic_config::{EffectiveSettings, SettingRow};
 use crate::server::topics::{ChangeOutcome, ReplyTo, Topics};
 use crate::shard::catalogue::PartitionEntry;
+use crate::shard::guard::Rights;
 
 impl<I: Io> Control<I> {
-    pub(super) fn on_request(&mut self, from: Requester, api: u8, body: &[u8]) {
-        if let Some(result) = self.dispatch(from, api, body).transpose() {
+    pub(super) fn on_request(&mut self, from: Requester, api: u8, body: &[u8], rights: Rights) {
+        if let Some(result) = self.dispatch(from, api, body, rights).transpose() {
             self.cx.respond(from, result);
         }
     }
 
     /// Returns the response body, or `None` if the response has to wait for the shards.
-    fn dispatch(&mut self, from: Requester, api: u8, body: &[u8]) -> AdminResult<Option<Vec<u8>>> {
+    fn dispatch(
+        &mut self,
+        from: Requester,
+        api: u8,
+        body: &[u8],
+        rights: Rights,
+    ) -> AdminResult<Option<Vec<u8>>> {
         let Control { cx, topics, producer_ids, stats, .. } = self;
         match Api::from_wire(api) {
             Some(Api::CreateTopic) => {
@@ -42,7 +51,7 @@ impl<I: Io> Control<I> {
                 let request: DeleteRequest<'_> = parse(body)?;
                 topics.delete(cx, ReplyTo::Native(from), request.name).map(|()| None)
             }
-            Some(Api::DescribeTopic) => describe(topics, parse(body)?).map(Some),
+            Some(Api::DescribeTopic) => describe(topics, parse(body)?, &rights).map(Some),
             Some(Api::AlterTopic) => {
                 let request: AlterRequest<'_> = parse(body)?;
                 let settings = topics.alter(cx, request.name, &request.changes)?;
@@ -57,20 +66,22 @@ impl<I: Io> Control<I> {
                 let request: LogDirsRequest<'_> = parse(body)?;
                 let paths: Vec<String> =
                     cx.dirs.dirs().iter().map(|dir| dir.path.display().to_string()).collect();
-                let dirs = cx.dirs.describe(topics.catalogue(), &request.topics, &paths);
+                let visible = rights.visible(topics.catalogue());
+                let dirs = cx.dirs.describe(&visible, &request.topics, &paths);
                 encode(&LogDirsResponse { dirs }).map(Some)
             }
             Some(Api::Stats) => {
                 if let Ok(RemoteRequest { topic }) = RemoteRequest::parse(body) {
                     let off = || invalid_request("this server runs without --remote");
                     let monitor = self.remote.as_ref().ok_or_else(off)?;
-                    return encode(&monitor.status().response(monitor.url(), topic)).map(Some);
+                    return encode(&monitor.status().response(monitor.url(), topic, &rights))
+                        .map(Some);
                 }
                 match LagRequest::parse(body) {
                     Ok(LagRequest { lags_max }) => {
-                        topics.request_lag(cx, LagRecipient::Client { to: from, lags_max });
+                        topics.request_lag(cx, LagRecipient::Client { to: from, lags_max, rights });
                     }
-                    Err(_) => stats.on_request(cx, topics.catalogue(), from, parse(body)?),
+                    Err(_) => stats.on_request(cx, topics.catalogue(), from, parse(body)?, rights),
                 }
                 Ok(None)
             }
@@ -90,12 +101,18 @@ pub(super) fn encode_outcome(outcome: ChangeOutcome) -> AdminResult<Vec<u8>> {
     encode(&CreateResponse { id: entry.id, partitions: partitions.collect(), notices })
 }
 
-fn describe(topics: &Topics, request: DescribeRequest<'_>) -> AdminResult<Vec<u8>> {
+fn describe(
+    topics: &Topics,
+    request: DescribeRequest<'_>,
+    rights: &Rights,
+) -> AdminResult<Vec<u8>> {
     let entry = topics.get(request.name)?;
     let states: Vec<String> = entry.partitions.iter().map(|one| topics.state_of(one)).collect();
     let partitions = entry.partitions.iter().zip(&states).map(|(one, state)| info(one, state));
     let (settings, partitions) = (topics.settings(&entry.name), partitions.collect());
-    let (configs, notices) = config_entries(&settings);
+    let shows_configs = rights.allows(Operation::DescribeConfigs, Resource::Topic(&entry.name));
+    let (configs, notices) =
+        if shows_configs { config_entries(&settings) } else { Default::default() };
     encode(&DescribeResponse { name: &entry.name, id: entry.id, configs, partitions, notices })
 }
 

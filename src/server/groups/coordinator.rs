@@ -19,11 +19,14 @@ use super::placement::{COORDINATOR_NOT_AVAILABLE, Placement};
 use super::queries::Query;
 use super::round::{Clocks, MonotonicMs, Round};
 use super::table::{Group, GroupTable};
+use crate::access::{Operation, Resource};
 use crate::errors::ErrorCode;
 use crate::server::config::KafkaConfig;
 use crate::server::state_store::StateStore;
 use crate::shard::catalogue::Catalogue;
 use crate::shard::groups_mailbox::{QueuedCall, allocated};
+use crate::shard::guard::Rights;
+use crate::shard::guard::kafka::commit_refused;
 use crate::shard::internal::InternalError;
 use crate::shard::kafka::named::{NO_ID, Named, once_each};
 use crate::shard::kafka::{Call, Caller};
@@ -136,8 +139,8 @@ impl Coordinator {
     }
 
     /// Call this between rounds, when all offsets in memory are durable.
-    pub(super) fn lag(&self, catalogue: &Catalogue) -> LagReport {
-        lag::report(&self.table, catalogue, self.placement.is_complete())
+    pub(super) fn lag(&self, catalogue: &Catalogue, rights: &Rights) -> LagReport {
+        lag::report(&self.table, catalogue, rights, self.placement.is_complete())
     }
 
     pub(super) fn next_deadline(&self) -> MonotonicMs {
@@ -175,7 +178,7 @@ impl Coordinator {
         catalogue: &Catalogue,
         round: &mut Round<'_>,
     ) {
-        let QueuedCall { call, charge } = queued;
+        let QueuedCall { call, rights, charge } = queued;
         let caller = call.caller;
         round.select(None);
         // Kafka's error codes carry no message, but native errors do.
@@ -188,7 +191,7 @@ impl Coordinator {
         let work_bytes = self.budget.work_bytes(self.table.bytes());
         let is_rebalance = matches!(call.request, Request::JoinGroup(_) | Request::SyncGroup(_));
         let taken = if is_rebalance || REQUEST_WORK_FACTOR * charge.bytes() <= work_bytes {
-            self.dispatch(*call, charge.bytes(), catalogue, round)
+            self.dispatch(*call, &rights, charge.bytes(), catalogue, round)
         } else {
             Err(TooLarge)
         };
@@ -225,6 +228,7 @@ impl Coordinator {
     fn dispatch(
         &mut self,
         call: Call,
+        rights: &Rights,
         request_bytes: usize,
         catalogue: &Catalogue,
         round: &mut Round<'_>,
@@ -232,7 +236,7 @@ impl Coordinator {
         let Call { caller, request, client_id, peer, cluster, .. } = call;
         let (table, placement, version) = (&self.table, &self.placement, caller.head.version);
         let budget = ResponseBudget::new(self.budget.work_bytes(table.bytes()));
-        let mut query = Query { table, placement, catalogue, version, budget };
+        let mut query = Query { table, placement, catalogue, rights, version, budget };
         let response: Response = match request {
             Request::JoinGroup(request) => {
                 let client_host =
@@ -249,10 +253,12 @@ impl Coordinator {
                 return Ok(());
             }
             Request::Heartbeat(request) => self.heartbeat(&request, round).into(),
-            Request::OffsetCommit(request) => self.commit(request, catalogue, round).into(),
+            Request::OffsetCommit(request) => self.commit(request, catalogue, rights, round).into(),
             Request::LeaveGroup(request) => self.leave(request, version, round).into(),
-            Request::OffsetDelete(request) => self.delete_offsets(request, catalogue, round).into(),
-            Request::DeleteGroups(request) => self.delete(request, round).into(),
+            Request::OffsetDelete(request) => {
+                self.delete_offsets(request, catalogue, rights, round).into()
+            }
+            Request::DeleteGroups(request) => self.delete(request, rights, round).into(),
             Request::OffsetFetch(request) => {
                 let names = request.groups.iter().map(|one| &one.group_id);
                 let names = names.chain((version < 8).then_some(&request.group_id));
@@ -379,11 +385,12 @@ impl Coordinator {
         &mut self,
         request: OffsetCommitRequest,
         catalogue: &Catalogue,
+        rights: &Rights,
         round: &mut Round<'_>,
     ) -> OffsetCommitResponse {
         let name = request.group_id.clone();
         if self.placement.locate(&name, &self.table).is_err() {
-            return commit_refused(request, COORDINATOR_NOT_AVAILABLE);
+            return commit_refused(&request, COORDINATOR_NOT_AVAILABLE);
         }
         let available_bytes = self.budget.state_bytes().saturating_sub(self.table.bytes());
         let committed = self.update(&name, round, |group, index, round| {
@@ -391,7 +398,7 @@ impl Coordinator {
             let claim =
                 MemberClaim { member, instance, generation: request.generation_id_or_member_epoch };
             let allowed = legal(&name).and(group.members.may_commit(claim, round.now));
-            let rules = CommitRules { catalogue, allowed, available_bytes };
+            let rules = CommitRules { catalogue, rights, allowed, available_bytes };
             group.offsets.commit(request, rules, index, round)
         });
         let response = committed.expect("the group is available");
@@ -429,6 +436,7 @@ impl Coordinator {
         &mut self,
         request: OffsetDeleteRequest,
         catalogue: &Catalogue,
+        rights: &Rights,
         round: &mut Round<'_>,
     ) -> OffsetDeleteResponse {
         let deleted = self.update(&request.group_id, round, |group, index, round| {
@@ -436,7 +444,8 @@ impl Coordinator {
             let subscribed = group.members.topics(|topic| catalogue.topic(topic).is_some());
             let subscribed = subscribed.ok_or(Code::NON_EMPTY_GROUP)?;
             let mut delete = |name: &str, partition| {
-                Named::find(catalogue, name, NO_ID).partition(partition)?;
+                Named::authorized(rights, Operation::Read, catalogue, name, NO_ID)
+                    .partition(partition)?;
                 if subscribed.contains(name) {
                     return Err(Code::GROUP_SUBSCRIBED_TO_TOPIC);
                 }
@@ -462,17 +471,21 @@ impl Coordinator {
     fn delete(
         &mut self,
         request: DeleteGroupsRequest,
+        rights: &Rights,
         round: &mut Round<'_>,
     ) -> DeleteGroupsResponse {
         let partition = self.common_partition(request.groups_names.iter());
         let results = once_each(request.groups_names, String::clone).map(|group_id| {
-            let deleted = self.update(&group_id, round, |group, index, round| {
-                existing(group)?;
-                group.members.empty_since().ok_or(Code::NON_EMPTY_GROUP)?;
-                group.delete(index, round);
-                Ok(())
-            });
-            let error_code = Code::of(deleted.flatten());
+            let mut delete = || {
+                rights.check(Operation::Delete, Resource::Group(&group_id))?;
+                self.update(&group_id, round, |group, index, round| {
+                    existing(group)?;
+                    group.members.empty_since().ok_or(Code::NON_EMPTY_GROUP)?;
+                    group.delete(index, round);
+                    Ok(())
+                })?
+            };
+            let error_code = Code::of(delete());
             DeletableGroupResult { group_id, error_code, error_message: None }
         });
         let results = results.collect();
@@ -519,19 +532,6 @@ fn changed_group(request: &Request) -> Option<&String> {
         Request::OffsetDelete(request) => Some(&request.group_id),
         _ => None,
     }
-}
-
-fn commit_refused(request: OffsetCommitRequest, error_code: Code) -> OffsetCommitResponse {
-    let topics = request.topics.into_iter().map(
-        |OffsetCommitRequestTopic { name, topic_id, partitions }| {
-            let partitions = partitions.iter().map(|one| OffsetCommitResponsePartition {
-                partition_index: one.partition_index,
-                error_code,
-            });
-            OffsetCommitResponseTopic { name, topic_id, partitions: partitions.collect() }
-        },
-    );
-    OffsetCommitResponse { throttle_time_ms: 0, topics: topics.collect() }
 }
 
 fn existing(group: &Group) -> Result<(), Code> {

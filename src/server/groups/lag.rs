@@ -8,10 +8,12 @@ use std::sync::atomic::Ordering::Relaxed;
 use tokio::sync::oneshot;
 
 use super::table::GroupTable;
+use crate::access::{Operation::Describe, Resource};
 use crate::errors::ErrorCode;
 use crate::protocol::stats::{GroupLag, LagResponse};
 use crate::server::context::{Requester, encode};
 use crate::shard::catalogue::{Catalogue, TopicEntry};
+use crate::shard::guard::Rights;
 use crate::shard::kafka::named::is_open;
 use crate::shard::mailbox::{LagReport, ShardBox, TopicLag};
 
@@ -20,14 +22,20 @@ const LAGS_MAX: usize = 1000;
 
 /// A request that waits for a report.
 pub(in crate::server) enum LagRecipient {
-    Client { to: Requester, lags_max: u16 },
+    Client { to: Requester, lags_max: u16, rights: Rights },
     Prometheus(oneshot::Sender<LagReport>),
 }
 
 impl LagRecipient {
+    /// The rights of a client that may not see everything.
+    pub fn limits(&self) -> Option<&Rights> {
+        let LagRecipient::Client { rights, .. } = self else { return None };
+        (!rights.is_unrestricted()).then_some(rights)
+    }
+
     pub fn respond(self, shards: &[ShardBox], report: &LagReport) {
         match self {
-            LagRecipient::Client { to, lags_max } => {
+            LagRecipient::Client { to, lags_max, .. } => {
                 to.respond(shards, encode(&response(report, usize::from(lags_max))));
             }
             // The send fails only if the scrape has timed out.
@@ -55,12 +63,22 @@ fn response(report: &LagReport, lags_max: usize) -> LagResponse<'_> {
 }
 
 /// Ties are broken by the names of group and topic, so that the same series stay on the page.
-pub(super) fn report(table: &GroupTable, catalogue: &Catalogue, is_complete: bool) -> LagReport {
+pub(super) fn report(
+    table: &GroupTable,
+    catalogue: &Catalogue,
+    rights: &Rights,
+    is_complete: bool,
+) -> LagReport {
     let mut report = LagReport { is_complete, ..LagReport::NO_GROUPS };
     let mut largest = BinaryHeap::new();
-    for (name, group) in table.iter() {
+    for (name, group) in
+        table.iter().filter(|(name, _)| rights.allows(Describe, Resource::Group(name)))
+    {
         report.groups += 1;
         for (topic, offsets) in group.offsets.committed(catalogue) {
+            if !rights.allows(Describe, Resource::Topic(&topic.name)) {
+                continue;
+            }
             let Some(Progress { records, committed }) = progress(topic, offsets) else { continue };
             report.records = report.records.saturating_add(records);
             largest.push((

@@ -15,8 +15,10 @@ use ringlog_kafka::{Code, TopicId};
 use super::DeletedTopic;
 use super::budget::{ResponseBudget, TooLarge, btree_entry_bytes};
 use super::round::Round;
+use crate::access::Operation::{Describe, Read};
 use crate::shard::catalogue::{Catalogue, PartitionEntry, TopicEntry};
 use crate::shard::groups_mailbox::allocated;
+use crate::shard::guard::Rights;
 use crate::shard::kafka::named::{ANY_EPOCH, NO_ID, Named, epoch, is_open};
 use crate::types::WallMs;
 
@@ -140,6 +142,7 @@ impl TopicOffsets {
 #[derive(Copy, Clone)]
 pub(super) struct CommitRules<'a> {
     pub catalogue: &'a Catalogue,
+    pub rights: &'a Rights,
     /// An error here applies to all partitions.
     pub allowed: Result<(), Code>,
     /// The memory that the commit may add. An offset that does not grow always fits.
@@ -304,7 +307,7 @@ impl Offsets {
         // If a request lists a partition twice, only the last offset is stored.
         let mut taken = BTreeMap::new();
         let mut take = |name: &str, topic_id, one: OffsetCommitRequestPartition| {
-            let topic = Named::find(rules.catalogue, name, topic_id);
+            let topic = Named::authorized(rules.rights, Read, rules.catalogue, name, topic_id);
             let partition = topic.partition(one.partition_index)?;
             let topic = rules.allowed.and(topic.0)?;
             let stored = StoredOffset {
@@ -367,17 +370,20 @@ impl Offsets {
         &self,
         asked: Vec<OffsetFetchRequestTopic>,
         catalogue: &Catalogue,
+        rights: &Rights,
         budget: &mut ResponseBudget,
     ) -> Result<Vec<OffsetFetchResponseTopic>, TooLarge> {
         let (mut topics, mut seen) = (Vec::new(), HashSet::new());
         for OffsetFetchRequestTopic { name, topic_id, partition_indexes } in asked {
             budget.charge(size_of::<OffsetFetchResponseTopic>() + name.len())?;
-            let topic = Named::find(catalogue, &name, topic_id).0;
-            let error_code = if topic_id == NO_ID { Code::NONE } else { Code::of(topic) };
+            let topic = Named::authorized(rights, Describe, catalogue, &name, topic_id).0;
+            // A topic that is merely absent keeps its offsets.
+            let error = topic.err().filter(|code| *code != Code::UNKNOWN_TOPIC_OR_PARTITION);
+            let error_code = error.unwrap_or(Code::NONE);
             let (known_as, id) = topic.map_or((&name, None), |topic| (&topic.name, Some(topic.id)));
             let mut partitions = Vec::new();
             for partition in partition_indexes {
-                let found = self.visible(known_as, id, partition);
+                let found = self.visible(known_as, id, partition).filter(|_| error.is_none());
                 if found.is_none_or(|offset| seen.insert(std::ptr::from_ref(offset))) {
                     partitions.push(fetched(partition, found, error_code, budget)?);
                 }

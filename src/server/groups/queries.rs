@@ -11,9 +11,11 @@ use super::budget::{ResponseBudget, TooLarge};
 use super::offsets::Offsets;
 use super::placement::{COORDINATOR_NOT_AVAILABLE, Placement};
 use super::table::{Group, GroupTable};
+use crate::access::{Operation::Describe, Resource};
 use crate::shard::catalogue::Catalogue;
 use crate::shard::groups_mailbox::allocated;
-use crate::shard::kafka::cluster::{GROUP_OPERATIONS, operations};
+use crate::shard::guard::Rights;
+use crate::shard::kafka::cluster::operations;
 use crate::shard::kafka::named::{NO_ID, once_each};
 
 /// The first OffsetFetch versions with multiple groups, and with topic ids.
@@ -24,12 +26,14 @@ pub(super) struct Query<'a> {
     pub table: &'a GroupTable,
     pub placement: &'a Placement,
     pub catalogue: &'a Catalogue,
+    pub rights: &'a Rights,
     pub version: i16,
     pub budget: ResponseBudget,
 }
 
 impl<'a> Query<'a> {
     fn group(&self, name: &str) -> Result<Option<&'a Group>, Code> {
+        self.rights.check(Describe, Resource::Group(name))?;
         self.placement.locate(name, self.table).map_err(|_| COORDINATOR_NOT_AVAILABLE)?;
         Ok(self.table.get(name))
     }
@@ -59,10 +63,11 @@ impl<'a> Query<'a> {
         let (group, none) = (self.group(&group_id), Offsets::new(&Rc::from("")));
         let offsets = group.ok().flatten().map_or(&none, |group| &group.offsets);
         let mut topics = match asked {
-            Some(asked) => offsets.fetch(asked, self.catalogue, &mut self.budget)?,
+            Some(asked) => offsets.fetch(asked, self.catalogue, self.rights, &mut self.budget)?,
             None => {
                 let mut all = offsets.fetch_all(self.catalogue, &mut self.budget)?;
                 all.retain(|topic| self.version < IDS_FROM_VERSION || topic.topic_id != NO_ID);
+                all.retain(|topic| self.rights.allows(Describe, Resource::Topic(&topic.name)));
                 all
             }
         };
@@ -78,7 +83,6 @@ impl<'a> Query<'a> {
         &mut self,
         request: DescribeGroupsRequest,
     ) -> Result<DescribeGroupsResponse, TooLarge> {
-        let allowed = operations(request.include_authorized_operations, GROUP_OPERATIONS);
         let mut groups = Vec::new();
         for name in once_each(request.groups, String::clone) {
             let group = self.group(&name);
@@ -88,6 +92,8 @@ impl<'a> Query<'a> {
             )?;
             groups.push(match group {
                 Ok(Some(group)) => {
+                    let allowed = self.rights.operations(Resource::Group(&name));
+                    let allowed = operations(request.include_authorized_operations, allowed);
                     DescribedGroup { authorized_operations: allowed, ..group.members.describe() }
                 }
                 // Before version 6, only the state "Dead" signals an unknown group.
@@ -121,7 +127,8 @@ impl<'a> Query<'a> {
         let passes = |filter: &BTreeSet<String>, word: &str| {
             filter.is_empty() || filter.contains(&word.to_lowercase())
         };
-        let here = self.table.iter().filter(|(name, _)| is_here(name));
+        let is_visible = |name: &str| self.rights.allows(Describe, Resource::Group(name));
+        let here = self.table.iter().filter(|(name, _)| is_here(name) && is_visible(name));
         let mut groups = Vec::with_capacity(here.clone().count());
         let listed = here.map(|(_, group)| group.members.listed());
         let is_wanted = |one: &ListedGroup| {

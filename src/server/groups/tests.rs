@@ -26,6 +26,7 @@ use crate::server::config::{Flags, ServerConfig};
 use crate::server::state_store::{StateStore, StoreLimits, StoreTransport};
 use crate::shard::catalogue::{Catalogue, PartitionEntry, TopicEntry, handle};
 use crate::shard::groups_mailbox::GroupsMailbox;
+use crate::shard::guard::Rights;
 use crate::shard::internal::{InternalError, InternalReply, InternalRequest, InternalResult};
 use crate::shard::kafka::{Call, Caller};
 use crate::shard::mailbox::{InternalTopic, Waiter};
@@ -128,7 +129,7 @@ impl Fixture {
         let (request, client_id, peer) = (request.into(), String::new(), String::new());
         let (mailbox, inbox) = GroupsMailbox::new(MIB);
         let call = Call { caller, request, client_id, peer, cluster: None, counted: None };
-        mailbox.try_send(Box::new(call)).unwrap();
+        mailbox.try_send(Box::new(call), Rights::All).unwrap();
         let mut round = Round::new(self.clocks.get(), &mut self.store);
         self.groups.take(inbox.try_recv().unwrap(), &self.log.catalogue, &mut round);
         round.finish().replies.remove(0).result.map_err(|error| error.why)
@@ -346,7 +347,7 @@ fn a_full_mailbox_refuses_by_bytes_and_takes_again_when_requests_are_done() {
             DescribeGroupsRequest { groups: vec![String::new(); 4000], ..Default::default() };
         let (request, client_id, peer) = (request.into(), String::new(), String::new());
         let call = Call { caller, request, client_id, peer, cluster: None, counted: None };
-        mailbox.try_send(Box::new(call)).is_ok()
+        mailbox.try_send(Box::new(call), Rights::All).is_ok()
     };
     assert_eq!(std::iter::repeat_with(send).take_while(|sent| *sent).count(), 10);
     drop(inbox.try_recv());

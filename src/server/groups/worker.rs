@@ -18,6 +18,7 @@ use crate::server::config::{KafkaConfig, ServerConfig};
 use crate::server::state_store::{Mailboxes, StateStore, StoreLimits, StoreTransport};
 use crate::shard::catalogue::Catalogue;
 use crate::shard::groups_mailbox::{GroupsInbox, QueuedCall};
+use crate::shard::guard::Rights;
 use crate::shard::internal::InternalRequest;
 use crate::shard::mailbox::{ControlRequest, InternalTopic, MAILBOX_MESSAGES_MAX, ToShard};
 
@@ -142,12 +143,19 @@ impl Worker {
         }
     }
 
-    /// One report serves all waiting requests.
+    /// One report serves all waiting requests that have all rights.
     fn report_lag(&self, groups: &Coordinator) {
         let waiting = std::mem::take(&mut self.updates.lock().lag_requests);
-        if !waiting.is_empty() {
-            let report = groups.lag(&self.catalogue());
-            waiting.into_iter().for_each(|one| one.respond(&self.mailboxes.shards, &report));
+        let (shards, mut whole) = (&self.mailboxes.shards, None);
+        for recipient in waiting {
+            let report = |rights| groups.lag(&self.catalogue(), rights);
+            match recipient.limits().map(report) {
+                Some(limited) => recipient.respond(shards, &limited),
+                None => {
+                    let all = || groups.lag(&self.catalogue(), &Rights::All);
+                    recipient.respond(shards, whole.get_or_insert_with(all));
+                }
+            }
         }
     }
 

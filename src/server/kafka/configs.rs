@@ -7,10 +7,12 @@ use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 
 use super::{Admin, ItemError, ItemResult, distinct, error_fields, invalid};
+use crate::access::{Operation, Resource};
 use crate::io::Io;
 use crate::protocol::topics::ConfigSource;
 use crate::server::topic_config::{SettingKind, SettingRow, broker_name, kind_of};
 use crate::server::topics::Topics;
+use crate::shard::guard::Rights;
 use crate::shard::kafka::named::once_each;
 
 /// Kafka's resource types.
@@ -85,11 +87,13 @@ pub(super) fn describe<I>(
     let asked = once_each(request.resources, |one| (one.resource_type, one.resource_name.clone()));
     let results = asked.map(|asked| {
         let DescribeConfigsResource { resource_type, resource_name, configuration_keys } = asked;
-        let all = match resource_type {
+        let allowed =
+            check(admin.rights, Operation::DescribeConfigs, resource_type, &resource_name);
+        let all = allowed.and_then(|()| match resource_type {
             TOPIC => topic_configs(admin.topics, &resource_name, &server),
             BROKER => broker_configs(admin, &resource_name, &server),
             _ => Err(invalid("only topics and brokers have settings")),
-        };
+        });
         let (error_code, error_message) = error_fields(&all);
         let keys: HashSet<String> = configuration_keys.into_iter().flatten().collect();
         let mut configs = all.unwrap_or_default();
@@ -107,13 +111,19 @@ pub(super) fn list<I>(admin: &Admin<'_, I>, types: &[i8]) -> ListConfigResources
     let version = admin.caller.head.version;
     let [has_topics, has_brokers] =
         [TOPIC, BROKER].map(|kind| version > 0 && (types.is_empty() || types.contains(&kind)));
-    let topics = admin.topics.catalogue().topics().iter().filter(|_| has_topics);
+    let topics = admin.rights.topics(admin.topics.catalogue()).filter(|_| has_topics);
     let brokers = admin.cluster.nodes().filter(|_| has_brokers);
     let named = |resource_type, resource_name| ConfigResource { resource_name, resource_type };
     let all = topics
         .map(|topic| named(TOPIC, topic.name.clone()))
         .chain(brokers.map(|node| named(BROKER, node.node_id.to_string())));
     ListConfigResourcesResponse { config_resources: all.collect(), ..Default::default() }
+}
+
+/// All settings that are not a topic's belong to the cluster.
+fn check(rights: &Rights, operation: Operation, resource_type: i8, name: &str) -> ItemResult {
+    let resource = if resource_type == TOPIC { Resource::Topic(name) } else { Resource::Cluster };
+    Ok(rights.check(operation, resource)?)
 }
 
 fn topic_configs(topics: &Topics, name: &str, server: &[SettingRow]) -> ItemResult<Configs> {
@@ -195,6 +205,7 @@ fn alter<I: Io>(
     changes: impl FnOnce(&[SettingRow]) -> ItemResult<Changes>,
 ) -> AlteredResource {
     let alter = || {
+        check(admin.rights, Operation::AlterConfigs, resource_type, name)?;
         if resource_type != TOPIC {
             let why = "only topics can be altered; other settings are flags of `ringlog serve`";
             return Err(invalid(why));

@@ -19,6 +19,7 @@ use super::topics::{ReplyTo, Topics};
 use crate::errors::ErrorCode;
 use crate::io::Io;
 use crate::policy::place::shard_of;
+use crate::shard::guard::{Denied, Rights};
 use crate::shard::kafka::cluster::Cluster;
 use crate::shard::kafka::named::code;
 use crate::shard::kafka::{Call, Caller};
@@ -31,6 +32,12 @@ struct ItemError(Code, String);
 impl From<AdminError> for ItemError {
     fn from(error: AdminError) -> ItemError {
         ItemError(code(error.0), error.1)
+    }
+}
+
+impl From<Denied> for ItemError {
+    fn from(denied: Denied) -> ItemError {
+        ItemError(denied.into(), denied.to_string())
     }
 }
 
@@ -67,6 +74,7 @@ struct Admin<'a, I> {
     topics: &'a mut Topics,
     caller: Caller,
     cluster: &'a Arc<Cluster>,
+    rights: &'a Rights,
 }
 
 impl<I> Admin<'_, I> {
@@ -77,6 +85,7 @@ impl<I> Admin<'_, I> {
 
 pub(super) fn handle<I: Io>(
     call: Box<Call>,
+    rights: Rights,
     cx: &mut Context<I>,
     topics: &mut Topics,
     jobs: &mut TopicJobs,
@@ -87,12 +96,12 @@ pub(super) fn handle<I: Io>(
     if caller.head.api.is_about_groups() {
         let sent = topics.coordinator(cx).and_then(|coordinator| {
             let busy = |_| "the group coordinator is busy: try again".into();
-            coordinator.mailbox().try_send(call).map_err(busy)
+            coordinator.mailbox().try_send(call, rights).map_err(busy)
         });
         return sent.unwrap_or_else(|why| caller.fail(&cx.shards, ErrorCode::Overloaded, &why));
     }
     let cluster = &call.cluster.expect("the native protocol carries only group requests");
-    let admin = &mut Admin { cx, topics, caller, cluster };
+    let admin = &mut Admin { cx, topics, caller, cluster, rights: &rights };
     let response: Response = match call.request {
         Request::Metadata(request) => return jobs.auto_create(admin, request),
         Request::CreateTopics(request) => return jobs.create(admin, request),
@@ -146,7 +155,8 @@ fn describe_log_dirs<I>(
     };
     let paths: Vec<String> =
         cx.dirs.dirs().iter().map(|dir| absolute(&dir.path).display().to_string()).collect();
-    let results = cx.dirs.describe(admin.topics.catalogue(), &[], &paths).into_iter().map(|dir| {
+    let visible = admin.rights.visible(admin.topics.catalogue());
+    let results = cx.dirs.describe(&visible, &[], &paths).into_iter().map(|dir| {
         let topics = dir.topics.iter().map(|topic| {
             let wanted = topic.partitions.iter().filter(|one| is_wanted(topic.name, one.index));
             let partitions = wanted.map(|one| DescribeLogDirsPartition {

@@ -9,12 +9,14 @@ use ringlog_kafka::{Code, Response};
 
 use super::configs::source_number;
 use super::{Admin, ItemError, ItemResult, distinct, error_fields, invalid};
+use crate::access::{Operation, Resource};
 use crate::io::Io;
 use crate::server::context::Context;
 use crate::server::error::AdminError;
 use crate::server::topic_config::SettingRow;
 use crate::server::topic_file::topic_id;
 use crate::server::topics::{ReplyTo, Topics};
+use crate::shard::guard::Rights;
 use crate::shard::kafka::Caller;
 use crate::shard::kafka::cluster::Cluster;
 use crate::shard::kafka::named::{NO_ID, Named, once_each};
@@ -44,7 +46,7 @@ enum Outcome {
     Grown(CreatePartitionsResponse),
     Deleted(DeleteTopicsResponse),
     /// The response is built once the topics exist.
-    Metadata(Arc<Cluster>, MetadataRequest),
+    Metadata(Arc<Cluster>, MetadataRequest, Rights),
 }
 
 impl Outcome {
@@ -89,8 +91,9 @@ impl TopicJobs {
             Outcome::Created(response) => response.into(),
             Outcome::Grown(response) => response.into(),
             Outcome::Deleted(response) => response.into(),
-            Outcome::Metadata(cluster, request) => {
-                cluster.metadata(topics.catalogue(), &request, job.caller.head.version).into()
+            Outcome::Metadata(cluster, request, rights) => {
+                let version = job.caller.head.version;
+                cluster.metadata_for(&rights, topics.catalogue(), &request, version).into()
             }
         };
         job.caller.respond(&cx.shards, &response);
@@ -106,7 +109,8 @@ impl TopicJobs {
         request: MetadataRequest,
     ) {
         let (catalogue, mut left) = (Arc::clone(admin.topics.catalogue()), 0);
-        for name in admin.cluster.to_create(&catalogue, &request).take(AUTO_CREATED_MAX) {
+        let (missing, rights) = (admin.cluster.to_create(&catalogue, &request), admin.rights);
+        for name in missing.filter(|name| rights.may_auto_create(name)).take(AUTO_CREATED_MAX) {
             let plan = admin.topics.plan(admin.cx, name, admin.cx.config.kafka.partitions, &[]);
             let reply_to = admin.reply_to(0);
             match plan.and_then(|plan| admin.topics.create(admin.cx, reply_to, plan)) {
@@ -123,7 +127,7 @@ impl TopicJobs {
                 Err(_) => {}
             }
         }
-        let outcome = Outcome::Metadata(Arc::clone(admin.cluster), request);
+        let outcome = Outcome::Metadata(Arc::clone(admin.cluster), request, rights.clone());
         self.start(admin, left, outcome);
     }
 
@@ -166,9 +170,10 @@ impl TopicJobs {
         let (mut responses, mut left) = (Vec::new(), 0);
         for (item, (name, id)) in once_each(asked, Clone::clone).enumerate() {
             let catalogue = Arc::clone(admin.topics.catalogue());
-            let found = Named::find(&catalogue, name.as_deref().unwrap_or_default(), id).0;
-            let known = found.map_err(|code| ItemError(code, "there is no such topic".into()));
-            let deleted = known.and_then(|topic| {
+            let (rights, asked) = (admin.rights, name.as_deref().unwrap_or_default());
+            let found = Named::authorized(rights, Operation::Describe, &catalogue, asked, id).0;
+            let deleted = found.map_err(not_found).and_then(|topic| {
+                rights.check_topic(Operation::Delete, &topic.name)?;
                 not_internal(&topic.name)?;
                 Ok(admin.topics.delete(admin.cx, admin.reply_to(item), &topic.name)?)
             });
@@ -188,6 +193,7 @@ fn create_one<I: Io>(
     asked: &CreatableTopic,
     reply_to: Option<ReplyTo>,
 ) -> ItemResult<CreatableTopicResult> {
+    admin.rights.check_create(&asked.name)?;
     not_internal(&asked.name)?;
     let partitions =
         partitions_of(admin.cluster, asked)?.unwrap_or(admin.cx.config.kafka.partitions);
@@ -203,13 +209,14 @@ fn create_one<I: Io>(
         config_source: source_number(row.source),
         ..Default::default()
     };
-    let result = CreatableTopicResult {
-        topic_id: reply_to.map_or(NO_ID, |_| topic_id(&plan.topic.id).into_bytes()),
-        num_partitions: partitions as i32,
-        replication_factor: 1,
-        configs: Some(plan.settings.rows.iter().map(setting).collect()),
-        ..Default::default()
-    };
+    let topic_id = reply_to.map_or(NO_ID, |_| topic_id(&plan.topic.id).into_bytes());
+    let mut result = CreatableTopicResult { topic_id, ..Default::default() };
+    if admin.rights.allows(Operation::DescribeConfigs, Resource::Topic(&asked.name)) {
+        (result.num_partitions, result.replication_factor) = (partitions as i32, 1);
+        result.configs = Some(plan.settings.rows.iter().map(setting).collect());
+    } else {
+        result.topic_config_error_code = Code::TOPIC_AUTHORIZATION_FAILED;
+    }
     reply_to.map_or(Ok(()), |reply_to| admin.topics.create(admin.cx, reply_to, plan))?;
     Ok(result)
 }
@@ -219,6 +226,7 @@ fn grow_one<I: Io>(
     asked: &CreatePartitionsTopic,
     reply_to: Option<ReplyTo>,
 ) -> ItemResult {
+    admin.rights.check_topic(Operation::Alter, &asked.name)?;
     let total = u32::try_from(asked.count).unwrap_or(0);
     let (entry, dirs) = admin.topics.plan_growth(admin.cx, &asked.name, total)?;
     if let Some(assigned) = &asked.assignments {
@@ -228,6 +236,12 @@ fn grow_one<I: Io>(
     Ok(reply_to.map_or(Ok(()), |reply_to| {
         admin.topics.add_partitions(admin.cx, reply_to, &entry, &dirs)
     })?)
+}
+
+fn not_found(code: Code) -> ItemError {
+    let is_denied = code == Code::TOPIC_AUTHORIZATION_FAILED;
+    let why = if is_denied { "not authorized for the topic" } else { "there is no such topic" };
+    ItemError(code, why.into())
 }
 
 fn not_internal(name: &str) -> ItemResult {

@@ -14,12 +14,13 @@ use crate::protocol::stats::{
 };
 use crate::server::context::{Context, Requester, encode};
 use crate::shard::catalogue::{Catalogue, STATE_NAMES};
+use crate::shard::guard::Rights;
 use crate::shard::histograms::{Counters, Stages};
 use crate::shard::mailbox::{MetricsSnapshot, ToShard};
 use crate::types::ShardId;
 
 enum Recipient {
-    Client(Requester, StatsRequest),
+    Client(Requester, StatsRequest, Rights),
     Prometheus(oneshot::Sender<MetricsSnapshot>),
 }
 
@@ -48,9 +49,10 @@ impl StatsCollector {
     pub fn on_request<I: Io>(
         &mut self,
         cx: &Context<I>,
-        catalogue: &Catalogue,
+        catalogue: &Arc<Catalogue>,
         from: Requester,
         request: StatsRequest,
+        rights: Rights,
     ) {
         let shards = match request.flags & flags::THIS_SHARD {
             0 => (0..cx.shards.len()).collect(),
@@ -58,8 +60,8 @@ impl StatsCollector {
         };
         match request.flags & (flags::COUNTERS | flags::HISTOGRAMS) {
             // Shards publish partition metrics continuously, so no snapshot is needed.
-            0 => self.respond(cx, catalogue, from, &request, &shards),
-            _ => self.request_snapshots(cx, Recipient::Client(from, request), shards),
+            0 => self.respond(cx, &rights.visible(catalogue), from, &request, &shards),
+            _ => self.request_snapshots(cx, Recipient::Client(from, request, rights), shards),
         }
     }
 
@@ -100,8 +102,8 @@ impl StatsCollector {
         if self.pending[at].missing.is_empty() {
             let PendingRequest { recipient, shards, .. } = self.pending.remove(at);
             match recipient {
-                Recipient::Client(to, request) => {
-                    self.respond(cx, catalogue, to, &request, &shards)
+                Recipient::Client(to, request, rights) => {
+                    self.respond(cx, &rights.visible(catalogue), to, &request, &shards)
                 }
                 // The send fails only if the scrape has timed out.
                 Recipient::Prometheus(to) => drop(to.send(self.server_metrics(cx, catalogue))),

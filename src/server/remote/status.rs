@@ -4,8 +4,10 @@ use std::cmp::Reverse;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use super::store::StoreCounters;
+use crate::access::{Operation, Resource};
 use crate::protocol::stats::{CopiedPartition, PARTITIONS_MAX, RemoteResponse};
 use crate::shard::catalogue::TopicEntry;
+use crate::shard::guard::Rights;
 
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) enum RemoteState {
@@ -53,9 +55,21 @@ impl RemoteStatus {
         self.partitions.iter().map(|one| one.row.pending_bytes).sum()
     }
 
-    /// Lists the partitions of `topic`, or of all topics if it is empty.
-    pub fn response<'a>(&'a self, url: &'a str, topic: &str) -> RemoteResponse<'a> {
-        let wanted = self.partitions.iter().filter(|p| topic.is_empty() || p.topic.name == topic);
+    /// Lists the partitions of `topic`, or of all topics if it is empty, as far as the client may
+    /// describe them.
+    pub fn response<'a>(
+        &'a self,
+        url: &'a str,
+        topic: &str,
+        rights: &Rights,
+    ) -> RemoteResponse<'a> {
+        let is_visible = |p: &&PartitionStatus| {
+            rights.allows(Operation::Describe, Resource::Topic(&p.topic.name))
+        };
+        let visible = self.partitions.iter().filter(is_visible);
+        // The error may name an object, and so its topic.
+        let shows_error = self.error.is_empty() || visible.clone().count() == self.partitions.len();
+        let wanted = visible.filter(|p| topic.is_empty() || p.topic.name == topic);
         let rows =
             wanted.map(|p| CopiedPartition { topic: &p.topic.name, error: &p.error, ..p.row });
         let mut partitions: Vec<_> = rows.collect();
@@ -64,7 +78,8 @@ impl RemoteStatus {
         partitions.truncate(usize::from(PARTITIONS_MAX));
         partitions.sort_by_key(|row| (row.topic, row.partition));
         let (lag_ms, pending_bytes) = (self.lag_ms(), self.pending_bytes());
-        let (state, error) = (self.state.name(), self.error.as_str());
+        let error = if shows_error { &self.error } else { "the server's log has the error" };
+        let state = self.state.name();
         RemoteResponse { url, state, error, lag_ms, pending_bytes, of, partitions }
     }
 }

@@ -9,6 +9,7 @@ use super::remote::by_offset::{RemoteLookup, RemoteQuery};
 use super::remote::cache::{ChunkCache, ChunkReader, Unavailable};
 use super::remote::cursor::RemoteAccess;
 use super::request::{Fetch, NextPart, Phase};
+use crate::access::Operation::Read;
 use crate::errors::ErrorCode;
 use crate::io::{Completion, Io};
 use crate::log::{CommittedLookup, DivergingEpoch, Located, OffsetLookup, Partition, View};
@@ -29,6 +30,7 @@ impl Fetches {
         fetch: &mut Fetch,
         mut done: Option<Completion>,
     ) -> Poll<Response> {
+        fetch.rights = refs.rights(fetch.request.conn);
         match fetch.phase {
             Phase::New => {
                 fetch.phase = Phase::Locating;
@@ -78,6 +80,9 @@ pub(super) fn poll_part<I: Io>(
     let (cx, handle) = (&mut refs.cx, next.part.handle);
     if fetch.lookup.is_none() && fetch.committed.is_none() && fetch.remote.is_none() {
         cx.metrics.count(|sum| sum.fetch_lookups += 1);
+        if let Err(error) = fetch.rights.check_handle(Read, cx.catalogue, handle) {
+            return Poll::Ready(PartResult::error(error, LogOffsets::UNKNOWN));
+        }
         let log = refs.partitions.log(handle);
         if let Some(result) = log.and_then(|log| without_records(log, next, fetch.spec.view)) {
             return Poll::Ready(result);

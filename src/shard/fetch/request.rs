@@ -33,6 +33,7 @@ use crate::io::send_path::SendPath;
 use crate::io::{Errno, FileId};
 use crate::log::{CommittedLookup, FileRange, OffsetLookup, Partition, View};
 use crate::protocol::fetch::{DeferrableFetch, FetchPart};
+use crate::shard::guard::Rights;
 use crate::shard::ids::RequestId;
 use crate::shard::response::{Piece, Response};
 use crate::types::{Handle, Micros, Offset};
@@ -153,6 +154,8 @@ pub(super) struct Fetch {
     pub id: u32,
     pub request: RequestId,
     pub spec: Box<FetchSpec>,
+    /// Renewed at every poll, so that a revocation also stops a fetch that is waiting.
+    pub rights: Rights,
     pub phase: Phase,
     /// The end of the long poll.
     pub deadline: Micros,
@@ -184,6 +187,7 @@ impl Fetch {
         Fetch {
             id,
             request,
+            rights: Rights::Nothing,
             phase: Phase::New,
             deadline: now.plus(spec.max_wait),
             arrived: now,

@@ -16,7 +16,7 @@ impl Fetches {
         fetch: &mut Fetch,
     ) -> Option<Response> {
         let kafka = fetch.spec.envelope.kafka_mut()?;
-        let parts = kafka.begin(refs, &mut self.sessions, fetch.id);
+        let parts = kafka.begin(refs, &mut self.sessions, fetch.id, &fetch.rights);
         if let Some((old_id, error)) = self.sessions.take_superseded()
             && let Some(Task::Fetch(old)) = self.tasks.get(old_id)
             && let Some(old) = old.spec.envelope.kafka()
@@ -40,7 +40,7 @@ impl Fetches {
     ) -> bool {
         let is_full = fetch.is_full();
         let Some(kafka) = fetch.spec.envelope.kafka_mut() else { return false };
-        let part = kafka.next_session_part(&refs.cx, &mut self.sessions, is_full);
+        let part = kafka.next_session_part(&refs.cx, &mut self.sessions, is_full, &fetch.rights);
         fetch.spec.parts.extend(part);
         part.is_some()
     }

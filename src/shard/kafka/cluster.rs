@@ -8,9 +8,12 @@ use ringlog_kafka::stored::OFFSETS_TOPIC;
 use ringlog_kafka::{ApiKey, Code, ParsedRequest, Request, Response};
 
 use super::named::{NO_ID, Named, epoch, is_open, once_each};
+use crate::access::Operation::Describe;
+use crate::access::Resource;
 use crate::format::name::check_topic;
 use crate::policy::place::shard_of;
 use crate::shard::catalogue::{Catalogue, PartitionEntry};
+use crate::shard::guard::{Denied, Rights};
 use crate::types::ShardId;
 
 const NO_TRANSACTIONS: &str =
@@ -19,10 +22,8 @@ const NO_TRANSACTIONS: &str =
 /// Most partitions in one DescribeTopicPartitions response, as in a Kafka broker.
 const PAGE_PARTITIONS: i32 = 2000;
 
-/// The authorized operations, one bit each. ringlog has no ACLs, so all are allowed.
-const TOPIC_OPERATIONS: i32 = 0b1101_1111_1000;
+/// All operations on a group, one bit each.
 pub const GROUP_OPERATIONS: i32 = 0b1101_0100_1000;
-const CLUSTER_OPERATIONS: i32 = 0b1_1111_1010_0000;
 
 pub fn operations(is_asked: bool, all: i32) -> i32 {
     if is_asked { all } else { i32::MIN }
@@ -84,16 +85,21 @@ impl Cluster {
         catalogue: &Catalogue,
         here: ShardId,
         received: &ParsedRequest,
+        rights: &Rights,
     ) -> Option<Response> {
         let version = received.head.version;
         Some(match &received.request {
             Request::ApiVersions(request) => self.versions(here, request).into(),
-            Request::Metadata(request) if self.to_create(catalogue, request).next().is_none() => {
-                self.metadata(catalogue, request, version).into()
+            Request::Metadata(request)
+                if !self.to_create(catalogue, request).any(|name| rights.may_auto_create(name)) =>
+            {
+                self.metadata_for(rights, catalogue, request, version).into()
             }
-            Request::DescribeCluster(request) => self.describe(request).into(),
-            Request::DescribeTopicPartitions(request) => self.page(catalogue, request).into(),
-            Request::FindCoordinator(request) => self.coordinators(request, version).into(),
+            Request::DescribeCluster(request) => self.describe(request, rights).into(),
+            Request::DescribeTopicPartitions(request) => {
+                self.page(catalogue, request, rights).into()
+            }
+            Request::FindCoordinator(request) => self.coordinators(request, version, rights).into(),
             Request::ElectLeaders(request) => elections(catalogue, request).into(),
             Request::ListPartitionReassignments(_) => {
                 ListPartitionReassignmentsResponse::default().into()
@@ -140,15 +146,32 @@ impl Cluster {
         })
     }
 
+    /// The response for a client that has all rights.
     pub fn metadata(
         &self,
         catalogue: &Catalogue,
         request: &MetadataRequest,
         version: i16,
     ) -> MetadataResponse {
-        let allowed = operations(request.include_topic_authorized_operations, TOPIC_OPERATIONS);
+        self.metadata_for(&Rights::All, catalogue, request, version)
+    }
+
+    pub(crate) fn metadata_for(
+        &self,
+        rights: &Rights,
+        catalogue: &Catalogue,
+        request: &MetadataRequest,
+        version: i16,
+    ) -> MetadataResponse {
+        let creates = self.creates_topics && request.allow_auto_topic_creation;
         let describe = |(name, id): (Option<&str>, _)| {
-            let found = Named::find(catalogue, name.unwrap_or_default(), id).0;
+            let asked = name.unwrap_or_default();
+            let mut found = Named::authorized(rights, Describe, catalogue, asked, id).0;
+            // As on a broker, a client that would create the topic learns that it may not.
+            if creates && found.err() == Some(Code::UNKNOWN_TOPIC_OR_PARTITION) {
+                found = rights.check_create(asked).map_err(Code::from).and(found);
+            }
+            let allowed = rights.operations(Resource::Topic(found.map_or(asked, |t| &t.name)));
             let name = found.map_or(name, |topic| Some(&topic.name));
             let partitions = found.iter().flat_map(|topic| &topic.partitions);
             MetadataResponseTopic {
@@ -158,13 +181,16 @@ impl Cluster {
                 topic_id: found.map_or(id, |topic| topic.id),
                 is_internal: name == Some(OFFSETS_TOPIC),
                 partitions: partitions.map(|partition| self.placed(partition)).collect(),
-                topic_authorized_operations: allowed,
+                topic_authorized_operations: operations(
+                    request.include_topic_authorized_operations,
+                    allowed,
+                ),
             }
         };
         // In version 0, which has no null, the empty list asks for all topics.
         let topics = match request.topics.as_ref().filter(|asked| version > 0 || !asked.is_empty())
         {
-            None => catalogue.topics().iter().map(|t| describe((Some(&t.name), NO_ID))).collect(),
+            None => rights.topics(catalogue).map(|t| describe((Some(&t.name), NO_ID))).collect(),
             Some(asked) => {
                 let asked = asked.iter().map(|one| {
                     (one.name.as_deref().filter(|_| one.topic_id == NO_ID), one.topic_id)
@@ -178,7 +204,10 @@ impl Cluster {
             cluster_id: Some(self.id.clone()),
             controller_id: self.node_id(ShardId(0)),
             topics,
-            cluster_authorized_operations: operations(is_asked, CLUSTER_OPERATIONS),
+            cluster_authorized_operations: operations(
+                is_asked,
+                rights.operations(Resource::Cluster),
+            ),
             ..Default::default()
         }
     }
@@ -201,9 +230,10 @@ impl Cluster {
         &self,
         catalogue: &Catalogue,
         request: &DescribeTopicPartitionsRequest,
+        rights: &Rights,
     ) -> DescribeTopicPartitionsResponse {
         let names: BTreeSet<&String> = if request.topics.is_empty() {
-            catalogue.topics().iter().map(|topic| &topic.name).collect()
+            rights.topics(catalogue).map(|topic| &topic.name).collect()
         } else {
             request.topics.iter().map(|topic| &topic.name).collect()
         };
@@ -211,7 +241,7 @@ impl Cluster {
         let mut remaining = request.response_partition_limit.clamp(1, PAGE_PARTITIONS) as usize;
         let mut page = DescribeTopicPartitionsResponse::default();
         for name in names.into_iter().filter(|name| **name >= from.topic_name) {
-            let found = Named::find(catalogue, name, NO_ID).0;
+            let found = Named::authorized(rights, Describe, catalogue, name, NO_ID).0;
             let first = if *name == from.topic_name { from.partition_index.max(0) } else { 0 };
             let rest = found.ok().and_then(|topic| topic.partitions.get(first as usize..));
             let rest = rest.unwrap_or_default();
@@ -224,7 +254,7 @@ impl Cluster {
                     topic_id: found.map_or(NO_ID, |topic| topic.id),
                     is_internal: name == OFFSETS_TOPIC,
                     partitions: shown.iter().map(|one| described(self.placed(one))).collect(),
-                    topic_authorized_operations: TOPIC_OPERATIONS,
+                    topic_authorized_operations: rights.operations(Resource::Topic(name)),
                 });
             }
             if let Some(next) = later.first() {
@@ -236,7 +266,11 @@ impl Cluster {
         page
     }
 
-    fn describe(&self, request: &DescribeClusterRequest) -> DescribeClusterResponse {
+    fn describe(
+        &self,
+        request: &DescribeClusterRequest,
+        rights: &Rights,
+    ) -> DescribeClusterResponse {
         let brokers = DescribeClusterResponse::default();
         if request.endpoint_type != brokers.endpoint_type {
             let error_message = Some("ringlog has no controllers: use --bootstrap-server".into());
@@ -251,7 +285,10 @@ impl Cluster {
             cluster_id: self.id.clone(),
             controller_id: self.node_id(ShardId(0)),
             brokers: self.nodes().map(broker).collect(),
-            cluster_authorized_operations: operations(is_asked, CLUSTER_OPERATIONS),
+            cluster_authorized_operations: operations(
+                is_asked,
+                rights.operations(Resource::Cluster),
+            ),
             ..brokers
         }
     }
@@ -260,6 +297,7 @@ impl Cluster {
         &self,
         request: &FindCoordinatorRequest,
         version: i16,
+        rights: &Rights,
     ) -> FindCoordinatorResponse {
         let (error_code, why) = match request.key_type {
             0 => (Code::NONE, None),
@@ -272,14 +310,22 @@ impl Cluster {
             _ => (Code::INVALID_REQUEST, Some("ringlog coordinates consumer groups only")),
         };
         let find = |key: &String| {
-            let NodeEndpoint { node_id, host, port, .. } = match why {
+            let allowed = match request.key_type {
+                0 => rights.check(Describe, Resource::Group(key)),
+                1 => rights.check(Describe, Resource::TransactionalId(key)),
+                _ => Ok(()),
+            };
+            let refuse = |denied: Denied| (denied.into(), Some(denied.to_string()));
+            let (error_code, error_message) =
+                allowed.map_or_else(refuse, |()| (error_code, why.map(str::to_owned)));
+            let NodeEndpoint { node_id, host, port, .. } = match error_message {
                 None => self.node(self.coordinator(key)),
                 Some(_) => NodeEndpoint { node_id: -1, port: -1, ..Default::default() },
             };
-            let error_message = why.map(str::to_owned);
             Coordinator { key: key.clone(), node_id, host, port, error_code, error_message }
         };
-        let Coordinator { node_id, host, port, error_message, .. } = find(&request.key);
+        let Coordinator { node_id, host, port, error_code, error_message, .. } =
+            if version < 4 { find(&request.key) } else { Coordinator::default() };
         FindCoordinatorResponse {
             throttle_time_ms: 0,
             error_code,
@@ -307,7 +353,8 @@ fn announced(api: ApiKey) -> ApiVersion {
 }
 
 fn topic_error(name: Option<&str>, found: Code) -> Code {
-    let is_illegal = found != Code::NONE && name.is_some_and(|name| check_topic(name).is_err());
+    let is_illegal = found == Code::UNKNOWN_TOPIC_OR_PARTITION
+        && name.is_some_and(|name| check_topic(name).is_err());
     if is_illegal { Code::INVALID_TOPIC_EXCEPTION } else { found }
 }
 

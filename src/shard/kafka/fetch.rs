@@ -12,6 +12,7 @@ use super::cluster::Cluster;
 use super::named::{Named, code};
 use super::session::{PartitionRequest, TopicKey};
 use super::session_cache::{Admission, Arrival, SessionCache};
+use crate::access::Operation::Read;
 use crate::errors::ErrorCode;
 use crate::format::txn_index::AbortedTxn;
 use crate::io::Io;
@@ -21,6 +22,7 @@ use crate::protocol::fetch::FetchPart;
 use crate::shard::ShardRefs;
 use crate::shard::context::Context;
 use crate::shard::fetch::part::PartResult;
+use crate::shard::guard::Rights;
 use crate::shard::partitions::watchers::LogOffsets;
 use crate::types::{Micros, ShardId};
 
@@ -97,25 +99,32 @@ impl KafkaEnvelope {
         refs: &mut ShardRefs<'_, I>,
         sessions: &mut SessionCache,
         fetch: u32,
+        rights: &Rights,
     ) -> Result<Vec<FetchPart>, Code> {
         let request = self.request.take().expect("a fetch begins once");
         let uses_topic_ids = self.head.version >= TOPIC_IDS_FROM;
-        match sessions.admit(refs, Arrival { request, fetch, view: self.view, uses_topic_ids }) {
+        let (view, owner) = (self.view, rights.principal());
+        match sessions.admit(refs, Arrival { request, fetch, view, uses_topic_ids, owner }) {
             Admission::Session(id) => {
                 self.session_id = Some(id);
                 Ok(Vec::new())
             }
-            Admission::Sessionless(request) => Ok(self.add_all(&refs.cx, request)),
+            Admission::Sessionless(request) => Ok(self.add_all(&refs.cx, request, rights)),
             Admission::Refused(error) => Err(error),
         }
     }
 
-    fn add_all<I: Io>(&mut self, cx: &Context<'_, I>, request: FetchRequest) -> Vec<FetchPart> {
+    fn add_all<I: Io>(
+        &mut self,
+        cx: &Context<'_, I>,
+        request: FetchRequest,
+        rights: &Rights,
+    ) -> Vec<FetchPart> {
         let count = request.topics.iter().map(|topic| topic.partitions.len()).sum();
         let mut parts = Vec::with_capacity(count);
         self.rows.reserve_exact(count);
         for asked in request.topics.into_iter().filter(|topic| !topic.partitions.is_empty()) {
-            let topic = Named::find(cx.catalogue, &asked.topic, asked.topic_id);
+            let topic = Named::authorized(rights, Read, cx.catalogue, &asked.topic, asked.topic_id);
             self.topics.push(TopicKey { name: asked.topic, id: asked.topic_id });
             for partition in &asked.partitions {
                 parts.extend(self.add_row(topic, partition.into(), cx.config.id));
@@ -163,6 +172,7 @@ impl KafkaEnvelope {
         cx: &Context<'_, I>,
         sessions: &mut SessionCache,
         is_full: bool,
+        rights: &Rights,
     ) -> Option<FetchPart> {
         let session = sessions.session(self.session_id?);
         loop {
@@ -171,7 +181,8 @@ impl KafkaEnvelope {
             if self.topics.last() != Some(&cached.topic) {
                 self.topics.push(TopicKey::clone(&cached.topic));
             }
-            let topic = Named::find(cx.catalogue, &cached.topic.name, cached.topic.id);
+            let TopicKey { name, id } = &*cached.topic;
+            let topic = Named::authorized(rights, Read, cx.catalogue, name, *id);
             if let Some(part) = self.add_row(topic, cached.request, cx.config.id) {
                 self.session_parts.push(SessionPart { slot, sent: cached.sent });
                 return Some(part);

@@ -16,8 +16,10 @@ use crate::protocol::api::{BODY_AT, RequestHeader};
 use crate::shard::ShardRefs;
 use crate::shard::connections::queue::RequestState;
 use crate::shard::error::RequestError;
+use crate::shard::guard::{self, Rights};
 use crate::shard::ids::ConnId;
 use crate::shard::mailbox::{FromShard, ShardBox, ToShard};
+use crate::shard::response::Response as ShardResponse;
 
 /// Large requests of one shard that may wait in the mailboxes of other threads.
 const HEAVY_CALLS_MAX: usize = 4;
@@ -63,16 +65,23 @@ impl Forwarder {
         frame: Slice,
     ) -> bool {
         let items_max = refs.connections.limits().kafka_items_max;
-        let why = match ParsedRequest::read_bounded(&frame[BODY_AT..], items_max) {
+        let invalid = |why| RequestError::new(ErrorCode::InvalidRequest, why).into();
+        let response = match ParsedRequest::read_bounded(&frame[BODY_AT..], items_max) {
             Ok(received) if received.head.api.is_about_groups() => {
-                return self.forward(refs, conn, Some(header), received, frame);
+                let Some(refusal) = guard::kafka::refusal(&refs.rights(conn), &received.request)
+                else {
+                    return self.forward(refs, conn, Some(header), received, frame);
+                };
+                ShardResponse::Bytes(received.head.respond(&refusal).bytes)
             }
-            Ok(received) => format!("groups: {:?} is not about a group", received.head.api),
-            Err(unserved) => format!("groups: {unserved}"),
+            Ok(received) => {
+                invalid(format!("groups: {:?} is not about a group", received.head.api))
+            }
+            Err(unserved) => invalid(format!("groups: {unserved}")),
         };
         let now = refs.cx.events.now();
         let request = refs.connections.push(conn, Some(header), now, RequestState::Deferred);
-        refs.connections.respond(request, RequestError::new(ErrorCode::InvalidRequest, why).into());
+        refs.connections.respond(request, response);
         true
     }
 
@@ -97,7 +106,8 @@ impl Forwarder {
             cluster: refs.connections.kafka(conn).map(|kafka| kafka.cluster()),
             counted: is_heavy.then(|| Arc::clone(&self.heavy_calls)),
         });
-        if !is_allowed || !self.send(refs, call) {
+        let rights = refs.rights(conn);
+        if !is_allowed || !self.send(refs, call, rights) {
             refs.connections.pause_reading(&mut refs.cx, conn, frame);
             return false;
         }
@@ -110,16 +120,21 @@ impl Forwarder {
         true
     }
 
-    fn send<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, call: Box<Call>) -> bool {
+    fn send<I: Io>(
+        &mut self,
+        refs: &mut ShardRefs<'_, I>,
+        call: Box<Call>,
+        rights: Rights,
+    ) -> bool {
         let Some(groups) = self.groups.as_ref().filter(|_| call.caller.head.api.is_about_groups())
         else {
             let has_room = refs.cx.control.has_room();
             if has_room {
-                refs.cx.control.send(FromShard::Kafka(call));
+                refs.cx.control.send(FromShard::Kafka(call).limited_to(rights));
             }
             return has_room;
         };
-        let sent = groups.try_send(call);
+        let sent = groups.try_send(call, rights);
         if matches!(sent, Err(TrySendError::Disconnected(_))) {
             self.groups = None;
         }

@@ -11,6 +11,7 @@ use ringlog_kafka::messages::OffsetFetchRequestTopic;
 
 use super::call::Call;
 use crate::shard::config::MAILBOX_MESSAGES_MAX;
+use crate::shard::guard::Rights;
 
 /// The sending end. The coordinator's thread ends when all clones are dropped.
 #[derive(Clone, Debug)]
@@ -27,6 +28,7 @@ pub(crate) struct GroupsInbox(Receiver<Option<QueuedCall>>);
 #[derive(Debug)]
 pub(crate) struct QueuedCall {
     pub call: Box<Call>,
+    pub rights: Rights,
     pub charge: QueueCharge,
 }
 
@@ -57,14 +59,15 @@ impl GroupsMailbox {
 
     /// Never blocks. An empty mailbox takes a request of any size, so that the thread can refuse
     /// it.
-    pub(crate) fn try_send(&self, call: Box<Call>) -> Result<(), TrySendError<()>> {
+    pub(crate) fn try_send(&self, call: Box<Call>, rights: Rights) -> Result<(), TrySendError<()>> {
         let bytes = call_bytes(&call);
         let before = self.queued_bytes.fetch_add(bytes, Relaxed);
         let charge = QueueCharge { bytes, queued_bytes: Arc::clone(&self.queued_bytes) };
         if before > 0 && before + bytes > self.bytes_max {
             return Err(TrySendError::Full(()));
         }
-        self.sender.try_send(Some(QueuedCall { call, charge })).map_err(|error| match error {
+        self.sender.try_send(Some(QueuedCall { call, rights, charge })).map_err(|error| match error
+        {
             TrySendError::Full(_) => TrySendError::Full(()),
             TrySendError::Disconnected(_) => TrySendError::Disconnected(()),
         })

@@ -46,6 +46,7 @@ use super::connections::queue::RequestState;
 use super::fetch::envelope::Envelope;
 use super::fetch::part::view;
 use super::fetch::request::{FetchSpec, WAIT_MAX};
+use super::guard::{self, Rights};
 use super::ids::{ConnId, RequestId};
 use super::response::Response;
 use super::{Parts, ShardRefs};
@@ -70,6 +71,7 @@ struct Origin<'a> {
     conn: ConnId,
     head: RequestHead,
     cluster: &'a Arc<Cluster>,
+    rights: &'a Rights,
 }
 
 /// Handles one frame of a Kafka connection. Returns false if that is paused or closed.
@@ -79,6 +81,7 @@ pub(super) fn handle<I: Io>(
     conn: ConnId,
     frame: Slice,
 ) -> bool {
+    let rights = &refs.rights(conn);
     let Some(kafka) = refs.connections.kafka(conn) else { return false };
     if let Some(staging) = kafka.take_suspended() {
         return staging.resume(refs, parts.produce, conn, frame);
@@ -86,7 +89,7 @@ pub(super) fn handle<I: Io>(
     let cluster = kafka.cluster();
     if let Some(step) = kafka.take_produce_step() {
         let (origin, is_last) =
-            (Origin { conn, head: step.head, cluster: &cluster }, step.is_last());
+            (Origin { conn, head: step.head, cluster: &cluster, rights }, step.is_last());
         let staging = Staging::new(refs, origin, step.request, frame, is_last);
         return staging.stage_all(refs, parts.produce, conn);
     }
@@ -95,7 +98,7 @@ pub(super) fn handle<I: Io>(
             Ok(received) => received,
             Err(unserved) => return refuse(refs, conn, &unserved),
         };
-    let origin = Origin { conn, head: received.head, cluster: &cluster };
+    let origin = Origin { conn, head: received.head, cluster: &cluster, rights };
     let is_heavy = frame.len() > LIGHT_BYTES_MAX;
     match received.request {
         Request::Produce(request) => {
@@ -110,7 +113,9 @@ pub(super) fn handle<I: Io>(
         Request::DeleteRecords(request) => offsets::delete_records(refs, origin, request),
         Request::OffsetForLeaderEpoch(request) => offsets::epoch_ends(refs, origin, request),
         Request::DescribeProducers(request) => offsets::producers(refs, origin, request),
-        _ => match cluster.answer(refs.cx.catalogue, refs.cx.config.id, &received) {
+        _ => match guard::kafka::refusal(rights, &received.request)
+            .or_else(|| cluster.answer(refs.cx.catalogue, refs.cx.config.id, &received, rights))
+        {
             Some(response) => respond(refs, conn, received.head, response),
             None => return parts.forwarder.forward(refs, conn, None, received, frame),
         },

@@ -7,8 +7,10 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use ringlog_kafka::{Code, TopicId};
 
+use crate::access::Operation;
 use crate::errors::ErrorCode;
 use crate::shard::catalogue::{Catalogue, PartitionEntry, STATE_NOT_OPEN, TopicEntry};
+use crate::shard::guard::Rights;
 use crate::types::{Handle, ShardId};
 
 /// The topic id in requests that name a topic by its name.
@@ -28,6 +30,24 @@ impl<'c> Named<'c> {
             id => catalogue.topic_by_id(id).ok_or(Code::UNKNOWN_TOPIC_ID),
         };
         Named(found.map(|topic| &**topic))
+    }
+
+    /// Like [`Named::find`], for a client. A forbidden name fails alike whether it exists or not.
+    #[inline]
+    pub(crate) fn authorized(
+        rights: &Rights,
+        operation: Operation,
+        catalogue: &'c Catalogue,
+        name: &str,
+        id: TopicId,
+    ) -> Named<'c> {
+        let found = Named::find(catalogue, name, id).0;
+        let allowed = match found {
+            Ok(topic) => rights.check_entry(operation, topic),
+            Err(_) if id == NO_ID => rights.check_topic(operation, name),
+            Err(_) => Ok(()),
+        };
+        Named(allowed.map_err(Code::from).and(found))
     }
 
     pub fn partition(self, index: i32) -> Result<&'c PartitionEntry, Code> {

@@ -9,6 +9,7 @@ use ringlog_kafka::messages::*;
 use super::gather::Gather;
 use super::named::{ANY_EPOCH, NO_ID, Named, code};
 use super::{Origin, isolation, push, respond};
+use crate::access::Operation::{Delete, Describe, Read};
 use crate::format::snapshot::ProducerEntry;
 use crate::io::Io;
 use crate::log::Partition;
@@ -41,14 +42,14 @@ fn with_log<I: Io, R>(
 pub(super) fn list<I: Io>(
     refs: &mut ShardRefs<'_, I>,
     fetches: &mut Fetches,
-    Origin { conn, head, .. }: Origin<'_>,
+    Origin { conn, head, rights, .. }: Origin<'_>,
     request: ListOffsetsRequest,
 ) {
     let first = push(refs, conn, RequestState::Deferred);
     let isolation = isolation(request.isolation_level);
     let (mut topics, mut open, mut seen) = (Vec::new(), Vec::new(), HashSet::new());
     for asked in request.topics {
-        let topic = Named::find(refs.cx.catalogue, &asked.name, NO_ID);
+        let topic = Named::authorized(rights, Describe, refs.cx.catalogue, &asked.name, NO_ID);
         let mut partitions = Vec::new();
         for ListOffsetsPartition { partition_index, current_leader_epoch, timestamp } in
             asked.partitions
@@ -83,13 +84,13 @@ pub(super) fn list<I: Io>(
 
 pub(super) fn delete_records<I: Io>(
     refs: &mut ShardRefs<'_, I>,
-    Origin { conn, head, .. }: Origin<'_>,
+    Origin { conn, head, rights, .. }: Origin<'_>,
     request: DeleteRecordsRequest,
 ) {
     let (first, now) = (push(refs, conn, RequestState::Deferred), refs.cx.events.now());
     let (mut topics, mut open, mut seen) = (Vec::new(), Vec::new(), HashSet::new());
     for asked in request.topics {
-        let topic = Named::find(refs.cx.catalogue, &asked.name, NO_ID);
+        let topic = Named::authorized(rights, Delete, refs.cx.catalogue, &asked.name, NO_ID);
         let mut partitions = Vec::new();
         for DeleteRecordsPartition { partition_index, offset } in asked.partitions {
             let found = topic.led_by(refs.cx.config.id, partition_index, ANY_EPOCH);
@@ -117,12 +118,12 @@ pub(super) fn delete_records<I: Io>(
 
 pub(super) fn epoch_ends<I: Io>(
     refs: &mut ShardRefs<'_, I>,
-    Origin { conn, head, .. }: Origin<'_>,
+    Origin { conn, head, rights, .. }: Origin<'_>,
     request: OffsetForLeaderEpochRequest,
 ) {
     let mut topics = Vec::new();
     for asked in request.topics {
-        let topic = Named::find(refs.cx.catalogue, &asked.topic, NO_ID);
+        let topic = Named::authorized(rights, Describe, refs.cx.catalogue, &asked.topic, NO_ID);
         let ends = asked.partitions.into_iter().map(|one| {
             let found = topic.led_by(refs.cx.config.id, one.partition, one.current_leader_epoch);
             let end = with_log(refs, found, |log| log.end_offset_for_epoch(one.leader_epoch));
@@ -140,7 +141,7 @@ pub(super) fn epoch_ends<I: Io>(
 
 pub(super) fn producers<I: Io>(
     refs: &mut ShardRefs<'_, I>,
-    Origin { conn, head, .. }: Origin<'_>,
+    Origin { conn, head, rights, .. }: Origin<'_>,
     request: DescribeProducersRequest,
 ) {
     let state = |entry: ProducerEntry| ProducerState {
@@ -153,7 +154,7 @@ pub(super) fn producers<I: Io>(
     };
     let (mut topics, mut seen) = (Vec::new(), HashSet::new());
     for asked in request.topics {
-        let topic = Named::find(refs.cx.catalogue, &asked.name, NO_ID);
+        let topic = Named::authorized(rights, Read, refs.cx.catalogue, &asked.name, NO_ID);
         let partitions = asked.partition_indexes.into_iter().map(|partition_index| {
             let found = topic.led_by(refs.cx.config.id, partition_index, ANY_EPOCH);
             let known = with_log(refs, only_once(found, &mut seen), |log| log.producers());

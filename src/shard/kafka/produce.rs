@@ -10,6 +10,7 @@ use ringlog_kafka::stored::OFFSETS_TOPIC;
 use super::gather::Gather;
 use super::named::{ANY_EPOCH, Named, code};
 use super::{LIGHT_BYTES_MAX, Origin, push, push_ready};
+use crate::access::Operation::Write;
 use crate::errors::ErrorCode;
 use crate::format::batch::{Codec, parse_header};
 use crate::io::Io;
@@ -48,7 +49,7 @@ impl Staging {
         let mut response = ProduceResponse::default();
         let (mut cut_to, mut other_bytes) = (0, frame.len());
         for TopicProduceData { name, topic_id, partition_data } in request.topic_data {
-            let topic = Named::find(refs.cx.catalogue, &name, topic_id);
+            let topic = Named::authorized(origin.rights, Write, refs.cx.catalogue, &name, topic_id);
             let mut partition_responses = Vec::with_capacity(partition_data.len());
             for PartitionProduceData { index, records } in partition_data {
                 drop(frame.split_to(records.at - cut_to));
@@ -73,7 +74,7 @@ impl Staging {
                         (one.error_code, one.error_message) = (code, Some(why));
                     }
                     (Err(code), _) => {
-                        count_refused(&mut refs.cx, RefusedFor::Elsewhere);
+                        count_refused(&mut refs.cx, reason(code));
                         let nodes = &mut response.node_endpoints;
                         one.current_leader =
                             origin.cluster.leader(topic.partition(index), code, nodes);
@@ -136,6 +137,12 @@ impl Staging {
         }
         true
     }
+}
+
+/// The reason, for the metrics, why a partition could not be resolved.
+fn reason(error: Code) -> RefusedFor {
+    let is_denied = error == Code::TOPIC_AUTHORIZATION_FAILED;
+    if is_denied { RefusedFor::Invalid } else { RefusedFor::Elsewhere }
 }
 
 fn too_large(len: usize, max: usize) -> (Code, String) {

@@ -6,7 +6,8 @@
 //! | any        | 0     | the same, but it creates a session if it fits                    |
 //! | known      | next  | an incremental fetch                                            |
 //!
-//! A session belongs to no connection, and has at most one running fetch.
+//! A session belongs to no connection, but to the principal that created it: to others it does not
+//! exist. It has at most one running fetch.
 
 use std::collections::{BTreeMap, HashMap};
 use std::hash::BuildHasher;
@@ -15,6 +16,7 @@ use ringlog_kafka::Code;
 use ringlog_kafka::messages::FetchRequest;
 
 use super::session::Session;
+use crate::access::Principal;
 use crate::io::Io;
 use crate::log::View;
 use crate::shard::ShardRefs;
@@ -33,6 +35,7 @@ const FINAL_EPOCH: i32 = -1;
 #[derive(Debug)]
 struct Entry {
     session: Session,
+    owner: Option<Principal>,
     next_epoch: i32,
     uses_topic_ids: bool,
     state: State,
@@ -50,12 +53,14 @@ enum State {
 }
 
 /// A fetch request that has reached the front of its connection's queue.
-pub(super) struct Arrival {
+pub(super) struct Arrival<'a> {
     pub request: FetchRequest,
     /// The id of the fetch that answers it.
     pub fetch: u32,
     pub view: View,
     pub uses_topic_ids: bool,
+    /// `None` for an unrestricted connection.
+    pub owner: Option<&'a Principal>,
 }
 
 pub(super) enum Admission {
@@ -84,8 +89,12 @@ impl SessionCache {
     pub(super) fn admit<I: Io>(
         &mut self,
         refs: &mut ShardRefs<'_, I>,
-        arrival: Arrival,
+        mut arrival: Arrival<'_>,
     ) -> Admission {
+        let named = self.entries.get(&arrival.request.session_id);
+        if named.is_some_and(|entry| entry.owner.as_ref() != arrival.owner) {
+            arrival.request.session_id = NO_SESSION;
+        }
         let admission = match arrival.request.session_epoch {
             INITIAL_EPOCH | FINAL_EPOCH => self.admit_full(refs, arrival),
             _ => self.admit_incremental(refs, arrival),
@@ -97,8 +106,12 @@ impl SessionCache {
         admission
     }
 
-    fn admit_full<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, arrival: Arrival) -> Admission {
-        let Arrival { mut request, fetch, view, uses_topic_ids } = arrival;
+    fn admit_full<I: Io>(
+        &mut self,
+        refs: &mut ShardRefs<'_, I>,
+        arrival: Arrival<'_>,
+    ) -> Admission {
+        let Arrival { mut request, fetch, view, uses_topic_ids, owner } = arrival;
         if let Some(entry) = self.remove(request.session_id, Code::FETCH_SESSION_ID_NOT_FOUND) {
             entry.session.close(refs.partitions);
         }
@@ -112,16 +125,16 @@ impl SessionCache {
         let mut session = Session::new(id, &request);
         request.forgotten_topics_data.clear();
         session.apply(request, view, refs.partitions);
-        let state = State::Fetching { fetch };
-        self.insert(id, Box::new(Entry { session, next_epoch: 1, uses_topic_ids, state }))
+        let (state, owner) = (State::Fetching { fetch }, owner.cloned());
+        self.insert(id, Box::new(Entry { session, owner, next_epoch: 1, uses_topic_ids, state }))
     }
 
     fn admit_incremental<I: Io>(
         &mut self,
         refs: &mut ShardRefs<'_, I>,
-        arrival: Arrival,
+        arrival: Arrival<'_>,
     ) -> Admission {
-        let Arrival { request, fetch, view, uses_topic_ids } = arrival;
+        let Arrival { request, fetch, view, uses_topic_ids, .. } = arrival;
         let id = request.session_id;
         match self.entries.get(&id) {
             None => return Admission::Refused(Code::FETCH_SESSION_ID_NOT_FOUND),

@@ -163,10 +163,7 @@ impl Partitions {
                 Some(why) => format!("the partition is offline: {why}"),
                 None => "the partition is offline; the server's log says why".to_string(),
             }),
-            Owner::Stale => {
-                let message = format!("handle {:#x} is stale: refresh the metadata", handle.0);
-                RequestError::new(ErrorCode::StaleHandle, message)
-            }
+            Owner::Stale => RequestError::stale(handle),
         }
     }
 

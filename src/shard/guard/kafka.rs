@@ -1,0 +1,137 @@
+//! The right that each Kafka request needs, as on a broker.
+
+use std::collections::BTreeSet;
+
+use ringlog_kafka::messages::*;
+use ringlog_kafka::{Code, Request, Response};
+
+use super::rights::{Denied, Rights};
+use crate::access::Operation::{Alter, Delete, Describe, DescribeConfigs, Read};
+use crate::access::Resource;
+
+/// The response to a request that is refused as a whole.
+pub(in crate::shard) fn refusal(rights: &Rights, request: &Request) -> Option<Response> {
+    let group = |operation, name| rights.check(operation, Resource::Group(name)).err();
+    let cluster = |operation| rights.check(operation, Resource::Cluster).err();
+    // Returns `None` if the right is granted, and otherwise makes a response with the error.
+    macro_rules! unless {
+        ($denied:expr, $response:ident $(, $field:ident: $value:expr)*) => {
+            $response { error_code: $denied?.into(), $($field: $value,)* ..Default::default() }
+                .into()
+        };
+    }
+    Some(match request {
+        Request::JoinGroup(r) => {
+            unless!(group(Read, &r.group_id), JoinGroupResponse, protocol_name: Some("".into()))
+        }
+        Request::SyncGroup(r) => unless!(group(Read, &r.group_id), SyncGroupResponse),
+        Request::Heartbeat(r) => unless!(group(Read, &r.group_id), HeartbeatResponse),
+        Request::LeaveGroup(r) => unless!(group(Read, &r.group_id), LeaveGroupResponse),
+        // These two also need Read on each topic.
+        Request::OffsetCommit(r) => commit_refused(r, group(Read, &r.group_id)?.into()).into(),
+        Request::OffsetDelete(r) => unless!(group(Delete, &r.group_id), OffsetDeleteResponse),
+        Request::InitProducerId(r) => {
+            let denied = rights.check_init_producer(r.transactional_id.as_deref()).err();
+            unless!(denied, InitProducerIdResponse, producer_epoch: -1)
+        }
+        Request::ElectLeaders(r) => election_refused(r, cluster(Alter)?.into()).into(),
+        Request::ListPartitionReassignments(_) => {
+            unless!(cluster(Describe), ListPartitionReassignmentsResponse)
+        }
+        Request::DescribeLogDirs(_) => unless!(cluster(Describe), DescribeLogDirsResponse),
+        Request::ListConfigResources(_) => {
+            unless!(cluster(DescribeConfigs), ListConfigResourcesResponse)
+        }
+        Request::DescribeAcls(_) => {
+            let denied = cluster(Describe)?;
+            unless!(Some(denied), DescribeAclsResponse, error_message: Some(denied.to_string()))
+        }
+        Request::DescribeUserScramCredentials(_) => {
+            let denied = cluster(Describe)?;
+            let why = Some(denied.to_string());
+            unless!(Some(denied), DescribeUserScramCredentialsResponse, error_message: why)
+        }
+        Request::CreateAcls(r) => creation_refused(r, cluster(Alter)?).into(),
+        Request::DeleteAcls(r) => deletion_refused(r, cluster(Alter)?).into(),
+        Request::AlterUserScramCredentials(r) => users_refused(r, cluster(Alter)?).into(),
+        // The handlers of the following check each item that a request names, or a response lists.
+        Request::Produce(_) => return None, // Write
+        Request::Fetch(_) | Request::DescribeProducers(_) => return None, // Read
+        Request::ListOffsets(_) | Request::OffsetForLeaderEpoch(_) => return None, // Describe
+        Request::Metadata(_) | Request::DescribeTopicPartitions(_) => return None, // Describe
+        Request::FindCoordinator(_) | Request::OffsetFetch(_) => return None, // Describe
+        Request::DescribeGroups(_) | Request::ListGroups(_) => return None, // Describe
+        Request::CreateTopics(_) => return None, // Create
+        Request::CreatePartitions(_) => return None, // Alter
+        Request::DeleteTopics(_) | Request::DeleteRecords(_) | Request::DeleteGroups(_) => {
+            return None;
+        }
+        Request::DescribeConfigs(_) => return None, // DescribeConfigs
+        Request::AlterConfigs(_) | Request::IncrementalAlterConfigs(_) => return None, // AlterConfigs
+        // These need no right.
+        Request::ApiVersions(_) | Request::DescribeCluster(_) => return None,
+        Request::SaslHandshake(_) | Request::SaslAuthenticate(_) => return None,
+    })
+}
+
+pub(crate) fn commit_refused(
+    request: &OffsetCommitRequest,
+    error_code: Code,
+) -> OffsetCommitResponse {
+    let topics = request.topics.iter().map(|topic| {
+        let partitions = topic.partitions.iter().map(|one| OffsetCommitResponsePartition {
+            partition_index: one.partition_index,
+            error_code,
+        });
+        let (name, topic_id) = (topic.name.clone(), topic.topic_id);
+        OffsetCommitResponseTopic { name, topic_id, partitions: partitions.collect() }
+    });
+    OffsetCommitResponse { throttle_time_ms: 0, topics: topics.collect() }
+}
+
+fn election_refused(request: &ElectLeadersRequest, error_code: Code) -> ElectLeadersResponse {
+    let refused =
+        |&partition_id| ElectedPartition { partition_id, error_code, error_message: None };
+    let results = request.topic_partitions.iter().flatten().map(|asked| ReplicaElectionResult {
+        topic: asked.topic.clone(),
+        partition_result: asked.partitions.iter().map(refused).collect(),
+    });
+    let replica_election_results = results.collect();
+    ElectLeadersResponse { throttle_time_ms: 0, error_code, replica_election_results }
+}
+
+/// The error for item number `at`. Only the first has the message, which would otherwise make the
+/// response many times as large as the request.
+fn item_error(denied: Denied, at: usize) -> (Code, Option<String>) {
+    (denied.into(), (at == 0).then(|| denied.to_string()))
+}
+
+fn creation_refused(request: &CreateAclsRequest, denied: Denied) -> CreateAclsResponse {
+    let results = (0..request.creations.len()).map(|at| {
+        let (error_code, error_message) = item_error(denied, at);
+        AclCreationResult { error_code, error_message }
+    });
+    CreateAclsResponse { throttle_time_ms: 0, results: results.collect() }
+}
+
+fn deletion_refused(request: &DeleteAclsRequest, denied: Denied) -> DeleteAclsResponse {
+    let results = (0..request.filters.len()).map(|at| {
+        let (error_code, error_message) = item_error(denied, at);
+        DeleteAclsFilterResult { error_code, error_message, matching_acls: Vec::new() }
+    });
+    DeleteAclsResponse { throttle_time_ms: 0, filter_results: results.collect() }
+}
+
+fn users_refused(
+    request: &AlterUserScramCredentialsRequest,
+    denied: Denied,
+) -> AlterUserScramCredentialsResponse {
+    let deleted = request.deletions.iter().map(|one| &one.name);
+    let users: BTreeSet<_> =
+        deleted.chain(request.upsertions.iter().map(|one| &one.name)).collect();
+    let results = users.into_iter().enumerate().map(|(at, user)| {
+        let (error_code, error_message) = item_error(denied, at);
+        AlterUserScramCredentialsResult { user: user.clone(), error_code, error_message }
+    });
+    AlterUserScramCredentialsResponse { throttle_time_ms: 0, results: results.collect() }
+}

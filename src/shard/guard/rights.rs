@@ -1,0 +1,245 @@
+//! The rights of one client. `allows` is for filtering lists; the `check` methods also log a
+//! denial.
+
+use std::fmt;
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
+use ringlog_kafka::Code;
+use ringlog_kafka::stored::OFFSETS_TOPIC;
+
+use crate::access::Operation::{self, Alter, Create, Delete, Describe, IdempotentWrite, Write};
+use crate::access::{AccessRules, Identity, Principal, Resource};
+use crate::errors::ErrorCode;
+use crate::shard::catalogue::{Catalogue, TopicEntry};
+use crate::shard::error::RequestError;
+use crate::throttle::log_seldom;
+use crate::types::Handle;
+
+/// A connection caches its verdicts on up to two to the power of this many topics.
+const CACHE_BITS: u32 = 6;
+/// Marks a cache entry as filled. No operation has this bit.
+const FILLED: u64 = 1 << 31;
+/// Names in the log are cut to this length.
+const LOGGED_BYTES_MAX: usize = 256;
+
+#[derive(Clone, Debug)]
+pub(crate) enum Rights {
+    /// The client's listener has no login.
+    All,
+    Nothing,
+    Limited(Arc<Grantee>),
+}
+
+/// A client under one generation of the rules.
+#[derive(Debug)]
+pub(crate) struct Grantee {
+    identity: Identity,
+    principal: Principal,
+    host: IpAddr,
+    rules: Arc<AccessRules>,
+    /// A direct-mapped cache. An entry has the handle of a topic's first partition in its upper
+    /// half, and the allowed operations in its lower half.
+    verdicts: [AtomicU64; 1 << CACHE_BITS],
+}
+
+impl Grantee {
+    fn operations(&self, resource: Resource<'_>) -> i32 {
+        let granted = self.rules.authorized_operations(&self.principal, self.host, resource);
+        // A right on all topics must not let a client forge or erase the offsets of any group.
+        if resource == Resource::Topic(OFFSETS_TOPIC)
+            && self.operations(Resource::Cluster) & Alter.bit() == 0
+        {
+            return granted & !(Write.bit() | Create.bit() | Delete.bit());
+        }
+        granted
+    }
+
+    #[inline]
+    fn cached_operations(&self, topic: &TopicEntry) -> i32 {
+        let Some(first) = topic.partitions.first() else { return 0 };
+        let key = u64::from(first.handle.0) << 32 | FILLED;
+        // Fibonacci hashing, because first handles are often multiples of a partition count.
+        let at = first.handle.0.wrapping_mul(0x9E37_79B9) >> (32 - CACHE_BITS);
+        let entry = &self.verdicts[at as usize];
+        let cached = entry.load(Relaxed) ^ key;
+        if cached < FILLED {
+            return cached as i32;
+        }
+        let operations = self.operations(Resource::Topic(&topic.name));
+        entry.store(key | operations as u64, Relaxed);
+        operations
+    }
+}
+
+impl Rights {
+    pub(super) fn new(identity: &Identity, rules: &Arc<AccessRules>) -> Rights {
+        let Some(peer) = identity.peer() else { return Rights::All };
+        Rights::Limited(Arc::new(Grantee {
+            identity: identity.clone(),
+            principal: peer.principal.clone(),
+            host: peer.host,
+            rules: Arc::clone(rules),
+            verdicts: std::array::from_fn(|_| AtomicU64::new(0)),
+        }))
+    }
+
+    pub(super) fn belong_to(&self, identity: &Identity) -> bool {
+        matches!(self, Rights::Limited(grantee) if grantee.identity == *identity)
+    }
+
+    #[inline]
+    pub fn is_unrestricted(&self) -> bool {
+        matches!(self, Rights::All)
+    }
+
+    pub fn principal(&self) -> Option<&Principal> {
+        if let Rights::Limited(grantee) = self { Some(&grantee.principal) } else { None }
+    }
+
+    /// The value of Kafka's `authorized_operations` fields.
+    pub fn operations(&self, resource: Resource<'_>) -> i32 {
+        match self {
+            Rights::All => resource.kind().operations(),
+            Rights::Nothing => 0,
+            Rights::Limited(grantee) => grantee.operations(resource),
+        }
+    }
+
+    #[inline]
+    pub fn allows(&self, operation: Operation, resource: Resource<'_>) -> bool {
+        self.is_unrestricted() || self.operations(resource) & operation.bit() != 0
+    }
+
+    #[inline]
+    pub fn check(&self, operation: Operation, resource: Resource<'_>) -> Result<(), Denied> {
+        if self.allows(operation, resource) { Ok(()) } else { Err(self.deny(operation, resource)) }
+    }
+
+    #[inline]
+    pub fn check_topic(&self, operation: Operation, name: &str) -> Result<(), Denied> {
+        self.check(operation, Resource::Topic(name))
+    }
+
+    /// Like [`Rights::check_topic`], but cached.
+    #[inline]
+    pub fn check_entry(&self, operation: Operation, topic: &TopicEntry) -> Result<(), Denied> {
+        match self {
+            Rights::All => Ok(()),
+            Rights::Limited(one) if one.cached_operations(topic) & operation.bit() != 0 => Ok(()),
+            _ => Err(self.deny(operation, Resource::Topic(&topic.name))),
+        }
+    }
+
+    /// Checks the topic behind a handle, which a client may have guessed. A partition that is open
+    /// but not in the catalogue yet cannot be judged, and counts as stale.
+    #[inline]
+    pub(in crate::shard) fn check_handle(
+        &self,
+        operation: Operation,
+        catalogue: &Catalogue,
+        handle: Handle,
+    ) -> Result<(), RequestError> {
+        if self.is_unrestricted() {
+            return Ok(());
+        }
+        let topic = catalogue.topic_of(handle).ok_or_else(|| RequestError::stale(handle))?;
+        Ok(self.check_entry(operation, topic)?)
+    }
+
+    /// Create on the cluster stands for Create on all topics but the internal one.
+    fn may_create(&self, name: &str) -> bool {
+        self.allows(Create, Resource::Topic(name))
+            || name != OFFSETS_TOPIC && self.allows(Create, Resource::Cluster)
+    }
+
+    pub fn check_create(&self, name: &str) -> Result<(), Denied> {
+        if self.may_create(name) { Ok(()) } else { Err(self.deny(Create, Resource::Topic(name))) }
+    }
+
+    pub fn may_auto_create(&self, name: &str) -> bool {
+        self.allows(Describe, Resource::Topic(name)) && self.may_create(name)
+    }
+
+    /// Without a transactional id, Write on any topic suffices for a producer id (KIP-679).
+    pub fn check_init_producer(&self, transactional_id: Option<&str>) -> Result<(), Denied> {
+        match (transactional_id, self) {
+            (Some(id), _) => self.check(Write, Resource::TransactionalId(id)),
+            (_, Rights::Limited(one))
+                if one.rules.allows_any_topic(&one.principal, one.host, Write) =>
+            {
+                Ok(())
+            }
+            _ => self.check(IdempotentWrite, Resource::Cluster),
+        }
+    }
+
+    /// The topics that the client may describe.
+    pub fn topics<'c>(&self, all: &'c Catalogue) -> impl Iterator<Item = &'c Arc<TopicEntry>> {
+        all.topics().iter().filter(|topic| self.allows(Describe, Resource::Topic(&topic.name)))
+    }
+
+    /// A catalogue of [`Rights::topics`].
+    pub fn visible(&self, all: &Arc<Catalogue>) -> Arc<Catalogue> {
+        match self {
+            Rights::All => Arc::clone(all),
+            _ => Arc::new(Catalogue::new(self.topics(all).cloned().collect())),
+        }
+    }
+
+    #[cold]
+    fn deny(&self, operation: Operation, resource: Resource<'_>) -> Denied {
+        let (code, kind) = match resource {
+            Resource::Topic(_) => (ErrorCode::TopicAuthorizationFailed, "topic"),
+            Resource::Group(_) => (ErrorCode::GroupAuthorizationFailed, "group"),
+            Resource::Cluster => (ErrorCode::ClusterAuthorizationFailed, "cluster"),
+            Resource::TransactionalId(_) => {
+                (ErrorCode::TransactionalIdAuthorizationFailed, "transactional id")
+            }
+        };
+        if let Rights::Limited(grantee) = self {
+            let (Grantee { principal, host, .. }, name) = (&**grantee, resource.name());
+            let name = &name[..name.floor_char_boundary(LOGGED_BYTES_MAX)];
+            log_seldom!(info, "{principal} from {host} is denied {operation:?} on {kind} {name:?}");
+        }
+        Denied { code, operation, kind }
+    }
+}
+
+/// A refusal. It lacks the resource's name, which the client may not know.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct Denied {
+    code: ErrorCode,
+    operation: Operation,
+    kind: &'static str,
+}
+
+impl Denied {
+    pub fn code(self) -> ErrorCode {
+        self.code
+    }
+}
+
+impl fmt::Display for Denied {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Denied { operation, kind, .. } = self;
+        write!(
+            f,
+            "not authorized for {operation:?} on the {kind}: an administrator can allow it with \
+             `ringlog acl grant`"
+        )
+    }
+}
+
+impl From<Denied> for Code {
+    fn from(denied: Denied) -> Code {
+        Code(denied.code.code())
+    }
+}
+
+impl From<Denied> for RequestError {
+    fn from(denied: Denied) -> RequestError {
+        RequestError::new(denied.code, denied.to_string())
+    }
+}
