@@ -50,6 +50,17 @@ kafka_exec() { # [JVM_FLAGS] CLASS [ARGUMENTS]
 }
 kafka_tests=$PWD/tests/kafka
 
+# Prints the first commands under a heading of docs/security.md, so that scripts run them as written.
+security_commands() { # HEADING
+  awk -v heading="$1" '$0 == heading { found = 1 } inside && /^```$/ { exit } inside { print }
+    found && /^```sh$/ { inside = 1 }' "$kafka_tests/../../docs/security.md" | grep .
+}
+
+# Writes NAME.pem and NAME.key for ca, server and alice into the current folder.
+make_certificates() {
+  security_commands '### A small CA' | sh -e 2>openssl.log || { cat openssl.log >&2; return 1; }
+}
+
 # Prints the first of ten free ports in a row. They lie below those that the kernel gives to
 # clients, so that no client takes one while a server restarts.
 free_ports() {

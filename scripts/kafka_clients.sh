@@ -7,7 +7,9 @@
 # reason. If any other test fails, the script fails, and the logs stay in target/kafka-clients/logs.
 #
 # Needs: cargo build --release --workspace
-# Usage: scripts/kafka_clients.sh [kcat|librdkafka|franz-go|kafka-python|tools|kill|mirror|move]...
+# Usage: scripts/kafka_clients.sh [SUITE]...
+#   SUITE           is kcat, librdkafka, franz-go, franz-go-tls, kafka-python, tools, security, kill,
+#                   mirror or move (default: all)
 #   ONLY=name,name  runs only these tests, even if they are exceptions; * matches any text
 #   SERVER=kafka    tests a real broker instead, which shows whether a failure is the test's own
 #   BROKER_SETTINGS holds further settings for that broker, as key=value with spaces between
@@ -24,7 +26,7 @@ ringlog=$(realpath -m "${RINGLOG:-target/release/ringlog}")
 . "$suites/common.sh"
 
 refuse() { echo "$*" >&2; exit 2; }
-[ $# -gt 0 ] || set -- kcat librdkafka franz-go kafka-python tools kill mirror move
+[ $# -gt 0 ] || set -- kcat librdkafka franz-go franz-go-tls kafka-python tools security kill mirror move
 for suite; do [ -f "$suites/$suite.sh" ] || refuse "there is no suite named $suite"; done
 case $SERVER in
   ringlog) [ -x "$ringlog" ] || refuse "build first: cargo build --release --workspace" ;;
@@ -68,7 +70,7 @@ judge_all() {
   for name in "${names[@]}"; do
     if [ -n "$ONLY" ]; then
       is_listed "$name" <<<"${ONLY//,/$'\n'}" || continue
-    elif is_listed "$name" < <(grep -sv '^#' "$suites/$suite.exceptions"); then
+    elif is_listed "$name" < <(grep -sv '^#' "$suites/${suite%-tls}.exceptions"); then
       echo "excepted 0 $name" >>"$work/results"
       continue
     fi
@@ -122,6 +124,10 @@ run_suite() {
   mkdir -p "$work"
   : >"$work/results"
   trap finish_suite EXIT
+  if [ -n "$only_ringlog" ] && [ "$SERVER" != ringlog ]; then
+    echo "SKIP $suite: it sets the server up with ringlog's commands"
+    return
+  fi
   if ! limited 900 install_all >"$work/install.log" 2>&1; then
     echo "SKIP $suite: NOTHING WAS TESTED, because its tools could not be installed:"
     tail -n 8 "$work/install.log" | sed 's/^/       /'

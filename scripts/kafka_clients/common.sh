@@ -7,6 +7,8 @@ at_once=2 limit_s=180
 tries_again=''
 # The wait before a group's first rebalance.
 join_delay_ms=0
+# A suite that cannot run against a real broker sets this.
+only_ringlog=''
 install_tools() { install_jars; }
 start_suite() { start_server "$work/server" 2; }
 list_tests() { sed -n 's/^test_\([a-z0-9_]*\)().*/\1/p' "$suites/$suite.sh"; }
@@ -31,7 +33,7 @@ install_debian() { # PACKAGE...
 # ---- Servers and programs
 
 # Starts the server under test, and sets `bootstrap`, `nodes`, `data` and `server_pid`.
-start_server() { # FOLDER SHARDS [PORT]
+start_server() { # FOLDER SHARDS [PORT [FLAGS of ringlog serve]]
   local port=${3:-$(free_ports)}
   bootstrap=127.0.0.1:$port nodes=$2 data=$1/data
   if [ "$SERVER" = kafka ]; then
@@ -39,9 +41,37 @@ start_server() { # FOLDER SHARDS [PORT]
     kafka_start "$1" "$port" num.partitions=4 log.cleaner.backoff.ms=1000 \
       "group.initial.rebalance.delay.ms=$join_delay_ms" ${BROKER_SETTINGS:-}
   else
-    ringlog_start "$1" "$port" "$2" --compaction-interval 1s --group-join-delay "${join_delay_ms}ms"
+    ringlog_start "$1" "$port" "$2" --compaction-interval 1s --group-join-delay "${join_delay_ms}ms" \
+      "${@:4}"
   fi
   servers+=" $server_pid"
+}
+
+# Starts ringlog with users or ACLs, which `add_user` and `grant` have put into FOLDER.
+start_secured() { # FOLDER FLAGS of ringlog serve
+  start_server "$1" 2 '' "${@:2}"
+}
+
+# Runs a command on the data directory of a server that has not started yet.
+offline() { # FOLDER COMMAND...
+  [ "$SERVER" = ringlog ] || exit "$SKIPPED"
+  mkdir -p "$1"
+  "$ringlog" "${@:2}" --data-dir "$1/data" >>"$1/server.log" 2>&1 || fail "$(cat "$1/server.log")"
+}
+
+# The user's password is NAME-secret.
+add_user() { # FOLDER NAME [FLAGS]
+  offline "$1" user add "${@:2}" --password-stdin <<<"$2-secret"
+}
+
+grant() { # FOLDER NAME LEVEL RESOURCE_FLAGS
+  offline "$1" acl grant "${@:2}"
+}
+
+# Starts a server that enforces ACLs on clients without a login.
+start_for_anonymous() { # FOLDER RESOURCE_FLAGS
+  grant "$1" ANONYMOUS admin "${@:2}"
+  start_secured "$1" --login optional
 }
 
 # Runs one of Kafka's programs against the server at `bootstrap`.

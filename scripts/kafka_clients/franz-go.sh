@@ -18,11 +18,16 @@ install_tools() {
 
 list_tests() {
   awk -F '[ (]' '/^func / { name = $2 }
-    name ~ /^Test/ && /newTestClient|tmpTopic|testClientOpts|getSeedBrokers|adm\(\)/ { print name }' \
+    name ~ /^Test/ && /newTestClient|tmpTopic|testClientOpts|getSeedBrokers|scramSeeds|adm\(\)/ { print name }' \
     "$tree"/source/*_test.go | uniq
 }
 
 run_test() {
+  if [[ $1 == TestSCRAM* ]]; then
+    add_user "$PWD/server" alice
+    start_secured "$PWD/server" --login required
+    export KGO_TEST_SCRAM_SEEDS=$bootstrap KGO_TEST_SCRAM=alice:alice-secret
+  fi
   KGO_SEEDS=$bootstrap KGO_TEST_RF=1 KGO_TEST_RECORDS=10000 \
     "$tree/kgo.test" -test.v -test.parallel 4 -test.timeout "$((limit_s - 5))s" -test.run "^$1\$"
   grep -aq "^--- PASS: $1 " test.log || exit "$SKIPPED"

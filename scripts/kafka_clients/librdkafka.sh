@@ -34,11 +34,32 @@ start_suite() {
   [ "$SERVER" = kafka ] || start_server "$work/server" 2
   # Test 0053 reads a schema from ../src.
   ln -s "$tree/src" "$work/src"
-  # Some tests create their topics with Kafka's script.
+  # Some tests create their topics and ACLs with Kafka's scripts.
   mkdir "$work/bin"
+  kafka_script kafka-topics.sh TopicCommand
+  kafka_script kafka-acls.sh AclCommand
+}
+
+kafka_script() { # NAME CLASS
   printf '#!/bin/sh\nexec java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp "$classpath" %s "$@"\n' \
-    org.apache.kafka.tools.TopicCommand >"$work/bin/kafka-topics.sh"
-  chmod +x "$work/bin/kafka-topics.sh"
+    "org.apache.kafka.tools.$2" >"$work/bin/$1"
+  chmod +x "$work/bin/$1"
+}
+
+# Starts a server with TLS and SCRAM, and writes the client's settings.
+start_with_credentials() {
+  make_certificates
+  add_user "$PWD/server" alice --admin
+  start_secured "$PWD/server" --tls-cert server.pem --tls-key server.key --login required
+  printf '%s\n' security.protocol=sasl_ssl sasl.mechanism=SCRAM-SHA-512 sasl.username=alice \
+    sasl.password=alice-secret ssl.ca.location=ca.pem ssl.certificate.location=alice.pem \
+    ssl.key.location=alice.key ssl.key.password=keystore >test.conf
+  # Test 0097 loads the keys in several formats, and untrusted ones from its fixtures.
+  ln -s "$tree/tests/fixtures" .
+  openssl pkcs12 -export -in alice.pem -inkey alice.key -certfile ca.pem -passout pass:keystore -out alice.p12
+  openssl x509 -in alice.pem -outform der -out alice.der
+  openssl x509 -in ca.pem -outform der -out ca.der
+  export SSL_pkcs=alice.p12 SSL_pub_der=alice.der SSL_ca_der=ca.der SSL_all_cas_pem=ca.pem
 }
 
 # Prints the numbers of the tests that need a broker, from the runner's table.
@@ -62,6 +83,7 @@ list_tests() {
     case $number in
       0019) echo 0019/do_test_list_groups ;;
       0061) printf '0061/%s_transactions\n' with without ;;
+      0135) echo 0135/do_test ;;
       0081 | 0102 | 0113 | 0137)
         subtests "$number" | grep -vE '_mock|_rapid|_lost_partitions|_no_segfault|_member_epoch' ;;
       *) echo "$number" ;;
@@ -83,9 +105,16 @@ run_test() {
   [[ $1 != */* ]] || export SUBTESTS=$(selector "$1")
   # Quick mode (-Q) silently drops most subtests, so only tests that it merely shortens get it.
   case $1 in 0038 | 0077 | 0081/*) flags+=(-Q) ;; esac
-  case $1 in 0081/do_test_Create*) bootstrap=$single ;; esac
+  case $1 in
+    0097 | 0135/*) start_with_credentials ;;
+    # These count the ACLs that match their topics, so there must be none for all topics.
+    0081/*Acls | 0081/*ScramCredentials) start_for_anonymous "$PWD/server" --cluster ;;
+    0109 | 0115 | 0119 | 0081/*_DescribeTopics | 0081/*_DescribeCluster)
+      start_for_anonymous "$PWD/server" --all ;;
+    0081/do_test_Create*) bootstrap=$single ;;
+  esac
   printf '%s\n' "bootstrap.servers=$bootstrap" test.timeout.multiplier=3 \
-    "test.topic.prefix=rdkafkatest$$" >test.conf
+    "test.topic.prefix=rdkafkatest$$" >>test.conf
   # The seed makes the names of topics and groups. With CI set, the runner forgives bad timing.
   CI=1 TEST_KAFKA_VERSION=4.3.0 TESTS=${1%/*} TEST_SEED=$$ KAFKA_PATH=$work BROKERS=$bootstrap \
     LD_LIBRARY_PATH=$tree/src:$tree/src-cpp "$tree/tests/test-runner" "${flags[@]}"

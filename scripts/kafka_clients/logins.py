@@ -1,0 +1,46 @@
+"""kafka-python over TLS, for security.sh, which describes the input and the output."""
+
+import sys
+from contextlib import closing
+
+from kafka import KafkaConsumer, KafkaProducer  # type: ignore[import-not-found]
+
+
+def settings(bootstrap: str, mechanism: str, user: str, password: str) -> dict[str, str]:
+    if mechanism == "certificate":
+        login = {
+            "security_protocol": "SSL",
+            "ssl_certfile": f"{user}.pem",
+            "ssl_keyfile": f"{user}.key",
+        }
+    else:
+        login = {
+            "security_protocol": "SASL_SSL",
+            "sasl_mechanism": mechanism,
+            "sasl_plain_username": user,
+            "sasl_plain_password": password,
+        }
+    return {"bootstrap_servers": bootstrap, "ssl_cafile": "ca.pem", **login}
+
+
+def round_trip(topic: str, config: dict[str, str]) -> None:
+    sent = [b"%01000d" % number for number in range(100)]
+    with closing(KafkaProducer(**config)) as producer:
+        for ack in [producer.send(topic, value, partition=0) for value in sent]:
+            ack.get()
+    with closing(KafkaConsumer(group_id=topic, auto_offset_reset="earliest", **config)) as consumer:
+        # This waits for the first metadata, for the reason that bootstrap_first.py gives.
+        consumer.partitions_for_topic(topic)
+        consumer.subscribe([topic])
+        if [next(consumer).value for _ in sent] != sent:
+            raise ValueError("other records came back")
+        consumer.commit()
+
+
+for line in sys.stdin:
+    name, *words = line.split()
+    try:
+        round_trip(name, settings(*words))
+        print(name, "ok", flush=True)
+    except Exception as error:
+        print(name, repr(error), flush=True)
