@@ -15,7 +15,8 @@ use super::config::{EngineFlag, Flags, ServerConfig, Storage};
 use super::control::{Control, Phase};
 use super::dirs::DataDirs;
 use super::error::RunError;
-use super::metrics::{self, MetricsEndpoint, Readiness};
+use super::login::Certificates;
+use super::metrics::{self, MetricsEndpoint, PageGuard, Readiness};
 use super::notify::Notifier;
 use super::remote::RemoteMonitor;
 use super::remote::commit::Committer;
@@ -44,12 +45,13 @@ const CHECKPOINT_RETRY: Duration = Duration::from_secs(1);
 /// The native and the Kafka address of each shard.
 type Listeners = (Vec<SocketAddr>, Vec<SocketAddr>);
 
-/// The places where the control thread reports its state to other threads.
+/// What the control thread shares with other threads, and where it reports its state.
 struct Reports {
     ready: SyncSender<Listeners>,
     readiness: Readiness,
     remote: Option<RemoteMonitor>,
     rules: SharedRules,
+    certificates: Option<Certificates>,
 }
 
 /// A running server.
@@ -105,8 +107,8 @@ pub fn run(flags: Flags) -> Result<(), RunError> {
     for address in &running.kafka {
         let _unread = writeln!(out, "kafka on {address}");
     }
-    if let Some(address) = running.metrics() {
-        let _unread = writeln!(out, "metrics on http://{address}/metrics");
+    if let Some(endpoint) = &running.metrics {
+        let _unread = writeln!(out, "metrics on {}", endpoint.url());
     }
     drop(out);
     notifier.ready();
@@ -139,11 +141,15 @@ fn launch(
     let (to_control, from_shards) = sync_channel(MAILBOX_MESSAGES_MAX);
     let (readiness, rules) = (Readiness::default(), SharedRules::default());
     let remote = config.remote().map(|remote| RemoteMonitor::new(&remote.location.url));
-    let endpoint =
-        |at| MetricsEndpoint::start(at, to_control.clone(), readiness.clone(), remote.clone());
+    let certificates = Certificates::start(&config)?;
+    let endpoint = |at| {
+        let guard = PageGuard::new(&config.security, certificates.clone(), rules.clone());
+        MetricsEndpoint::start(at, guard, to_control.clone(), readiness.clone(), remote.clone())
+    };
     let metrics = config.metrics.as_deref().map(endpoint).transpose()?;
     let (ready, is_ready) = sync_channel(1);
-    let (sender, reports) = (to_control.clone(), Reports { ready, readiness, remote, rules });
+    let (sender, reports) =
+        (to_control.clone(), Reports { ready, readiness, remote, rules, certificates });
     let thread = std::thread::Builder::new()
         .name("control".to_string())
         .spawn(move || serve(config, sender, &from_shards, &reports, before_listening))
@@ -180,7 +186,7 @@ fn serve(
     mut config: ServerConfig,
     sender: SyncSender<FromShard>,
     messages: &Receiver<FromShard>,
-    Reports { ready, readiness, remote, rules }: &Reports,
+    Reports { ready, readiness, remote, rules, certificates }: &Reports,
     before_listening: impl FnOnce(SyncSender<FromShard>) -> Result<(), RunError>,
 ) -> Result<(), RunError> {
     let mut chosen = choose_engine(&config)?;
@@ -200,7 +206,7 @@ fn serve(
     log_guarantee(&config, &dirs);
     let polls_busily = busy_poll::choose(config.busy_poll, chosen.kind);
     let tuning = ShardTuning { write_path, polls_busily, descriptors, rates: results.fetch };
-    let mut threads = start_shards(&config, &mut chosen, tuning, &sender)?;
+    let mut threads = start_shards(&config, &mut chosen, tuning, certificates.as_ref(), &sender)?;
     let (addresses, mailboxes) = (threads.addresses.clone(), threads.mailboxes.clone());
     let downloads = downloader.as_ref().map(Downloader::link);
     threads.begin_serving(&config, hello(&config, &chosen, &data_dirs, &addresses), downloads);
@@ -283,15 +289,16 @@ fn start_shards(
     config: &ServerConfig,
     chosen: &mut EngineChoice,
     tuning: ShardTuning,
+    certificates: Option<&Certificates>,
     sender: &SyncSender<FromShard>,
 ) -> Result<ShardThreads, RunError> {
     let may_fall_back = config.engine == EngineFlag::Auto && chosen.kind != EngineKind::Syscall;
-    match ShardThreads::start(config, chosen, tuning, sender) {
+    match ShardThreads::start(config, chosen, tuning, certificates, sender) {
         // The probe's ring worked, but `RLIMIT_MEMLOCK` may not allow one per shard.
         Err(RunError::Engine(why)) if may_fall_back => {
             tracing::warn!("engine syscall: running on plain system calls, which is slower: {why}");
             *chosen = EngineChoice { kind: EngineKind::Syscall, why, is_fallback: true };
-            ShardThreads::start(config, chosen, tuning, sender)
+            ShardThreads::start(config, chosen, tuning, certificates, sender)
         }
         started => started,
     }

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use super::config::{ColdReadsFlag, ServerConfig, ValidateFlag};
 use super::error::RunError;
-use super::login::LoginThreads;
+use super::login::{Certificates, LoginThreads};
 use super::tuning::descriptors::DescriptorBudget;
 use crate::format::validate::Depth;
 use crate::io::buffers::Pool;
@@ -75,9 +75,10 @@ impl ShardThreads {
         config: &ServerConfig,
         chosen: &EngineChoice,
         tuning: ShardTuning,
+        certificates: Option<&Certificates>,
         control: &SyncSender<FromShard>,
     ) -> Result<ShardThreads, RunError> {
-        let logins = LoginThreads::start(config)?;
+        let logins = LoginThreads::start(config, certificates)?;
         let mut threads = ShardThreads { logins, ..ShardThreads::default() };
         for (shard, &core) in config.cores.iter().enumerate() {
             let id = ShardId(shard as u16);

@@ -271,6 +271,10 @@ counters! {
     connections_accepted: Total,
     /// Connections closed at once, because there were too many.
     connections_refused: Total,
+    /// TLS handshakes that succeeded.
+    tls_handshakes: Total,
+    /// TLS handshakes that failed, plain clients on a TLS port included.
+    tls_handshakes_failed: Total,
     /// Stalled or silent connections closed to free memory or connection slots.
     stalled_closed: Total,
     /// Connections open now.

@@ -108,9 +108,10 @@ impl<I: Io> Shard<I> {
         }
     }
 
-    /// Resumes the fetches whose download has ended, and all work whose deadline has passed.
+    /// Resumes the work that waited for another thread, or whose deadline has passed.
     fn wake_due(&mut self) {
         let (refs, parts) = &mut self.split();
+        refs.connections.receive_handshakes(&mut refs.cx);
         parts.fetches.receive_downloads(refs);
         parts.fetches.wake_due(refs);
         self.partitions.schedule_due(self.events.now());

@@ -1,8 +1,11 @@
 //! What a shard knows of TLS and logins: the rules of its listeners, and its way to a login thread.
 //! Handshakes and password hashing take milliseconds, so they never run on a shard.
 
+use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread::Thread;
+
+use tokio::sync::watch;
 
 use crate::io::op::Waker;
 
@@ -31,8 +34,22 @@ pub(crate) struct ListenerSecurity {
 pub(crate) struct ShardSecurity {
     pub native: ListenerSecurity,
     pub kafka: ListenerSecurity,
+    pub tls: Option<CurrentTls>,
     pub handshakes: LoginQueue,
     pub passwords: LoginQueue,
+}
+
+/// The TLS configuration for new connections, which changes when its files do.
+pub(crate) type CurrentTls = watch::Receiver<Arc<rustls::ServerConfig>>;
+
+/// The common name in the client's certificate, after the handshake has verified it. A certificate
+/// with several common names has none.
+pub(crate) fn certificate_name(session: &rustls::ServerConnection) -> Option<String> {
+    let der = session.peer_certificates().filter(|_| !session.is_handshaking())?.first()?;
+    let (_, certificate) = x509_parser::parse_x509_certificate(der).ok()?;
+    let mut names = certificate.subject().iter_common_name();
+    let name = names.next()?.as_str().ok()?;
+    (names.next().is_none() && !name.is_empty()).then(|| name.to_owned())
 }
 
 pub(crate) type LoginJob = Box<dyn FnOnce() + Send>;

@@ -13,6 +13,8 @@
 //! | with `--remote`: downloads, and indexes of chunks    | 1/32 and 1/128     | 5 MiB      |
 //! | the program, its threads and rings                   | fixed              | 9 MiB      |
 //!
+//! With TLS a connection takes four times the memory, so there is one for 512 KiB.
+//!
 //! With `--remote`, upload buffers first take 48 to 112 MiB, and the table splits the rest.
 //!
 //! Each share is an upper bound, and most are capped on large machines. Unused memory serves as
@@ -54,6 +56,8 @@ const SMALL_LIMIT_BYTES: u64 = 512 * MIB;
 const PROCESS_BYTES: u64 = 7 * MIB;
 const SHARD_BYTES: u64 = 2 * MIB;
 const CONNECTION_BYTES: u64 = 22 * KIB;
+/// The bound on the buffers of a rustls session.
+const TLS_SESSION_BYTES: u64 = 64 * KIB;
 const PARTITION_BYTES: u64 = 10 * KIB;
 const PRODUCER_BYTES: u64 = 384;
 
@@ -139,7 +143,11 @@ impl MemoryBudget {
         let range = (MIB, 1024 * GIB);
         let keys = size_within("compaction-memory", flags.compaction_memory, usual_keys, range)?;
         let compaction = (limit_bytes / 16).max(2 * usual_keys) - usual_keys + keys;
-        let usual = (per_shard / (128 * KIB)).clamp(16, CONNECTIONS_MAX) as u32;
+        let (connection_bytes, limit_per_connection) = match flags.tls_cert.as_deref() {
+            None | Some("") => (CONNECTION_BYTES, 128 * KIB),
+            Some(_) => (CONNECTION_BYTES + TLS_SESSION_BYTES, 512 * KIB),
+        };
+        let usual = (per_shard / limit_per_connection).clamp(16, CONNECTIONS_MAX) as u32;
         let connections =
             within("connections-max", flags.connections_max.unwrap_or(usual), 1..=65536)?;
         let usual = (limit_bytes / (128 * KIB)).clamp(64, PARTITIONS_MAX.into()) as u32;
@@ -148,7 +156,7 @@ impl MemoryBudget {
         let decompressed = (per_shard / 16).clamp(4 * MIB, DECOMPRESSED_BYTES_MAX);
         let shard = shard_limits(flags, &buffers, whole_bytes, per_shard);
         let shard_total = shard_peak_bytes(&shard, buffers.pool_bytes, decompressed)
-            + u64::from(connections) * CONNECTION_BYTES;
+            + u64::from(connections) * connection_bytes;
         let shared_total =
             PROCESS_BYTES + groups + compaction + u64::from(partitions) * PARTITION_BYTES;
         let downloads = (limit_bytes / 32 / CHUNK_BYTES).clamp(1, DOWNLOADS_MAX);

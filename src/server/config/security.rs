@@ -154,6 +154,17 @@ impl SecurityConfig {
 }
 
 impl ServerConfig {
+    /// The advertised hosts of the listeners with TLS, which the certificate should name.
+    pub(crate) fn tls_hosts(&self) -> Vec<String> {
+        let native = self.advertised().map(|address| address.host);
+        let kafka = self.kafka.advertised().map(|(host, _)| host).or(native);
+        let mut hosts =
+            vec![(Service::Native, native), (Service::Kafka, self.kafka.listen.and(kafka))];
+        hosts.retain(|(service, _)| self.security.of(*service).has_tls);
+        hosts.dedup_by_key(|(_, host)| *host);
+        hosts.into_iter().filter_map(|(_, host)| host.map(str::to_owned)).collect()
+    }
+
     /// Returns a warning for each listener that other machines can reach and that lacks protection.
     pub(crate) fn exposures(&self) -> Vec<String> {
         let metrics = self.metrics.as_ref().and_then(|at| at.to_socket_addrs().ok()?.next());

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, channel};
 use std::thread::JoinHandle;
 
+use super::Certificates;
 use crate::io::process::affinity;
 use crate::server::config::ServerConfig;
 use crate::server::config::security::Service;
@@ -23,7 +24,10 @@ pub(crate) struct LoginThreads {
 }
 
 impl LoginThreads {
-    pub fn start(config: &ServerConfig) -> Result<LoginThreads, RunError> {
+    pub fn start(
+        config: &ServerConfig,
+        certificates: Option<&Certificates>,
+    ) -> Result<LoginThreads, RunError> {
         let (mut all, security) = (LoginThreads::default(), &config.security);
         let shards = if security.is_on() { usize::from(config.shards) } else { 0 };
         for number in 0..shards.div_ceil(SHARDS_PER_THREAD) {
@@ -37,6 +41,7 @@ impl LoginThreads {
             let link = ShardSecurity {
                 native: security.of(Service::Native),
                 kafka: security.of(Service::Kafka),
+                tls: certificates.map(Certificates::for_shards),
                 handshakes: queue(to_handshakes),
                 passwords: queue(to_passwords),
             };

@@ -13,7 +13,8 @@ use tokio::sync::{Mutex, oneshot};
 use tokio::task::{AbortHandle, spawn_blocking, yield_now};
 use tokio::time::{sleep, timeout};
 
-use super::http::{self, Resource};
+use super::guard::{PageGuard, Scraper};
+use super::http::{self, HttpSocket, Resource};
 use super::prometheus;
 use crate::io::process::affinity;
 use crate::server::error::RunError;
@@ -54,6 +55,7 @@ impl Readiness {
 /// Dropping this stops the endpoint's thread.
 pub(crate) struct MetricsEndpoint {
     address: SocketAddr,
+    url: String,
     stop: Option<oneshot::Sender<()>>,
     thread: Option<JoinHandle<()>>,
 }
@@ -61,6 +63,7 @@ pub(crate) struct MetricsEndpoint {
 impl MetricsEndpoint {
     pub fn start(
         at: &str,
+        guard: PageGuard,
         control: SyncSender<FromShard>,
         readiness: Readiness,
         remote: Option<RemoteMonitor>,
@@ -69,6 +72,7 @@ impl MetricsEndpoint {
         let listener = std::net::TcpListener::bind(at).map_err(failed)?;
         listener.set_nonblocking(true).map_err(failed)?;
         let address = listener.local_addr().map_err(failed)?;
+        let url = format!("{}://{address}/metrics", guard.scheme());
         let runtime = tokio::runtime::Builder::new_current_thread()
             .max_blocking_threads(1)
             .thread_name("metrics-page")
@@ -83,15 +87,19 @@ impl MetricsEndpoint {
                     Err(error) => return tracing::error!("metrics are not served: {error}"),
                 };
                 let (started, pages) = (SystemTime::now(), Mutex::default());
-                let cache = PageCache { control, readiness, remote, started, pages };
+                let cache = PageCache { guard, control, readiness, remote, started, pages };
                 tokio::spawn(accept_loop(listener, Arc::new(cache)));
                 let _ = stopped.await; // the wait ends when the sender is dropped
             });
         };
         let thread = std::thread::Builder::new().name("metrics".to_string()).spawn(serve);
         let thread = thread.map_err(failed)?;
-        tracing::info!("metrics on http://{address}/metrics");
-        Ok(MetricsEndpoint { address, stop: Some(stop), thread: Some(thread) })
+        tracing::info!("metrics on {url}");
+        Ok(MetricsEndpoint { address, url, stop: Some(stop), thread: Some(thread) })
+    }
+
+    pub fn url(&self) -> &str {
+        &self.url
     }
 
     pub fn address(&self) -> SocketAddr {
@@ -154,18 +162,40 @@ async fn evict_if_full(connections: &mut Vec<Connection>) {
     }
 }
 
-async fn serve_connection(mut socket: TcpStream, cache: &PageCache, awaits_page: &AtomicBool) {
+async fn serve_connection(socket: TcpStream, cache: &PageCache, awaits_page: &AtomicBool) {
+    let Ok(peer) = socket.peer_addr() else { return };
+    let mut scraper = Scraper::at(peer.ip());
+    let Some(acceptor) = cache.guard.acceptor() else {
+        return serve_request(socket, &scraper, cache, awaits_page).await;
+    };
+    let Ok(socket) = acceptor.accept(socket).await else { return };
+    scraper.note_certificate(socket.get_ref().1);
+    serve_request(socket, &scraper, cache, awaits_page).await;
+}
+
+/// The health checks need no login: probes have none, and the checks reveal nothing.
+async fn serve_request(
+    mut socket: impl HttpSocket,
+    scraper: &Scraper,
+    cache: &PageCache,
+    awaits_page: &AtomicBool,
+) {
     let Some(request) = http::read(&mut socket).await else { return };
     let response = match request {
         Err(rejection) => http::Response::rejection(rejection),
-        Ok(request) => match request.resource {
+        Ok((request, login)) => match request.resource {
             Resource::Liveness => http::Response::health(request, true),
             Resource::Readiness => http::Response::health(request, cache.readiness.get()),
+            // The users are not known before the server is ready.
+            Resource::Metrics if !cache.readiness.get() => http::Response::page(request, None),
             Resource::Metrics => {
                 awaits_page.store(true, Ordering::Relaxed);
-                let page = cache.page().await;
+                let response = match cache.guard.admit(scraper, login).await {
+                    Ok(()) => http::Response::page(request, cache.page().await),
+                    Err(rejection) => http::Response::rejection(rejection),
+                };
                 awaits_page.store(false, Ordering::Relaxed);
-                http::Response::page(request, page)
+                response
             }
         },
     };
@@ -174,6 +204,7 @@ async fn serve_connection(mut socket: TcpStream, cache: &PageCache, awaits_page:
 
 /// Renders one page at a time, shared by all waiting clients.
 struct PageCache {
+    guard: PageGuard,
     control: SyncSender<FromShard>,
     readiness: Readiness,
     remote: Option<RemoteMonitor>,
@@ -189,11 +220,8 @@ struct Pages {
 }
 
 impl PageCache {
-    /// Returns `None` if the server is not ready, or the control thread does not answer.
+    /// Returns `None` if the control thread does not answer.
     async fn page(&self) -> Option<Arc<str>> {
-        if !self.readiness.get() {
-            return None;
-        }
         let mut pages = self.pages.lock().await;
         pages.previous.take_if(|page| Arc::strong_count(page) == 1);
         if let Some((rendered, page)) = &pages.last
@@ -217,12 +245,12 @@ impl PageCache {
         self.control.try_send(FromShard::FiguresAsked(to_metrics)).ok()?;
         let metrics = timeout(COLLECT_TIMEOUT, metrics).await.ok()?.ok()?;
         let lag = timeout(LAG_TIMEOUT, lag).await.ok().and_then(Result::ok);
-        let (remote, started) = (self.remote.clone(), self.started);
+        let (remote, expiry, started) = (self.remote.clone(), self.guard.expiry(), self.started);
         // On another thread, a hanging `statvfs` cannot fail the health checks, and the work can
         // yield its core to a shard.
         let rendered = spawn_blocking(move || {
             affinity::lower_priority();
-            prometheus::text(metrics, lag, remote, started).into()
+            prometheus::text(metrics, lag, remote, expiry, started).into()
         });
         rendered.await.ok()
     }

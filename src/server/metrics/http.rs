@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
+use base64::prelude::{BASE64_STANDARD, Engine};
 use prometheus_client::encoding::prometheus_text::CONTENT_TYPE;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 /// Size limit of the request line and headers together.
 const HEAD_BYTES_MAX: usize = 8 << 10;
@@ -12,6 +12,17 @@ const HEADERS_MAX: usize = 64;
 /// Bytes drained after a rejected request. Closing a socket with unread data resets the connection,
 /// and the client might miss the response.
 const DRAIN_BYTES_MAX: usize = 64 << 10;
+
+/// A TCP connection, with or without TLS.
+pub(super) trait HttpSocket: AsyncRead + AsyncWrite + Unpin {}
+
+impl<S: AsyncRead + AsyncWrite + Unpin> HttpSocket for S {}
+
+/// The login of HTTP Basic. It has no `Debug`, because of the password.
+pub(super) struct BasicLogin {
+    pub user: String,
+    pub password: Vec<u8>,
+}
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) enum Resource {
@@ -33,17 +44,21 @@ pub(super) enum Rejection {
     NotFound,
     Method,
     TooLong,
+    Unauthorized,
+    Forbidden,
 }
 
 /// Reads a request. Returns `None` if the connection closes first.
-pub(super) async fn read(socket: &mut TcpStream) -> Option<Result<Request, Rejection>> {
+pub(super) async fn read(
+    socket: &mut impl HttpSocket,
+) -> Option<Result<(Request, Option<BasicLogin>), Rejection>> {
     let mut head = [0; HEAD_BYTES_MAX];
     let mut len = 0;
     loop {
         let received = socket.read(&mut head[len..]).await.ok().filter(|received| *received > 0)?;
         len += received;
         if let Some(request) = parse(&head[..len]) {
-            return Some(request);
+            return Some(request.and_then(|request| Ok((request, basic_login(&head[..len])?))));
         }
         if len == head.len() {
             return Some(Err(Rejection::TooLong));
@@ -73,6 +88,23 @@ fn parse(head: &[u8]) -> Option<Result<Request, Rejection>> {
         Some("HEAD") => Ok(Request { resource, head_only: true }),
         _ => Err(Rejection::Method),
     })
+}
+
+/// Returns the login in a valid request, if it has one. Other schemes count as none.
+fn basic_login(head: &[u8]) -> Result<Option<BasicLogin>, Rejection> {
+    let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
+    let mut request = httparse::Request::new(&mut headers);
+    request.parse(head).map_err(|_| Rejection::Malformed)?;
+    let decode = |header: &httparse::Header<'_>| {
+        let (scheme, token) = header.value.split_at_checked("Basic ".len())?;
+        let pair = BASE64_STANDARD.decode(token.trim_ascii()).ok();
+        let pair = pair.filter(|_| scheme.eq_ignore_ascii_case(b"Basic "))?;
+        let mut parts = pair.splitn(2, |byte| *byte == b':');
+        let user = str::from_utf8(parts.next()?).ok()?.to_owned();
+        Some(BasicLogin { user, password: parts.next()?.to_vec() })
+    };
+    let mut headers = request.headers.iter();
+    Ok(headers.find(|header| header.name.eq_ignore_ascii_case("authorization")).and_then(decode))
 }
 
 pub(super) struct Response {
@@ -115,6 +147,12 @@ impl Response {
             Rejection::Malformed => ("400 Bad Request", "this is not an HTTP/1 request\n"),
             Rejection::NotFound => ("404 Not Found", "there are /metrics, /healthz and /readyz\n"),
             Rejection::Method => ("405 Method Not Allowed", "use GET or HEAD\n"),
+            Rejection::Unauthorized => ("401 Unauthorized", "the login is missing or wrong\n"),
+            Rejection::Forbidden => (
+                "403 Forbidden",
+                "the metrics need the right to describe the cluster, and with --tls-client-ca a \
+                 client certificate\n",
+            ),
             Rejection::TooLong => {
                 ("431 Request Header Fields Too Large", "the headers are too long\n")
             }
@@ -128,13 +166,17 @@ impl Response {
     }
 
     /// Sends the response and closes the connection. An error only means that the client is gone.
-    pub async fn write(&self, socket: &mut TcpStream) {
+    pub async fn write(&self, socket: &mut impl HttpSocket) {
         let Response { status, content_type, body, .. } = self;
-        let allow = if status.starts_with("405") { "Allow: GET, HEAD\r\n" } else { "" };
+        let extra = match &status[..3] {
+            "401" => "WWW-Authenticate: Basic realm=\"ringlog\"\r\n",
+            "405" => "Allow: GET, HEAD\r\n",
+            _ => "",
+        };
         let len = body.len();
         let head = format!(
             "HTTP/1.1 {status}\r\nContent-Type: {content_type}\r\nContent-Length: {len}\r\n\
-             {allow}Connection: close\r\n\r\n"
+             {extra}Connection: close\r\n\r\n"
         );
         let body = if self.head_only { "" } else { body };
         let sent = async {
@@ -148,7 +190,7 @@ impl Response {
     }
 }
 
-async fn drain(socket: &mut TcpStream) {
+async fn drain(socket: &mut impl HttpSocket) {
     let (mut discarded, mut read) = ([0; 4096], 0);
     while read < DRAIN_BYTES_MAX {
         match socket.read(&mut discarded).await {

@@ -1,5 +1,6 @@
 //! Metrics, for the Stats request and for Prometheus. `collector` merges the shards' counters and
 //! histograms on the control thread; `endpoint` serves them over HTTP from its own thread.
+//! `guard` decides who may read them.
 //! `prometheus` renders the page, with the parts `topics`, `groups`, `remote` and `process`.
 
 mod busiest;
@@ -7,6 +8,7 @@ mod collector;
 mod endpoint;
 mod family;
 mod groups;
+mod guard;
 mod http;
 mod process;
 mod prometheus;
@@ -15,3 +17,4 @@ mod topics;
 
 pub(super) use collector::StatsCollector;
 pub(super) use endpoint::{DESCRIPTORS_MAX, MetricsEndpoint, Readiness};
+pub(super) use guard::PageGuard;

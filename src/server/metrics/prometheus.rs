@@ -32,6 +32,7 @@ pub(super) fn text(
     metrics: MetricsSnapshot,
     lag: Option<LagReport>,
     remote: Option<RemoteMonitor>,
+    tls_expiry: Option<i64>,
     started: SystemTime,
 ) -> String {
     let mut registry = Registry::default();
@@ -39,6 +40,7 @@ pub(super) fn text(
         metrics,
         lag,
         remote,
+        tls_expiry,
     }));
     let process = Box::new(ProcessMetrics { started });
     registry.sub_registry_with_prefix("process").register_collector(process);
@@ -53,11 +55,16 @@ struct Page {
     metrics: MetricsSnapshot,
     lag: Option<LagReport>,
     remote: Option<RemoteMonitor>,
+    tls_expiry: Option<i64>,
 }
 
 impl Collector for Page {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), std::fmt::Error> {
         self.server(&mut encoder)?;
+        if let Some(expiry) = self.tls_expiry {
+            let help = "Expiry of the TLS certificate in use, in Unix time.";
+            gauge(&mut encoder, "tls_certificate_expiry_seconds", help, expiry)?;
+        }
         self.dirs(&mut encoder)?;
         self.counters(&mut encoder)?;
         self.labelled_counters(&mut encoder)?;

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use super::Connections;
 use super::connection::Connection;
+use super::handshake::Handshakes;
 use super::protocol::Protocol;
 use super::transport::Transport;
 use crate::io::op::Waker;
@@ -29,7 +30,9 @@ impl Connections {
         self.kafka = Some((listener, Arc::new(cluster)));
     }
 
-    pub fn secure(&mut self, _security: &ShardSecurity, _waker: &Waker) {}
+    pub fn secure(&mut self, security: &ShardSecurity, waker: &Waker) {
+        self.handshakes = Handshakes::new(security, waker);
+    }
 
     /// Starts accepting, once the partitions are open.
     pub fn serve<I: Io>(&mut self, cx: &mut Context<'_, I>) {
@@ -59,7 +62,11 @@ impl Connections {
         match result {
             Ok(Outcome::Accepted { socket, peer, is_near }) => {
                 let peer = peer.map_or("unknown".to_string(), |peer| peer.to_string());
-                self.admit(cx, kind, Transport::new(socket, is_near, now), peer);
+                let mut transport = Transport::new(socket, is_near, now);
+                if self.handshakes.as_ref().is_some_and(|handshakes| handshakes.are_on(kind)) {
+                    transport.expect_tls();
+                }
+                self.admit(cx, kind, transport, peer);
             }
             Ok(other) => unreachable!("accept gave {other:?}"),
             Err(Errno::ECANCELED) => return,

@@ -16,10 +16,12 @@ pub(super) mod transport;
 
 mod accept;
 mod connection;
+mod handshake;
 mod protocol;
 mod receive;
 mod send;
 mod stalled;
+mod tls;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -42,6 +44,7 @@ use crate::throttle::LogThrottle;
 use crate::types::Micros;
 use connection::Connection;
 use decoded::{Cost, DecodedBytes};
+use handshake::Handshakes;
 use protocol::Protocol;
 use queue::{PendingRequest, RequestState};
 use stalled::Shortage;
@@ -59,6 +62,8 @@ pub(super) struct Connections {
     listener: FileId,
     /// The Kafka listener, and the brokers that it advertises.
     kafka: Option<(FileId, Arc<Cluster>)>,
+    /// `None` without TLS.
+    handshakes: Option<Handshakes>,
     /// False until the partitions are open, and again during a shutdown.
     is_serving: bool,
     /// Connections with unread bytes, a blocked frame, or a receive to submit.
@@ -93,6 +98,7 @@ impl Connections {
             ready_bytes: 0,
             listener,
             kafka: None,
+            handshakes: None,
             is_serving: false,
             to_read: VecDeque::new(),
             blocked: Vec::new(),

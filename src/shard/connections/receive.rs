@@ -3,6 +3,7 @@
 
 use super::decoded::Cost;
 use super::framing::NextFrame;
+use super::transport::Intake;
 use super::{Connections, find};
 use crate::io::buffers::Slice;
 use crate::io::{Completion, Io, Op};
@@ -69,7 +70,11 @@ impl Connections {
             return None;
         }
         match connection.next_frame(&self.limits) {
-            Ok(NextFrame::Incomplete(missing)) => self.receive(cx, id, missing),
+            Ok(NextFrame::Incomplete(missing)) => {
+                if self.receive(cx, id, missing) {
+                    return self.next_request(cx, id, taken + 1);
+                }
+            }
             Ok(NextFrame::Complete { len, cost }) => return self.admit_frame(cx, id, len, cost),
             Err(why) => {
                 cx.metrics.count(|sum| sum.frames_refused += 1);
@@ -115,28 +120,34 @@ impl Connections {
         frame
     }
 
-    fn receive<I: Io>(&mut self, cx: &mut Context<'_, I>, id: ConnId, missing: usize) {
+    /// Asks for more bytes. Returns true if some are there at once, because they were decrypted.
+    fn receive<I: Io>(&mut self, cx: &mut Context<'_, I>, id: ConnId, missing: usize) -> bool {
         let may_exceed = match self.past_bound {
             Some(holder) => holder == id,
             None => cx.pool.in_use() <= overdraft_max(cx),
         };
         let transport = self.get(id).map(|connection| connection.transport_mut());
-        let Some(transport) = transport.filter(|one| !one.is_receiving()) else { return };
+        let Some(transport) = transport.filter(|one| !one.is_receiving()) else { return false };
         // One connection at a time may exceed the limit, to the end of its frame. Otherwise
         // partial frames could deadlock on each other's memory.
         let has_partial = transport.input().has_bytes();
-        let mut op = transport.next_receive(cx.pool, missing, false);
-        if op.is_none() && has_partial && may_exceed {
-            op = transport.next_receive(cx.pool, missing, true);
+        let mut intake = transport.next_intake(cx.pool, missing, false);
+        if intake.is_none() && has_partial && may_exceed {
+            intake = transport.next_intake(cx.pool, missing, true);
             self.past_bound = Some(id);
         } else if !has_partial && self.past_bound == Some(id) {
             // The bytes that needed the overdraft were fields of a streamed request.
             self.past_bound = None;
         }
-        match op {
-            Some(op) => cx.events.submit(op, Label::Receive(id)),
+        match intake {
+            Some(Intake::Receive(op)) => cx.events.submit(op, Label::Receive(id)),
+            Some(Intake::Decrypted) => return true,
+            Some(Intake::Handshake) => self.continue_handshake(cx, id),
+            Some(Intake::Ended) => self.close(cx, id),
+            Some(Intake::Failed(why)) => self.close_because(cx, id, &format!("TLS: {why}")),
             None => self.wait_for_memory(cx, id),
         }
+        false
     }
 
     /// Blocks a connection until writes and sends in flight have freed memory.
@@ -165,6 +176,11 @@ impl Connections {
 
     /// Closes a connection for a protocol error, with a rate-limited warning.
     pub fn close_because<I: Io>(&mut self, cx: &mut Context<'_, I>, id: ConnId, why: &str) {
+        self.log_close(cx, id, why);
+        self.close(cx, id);
+    }
+
+    pub(super) fn log_close<I: Io>(&mut self, cx: &mut Context<'_, I>, id: ConnId, why: &str) {
         if let Some(suppressed) = self.log_refused_frame.allow(cx.events.now())
             && let Some(connection) = self.get(id)
         {
@@ -175,7 +191,6 @@ impl Connections {
             };
             tracing::warn!(shard = %cx.config.id, "{peer} closed: {why}{others}");
         }
-        self.close(cx, id);
     }
 }
 

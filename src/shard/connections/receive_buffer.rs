@@ -52,6 +52,12 @@ impl ReceiveBuffer {
         self.awaits_rest
     }
 
+    /// Notes that a receive begins in another buffer. This one keeps only a partial frame.
+    pub fn await_ciphertext(&mut self) {
+        self.free_if_empty();
+        self.awaits_rest = self.has_bytes();
+    }
+
     pub fn frame_is_complete(&mut self) {
         self.awaits_rest = false;
     }

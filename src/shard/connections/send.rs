@@ -28,7 +28,7 @@ impl Connections {
         self.encode_ready(cx, id);
         let Some(connection) = self.get(id).filter(|one| !one.is_closing()) else { return };
         connection.set_scheduled(false);
-        if let Some(op) = connection.transport_mut().next_send() {
+        if let Some(op) = connection.transport_mut().next_send(cx.pool) {
             cx.events.submit(op, Label::Send(id));
         }
     }
@@ -91,7 +91,7 @@ impl Connections {
                 cx.metrics.record_latency(stage, now.since(start));
             }
         }
-        if let Some(op) = rest.or_else(|| connection.transport_mut().next_send()) {
+        if let Some(op) = rest.or_else(|| connection.transport_mut().next_send(cx.pool)) {
             cx.events.submit(op, Label::Send(id));
         } else if connection.is_closing() && connection.transport().is_idle() {
             self.close(cx, id);

@@ -1,13 +1,14 @@
 //! The seam between a socket and the frames on it. Every received byte and every sent piece passes
 //! through [`Transport`], and no other file makes a receive or a send.
 //!
-//! The transport is plain TCP: the kernel receives into the buffer that frames are cut from, and
-//! sends pieces from where they are. It does no I/O itself, but returns operations and takes their
-//! results. At most one receive and one send are in flight.
+//! With plain TCP the kernel receives into the buffer that frames are cut from, and sends pieces
+//! from where they are. With TLS both pass through `tls.rs`. The transport does no I/O itself, but
+//! returns operations and takes their results. At most one receive and one send are in flight.
 
 use std::collections::VecDeque;
 
 use super::receive_buffer::ReceiveBuffer;
+use super::tls::{TlsPhase, TlsSession};
 use crate::io::buffers::{BufList, Pool, Window};
 use crate::io::{Errno, FileId, Op, Outcome};
 use crate::log::SharedFile;
@@ -18,10 +19,23 @@ const SEND_SLICES_MAX: usize = 64;
 /// Shorter sends always copy: a zero-copy send has two completions, which cost more than the copy.
 const SEND_ZC_BYTES_MIN: usize = 16 << 10;
 
+/// How a connection gets more bytes for its frames.
+pub(super) enum Intake {
+    Receive(Op),
+    /// Bytes that were already received are now in the receive buffer.
+    Decrypted,
+    /// The TLS handshake comes first.
+    Handshake,
+    /// The peer has ended the TLS session.
+    Ended,
+    Failed(String),
+}
+
 #[derive(Debug)]
 pub(in crate::shard) struct Transport {
     socket: FileId,
     is_local: bool,
+    tls: Option<Box<TlsSession>>,
     /// The time of the last transfer in either direction.
     active_at: Micros,
     input: ReceiveBuffer,
@@ -45,6 +59,7 @@ impl Transport {
         Transport {
             socket,
             is_local,
+            tls: None,
             active_at: now,
             input: ReceiveBuffer::default(),
             is_receiving: false,
@@ -59,10 +74,29 @@ impl Transport {
         }
     }
 
+    /// Makes a new connection begin with a TLS handshake.
+    pub(super) fn expect_tls(&mut self) {
+        self.tls = Some(Box::default());
+    }
+
+    pub(super) fn tls_mut(&mut self) -> Option<&mut TlsSession> {
+        self.tls.as_deref_mut()
+    }
+
+    /// Returns true until the TLS handshake has succeeded.
+    pub(super) fn is_handshaking(&self) -> bool {
+        self.tls.as_ref().is_some_and(|tls| tls.phase() != TlsPhase::Established)
+    }
+
+    /// The common name of the client's verified certificate.
+    pub(super) fn certificate_name(&self) -> Option<&str> {
+        self.tls.as_ref()?.certificate_name()
+    }
+
     /// Returns true if records may bypass user space, by sendfile(2), splice(2) or a zero-copy
     /// send. That holds for plain TCP, which sends them unchanged.
     pub fn allows_zero_copy(&self) -> bool {
-        true
+        self.tls.is_none()
     }
 
     /// Returns true if the peer is on this machine.
@@ -87,9 +121,11 @@ impl Transport {
         self.is_receiving
     }
 
-    /// Returns true if no operation is in flight.
+    /// Returns true if no operation is in flight, and no step of a handshake.
     pub(super) fn is_idle(&self) -> bool {
-        !self.is_receiving && !self.is_sending
+        !self.is_receiving
+            && !self.is_sending
+            && self.tls.as_ref().is_none_or(|tls| tls.phase() != TlsPhase::Away)
     }
 
     pub(super) fn input(&self) -> &ReceiveBuffer {
@@ -100,17 +136,36 @@ impl Transport {
         &mut self.input
     }
 
-    /// The next receive. See [`ReceiveBuffer::prepare`] for the arguments.
-    pub(super) fn next_receive(
+    /// See [`ReceiveBuffer::prepare`] for the arguments, and for `None`.
+    #[inline]
+    pub(super) fn next_intake(
         &mut self,
         pool: &Pool,
         missing: usize,
         past_bound: bool,
-    ) -> Option<Op> {
+    ) -> Option<Intake> {
         assert!(!self.is_receiving, "a connection has one receive at a time");
-        let into = self.input.prepare(pool, missing, past_bound)?;
+        let into = match &mut self.tls {
+            None => self.input.prepare(pool, missing, past_bound)?,
+            Some(tls) if tls.needs_receive() => {
+                self.input.await_ciphertext();
+                tls.ciphertext().prepare(pool, 0, past_bound)?
+            }
+            Some(tls) if tls.phase() != TlsPhase::Established => return Some(Intake::Handshake),
+            Some(tls) => {
+                let mut window = self.input.prepare(pool, missing, past_bound)?;
+                let before = window.len();
+                let (result, after) = (tls.decrypt(&mut window), window.len());
+                self.input.filled(window, after - before);
+                return Some(match result {
+                    Ok(true) => Intake::Decrypted,
+                    Ok(false) => Intake::Ended,
+                    Err(why) => Intake::Failed(why),
+                });
+            }
+        };
         self.is_receiving = true;
-        Some(Op::Recv { socket: self.socket, into })
+        Some(Intake::Receive(Op::Recv { socket: self.socket, into }))
     }
 
     /// Takes the result of a receive. Returns false at the end of the stream, or after an error.
@@ -122,16 +177,17 @@ impl Transport {
     ) -> bool {
         self.is_receiving = false;
         self.is_silent &= window.is_empty();
+        let buffer = self.tls.as_mut().map_or(&mut self.input, |tls| tls.ciphertext());
         let bytes = match result {
             Ok(Outcome::Bytes(bytes)) => bytes as usize,
             Ok(other) => unreachable!("receive gave {other:?}"),
             Err(errno) if errno.is_transient() => {
-                self.input.filled(window, usize::MAX);
+                buffer.filled(window, usize::MAX);
                 return true;
             }
             Err(_) => 0,
         };
-        self.input.filled(window, bytes);
+        buffer.filled(window, bytes);
         self.active_at = now;
         bytes > 0
     }
@@ -156,9 +212,17 @@ impl Transport {
     }
 
     /// The next send, unless one is in flight or nothing is queued.
-    pub(super) fn next_send(&mut self) -> Option<Op> {
+    pub(super) fn next_send(&mut self, pool: &Pool) -> Option<Op> {
         if self.is_sending {
             return None;
+        }
+        if let Some(tls) = &mut self.tls {
+            let unsent_bytes = (self.queued_bytes - self.sent_bytes) as usize;
+            let ciphertext = tls.encrypt(&mut self.output, unsent_bytes, pool)?;
+            let mut bufs = self.spare.take().unwrap_or_default();
+            bufs.push(ciphertext);
+            self.is_sending = true;
+            return Some(Op::Send { socket: self.socket, bufs, more: !self.output.is_empty() });
         }
         let (socket, first) = (self.socket, self.output.pop_front()?);
         self.is_sending = true;
@@ -191,7 +255,6 @@ impl Transport {
 
     /// Records that `op` has sent `bytes`. Returns its rest after a short send.
     pub(super) fn sent(&mut self, mut op: Op, bytes: u32, now: Micros) -> Option<Op> {
-        self.sent_bytes += u64::from(bytes);
         self.active_at = now;
         let has_rest = match &mut op {
             Op::Send { bufs, .. } | Op::SendZc { bufs, .. } => {
@@ -204,6 +267,11 @@ impl Transport {
                 *len > 0
             }
             other => unreachable!("{other:?} sends nothing"),
+        };
+        self.sent_bytes += match &mut self.tls {
+            None => u64::from(bytes),
+            Some(_) if has_rest => 0,
+            Some(tls) => tls.take_sent_bytes(),
         };
         if has_rest {
             return Some(op);

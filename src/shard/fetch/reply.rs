@@ -43,20 +43,27 @@ impl Fetches {
             fetch.spec.envelope.seal(&fetch.results);
             self.choose_sources(refs, fetch);
         }
-        let (mut copied, mut blocks) = (0, 0);
+        let (mut copied, mut blocks, mut copies_oversized) = (0, 0, false);
         for result in &fetch.results {
             let Some((range, source)) = result.records() else { continue };
             copied += result.unwritten().iter().map(|piece| piece.len()).sum::<usize>();
             match source {
                 Source::ZeroCopy | Source::Memory(_) => {}
                 Source::DirectRead => blocks += blocks_around(range.pos, range.len).1 as usize,
-                _ => copied += range.len as usize,
+                _ => {
+                    copied += range.len as usize;
+                    copies_oversized |= is_oversized(refs, range);
+                }
             }
         }
         let (len, pool) = (fetch.spec.envelope.len(&fetch.results) + copied, refs.cx.pool);
         let window = match copied + blocks {
             // A response that copies no records may exceed the pool's limit.
             0 => Some(pool.window_past_bound(len)),
+            // TLS rules sendfile out, so one such response at a time may exceed the limit too.
+            _ if copies_oversized && pool.in_use() <= pool.bytes_max() => {
+                Some(pool.window_past_bound(len))
+            }
             _ if blocks > 0 && pool.in_use() + len + blocks > pool.bytes_max() => None,
             _ => pool.window(len),
         };
@@ -332,9 +339,7 @@ fn source_of<I: Io>(
     if range.file.is_direct() {
         return Source::DirectRead;
     }
-    // A batch that was stored under larger limits may never fit the pool, so it is sent by
-    // sendfile.
-    if range.len as usize > refs.cx.config.fetch_bytes_max.max(refs.cx.pool.bytes_max() / 4)
+    if is_oversized(refs, range)
         && refs.connections.transport(fetch.request.conn).is_none_or(|one| one.allows_zero_copy())
     {
         return Source::ZeroCopy;
@@ -344,6 +349,11 @@ fn source_of<I: Io>(
         return if is_cached { Source::ZeroCopy } else { Source::CopyFromDisk };
     }
     if may_try { Source::ResidencyUnknown } else { cache_or_disk(refs, range) }
+}
+
+/// A batch that was stored under larger limits may never fit the pool, so it is sent by sendfile.
+fn is_oversized<I: Io>(refs: &ShardRefs<'_, I>, range: &FileRange) -> bool {
+    range.len as usize > refs.cx.config.fetch_bytes_max.max(refs.cx.pool.bytes_max() / 4)
 }
 
 fn cache_or_disk<I: Io>(refs: &mut ShardRefs<'_, I>, range: &FileRange) -> Source {

@@ -44,6 +44,11 @@ impl KafkaProtocol {
         Box::new(KafkaProtocol { cluster, streamed: None, staging: None, gather: None })
     }
 
+    /// Tells this client that the brokers are at `host`.
+    pub fn advertise(&mut self, host: String) {
+        Arc::make_mut(&mut self.cluster).host = host;
+    }
+
     pub(super) fn cluster(&self) -> Arc<Cluster> {
         Arc::clone(&self.cluster)
     }

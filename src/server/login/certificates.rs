@@ -1,0 +1,221 @@
+//! Loads the TLS files, and reloads them when their contents change. They are opened by path each
+//! time, because Kubernetes and certbot renew a certificate by replacing a symbolic link.
+
+use std::io::Read;
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use rustls::client::verify_server_name;
+use rustls::crypto::CryptoProvider;
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use rustls::server::danger::ClientCertVerifier;
+use rustls::server::{NoServerSessionStorage, ParsedCertificate, WebPkiClientVerifier};
+use tokio::sync::watch;
+use x509_parser::parse_x509_certificate;
+use x509_parser::x509::X509Version;
+
+use crate::server::config::ServerConfig;
+use crate::server::config::security::TlsFiles;
+use crate::server::error::RunError;
+use crate::shard::security::CurrentTls;
+
+const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
+const FILE_BYTES_MAX: u64 = 4 << 20;
+
+/// The TLS configuration for new connections. It is reloaded until the last clone is dropped.
+#[derive(Clone, Debug)]
+pub(crate) struct Certificates {
+    for_shards: CurrentTls,
+    all: watch::Receiver<TlsConfigs>,
+    _keeps_reloading: Sender<()>,
+}
+
+/// What the TLS files yield.
+#[derive(Debug)]
+struct TlsConfigs {
+    for_shards: Arc<rustls::ServerConfig>,
+    /// This admits clients without a certificate, because health probes have none.
+    for_metrics: Arc<rustls::ServerConfig>,
+    expiry: i64,
+}
+
+impl Certificates {
+    /// Returns `None` without `--tls-cert`.
+    pub fn start(config: &ServerConfig) -> Result<Option<Certificates>, RunError> {
+        let Some(files) = config.security.tls.clone() else { return Ok(None) };
+        let hosts = config.tls_hosts();
+        let contents = PemFiles::read(&files).map_err(RunError::Failed)?;
+        let first = contents.load(&files, &hosts).map_err(RunError::Failed)?;
+        let (to_shards, for_shards) = watch::channel(Arc::clone(&first.for_shards));
+        let ((to_all, all), (keeps_reloading, stop)) = (watch::channel(first), channel());
+        let reload = move || {
+            let mut seen = Ok(contents);
+            while stop.recv_timeout(RELOAD_INTERVAL) == Err(RecvTimeoutError::Timeout) {
+                let read = PemFiles::read(&files);
+                if read == seen {
+                    continue;
+                }
+                seen = read;
+                match seen.as_ref().map_err(String::clone).and_then(|new| new.load(&files, &hosts))
+                {
+                    Ok(configs) => {
+                        to_shards.send_replace(Arc::clone(&configs.for_shards));
+                        to_all.send_replace(configs);
+                        tracing::info!("reloaded the TLS files, for new connections");
+                    }
+                    Err(why) => tracing::warn!("{why}; the previous TLS files stay in use"),
+                }
+            }
+        };
+        let thread = std::thread::Builder::new().name("certificates".to_string()).spawn(reload);
+        thread.map_err(|e| RunError::Failed(format!("starting the certificates' thread: {e}")))?;
+        Ok(Some(Certificates { for_shards, all, _keeps_reloading: keeps_reloading }))
+    }
+
+    pub fn for_shards(&self) -> CurrentTls {
+        self.for_shards.clone()
+    }
+
+    pub fn for_metrics(&self) -> Arc<rustls::ServerConfig> {
+        Arc::clone(&self.all.borrow().for_metrics)
+    }
+
+    /// The Unix time in seconds at which the certificate in use expires.
+    pub fn expiry(&self) -> i64 {
+        self.all.borrow().expiry
+    }
+}
+
+/// The contents of the TLS files. It has no `Debug`, because of the key.
+#[derive(PartialEq)]
+struct PemFiles {
+    cert: Vec<u8>,
+    key: Vec<u8>,
+    client_ca: Option<Vec<u8>>,
+}
+
+fn fault(flag: &str, path: &Path, why: impl std::fmt::Display) -> String {
+    format!("--{flag} {path:?}: {why}")
+}
+
+impl PemFiles {
+    fn read(files: &TlsFiles) -> Result<PemFiles, String> {
+        let read = |flag, path: &Path| {
+            let mut bytes = Vec::new();
+            let file = std::fs::File::open(path);
+            match file.and_then(|file| file.take(FILE_BYTES_MAX).read_to_end(&mut bytes)) {
+                Ok(len) if len as u64 == FILE_BYTES_MAX => {
+                    Err(fault(flag, path, "it is too large"))
+                }
+                Ok(_) => Ok(bytes),
+                Err(error) => Err(fault(flag, path, error)),
+            }
+        };
+        let (cert, key) = (read("tls-cert", &files.cert)?, read("tls-key", &files.key)?);
+        let client_ca = files.client_ca.as_ref().map(|path| read("tls-client-ca", path));
+        Ok(PemFiles { cert, key, client_ca: client_ca.transpose()? })
+    }
+
+    fn load(&self, files: &TlsFiles, hosts: &[String]) -> Result<TlsConfigs, String> {
+        let in_cert = |why| fault("tls-cert", &files.cert, why);
+        let in_key = |why| fault("tls-key", &files.key, why);
+        let chain = certificates(&self.cert).map_err(in_cert)?;
+        let (expiry, warnings) = inspect(&chain[0], hosts).map_err(in_cert)?;
+        let key = private_key(&self.key).map_err(in_key)?;
+        // The process's default provider panics in a program that links two of them.
+        let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
+        let configure = |needs_certificate| {
+            let verifier = match self.client_ca.as_ref().zip(files.client_ca.as_ref()) {
+                Some((pem, path)) => client_verifier(pem, &provider, needs_certificate)
+                    .map_err(|why| fault("tls-client-ca", path, why))?,
+                None => WebPkiClientVerifier::no_client_auth(),
+            };
+            let builder = rustls::ServerConfig::builder_with_provider(Arc::clone(&provider))
+                .with_safe_default_protocol_versions()
+                .expect("aws-lc-rs has TLS 1.2 and 1.3")
+                .with_client_cert_verifier(verifier);
+            let mut config = builder.with_single_cert(chain.clone(), key.clone_key()).map_err(|error| match error {
+            rustls::Error::InconsistentKeys(_) => in_key(format!(
+                "it is not the key of the first certificate in {:?}, which must be the server's",
+                files.cert
+            )),
+            rustls::Error::InvalidCertificate(why) => in_cert(why.to_string()),
+            other => in_key(format!("{other}; use RSA of 2048 bits or more, ECDSA or Ed25519")),
+        })?;
+            // A resumed session would skip the check of the client's certificate.
+            config.session_storage = Arc::new(NoServerSessionStorage {});
+            config.send_tls13_tickets = 0;
+            Ok::<_, String>(Arc::new(config))
+        };
+        let (for_shards, for_metrics) = (configure(true)?, configure(false)?);
+        for warning in warnings {
+            tracing::warn!("{}", in_cert(warning));
+        }
+        Ok(TlsConfigs { for_shards, for_metrics, expiry })
+    }
+}
+
+/// Returns at least one certificate. The parser's errors may quote the file, so they are dropped.
+fn certificates(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, String> {
+    match CertificateDer::pem_slice_iter(pem).collect::<Result<Vec<_>, _>>() {
+        Ok(all) if all.is_empty() => Err("it has no PEM certificate (BEGIN CERTIFICATE); \
+             `openssl x509 -inform der` or `openssl pkcs12` converts other formats"
+            .into()),
+        Ok(all) => Ok(all),
+        Err(_) => Err("its PEM text is damaged or incomplete".into()),
+    }
+}
+
+fn private_key(pem: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
+    let has = |text: &str| memchr::memmem::find(pem, text.as_bytes()).is_some();
+    if has("ENCRYPTED PRIVATE KEY") || has("Proc-Type: 4,ENCRYPTED") {
+        return Err("the key is encrypted: decrypt it with `openssl pkey`".into());
+    }
+    let why = "it has no complete PEM private key (BEGIN PRIVATE KEY)";
+    PrivateKeyDer::from_pem_slice(pem).map_err(|_| why.into())
+}
+
+fn client_verifier(
+    pem: &[u8],
+    provider: &Arc<CryptoProvider>,
+    needs_certificate: bool,
+) -> Result<Arc<dyn ClientCertVerifier>, String> {
+    let mut roots = rustls::RootCertStore::empty();
+    for certificate in certificates(pem)? {
+        roots.add(certificate).map_err(|error| error.to_string())?;
+    }
+    let builder = WebPkiClientVerifier::builder_with_provider(roots.into(), Arc::clone(provider));
+    let builder = if needs_certificate { builder } else { builder.allow_unauthenticated() };
+    builder.build().map_err(|error| error.to_string())
+}
+
+/// Returns the expiry of the server's certificate, and the reasons why clients may refuse it.
+fn inspect(der: &CertificateDer<'_>, hosts: &[String]) -> Result<(i64, Vec<String>), String> {
+    let (_, certificate) =
+        parse_x509_certificate(der).map_err(|error| format!("it is not X.509: {error}"))?;
+    if certificate.version() != X509Version::V3 {
+        return Err("the certificate is X.509 version 1, which cannot name hosts: issue it again \
+                    with a subjectAltName extension, which makes it version 3"
+            .into());
+    }
+    let (validity, mut warnings) = (certificate.validity(), Vec::new());
+    let (from, until) = (validity.not_before, validity.not_after);
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs() as i64;
+    if !(from.timestamp()..=until.timestamp()).contains(&now) {
+        warnings.push(format!("clients will refuse it: it is valid from {from} until {until}"));
+    }
+    let parsed = ParsedCertificate::try_from(der).map_err(|error| error.to_string())?;
+    for host in hosts {
+        let name = ServerName::try_from(host.trim_matches(['[', ']']));
+        if !name.is_ok_and(|name| verify_server_name(&parsed, &name).is_ok()) {
+            warnings.push(format!(
+                "clients are told to connect to {host:?}, which is not in its subjectAltName: add \
+                 it, or advertise another host"
+            ));
+        }
+    }
+    Ok((until.timestamp(), warnings))
+}

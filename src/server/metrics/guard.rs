@@ -1,0 +1,105 @@
+//! Decides who may read the metrics page: TLS, client certificates, HTTP Basic and the ACLs.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use tokio::sync::Mutex;
+use tokio::task::spawn_blocking;
+use tokio_rustls::TlsAcceptor;
+
+use super::http::{BasicLogin, Rejection};
+use crate::access::{Operation, Principal, Resource, ScramHash, SharedRules};
+use crate::io::process::affinity;
+use crate::server::config::security::{SecurityConfig, Service};
+use crate::server::login::Certificates;
+use crate::shard::security::{ListenerSecurity, LoginMode, certificate_name};
+
+/// What is known of a client before its request.
+pub(super) struct Scraper {
+    host: IpAddr,
+    has_certificate: bool,
+    certificate_name: Option<String>,
+}
+
+impl Scraper {
+    pub fn at(host: IpAddr) -> Scraper {
+        Scraper { host: host.to_canonical(), has_certificate: false, certificate_name: None }
+    }
+
+    pub fn note_certificate(&mut self, session: &rustls::ServerConnection) {
+        self.has_certificate = session.peer_certificates().is_some();
+        self.certificate_name = certificate_name(session);
+    }
+}
+
+pub(crate) struct PageGuard {
+    listener: ListenerSecurity,
+    /// The handshake admits clients without a certificate, for the health checks.
+    needs_certificate: bool,
+    certificates: Option<Certificates>,
+    rules: SharedRules,
+    /// Its lock allows one hash at a time, so those of closed connections cannot pile up.
+    passwords: Arc<Mutex<()>>,
+}
+
+impl PageGuard {
+    pub fn new(
+        config: &SecurityConfig,
+        certificates: Option<Certificates>,
+        rules: SharedRules,
+    ) -> PageGuard {
+        let listener = config.of(Service::Metrics);
+        let has_client_ca = config.tls.as_ref().is_some_and(|tls| tls.client_ca.is_some());
+        let needs_certificate = listener.has_tls && has_client_ca;
+        PageGuard { listener, needs_certificate, certificates, rules, passwords: Arc::default() }
+    }
+
+    pub(super) fn scheme(&self) -> &'static str {
+        if self.listener.has_tls { "https" } else { "http" }
+    }
+
+    /// Returns `None` if the page is served without TLS.
+    pub(super) fn acceptor(&self) -> Option<TlsAcceptor> {
+        let certificates = self.certificates.as_ref().filter(|_| self.listener.has_tls)?;
+        Some(certificates.for_metrics().into())
+    }
+
+    pub(super) fn expiry(&self) -> Option<i64> {
+        self.certificates.as_ref().map(Certificates::expiry)
+    }
+
+    /// A password overrides the certificate's name, as on the other listeners.
+    pub(super) async fn admit(
+        &self,
+        scraper: &Scraper,
+        login: Option<BasicLogin>,
+    ) -> Result<(), Rejection> {
+        if self.needs_certificate && !scraper.has_certificate {
+            return Err(Rejection::Forbidden);
+        }
+        let (principal, refusal) = match (self.listener.login, login, &scraper.certificate_name) {
+            (LoginMode::Off, ..) => return Ok(()),
+            (_, Some(login), _) => (self.check(login).await?, Rejection::Forbidden),
+            (_, None, Some(name)) => (Principal::user(name), Rejection::Forbidden),
+            (LoginMode::Optional, None, None) => (Principal::anonymous(), Rejection::Unauthorized),
+            (LoginMode::Required, None, None) => return Err(Rejection::Unauthorized),
+        };
+        let rules = self.rules.current();
+        let allows = rules.allows(&principal, scraper.host, Operation::Describe, Resource::Cluster);
+        if allows { Ok(()) } else { Err(refusal) }
+    }
+
+    async fn check(&self, login: BasicLogin) -> Result<Principal, Rejection> {
+        let passwords = Arc::clone(&self.passwords).lock_owned().await;
+        let rules = self.rules.current();
+        let checked = spawn_blocking(move || {
+            affinity::lower_priority();
+            let mut verifiers =
+                ScramHash::ALL.into_iter().filter_map(|hash| rules.verifier(&login.user, hash));
+            let is_right = verifiers.any(|one| one.matches_password(&login.password));
+            drop(passwords);
+            is_right.then(|| Principal::user(&login.user))
+        });
+        checked.await.ok().flatten().ok_or(Rejection::Unauthorized)
+    }
+}
