@@ -2,6 +2,9 @@
 
 use super::acl::{AclBinding, Operation, PatternType, Permission, ResourceType};
 
+/// In Kafka's protocol, the value of a filter's field that matches every binding.
+pub(crate) const ANY_CODE: i8 = 1;
+
 /// How a filter's name is compared with a binding's.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) enum PatternFilter {

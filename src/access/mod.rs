@@ -22,7 +22,7 @@ pub(crate) use acl::{
     AclBinding, CLUSTER_NAME, Operation, PatternType, Permission, Principal, Resource,
     ResourcePattern, ResourceType, WILDCARD,
 };
-pub(crate) use filter::{AclFilter, PatternFilter};
+pub(crate) use filter::{ANY_CODE, AclFilter, PatternFilter};
 pub(crate) use identity::{Identity, Peer};
 pub(crate) use level::AccessLevel;
 pub(crate) use rules::{AccessData, AccessRules, SharedRules, check_user_name};

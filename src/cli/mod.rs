@@ -11,6 +11,7 @@ pub mod help;
 mod interrupt;
 mod output;
 
+mod access;
 mod compact;
 mod completions;
 mod consume;
@@ -59,6 +60,10 @@ enum Command {
     Offsets(offsets::OffsetsArgs),
     /// Show consumer groups: their members, offsets and lag.
     Groups(groups::GroupsArgs),
+    /// Add, remove and list the users that log in with a password.
+    User(access::user::UserArgs),
+    /// Grant, revoke and list access to topics, groups and the server.
+    Acl(access::acl::AclArgs),
     /// Show the state of tiered storage, check a bucket, or restore from it.
     Remote(remote::RemoteArgs),
     /// Print the server's counters, and the latency of each stage of a request.
@@ -90,6 +95,7 @@ const GROUPS: &[help::Group] = &[
     ("Serve", &["serve", "probe"]),
     ("Topics and records", &["topic", "produce", "consume", "offsets", "groups"]),
     ("Monitor a server", &["top", "stats"]),
+    ("Users and access", &["user", "acl"]),
     ("Tiered storage", &["remote"]),
     (
         "Inspect files (no server needed)",
@@ -132,6 +138,8 @@ pub fn main() -> ExitCode {
         Command::Consume(args) => consume::run(&args),
         Command::Offsets(args) => offsets::run(&args),
         Command::Groups(args) => groups::run(&args),
+        Command::User(args) => access::user::run(&args),
+        Command::Acl(args) => access::acl::run(&args),
         Command::Remote(args) => remote::run(&args),
         Command::Stats(args) => stats::run(&args),
         Command::Top(args) => top::run(&args),

@@ -4,6 +4,7 @@
 //! `dirs`, `producer_ids` and `metrics`, and serves admin requests, Kafka's through `kafka`. The
 //! group coordinator (`groups`) and the log cleaner (`cleaner`) have their own threads.
 
+pub(crate) mod access;
 mod cleaner;
 pub mod config;
 pub(crate) mod context;

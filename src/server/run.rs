@@ -213,6 +213,7 @@ fn serve(
     log_partition_count(&config, descriptors, data_dirs.found().count());
     let mut control = Control::new(io, config, data_dirs, topics, mailboxes.clone())?;
     control.set_own_mailbox(sender.clone());
+    control.load_access(rules.clone())?;
     let uploader = start_uploader(&mut control, remote, &sender, &mailboxes)?;
     control.open_all();
     let (mut before_listening, mut calibrating, mut cleaner) = (Some(before_listening), None, None);

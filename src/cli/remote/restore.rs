@@ -10,6 +10,7 @@ use super::with_store;
 use crate::cli::output::render::{bytes, escaped, lines, table};
 use crate::cli::output::{eprint_line, print_line};
 use crate::cli::{Failure, interrupt};
+use crate::server::access::ACCESS_FILE_NAME;
 use crate::server::config::remote::StoreArgs;
 use crate::server::remote::restore::{RestoreOptions, RestoreReport, restore};
 
@@ -49,6 +50,11 @@ pub fn run(args: &RemoteRestoreArgs) -> Result<(), Failure> {
     for damage in &report.damage {
         eprint_line(&format!("ringlog: accepted: {}", escaped(damage)));
     }
+    eprint_line(&format!(
+        "ringlog: a bucket holds no users or ACLs. If the old server had logins, copy its \
+         {ACCESS_FILE_NAME} from a backup into {}, and start this one with the same --login",
+        data_dir.display()
+    ));
     if args.json {
         return print_line(&as_json(&report).to_string());
     }

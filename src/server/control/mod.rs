@@ -14,6 +14,7 @@ mod tests;
 use std::path::Path;
 use std::sync::mpsc::SyncSender;
 
+use super::access::AccessService;
 use super::cleaner::Rounds;
 use super::config::ServerConfig;
 use super::context::{Context, Disk, Requester};
@@ -24,6 +25,7 @@ use super::metrics::StatsCollector;
 use super::producer_ids::ProducerIds;
 use super::remote::RemoteMonitor;
 use super::topics::{FinishedChange, ReplyTo, TopicFile, Topics};
+use crate::access::SharedRules;
 use crate::io::Io;
 use crate::io::probe::ProbeResults;
 use crate::shard::guard::Rights;
@@ -47,6 +49,7 @@ pub struct Control<I: Io> {
     producer_ids: ProducerIds,
     stats: StatsCollector,
     kafka_jobs: TopicJobs,
+    access: AccessService,
     /// Partitions whose log start offset awaits a checkpoint, each with its waiting shard.
     log_start_requests: Vec<(ShardId, Handle)>,
     /// `None` without `--remote`.
@@ -68,7 +71,7 @@ impl<I: Io> Control<I> {
         let mut cx = Context { config, disk: Disk::new(io), dirs, removals, shards };
         let producer_ids = ProducerIds::load(&mut cx.disk.blocking(), cx.dirs.first())?;
         let topics = Topics::recover(&mut cx, file)?;
-        let (kafka_jobs, log_start_requests, remote) = Default::default();
+        let (kafka_jobs, access, log_start_requests, remote) = Default::default();
         let mut control = Control {
             cx,
             lifecycle,
@@ -76,6 +79,7 @@ impl<I: Io> Control<I> {
             producer_ids,
             stats,
             kafka_jobs,
+            access,
             log_start_requests,
             remote,
         };
@@ -110,6 +114,13 @@ impl<I: Io> Control<I> {
     /// Sets the mailbox through which the group coordinator reaches this thread.
     pub(super) fn set_own_mailbox(&mut self, mailbox: SyncSender<FromShard>) {
         self.topics.set_control_mailbox(mailbox);
+    }
+
+    /// Reads the users and ACLs, and sends them to the shards and to `shared`.
+    pub(super) fn load_access(&mut self, shared: SharedRules) -> Result<(), ControlError> {
+        let Context { config, dirs, shards, .. } = &self.cx;
+        self.access = AccessService::start(config.security.login(), dirs, shared, shards)?;
+        Ok(())
     }
 
     pub(super) fn set_remote_monitor(&mut self, monitor: Option<RemoteMonitor>) {
@@ -151,6 +162,9 @@ impl<I: Io> Control<I> {
         match message {
             FromShard::Request { shard, waiter, api, body } => {
                 self.on_request(Requester { shard, waiter }, api, &body, rights);
+            }
+            FromShard::Kafka(call) if call.caller.head.api.is_about_access() => {
+                self.access.handle(&call, &cx.shards);
             }
             FromShard::Kafka(call) => {
                 kafka::handle(

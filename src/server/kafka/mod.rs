@@ -27,7 +27,7 @@ use crate::shard::kafka::{Call, Caller};
 pub(super) use topics::TopicJobs;
 
 /// The error code and message for one item of a request.
-struct ItemError(Code, String);
+pub(super) struct ItemError(pub Code, pub String);
 
 impl From<AdminError> for ItemError {
     fn from(error: AdminError) -> ItemError {
@@ -41,14 +41,14 @@ impl From<Denied> for ItemError {
     }
 }
 
-type ItemResult<T = ()> = Result<T, ItemError>;
+pub(super) type ItemResult<T = ()> = Result<T, ItemError>;
 
-fn invalid(why: &str) -> ItemError {
+pub(super) fn invalid(why: &str) -> ItemError {
     ItemError(Code::INVALID_REQUEST, why.to_owned())
 }
 
 /// Converts a result to the fields `error_code` and `error_message`.
-fn error_fields<T>(result: &ItemResult<T>) -> (Code, Option<String>) {
+pub(super) fn error_fields<T>(result: &ItemResult<T>) -> (Code, Option<String>) {
     result
         .as_ref()
         .err()
@@ -56,7 +56,7 @@ fn error_fields<T>(result: &ItemResult<T>) -> (Code, Option<String>) {
 }
 
 /// Yields each distinct item of a request, with an error if it is listed more than once.
-fn distinct<'r, T, K: Hash + Eq>(
+pub(super) fn distinct<'r, T, K: Hash + Eq>(
     items: &'r [T],
     key: fn(&'r T) -> K,
 ) -> impl Iterator<Item = (&'r T, ItemResult)> {

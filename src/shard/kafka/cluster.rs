@@ -113,11 +113,6 @@ impl Cluster {
                 let error_code = Code::ILLEGAL_SASL_STATE;
                 SaslAuthenticateResponse { error_code, ..Default::default() }.into()
             }
-            Request::DescribeAcls(_) => Response::DescribeAcls(DescribeAclsResponse {
-                error_code: Code::SECURITY_DISABLED,
-                error_message: Some("ringlog has no access control".into()),
-                ..Default::default()
-            }),
             _ => return None,
         })
     }

@@ -67,7 +67,9 @@ impl Forwarder {
         let items_max = refs.connections.limits().kafka_items_max;
         let invalid = |why| RequestError::new(ErrorCode::InvalidRequest, why).into();
         let response = match ParsedRequest::read_bounded(&frame[BODY_AT..], items_max) {
-            Ok(received) if received.head.api.is_about_groups() => {
+            Ok(received)
+                if received.head.api.is_about_groups() || received.head.api.is_about_access() =>
+            {
                 let Some(refusal) = guard::kafka::refusal(&refs.rights(conn), &received.request)
                 else {
                     return self.forward(refs, conn, Some(header), received, frame);

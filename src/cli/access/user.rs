@@ -1,0 +1,200 @@
+//! `ringlog user`: adds, changes, removes and lists the users that log in with a password.
+
+use std::io::Read;
+
+use clap::{Args, Subcommand};
+use ringlog_kafka::messages::*;
+use ringlog_kafka::{Code, SecretBytes};
+use serde_json::json;
+
+use super::{AccessAdmin, AccessTarget, acl, check};
+use crate::access::{SCRAM_ITERATIONS, ScramHash, check_user_name, random_bytes};
+use crate::cli::Failure;
+use crate::cli::output::render::{escaped, left_table, lines};
+use crate::cli::output::{eprint_line, print_line};
+
+const PASSWORD_BYTES_MAX: usize = 1024;
+const SALT_BYTES: usize = 24;
+
+#[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  ringlog user add admin --admin --data-dir d > admin.password
+  ringlog user add alice --user admin --password-file admin.password
+  ringlog user password alice --password-stdin < new.password
+
+A new password is generated and printed once, unless --password-stdin gives one.
+The server gets only a salted hash of it. A new user has no rights: see
+`ringlog acl`. With --data-dir the commands work on a stopped server, which
+creates the first administrator, or ends a lockout.")]
+pub struct UserArgs {
+    #[command(subcommand)]
+    action: UserAction,
+}
+
+#[derive(Subcommand, Debug)]
+enum UserAction {
+    /// Add a user, and print its password.
+    Add {
+        #[command(flatten)]
+        new: NewPassword,
+        /// Grant every right, including that to manage users and ACLs.
+        #[arg(long)]
+        admin: bool,
+    },
+    /// Replace a user's password. Its open connections stay.
+    Password(NewPassword),
+    /// Remove a user and the ACLs that allow it something, and close its connections.
+    Remove {
+        /// The user's name.
+        name: String,
+        #[command(flatten)]
+        target: AccessTarget,
+    },
+    /// List the users.
+    List {
+        /// Print one line of JSON for each user.
+        #[arg(long)]
+        json: bool,
+        #[command(flatten)]
+        target: AccessTarget,
+    },
+}
+
+#[derive(Args, Debug)]
+struct NewPassword {
+    /// The user's name.
+    #[arg(value_parser = |name: &str| check_user_name(name).map(|()| name.to_owned()))]
+    name: String,
+    /// Read the password from standard input, in place of generating one.
+    #[arg(long)]
+    password_stdin: bool,
+    #[command(flatten)]
+    target: AccessTarget,
+}
+
+pub fn run(args: &UserArgs) -> Result<(), Failure> {
+    match &args.action {
+        UserAction::Add { new, admin } => add(new, *admin),
+        UserAction::Password(new) => {
+            let admin = &mut new.target.open()?;
+            credentials(admin, &new.name)?.ok_or_else(|| unknown(&new.name))?;
+            set_password(admin, new)?;
+            eprint_line(&format!("changed the password of {:?}", new.name));
+            Ok(())
+        }
+        UserAction::Remove { name, target } => remove(&mut target.open()?, name),
+        UserAction::List { json, target } => list(&mut target.open()?, *json),
+    }
+}
+
+fn add(new: &NewPassword, is_admin: bool) -> Result<(), Failure> {
+    let (admin, name) = (&mut new.target.create()?, &new.name);
+    if credentials(admin, name)?.is_some() {
+        return Err(Failure(format!(
+            "the user {name:?} exists. `ringlog user password` replaces its password"
+        )));
+    }
+    set_password(admin, new)?;
+    if is_admin {
+        acl::grant_everything(admin, name)?;
+    }
+    let rights = if is_admin { " with all rights" } else { "; `ringlog acl grant` gives rights" };
+    eprint_line(&format!("added the user {name:?}{rights}"));
+    Ok(())
+}
+
+fn set_password(admin: &mut AccessAdmin, new: &NewPassword) -> Result<(), Failure> {
+    let password = if new.password_stdin {
+        read_password()?
+    } else {
+        format!("{:032x}", u128::from_be_bytes(random_bytes()))
+    };
+    let upsertions = ScramHash::ALL.map(|hash| {
+        let salt = random_bytes::<SALT_BYTES>();
+        let salted = hash.salt_password(password.as_bytes(), &salt, SCRAM_ITERATIONS);
+        ScramCredentialUpsertion {
+            name: new.name.clone(),
+            mechanism: hash as i8,
+            iterations: SCRAM_ITERATIONS as i32,
+            salt: salt.into(),
+            salted_password: SecretBytes(salted),
+        }
+    });
+    let upsertions = upsertions.into();
+    alter(admin, AlterUserScramCredentialsRequest { upsertions, deletions: Vec::new() })?;
+    if new.password_stdin { Ok(()) } else { print_line(&password) }
+}
+
+fn read_password() -> Result<String, Failure> {
+    let mut text = String::new();
+    let read = std::io::stdin().take(PASSWORD_BYTES_MAX as u64 + 3).read_to_string(&mut text);
+    read.map_err(|error| Failure(format!("the password on standard input: {error}")))?;
+    let line = text.strip_suffix('\n').unwrap_or(&text);
+    let password = line.strip_suffix('\r').unwrap_or(line);
+    if !(1..=PASSWORD_BYTES_MAX).contains(&password.len()) || password.contains(['\0', '\r', '\n'])
+    {
+        return Err(Failure(format!(
+            "the password on standard input must be one line of 1 to {PASSWORD_BYTES_MAX} bytes"
+        )));
+    }
+    Ok(password.to_owned())
+}
+
+/// The ACLs go too, so that a later user of this name does not inherit them.
+fn remove(admin: &mut AccessAdmin, name: &str) -> Result<(), Failure> {
+    let stored = credentials(admin, name)?.ok_or_else(|| unknown(name))?;
+    let deletion = |mechanism| ScramCredentialDeletion { name: name.to_owned(), mechanism };
+    let deletions = stored.iter().map(|info| deletion(info.mechanism)).collect();
+    alter(admin, AlterUserScramCredentialsRequest { deletions, upsertions: Vec::new() })?;
+    let revoked = acl::revoke_everything(admin, name).map_err(|Failure(why)| {
+        Failure(format!("the user {name:?} is removed, but its ACLs are not: {why}"))
+    })?;
+    print_line(&format!("removed the user {name:?}; ACLs removed: {revoked}"))
+}
+
+fn list(admin: &mut AccessAdmin, as_json: bool) -> Result<(), Failure> {
+    let response = admin.ask(DescribeUserScramCredentialsRequest::default())?;
+    check(response.error_code, response.error_message.as_deref())?;
+    let mut rows = left_table(&["user", "mechanisms"]);
+    for result in &response.results {
+        let hashes = result.credential_infos.iter().map(|one| ScramHash::from_wire(one.mechanism));
+        let mechanisms: Vec<_> = hashes.flatten().map(ScramHash::mechanism).collect();
+        if as_json {
+            print_line(&json!({"user": result.user, "mechanisms": mechanisms}).to_string())?;
+        }
+        rows.add_row([escaped(&result.user), mechanisms.join(", ")]);
+    }
+    match response.results[..] {
+        _ if as_json => {}
+        [] => eprint_line("no users; `ringlog user add NAME` adds one"),
+        _ => print_line(&lines(&rows))?,
+    }
+    Ok(())
+}
+
+/// Returns `None` if there is no such user.
+fn credentials(
+    admin: &mut AccessAdmin,
+    name: &str,
+) -> Result<Option<Vec<CredentialInfo>>, Failure> {
+    let users = Some(vec![UserName { name: name.to_owned() }]);
+    let mut response = admin.ask(DescribeUserScramCredentialsRequest { users })?;
+    check(response.error_code, response.error_message.as_deref())?;
+    let found = response.results.pop().filter(|one| one.error_code != Code::RESOURCE_NOT_FOUND);
+    let Some(found) = found else { return Ok(None) };
+    check(found.error_code, found.error_message.as_deref())?;
+    Ok(Some(found.credential_infos))
+}
+
+fn alter(
+    admin: &mut AccessAdmin,
+    request: AlterUserScramCredentialsRequest,
+) -> Result<(), Failure> {
+    let results = admin.ask(request)?.results;
+    results.iter().try_for_each(|one| check(one.error_code, one.error_message.as_deref()))
+}
+
+fn unknown(name: &str) -> Failure {
+    Failure(format!("there is no user {name:?}. `ringlog user list` shows all users"))
+}

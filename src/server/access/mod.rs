@@ -1,0 +1,169 @@
+//! Keeps the users and ACLs, and serves the requests that manage them.
+//!
+//! `file` is `ringlog-access.toml`. `acls` and `users` apply Kafka's requests to a copy of its
+//! contents. A change is durable before any thread sees it, and all shards have it in their
+//! mailboxes before its response. The shards have already checked the caller's rights.
+
+mod acls;
+mod file;
+mod users;
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use ringlog_kafka::messages::*;
+use ringlog_kafka::{Code, Request, Response};
+
+use super::dirs::DataDirs;
+use super::error::{ControlError, path_error};
+use super::kafka::ItemError;
+use crate::access::{AccessData, AccessRules, SharedRules};
+use crate::shard::kafka::Call;
+use crate::shard::mailbox::{ShardBox, ToShard};
+use crate::shard::security::LoginMode;
+
+pub(crate) use file::ACCESS_FILE_NAME;
+
+/// The users and ACLs of a data directory, whose lock the owner holds. The command line uses it on
+/// a stopped server.
+pub(crate) struct AccessStore {
+    dir: PathBuf,
+    rules: Arc<AccessRules>,
+}
+
+impl AccessStore {
+    /// A directory without the file has no users, and allows nothing.
+    pub(crate) fn open(dir: &Path) -> Result<AccessStore, ControlError> {
+        let data = file::load(dir)?.unwrap_or_else(AccessData::new);
+        Ok(AccessStore { dir: dir.to_path_buf(), rules: Arc::new(AccessRules::new(data, 1)) })
+    }
+
+    /// Serves a request for which `is_about_access` holds.
+    pub(crate) fn serve(&mut self, request: &Request) -> Response {
+        let data = self.rules.data();
+        let served = match request {
+            Request::DescribeAcls(request) => Ok(acls::describe(&data.acls, request).into()),
+            Request::DescribeUserScramCredentials(request) => {
+                Ok(users::describe(data, request).into())
+            }
+            Request::CreateAcls(request) => self.change(|it| acls::create(&mut it.acls, request)),
+            Request::DeleteAcls(request) => self.change(|it| acls::delete(&mut it.acls, request)),
+            Request::AlterUserScramCredentials(request) => {
+                self.change(|it| users::alter(it, request))
+            }
+            _ => unreachable!("the request is not about access"),
+        };
+        served.unwrap_or_else(|error| {
+            tracing::error!("the users and ACLs are unchanged: {error}");
+            failure(request, Code::KAFKA_STORAGE_ERROR, &error.to_string())
+        })
+    }
+
+    /// Writes the file even if nothing differs, because a failed write may have replaced it.
+    fn change<R: Into<Response>>(
+        &mut self,
+        edit: impl FnOnce(&mut AccessData) -> R,
+    ) -> Result<Response, ControlError> {
+        let mut data = self.rules.data().clone();
+        let response = edit(&mut data);
+        file::save(&self.dir, &data)?;
+        if data != *self.rules.data() {
+            self.rules = Arc::new(AccessRules::new(data, self.rules.generation() + 1));
+        }
+        Ok(response.into())
+    }
+}
+
+/// The control thread's part. The default is that of `--login off`.
+#[derive(Default)]
+pub(super) struct AccessService {
+    store: Option<AccessStore>,
+    shared: SharedRules,
+}
+
+impl AccessService {
+    /// Reads the file, and sends its rules to all threads.
+    pub(super) fn start(
+        login: LoginMode,
+        dirs: &DataDirs,
+        shared: SharedRules,
+        shards: &[ShardBox],
+    ) -> Result<AccessService, ControlError> {
+        let paths = dirs.dirs().iter().map(|dir| dir.path.join(ACCESS_FILE_NAME));
+        let mut found = paths.enumerate().filter(|(_, path)| path.exists());
+        if login == LoginMode::Off {
+            if let Some((_, path)) = found.next() {
+                tracing::warn!(
+                    "the users and ACLs in {} are ignored, and every client has all rights: add \
+                     --login required",
+                    path.display()
+                );
+            }
+            return Ok(AccessService::default());
+        }
+        let first = dirs.first().display();
+        if let Some((_, path)) = found.find(|(at, _)| *at > 0) {
+            let why = format!("users and ACLs belong in the first --data-dir: move it to {first}");
+            return Err(path_error(&path, why));
+        }
+        let store = AccessStore::open(dirs.first())?;
+        if store.rules.data().acls.is_empty() {
+            tracing::warn!(
+                "there are no ACLs, so a login gives no rights. For a first administrator, stop \
+                 the server and run `ringlog user add NAME --admin --data-dir {first}`"
+            );
+        }
+        publish(&store.rules, &shared, shards);
+        Ok(AccessService { store: Some(store), shared })
+    }
+
+    pub(super) fn handle(&mut self, call: &Call, shards: &[ShardBox]) {
+        let Some(store) = &mut self.store else {
+            let why = "the server runs with --login off, so it has no users or ACLs";
+            let response = failure(&call.request, Code::SECURITY_DISABLED, why);
+            return call.caller.respond(shards, &response);
+        };
+        let generation = store.rules.generation();
+        let response = store.serve(&call.request);
+        if store.rules.generation() != generation {
+            let (api, data) = (call.caller.head.api, store.rules.data());
+            let (peer, users, acls) = (&call.peer, data.users.len(), data.acls.len());
+            tracing::info!("{api:?} from {peer}: there are now {users} users and {acls} ACLs");
+            publish(&store.rules, &self.shared, shards);
+        }
+        call.caller.respond(shards, &response);
+    }
+}
+
+fn publish(rules: &Arc<AccessRules>, shared: &SharedRules, shards: &[ShardBox]) {
+    shared.publish(Arc::clone(rules));
+    shards.iter().for_each(|shard| shard.send(ToShard::Access(Arc::clone(rules))));
+}
+
+/// The response that fails every item of a request.
+fn failure(request: &Request, error_code: Code, why: &str) -> Response {
+    let error_message = Some(why.to_owned());
+    match request {
+        Request::DescribeAcls(_) => {
+            DescribeAclsResponse { error_code, error_message, ..Default::default() }.into()
+        }
+        Request::CreateAcls(request) => {
+            let result = AclCreationResult { error_code, error_message };
+            let results = vec![result; request.creations.len()];
+            CreateAclsResponse { results, ..Default::default() }.into()
+        }
+        Request::DeleteAcls(request) => {
+            let result = DeleteAclsFilterResult { error_code, error_message, ..Default::default() };
+            let filter_results = vec![result; request.filters.len()];
+            DeleteAclsResponse { filter_results, ..Default::default() }.into()
+        }
+        Request::DescribeUserScramCredentials(_) => {
+            DescribeUserScramCredentialsResponse { error_code, error_message, ..Default::default() }
+                .into()
+        }
+        Request::AlterUserScramCredentials(request) => {
+            users::alter_each(request, |_, _| Err(ItemError(error_code, why.to_owned()))).into()
+        }
+        _ => unreachable!("the request is not about access"),
+    }
+}
