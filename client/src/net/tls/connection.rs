@@ -161,3 +161,113 @@ impl<S: Stream> Write for SocketWriter<'_, '_, S> {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+    use std::task::Waker;
+
+    use rustls::pki_types::PrivatePkcs8KeyDer;
+    use rustls::version::{TLS12, TLS13};
+    use rustls::{ServerConfig, ServerConnection, SupportedProtocolVersion};
+
+    use super::super::Tls;
+    use super::*;
+
+    /// An echo server behind a socket that moves 100 bytes per call, and blocks every other call.
+    struct NarrowSocket {
+        server: ServerConnection,
+        received: Vec<u8>,
+        is_blocked: bool,
+    }
+
+    impl Stream for NarrowSocket {
+        fn poll_read(&mut self, _: &mut Context<'_>, into: &mut [u8]) -> Poll<io::Result<usize>> {
+            match self.server.write_tls(&mut &mut into[..100])? {
+                0 => Poll::Pending,
+                len => Poll::Ready(Ok(len)),
+            }
+        }
+
+        fn poll_write(
+            &mut self,
+            _: &mut Context<'_>,
+            bytes: &[IoSlice<'_>],
+        ) -> Poll<io::Result<usize>> {
+            self.is_blocked = !self.is_blocked;
+            if self.is_blocked {
+                return Poll::Pending;
+            }
+            let len = self.server.read_tls(&mut bytes[0].take(100))?;
+            self.server.process_new_packets().map_err(io::Error::other)?;
+            let before = self.received.len();
+            let _ = self.server.reader().read_to_end(&mut self.received);
+            self.server.writer().write_all(&self.received[before..])?;
+            Poll::Ready(Ok(len))
+        }
+    }
+
+    /// The server has a certificate for `localhost`, and the client expects one for `host`.
+    fn connect(
+        host: &str,
+        version: &'static SupportedProtocolVersion,
+    ) -> (TlsConnection, NarrowSocket) {
+        let issued = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
+        let key = PrivatePkcs8KeyDer::from(issued.signing_key.serialize_der());
+        let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
+        let config = ServerConfig::builder_with_provider(provider)
+            .with_protocol_versions(&[version])
+            .unwrap()
+            .with_no_client_auth()
+            .with_single_cert(vec![issued.cert.der().clone()], key.into());
+        let mut server = ServerConnection::new(Arc::new(config.unwrap())).unwrap();
+        server.set_buffer_limit(None);
+        let client = Tls::with_ca(issued.cert.pem().as_bytes()).unwrap().connection(host).unwrap();
+        (client, NarrowSocket { server, received: Vec::new(), is_blocked: false })
+    }
+
+    /// Polls as a caller does after each wake-up, but a bounded number of times.
+    fn finish<T>(mut poll: impl FnMut(&mut Context<'_>) -> Poll<T>) -> T {
+        let mut cx = Context::from_waker(Waker::noop());
+        let mut polls = (0..10_000).map(|_| poll(&mut cx));
+        let Some(Poll::Ready(done)) = polls.find(Poll::is_ready) else { panic!("it hangs") };
+        done
+    }
+
+    fn write_all(client: &mut TlsConnection, socket: &mut NarrowSocket, mut bytes: &[u8]) {
+        while !bytes.is_empty() {
+            let len = finish(|cx| client.poll_write(socket, cx, &[IoSlice::new(bytes)])).unwrap();
+            bytes = &bytes[len..];
+        }
+    }
+
+    #[test]
+    fn no_byte_stays_in_a_buffer_when_the_socket_is_narrow() {
+        for version in [&TLS12, &TLS13] {
+            let (mut client, mut socket) = connect("localhost", version);
+            write_all(&mut client, &mut socket, b"!");
+            assert_eq!(finish(|cx| client.poll_read(&mut socket, cx, &mut [0; 9])).unwrap(), 1);
+
+            let sent: Vec<u8> = (0..WRITE_BYTES + 40_000).map(|at| (at % 251) as u8).collect();
+            write_all(&mut client, &mut socket, &sent);
+            assert!(socket.received[1..] == sent, "the server has all that counts as written");
+
+            let (mut echoed, mut into) = (Vec::new(), [0; 1000]);
+            while echoed.len() < sent.len() {
+                let len = finish(|cx| client.poll_read(&mut socket, cx, &mut into)).unwrap();
+                echoed.extend_from_slice(&into[..len]);
+            }
+            assert!(echoed == sent);
+        }
+    }
+
+    #[test]
+    fn an_unverified_server_never_gets_the_password() {
+        let (mut client, mut socket) = connect("log.example", &TLS13);
+        write_all(&mut client, &mut socket, b"alice:sesame");
+        let error = finish(|cx| client.poll_read(&mut socket, cx, &mut [0; 9])).unwrap_err();
+        assert!(AuthenticationFailure::is_cause_of(&error), "{error}");
+        let _ = finish(|cx| client.poll_flush(&mut socket, cx));
+        assert_eq!(socket.received, b"");
+    }
+}
