@@ -14,6 +14,8 @@ pub mod server;
 #[doc(hidden)]
 pub use ringlog_client::raw as client;
 #[doc(hidden)]
+pub use access::sasl::ExampleSaslServer;
+#[doc(hidden)]
 pub mod cli;
 #[doc(hidden)]
 pub mod compaction;

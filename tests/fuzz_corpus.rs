@@ -21,7 +21,7 @@ use ringlog::format::checksum::crc32c;
 
 type Target = (&'static str, fn(&[u8]));
 
-const TARGETS: [Target; 7] = [
+const TARGETS: [Target; 8] = [
     ("frame", fuzz::frame::run),
     ("kafka", fuzz::kafka::run),
     ("batch", fuzz::batch::run),
@@ -29,6 +29,7 @@ const TARGETS: [Target; 7] = [
     ("index", fuzz::index::run),
     ("checkpoint", fuzz::checkpoint::run),
     ("recovery", fuzz::recovery::run),
+    ("sasl", fuzz::sasl::run),
 ];
 
 /// The largest seed, in bytes. Seeds are small because libFuzzer makes no input longer than the
@@ -104,6 +105,11 @@ fn hostile_checkpoints_break_nothing() {
 #[test]
 fn hostile_directories_break_nothing() {
     replay("recovery");
+}
+
+#[test]
+fn hostile_sasl_tokens_log_nobody_in() {
+    replay("sasl");
 }
 
 #[test]

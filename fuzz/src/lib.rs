@@ -11,6 +11,7 @@ pub mod index;
 pub mod kafka;
 pub mod record;
 pub mod recovery;
+pub mod sasl;
 
 #[path = "../../tests/support/kafka.rs"]
 #[allow(dead_code, reason = "the fuzz tests use their part of it")]

@@ -8,7 +8,10 @@
 //! | `verifier.rs` | what is stored in place of a password                               |
 //! | `rules.rs`    | an immutable snapshot of all users and ACLs, and how threads get it |
 //! | `identity.rs` | who is at the other end of a connection                             |
+//! | `sasl/`       | PLAIN and SCRAM, and the check of plain passwords                   |
 //! | `index.rs`    | finds the bindings that apply to a request                          |
+
+pub(crate) mod sasl;
 
 mod acl;
 mod filter;
@@ -23,7 +26,7 @@ pub(crate) use acl::{
     ResourcePattern, ResourceType, WILDCARD,
 };
 pub(crate) use filter::{ANY_CODE, AclFilter, PatternFilter};
-pub(crate) use identity::{Identity, Peer};
+pub(crate) use identity::Identity;
 pub(crate) use level::AccessLevel;
 pub(crate) use rules::{AccessData, AccessRules, SharedRules, check_user_name};
 pub(crate) use verifier::{SCRAM_ITERATIONS, ScramHash, ScramVerifier, random_bytes};

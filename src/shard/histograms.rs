@@ -277,6 +277,12 @@ counters! {
     tls_handshakes_failed: Total,
     /// Stalled or silent connections closed to free memory or connection slots.
     stalled_closed: Total,
+    /// Logins with a password that succeeded.
+    logins: Total,
+    /// Logins that were refused.
+    logins_failed: Total,
+    /// Connections closed before their login, after ten seconds or because too many were waiting.
+    logins_dropped: Total,
     /// Connections open now.
     connections_open: Now,
     /// Malformed or foreign frames; each closed its connection.

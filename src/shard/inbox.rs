@@ -1,8 +1,6 @@
 //! Handles the messages in a shard's mailbox: partitions to open, close or alter, responses to
 //! forwarded requests, internal requests, and requests for metrics.
 
-use std::sync::Arc;
-
 use super::error::RequestError;
 use super::ids::RequestId;
 use super::internal::{InternalCall, InternalError, InternalReply, InternalRequest};
@@ -96,8 +94,8 @@ impl<I: Io> Shard<I> {
                 self.catalogue = catalogue;
             }
             ToShard::Access(rules) => {
-                guard.set_rules(Arc::clone(&rules));
-                self.rules = rules;
+                connections.set_users(cx, &rules);
+                guard.set_rules(rules);
             }
             ToShard::Groups(mailbox) => parts.forwarder.groups_started(mailbox),
             ToShard::Reply { to, error, body } => self.forwarded_reply(to, error, body),

@@ -66,6 +66,7 @@ impl<I: Io> Shard<I> {
         self.partitions
             .next_deadline()
             .min(self.fetches.next_deadline())
+            .min(self.connections.next_login_deadline())
             .min(stop)
             .min(self.trim_at)
     }
@@ -114,6 +115,7 @@ impl<I: Io> Shard<I> {
         refs.connections.receive_handshakes(&mut refs.cx);
         parts.fetches.receive_downloads(refs);
         parts.fetches.wake_due(refs);
+        refs.connections.advance_logins(&mut refs.cx);
         self.partitions.schedule_due(self.events.now());
     }
 

@@ -59,7 +59,6 @@ mod stop;
 use std::sync::Arc;
 use std::sync::mpsc::Receiver;
 
-use crate::access::AccessRules;
 use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
 use crate::io::op::OpenHow;
@@ -121,7 +120,6 @@ pub struct Shard<I: Io> {
     /// The time at which unused buffer memory is next returned to the system.
     trim_at: Micros,
     catalogue: Arc<Catalogue>,
-    rules: Arc<AccessRules>,
     inbox: Receiver<ToShard>,
     control: ControlBox,
     lifecycle: Lifecycle,
@@ -187,7 +185,6 @@ impl<I: Io> Shard<I> {
             config,
             pool,
             trim_at: Micros::NEVER,
-            rules: Arc::default(),
             catalogue: Arc::default(),
             inbox,
             control,

@@ -138,7 +138,12 @@ impl<I: Io> Shard<I> {
         let (now, waiter) = (self.events.now(), self.connections.next_waiter(id));
         match api {
             Api::Hello => {
-                let _: HelloRequest = parse(api, body)?;
+                // The login has removed the token of a connection's first request.
+                let HelloRequest { token, .. } = parse(api, body)?;
+                if token.is_some() && !rights.is_unrestricted() {
+                    let why = "a login must be the first request of its connection";
+                    return Err(RequestError::new(ErrorCode::IllegalSaslState, why));
+                }
                 self.respond(id, header, self.hello());
             }
             Api::Metadata => self.respond(id, header, self.metadata(&parse(api, body)?, &rights)),

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use super::Connections;
 use super::connection::Connection;
 use super::handshake::Handshakes;
+use super::login::PendingLogins;
 use super::protocol::Protocol;
 use super::transport::Transport;
 use crate::io::op::Waker;
@@ -32,6 +33,7 @@ impl Connections {
 
     pub fn secure(&mut self, security: &ShardSecurity, waker: &Waker) {
         self.handshakes = Handshakes::new(security, waker);
+        self.logins = Some(Box::new(PendingLogins::new(security, waker)));
     }
 
     /// Starts accepting, once the partitions are open.
@@ -109,6 +111,7 @@ impl Connections {
         };
         let id = ConnId::new(slot, self.generations[slot]);
         self.slots[slot] = Some(Connection::new(id, peer, transport, protocol));
+        self.begin_login(cx, id, kind);
         self.to_read.push_back(id);
     }
 

@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 
 use super::decoded::DecodedBytes;
 use super::framing::NextFrame;
+use super::login::LoginState;
 use super::protocol::Protocol;
 use super::queue::{PendingRequest, RequestQueue, RequestState};
 use super::transport::Transport;
@@ -35,8 +36,7 @@ pub(super) struct Connection {
     peer: String,
     transport: Transport,
     protocol: Protocol,
-    /// `None` until the login has succeeded.
-    identity: Option<Identity>,
+    login: LoginState,
     requests: RequestQueue,
     timed: VecDeque<TimedResponse>,
     read_ahead: ReadAheadState,
@@ -56,7 +56,7 @@ impl Connection {
             peer,
             transport,
             protocol,
-            identity: Some(Identity::UNRESTRICTED),
+            login: LoginState::Admitted(Identity::UNRESTRICTED),
             requests: RequestQueue::default(),
             timed: VecDeque::new(),
             read_ahead: ReadAheadState::default(),
@@ -75,9 +75,26 @@ impl Connection {
         &self.peer
     }
 
+    /// `None` until the connection has passed the login.
     #[inline]
     pub fn identity(&self) -> Option<&Identity> {
-        self.identity.as_ref()
+        match &self.login {
+            LoginState::Pending(_) => None,
+            LoginState::Admitted(identity) | LoginState::LoggedIn(identity) => Some(identity),
+        }
+    }
+
+    pub fn login(&self) -> &LoginState {
+        &self.login
+    }
+
+    pub fn set_login(&mut self, login: LoginState) {
+        self.login = login;
+    }
+
+    /// The bytes that no frame has taken yet.
+    pub fn received_bytes(&mut self) -> &[u8] {
+        self.transport.input_mut().window_mut().map_or(&[], |window| window.bytes())
     }
 
     pub fn transport(&self) -> &Transport {

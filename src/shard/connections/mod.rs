@@ -6,7 +6,8 @@
 //! ```
 //!
 //! This part knows no partition and no request body. It says which connections have work, and is
-//! given their responses.
+//! given their responses. The exception is `login/`, which answers a connection's requests until it
+//! has an identity.
 
 pub(super) mod decoded;
 pub(super) mod framing;
@@ -17,6 +18,7 @@ pub(super) mod transport;
 mod accept;
 mod connection;
 mod handshake;
+mod login;
 mod protocol;
 mod receive;
 mod send;
@@ -45,6 +47,7 @@ use crate::types::Micros;
 use connection::Connection;
 use decoded::{Cost, DecodedBytes};
 use handshake::Handshakes;
+use login::PendingLogins;
 use protocol::Protocol;
 use queue::{PendingRequest, RequestState};
 use stalled::Shortage;
@@ -64,6 +67,8 @@ pub(super) struct Connections {
     kafka: Option<(FileId, Arc<Cluster>)>,
     /// `None` without TLS.
     handshakes: Option<Handshakes>,
+    /// `None` on a server without TLS and logins.
+    logins: Option<Box<PendingLogins>>,
     /// False until the partitions are open, and again during a shutdown.
     is_serving: bool,
     /// Connections with unread bytes, a blocked frame, or a receive to submit.
@@ -99,6 +104,7 @@ impl Connections {
             listener,
             kafka: None,
             handshakes: None,
+            logins: None,
             is_serving: false,
             to_read: VecDeque::new(),
             blocked: Vec::new(),
@@ -229,6 +235,7 @@ impl Connections {
 
     /// Closes a connection. Its slot is freed once its operations in flight have completed.
     pub fn close<I: Io>(&mut self, cx: &mut Context<'_, I>, id: ConnId) {
+        self.forget_login(id);
         let Some(connection) = find(&mut self.slots, id) else { return };
         let (socket, is_first) = (connection.transport().socket(), connection.begin_close());
         self.abandoned.extend(connection.requests().states().filter_map(|state| match state {

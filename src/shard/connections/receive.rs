@@ -69,6 +69,9 @@ impl Connections {
         if connection.is_paused() {
             return None;
         }
+        if connection.identity().is_none() {
+            return self.next_login_request(cx, id);
+        }
         match connection.next_frame(&self.limits) {
             Ok(NextFrame::Incomplete(missing)) => {
                 if self.receive(cx, id, missing) {
@@ -85,7 +88,8 @@ impl Connections {
     }
 
     /// Cuts a complete frame off the receive buffer, unless it has to wait for memory.
-    fn admit_frame<I: Io>(
+    #[inline]
+    pub(super) fn admit_frame<I: Io>(
         &mut self,
         cx: &mut Context<'_, I>,
         id: ConnId,
@@ -121,7 +125,7 @@ impl Connections {
     }
 
     /// Asks for more bytes. Returns true if some are there at once, because they were decrypted.
-    fn receive<I: Io>(&mut self, cx: &mut Context<'_, I>, id: ConnId, missing: usize) -> bool {
+    pub(super) fn receive<I: Io>(&mut self, cx: &mut Context<'_, I>, id: ConnId, missing: usize) -> bool {
         let may_exceed = match self.past_bound {
             Some(holder) => holder == id,
             None => cx.pool.in_use() <= overdraft_max(cx),

@@ -106,7 +106,12 @@ impl Cluster {
             }
             // Without this response, the Java client retries until it times out.
             Request::SaslHandshake(_) => {
-                let error_code = Code::UNSUPPORTED_SASL_MECHANISM;
+                // With logins, this is a handshake that comes too late.
+                let error_code = if rights.is_unrestricted() {
+                    Code::UNSUPPORTED_SASL_MECHANISM
+                } else {
+                    Code::ILLEGAL_SASL_STATE
+                };
                 SaslHandshakeResponse { error_code, mechanisms: Vec::new() }.into()
             }
             Request::SaslAuthenticate(_) => {
