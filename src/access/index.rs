@@ -62,19 +62,24 @@ impl AclIndex {
         entries.push(Entry { host, permission: *permission, operations: operations_of(binding) });
     }
 
-    pub(super) fn rights(&self, who: &Principal, host: IpAddr, kind: ResourceType) -> Rights<'_> {
+    pub(super) fn of_client(
+        &self,
+        who: &Principal,
+        host: IpAddr,
+        kind: ResourceType,
+    ) -> ClientBindings<'_> {
         let of = |principal| self.0.get(&kind)?.get(principal);
-        Rights { patterns: [of(who.as_str()), of(EVERYBODY)], host: host.to_canonical() }
+        ClientBindings { patterns: [of(who.as_str()), of(EVERYBODY)], host: host.to_canonical() }
     }
 }
 
 /// The bindings of one client for one type of resource: its principal's, and everybody's.
-pub(super) struct Rights<'a> {
+pub(super) struct ClientBindings<'a> {
     patterns: [Option<&'a Patterns>; 2],
     host: IpAddr,
 }
 
-impl Rights<'_> {
+impl ClientBindings<'_> {
     /// The bits of the operations that some binding allows and none denies.
     pub(super) fn on(&self, name: &str, pattern: PatternType) -> i32 {
         let (mut allowed, mut denied) = (0, 0);

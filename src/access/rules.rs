@@ -99,7 +99,7 @@ impl AccessRules {
         host: IpAddr,
         operation: Operation,
     ) -> bool {
-        self.index.rights(who, host, ResourceType::Topic).on_any(operation)
+        self.index.of_client(who, host, ResourceType::Topic).on_any(operation)
     }
 
     /// The value of Kafka's `authorized_operations` fields.
@@ -113,7 +113,7 @@ impl AccessRules {
     }
 
     fn granted(&self, who: &Principal, host: IpAddr, resource: Resource<'_>) -> i32 {
-        self.index.rights(who, host, resource.kind()).on(resource.name(), PatternType::Literal)
+        self.index.of_client(who, host, resource.kind()).on(resource.name(), PatternType::Literal)
     }
 }
 

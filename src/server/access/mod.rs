@@ -11,14 +11,13 @@ mod users;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use ringlog_kafka::messages::*;
 use ringlog_kafka::{Code, Request, Response};
 
 use super::dirs::DataDirs;
 use super::error::{ControlError, path_error};
-use super::kafka::ItemError;
 use crate::access::{AccessData, AccessRules, SharedRules};
 use crate::shard::kafka::Call;
+use crate::shard::kafka::access::access_failure;
 use crate::shard::mailbox::{ShardBox, ToShard};
 use crate::shard::security::LoginMode;
 
@@ -55,7 +54,7 @@ impl AccessStore {
         };
         served.unwrap_or_else(|error| {
             tracing::error!("the users and ACLs are unchanged: {error}");
-            failure(request, Code::KAFKA_STORAGE_ERROR, &error.to_string())
+            access_failure(request, Code::KAFKA_STORAGE_ERROR, error.to_string())
         })
     }
 
@@ -120,7 +119,7 @@ impl AccessService {
     pub(super) fn handle(&mut self, call: &Call, shards: &[ShardBox]) {
         let Some(store) = &mut self.store else {
             let why = "the server runs with --login off, so it has no users or ACLs";
-            let response = failure(&call.request, Code::SECURITY_DISABLED, why);
+            let response = access_failure(&call.request, Code::SECURITY_DISABLED, why.into());
             return call.caller.respond(shards, &response);
         };
         let generation = store.rules.generation();
@@ -138,32 +137,4 @@ impl AccessService {
 fn publish(rules: &Arc<AccessRules>, shared: &SharedRules, shards: &[ShardBox]) {
     shared.publish(Arc::clone(rules));
     shards.iter().for_each(|shard| shard.send(ToShard::Access(Arc::clone(rules))));
-}
-
-/// The response that fails every item of a request.
-fn failure(request: &Request, error_code: Code, why: &str) -> Response {
-    let error_message = Some(why.to_owned());
-    match request {
-        Request::DescribeAcls(_) => {
-            DescribeAclsResponse { error_code, error_message, ..Default::default() }.into()
-        }
-        Request::CreateAcls(request) => {
-            let result = AclCreationResult { error_code, error_message };
-            let results = vec![result; request.creations.len()];
-            CreateAclsResponse { results, ..Default::default() }.into()
-        }
-        Request::DeleteAcls(request) => {
-            let result = DeleteAclsFilterResult { error_code, error_message, ..Default::default() };
-            let filter_results = vec![result; request.filters.len()];
-            DeleteAclsResponse { filter_results, ..Default::default() }.into()
-        }
-        Request::DescribeUserScramCredentials(_) => {
-            DescribeUserScramCredentialsResponse { error_code, error_message, ..Default::default() }
-                .into()
-        }
-        Request::AlterUserScramCredentials(request) => {
-            users::alter_each(request, |_, _| Err(ItemError(error_code, why.to_owned()))).into()
-        }
-        _ => unreachable!("the request is not about access"),
-    }
 }

@@ -10,7 +10,7 @@ use crate::server::kafka::{ItemError, ItemResult, distinct, error_fields};
 
 /// What one request does to one user.
 #[derive(Default)]
-pub(super) struct UserChanges<'r> {
+struct UserChanges<'r> {
     deletions: Vec<&'r ScramCredentialDeletion>,
     upsertions: Vec<&'r ScramCredentialUpsertion>,
 }
@@ -45,24 +45,6 @@ pub(super) fn alter(
     data: &mut AccessData,
     request: &AlterUserScramCredentialsRequest,
 ) -> AlterUserScramCredentialsResponse {
-    alter_each(request, |name, changes| {
-        let mut verifiers = data.users.get(name).cloned().unwrap_or_default();
-        check_user_name(name).map_err(unacceptable)?;
-        changes.apply(&mut verifiers)?;
-        if verifiers.is_empty() {
-            data.users.remove(name);
-        } else {
-            data.users.insert(name.to_owned(), verifiers);
-        }
-        Ok(())
-    })
-}
-
-/// Calls `apply` once for each user of the request, and makes a response of the results.
-pub(super) fn alter_each(
-    request: &AlterUserScramCredentialsRequest,
-    mut apply: impl FnMut(&str, &UserChanges<'_>) -> ItemResult,
-) -> AlterUserScramCredentialsResponse {
     let mut users: BTreeMap<&str, UserChanges<'_>> = BTreeMap::new();
     for deletion in &request.deletions {
         users.entry(&deletion.name).or_default().deletions.push(deletion);
@@ -71,13 +53,25 @@ pub(super) fn alter_each(
         users.entry(&upsertion.name).or_default().upsertions.push(upsertion);
     }
     let results = users.iter().map(|(name, changes)| {
-        let (error_code, error_message) = error_fields(&apply(name, changes));
+        let (error_code, error_message) = error_fields(&changes.apply_to_user(data, name));
         AlterUserScramCredentialsResult { user: name.to_string(), error_code, error_message }
     });
     AlterUserScramCredentialsResponse { results: results.collect(), ..Default::default() }
 }
 
 impl UserChanges<'_> {
+    fn apply_to_user(&self, data: &mut AccessData, name: &str) -> ItemResult {
+        check_user_name(name).map_err(unacceptable)?;
+        let mut verifiers = data.users.get(name).cloned().unwrap_or_default();
+        self.apply(&mut verifiers)?;
+        if verifiers.is_empty() {
+            data.users.remove(name);
+        } else {
+            data.users.insert(name.to_owned(), verifiers);
+        }
+        Ok(())
+    }
+
     fn apply(&self, verifiers: &mut BTreeMap<ScramHash, ScramVerifier>) -> ItemResult {
         if !self.deletions.is_empty() && !self.upsertions.is_empty() {
             return Err(twice());

@@ -1,13 +1,12 @@
 //! The right that each Kafka request needs, as on a broker.
 
-use std::collections::BTreeSet;
-
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{Code, Request, Response};
 
-use super::rights::{Denied, Rights};
+use super::rights::Rights;
 use crate::access::Operation::{Alter, Delete, Describe, DescribeConfigs, Read};
 use crate::access::Resource;
+use crate::shard::kafka::access::access_failure;
 
 /// The response to a request that is refused as a whole.
 pub(in crate::shard) fn refusal(rights: &Rights, request: &Request) -> Option<Response> {
@@ -42,18 +41,14 @@ pub(in crate::shard) fn refusal(rights: &Rights, request: &Request) -> Option<Re
         Request::ListConfigResources(_) => {
             unless!(cluster(DescribeConfigs), ListConfigResourcesResponse)
         }
-        Request::DescribeAcls(_) => {
+        Request::DescribeAcls(_) | Request::DescribeUserScramCredentials(_) => {
             let denied = cluster(Describe)?;
-            unless!(Some(denied), DescribeAclsResponse, error_message: Some(denied.to_string()))
+            access_failure(request, denied.into(), denied.to_string())
         }
-        Request::DescribeUserScramCredentials(_) => {
-            let denied = cluster(Describe)?;
-            let why = Some(denied.to_string());
-            unless!(Some(denied), DescribeUserScramCredentialsResponse, error_message: why)
+        Request::CreateAcls(_) | Request::DeleteAcls(_) | Request::AlterUserScramCredentials(_) => {
+            let denied = cluster(Alter)?;
+            access_failure(request, denied.into(), denied.to_string())
         }
-        Request::CreateAcls(r) => creation_refused(r, cluster(Alter)?).into(),
-        Request::DeleteAcls(r) => deletion_refused(r, cluster(Alter)?).into(),
-        Request::AlterUserScramCredentials(r) => users_refused(r, cluster(Alter)?).into(),
         // The handlers of the following check each item that a request names, or a response lists.
         Request::Produce(_) => return None, // Write
         Request::Fetch(_) | Request::DescribeProducers(_) => return None, // Read
@@ -98,40 +93,4 @@ fn election_refused(request: &ElectLeadersRequest, error_code: Code) -> ElectLea
     });
     let replica_election_results = results.collect();
     ElectLeadersResponse { throttle_time_ms: 0, error_code, replica_election_results }
-}
-
-/// The error for item number `at`. Only the first has the message, which would otherwise make the
-/// response many times as large as the request.
-fn item_error(denied: Denied, at: usize) -> (Code, Option<String>) {
-    (denied.into(), (at == 0).then(|| denied.to_string()))
-}
-
-fn creation_refused(request: &CreateAclsRequest, denied: Denied) -> CreateAclsResponse {
-    let results = (0..request.creations.len()).map(|at| {
-        let (error_code, error_message) = item_error(denied, at);
-        AclCreationResult { error_code, error_message }
-    });
-    CreateAclsResponse { throttle_time_ms: 0, results: results.collect() }
-}
-
-fn deletion_refused(request: &DeleteAclsRequest, denied: Denied) -> DeleteAclsResponse {
-    let results = (0..request.filters.len()).map(|at| {
-        let (error_code, error_message) = item_error(denied, at);
-        DeleteAclsFilterResult { error_code, error_message, matching_acls: Vec::new() }
-    });
-    DeleteAclsResponse { throttle_time_ms: 0, filter_results: results.collect() }
-}
-
-fn users_refused(
-    request: &AlterUserScramCredentialsRequest,
-    denied: Denied,
-) -> AlterUserScramCredentialsResponse {
-    let deleted = request.deletions.iter().map(|one| &one.name);
-    let users: BTreeSet<_> =
-        deleted.chain(request.upsertions.iter().map(|one| &one.name)).collect();
-    let results = users.into_iter().enumerate().map(|(at, user)| {
-        let (error_code, error_message) = item_error(denied, at);
-        AlterUserScramCredentialsResult { user: user.clone(), error_code, error_message }
-    });
-    AlterUserScramCredentialsResponse { throttle_time_ms: 0, results: results.collect() }
 }

@@ -14,6 +14,7 @@
 //! | `offsets.rs`        | ListOffsets, DeleteRecords and other small requests       |
 //! | `gather.rs`         | makes one response of the results of several partitions   |
 //! | `forward.rs`        | forwards requests to other threads, as a [`Call`]         |
+//! | `access.rs`         | the error responses of requests about users and ACLs      |
 //! | `groups_mailbox.rs` | bounds the requests that await the group coordinator      |
 //!
 //! These requests allocate their names and lists. Record batches are not copied.
@@ -21,6 +22,7 @@
 pub mod cluster;
 pub mod named;
 
+pub(crate) mod access;
 pub(crate) mod groups_mailbox;
 
 pub(super) mod fetch;
