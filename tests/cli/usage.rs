@@ -58,6 +58,8 @@ fn every_command_has_help_with_examples_in_80_columns() {
         "consume",
         "offsets",
         "groups",
+        "user",
+        "acl",
         "dump",
         "explore",
         "verify",
