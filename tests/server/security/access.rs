@@ -140,8 +140,11 @@ fn logs_in_by_plain(server: &Secured, user: &str, password: &str) -> bool {
 #[test]
 fn plain_is_checked_against_the_one_scram_verifier_that_a_user_has() {
     let server = administered();
-    assert_eq!(upsert(&mut connect(&server), vec![upsertion("alice", "pässword")]), Code::NONE);
-    assert!(logs_in_by_plain(&server, "alice", "pässword"));
+    assert_eq!(
+        upsert(&mut connect(&server), vec![upsertion("alice", "p\u{e4}ssword")]),
+        Code::NONE
+    );
+    assert!(logs_in_by_plain(&server, "alice", "p\u{e4}ssword"));
     assert!(!logs_in_by_plain(&server, "alice", "password"));
 }
 
@@ -157,7 +160,7 @@ fn denials_win_and_only_permissions_imply_other_operations() {
         (&[read()], &[READ, DESCRIBE]),
         (&[allow(WRITE, PREFIXED, "orders-"), allow(READ, PREFIXED, "ox")], &[WRITE, DESCRIBE]),
         (&[allow(READ, LITERAL, "orders-"), allow(READ, PREFIXED, "orders-eu2")], &[]),
-        (&[allow(READ, PREFIXED, "*"), allow(READ, PREFIXED, "é")], &[]),
+        (&[allow(READ, PREFIXED, "*"), allow(READ, PREFIXED, "\u{e9}")], &[]),
         (
             &[allow(DESCRIBE, LITERAL, "*"), allow(ALTER_CONFIGS, PREFIXED, "orders-eu")],
             &[DESCRIBE, DESCRIBE_CONFIGS, ALTER_CONFIGS],
