@@ -9,15 +9,17 @@
 # It does not support io_uring, so the server then uses plain system calls.
 #
 # SHARDS=n gives the server n shards, each with a partition and a producer of its own.
+# LOGIN=1 starts it with --login required. The producers then log in as a user who may write to
+# topics with one prefix.
 #
-# Needs: cargo build --release --workspace
+# Needs: cargo build --release --workspace, or the programs in RINGLOG_BIN_DIR
 # Usage: scripts/cost_per_message.sh [MESSAGES] [FLAGS of ringlog serve]     (default: 20000)
 set -euo pipefail
 cd "$(dirname "$0")/.."
 messages=${1:-20000}
 shift || true
 shards=${SHARDS:-1}
-ringlog=$PWD/target/release/ringlog
+ringlog=${RINGLOG_BIN_DIR:-$PWD/target/release}/ringlog
 [ -x "$ringlog" ] || { echo "build first: cargo build --release --workspace" >&2; exit 2; }
 mkdir -p target
 work=$(mktemp -d "$PWD/target/cost.XXXXXX")
@@ -38,11 +40,23 @@ else
   exit 0
 fi
 
+admin=() writer=()
+if [ "${LOGIN:-0}" = 1 ]; then
+  mkdir "$work/users"
+  "$ringlog" user add admin --admin --data-dir "$work/users" >"$work/admin"
+  "$ringlog" user add writer --data-dir "$work/users" >"$work/writer"
+  "$ringlog" acl grant writer write --topic co --data-dir "$work/users" >/dev/null
+  admin=(--user admin --password-file "$work/admin")
+  writer=(--user writer --password-file "$work/writer")
+  flags+=(--login required)
+fi
+
 # Sends messages to a new server. Prints the server's instructions and system calls.
 run() { # MESSAGES [FLAGS of ringlog serve]
   local sent=$1 address='' calls partition producers=()
   shift
   rm -rf "$work/data" "$work/count"
+  if [ -d "$work/users" ]; then cp -a "$work/users" "$work/data"; fi
   "${count[@]}" "$ringlog" serve --data-dir "$work/data" --listen 127.0.0.1:0 --shards "$shards" \
     --fetch-path send "${flags[@]}" "$@" >"$work/out" 2>"$work/log" &
   server=$!
@@ -51,14 +65,15 @@ run() { # MESSAGES [FLAGS of ringlog serve]
     sleep 0.1
     address=$(sed -n 's/^listening on //p' "$work/out" | head -n 1)
   done
-  "$ringlog" topic create cost --partitions "$shards" --server "$address" >/dev/null
+  "$ringlog" topic create cost --partitions "$shards" --server "$address" "${admin[@]}" >/dev/null
   for ((partition = 0; partition < shards; partition++)); do
     awk -v n="$((sent / shards))" 'BEGIN { for (i = 0; i < n; i++) printf "%0100d\n", i }' |
-      "$ringlog" produce cost --partition "$partition" --batch-bytes 1 --server "$address" >/dev/null &
+      "$ringlog" produce cost --partition "$partition" --batch-bytes 1 --server "$address" \
+        "${writer[@]}" >/dev/null &
     producers+=($!)
   done
   wait "${producers[@]}"
-  calls=$("$ringlog" stats --json --server "$address" |
+  calls=$("$ringlog" stats --json --server "$address" "${admin[@]}" |
     sed -E 's/.*"io_calls":([0-9]+).*"io_enters":([0-9]+).*/\1 \2/' | awk '{ print $1 + $2 }')
   kill -TERM "$server"
   wait "$server"

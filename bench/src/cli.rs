@@ -69,7 +69,7 @@ pub enum Command {
                             cold reader, a flood of large appends, and appends to ten thousand \
                             partitions do to small durable appends on the same shard. \
                             'compaction' does the same with the compaction of another \
-                            topic.\n\nA file \
+                            topic.\n\n'tls' measures what TLS, logins and ACLs cost.\n\nA file \
                             has a question and rows. In a row, 'work' names a command, the other \
                             keys are its flags ('about' describes the row), and \
                             a list makes a row for each value:\n  \

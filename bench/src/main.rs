@@ -43,6 +43,9 @@ use commands::{compare, flush, hotcold, quick, ratios, selfcheck};
 use harness::workload::Workload;
 
 fn main() -> ExitCode {
+    if std::env::args_os().next().is_some_and(|name| name == server::program::AS_RINGLOG) {
+        return ringlog::cli::main();
+    }
     // All cases keep their connections open, so the limit of open files is raised if possible.
     let _ = signal::raise_nofile();
     let matches = cli::matches();

@@ -66,7 +66,7 @@ fn run_pair(
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
     let to = listener.local_addr()?;
     let plan = FetchPlan {
-        to: vec![to; range.readers],
+        to: vec![to.into(); range.readers],
         seconds: ctx.seconds,
         bytes_max: if range.once { range.len } else { u64::MAX },
         records_per_byte: range.records_per_byte,

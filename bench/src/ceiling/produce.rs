@@ -30,7 +30,8 @@ pub fn run(
     let frames = &Arc::new(frames);
     let store = BatchStore::create(ctx, name, frames, ack_after, slower)?;
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
-    let endpoints = [ProduceEndpoint { addr: listener.local_addr()?, frames: frames.clone() }];
+    let endpoints =
+        [ProduceEndpoint { addr: listener.local_addr()?.into(), frames: frames.clone() }];
     let (load, (store, cpu)) = std::thread::scope(|scope| {
         let server = scope.spawn(|| {
             pinned(ctx.server_cpu, || {
@@ -44,7 +45,8 @@ pub fn run(
             .and_then(|mut client| client.run_trial(ctx.device, ctx.seconds, ctx.bytes_max));
         if load.is_err() {
             // These connections unblock a server that still waits in accept.
-            (0..shape.connections).for_each(|_| drop(TcpStream::connect(endpoints[0].addr)));
+            (0..shape.connections)
+                .for_each(|_| drop(TcpStream::connect(endpoints[0].addr.socket())));
         }
         let served = join(server);
         Ok::<_, io::Error>((load?, served?))

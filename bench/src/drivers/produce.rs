@@ -9,7 +9,9 @@ use std::time::Duration;
 use crate::ceiling::TrialContext;
 use crate::load::Concurrency;
 use crate::load::closed_loop::{ByteBudget, ClosedLoopClient};
+use crate::load::frames::ProduceEndpoint;
 use crate::load::library::{LibraryClient, LibraryPlan};
+use crate::load::logins::{self, LoginPlan};
 use crate::load::open_loop::{self, OpenLoopClient, OpenLoopPlan, OpenLoopResult};
 use crate::load::result::LoadResult;
 use crate::load::threads::{ThreadShare, in_parallel};
@@ -82,6 +84,8 @@ pub struct ProduceDriver {
     drains: bool,
     /// The batches' compressed size relative to their plain size; `None` without compression.
     wire_share: Option<f64>,
+    /// Logins per second beside the load.
+    logins: Option<f64>,
     client: Option<Clients>,
 }
 
@@ -91,11 +95,12 @@ impl ProduceDriver {
         topic: BenchTopic,
         drains: bool,
         load: ProduceMode,
+        logins: Option<f64>,
     ) -> Self {
         let frames = &topic.endpoints[0].frames;
         let wire_share = (frames.plain_each != frames.bytes_each)
             .then(|| frames.bytes_each as f64 / frames.plain_each as f64);
-        Self { server, topic, load, drains, wire_share, client: None }
+        Self { server, topic, load, drains, wire_share, logins, client: None }
     }
 
     /// Closes the connections, and returns the topic for reuse.
@@ -116,7 +121,7 @@ impl ProduceDriver {
         let acks = client.acks_by_endpoint(self.topic.endpoints.len());
         let counts = server.counts()?;
         let cpu = server.cpu_seconds()?;
-        let (measured, samples) = sample_during(sample, || client.run_trial(ctx));
+        let (measured, samples) = sample_during(sample, || self.run_load(ctx, &mut client));
         let mut measured = measured?;
         let acks = client.acks_by_endpoint(acks.len()).into_iter().zip(acks);
         measured.requests_by_shard = acks.map(|(after, before)| after - before).collect();
@@ -158,6 +163,15 @@ impl ProduceDriver {
             matches!(&client, Clients::OpenLoop(all) if all.iter().any(|one| one.is_stuck()));
         self.client = (!is_stuck).then_some(client);
         Ok(measured)
+    }
+
+    fn run_load(&self, ctx: &TrialContext<'_>, client: &mut Clients) -> io::Result<RawMetrics> {
+        let Some(per_second) = self.logins else { return client.run_trial(ctx) };
+        let ProduceEndpoint { addr, frames } = &self.topic.endpoints[0];
+        let plan =
+            LoginPlan { to: *addr, protocol: frames.protocol, per_second, cpu: ctx.client_cpu };
+        let (measured, reached) = logins::during(plan, || client.run_trial(ctx))?;
+        Ok(RawMetrics { logins_per_s: Some(reached), ..measured })
     }
 
     /// The connections of the last trial, or new ones, and the warm-up that they need.

@@ -2,7 +2,6 @@
 //! own tests check that no acked record is lost.
 
 use std::io::{self, Write};
-use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -10,11 +9,13 @@ use super::backlog::FILLING;
 use super::fetch::COLD_SECONDS_MAX;
 use crate::ceiling::TrialContext;
 use crate::load::WireProtocol;
+use crate::load::address::ServerAddr;
 use crate::load::batches::BatchSet;
 use crate::load::closed_loop::ClosedLoopClient;
 use crate::load::connection::AckReader;
 use crate::load::fetch::{FetchConnection, FetchCursor};
 use crate::load::frames::ProduceFrames;
+use crate::load::stream::ServerStream;
 use crate::load::threads::join;
 use crate::machine::meter::{MachineSnapshot, process_io};
 use crate::metrics::row::{RawMetrics, RestartTimes};
@@ -99,8 +100,8 @@ fn fill_and_kill(
     })
 }
 
-fn first_produce(to: SocketAddr, frames: &ProduceFrames, since: Instant) -> io::Result<Duration> {
-    let mut stream = TcpStream::connect(to)?;
+fn first_produce(to: ServerAddr, frames: &ProduceFrames, since: Instant) -> io::Result<Duration> {
+    let mut stream = ServerStream::connect(to, WireProtocol::Ringlog)?;
     stream.write_all(frames.slice(0, frames.start(1)))?;
     let (mut acks, mut is_acked) = (AckReader::of(WireProtocol::Ringlog), false);
     while !is_acked {
@@ -112,7 +113,7 @@ fn first_produce(to: SocketAddr, frames: &ProduceFrames, since: Instant) -> io::
     Ok(since.elapsed())
 }
 
-fn first_fetch(to: SocketAddr, cursor: FetchCursor, since: Instant) -> io::Result<Duration> {
+fn first_fetch(to: ServerAddr, cursor: FetchCursor, since: Instant) -> io::Result<Duration> {
     let mut reader = FetchConnection::connect(to, cursor)?;
     reader.send_request()?;
     reader.read_whole()?;

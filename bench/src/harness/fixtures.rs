@@ -175,6 +175,7 @@ impl FixturePool {
                 shape,
                 partitions,
                 by,
+                logins,
             }) => {
                 let load = match rate {
                     None if *by == ProducerKind::Frames => ProduceMode::ClosedLoop((*shape).into()),
@@ -201,7 +202,7 @@ impl FixturePool {
                 let (server, drains) = (self.servers.of(target)?, target.loss() != Loss::None);
                 let batches = batches::from_spec(records)?;
                 let topic = self.topic(target, *partitions, &batches)?;
-                let appends = ProduceDriver::new(server, topic, drains, load);
+                let appends = ProduceDriver::new(server, topic, drains, load, *logins);
                 Fixture::Produce(Box::new(appends))
             }
             Workload::Fetch(row) => Fixture::Fetch(self.fetch(ctx, row)?),

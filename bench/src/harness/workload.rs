@@ -100,6 +100,10 @@ pub struct ProduceWorkload {
     #[arg(long, value_enum, default_value_t, conflicts_with_all = ["rate", "kafka", "tokio_uring"])]
     #[serde(default, skip_serializing_if = "ProducerKind::is_default")]
     pub by: ProducerKind,
+    /// New connections per second beside the load; each logs in and closes
+    #[arg(long, value_parser = parse_rate, value_name = "RATE", requires = "user")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub logins: Option<f64>,
 }
 
 impl ProduceWorkload {
@@ -111,7 +115,7 @@ impl ProduceWorkload {
         shape: ConnectionArgs,
     ) -> Self {
         let by = ProducerKind::Frames;
-        Self { records, target, rate, poisson: false, shape, partitions: 1, by }
+        Self { records, target, rate, poisson: false, shape, partitions: 1, by, logins: None }
     }
 }
 
@@ -347,7 +351,7 @@ impl Workload {
         let Self::Produce(produce) = self else {
             return Err("only appends have other loads".into());
         };
-        let ProduceWorkload { records, target, rate, poisson, shape, partitions, by } = produce;
+        let ProduceWorkload { records, target, rate, poisson, shape, partitions, by, .. } = produce;
         let file = records.payload_file.as_ref();
         let own = [
             Some("produce".to_string()),
@@ -463,7 +467,8 @@ impl Workload {
         match self {
             Self::Produce(it) => {
                 let (records, shape) = (records(&it.records), in_flight(&it.shape));
-                format!("{records}, {shape}, {}", many(it.partitions, "partition"))
+                let logins = it.logins.map_or(String::new(), |rate| format!(", {rate} logins/s"));
+                format!("{records}, {shape}, {}{logins}", many(it.partitions, "partition"))
             }
             Self::Fetch(it) if it.seeks => {
                 format!("{}, {} MiB, seeks", if it.cold { "cold" } else { "hot" }, it.log >> 20)

@@ -7,23 +7,24 @@
 
 use std::collections::VecDeque;
 use std::io::{self, Read, Write};
-use std::net::{SocketAddr, TcpStream};
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use ringlog::types::Handle;
 
+use super::address::ServerAddr;
 use super::result::{LoadResult, LoadTally, Stopwatch};
+use super::stream::ServerStream;
 use super::threads::on_core;
 use super::wire::{FETCHED_HEAD_LEN, HEAD_LEN, correlation, fetch_request, response_len};
-use super::{Concurrency, POLL_INTERVAL, SILENCE_MAX};
+use super::{Concurrency, POLL_INTERVAL, SILENCE_MAX, WireProtocol};
 use crate::machine::device::TestDevice;
 use crate::sys::{self, EdgePoller};
 
 const INBOX_BYTES: usize = 256 << 10;
 
 pub struct BatchFetchPlan {
-    pub to: SocketAddr,
+    pub to: ServerAddr,
     pub handle: Handle,
     /// The offsets to read, repeatedly.
     pub range: Range<i64>,
@@ -41,7 +42,7 @@ pub struct BatchFetchClient {
 }
 
 struct Conn {
-    stream: TcpStream,
+    stream: ServerStream,
     /// The offset that the next request asks for.
     next: i64,
     /// Number of requests sent so far. It is the correlation id of the next one.
@@ -62,8 +63,8 @@ impl BatchFetchClient {
             return Err(io::Error::other("the log has no whole batch"));
         }
         let open = |token: usize| {
-            let stream = sys::connect(plan.to)?;
-            stream.set_nonblocking(true)?;
+            let mut stream = ServerStream::connect(plan.to, WireProtocol::Ringlog)?;
+            stream.set_nonblocking()?;
             epoll.add(&stream, token)?;
             // Each connection starts at a different batch.
             let first = batches * token as i64 / count as i64;

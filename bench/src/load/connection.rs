@@ -3,20 +3,20 @@
 
 use std::collections::VecDeque;
 use std::io::{self, Read, Write};
-use std::net::TcpStream;
 use std::sync::Arc;
 use std::time::Instant;
 
 use super::WireProtocol;
 use super::frames::{ProduceEndpoint, ProduceFrames};
 use super::result::LoadTally;
+use super::stream::ServerStream;
 use super::threads::ThreadShare;
 use crate::metrics::series::LatencySeries;
-use crate::sys::{self, EdgePoller};
+use crate::sys::EdgePoller;
 
 /// `T` is the time that the client keeps with each unacked frame.
 pub(super) struct ProduceConnection<T> {
-    stream: TcpStream,
+    stream: ServerStream,
     pub frames: Arc<ProduceFrames>,
     pub endpoint: usize,
     /// Number of its first frame. It differs between connections, to spread the load over the
@@ -46,8 +46,8 @@ impl<T: Copy> ProduceConnection<T> {
         let open = |(token, number): (usize, usize)| {
             let endpoint = number % endpoints.len();
             let ProduceEndpoint { addr, frames } = &endpoints[endpoint];
-            let stream = sys::connect(*addr)?;
-            stream.set_nonblocking(true)?;
+            let mut stream = ServerStream::connect(*addr, frames.protocol)?;
+            stream.set_nonblocking()?;
             epoll.add(&stream, token)?;
             let first = number as u64 * frames.count() / connections as u64;
             let (frames, acks, unacked) =
@@ -129,7 +129,7 @@ impl AckReader {
     /// Returns true if the socket is drained.
     pub fn read(
         &mut self,
-        stream: &mut TcpStream,
+        stream: &mut ServerStream,
         mut on_ack: impl FnMut(Instant, u32) -> io::Result<()>,
     ) -> io::Result<bool> {
         if self.filled == self.inbox.len() {

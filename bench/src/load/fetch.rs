@@ -2,13 +2,14 @@
 //! runs from its request to its last byte.
 
 use std::io::{self, Read, Write};
-use std::net::{SocketAddr, TcpStream};
 use std::time::{Duration, Instant};
 
 use ringlog::format::batch;
 use ringlog::types::Handle;
 
+use super::address::ServerAddr;
 use super::result::{LoadResult, LoadTally, Stopwatch};
+use super::stream::ServerStream;
 use super::threads::on_core;
 use super::wire::{
     ANY_HANDLE, FETCH_BYTES, FETCH_LEN, HEAD_LEN, RESPONSE_LEN_MAX, correlation, fetch_request,
@@ -20,7 +21,7 @@ use crate::sys;
 
 pub struct FetchPlan {
     /// The server of each cursor.
-    pub to: Vec<SocketAddr>,
+    pub to: Vec<ServerAddr>,
     pub seconds: Duration,
     /// The client stops once it has received this many payload bytes.
     pub bytes_max: u64,
@@ -39,7 +40,7 @@ pub fn run(
 }
 
 fn load(plan: &FetchPlan, cursors: &[FetchCursor], device: &TestDevice) -> io::Result<LoadResult> {
-    let connect = |(cursor, to): (&FetchCursor, &SocketAddr)| {
+    let connect = |(cursor, to): (&FetchCursor, &ServerAddr)| {
         let reader = FetchConnection::connect(*to, cursor.clone())?;
         reader.stream.set_read_timeout(Some(SILENCE_MAX))?;
         Ok(reader)
@@ -78,7 +79,7 @@ fn load(plan: &FetchPlan, cursors: &[FetchCursor], device: &TestDevice) -> io::R
 }
 
 pub struct FetchConnection {
-    pub stream: TcpStream,
+    pub stream: ServerStream,
     pub cursor: FetchCursor,
     buf: Vec<u8>,
     filled: usize,
@@ -88,8 +89,8 @@ pub struct FetchConnection {
 }
 
 impl FetchConnection {
-    pub fn connect(to: SocketAddr, cursor: FetchCursor) -> io::Result<Self> {
-        let stream = sys::connect(to)?;
+    pub fn connect(to: ServerAddr, cursor: FetchCursor) -> io::Result<Self> {
+        let stream = ServerStream::connect(to, cursor.protocol())?;
         let buf = vec![0; RESPONSE_LEN_MAX];
         Ok(Self { stream, cursor, buf, filled: 0, want: None, asked: 0 })
     }

@@ -1,12 +1,12 @@
 //! Produce requests, built before the clock starts, and the addresses that they go to.
 
-use std::net::SocketAddr;
 use std::sync::Arc;
 
 use ringlog::protocol::produce::request_head;
 use ringlog::types::{AckLevel, Handle};
 
 use super::WireProtocol;
+use super::address::ServerAddr;
 use super::batches::BatchSet;
 
 /// Prebuilt produce requests, contiguous in one buffer (`tape`). A client sends slices of it
@@ -95,15 +95,15 @@ impl ProduceFrames {
 /// The address of a shard or broker, with the produce frames for its partitions.
 #[derive(Clone)]
 pub struct ProduceEndpoint {
-    pub addr: SocketAddr,
+    pub addr: ServerAddr,
     pub frames: Arc<ProduceFrames>,
 }
 
 /// Groups partitions by the address that serves them, in the order of each address's first one.
 pub fn by_address<T>(
-    partitions: impl Iterator<Item = (SocketAddr, T)>,
-) -> Vec<(SocketAddr, Vec<T>)> {
-    let mut groups: Vec<(SocketAddr, Vec<T>)> = Vec::new();
+    partitions: impl Iterator<Item = (ServerAddr, T)>,
+) -> Vec<(ServerAddr, Vec<T>)> {
+    let mut groups: Vec<(ServerAddr, Vec<T>)> = Vec::new();
     for (addr, partition) in partitions {
         match groups.iter_mut().find(|(other, _)| *other == addr) {
             Some((_, group)) => group.push(partition),

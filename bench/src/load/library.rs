@@ -3,13 +3,13 @@
 
 use std::collections::VecDeque;
 use std::io;
-use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use clap::ValueEnum;
 use ringlog_client::{Record, blocking};
 use serde::{Deserialize, Serialize};
 
+use super::address::ServerAddr;
 use super::records::{RecordGenerator, RecordSpec};
 use super::result::{LoadResult, LoadTally, Stopwatch};
 use super::threads::on_core;
@@ -68,18 +68,21 @@ struct Progress {
 }
 
 impl LibraryClient {
-    pub fn connect(plan: &LibraryPlan, addr: SocketAddr, topic: &str) -> io::Result<Self> {
-        let (addr, failed) = (addr.to_string(), io::Error::other::<ringlog_client::Error>);
+    pub fn connect(plan: &LibraryPlan, addr: ServerAddr, topic: &str) -> io::Result<Self> {
+        let failed = io::Error::other::<ringlog_client::Error>;
+        let (name, security) = (addr.name(), addr.library_security());
         let producer = match plan.sender {
             ProducerKind::LibraryTokio => {
                 let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
                 let opened = runtime.block_on(async {
-                    ringlog_client::Client::connect(&addr).await?.producer(topic).open().await
+                    let client = ringlog_client::Client::builder().security(security);
+                    client.connect(&name).await?.producer(topic).open().await
                 });
                 Producer::Tokio(runtime, opened.map_err(failed)?)
             }
             ProducerKind::Frames | ProducerKind::Library => {
-                let client = blocking::Client::connect(&addr).map_err(failed)?;
+                let client = blocking::Client::builder().security(security).connect(&name);
+                let client = client.map_err(failed)?;
                 Producer::Blocking(Box::new(client.producer(topic).open().map_err(failed)?))
             }
         };

@@ -1,5 +1,5 @@
 //! Load generators: prebuilt batches and frames, and the clients that produce and fetch them. Each
-//! client is one pinned thread with plain sockets; `threads` runs several at once.
+//! client is one pinned thread on epoll or blocking sockets; `threads` runs several at once.
 //!
 //! Closed-loop clients take no samples while the server stalls (coordinated omission), and their
 //! rows are flagged. The clients in `open_loop` and `tail` send on a schedule, and measure from the
@@ -11,13 +11,16 @@ pub mod batches;
 pub mod bucket;
 pub mod closed_loop;
 pub mod connection;
+pub mod credentials;
 pub mod fetch;
 pub mod frames;
 pub mod kafka;
 pub mod library;
+pub mod logins;
 pub mod open_loop;
 pub mod records;
 pub mod result;
+pub mod stream;
 pub mod tail;
 pub mod threads;
 pub mod wire;

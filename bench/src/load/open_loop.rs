@@ -287,8 +287,10 @@ mod tests {
         let frames = Arc::new(ProduceFrames::new(&[ANY_HANDLE], &batches::of_one_record(100)));
         let (listener, pause) = (TcpListener::bind("127.0.0.1:0").unwrap(), 200);
         let seconds = Duration::from_secs(2);
-        let endpoints =
-            [ProduceEndpoint { addr: listener.local_addr().unwrap(), frames: frames.clone() }];
+        let endpoints = [ProduceEndpoint {
+            addr: listener.local_addr().unwrap().into(),
+            frames: frames.clone(),
+        }];
         let server = || stalling(&listener, frames.frame_len, 10_000, Duration::from_millis(pause));
         let (stalled, paced) = std::thread::scope(|scope| {
             let server = scope.spawn(server);

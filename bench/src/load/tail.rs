@@ -8,15 +8,16 @@
 //! sleeps like the open-loop producer when idle.
 
 use std::io::{self, Write};
-use std::net::{SocketAddr, TcpStream};
 use std::os::fd::AsFd;
 use std::time::{Duration, Instant};
 
+use super::address::ServerAddr;
 use super::connection::AckReader;
 use super::fetch::{FetchConnection, FetchCursor};
 use super::frames::{ProduceEndpoint, ProduceFrames};
 use super::open_loop::sleep_until;
 use super::result::{LoadResult, LoadTally, Stopwatch};
+use super::stream::ServerStream;
 use super::threads::on_core;
 use crate::machine::device::TestDevice;
 use crate::metrics::histogram::Latencies;
@@ -33,7 +34,7 @@ const DRAIN_MAX: Duration = Duration::from_secs(2);
 const CAUGHT_UP_LAG: Duration = Duration::from_millis(10);
 
 pub struct TailPlan<'a> {
-    pub to: SocketAddr,
+    pub to: ServerAddr,
     pub live: FetchCursor,
     /// The offset of the first live record.
     pub first: i64,
@@ -51,7 +52,7 @@ pub struct TailPlan<'a> {
 pub enum BackgroundPlan<'a> {
     Nothing,
     /// A consumer reads from this position. The trial ends once it has read this many bytes.
-    Consumer(SocketAddr, FetchCursor, u64),
+    Consumer(ServerAddr, FetchCursor, u64),
     /// A producer keeps `window` requests in flight, starting with frame `first`.
     Producer {
         endpoint: &'a ProduceEndpoint,
@@ -119,8 +120,8 @@ struct Consumer {
 
 impl Consumer {
     fn connect(plan: &TailPlan<'_>) -> io::Result<Self> {
-        let reader = FetchConnection::connect(plan.to, plan.live.clone())?;
-        reader.stream.set_nonblocking(true)?;
+        let mut reader = FetchConnection::connect(plan.to, plan.live.clone())?;
+        reader.stream.set_nonblocking()?;
         Ok(Self {
             is_behind: reader.cursor.next() < plan.first,
             reader,
@@ -190,7 +191,7 @@ fn unless_empty<T>(read: io::Result<Option<T>>) -> io::Result<(bool, Option<T>)>
 
 /// A non-blocking socket that sends the cyclic stream of frames, with one write per step.
 struct FrameSocket<'a> {
-    stream: TcpStream,
+    stream: ServerStream,
     frames: &'a ProduceFrames,
     acks: AckReader,
     /// The position of the next byte to send.
@@ -199,9 +200,10 @@ struct FrameSocket<'a> {
 }
 
 impl<'a> FrameSocket<'a> {
-    fn connect(to: SocketAddr, frames: &'a ProduceFrames, first: u64) -> io::Result<Self> {
-        let (stream, acks) = (sys::connect(to)?, AckReader::of(frames.protocol));
-        stream.set_nonblocking(true)?;
+    fn connect(to: ServerAddr, frames: &'a ProduceFrames, first: u64) -> io::Result<Self> {
+        let mut stream = ServerStream::connect(to, frames.protocol)?;
+        let acks = AckReader::of(frames.protocol);
+        stream.set_nonblocking()?;
         Ok(Self { stream, frames, acks, pos: frames.start(first), acked: 0 })
     }
 
@@ -236,7 +238,7 @@ struct Producer<'a> {
 }
 
 impl<'a> Producer<'a> {
-    fn connect(to: SocketAddr, frames: &'a ProduceFrames, per_second: f64) -> io::Result<Self> {
+    fn connect(to: ServerAddr, frames: &'a ProduceFrames, per_second: f64) -> io::Result<Self> {
         let (socket, lag) = (FrameSocket::connect(to, frames, 0)?, Latencies::default());
         Ok(Self { socket, start: Instant::now(), every: 1e9 / per_second, released: 0, lag })
     }
@@ -301,8 +303,8 @@ impl<'a> Background<'a> {
         Ok(match what {
             BackgroundPlan::Nothing => Background::Nothing,
             BackgroundPlan::Consumer(to, cursor, bytes_max) => {
-                let reader = Box::new(FetchConnection::connect(to, cursor)?);
-                reader.stream.set_nonblocking(true)?;
+                let mut reader = Box::new(FetchConnection::connect(to, cursor)?);
+                reader.stream.set_nonblocking()?;
                 Background::Consumer { reader, bytes: 0, bytes_max, pace, is_waiting: false }
             }
             BackgroundPlan::Producer { endpoint, window, first } => {
@@ -326,7 +328,7 @@ impl<'a> Background<'a> {
         }
     }
 
-    fn stream(&self) -> Option<&TcpStream> {
+    fn stream(&self) -> Option<&ServerStream> {
         match self {
             Background::Nothing => None,
             Background::Consumer { reader, .. } => Some(&reader.stream),
@@ -391,7 +393,7 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let frames = ProduceFrames::new(&[ANY_HANDLE], &batches::of_one_record(100));
         let mut producer =
-            Producer::connect(listener.local_addr().unwrap(), &frames, 1000.0).unwrap();
+            Producer::connect(listener.local_addr().unwrap().into(), &frames, 1000.0).unwrap();
         let (mut server, _) = listener.accept().unwrap();
         assert_eq!(producer.due(500), producer.start + Duration::from_millis(500));
         // Ten records are overdue. All are sent, and the first one is the latest.
@@ -413,7 +415,7 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let handles: Vec<Handle> = (1..=10).map(Handle).collect();
         let frames = Arc::new(ProduceFrames::new(&handles, &batches::of_one_record(100)));
-        let endpoint = ProduceEndpoint { addr: listener.local_addr().unwrap(), frames };
+        let endpoint = ProduceEndpoint { addr: listener.local_addr().unwrap().into(), frames };
         let what = BackgroundPlan::Producer { endpoint: &endpoint, window: 2, first: 7 };
         let mut background = Background::connect(what, RateLimit::of(pace)).unwrap();
         let (mut server, _) = listener.accept().unwrap();

@@ -1,16 +1,19 @@
 //! The requests and responses of the load's clients. The minimal servers in `ceiling` speak
 //! ringlog's protocol too, so that the same client measures both.
 
-use std::io;
+use std::io::{self, Read, Write};
 
 use ringlog::errors::ErrorCode;
-use ringlog::protocol::api::{BODY_AT, Message, encode_request};
+use ringlog::protocol::api::{BODY_AT, Message, Request, encode_request};
 use ringlog::protocol::fetch::{
     FRAME_HEAD, FetchPart, FetchRequest, FetchResponse, Isolation, PART_HEAD, PartHead, Parts,
     frame_head, part_head,
 };
+use ringlog::protocol::hello::{HelloRequest, HelloResponse};
 use ringlog::protocol::produce::{BATCHES_AT, ProduceResponse, RESPONSE_FRAME, response_frame};
 use ringlog::types::{AckLevel, Handle, Offset};
+
+use super::credentials::UserLogin;
 
 /// Bytes before the body, in requests and in responses.
 pub const HEAD_LEN: usize = BODY_AT;
@@ -117,6 +120,29 @@ pub fn response_len(bytes: &[u8]) -> io::Result<Option<usize>> {
         0 => Ok(Some(total)),
         code => Err(io::Error::other(format!("the server answered: {}", describe_error(code)))),
     }
+}
+
+/// Sends a request on a blocking stream. `take` picks from the answer what the caller needs.
+pub fn call<'a, R: Request<'a>, T>(
+    stream: &mut (impl Read + Write),
+    request: &R,
+    take: impl for<'r> FnOnce(R::Response<'r>) -> T,
+) -> io::Result<T> {
+    let mut frame = Vec::new();
+    encode_request(request, 1, &mut frame).map_err(io::Error::other)?;
+    stream.write_all(&frame)?;
+    let mut head = [0; HEAD_LEN];
+    stream.read_exact(&mut head)?;
+    let len = response_len(&head)?.unwrap_or(HEAD_LEN);
+    let mut body = vec![0; len - HEAD_LEN];
+    stream.read_exact(&mut body)?;
+    Message::parse(&body).map(take).map_err(io::Error::other)
+}
+
+pub fn log_in(stream: &mut (impl Read + Write), login: &UserLogin) -> io::Result<()> {
+    let token = format!("{}:{}", login.user, login.password);
+    let hello = HelloRequest { client: "ringlog-bench", token: Some(&token) };
+    call(stream, &hello, |_: HelloResponse<'_>| ())
 }
 
 pub fn describe_error(code: i16) -> String {

@@ -1,12 +1,12 @@
 //! The requests to a ringlog outside the load: topics, metadata and counters.
 
-use std::io::{self, Read, Write};
+use std::io::{self, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use ringlog::client::{Backoff, Client, Options};
-use ringlog::protocol::api::{Message, Request, encode_request};
+use ringlog::protocol::api::Request;
 use ringlog::protocol::metadata::{MetadataRequest, MetadataResponse, PartitionMeta};
 use ringlog::protocol::stats::{RemoteRequest, RemoteResponse, StatsRequest, StatsResponse, flags};
 use ringlog::protocol::topics::{
@@ -14,7 +14,9 @@ use ringlog::protocol::topics::{
 };
 use ringlog::types::{Handle, ShardId};
 
-use crate::load::wire::{self, HEAD_LEN};
+use crate::load::address::ServerAddr;
+use crate::load::stream::ServerStream;
+use crate::load::{WireProtocol, wire};
 use crate::machine::device::TestDevice;
 use crate::metrics::histogram::Latencies;
 use crate::metrics::row::{ServerCounters, SyscallCounts};
@@ -28,18 +30,21 @@ pub struct ServerIdentity {
     pub engine: String,
     /// Its version and its write method.
     pub server: String,
-    pub shards: Vec<SocketAddr>,
+    pub shards: Vec<ServerAddr>,
 }
 
 /// Asks the server to describe itself, and checks that each shard's address leads to that shard.
-pub fn identify(addr: SocketAddr) -> io::Result<ServerIdentity> {
+pub fn identify(addr: ServerAddr) -> io::Result<ServerIdentity> {
     let client_name = "ringlog-bench".to_owned();
     let options = Options { client_name, request_timeout: REQUEST_TIMEOUT, ..Options::default() };
     let once = Backoff { attempts_max: 1, ..Backoff::default() };
-    let mut client = Client::connect(&addr.to_string(), options, once).map_err(io::Error::other)?;
+    let mut client =
+        Client::connect_secured(&addr.name(), options, addr.library_security(), once, &mut |_| {})
+            .map_err(io::Error::other)?;
     let info = client.info().clone();
     let shards = (0..=u16::MAX).take(info.shards.len()).map(|shard| {
-        parse_address(client.open(ShardId(shard)).map_err(io::Error::other)?.address())
+        let connection = client.open(ShardId(shard)).map_err(io::Error::other)?;
+        parse_address(connection.address()).map(|socket| addr.shard(socket))
     });
     let shards = shards.collect::<io::Result<_>>()?;
     Ok(ServerIdentity { engine: info.engine, server: info.server, shards })
@@ -47,7 +52,7 @@ pub fn identify(addr: SocketAddr) -> io::Result<ServerIdentity> {
 
 /// Creates a topic. Returns the handle and the shard of each of its partitions, in order.
 pub fn create_topic(
-    addr: SocketAddr,
+    addr: ServerAddr,
     name: &str,
     partitions: u32,
     configs: &[(&str, &str)],
@@ -63,17 +68,17 @@ pub fn create_topic(
     }
 }
 
-pub fn delete_topic(addr: SocketAddr, name: &str) -> io::Result<()> {
+pub fn delete_topic(addr: ServerAddr, name: &str) -> io::Result<()> {
     call(addr, &DeleteRequest { name }, |_: DeleteResponse| ())
 }
 
-pub fn alter_topic(addr: SocketAddr, name: &str, settings: &[(&str, &str)]) -> io::Result<()> {
+pub fn alter_topic(addr: ServerAddr, name: &str, settings: &[(&str, &str)]) -> io::Result<()> {
     let changes = settings.iter().map(|(key, value)| (*key, Some(*value))).collect();
     call(addr, &AlterRequest { name, changes }, |_: AlterResponse<'_>| ())
 }
 
 /// Fails if a server with `--remote` cannot use its store.
-pub fn check_uploads(addr: SocketAddr) -> io::Result<()> {
+pub fn check_uploads(addr: ServerAddr) -> io::Result<()> {
     call(addr, &RemoteRequest { topic: "" }, |status: RemoteResponse<'_>| match status.state {
         "starting" | "ok" => Ok(()),
         state => Err(io::Error::other(format!("uploads are {state}: {}", status.error))),
@@ -102,8 +107,9 @@ pub fn transfers(addr: SocketAddr) -> io::Result<StoreTransfers> {
 }
 
 /// Samples the counters that change during a trial. The device's are read on this machine.
-pub fn sample(addr: SocketAddr, device: &TestDevice) -> io::Result<CounterSample> {
-    stats(addr, flags::COUNTERS, |stats| CounterSample {
+pub fn sample(stream: &mut ServerStream, device: &TestDevice) -> io::Result<CounterSample> {
+    let request = StatsRequest { flags: flags::COUNTERS, partitions_max: None };
+    wire::call(stream, &request, |stats: StatsResponse<'_>| CounterSample {
         at: Instant::now(),
         flushes: find_counter(&stats, "flushes"),
         segments_rolled: find_counter(&stats, "segments_rolled"),
@@ -161,7 +167,7 @@ impl CounterSnapshot {
 }
 
 /// Reads the server's counters, which start at 0 when it starts.
-pub fn counts(addr: SocketAddr) -> io::Result<CounterSnapshot> {
+pub fn counts(addr: ServerAddr) -> io::Result<CounterSnapshot> {
     stats(addr, flags::COUNTERS | flags::HISTOGRAMS, |stats| {
         let of = |name| find_counter(&stats, name);
         let stage = |name| {
@@ -185,12 +191,12 @@ pub fn counts(addr: SocketAddr) -> io::Result<CounterSnapshot> {
     })
 }
 
-pub fn counter(addr: SocketAddr, name: &str) -> io::Result<u64> {
+pub fn counter(addr: ServerAddr, name: &str) -> io::Result<u64> {
     stats(addr, flags::COUNTERS, |stats| find_counter(&stats, name))
 }
 
 fn stats<T>(
-    addr: SocketAddr,
+    addr: ServerAddr,
     flags: u32,
     take: impl FnOnce(StatsResponse<'_>) -> T,
 ) -> io::Result<T> {
@@ -202,7 +208,7 @@ fn find_counter(stats: &StatsResponse<'_>, name: &str) -> u64 {
 }
 
 /// The metadata of a topic's first partition. Only the shard that owns it knows its offsets.
-fn first_partition(shard: SocketAddr, topic: &str) -> io::Result<PartitionMeta> {
+fn first_partition(shard: ServerAddr, topic: &str) -> io::Result<PartitionMeta> {
     let request = MetadataRequest::Names(vec![topic]);
     let found = call(shard, &request, |metadata: MetadataResponse<'_>| {
         metadata.topics.first().and_then(|topic| topic.partitions.first().copied())
@@ -217,12 +223,12 @@ fn first_partition(shard: SocketAddr, topic: &str) -> io::Result<PartitionMeta> 
 }
 
 /// The handle of a topic's first partition. It changes when the server restarts.
-pub fn handle(addr: SocketAddr, topic: &str) -> io::Result<Handle> {
+pub fn handle(addr: ServerAddr, topic: &str) -> io::Result<Handle> {
     first_partition(addr, topic).map(|meta| meta.handle)
 }
 
 /// The offsets in a topic's first partition. `shard` must be the one that owns it.
-pub fn ends(shard: SocketAddr, topic: &str) -> io::Result<Range<i64>> {
+pub fn ends(shard: ServerAddr, topic: &str) -> io::Result<Range<i64>> {
     match first_partition(shard, topic)? {
         meta if meta.start < 0 => {
             Err(io::Error::other(format!("topic {topic} moved to another shard")))
@@ -233,21 +239,17 @@ pub fn ends(shard: SocketAddr, topic: &str) -> io::Result<Range<i64>> {
 
 /// Sends a request on a new connection. `take` picks from the answer what the caller needs.
 fn call<'a, R: Request<'a>, T>(
-    addr: SocketAddr,
+    addr: ServerAddr,
     request: &R,
     take: impl for<'r> FnOnce(R::Response<'r>) -> T,
 ) -> io::Result<T> {
-    let mut frame = Vec::new();
-    encode_request(request, 1, &mut frame).map_err(io::Error::other)?;
-    let mut stream = TcpStream::connect_timeout(&addr, REQUEST_TIMEOUT)?;
+    wire::call(&mut connect(addr)?, request, take)
+}
+
+pub fn connect(addr: ServerAddr) -> io::Result<ServerStream> {
+    let stream = ServerStream::connect(addr, WireProtocol::Ringlog)?;
     stream.set_read_timeout(Some(REQUEST_TIMEOUT))?;
-    stream.write_all(&frame)?;
-    let mut head = [0; HEAD_LEN];
-    stream.read_exact(&mut head)?;
-    let len = wire::response_len(&head)?.unwrap_or(HEAD_LEN);
-    let mut body = vec![0; len - HEAD_LEN];
-    stream.read_exact(&mut body)?;
-    Message::parse(&body).map(take).map_err(io::Error::other)
+    Ok(stream)
 }
 
 pub fn parse_address(text: &str) -> io::Result<SocketAddr> {
@@ -258,9 +260,11 @@ pub fn parse_address(text: &str) -> io::Result<SocketAddr> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use ringlog::protocol::api::{Api, encode_response};
+    use crate::load::wire::HEAD_LEN;
+    use ringlog::protocol::api::{Api, Message, encode_response};
     use ringlog::protocol::metadata::TopicMeta;
     use ringlog::protocol::topics::Placed;
+    use std::io::Read;
     use std::net::TcpListener;
 
     const TOPIC: &str = "bench";
@@ -270,11 +274,11 @@ mod tests {
     fn answer<'m, M: Message<'m>>(
         api: Api,
         response: &M,
-    ) -> (SocketAddr, std::thread::JoinHandle<u8>) {
+    ) -> (ServerAddr, std::thread::JoinHandle<u8>) {
         let mut frame = Vec::new();
         encode_response(api, 1, response, &mut frame).unwrap();
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let addr = listener.local_addr().unwrap();
+        let addr = listener.local_addr().unwrap().into();
         let asked = std::thread::spawn(move || {
             let (mut stream, _) = listener.accept().unwrap();
             let mut head = [0; HEAD_LEN];

@@ -4,18 +4,19 @@
 
 use std::cell::RefCell;
 use std::io;
-use std::net::{SocketAddr, TcpStream};
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use ringlog::types::Handle;
 
 use super::admin::{self, CounterSnapshot, ServerIdentity, StoreTransfers};
 use super::process::{LaunchConfig, ServerProcess};
+use super::security::OwnSecurity;
 use super::target::ServerSpec;
-use crate::load::address::resolve;
+use crate::load::address::ServerAddr;
 use crate::load::batches::BatchSet;
 use crate::load::fetch::PartitionRef;
 use crate::load::frames::{ProduceEndpoint, ProduceFrames, by_address};
@@ -44,7 +45,7 @@ enum ServerKind {
 /// A partition, and the address of its shard or leader.
 #[derive(Clone, Debug)]
 pub struct PartitionAddr {
-    pub addr: SocketAddr,
+    pub addr: ServerAddr,
     pub log: PartitionRef,
     topic: String,
 }
@@ -81,7 +82,7 @@ impl BenchTopic {
             PartitionRef::Ringlog(handle) => Some((location.addr, handle)),
             PartitionRef::Kafka { .. } => None,
         };
-        let endpoint = |(addr, handles): (SocketAddr, Vec<Handle>)| ProduceEndpoint {
+        let endpoint = |(addr, handles): (ServerAddr, Vec<Handle>)| ProduceEndpoint {
             addr,
             frames: Arc::new(ProduceFrames::new(&handles, batches)),
         };
@@ -99,7 +100,7 @@ impl BenchTopic {
     }
 
     /// The address of the first partition, and the topic's name.
-    pub fn name(&self) -> (SocketAddr, &str) {
+    pub fn name(&self) -> (ServerAddr, &str) {
         (self.locations[0].addr, &self.locations[0].topic)
     }
 
@@ -115,7 +116,7 @@ const NAMES_TRIED: usize = 8;
 
 pub struct ServerUnderTest {
     pub identity: ServerIdentity,
-    addr: SocketAddr,
+    addr: ServerAddr,
     kind: ServerKind,
     pid: Option<u32>,
     child: Option<ServerProcess>,
@@ -128,28 +129,7 @@ impl ServerUnderTest {
     /// Starts the server, or finds the one that runs already. `data_dir` and `cpu` are only for a
     /// server that is started.
     pub fn start(target: &ServerSpec, data_dir: &Path, cpu: Option<usize>) -> io::Result<Self> {
-        let (kind, child) = match target {
-            ServerSpec { kafka: Some(_), .. } => (ServerKind::Kafka, None),
-            ServerSpec { server: Some(_), .. } => (ServerKind::Ringlog, None),
-            ServerSpec { tokio_uring: true, .. } => {
-                sys::ring_available().map_err(|error| {
-                    let why = format!("io_uring cannot be used here: {error}");
-                    io::Error::new(io::ErrorKind::Unsupported, why)
-                })?;
-                std::fs::create_dir_all(data_dir)?;
-                (ServerKind::Loop, Some(ServerProcess::start_loop(&data_dir.join("log"), cpu)?))
-            }
-            _ => {
-                let (flags, binary) = (target.server_flags(), target.binary.as_deref());
-                let setup = LaunchConfig { data_dir, flags: &flags, binary, cpu };
-                (ServerKind::Ringlog, Some(ServerProcess::start(&setup)?))
-            }
-        };
-        let addr = match (target.server.as_ref().or(target.kafka.as_ref()), &child) {
-            (Some(at), _) => resolve(at)?,
-            (None, Some(child)) => child.addr,
-            (None, None) => return Err(io::Error::other("no server was named or started")),
-        };
+        let (kind, addr, child) = launch(target, data_dir, cpu)?;
         let named = |engine: &str| ServerIdentity {
             engine: engine.to_string(),
             server: String::new(),
@@ -166,7 +146,7 @@ impl ServerUnderTest {
         let pid = match (pid, kind) {
             (Some(pid), _) => Some(pid),
             (None, ServerKind::Kafka) => only_process(&KafkaCluster { bootstrap: addr }.brokers()?),
-            (None, _) => listener::process_at(addr),
+            (None, _) => listener::process_at(addr.socket()),
         };
         let data_dir = child.as_ref().map(|_| data_dir.to_path_buf());
         let made = RefCell::default();
@@ -295,12 +275,12 @@ impl ServerUnderTest {
     }
 
     pub fn is_local(&self) -> bool {
-        listener::is_local(self.addr.ip())
+        listener::is_local(self.addr.socket().ip())
     }
 
     /// False if the server does not even accept a connection.
     pub fn is_alive(&self) -> bool {
-        TcpStream::connect_timeout(&self.addr, ALIVE_WITHIN).is_ok()
+        TcpStream::connect_timeout(&self.addr.socket(), ALIVE_WITHIN).is_ok()
     }
 
     /// CPU seconds of the whole process so far; `None` if the process cannot be seen.
@@ -317,13 +297,15 @@ impl ServerUnderTest {
         if self.kind == ServerKind::Ringlog { admin::counter(self.addr, name) } else { Ok(0) }
     }
 
-    /// Returns a function that reads the server's counters, and may be called from any thread.
+    /// Returns a function that reads the server's counters, and may be called from any thread. It
+    /// keeps its connection, so that no handshakes disturb the trial.
     pub fn samples<'d>(
         &self,
         device: &'d TestDevice,
     ) -> impl Fn() -> Option<CounterSample> + Sync + use<'d> {
-        let (addr, kind) = (self.addr, self.kind);
-        move || (kind == ServerKind::Ringlog).then(|| admin::sample(addr, device).ok())?
+        let stream = (self.kind == ServerKind::Ringlog).then(|| admin::connect(self.addr).ok());
+        let stream = stream.flatten().map(Mutex::new);
+        move || admin::sample(&mut *stream.as_ref()?.lock().ok()?, device).ok()
     }
 
     /// True for a ringlog that this run has started. Only its files can be dropped from the page
@@ -381,6 +363,38 @@ impl Drop for ServerUnderTest {
     }
 }
 
+/// Starts the target's process, unless it runs already.
+fn launch(
+    target: &ServerSpec,
+    data_dir: &Path,
+    cpu: Option<usize>,
+) -> io::Result<(ServerKind, ServerAddr, Option<ServerProcess>)> {
+    let running = |kind, name| Ok((kind, ServerAddr::named(name, target.security.load()?)?, None));
+    match target {
+        ServerSpec { kafka: Some(name), .. } => running(ServerKind::Kafka, name),
+        ServerSpec { server: Some(name), .. } => running(ServerKind::Ringlog, name),
+        ServerSpec { tokio_uring: true, .. } => {
+            if !target.security.is_off() {
+                return Err(io::Error::other("the tokio-uring server has no TLS and no logins"));
+            }
+            sys::ring_available().map_err(|error| {
+                let why = format!("io_uring cannot be used here: {error}");
+                io::Error::new(io::ErrorKind::Unsupported, why)
+            })?;
+            std::fs::create_dir_all(data_dir)?;
+            let child = ServerProcess::start_loop(&data_dir.join("log"), cpu)?;
+            Ok((ServerKind::Loop, child.addr.into(), Some(child)))
+        }
+        _ => {
+            let OwnSecurity { server_args, credentials } = target.security.create(data_dir)?;
+            let (flags, binary) = (&target.server_flags(), target.binary.as_deref());
+            let setup = LaunchConfig { data_dir, flags, args: &server_args, binary, cpu };
+            let child = ServerProcess::start(&setup)?;
+            Ok((ServerKind::Ringlog, ServerAddr::new(child.addr, credentials), Some(child)))
+        }
+    }
+}
+
 /// Copies an earlier server's calibration to the next one's data directory, so that it does not
 /// calibrate during a trial. The line `again`, which requests a repeat after a disturbed
 /// calibration, is omitted.
@@ -411,10 +425,10 @@ fn unique(name: &str) -> String {
 
 /// The one process behind all brokers of a cluster. With several there is none, because the CPU
 /// time of one would pass for that of the cluster.
-fn only_process(brokers: &[SocketAddr]) -> Option<u32> {
+fn only_process(brokers: &[ServerAddr]) -> Option<u32> {
     let (first, others) = brokers.split_first()?;
-    let pid = listener::process_at(*first)?;
-    others.iter().all(|other| listener::process_at(*other) == Some(pid)).then_some(pid)
+    let pid = listener::process_at(first.socket())?;
+    others.iter().all(|other| listener::process_at(other.socket()) == Some(pid)).then_some(pid)
 }
 
 #[cfg(test)]
@@ -428,7 +442,7 @@ mod tests {
             |index| PartitionRef::Kafka { topic: "t".into(), partition: index.into() },
         ];
         for log in logs {
-            let addr = |index: u16| SocketAddr::from(([127, 0, 0, 1], 1 + index % 2));
+            let addr = |index: u16| ServerAddr::new(([127, 0, 0, 1], 1 + index % 2).into(), None);
             let location =
                 |index| PartitionAddr { addr: addr(index), log: log(index), topic: "t".into() };
             let batches = crate::load::batches::of_one_record(10);

@@ -3,6 +3,8 @@
 mod admin;
 pub mod instance;
 pub mod process;
+pub mod program;
+pub mod security;
 pub mod target;
 
 use std::io;

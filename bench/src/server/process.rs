@@ -1,6 +1,7 @@
 //! Runs the server under test as a child process: this program again, or another build.
 
 use std::collections::VecDeque;
+use std::ffi::OsString;
 use std::io::{self, BufRead, BufReader, Read};
 use std::net::SocketAddr;
 use std::path::Path;
@@ -13,19 +14,18 @@ use ringlog::server::config::{BusyPollFlag, Flags};
 use ringlog::server::run;
 
 use super::admin::parse_address;
+use super::program::remove_settings;
 use super::target::flag_value;
 use crate::sys;
 
 /// The server prints this, followed by HOST:PORT, once a shard accepts connections.
 const LISTENING: &str = "listening on ";
-/// A server with `--metrics` then prints this, followed by HOST:PORT/metrics.
-const METRICS: &str = "metrics on http://";
+/// A server with `--metrics` then prints this, followed by the URL of its page.
+const METRICS: &str = "metrics on ";
 const START_MAX: Duration = Duration::from_secs(15);
 const STOP_MAX: Duration = Duration::from_secs(15);
 /// Number of lines kept from the server's standard error, to explain an exit.
 const STDERR_LINES: usize = 8;
-/// Prefix of the environment variables that configure the server.
-const SETTINGS: &str = "RINGLOG_";
 
 #[derive(clap::Args)]
 pub struct ChildServerArgs {
@@ -54,6 +54,8 @@ pub struct LaunchConfig<'a> {
     pub data_dir: &'a Path,
     /// Flags for `ringlog serve`, as one would type them.
     pub flags: &'a str,
+    /// More arguments, which may contain spaces.
+    pub args: &'a [OsString],
     /// Another build of `ringlog`; without it, this program runs the server that it contains.
     pub binary: Option<&'a Path>,
     /// The CPU of the only shard, unless the flags name others.
@@ -83,7 +85,7 @@ impl ServerProcess {
         if flag_value(setup.flags, "--cores").is_none() {
             command.args(["--shards", "1"]).args(setup.cpu.map(|cpu| format!("--cores={cpu}")));
         }
-        command.args(["--listen", "127.0.0.1:0"]).args(flags);
+        command.args(["--listen", "127.0.0.1:0"]).args(flags).args(setup.args);
         command.arg("--data-dir").arg(setup.data_dir);
         Self::spawn(command, flag_value(setup.flags, "--metrics").is_some()).map_err(|error| {
             match setup.binary {
@@ -103,12 +105,7 @@ impl ServerProcess {
     }
 
     fn spawn(mut command: Command, has_metrics: bool) -> io::Result<Self> {
-        // The run alone decides how its server is configured, not the user's environment.
-        for (name, _) in std::env::vars_os() {
-            if name.to_string_lossy().starts_with(SETTINGS) {
-                command.env_remove(name);
-            }
-        }
+        remove_settings(&mut command);
         sys::end_with_this(&mut command);
         let mut child =
             command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
@@ -130,6 +127,7 @@ impl ServerProcess {
             match lines.recv_timeout(Duration::from_millis(20)) {
                 Ok(line) => {
                     if let Some(at) = line.split_once(label).map(|(_, at)| at) {
+                        let at = at.split_once("://").map_or(at, |(_, rest)| rest);
                         return parse_address(at.trim_end_matches("/metrics"));
                     }
                 }

@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use clap::{Args, ValueEnum};
 use serde::{Deserialize, Serialize};
 
+use super::security::SecuritySpec;
+
 // No doc comment: clap would show it as the help text of every command that takes these flags.
 #[derive(Args, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -35,6 +37,9 @@ pub struct ServerSpec {
     #[arg(long, env = "RINGLOG_BENCH_PID", hide_env_values = true)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pid: Option<u32>,
+    #[command(flatten)]
+    #[serde(flatten)]
+    pub security: SecuritySpec,
 }
 
 fn parse_setting(text: &str) -> Result<String, String> {
@@ -69,13 +74,14 @@ impl ServerSpec {
 
     pub fn describe(&self) -> String {
         let settings = self.topic_config.join(" ");
-        match (&self.server, &self.kafka, &self.binary) {
+        let server = match (&self.server, &self.kafka, &self.binary) {
             _ if self.tokio_uring => "tokio-uring: write, fdatasync for all that wait".to_string(),
             (Some(at), ..) => format!("ringlog at {at} {settings}").trim_end().to_string(),
             (_, Some(at), _) => format!("Kafka at {at}, acks=all, linger 0 {settings}"),
             (.., Some(binary)) => format!("{} {}", binary.display(), self.flags),
             _ => self.flags.clone(),
-        }
+        };
+        server + &self.security.suffix()
     }
 
     /// The server's flags without the flush policy. That is set for each topic instead, so that

@@ -88,6 +88,13 @@ pub fn end_with_this(command: &mut std::process::Command) {
     unsafe { std::os::unix::process::CommandExt::pre_exec(command, end_with_parent) };
 }
 
+/// Lets the calling thread run only when its CPU has nothing else to do (`SCHED_IDLE`).
+pub fn idle_priority() -> io::Result<()> {
+    let none = libc::sched_param { sched_priority: 0 };
+    // SAFETY: `none` is a whole sched_param that outlives the call; 0 is the calling thread.
+    check(unsafe { libc::sched_setscheduler(0, libc::SCHED_IDLE, &none) }.into()).map(|_| ())
+}
+
 /// Gives the calling thread real-time priority (`SCHED_FIFO`), if that is allowed.
 pub fn real_time() -> io::Result<()> {
     let least = libc::sched_param { sched_priority: 1 };

@@ -36,7 +36,7 @@ fn trials(words: &str) -> Vec<Value> {
 }
 
 /// A ringlog server, which is killed when the test ends.
-struct Server(Child);
+pub struct Server(pub Child);
 
 impl Drop for Server {
     fn drop(&mut self) {

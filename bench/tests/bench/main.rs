@@ -8,5 +8,6 @@ mod flush;
 mod kafka;
 mod neighbours;
 mod remote;
+mod security;
 mod shapes;
 mod smoke;

@@ -12,6 +12,7 @@ use super::flags::{CommonArgs, LimitArgs, TimeArgs};
 use super::{CommandOutput, Experiment, PEAK_TRIAL, run_experiment, schedule};
 use crate::harness::workload::{Case, ConnectionArgs, ProduceWorkload, Workload};
 use crate::load::records::RecordSpec;
+use crate::server::security::SecuritySpec;
 use crate::server::target::ServerSpec;
 use crate::trials::metric::Metric;
 use crate::trials::scheduler::{PlannedCase, TrialPlan};
@@ -52,6 +53,8 @@ pub struct CompareArgs {
     /// Number of partitions of the topic
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub partitions: u32,
+    #[command(flatten)]
+    pub security: SecuritySpec,
     #[command(flatten)]
     pub time: TimeArgs,
     #[command(flatten)]
@@ -118,6 +121,7 @@ impl CompareArgs {
         })?;
         for side in [&mut one, &mut other] {
             side.target.topic_config.extend(self.topic_config.clone());
+            side.target.security = self.security.clone();
         }
         if one.name == other.name {
             (one.name, other.name) = (format!("A {}", one.name), format!("B {}", other.name));

@@ -75,9 +75,8 @@ impl ExperimentFile {
         }
         let bytes = std::fs::read(name).map_err(|error| {
             let known = BUILT_IN.map(|(name, _)| name).join(", ");
-            format!(
-                "{name}: {error}; name a file or one of these questions: hotcold, shapes, {known}"
-            )
+            let known = format!("hotcold, shapes, tls, {known}");
+            format!("{name}: {error}; name a file or one of these questions: {known}")
         })?;
         let text = decode(&bytes).map_err(|why| format!("{name}: {why}"))?;
         let stem = Path::new(name).file_stem().unwrap_or_default().to_string_lossy();

@@ -6,6 +6,7 @@ pub mod file;
 mod rows;
 mod sentences;
 mod table;
+mod tls;
 
 use clap::Args;
 
@@ -59,6 +60,7 @@ pub struct LoadArgs<T: Args> {
 fn list() -> Result<(), String> {
     let mut text = format!("{:<10} {}\n", "hotcold", hotcold::QUESTION);
     text += &format!("{:<10} {}\n", "shapes", shapes::QUESTION);
+    text += &format!("{:<10} {}\n", "tls", tls::QUESTION);
     for (name, _) in BUILT_IN {
         text += &format!("{name:<10} {}\n", ExperimentFile::open(name)?.question);
     }
@@ -74,6 +76,7 @@ pub fn main(run: &RunArgs) -> Result<(), String> {
             Err("--only, --connections and --record choose a part of 'shapes'".into())
         }
         "hotcold" => hotcold::main(&run.set, &Default::default()),
+        "tls" => tls::main(&run.set),
         name => from_file(name, &run.set),
     }
 }

@@ -2,8 +2,7 @@
 //! ListOffsets. Each goes to the broker that is responsible for it, on a connection of its own.
 
 use std::collections::HashMap;
-use std::io::{self, Read, Write};
-use std::net::{SocketAddr, TcpStream};
+use std::io;
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
@@ -15,9 +14,11 @@ use ringlog_kafka::messages::{
 use ringlog_kafka::{ApiRequest, Code};
 
 use super::error::BrokerError;
-use super::{TIMEOUT_MS, decode, encode, only, response_len};
-use crate::load::address::resolve;
+use super::{TIMEOUT_MS, exchange, only};
+use crate::load::WireProtocol;
+use crate::load::address::ServerAddr;
 use crate::load::frames::by_address;
+use crate::load::stream::ServerStream;
 use crate::sys;
 
 /// The longest wait for a response, and for a cluster to elect its leaders.
@@ -31,12 +32,12 @@ const LATEST: i64 = -1;
 /// current metadata.
 #[derive(Copy, Clone, Debug)]
 pub struct KafkaCluster {
-    pub bootstrap: SocketAddr,
+    pub bootstrap: ServerAddr,
 }
 
 impl KafkaCluster {
-    pub fn brokers(self) -> io::Result<Vec<SocketAddr>> {
-        self.metadata(None)?.brokers.iter().map(address).collect()
+    pub fn brokers(self) -> io::Result<Vec<ServerAddr>> {
+        self.metadata(None)?.brokers.iter().map(|broker| self.address(broker)).collect()
     }
 
     /// Creates a topic with one replica, waits until every partition's leader serves it, and
@@ -46,7 +47,7 @@ impl KafkaCluster {
         topic: &str,
         partitions: u32,
         settings: &[(&str, &str)],
-    ) -> io::Result<Vec<SocketAddr>> {
+    ) -> io::Result<Vec<ServerAddr>> {
         let config = |(name, value): &(&str, &str)| CreatableTopicConfig {
             name: name.to_string(),
             value: Some(value.to_string()),
@@ -101,16 +102,27 @@ impl KafkaCluster {
         call(self.bootstrap, request)
     }
 
+    /// Resolves the name that a broker advertises.
+    fn address(self, broker: &NodeEndpoint) -> io::Result<ServerAddr> {
+        let NodeEndpoint { node_id, host, port, .. } = broker;
+        let name =
+            if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") };
+        self.bootstrap.broker(&name).map_err(|error| {
+            let advice = "Its advertised.listeners must be reachable from this machine";
+            io::Error::new(error.kind(), format!("Kafka broker {node_id} at {error}. {advice}"))
+        })
+    }
+
     /// The broker that takes CreateTopics and DeleteTopics. With ZooKeeper only the controller
     /// does. With KRaft, Metadata names any broker, which forwards them.
-    fn controller(self) -> io::Result<SocketAddr> {
+    fn controller(self) -> io::Result<ServerAddr> {
         let metadata = self.metadata(None)?;
         let broker = metadata.brokers.iter().find(|node| node.node_id == metadata.controller_id);
-        broker.map_or(Ok(self.bootstrap), address)
+        broker.map_or(Ok(self.bootstrap), |broker| self.address(broker))
     }
 
     /// The address of each partition's leader. It is a retriable error if one has none yet.
-    fn leaders(self, topic: &str, partitions: usize) -> io::Result<Vec<SocketAddr>> {
+    fn leaders(self, topic: &str, partitions: usize) -> io::Result<Vec<ServerAddr>> {
         let metadata = self.metadata(Some(topic))?;
         let described = only(&metadata.topics, "topics")?;
         BrokerError::check(described.error_code, || format!("Metadata for {topic}"))?;
@@ -126,7 +138,7 @@ impl KafkaCluster {
                 let code = Code::LEADER_NOT_AVAILABLE;
                 return Err(BrokerError { code, action, message: None }.into());
             };
-            let addr = addresses.get(&id).copied().map_or_else(|| address(broker), Ok)?;
+            let addr = addresses.get(&id).copied().map_or_else(|| self.address(broker), Ok)?;
             addresses.insert(id, addr);
             Ok(addr)
         };
@@ -135,7 +147,7 @@ impl KafkaCluster {
 }
 
 /// The range of offsets that a partition holds now, according to its leader.
-pub fn offsets(leader: SocketAddr, topic: &str, partition: i32) -> io::Result<Range<i64>> {
+pub fn offsets(leader: ServerAddr, topic: &str, partition: i32) -> io::Result<Range<i64>> {
     let offset = |timestamp| {
         only(&list_offsets(leader, topic, &[partition], timestamp)?, "partitions").copied()
     };
@@ -148,7 +160,7 @@ pub fn offsets(leader: SocketAddr, topic: &str, partition: i32) -> io::Result<Ra
 }
 
 fn list_offsets(
-    leader: SocketAddr,
+    leader: ServerAddr,
     topic: &str,
     partitions: &[i32],
     timestamp: i64,
@@ -172,17 +184,6 @@ fn list_offsets(
     Ok(offsets)
 }
 
-/// Resolves the name that a broker advertises.
-fn address(broker: &NodeEndpoint) -> io::Result<SocketAddr> {
-    let NodeEndpoint { node_id, host, port, .. } = broker;
-    let name =
-        if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") };
-    resolve(&name).map_err(|error| {
-        let advice = "Its advertised.listeners must be reachable from this machine";
-        io::Error::new(error.kind(), format!("Kafka broker {node_id} at {error}. {advice}"))
-    })
-}
-
 /// Repeats `attempt` while it fails with a retriable error, for at most [`TIMEOUT`].
 fn retry<T>(mut attempt: impl FnMut() -> io::Result<T>) -> io::Result<T> {
     let deadline = Instant::now() + TIMEOUT;
@@ -200,30 +201,25 @@ fn retry<T>(mut attempt: impl FnMut() -> io::Result<T>) -> io::Result<T> {
     }
 }
 
-fn call<R: ApiRequest>(broker: SocketAddr, request: R) -> io::Result<R::Response> {
+fn call<R: ApiRequest>(broker: ServerAddr, request: R) -> io::Result<R::Response> {
     let failed = |error: io::Error, advice: &str| {
         let text =
             format!("{:?} request to the Kafka broker at {broker}: {error}. {advice}", R::API);
         io::Error::new(error.kind(), text)
     };
-    let stream = TcpStream::connect_timeout(&broker, TIMEOUT).map_err(|error| {
-        failed(error, "Check that the broker runs, and that its advertised.listeners are reachable")
+    let mut stream = ServerStream::connect(broker, WireProtocol::Kafka).map_err(|error| {
+        match error.kind() {
+            // The errors of a handshake or a login have their own advice.
+            io::ErrorKind::Other => error,
+            _ => failed(
+                error,
+                "Check that the broker runs, and that its advertised.listeners are reachable",
+            ),
+        }
     })?;
-    let frame = exchange(stream, &encode(request, 0).bytes);
-    let response = frame.and_then(|frame| decode::<R>(&frame)).map_err(|error| {
-        failed(error, "Check that this is a PLAINTEXT listener of Kafka 2.1 or later")
-    });
-    Ok(response?.1)
-}
-
-fn exchange(mut stream: TcpStream, request: &[u8]) -> io::Result<Vec<u8>> {
     // The broker's own REQUEST_TIMED_OUT says more than a timeout of the socket, so it comes first.
     stream.set_read_timeout(Some(TIMEOUT + Duration::from_secs(1)))?;
-    stream.write_all(request)?;
-    let mut frame = Vec::new();
-    (&stream).take(4).read_to_end(&mut frame)?;
-    let closed = || io::Error::other("it closed the connection");
-    let len = response_len(&frame)?.ok_or_else(closed)?;
-    stream.take(len as u64 - 4).read_to_end(&mut frame)?;
-    if frame.len() < len { Err(closed()) } else { Ok(frame) }
+    exchange(&mut stream, request).map_err(|error| {
+        failed(error, "Check that this is Kafka 2.1 or later, and if it needs --tls or --user")
+    })
 }

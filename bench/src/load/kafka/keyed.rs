@@ -6,13 +6,13 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::net::SocketAddr;
 
 use ringlog::format::builder::BatchBuilder;
 use ringlog_client::raw::partition_for_key;
 use ringlog_kafka::RecordsRange;
 use ringlog_kafka::messages::PartitionProduceData;
 
+use crate::load::address::ServerAddr;
 use crate::load::batches::{BatchSet, now_ms};
 use crate::load::records::RecordGenerator;
 
@@ -32,7 +32,7 @@ pub struct Requests {
 
 pub(super) struct Splitter<'a> {
     batches: &'a BatchSet,
-    leaders: &'a [SocketAddr],
+    leaders: &'a [ServerAddr],
     source: RecordGenerator<'a>,
     /// Number of records without a key so far. They go to the partitions round-robin.
     unkeyed: usize,
@@ -40,11 +40,11 @@ pub(super) struct Splitter<'a> {
 
 impl<'a> Splitter<'a> {
     /// The requests get the same kind of records as `batches`.
-    pub fn new(batches: &'a BatchSet, leaders: &'a [SocketAddr]) -> io::Result<Self> {
+    pub fn new(batches: &'a BatchSet, leaders: &'a [ServerAddr]) -> io::Result<Self> {
         Ok(Self { batches, leaders, source: RecordGenerator::open(&batches.records)?, unkeyed: 0 })
     }
 
-    pub fn requests(&mut self, leader: SocketAddr) -> io::Result<Requests> {
+    pub fn requests(&mut self, leader: ServerAddr) -> io::Result<Requests> {
         let records = &self.batches.records;
         let (mut all, mut partition_data, mut plain) = (Vec::new(), Vec::new(), 0);
         for _ in 0..self.count(leader) {
@@ -63,7 +63,7 @@ impl<'a> Splitter<'a> {
     }
 
     /// Number of distinct requests to a leader: its share of the records, and at least one.
-    fn count(&self, leader: SocketAddr) -> usize {
+    fn count(&self, leader: ServerAddr) -> usize {
         let (batch, partitions) = (self.batches.records_each as usize, self.leaders.len());
         let records_max = RECORDS_BYTES_MAX / self.batches.plain_each.div_ceil(batch);
         let for_all_partitions = (partitions * RECORDS_PER_PARTITION).min(records_max);
@@ -73,7 +73,7 @@ impl<'a> Splitter<'a> {
     }
 
     /// Draws the records of one request, into a builder for each of their partitions.
-    fn fill(&mut self, leader: SocketAddr) -> io::Result<BTreeMap<i32, BatchBuilder>> {
+    fn fill(&mut self, leader: ServerAddr) -> io::Result<BTreeMap<i32, BatchBuilder>> {
         let mut builders = BTreeMap::<i32, BatchBuilder>::new();
         let (mut key, mut value, now_ms) = (Vec::new(), Vec::new(), now_ms());
         for _ in 0..self.batches.records_each {
@@ -87,7 +87,7 @@ impl<'a> Splitter<'a> {
     }
 
     /// Draws keys until one belongs to `leader`, and returns its partition.
-    fn draw_key(&mut self, leader: SocketAddr, key: &mut Vec<u8>) -> io::Result<i32> {
+    fn draw_key(&mut self, leader: ServerAddr, key: &mut Vec<u8>) -> io::Result<i32> {
         for _ in 0..KEYS_TRIED {
             key.clear();
             self.source.key(key);

@@ -7,18 +7,19 @@ mod cluster;
 mod error;
 mod keyed;
 
-use std::io;
-use std::net::SocketAddr;
+use std::io::{self, Read, Write};
 use std::sync::Arc;
 
 use ringlog_kafka::messages::{
     FetchPartition, FetchRequest, FetchTopic, PartitionProduceData, ProduceRequest,
-    TopicProduceData,
+    SaslAuthenticateRequest, SaslHandshakeRequest, TopicProduceData,
 };
-use ringlog_kafka::{ApiKey, ApiRequest, EncodedFrame, RecordsRange, RequestHead};
+use ringlog_kafka::{ApiKey, ApiRequest, EncodedFrame, RecordsRange, RequestHead, SecretBytes};
 
 use super::WireProtocol;
+use super::address::ServerAddr;
 use super::batches::BatchSet;
+use super::credentials::UserLogin;
 use super::frames::{ProduceEndpoint, ProduceFrames, by_address};
 use super::wire::{FETCH_BYTES, RESPONSE_LEN_MAX};
 pub use cluster::{KafkaCluster, offsets};
@@ -38,6 +39,7 @@ fn head(api: ApiKey, correlation: u32) -> RequestHead {
         ApiKey::Produce => 7,
         ApiKey::Fetch => 10,
         ApiKey::Metadata => 4,
+        ApiKey::SaslHandshake => 1,
         _ => *api.versions().start(),
     };
     RequestHead { api, version, correlation: correlation.cast_signed() }
@@ -59,18 +61,43 @@ fn decode<R: ApiRequest>(frame: &[u8]) -> io::Result<(u32, R::Response)> {
     Ok((correlation, response.try_into().map_err(|_| malformed("it is of another API".into()))?))
 }
 
+/// Sends a request on a blocking stream, and reads its response.
+fn exchange<R: ApiRequest>(
+    stream: &mut (impl Read + Write),
+    request: R,
+) -> io::Result<R::Response> {
+    stream.write_all(&encode(request, 0).bytes)?;
+    let mut frame = Vec::new();
+    (&mut *stream).take(4).read_to_end(&mut frame)?;
+    let closed = || io::Error::other("it closed the connection");
+    let len = response_len(&frame)?.ok_or_else(closed)?;
+    (&mut *stream).take(len as u64 - 4).read_to_end(&mut frame)?;
+    if frame.len() < len { Err(closed()) } else { Ok(decode::<R>(&frame)?.1) }
+}
+
+/// Logs in by SASL PLAIN (RFC 4616).
+pub fn log_in(stream: &mut (impl Read + Write), login: &UserLogin) -> io::Result<()> {
+    let offered = exchange(stream, SaslHandshakeRequest { mechanism: "PLAIN".into() })?;
+    BrokerError::check(offered.error_code, || {
+        format!("SASL PLAIN (the broker offers {:?})", offered.mechanisms)
+    })?;
+    let token = format!("\0{}\0{}", login.user, login.password).into_bytes();
+    let answer = exchange(stream, SaslAuthenticateRequest { auth_bytes: SecretBytes(token) })?;
+    BrokerError::check(answer.error_code, || "SASL PLAIN".to_string())
+}
+
 /// Returns one endpoint for each leader. `leaders` has the address of each partition's leader.
 ///
 /// Records with keys go to the partitions of their keys, so a request has many batches. Without
 /// keys a request has one batch, and goes to the leader's partitions round-robin.
 pub fn endpoints(
     topic: &str,
-    leaders: &[SocketAddr],
+    leaders: &[ServerAddr],
     batches: &BatchSet,
 ) -> io::Result<Vec<ProduceEndpoint>> {
     let is_keyed = batches.records.key.high > 0 && leaders.len() > 1;
     let mut keyed = is_keyed.then(|| keyed::Splitter::new(batches, leaders)).transpose()?;
-    let endpoint = |(addr, partitions): (SocketAddr, Vec<i32>)| {
+    let endpoint = |(addr, partitions): (ServerAddr, Vec<i32>)| {
         let frames = match &mut keyed {
             Some(splitter) => keyed_frames(topic, &splitter.requests(addr)?, partitions.len()),
             None => frames(topic, &partitions, batches),
@@ -211,8 +238,10 @@ mod tests {
     }
 
     /// Two brokers that lead the partitions alternately.
-    fn leaders(partitions: u16) -> Vec<SocketAddr> {
-        (0..partitions).map(|index| SocketAddr::from(([127, 0, 0, 1], 1 + index % 2))).collect()
+    fn leaders(partitions: u16) -> Vec<ServerAddr> {
+        (0..partitions)
+            .map(|index| std::net::SocketAddr::from(([127, 0, 0, 1], 1 + index % 2)).into())
+            .collect()
     }
 
     #[test]
