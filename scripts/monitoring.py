@@ -201,6 +201,8 @@ def check_page(page: str) -> None:
     print("promtool finds no fault in the page")
     names = set(re.findall(r"^(\w+)", page, re.MULTILINE))
     unknown = set(re.findall(r"\b(?:ringlog|process)_\w+", RULES.read_text())) - names
+    # This server has no TLS. tests/server/security/tls.rs finds the metric on one that has.
+    unknown.discard("ringlog_tls_certificate_expiry_seconds")
     require(not unknown, f"the rules use metrics that the page lacks: {unknown}")
 
 

@@ -226,3 +226,17 @@ tests:
           - exp_labels: {severity: critical, instance: cut}
             exp_annotations:
               summary: "Records have waited 17m 0s for their copy in the object store."
+  - name: a certificate alerts in its last week
+    interval: 1m
+    input_series:
+      - series: ringlog_tls_certificate_expiry_seconds{instance="old"}
+        values: 500000x5
+      - series: ringlog_tls_certificate_expiry_seconds{instance="new"}
+        values: 700000x5
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: RinglogCertificateExpiring
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: old}
+            exp_annotations:
+              summary: The TLS certificate expires within a week. If it was renewed, see the server's log.

@@ -103,6 +103,13 @@ groups:
         annotations:
           summary: The smallest topics or lags have no series, so no alert covers them.
 
+      # This rule has no series without --tls-cert.
+      - alert: RinglogCertificateExpiring
+        expr: ringlog_tls_certificate_expiry_seconds - time() < 7 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: The TLS certificate expires within a week. If it was renewed, see the server's log.
+
       # The rules below have no series without --remote.
       - alert: RinglogRemoteFenced
         expr: ringlog_remote_state{state="fenced"} == 1
