@@ -8,7 +8,8 @@ use tokio::task::spawn_blocking;
 use tokio_rustls::TlsAcceptor;
 
 use super::http::{BasicLogin, Rejection};
-use crate::access::{Operation, Principal, Resource, ScramHash, SharedRules};
+use crate::access::sasl::Passwords;
+use crate::access::{Operation, Principal, Resource, SharedRules};
 use crate::io::process::affinity;
 use crate::server::config::security::{SecurityConfig, Service};
 use crate::server::login::Certificates;
@@ -39,7 +40,7 @@ pub(crate) struct PageGuard {
     certificates: Option<Certificates>,
     rules: SharedRules,
     /// Its lock allows one hash at a time, so those of closed connections cannot pile up.
-    passwords: Arc<Mutex<()>>,
+    passwords: Arc<Mutex<Passwords>>,
 }
 
 impl PageGuard {
@@ -90,14 +91,11 @@ impl PageGuard {
     }
 
     async fn check(&self, login: BasicLogin) -> Result<Principal, Rejection> {
-        let passwords = Arc::clone(&self.passwords).lock_owned().await;
+        let mut passwords = Arc::clone(&self.passwords).lock_owned().await;
         let rules = self.rules.current();
         let checked = spawn_blocking(move || {
             affinity::lower_priority();
-            let mut verifiers =
-                ScramHash::ALL.into_iter().filter_map(|hash| rules.verifier(&login.user, hash));
-            let is_right = verifiers.any(|one| one.matches_password(&login.password));
-            drop(passwords);
+            let is_right = passwords.check(&rules, &login.user, &login.password);
             is_right.then(|| Principal::user(&login.user))
         });
         checked.await.ok().flatten().ok_or(Rejection::Unauthorized)
