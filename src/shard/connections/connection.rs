@@ -4,7 +4,6 @@ use std::collections::VecDeque;
 
 use super::decoded::DecodedBytes;
 use super::framing::NextFrame;
-use super::login::LoginState;
 use super::protocol::Protocol;
 use super::queue::{PendingRequest, RequestQueue, RequestState};
 use super::transport::Transport;
@@ -28,6 +27,21 @@ pub(super) struct TimedResponse {
     end: u64,
     /// The stage of sending and the stage of the whole request, each with its start.
     pub stages: [(Stage, Micros); 2],
+}
+
+/// The number of a login, in the order of accepts. Unlike a [`ConnId`] it is never reused, so a
+/// late verdict cannot reach another connection.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct LoginId(pub u64);
+
+/// How far a connection's login has come.
+#[derive(Debug)]
+pub(super) enum LoginState {
+    Pending(LoginId),
+    /// The identity comes from the listener or from a client certificate.
+    Admitted(Identity),
+    /// The identity is that of a stored user, and ends when that is removed.
+    LoggedIn(Identity),
 }
 
 #[derive(Debug)]

@@ -125,7 +125,12 @@ impl Connections {
     }
 
     /// Asks for more bytes. Returns true if some are there at once, because they were decrypted.
-    pub(super) fn receive<I: Io>(&mut self, cx: &mut Context<'_, I>, id: ConnId, missing: usize) -> bool {
+    pub(super) fn receive<I: Io>(
+        &mut self,
+        cx: &mut Context<'_, I>,
+        id: ConnId,
+        missing: usize,
+    ) -> bool {
         let may_exceed = match self.past_bound {
             Some(holder) => holder == id,
             None => cx.pool.in_use() <= overdraft_max(cx),

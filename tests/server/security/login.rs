@@ -22,7 +22,7 @@ use crate::support::certs::Authority;
 use crate::support::kafka::frame;
 use crate::support::process::{self, output_of};
 
-const PASSWORD: &str = "pä:ss, word";
+const PASSWORD: &str = "p\u{e4}:ss, word";
 const SHA_256: &str = "SCRAM-SHA-256";
 const SHA_512: &str = "SCRAM-SHA-512";
 

@@ -10,7 +10,7 @@ mod pending;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
-use super::connection::Connection;
+use super::connection::{Connection, LoginId, LoginState};
 use super::decoded::Cost;
 use super::queue::RequestState;
 use super::{Connections, find};
@@ -28,20 +28,10 @@ use crate::types::Micros;
 use dialogue::{LoginAction, LoginFrame, LoginRefusal, LoginReply};
 use pending::{CheckedPassword, LOGIN_TIMEOUT, LoginStage, PendingLogin};
 
-pub(super) use pending::{LoginId, PendingLogins};
+pub(super) use pending::PendingLogins;
 
 /// Connections without a login may take one slot in this many.
 const PENDING_PART: usize = 4;
-
-/// How far a connection has come.
-#[derive(Debug)]
-pub(super) enum LoginState {
-    Pending(LoginId),
-    /// The identity comes from the listener or from a client certificate.
-    Admitted(Identity),
-    /// The identity is that of a stored user, and ends when that is removed.
-    LoggedIn(Identity),
-}
 
 impl Connections {
     /// Puts a new connection behind the gate, if its listener is secured.

@@ -8,6 +8,7 @@ use super::dialogue::{LoginDialogue, LoginRefusal, LoginReply};
 use crate::access::AccessRules;
 use crate::access::sasl::{PasswordCheck, PasswordVerdict, Passwords};
 use crate::io::op::Waker;
+use crate::shard::connections::connection::LoginId;
 use crate::shard::ids::ConnId;
 use crate::shard::label::Listener;
 use crate::shard::security::{ListenerSecurity, LoginJobs, LoginMode, ShardSecurity};
@@ -17,11 +18,6 @@ use crate::types::Micros;
 pub(super) const LOGIN_TIMEOUT: Micros = Micros(10_000_000);
 /// A failure is answered this long after its request, as in Kafka (KIP-306).
 const FAILURE_DELAY: Micros = Micros(100_000);
-
-/// The number of a login, in the order of accepts. Unlike a [`ConnId`] it is never reused, so a
-/// late verdict cannot reach another connection.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(in crate::shard::connections) struct LoginId(u64);
 
 pub(super) enum LoginStage {
     Reading,
