@@ -138,7 +138,6 @@ impl<I: Io> Shard<I> {
         let (now, waiter) = (self.events.now(), self.connections.next_waiter(id));
         match api {
             Api::Hello => {
-                // The login has removed the token of a connection's first request.
                 let HelloRequest { token, .. } = parse(api, body)?;
                 if token.is_some() && !rights.is_unrestricted() {
                     let why = "a login must be the first request of its connection";
