@@ -59,7 +59,8 @@ start_with_credentials() {
   openssl pkcs12 -export -in alice.pem -inkey alice.key -certfile ca.pem -passout pass:keystore -out alice.p12
   openssl x509 -in alice.pem -outform der -out alice.der
   openssl x509 -in ca.pem -outform der -out ca.der
-  export SSL_pkcs=alice.p12 SSL_pub_der=alice.der SSL_ca_der=ca.der SSL_all_cas_pem=ca.pem
+  export SSL_pkcs=alice.p12 SSL_pub_der=alice.der SSL_ca_der=ca.der SSL_all_cas_pem=ca.pem \
+    SSL_pub_pem=alice.pem SSL_priv_pem=alice.key SSL_password=keystore
 }
 
 # Prints the numbers of the tests that need a broker, from the runner's table.

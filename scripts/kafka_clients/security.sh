@@ -83,7 +83,7 @@ java_driver() (classpath=$cache/classes:$classpath kafka_exec Logins)
 
 test_kcat() {
   try_logins kcat 'SASL authentication error' 'Topic authorization failed' \
-    'Group authorization failed' kcat_driver
+    'not authorized for Describe on the group' kcat_driver
 }
 
 test_java() {
