@@ -17,14 +17,14 @@ installed() ( # SUITE
 
 install_tools() {
   install_jars
-  javac -proc:none -cp "$classpath" -d "$cache/classes" "$kafka_tests/Logins.java"
+  javac -J-XX:TieredStopAtLevel=1 -proc:none -cp "$classpath" -d "$cache/classes" "$kafka_tests/Logins.java"
   shopt -s inherit_errexit
   installed kcat
   local tree
   tree=$(installed kafka-python)
   ln -sfn "$tree" "$cache/kafka-python"
   tree=$(installed franz-go)
-  go build -C "$tree" -o "$cache/logins" "$suites/logins.go"
+  [ "$cache/logins" -nt "$suites/logins.go" ] || go build -C "$tree" -o "$cache/logins" "$suites/logins.go"
 }
 
 # Starts two servers, because one that asks for client certificates takes no client without one.

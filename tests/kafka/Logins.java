@@ -45,6 +45,8 @@ public class Logins {
     static void roundTrip(String topic, Map<String, Object> settings) throws Exception {
         List<String> sent = IntStream.range(0, 100).mapToObj(n -> String.format("%01000d", n)).toList();
         try (var producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
+            // This throws a refusal at once, where each send would try the login again.
+            producer.partitionsFor(topic);
             List<Future<RecordMetadata>> acks = new ArrayList<>();
             for (String value : sent) acks.add(producer.send(new ProducerRecord<>(topic, 0, null, value)));
             for (var ack : acks) ack.get();
