@@ -254,17 +254,11 @@ fn kafka_clients_are_told_the_host_that_they_asked_for_unless_one_is_advertised(
     }
 }
 
-/// Removes the version field, without which a certificate is of version 1.
+/// Rewrites the version field, which is checked before the signature.
 fn as_version_1(mut issued: Issued) -> Issued {
     let mut bytes = der(&issued.cert_pem).to_vec();
     let at = bytes.windows(5).position(|field| field == [0xa0, 3, 2, 1, 2]).unwrap();
-    bytes.drain(at..at + 5);
-    // The certificate and its signed part each begin with a tag, the size of a length, and that.
-    for header in [0, 4] {
-        let length = header + 2..header + 2 + usize::from(bytes[header + 1] & 0x7f);
-        let old = bytes[length.clone()].iter().fold(0u16, |sum, byte| sum << 8 | u16::from(*byte));
-        bytes[length.clone()].copy_from_slice(&(old - 5).to_be_bytes()[2 - length.len()..]);
-    }
+    bytes[at + 4] = 0;
     let body = BASE64_STANDARD.encode(bytes);
     issued.cert_pem = format!("-----BEGIN CERTIFICATE-----\n{body}\n-----END CERTIFICATE-----\n");
     std::fs::write(&issued.cert, &issued.cert_pem).unwrap();
