@@ -8,7 +8,6 @@ use std::str::FromStr;
 use clap::ValueEnum;
 use serde::Serialize;
 
-use super::security::LoginFlag;
 use super::units::{ByteSize, TimeSpan};
 use super::{BusyPollFlag, FetchPathFlag, FlushMethodFlag, IoFlag, PreallocFlag, WritePathFlag};
 use crate::policy::flush::FlushPolicy;
@@ -60,6 +59,18 @@ impl AutotuneFlag {
     pub(crate) fn is_on(self) -> bool {
         self == AutotuneFlag::On
     }
+}
+
+/// Whether clients log in.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum LoginFlag {
+    /// No logins and no ACLs: every client has all rights
+    Off,
+    /// ACLs apply; a client that does not log in is User:ANONYMOUS
+    Optional,
+    /// ACLs apply; a client that does not log in is refused
+    Required,
 }
 
 macro_rules! flags {

@@ -39,11 +39,12 @@ use units::{ByteSize, TimeSpan};
 pub use crate::compat::server_config::*;
 pub(crate) use advertised::AdvertisedAddress;
 pub use file::Sources;
-pub use flags::{AutotuneFlag, ColdReadsFlag, EngineFlag, Flags, TopicDefault, ValidateFlag};
+pub use flags::{
+    AutotuneFlag, ColdReadsFlag, EngineFlag, Flags, LoginFlag, TopicDefault, ValidateFlag,
+};
 pub use kafka::KafkaConfig;
 pub(crate) use memory::MemoryBudget;
 pub use sample::sample;
-pub use security::LoginFlag;
 pub use storage::Storage;
 
 pub const DEFAULT_LISTEN: &str = "127.0.0.1:7440";

@@ -3,23 +3,10 @@
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::PathBuf;
 
-use clap::ValueEnum;
 use serde::{Serialize, Serializer};
 
-use super::{ConfigError, ConfigResult, Flags, ServerConfig};
+use super::{ConfigError, ConfigResult, Flags, LoginFlag, ServerConfig};
 use crate::shard::security::{ListenerSecurity, LoginMode};
-
-/// Whether clients log in.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum, Serialize)]
-#[serde(rename_all = "lowercase")]
-pub enum LoginFlag {
-    /// No logins and no ACLs: every client has all rights
-    Off,
-    /// ACLs apply; a client that does not log in is User:ANONYMOUS
-    Optional,
-    /// ACLs apply; a client that does not log in is refused
-    Required,
-}
 
 /// A kind of listener.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]

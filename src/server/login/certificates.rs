@@ -137,14 +137,8 @@ impl PemFiles {
                 .with_safe_default_protocol_versions()
                 .expect("aws-lc-rs has TLS 1.2 and 1.3")
                 .with_client_cert_verifier(verifier);
-            let mut config = builder.with_single_cert(chain.clone(), key.clone_key()).map_err(|error| match error {
-            rustls::Error::InconsistentKeys(_) => in_key(format!(
-                "it is not the key of the first certificate in {:?}, which must be the server's",
-                files.cert
-            )),
-            rustls::Error::InvalidCertificate(why) => in_cert(why.to_string()),
-            other => in_key(format!("{other}; use RSA of 2048 bits or more, ECDSA or Ed25519")),
-        })?;
+            let config = builder.with_single_cert(chain.clone(), key.clone_key());
+            let mut config = config.map_err(|error| explain_pair(error, files))?;
             // A resumed session would skip the check of the client's certificate.
             config.session_storage = Arc::new(NoServerSessionStorage {});
             config.send_tls13_tickets = 0;
@@ -156,6 +150,19 @@ impl PemFiles {
         }
         Ok(TlsConfigs { for_shards, for_metrics, expiry })
     }
+}
+
+/// Says why rustls refuses the certificate with its key.
+fn explain_pair(error: rustls::Error, files: &TlsFiles) -> String {
+    let why = match error {
+        rustls::Error::InvalidCertificate(why) => return fault("tls-cert", &files.cert, why),
+        rustls::Error::InconsistentKeys(_) => format!(
+            "it is not the key of the first certificate in {:?}, which must be the server's",
+            files.cert
+        ),
+        other => format!("{other}; use RSA of 2048 bits or more, ECDSA or Ed25519"),
+    };
+    fault("tls-key", &files.key, why)
 }
 
 /// Returns at least one certificate. The parser's errors may quote the file, so they are dropped.
