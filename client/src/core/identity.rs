@@ -28,7 +28,7 @@ pub(crate) struct Sequences {
 /// A producer's id, epoch and next sequence number in one partition. Partitions may share the id,
 /// but each has its own epoch and sequence numbers.
 #[derive(Copy, Clone, Debug)]
-pub(crate) struct Identity {
+pub(crate) struct ProducerIdentity {
     id: i64,
     epoch: i16,
     next: i32,
@@ -36,10 +36,10 @@ pub(crate) struct Identity {
     confirmed_at: Option<Instant>,
 }
 
-impl Identity {
+impl ProducerIdentity {
     /// A new id or epoch starts at sequence number 0.
-    pub(crate) fn new(got: InitProducerResponse) -> Identity {
-        Identity { id: got.producer_id, epoch: got.epoch, next: 0, confirmed_at: None }
+    pub(crate) fn new(got: InitProducerResponse) -> ProducerIdentity {
+        ProducerIdentity { id: got.producer_id, epoch: got.epoch, next: 0, confirmed_at: None }
     }
 
     /// True if the server knows this producer and so rejects a batch after a gap. An unknown
@@ -105,7 +105,7 @@ mod tests {
     use ringlog_wire::protocol::Api;
 
     fn in_log(first: i32, records: u32, epoch: i16, next: i32) -> bool {
-        let identity = Identity { id: 7, epoch: 3, next: 0, confirmed_at: None };
+        let identity = ProducerIdentity { id: 7, epoch: 3, next: 0, confirmed_at: None };
         let error = ServerError {
             api: Api::Produce,
             number: ErrorCode::OutOfOrderSequenceNumber.code(),

@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use super::ack::Sent;
 use super::error::ServerError;
-use super::identity::{Identity, Sequences};
+use super::identity::{ProducerIdentity, Sequences};
 use ringlog_wire::protocol::metadata::PartitionMeta;
 use ringlog_wire::types::{Handle, ShardId};
 
@@ -50,7 +50,7 @@ pub(super) struct PartitionState {
     pub(super) handle: Handle,
     pub(super) shard: ShardId,
     /// `None` without idempotence.
-    pub(super) identity: Option<Identity>,
+    pub(super) identity: Option<ProducerIdentity>,
     /// Number of this partition's batches in `ShardQueue::batches`.
     pub(super) unacked: usize,
     /// Number of those batches that were sent on the current connection.
@@ -71,7 +71,7 @@ pub(super) struct PartitionState {
 }
 
 impl PartitionState {
-    pub(super) fn new(owner: &PartitionMeta, identity: Option<Identity>) -> PartitionState {
+    pub(super) fn new(owner: &PartitionMeta, identity: Option<ProducerIdentity>) -> PartitionState {
         PartitionState {
             index: owner.index,
             handle: owner.handle,

@@ -8,14 +8,14 @@
 //! reconnects, and calls [`SendQueues::moved`].
 //!
 //! An idempotent producer keeps only one batch per partition in flight until the server has
-//! confirmed its producer id there: see [`Identity::is_confirmed`].
+//! confirmed its producer id there: see [`ProducerIdentity::is_confirmed`].
 
 use std::collections::VecDeque;
 use std::time::Instant;
 
 use super::ack::{Met, Sent};
 use super::error::ServerError;
-use super::identity::Identity;
+use super::identity::ProducerIdentity;
 use super::queues::{ControlRequest, PartitionState, ShardQueue, UnackedBatch};
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::format::builder::BatchBuilder;
@@ -54,7 +54,7 @@ pub struct CompletedBatch {
 pub struct SendQueues {
     gap_policy: GapPolicy,
     /// The initial producer state of each partition.
-    first_identity: Option<Identity>,
+    first_identity: Option<ProducerIdentity>,
     /// The partitions, in index order.
     parts: Vec<PartitionState>,
     queues: Vec<ShardQueue>,
@@ -68,7 +68,7 @@ impl SendQueues {
     /// `capacity` is the expected number of unacked batches per connection.
     pub fn new(
         owners: &[PartitionMeta],
-        identity: Option<Identity>,
+        identity: Option<ProducerIdentity>,
         gap_policy: GapPolicy,
         capacity: usize,
     ) -> SendQueues {
@@ -373,7 +373,7 @@ impl SendQueues {
     /// Starts a new epoch and requeues the batches that waited for it.
     fn renewed(&mut self, at: usize, epoch: InitProducerResponse) {
         let part = &mut self.parts[at];
-        let mut identity = Identity::new(epoch);
+        let mut identity = ProducerIdentity::new(epoch);
         part.needs_new_epoch = false;
         let mut retries = std::mem::take(&mut part.retries);
         for batch in &mut retries {

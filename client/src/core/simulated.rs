@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
 use super::error::ServerError;
-use super::identity::Identity;
+use super::identity::ProducerIdentity;
 use super::sending::{GapPolicy, NextRequest, SendQueues};
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::format::batch::{Codec, parse_header};
@@ -131,7 +131,7 @@ struct World {
 
 impl World {
     fn new(takes_only_zero: bool) -> World {
-        let identity = Identity::new(InitProducerResponse { producer_id: 7, epoch: 0 });
+        let identity = ProducerIdentity::new(InitProducerResponse { producer_id: 7, epoch: 0 });
         let owners = owners(0);
         let sending = SendQueues::new(&owners, Some(identity), GapPolicy::SendAgain, 0);
         World {

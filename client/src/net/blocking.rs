@@ -58,9 +58,9 @@ fn context() -> Context<'static> {
 
 impl Link<Blocking> {
     /// Sends the queued request, followed by `batch`.
-    pub(crate) fn send(&mut self, batch: &[u8]) -> Result<(), Error> {
+    pub(crate) fn send(&mut self, mut batch: &[u8]) -> Result<(), Error> {
         let timeout = self.request_timeout();
-        let sent = self.stream.send_all(&mut self.machine, batch, timeout);
+        let sent = self.stream.send_all(&mut self.machine, &mut batch, timeout);
         sent.map_err(|error| Error::io(self.address(), "sending", error))
     }
 
@@ -78,17 +78,17 @@ impl Link<Blocking> {
 trait BlockingStream: Stream {
     fn blocking(&mut self) -> &mut Blocking;
 
-    /// See [`Blocking::send`].
+    /// See [`Blocking::send`]. `tail` shrinks to the part that is not sent.
     fn send_all(
         &mut self,
         machine: &mut Machine,
-        mut tail: &[u8],
+        tail: &mut &[u8],
         patience: Duration,
     ) -> io::Result<()> {
         let mut last_progress = Instant::now();
         while !machine.output().is_empty() || !tail.is_empty() {
             if let Poll::Ready(sent) = self.poll_output(&mut context(), machine, tail)? {
-                tail = tail.get(sent..).unwrap_or_default();
+                *tail = tail.get(sent..).unwrap_or_default();
                 last_progress = Instant::now();
                 continue;
             }
@@ -150,10 +150,10 @@ impl Blocking {
     pub fn send(
         &mut self,
         machine: &mut Machine,
-        tail: &[u8],
+        mut tail: &[u8],
         patience: Duration,
     ) -> io::Result<()> {
-        self.send_all(machine, tail, patience)
+        self.send_all(machine, &mut tail, patience)
     }
 
     /// Waits up to `timeout` for bytes. With zero it does not block.

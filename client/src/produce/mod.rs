@@ -16,7 +16,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use crate::core::error::Error as Cause;
-use crate::core::identity::{Identity, new_id};
+use crate::core::identity::{ProducerIdentity, new_id};
 use crate::error::{About, Error, ErrorKind, Fate, Result};
 use crate::net::Net;
 use crate::net::session::Session;
@@ -47,7 +47,7 @@ pub async fn open<N: Net>(
             return Err(failed(Cause::NoProducerIds { server: session.info().server.clone() }));
         }
         let response = session.query(&new_id()).await.and_then(|link| link.response());
-        identity = Some(Identity::new(response.map_err(failed)?));
+        identity = Some(ProducerIdentity::new(response.map_err(failed)?));
     }
     let settings = session.describe_topic(name).await.map_err(failed)?.configs;
     let limit = settings.iter().find(|setting| setting.key == "max.message.bytes");

@@ -13,7 +13,7 @@ use super::config::ProducerConfig;
 use super::delivery::BatchAck;
 use crate::core::error::Error as Cause;
 use crate::core::growth::{METADATA_MAX_AGE, PartitionCount};
-use crate::core::identity::{IDEMPOTENT_IN_FLIGHT_MAX, Identity};
+use crate::core::identity::{IDEMPOTENT_IN_FLIGHT_MAX, ProducerIdentity};
 use crate::core::machine::Answer;
 use crate::core::sending::{GapPolicy, NextRequest, SendQueues};
 use crate::error::{About, Error, ErrorKind, Fate};
@@ -68,7 +68,7 @@ impl<N: Net> SendTask<N> {
         session: Session<N>,
         name: &str,
         topic: &Topic,
-        identity: Option<Identity>,
+        identity: Option<ProducerIdentity>,
         mut config: ProducerConfig,
         buffer: Arc<Accumulator>,
     ) -> SendTask<N> {

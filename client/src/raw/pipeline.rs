@@ -7,7 +7,7 @@ use super::cluster::Client;
 use super::connection::Connection;
 use super::delivery::{Ack, ProducerOptions, Sent};
 use super::error::Error;
-use crate::core::identity::{IDEMPOTENT_IN_FLIGHT_MAX, Identity, new_id};
+use crate::core::identity::{IDEMPOTENT_IN_FLIGHT_MAX, ProducerIdentity, new_id};
 use crate::core::sending::{GapPolicy, NextRequest, SendQueues};
 use crate::net::blocking::{BlockingNet, block_on};
 use crate::net::session::Session;
@@ -333,9 +333,9 @@ impl Pipeline {
 }
 
 /// Requests a producer id.
-fn new_identity(client: &mut Client) -> Result<Identity, Error> {
+fn new_identity(client: &mut Client) -> Result<ProducerIdentity, Error> {
     if client.info().features & features::IDEMPOTENCE == 0 {
         return Err(Error::NoProducerIds { server: client.info().server.clone() });
     }
-    Ok(Identity::new(client.query(&new_id())?))
+    Ok(ProducerIdentity::new(client.query(&new_id())?))
 }
