@@ -47,8 +47,7 @@ pub enum ErrorKind {
     /// A commit was refused, because the group has rebalanced without this consumer. The records
     /// since its last commit will be read again. The next `recv` rejoins the group.
     Rebalanced,
-    /// The login or a certificate was refused, by either side, or cannot be used. The client does
-    /// not retry.
+    /// The login or a certificate was refused, by either side. The client does not retry.
     Authentication,
     /// The server's access rules do not allow this user the operation.
     Authorization,

@@ -15,7 +15,7 @@ use super::Secured;
 use crate::support::certs::{Authority, Issued};
 use crate::support::process::{free_address, output_of, ringlog};
 
-const PASSWORD: &str = "se:same ü";
+const PASSWORD: &str = "se:same \u{fc}";
 
 /// Runs the program, and returns whether it succeeded and what it printed.
 fn run(line: &str, variables: &[(&str, &str)], input: &str) -> (bool, String) {
@@ -182,10 +182,13 @@ fn unusable_pem_is_named_and_no_secret_is_shown() {
     let ca = Authority::new();
     let (alice, bob) = (ca.client("alice"), ca.client("bob"));
     let load = |cert: &str, key: &str| ca.tls().client_certificate(cert.as_bytes(), key.as_bytes());
-    let kind = ErrorKind::Authentication;
-    assert_refused(Tls::with_ca(alice.key_pem.as_bytes()), kind, "CA certificate is not in PEM");
-    assert_refused(load(&alice.cert_pem, &bob.key_pem), kind, "does not belong");
-    assert_refused(load(&alice.cert_pem, &alice.cert_pem), kind, "not an unencrypted private key");
+    let assert_names = |loaded: std::io::Result<Tls>, part: &str| {
+        let error = loaded.unwrap_err();
+        assert!(error.to_string().contains(part), "{error}");
+    };
+    assert_names(Tls::with_ca(alice.key_pem.as_bytes()), "CA certificate is not in PEM");
+    assert_names(load(&alice.cert_pem, &bob.key_pem), "does not belong");
+    assert_names(load(&alice.cert_pem, &alice.cert_pem), "not an unencrypted private key");
 
     let security = Security::default().login("alice", PASSWORD).tls(presenting(ca.tls(), &alice));
     let cut = load(&alice.cert_pem, &alice.key_pem.replace('\n', "")).unwrap_err();

@@ -4,6 +4,7 @@ mod connection;
 mod explain;
 
 use std::fmt;
+use std::io;
 use std::sync::Arc;
 
 use rustls::client::{Resumption, WantsClientCert};
@@ -12,7 +13,6 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::{ClientConfig, ClientConnection, ConfigBuilder, RootCertStore};
 
 use crate::core::error::AuthenticationFailure;
-use crate::error::{Error, ErrorKind, Result};
 pub(super) use connection::TlsConnection;
 use explain::explain;
 
@@ -38,7 +38,7 @@ pub struct Tls {
 
 impl Tls {
     /// Trusts only the CA certificates in this PEM text.
-    pub fn with_ca(pem: &[u8]) -> Result<Tls> {
+    pub fn with_ca(pem: &[u8]) -> io::Result<Tls> {
         let mut roots = RootCertStore::empty();
         for certificate in certificates(pem, "the CA certificate")? {
             let added = roots.add(certificate);
@@ -48,7 +48,7 @@ impl Tls {
     }
 
     /// Trusts the system's CA certificates, or those that `SSL_CERT_FILE` and `SSL_CERT_DIR` name.
-    pub fn with_system_roots() -> Result<Tls> {
+    pub fn with_system_roots() -> io::Result<Tls> {
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
         if roots.is_empty() {
@@ -60,7 +60,7 @@ impl Tls {
 
     /// Presents this certificate to servers that ask for one. Both arguments are PEM texts: the
     /// chain, which starts with the client's own certificate, and its unencrypted private key.
-    pub fn client_certificate(self, chain: &[u8], key: &[u8]) -> Result<Tls> {
+    pub fn client_certificate(self, chain: &[u8], key: &[u8]) -> io::Result<Tls> {
         let chain = certificates(chain, "the client certificate")?;
         // The parser's error is dropped, because it may quote a line of the key.
         let key = PrivateKeyDer::from_pem_slice(key).map_err(|_| {
@@ -72,7 +72,7 @@ impl Tls {
         Ok(Tls::new(self.roots, config))
     }
 
-    fn with_roots(roots: RootCertStore) -> Result<Tls> {
+    fn with_roots(roots: RootCertStore) -> io::Result<Tls> {
         let roots = Arc::new(roots);
         let config = builder(&roots)?.with_no_client_auth();
         Ok(Tls::new(roots, config))
@@ -84,10 +84,7 @@ impl Tls {
     }
 
     /// Starts a connection to a server that must have a certificate for `host`.
-    pub(super) fn connection(
-        &self,
-        host: &str,
-    ) -> std::result::Result<TlsConnection, AuthenticationFailure> {
+    pub(super) fn connection(&self, host: &str) -> Result<TlsConnection, AuthenticationFailure> {
         let name = ServerName::try_from(host.to_owned()).map_err(|_| {
             AuthenticationFailure(format!("no certificate can name the host {host:?}"))
         })?;
@@ -107,7 +104,7 @@ impl fmt::Debug for Tls {
 }
 
 /// Names the provider, because the process's default panics in a program that links two.
-fn builder(roots: &Arc<RootCertStore>) -> Result<ConfigBuilder<ClientConfig, WantsClientCert>> {
+fn builder(roots: &Arc<RootCertStore>) -> io::Result<ConfigBuilder<ClientConfig, WantsClientCert>> {
     let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
     let builder = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
@@ -115,13 +112,13 @@ fn builder(roots: &Arc<RootCertStore>) -> Result<ConfigBuilder<ClientConfig, Wan
     Ok(builder.with_root_certificates(Arc::clone(roots)))
 }
 
-fn certificates(pem: &[u8], what: &str) -> Result<Vec<CertificateDer<'static>>> {
-    match CertificateDer::pem_slice_iter(pem).collect::<std::result::Result<Vec<_>, _>>() {
+fn certificates(pem: &[u8], what: &str) -> io::Result<Vec<CertificateDer<'static>>> {
+    match CertificateDer::pem_slice_iter(pem).collect::<Result<Vec<_>, _>>() {
         Ok(all) if !all.is_empty() => Ok(all),
         _ => Err(unusable(format!("{what} is not in PEM format (-----BEGIN CERTIFICATE-----)"))),
     }
 }
 
-fn unusable(text: String) -> Error {
-    Error::new(ErrorKind::Authentication, None, text)
+fn unusable(text: String) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, text)
 }
