@@ -39,7 +39,7 @@ impl Credentials {
     pub fn new(pem: Option<&ClientPem>, login: Option<UserLogin>) -> io::Result<Self> {
         let mut library = Security::default();
         if let Some(pem) = pem {
-            library = library.tls(library_tls(pem).map_err(io::Error::other)?);
+            library = library.tls(library_tls(pem)?);
         }
         if let Some(UserLogin { user, password }) = &login {
             library = library.login(user, password);
@@ -73,7 +73,7 @@ impl Credentials {
     }
 }
 
-fn library_tls(pem: &ClientPem) -> Result<Tls, ringlog_client::Error> {
+fn library_tls(pem: &ClientPem) -> io::Result<Tls> {
     let tls = pem.ca.as_deref().map_or_else(Tls::with_system_roots, Tls::with_ca)?;
     match &pem.certificate_and_key {
         Some((certificate, key)) => tls.client_certificate(certificate, key),
