@@ -1,1 +1,0 @@
-//! Tests of a secured server: guard.
