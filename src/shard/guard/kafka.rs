@@ -49,20 +49,26 @@ pub(in crate::shard) fn refusal(rights: &Rights, request: &Request) -> Option<Re
             let denied = cluster(Alter)?;
             access_failure(request, denied.into(), denied.to_string())
         }
-        // The handlers of the following check each item that a request names, or a response lists.
-        Request::Produce(_) => return None, // Write
-        Request::Fetch(_) | Request::DescribeProducers(_) => return None, // Read
-        Request::ListOffsets(_) | Request::OffsetForLeaderEpoch(_) => return None, // Describe
-        Request::Metadata(_) | Request::DescribeTopicPartitions(_) => return None, // Describe
-        Request::FindCoordinator(_) | Request::OffsetFetch(_) => return None, // Describe
-        Request::DescribeGroups(_) | Request::ListGroups(_) => return None, // Describe
-        Request::CreateTopics(_) => return None, // Create
-        Request::CreatePartitions(_) => return None, // Alter
-        Request::DeleteTopics(_) | Request::DeleteRecords(_) | Request::DeleteGroups(_) => {
-            return None;
-        }
-        Request::DescribeConfigs(_) => return None, // DescribeConfigs
-        Request::AlterConfigs(_) | Request::IncrementalAlterConfigs(_) => return None, // AlterConfigs
+        // Their handlers check each item that the request names, or that the response lists.
+        Request::Produce(_) // Write
+        | Request::Fetch(_) // Read
+        | Request::DescribeProducers(_) // Read
+        | Request::ListOffsets(_) // Describe
+        | Request::OffsetForLeaderEpoch(_) // Describe
+        | Request::Metadata(_) // Describe; Create for auto-creation
+        | Request::DescribeTopicPartitions(_) // Describe
+        | Request::FindCoordinator(_) // Describe
+        | Request::OffsetFetch(_) // Describe, on group and topic
+        | Request::DescribeGroups(_) // Describe
+        | Request::ListGroups(_) // Describe
+        | Request::CreateTopics(_) // Create, on topic or cluster
+        | Request::CreatePartitions(_) // Alter
+        | Request::DeleteTopics(_) // Delete
+        | Request::DeleteRecords(_) // Delete
+        | Request::DeleteGroups(_) // Delete
+        | Request::DescribeConfigs(_) // DescribeConfigs
+        | Request::AlterConfigs(_) // AlterConfigs
+        | Request::IncrementalAlterConfigs(_) => return None, // AlterConfigs
         // These need no right.
         Request::ApiVersions(_) | Request::DescribeCluster(_) => return None,
         Request::SaslHandshake(_) | Request::SaslAuthenticate(_) => return None,
