@@ -184,10 +184,7 @@ impl<I: Io> Shard<I> {
                 let (epoch, end) = found.map_or((-1, -1), |(epoch, end)| (epoch, end.get()));
                 self.respond(id, header, Response::native(&EpochEndResponse { epoch, end }));
             }
-            _ if !self.control.has_room() => {
-                let why = "the control thread is busy: try again";
-                return Err(RequestError::new(ErrorCode::Overloaded, why));
-            }
+            _ if !self.control.has_room() => return Err(control_is_busy()),
             _ => {
                 self.push(id, header, RequestState::Deferred);
                 let (shard, body) = (self.config.id, body.to_vec());
@@ -262,6 +259,10 @@ impl<I: Io> Shard<I> {
     fn push(&mut self, id: ConnId, header: RequestHeader, state: RequestState) -> RequestId {
         self.connections.push(id, Some(header), self.events.now(), state)
     }
+}
+
+fn control_is_busy() -> RequestError {
+    RequestError::new(ErrorCode::Overloaded, "the control thread is busy: try again")
 }
 
 fn roll_error(refusal: AppendError) -> RequestError {
