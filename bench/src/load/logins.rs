@@ -50,7 +50,12 @@ fn log_in(plan: LoginPlan, first: u32, start: Instant, is_over: &AtomicBool) -> 
             let wait = wait.min(POLL_INTERVAL.as_secs_f64());
             std::thread::park_timeout(Duration::from_secs_f64(wait));
         } else {
-            ServerStream::connect(plan.to, plan.protocol)?;
+            let outcome = ServerStream::connect(plan.to, plan.protocol);
+            // A login that outlasts the trial does not count. On a busy machine it may time out.
+            if is_over.load(Ordering::Relaxed) {
+                break;
+            }
+            outcome?;
             count += 1;
         }
     }
