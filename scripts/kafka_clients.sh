@@ -70,7 +70,7 @@ judge_all() {
   for name in "${names[@]}"; do
     if [ -n "$ONLY" ]; then
       is_listed "$name" <<<"${ONLY//,/$'\n'}" || continue
-    elif is_listed "$name" < <(grep -sv '^#' "$suites/${suite%-tls}.exceptions"); then
+    elif is_listed "$name" < <(grep -hsv '^#' "$suites"/{"$suite","${suite%-tls}"}.exceptions); then
       echo "excepted 0 $name" >>"$work/results"
       continue
     fi

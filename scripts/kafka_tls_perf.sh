@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs kafka-producer-perf-test over TLS against a Kafka broker and ringlog on 127.0.0.1, in
-# interleaved trials, and compares the rate and the server's CPU time. Takes at most 90 seconds.
+# interleaved trials, and compares the rate and the server's CPU time. Takes up to 90 seconds.
 #
 # Both servers have the same certificate, cipher and core, and ack without a flush. The producer has
 # the other cores. It sends records of 1000 bytes to one partition, with its default settings.
@@ -15,7 +15,6 @@ cd "$(dirname "$0")/.."
 missing=$(kafka_missing)
 [ -z "$missing" ] || { echo "$missing" >&2; exit 1; }
 kafka_jars "$PWD/target/kafka"
-SECONDS=0
 ringlog=$(realpath "${RINGLOG_BIN_DIR:-target/release}/ringlog")
 scratch=$(mktemp -d "$(realpath "${SCRATCH:-target}")/tls-perf-XXXXXX")
 finish() {
@@ -56,6 +55,6 @@ ringlog_start ringlog $((port + 2)) 1 --flush os --tls-cert server.pem --tls-key
   --server "$(sed -n 's/^listening on //p' ringlog/server.out)" >/dev/null
 for pid in "$broker_pid" "$server_pid"; do taskset -acp "${cores[0]}" "$pid" >/dev/null; done
 
-timeout $((90 - SECONDS)) taskset -c "$(IFS=,; echo "${cores[*]:1}")" "${jvm[@]}" \
-  "$kafka_tests/TlsPerf.java" $((75 - SECONDS)) "${RECORDS:-150000}" \
+timeout 75 taskset -c "$(IFS=,; echo "${cores[*]:1}")" "${jvm[@]}" \
+  "$kafka_tests/TlsPerf.java" 55 "${RECORDS:-150000}" \
   "$broker" "$broker_pid" "127.0.0.1:$((port + 2))" "$server_pid"

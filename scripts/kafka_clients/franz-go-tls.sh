@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # kafka_clients.sh shares its variables with the suites.
-# franz-go's tests once more, with the same exceptions: over TLS, with a client certificate as the
-# login, and with ACLs enforced.
+# franz-go's tests once more, over TLS, with a client certificate as the login, and with ACLs
+# enforced. The exceptions of franz-go apply too.
 
 . scripts/kafka_clients/franz-go.sh
 only_ringlog=yes
