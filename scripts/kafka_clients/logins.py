@@ -1,5 +1,7 @@
 """kafka-python over TLS, for security.sh, which describes the input and the output."""
 
+import io
+import logging
 import sys
 from contextlib import closing
 
@@ -25,7 +27,7 @@ def settings(bootstrap: str, mechanism: str, user: str, password: str) -> dict[s
 
 def round_trip(topic: str, config: dict[str, str]) -> None:
     sent = [b"%01000d" % number for number in range(100)]
-    with closing(KafkaProducer(**config)) as producer:
+    with closing(KafkaProducer(bootstrap_timeout_ms=8000, **config)) as producer:
         for ack in [producer.send(topic, value, partition=0) for value in sent]:
             ack.get()
     with closing(KafkaConsumer(group_id=topic, auto_offset_reset="earliest", **config)) as consumer:
@@ -39,8 +41,11 @@ def round_trip(topic: str, config: dict[str, str]) -> None:
 
 for line in sys.stdin:
     name, *words = line.split()
+    # The client tries a refused login again until its bootstrap times out, and only logs the cause.
+    warnings = io.StringIO()
+    logging.basicConfig(stream=warnings, force=True)
     try:
         round_trip(name, settings(*words))
         print(name, "ok", flush=True)
     except Exception as error:
-        print(name, repr(error), flush=True)
+        print(name, repr(error), *warnings.getvalue().splitlines()[:2], flush=True)
