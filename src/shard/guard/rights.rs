@@ -9,7 +9,9 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use ringlog_kafka::Code;
 use ringlog_kafka::stored::OFFSETS_TOPIC;
 
-use crate::access::Operation::{self, Alter, Create, Delete, Describe, IdempotentWrite, Write};
+use crate::access::Operation::{
+    self, Alter, AlterConfigs, Create, Delete, Describe, IdempotentWrite, Write,
+};
 use crate::access::{AccessRules, Identity, Principal, Resource};
 use crate::errors::ErrorCode;
 use crate::shard::catalogue::{Catalogue, TopicEntry};
@@ -48,10 +50,11 @@ impl Grantee {
     fn operations(&self, resource: Resource<'_>) -> i32 {
         let granted = self.rules.authorized_operations(&self.principal, self.host, resource);
         // A right on all topics must not let a client forge or erase the offsets of any group.
+        // A short retention erases them too, and a small batch limit stops all commits.
         if resource == Resource::Topic(OFFSETS_TOPIC)
             && self.operations(Resource::Cluster) & Alter.bit() == 0
         {
-            return granted & !(Write.bit() | Create.bit() | Delete.bit());
+            return granted & !(Write.bit() | Create.bit() | Delete.bit() | AlterConfigs.bit());
         }
         granted
     }

@@ -338,3 +338,30 @@ fn without_logins_nothing_is_managed_and_no_file_appears() {
     assert!(online(&server, "user add alice").unwrap_err().contains("--data-dir"));
     assert!(!server.path(FILE).exists());
 }
+
+#[test]
+fn a_right_on_all_topics_cannot_expire_the_offsets_of_all_groups() {
+    use ringlog_client::raw::{Backoff, Client, Options, Security};
+
+    let server = Secured::start(LoginFlag::Required, |_, dir| {
+        let data = format!("--data-dir={}", dir.join("data").display());
+        ringlog(&["user", "add", "root", "--admin", "--password-stdin", &data], "sesame");
+        ringlog(&["user", "add", "alice", "--password-stdin", &data], "sesame");
+        ringlog(&["acl", "grant", "alice", "admin", "--topic", "*", &data], "");
+    });
+    let is_denied = |user, topic| {
+        let (address, login) =
+            (server.native().to_string(), Security::default().login(user, "sesame"));
+        let client = Client::connect_secured(
+            &address,
+            Options::default(),
+            login,
+            Backoff::default(),
+            &mut |_| {},
+        );
+        let altered = client.unwrap().alter_topic(topic, &[("retention.ms", Some("1"))]);
+        altered.is_err_and(|error| error.to_string().contains("not authorized"))
+    };
+    assert!(is_denied("alice", "__consumer_offsets"));
+    assert!(!is_denied("alice", "orders") && !is_denied("root", "__consumer_offsets"));
+}
