@@ -14,6 +14,7 @@ use crate::io::process::affinity;
 use crate::server::config::security::{SecurityConfig, Service};
 use crate::server::login::Certificates;
 use crate::shard::security::{ListenerSecurity, LoginMode, certificate_name};
+use crate::throttle::log_seldom;
 
 /// What is known of a client before its request.
 pub(super) struct Scraper {
@@ -80,7 +81,7 @@ impl PageGuard {
         }
         let (principal, refusal) = match (self.listener.login, login, &scraper.certificate_name) {
             (LoginMode::Off, ..) => return Ok(()),
-            (_, Some(login), _) => (self.check(login).await?, Rejection::Forbidden),
+            (_, Some(login), _) => (self.check(scraper, login).await?, Rejection::Forbidden),
             (_, None, Some(name)) => (Principal::user(name), Rejection::Forbidden),
             (LoginMode::Optional, None, None) => (Principal::anonymous(), Rejection::Unauthorized),
             (LoginMode::Required, None, None) => return Err(Rejection::Unauthorized),
@@ -90,7 +91,7 @@ impl PageGuard {
         if allows { Ok(()) } else { Err(refusal) }
     }
 
-    async fn check(&self, login: BasicLogin) -> Result<Principal, Rejection> {
+    async fn check(&self, scraper: &Scraper, login: BasicLogin) -> Result<Principal, Rejection> {
         let mut passwords = Arc::clone(&self.passwords).lock_owned().await;
         let rules = self.rules.current();
         let checked = spawn_blocking(move || {
@@ -98,6 +99,10 @@ impl PageGuard {
             let is_right = passwords.check(&rules, &login.user, &login.password);
             is_right.then(|| Principal::user(&login.user))
         });
-        checked.await.ok().flatten().ok_or(Rejection::Unauthorized)
+        checked.await.ok().flatten().ok_or_else(|| {
+            // The name is left out, because it may be a password in the wrong field.
+            log_seldom!(warn, "{} failed to log in to the metrics page", scraper.host);
+            Rejection::Unauthorized
+        })
     }
 }

@@ -368,3 +368,16 @@ fn the_page_needs_a_login_that_may_describe_the_cluster_unless_it_is_unsecured()
         0
     );
 }
+
+#[test]
+fn a_failed_login_to_the_page_is_logged_without_its_words() {
+    let (ca, dir) = (Authority::new(), tempfile::tempdir().unwrap());
+    let (server, _) =
+        serve(dir.path(), &ca.server(), &["--login=required", "--metrics=127.0.0.1:0"]);
+    let line = server.lines("metrics on https://").remove(0);
+    let address = line.split_once("https://").unwrap().1.split_once('/').unwrap().0;
+    let ask = || get(Dialer::new(&ca).dial(address.parse().unwrap()), "/metrics", "sesame:sesame");
+    eventually("the page is ready", || ask().starts_with("HTTP/1.1 401"));
+    await_line(&server, "127.0.0.1 failed to log in to the metrics page");
+    assert!(!server.log_text().contains("sesame"));
+}
