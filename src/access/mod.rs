@@ -29,4 +29,6 @@ pub(crate) use filter::{ANY_CODE, AclFilter, PatternFilter};
 pub(crate) use identity::Identity;
 pub(crate) use level::AccessLevel;
 pub(crate) use rules::{AccessData, AccessRules, SharedRules, check_user_name};
-pub(crate) use verifier::{SCRAM_ITERATIONS, ScramHash, ScramVerifier, random_bytes};
+pub(crate) use verifier::{
+    NEW_SALT_BYTES, SCRAM_ITERATIONS, ScramHash, ScramVerifier, random_bytes,
+};

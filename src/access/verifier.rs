@@ -11,6 +11,8 @@ pub(crate) const SCRAM_ITERATIONS: u32 = 4096;
 /// Kafka's bounds. The upper one limits what a PLAIN login costs the server.
 const ITERATIONS: RangeInclusive<u32> = SCRAM_ITERATIONS..=16384;
 const SALT_BYTES: RangeInclusive<usize> = 1..=256;
+/// The salts that ringlog makes. False ones must be as long, or they would reveal an unknown user.
+pub(crate) const NEW_SALT_BYTES: usize = 24;
 
 /// Returns bytes from the system's secure generator.
 pub(crate) fn random_bytes<const N: usize>() -> [u8; N] {

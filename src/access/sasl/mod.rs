@@ -10,7 +10,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
 use super::rules::{AccessData, AccessRules};
-use super::verifier::{SCRAM_ITERATIONS, ScramHash, ScramVerifier, random_bytes};
+use super::verifier::{NEW_SALT_BYTES, SCRAM_ITERATIONS, ScramHash, ScramVerifier, random_bytes};
 use scram::ScramChallenge;
 
 pub(crate) use password::{PasswordCheck, PasswordVerdict, Passwords};
@@ -105,9 +105,8 @@ fn plain(token: &[u8]) -> Result<SaslStep<'_>, &'static str> {
 /// A verifier that no password matches, for a user who does not exist. Its salt is stable and looks
 /// like a real one.
 fn decoy(rules: &AccessRules, user: &str, hash: ScramHash) -> ScramVerifier {
-    const SALT_BYTES: usize = 24;
     let mut salt = hash.hmac(&rules.data().decoy_key, user.as_bytes());
-    salt.truncate(SALT_BYTES);
+    salt.truncate(NEW_SALT_BYTES);
     let key = vec![0; hash.output_bytes()];
     let iterations = SCRAM_ITERATIONS;
     ScramVerifier { hash, iterations, salt, stored_key: key.clone(), server_key: key }

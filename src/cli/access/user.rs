@@ -8,13 +8,12 @@ use ringlog_kafka::{Code, SecretBytes};
 use serde_json::json;
 
 use super::{AccessAdmin, AccessTarget, acl, check};
-use crate::access::{SCRAM_ITERATIONS, ScramHash, check_user_name, random_bytes};
+use crate::access::{NEW_SALT_BYTES, SCRAM_ITERATIONS, ScramHash, check_user_name, random_bytes};
 use crate::cli::Failure;
 use crate::cli::output::render::{escaped, left_table, lines};
 use crate::cli::output::{eprint_line, print_line};
 
 const PASSWORD_BYTES_MAX: usize = 1024;
-const SALT_BYTES: usize = 24;
 
 #[derive(Args, Debug)]
 #[command(after_help = "\
@@ -111,7 +110,7 @@ fn set_password(admin: &mut AccessAdmin, new: &NewPassword) -> Result<(), Failur
         format!("{:032x}", u128::from_be_bytes(random_bytes()))
     };
     let upsertions = ScramHash::ALL.map(|hash| {
-        let salt = random_bytes::<SALT_BYTES>();
+        let salt = random_bytes::<NEW_SALT_BYTES>();
         let salted = hash.salt_password(password.as_bytes(), &salt, SCRAM_ITERATIONS);
         ScramCredentialUpsertion {
             name: new.name.clone(),
