@@ -96,10 +96,12 @@ test_franz_go() {
     "$cache/logins"
 }
 
+# This client drops a response that it reads together with the end of the stream, as a refusal's is.
 test_kafka_python() {
   PYTHONPATH=$cache/kafka-python PYTHONPYCACHEPREFIX=$cache/kafka-python/compiled \
-    try_logins python SaslAuthenticationFailedError TopicAuthorizationFailedError \
-    GroupAuthorizationFailedError "$cache/kafka-python/venv/bin/python" "$suites/logins.py"
+    try_logins python '(SaslAuthenticationFailedError|socket disconnected)' \
+    TopicAuthorizationFailedError GroupAuthorizationFailedError \
+    "$cache/kafka-python/venv/bin/python" "$suites/logins.py"
 }
 
 admin_tool() { # CLASS [ARGUMENTS]
