@@ -5,7 +5,8 @@ import logging
 import sys
 from contextlib import closing
 
-from kafka import KafkaConsumer, KafkaProducer  # type: ignore[import-not-found]
+# mypy takes the crate in kafka/ for this package.
+from kafka import KafkaConsumer, KafkaProducer  # type: ignore[attr-defined]
 
 
 def settings(bootstrap: str, mechanism: str, user: str, password: str) -> dict[str, str]:
@@ -47,5 +48,5 @@ for line in sys.stdin:
     try:
         round_trip(name, settings(*words))
         print(name, "ok", flush=True)
-    except Exception as error:
+    except Exception as error:  # noqa: BLE001
         print(name, repr(error), *warnings.getvalue().splitlines()[:2], flush=True)
