@@ -12,9 +12,9 @@ pub mod format;
 pub mod server;
 
 #[doc(hidden)]
-pub use ringlog_client::raw as client;
-#[doc(hidden)]
 pub use access::sasl::ExampleSaslServer;
+#[doc(hidden)]
+pub use ringlog_client::raw as client;
 #[doc(hidden)]
 pub mod cli;
 #[doc(hidden)]

@@ -318,7 +318,6 @@ impl TrialRow {
         let series = measured.series.as_ref();
         let slices = series.map_or(Vec::new(), |series| slices(series, &measured.samples));
         let has_flushed = measured.served.is_some_and(|served| served.flushes > 0);
-        let flushes = measured.flushes.as_ref().filter(|_| has_flushed);
         let mut row = Self {
             name: label.name,
             arm: label.arm,
@@ -359,7 +358,7 @@ impl TrialRow {
             others_core: None,
             stalls: None,
             stopped: None,
-            flush_latency: flushes.map(Latencies::summary),
+            flush_latency: measured.flushes.as_ref().filter(|_| has_flushed).map(Latencies::summary),
             sync_wait: measured.sync_wait.clone(),
             open: measured.open.clone(),
             exposed_bytes: measured.exposed_bytes,
