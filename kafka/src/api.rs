@@ -137,6 +137,7 @@ apis! {
     ListPartitionReassignments = 46, 0..=0, 0,
         ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse;
     OffsetDelete = 47, 0..=0, NEVER, OffsetDeleteRequest, OffsetDeleteResponse;
+    DescribeClientQuotas = 48, 0..=1, 1, DescribeClientQuotasRequest, DescribeClientQuotasResponse;
     DescribeUserScramCredentials = 50, 0..=0, 0,
         DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse;
     AlterUserScramCredentials = 51, 0..=0, 0,

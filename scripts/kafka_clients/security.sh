@@ -134,7 +134,8 @@ test_acl_and_config_tools() {
   admin acl list | expect 0 tools
   kcat_driver <<<"$bob" | expect 1 'Topic authorization failed'
 
-  # ConfigCommand cannot --describe users, because it first asks for their quotas.
+  admin_tool kafka.admin.ConfigCommand --describe --entity-type users |
+    expect 1 "'bob' are SCRAM-SHA-512=iterations=8192$" 1 "'alice' are SCRAM-SHA-256=.*SCRAM-SHA-512="
   admin_tool kafka.admin.ConfigCommand --alter --user bob --delete-config SCRAM-SHA-512
   kcat_driver <<<"$bob" | expect 1 'SASL authentication error'
 }

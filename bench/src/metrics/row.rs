@@ -358,7 +358,11 @@ impl TrialRow {
             others_core: None,
             stalls: None,
             stopped: None,
-            flush_latency: measured.flushes.as_ref().filter(|_| has_flushed).map(Latencies::summary),
+            flush_latency: measured
+                .flushes
+                .as_ref()
+                .filter(|_| has_flushed)
+                .map(Latencies::summary),
             sync_wait: measured.sync_wait.clone(),
             open: measured.open.clone(),
             exposed_bytes: measured.exposed_bytes,

@@ -157,3 +157,33 @@ table! {
         error_message: Option<String>,
     }
 }
+
+table! {
+    DescribeClientQuotasRequest {
+        components: Vec<QuotaFilter>,
+        strict: bool,
+    }
+    QuotaFilter {
+        entity_type: String,
+        match_type: i8,
+        r#match: Option<String>,
+    }
+    DescribeClientQuotasResponse {
+        throttle_time_ms: i32,
+        error_code: Code,
+        error_message: Option<String>,
+        entries: Option<Vec<QuotaEntry>>,
+    }
+    QuotaEntry {
+        entity: Vec<QuotaEntity>,
+        values: Vec<QuotaValue>,
+    }
+    QuotaEntity {
+        entity_type: String,
+        entity_name: Option<String>,
+    }
+    QuotaValue {
+        key: String,
+        float64_bits: i64,
+    }
+}

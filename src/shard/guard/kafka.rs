@@ -41,6 +41,9 @@ pub(in crate::shard) fn refusal(rights: &Rights, request: &Request) -> Option<Re
         Request::ListConfigResources(_) => {
             unless!(cluster(DescribeConfigs), ListConfigResourcesResponse)
         }
+        Request::DescribeClientQuotas(_) => {
+            unless!(cluster(DescribeConfigs), DescribeClientQuotasResponse)
+        }
         Request::DescribeAcls(_) | Request::DescribeUserScramCredentials(_) => {
             let denied = cluster(Describe)?;
             access_failure(request, denied.into(), denied.to_string())

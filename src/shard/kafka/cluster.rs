@@ -104,6 +104,11 @@ impl Cluster {
             Request::ListPartitionReassignments(_) => {
                 ListPartitionReassignmentsResponse::default().into()
             }
+            // There are no quotas, but `kafka-configs.sh` asks for them before it describes users.
+            Request::DescribeClientQuotas(_) => {
+                DescribeClientQuotasResponse { entries: Some(Vec::new()), ..Default::default() }
+                    .into()
+            }
             // Without this response, the Java client retries until it times out.
             Request::SaslHandshake(_) => {
                 // With logins, this is a handshake that comes too late.

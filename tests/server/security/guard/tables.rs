@@ -177,6 +177,9 @@ fn kafka_case(api: ApiKey, topic: Topic) -> Option<(Request, Vec<AclCreation>)> 
         ListConfigResources => {
             cluster(ListConfigResourcesRequest::default().into(), DESCRIBE_CONFIGS)
         }
+        DescribeClientQuotas => {
+            cluster(DescribeClientQuotasRequest::default().into(), DESCRIBE_CONFIGS)
+        }
         DescribeAcls => cluster(DescribeAclsRequest::default().into(), DESCRIBE),
         CreateAcls => cluster(CreateAclsRequest { creations: vec![on_topic(ALL)] }.into(), ALTER),
         DeleteAcls => {
