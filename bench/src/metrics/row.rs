@@ -317,7 +317,6 @@ impl TrialRow {
         let written = whole.disk.map(|disk| disk.written_bytes);
         let series = measured.series.as_ref();
         let slices = series.map_or(Vec::new(), |series| slices(series, &measured.samples));
-        let has_flushed = measured.served.is_some_and(|served| served.flushes > 0);
         let mut row = Self {
             name: label.name,
             arm: label.arm,
@@ -358,11 +357,7 @@ impl TrialRow {
             others_core: None,
             stalls: None,
             stopped: None,
-            flush_latency: measured
-                .flushes
-                .as_ref()
-                .filter(|_| has_flushed)
-                .map(Latencies::summary),
+            flush_latency: flush_latency(&measured),
             sync_wait: measured.sync_wait.clone(),
             open: measured.open.clone(),
             exposed_bytes: measured.exposed_bytes,
@@ -447,6 +442,12 @@ impl TrialRow {
         }
         self.ceiling = Some(CeilingShare { name: ceiling.name.clone(), percent });
     }
+}
+
+/// A trial in which the server made no flush has no flush latency.
+fn flush_latency(measured: &RawMetrics) -> Option<LatencyPercentiles> {
+    let has_flushed = measured.served.is_some_and(|served| served.flushes > 0);
+    measured.flushes.as_ref().filter(|_| has_flushed).map(Latencies::summary)
 }
 
 fn shares(measured: &RawMetrics, seconds: f64) -> Utilization {

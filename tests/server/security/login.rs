@@ -377,7 +377,6 @@ fn a_certificates_name_is_a_login_which_a_password_overrides() {
 }
 
 #[test]
-#[ignore = "waits for ten seconds"]
 fn an_unfinished_login_times_out_but_an_idle_stranger_may_stay() {
     let server = server(LoginFlag::Optional);
     let mut idle = connect(server.kafka());

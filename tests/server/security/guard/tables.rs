@@ -127,6 +127,7 @@ fn kafka_case(api: ApiKey, topic: Topic) -> Option<(Request, Vec<AclCreation>)> 
     use ApiKey::*;
     let group = |request: Request, operation| (request, vec![right(operation, GROUP, GROUP_ID)]);
     let cluster = |request: Request, operation| (request, vec![on_cluster(operation)]);
+    let configs = |request: Request| cluster(request, DESCRIBE_CONFIGS);
     let on_topic = |operation| right(operation, TOPIC, topic.name);
     let id = GROUP_ID.to_owned();
     Some(match api {
@@ -174,12 +175,8 @@ fn kafka_case(api: ApiKey, topic: Topic) -> Option<(Request, Vec<AclCreation>)> 
             cluster(ListPartitionReassignmentsRequest::default().into(), DESCRIBE)
         }
         DescribeLogDirs => cluster(DescribeLogDirsRequest::default().into(), DESCRIBE),
-        ListConfigResources => {
-            cluster(ListConfigResourcesRequest::default().into(), DESCRIBE_CONFIGS)
-        }
-        DescribeClientQuotas => {
-            cluster(DescribeClientQuotasRequest::default().into(), DESCRIBE_CONFIGS)
-        }
+        ListConfigResources => configs(ListConfigResourcesRequest::default().into()),
+        DescribeClientQuotas => configs(DescribeClientQuotasRequest::default().into()),
         DescribeAcls => cluster(DescribeAclsRequest::default().into(), DESCRIBE),
         CreateAcls => cluster(CreateAclsRequest { creations: vec![on_topic(ALL)] }.into(), ALTER),
         DeleteAcls => {
