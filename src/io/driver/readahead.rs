@@ -72,8 +72,12 @@ mod tests {
         assert_eq!(next_start(fd, 5, 24 << 20), None, "nothing came");
         start(fd, 5000, 1 << 20).unwrap();
         assert_eq!(next_start(fd, 5000, 24 << 20), Some((5000 + (1 << 20)) / 4096 * 4096 + 4096));
-        start(fd, 0, 24 << 20).unwrap();
-        assert_eq!(is_cached(fd, 0, 24 << 20), Ok(true));
+        // The kernel may reclaim a page at any time. One advice alone never covers this range.
+        let is_read_ahead = |_| {
+            start(fd, 0, 24 << 20).unwrap();
+            is_cached(fd, 0, 24 << 20) == Ok(true)
+        };
+        assert!((0..3).any(is_read_ahead));
         start(fd, 23 << 20, 8 << 20).unwrap(); // past the file's end
     }
 }
