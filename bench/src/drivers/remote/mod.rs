@@ -23,6 +23,8 @@ use tiered_log::{TieredLog, await_eviction, await_uploads, write_and_tier};
 
 /// Uploads count as running once this many bytes have left, which is more than any commit has.
 const UPLOAD_BEGUN_BYTES: u64 = 256 << 10;
+/// The server reuses its metrics page for 100 ms, and a trial may be shorter than that.
+const METRICS_PAGE_EXPIRY: Duration = Duration::from_millis(150);
 
 #[derive(Copy, Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -134,6 +136,7 @@ impl ServedTrial<'_> {
         let (before, cpu) = (self.server.transfers()?, self.server.cpu_seconds()?);
         let mut measured = load()?;
         measured.charge(cpu, self.server.cpu_seconds()?);
+        std::thread::sleep(METRICS_PAGE_EXPIRY);
         measured.downloaded = Some(self.server.transfers()?.downloaded - before.downloaded);
         Ok(measured)
     }
