@@ -38,7 +38,7 @@ fn remote_rows_are_downloaded_and_the_bucket_is_left_as_it_was() {
     let bytes = |name, field: &str| row(name)[field].as_u64().unwrap();
     assert_eq!(bytes("remote", "bytes"), bytes("range GETs", "bytes"));
     assert!(bytes("remote", "downloaded") >= bytes("remote", "bytes"));
-    assert_eq!(bytes("remote, cached", "downloaded"), 0);
+    assert!(bytes("remote, cached", "downloaded") < bytes("remote", "bytes") / 32);
     for name in ["seek, hot", "seek, remote", "two GETs"] {
         assert!(row(name)["first_record_ms"].as_f64() > Some(0.0), "{name}");
     }

@@ -23,6 +23,8 @@ use tiered_log::{TieredLog, await_eviction, await_uploads, write_and_tier};
 
 /// Uploads count as running once this many bytes have left, which is more than any commit has.
 const UPLOAD_BEGUN_BYTES: u64 = 256 << 10;
+/// A server that has just started also downloads its root and manifests, which are smaller.
+const METADATA_BYTES_MAX: u64 = 64 << 10;
 /// The server reuses its metrics page for 100 ms, and a trial may be shorter than that.
 const METRICS_PAGE_EXPIRY: Duration = Duration::from_millis(150);
 
@@ -159,7 +161,7 @@ impl ServedTrial<'_> {
     fn cached_fetch(&self) -> io::Result<RawMetrics> {
         self.fetch()?;
         let mut measured = self.read(self.ctx.seconds, u64::MAX)?;
-        if let Some(bytes @ 1..) = measured.downloaded {
+        if let Some(bytes @ METADATA_BYTES_MAX..) = measured.downloaded {
             measured.invalid_reason = Some(format!("not cached: {bytes} bytes were downloaded"));
         }
         Ok(measured)
