@@ -26,7 +26,7 @@ macro_rules! kafka_enum {
 }
 
 kafka_enum! {
-    /// What a request does to a resource. `All` occurs only in bindings.
+    /// An ACL operation on a resource. `All` occurs only in bindings.
     Operation {
         All = 2,
         Read = 3,
@@ -104,7 +104,7 @@ impl ResourceType {
     }
 }
 
-/// Who sends a request, in Kafka's notation: `User:alice`. It is cheap to clone.
+/// The principal of a request, in Kafka's notation: `User:alice`. It is cheap to clone.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Principal(Arc<str>);
 
@@ -137,7 +137,7 @@ impl fmt::Display for Principal {
     }
 }
 
-/// What a request is about.
+/// The resource against which a request is authorized.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Resource<'a> {
     Topic(&'a str),

@@ -1,4 +1,4 @@
-//! Who is at the other end of a connection.
+//! The identity of a connection's client, by which its requests are authorized.
 
 use std::net::IpAddr;
 use std::sync::Arc;

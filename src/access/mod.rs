@@ -1,4 +1,4 @@
-//! Who may connect, and what each may do. Nothing here does I/O.
+//! Authentication and authorization: users, SASL and ACLs. Nothing here does I/O.
 //!
 //! | File          | Purpose                                                             |
 //! |---------------|---------------------------------------------------------------------|

@@ -76,7 +76,7 @@ impl ScramHash {
     }
 }
 
-/// What the server knows of one user's password, for one mechanism.
+/// The SCRAM verifier that is stored instead of a user's password, for one mechanism.
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) struct ScramVerifier {
     pub hash: ScramHash,

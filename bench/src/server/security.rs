@@ -56,7 +56,7 @@ pub struct SecuritySpec {
     pub password_file: Option<PathBuf>,
 }
 
-/// What a server that the run starts needs, and what its clients need.
+/// The security flags of a server that the benchmark starts, and its clients' credentials.
 pub(super) struct OwnSecurity {
     pub server_args: Vec<std::ffi::OsString>,
     pub credentials: Option<Credentials>,

@@ -25,7 +25,7 @@ const JOIN_TIMEOUT: Duration = Duration::from_secs(330);
 /// The delay between reconnects, and the interval at which a waiting join checks for a leave.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// What a request does when the server is unreachable.
+/// The retry policy of a request while the server is unreachable.
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub(super) enum Retries {
     Never,

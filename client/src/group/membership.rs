@@ -90,7 +90,7 @@ impl SharedState {
     }
 }
 
-/// What a member subscribes to.
+/// The subscription with which a member joins its group.
 pub(super) struct GroupSubscription {
     pub(super) group: String,
     pub(super) topic: String,

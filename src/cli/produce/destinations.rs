@@ -14,7 +14,7 @@ pub(super) struct Destinations {
     pub(super) by_key: Option<(u32, OfflinePartitions)>,
 }
 
-/// What decides a record's partition if `--partition` does not.
+/// The rule that chooses a record's partition without `--partition`.
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub(super) enum Routing {
     RoundRobin,

@@ -1,4 +1,4 @@
-//! What a log knows of its copy in the object store: the committed manifest.
+//! A log's committed manifest, which describes its copy in the object store.
 //!
 //! A segment that the manifest lists may be *evicted*: its local files are deleted, but its records
 //! stay in the log. `retention` chooses the segments. The log never talks to the store.
