@@ -8,6 +8,8 @@
 # The processor counts the instructions (perf) if this machine allows it. Otherwise valgrind does.
 # It does not support io_uring, so the server then uses plain system calls.
 #
+# IN_FLIGHT=1 sends one request at a time. Use it to compare two builds: with more, the count depends
+# on how many requests happen to share an event-loop iteration.
 # SHARDS=n gives the server n shards, each with a partition and a producer of its own.
 # LOGIN=1 starts it with --login required. The producers then log in as a user who may write to
 # topics with one prefix.
@@ -69,7 +71,7 @@ run() { # MESSAGES [FLAGS of ringlog serve]
   for ((partition = 0; partition < shards; partition++)); do
     awk -v n="$((sent / shards))" 'BEGIN { for (i = 0; i < n; i++) printf "%0100d\n", i }' |
       "$ringlog" produce cost --partition "$partition" --batch-bytes 1 --server "$address" \
-        "${writer[@]}" >/dev/null &
+        --in-flight "${IN_FLIGHT:-16}" "${writer[@]}" >/dev/null &
     producers+=($!)
   done
   wait "${producers[@]}"
