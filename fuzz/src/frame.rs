@@ -17,6 +17,7 @@ use ringlog::protocol::topics::{
     AlterRequest, AlterResponse, CreateRequest, CreateResponse, DeleteRequest, DeleteResponse,
     DescribeRequest, DescribeResponse,
 };
+use ringlog::protocol::transactions::EndTransactionRequest;
 use ringlog::protocol::{Message, WireError};
 
 const FRAME_BYTES_MAX: u32 = 1 << 16;
@@ -81,6 +82,7 @@ fn requests(body: &[u8]) {
     same::<DeleteRecordsRequest>(body);
     same::<StatsRequest>(body);
     same::<AbortedRequest>(body);
+    same::<EndTransactionRequest<'_>>(body);
 }
 
 fn responses(body: &[u8]) {

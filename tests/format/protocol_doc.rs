@@ -20,6 +20,7 @@ use ringlog::protocol::offsets::*;
 use ringlog::protocol::produce::*;
 use ringlog::protocol::stats::*;
 use ringlog::protocol::topics::*;
+use ringlog::protocol::transactions::EndTransactionRequest;
 use ringlog::protocol::{Message, Request};
 use ringlog::types::{AckLevel, Handle, Offset, ShardId};
 use ringlog_kafka::messages::{ListGroupsRequest, ListGroupsResponse};
@@ -253,6 +254,13 @@ fn offsets(page: &mut Page) {
     check_request("init-producer", &bytes, 8, &init);
     let response = InitProducerResponse { producer_id: 1000, epoch: 0 };
     page.response("init-producer", Api::InitProducer, 8, response);
+
+    let bytes = page.take("end-transaction.request");
+    let (transactional_id, producer_id) = ("billing", 1000);
+    let end = EndTransactionRequest { transactional_id, producer_id, epoch: 0, commit: true };
+    check_request("end-transaction", &bytes, 23, &end);
+    let response = InitProducerResponse { producer_id, epoch: 1 };
+    page.response("end-transaction", Api::EndTransaction, 23, response);
 
     page.request("flush", 9, FlushRequest { handle: HANDLE });
     page.response("flush", Api::Flush, 9, FlushResponse { durable: at(200) });

@@ -13,6 +13,7 @@ use crate::protocol::produce::ProduceRequest;
 use crate::protocol::topics::{
     AddPartitionsRequest, AlterRequest, CreateRequest, DeleteRequest, DescribeRequest,
 };
+use crate::protocol::transactions::EndTransactionRequest;
 use crate::shard::catalogue::Catalogue;
 use crate::shard::error::{RequestError, parse};
 
@@ -42,6 +43,10 @@ pub(in crate::shard) fn check(
         Api::InitProducer => {
             let request: InitProducerRequest<'_> = parse(api, body)?;
             Ok(rights.check_init_producer(request.transactional_id)?)
+        }
+        Api::EndTransaction => {
+            let request: EndTransactionRequest<'_> = parse(api, body)?;
+            Ok(rights.check_init_producer(Some(request.transactional_id))?)
         }
         // Their lists have only the topics and groups that the client may describe.
         Api::Stats | Api::LogDirs => Ok(rights.check(Describe, Resource::Cluster)?),

@@ -37,6 +37,7 @@ pub enum Api {
     Aborted = 16,
     Groups = 17,
     AddPartitions = 18,
+    EndTransaction = 19,
 }
 
 impl Api {
@@ -61,6 +62,7 @@ impl Api {
         Api::Aborted,
         Api::Groups,
         Api::AddPartitions,
+        Api::EndTransaction,
     ];
 
     /// The apis of version 0.1.0. The array's length is part of its type, so use [`Self::EVERY`].
@@ -102,6 +104,7 @@ impl Api {
             Api::Aborted => "aborted transactions",
             Api::Groups => "groups",
             Api::AddPartitions => "add partitions",
+            Api::EndTransaction => "end transaction",
         }
     }
 

@@ -29,6 +29,7 @@ pub mod offsets;
 pub mod produce;
 pub mod stats;
 pub mod topics;
+pub mod transactions;
 
 pub use api::{Api, Message, Request};
 pub use cursor::WireError;

@@ -235,7 +235,7 @@ fn native_case(api: Api, topic: Topic) -> Option<(Vec<u8>, AclCreation)> {
         Api::Stats => (native(&StatsRequest::default()), on_cluster(DESCRIBE)),
         Api::LogDirs => (native(&LogDirsRequest { topics: Vec::new() }), on_cluster(DESCRIBE)),
         // `ask` wraps Kafka's requests in the latter.
-        Api::Hello | Api::Groups => None?,
+        Api::Hello | Api::Groups | Api::EndTransaction => None?,
     })
 }
 
