@@ -26,11 +26,28 @@ impl ApiKey {
             || matches!(self, DescribeGroups | ListGroups | DeleteGroups)
     }
 
+    /// True for the requests that only transactions have. InitProducerId is not among them.
+    pub fn is_about_transactions(self) -> bool {
+        use ApiKey::*;
+        matches!(self, AddPartitionsToTxn | AddOffsetsToTxn | TxnOffsetCommit | EndTxn)
+            || matches!(self, WriteTxnMarkers | DescribeTransactions | ListTransactions)
+    }
+
     /// True for the requests that manage users and ACLs.
     pub fn is_about_access(self) -> bool {
         use ApiKey::*;
         matches!(self, DescribeAcls | CreateAcls | DeleteAcls)
             || matches!(self, DescribeUserScramCredentials | AlterUserScramCredentials)
+    }
+}
+
+impl Request {
+    /// True if the coordinator of groups and transactions handles this request.
+    pub fn is_for_coordinator(&self) -> bool {
+        match self {
+            Request::InitProducerId(request) => request.transactional_id.is_some(),
+            _ => self.api().is_about_groups() || self.api().is_about_transactions(),
+        }
     }
 }
 
@@ -58,6 +75,12 @@ macro_rules! apis {
 
             pub(crate) fn flexible_from(self) -> i16 {
                 match self { $(ApiKey::$api => $flexible,)+ }
+            }
+        }
+
+        impl Request {
+            fn api(&self) -> ApiKey {
+                match self { $(Request::$api(_) => ApiKey::$api,)+ }
             }
         }
 
@@ -122,6 +145,11 @@ apis! {
     DeleteRecords = 21, 0..=2, 2, DeleteRecordsRequest, DeleteRecordsResponse;
     InitProducerId = 22, 0..=5, 2, InitProducerIdRequest, InitProducerIdResponse;
     OffsetForLeaderEpoch = 23, 2..=4, 4, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse;
+    AddPartitionsToTxn = 24, 0..=5, 3, AddPartitionsToTxnRequest, AddPartitionsToTxnResponse;
+    AddOffsetsToTxn = 25, 0..=4, 3, AddOffsetsToTxnRequest, AddOffsetsToTxnResponse;
+    EndTxn = 26, 0..=5, 3, EndTxnRequest, EndTxnResponse;
+    WriteTxnMarkers = 27, 1..=2, 1, WriteTxnMarkersRequest, WriteTxnMarkersResponse;
+    TxnOffsetCommit = 28, 0..=6, 3, TxnOffsetCommitRequest, TxnOffsetCommitResponse;
     DescribeAcls = 29, 1..=3, 2, DescribeAclsRequest, DescribeAclsResponse;
     CreateAcls = 30, 1..=3, 2, CreateAclsRequest, CreateAclsResponse;
     DeleteAcls = 31, 1..=3, 2, DeleteAclsRequest, DeleteAclsResponse;
@@ -144,6 +172,8 @@ apis! {
         AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse;
     DescribeCluster = 60, 0..=2, 0, DescribeClusterRequest, DescribeClusterResponse;
     DescribeProducers = 61, 0..=0, 0, DescribeProducersRequest, DescribeProducersResponse;
+    DescribeTransactions = 65, 0..=0, 0, DescribeTransactionsRequest, DescribeTransactionsResponse;
+    ListTransactions = 66, 0..=2, 0, ListTransactionsRequest, ListTransactionsResponse;
     ListConfigResources = 74, 0..=1, 0, ListConfigResourcesRequest, ListConfigResourcesResponse;
     DescribeTopicPartitions = 75, 0..=0, 0,
         DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse;

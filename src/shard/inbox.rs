@@ -123,6 +123,9 @@ impl<I: Io> Shard<I> {
                 let read = InternalRead::new(handle, offset, batch_bytes_max);
                 parts.internal.read(refs, read, reply);
             }
+            InternalRequest::Grant(_) | InternalRequest::Markers(_) => {
+                reply.send(Err(InternalError::storage("the log takes no markers")));
+            }
             InternalRequest::EpochEnds(epochs) => reply.send(Ok(epoch_ends(refs, &epochs))),
         }
     }

@@ -20,6 +20,11 @@ pub(crate) enum InternalRequest {
     Read { handle: Handle, offset: i64, batch_bytes_max: usize },
     /// Asks for the offsets at which these leader epochs end.
     EpochEnds(Vec<PartitionEpoch>),
+    /// Lets producers begin their transactions in partitions. The reply comes at once.
+    Grant(Vec<PartitionGrant>),
+    /// Ends transactions. The reply comes when each marker is durable or has failed, and the shard
+    /// then wakes the coordinator's thread, which does not wait for it.
+    Markers(Vec<PartitionMarker>),
     /// Passes a large response to a client. The reply confirms that the shard has taken it.
     Respond { to: Waiter, frame: Vec<u8> },
 }
@@ -30,9 +35,28 @@ pub(crate) struct PartitionEpoch {
     pub epoch: i32,
 }
 
+/// The coordinator's word that a partition belongs to a producer's ongoing transaction.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct PartitionGrant {
+    pub handle: Handle,
+    pub producer_id: i64,
+    pub epoch: i16,
+}
+
+/// The end of a producer's transaction in one partition.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct PartitionMarker {
+    pub handle: Handle,
+    pub producer_id: i64,
+    pub epoch: i16,
+    pub commit: bool,
+}
+
 #[derive(Debug)]
 pub(crate) enum InternalReply {
     Done,
+    /// The result of each marker, in the order of the request.
+    Markers(Vec<Result<(), InternalError>>),
     /// Record batches, of which the last may be incomplete. Those from offset `end` on are not
     /// known to be durable, and must be ignored.
     Batches {

@@ -10,6 +10,7 @@ mod groups;
 mod partitions;
 mod records;
 mod security;
+mod transactions;
 
 pub use admin::*;
 pub use cluster::*;
@@ -17,3 +18,4 @@ pub use groups::*;
 pub use partitions::*;
 pub use records::*;
 pub use security::*;
+pub use transactions::*;

@@ -92,8 +92,8 @@ pub(super) fn handle<I: Io>(
     producer_ids: &mut ProducerIds,
 ) {
     let caller = call.caller;
-    // Group requests come here only until the shards know the coordinator's mailbox.
-    if caller.head.api.is_about_groups() {
+    // The coordinator's requests come here only until the shards know its mailbox.
+    if call.request.is_for_coordinator() {
         let sent = topics.coordinator(cx).and_then(|coordinator| {
             let busy = |_| "the group coordinator is busy: try again".into();
             coordinator.mailbox().try_send(call, rights).map_err(busy)

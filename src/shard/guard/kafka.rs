@@ -1,17 +1,22 @@
 //! The right that each Kafka request needs, as on a broker.
 
 use ringlog_kafka::messages::*;
-use ringlog_kafka::{Code, Request, Response};
+use ringlog_kafka::stored::OFFSETS_TOPIC;
+use ringlog_kafka::{Code, ParsedRequest, Request, Response};
 
 use super::rights::Rights;
-use crate::access::Operation::{Alter, Delete, Describe, DescribeConfigs, Read};
+use crate::access::Operation::{
+    Alter, ClusterAction, Delete, Describe, DescribeConfigs, Read, Write,
+};
 use crate::access::Resource;
 use crate::shard::kafka::access::access_failure;
 
 /// The response to a request that is refused as a whole.
-pub(in crate::shard) fn refusal(rights: &Rights, request: &Request) -> Option<Response> {
+pub(in crate::shard) fn refusal(rights: &Rights, received: &ParsedRequest) -> Option<Response> {
+    let request = &received.request;
     let group = |operation, name| rights.check(operation, Resource::Group(name)).err();
     let cluster = |operation| rights.check(operation, Resource::Cluster).err();
+    let id = |name| rights.check(Write, Resource::TransactionalId(name)).err();
     // Returns `None` if the right is granted, and otherwise makes a response with the error.
     macro_rules! unless {
         ($denied:expr, $response:ident $(, $field:ident: $value:expr)*) => {
@@ -33,6 +38,20 @@ pub(in crate::shard) fn refusal(rights: &Rights, request: &Request) -> Option<Re
             let denied = rights.check_init_producer(r.transactional_id.as_deref()).err();
             unless!(denied, InitProducerIdResponse, producer_epoch: -1)
         }
+        Request::AddPartitionsToTxn(_) if received.head.version >= 4 => {
+            unless!(cluster(ClusterAction), AddPartitionsToTxnResponse)
+        }
+        Request::AddPartitionsToTxn(r) => addition_refused(rights, r)?.into(),
+        Request::AddOffsetsToTxn(r) => {
+            unless!(id(&r.transactional_id).or_else(|| group(Read, &r.group_id)), AddOffsetsToTxnResponse)
+        }
+        // This one also needs Read on each topic.
+        Request::TxnOffsetCommit(r) => {
+            let denied = id(&r.transactional_id).or_else(|| group(Read, &r.group_id))?;
+            txn_commit_refused(r, denied.into()).into()
+        }
+        Request::EndTxn(r) => unless!(id(&r.transactional_id), EndTxnResponse),
+        Request::WriteTxnMarkers(r) => markers_refused(rights, r)?.into(),
         Request::ElectLeaders(r) => election_refused(r, cluster(Alter)?.into()).into(),
         Request::ListPartitionReassignments(_) => {
             unless!(cluster(Describe), ListPartitionReassignmentsResponse)
@@ -64,6 +83,8 @@ pub(in crate::shard) fn refusal(rights: &Rights, request: &Request) -> Option<Re
         | Request::OffsetFetch(_) // Describe, on group and topic
         | Request::DescribeGroups(_) // Describe
         | Request::ListGroups(_) // Describe
+        | Request::DescribeTransactions(_) // Describe, on id and topic
+        | Request::ListTransactions(_) // Describe
         | Request::CreateTopics(_) // Create, on topic or cluster
         | Request::CreatePartitions(_) // Alter
         | Request::DeleteTopics(_) // Delete
@@ -91,6 +112,57 @@ pub(crate) fn commit_refused(
         OffsetCommitResponseTopic { name, topic_id, partitions: partitions.collect() }
     });
     OffsetCommitResponse { throttle_time_ms: 0, topics: topics.collect() }
+}
+
+pub(crate) fn txn_commit_refused(
+    request: &TxnOffsetCommitRequest,
+    error_code: Code,
+) -> TxnOffsetCommitResponse {
+    let topics = request.topics.iter().map(|topic| {
+        let indexes = topic.partitions.iter().map(|one| one.partition_index);
+        let partitions =
+            indexes.map(|partition_index| TxnPartitionResult { partition_index, error_code });
+        let (name, topic_id) = (topic.name.clone(), topic.topic_id);
+        TxnOffsetCommitResponseTopic { name, topic_id, partitions: partitions.collect() }
+    });
+    TxnOffsetCommitResponse { throttle_time_ms: 0, topics: topics.collect() }
+}
+
+/// A producer's partitions are added all or none, and those of internal topics never.
+fn addition_refused(
+    rights: &Rights,
+    request: &AddPartitionsToTxnRequest,
+) -> Option<AddPartitionsToTxnResponse> {
+    let (id, topics) = (&request.v3_and_below_transactional_id, &request.v3_and_below_topics);
+    let on_id = rights.check(Write, Resource::TransactionalId(id)).map_err(Code::from);
+    let on_topic = |topic: &AddPartitionsToTxnTopic| {
+        on_id?;
+        if topic.name == OFFSETS_TOPIC {
+            return Err(Code::TOPIC_AUTHORIZATION_FAILED);
+        }
+        Ok(rights.check_topic(Write, &topic.name)?)
+    };
+    let verdicts: Vec<_> = topics.iter().map(on_topic).collect();
+    let is_refused = on_id.is_err() || verdicts.iter().any(Result::is_err);
+    let results = topics.iter().zip(verdicts).map(|(topic, verdict)| {
+        topic.results(|_| verdict.err().unwrap_or(Code::OPERATION_NOT_ATTEMPTED))
+    });
+    is_refused.then(|| AddPartitionsToTxnResponse {
+        results_by_topic_v3_and_below: results.collect(),
+        ..Default::default()
+    })
+}
+
+/// Operators have Alter on the cluster, and brokers have ClusterAction.
+fn markers_refused(
+    rights: &Rights,
+    request: &WriteTxnMarkersRequest,
+) -> Option<WriteTxnMarkersResponse> {
+    if rights.allows(ClusterAction, Resource::Cluster) {
+        return None;
+    }
+    let denied = rights.check(Alter, Resource::Cluster).err()?;
+    Some(request.response(|_, _, _| denied.into()))
 }
 
 fn election_refused(request: &ElectLeadersRequest, error_code: Code) -> ElectLeadersResponse {

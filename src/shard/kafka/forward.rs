@@ -67,11 +67,8 @@ impl Forwarder {
         let items_max = refs.connections.limits().kafka_items_max;
         let invalid = |why| RequestError::new(ErrorCode::InvalidRequest, why).into();
         let response = match ParsedRequest::read_bounded(&frame[BODY_AT..], items_max) {
-            Ok(received)
-                if received.head.api.is_about_groups() || received.head.api.is_about_access() =>
-            {
-                let Some(refusal) = guard::kafka::refusal(&refs.rights(conn), &received.request)
-                else {
+            Ok(received) if may_be_wrapped(received.head.api) => {
+                let Some(refusal) = guard::kafka::refusal(&refs.rights(conn), &received) else {
                     return self.forward(refs, conn, Some(header), received, frame);
                 };
                 ShardResponse::Bytes(received.head.respond(&refusal).bytes)
@@ -128,7 +125,7 @@ impl Forwarder {
         call: Box<Call>,
         rights: Rights,
     ) -> bool {
-        let Some(groups) = self.groups.as_ref().filter(|_| call.caller.head.api.is_about_groups())
+        let Some(groups) = self.groups.as_ref().filter(|_| call.request.is_for_coordinator())
         else {
             let has_room = refs.cx.control.has_room();
             if has_room {
@@ -142,4 +139,8 @@ impl Forwarder {
         }
         sent.is_ok()
     }
+}
+
+fn may_be_wrapped(api: ApiKey) -> bool {
+    api.is_about_groups() || api.is_about_transactions() || api.is_about_access()
 }

@@ -7,7 +7,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, TrySendError, sync
 use std::time::Duration;
 
 use ringlog_kafka::Request;
-use ringlog_kafka::messages::OffsetFetchRequestTopic;
+use ringlog_kafka::messages::{AddPartitionsToTxnTopic, OffsetFetchRequestTopic};
 
 use super::call::Call;
 use crate::shard::config::MAILBOX_MESSAGES_MAX;
@@ -165,6 +165,41 @@ fn request_bytes(request: &Request) -> usize {
             vec_bytes(&r.states_filter, text) + vec_bytes(&r.types_filter, text)
         }
         Request::DeleteGroups(r) => vec_bytes(&r.groups_names, text),
-        _ => unreachable!("only requests about groups come here"),
+        _ => transaction_request_bytes(request),
+    }
+}
+
+fn transaction_request_bytes(request: &Request) -> usize {
+    let text = string_bytes;
+    let maybe = |string: &Option<String>| string.as_ref().map_or(0, text);
+    let added = |topics: &Vec<AddPartitionsToTxnTopic>| {
+        vec_bytes(topics, |topic| text(&topic.name) + vec_bytes(&topic.partitions, |_| 0))
+    };
+    match request {
+        Request::InitProducerId(r) => maybe(&r.transactional_id),
+        Request::AddPartitionsToTxn(r) => {
+            let all =
+                vec_bytes(&r.transactions, |one| text(&one.transactional_id) + added(&one.topics));
+            text(&r.v3_and_below_transactional_id) + added(&r.v3_and_below_topics) + all
+        }
+        Request::AddOffsetsToTxn(r) => text(&r.transactional_id) + text(&r.group_id),
+        Request::EndTxn(r) => text(&r.transactional_id),
+        Request::WriteTxnMarkers(r) => vec_bytes(&r.markers, |marker| {
+            vec_bytes(&marker.topics, |t| text(&t.name) + vec_bytes(&t.partition_indexes, |_| 0))
+        }),
+        Request::TxnOffsetCommit(r) => {
+            let topics = vec_bytes(&r.topics, |topic| {
+                text(&topic.name)
+                    + vec_bytes(&topic.partitions, |one| maybe(&one.committed_metadata))
+            });
+            let member = text(&r.member_id) + maybe(&r.group_instance_id);
+            text(&r.transactional_id) + text(&r.group_id) + member + topics
+        }
+        Request::DescribeTransactions(r) => vec_bytes(&r.transactional_ids, text),
+        Request::ListTransactions(r) => {
+            let producers = vec_bytes(&r.producer_id_filters, |_| 0);
+            vec_bytes(&r.state_filters, text) + producers + maybe(&r.transactional_id_pattern)
+        }
+        _ => unreachable!("only requests about groups and transactions come here"),
     }
 }

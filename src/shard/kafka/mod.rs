@@ -115,7 +115,7 @@ pub(super) fn handle<I: Io>(
         Request::DeleteRecords(request) => offsets::delete_records(refs, origin, request),
         Request::OffsetForLeaderEpoch(request) => offsets::epoch_ends(refs, origin, request),
         Request::DescribeProducers(request) => offsets::producers(refs, origin, request),
-        _ => match guard::kafka::refusal(rights, &received.request)
+        _ => match guard::kafka::refusal(rights, &received)
             .or_else(|| cluster.answer(refs.cx.catalogue, refs.cx.config.id, &received, rights))
         {
             Some(response) => respond(refs, conn, received.head, response),

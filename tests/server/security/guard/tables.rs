@@ -7,6 +7,7 @@ use ringlog::protocol::epochs::EpochEndRequest;
 use ringlog::protocol::groups::GroupsFrame;
 use ringlog::protocol::log_dirs::LogDirsRequest;
 use ringlog::protocol::stats::{LagRequest, StatsRequest};
+use ringlog::protocol::transactions::EndTransactionRequest;
 use ringlog::protocol::{metadata, offsets, topics};
 use ringlog_kafka::{ApiKey, RecordsRange, Request, RequestHead};
 
@@ -15,8 +16,9 @@ use crate::support::kafka::frame;
 use crate::support::offset;
 
 const GROUP_ID: &str = "secret-group";
-/// The errors for a forbidden topic, group and cluster.
-const REFUSALS: [i16; 3] = [29, 30, 31];
+const TXN_ID: &str = "secret-id";
+/// The errors for a forbidden topic, group, cluster and transactional id.
+const REFUSALS: [i16; 4] = [29, 30, 31, 53];
 
 /// A message with these fields, and defaults in the others.
 macro_rules! with {
@@ -122,6 +124,44 @@ fn about_offsets(api: ApiKey, topic: Topic) -> Option<(Request, i8, i8)> {
     })
 }
 
+/// A request about a transaction, and all rights that its newest version needs.
+fn about_transactions(api: ApiKey, topic: Topic) -> Option<(Request, Vec<AclCreation>)> {
+    let (name, id, group) = (topic.name.to_owned(), TXN_ID.to_owned(), GROUP_ID.to_owned());
+    let on_id = |operation| right(operation, TRANSACTIONAL_ID, TXN_ID);
+    let on_group = right(READ, GROUP, GROUP_ID);
+    Some(match api {
+        ApiKey::AddPartitionsToTxn => {
+            let request = AddPartitionsToTxnRequest {
+                v3_and_below_transactional_id: id,
+                v3_and_below_topics: vec![AddPartitionsToTxnTopic { name, partitions: vec![0] }],
+                ..Default::default()
+            };
+            (request.into(), vec![on_cluster(CLUSTER_ACTION)])
+        }
+        ApiKey::AddOffsetsToTxn => {
+            let request = with!(AddOffsetsToTxnRequest, transactional_id: id, group_id: group);
+            (request.into(), vec![on_id(WRITE), on_group])
+        }
+        ApiKey::TxnOffsetCommit => {
+            let partitions = vec![Default::default()];
+            let topics = vec![TxnOffsetCommitRequestTopic { name, topic_id: topic.id, partitions }];
+            let request = with!(TxnOffsetCommitRequest, transactional_id: id, group_id: group);
+            (TxnOffsetCommitRequest { topics, ..request }.into(), vec![on_id(WRITE), on_group])
+        }
+        ApiKey::EndTxn => (with!(EndTxnRequest, transactional_id: id).into(), vec![on_id(WRITE)]),
+        ApiKey::WriteTxnMarkers => {
+            let topics = vec![WritableTxnMarkerTopic { name, partition_indexes: vec![0] }];
+            let markers = vec![with!(WritableTxnMarker, topics: topics)];
+            (WriteTxnMarkersRequest { markers }.into(), vec![on_cluster(ALTER)])
+        }
+        ApiKey::DescribeTransactions => {
+            let request = DescribeTransactionsRequest { transactional_ids: vec![id] };
+            (request.into(), vec![on_id(DESCRIBE)])
+        }
+        _ => return None,
+    })
+}
+
 /// A request and all rights that it needs, or `None` if everybody may send it.
 fn kafka_case(api: ApiKey, topic: Topic) -> Option<(Request, Vec<AclCreation>)> {
     use ApiKey::*;
@@ -154,6 +194,8 @@ fn kafka_case(api: ApiKey, topic: Topic) -> Option<(Request, Vec<AclCreation>)> 
             (request, vec![right(of_group, GROUP, GROUP_ID), on_topic(of_topic)])
         }
         InitProducerId => (InitProducerIdRequest::default().into(), vec![on_topic(WRITE)]),
+        AddPartitionsToTxn | AddOffsetsToTxn | TxnOffsetCommit | EndTxn | WriteTxnMarkers
+        | DescribeTransactions | ListTransactions => about_transactions(api, topic)?,
         FindCoordinator => {
             let coordinator_keys = vec![id.clone()];
             group(
@@ -234,8 +276,13 @@ fn native_case(api: Api, topic: Topic) -> Option<(Vec<u8>, AclCreation)> {
         }
         Api::Stats => (native(&StatsRequest::default()), on_cluster(DESCRIBE)),
         Api::LogDirs => (native(&LogDirsRequest { topics: Vec::new() }), on_cluster(DESCRIBE)),
+        Api::EndTransaction => {
+            let (transactional_id, producer_id, epoch, commit) = (TXN_ID, 0, 0, false);
+            let request = EndTransactionRequest { transactional_id, producer_id, epoch, commit };
+            (native(&request), right(WRITE, TRANSACTIONAL_ID, TXN_ID))
+        }
         // `ask` wraps Kafka's requests in the latter.
-        Api::Hello | Api::Groups | Api::EndTransaction => None?,
+        Api::Hello | Api::Groups => None?,
     })
 }
 
@@ -248,7 +295,7 @@ fn encode(api: ApiKey, version: i16, request: &Request) -> (RequestHead, Vec<u8>
 /// request lacks.
 fn is_refusal(errors: &[i16], request: &[u8], response: &[u8]) -> bool {
     let is_refusal = errors.iter().any(|error| REFUSALS.contains(error));
-    for secret in ["secret-topic", GROUP_ID, "payload"] {
+    for secret in ["secret-topic", GROUP_ID, TXN_ID, "payload"] {
         assert!(!is_refusal || has(request, secret) || !has(response, secret), "{secret}");
     }
     is_refusal
@@ -261,7 +308,7 @@ fn ask(peer: &mut Peer, wraps: bool, (head, request): (RequestHead, Vec<u8>)) ->
         false => peer.call(&request).unwrap(),
     };
     let text = format!("{:?}", head.read_response(&response).unwrap());
-    let codes = text.split(" error_code: Code(").skip(1);
+    let codes = text.split("error_code: Code(").skip(1);
     let errors: Vec<i16> =
         codes.map(|rest| rest[..rest.find(')').unwrap()].parse().unwrap()).collect();
     // These versions have no field for the error, and list nothing.
@@ -303,6 +350,7 @@ fn no_request_is_served_without_a_login() {
             ApiKey::ApiVersions | ApiKey::SaslHandshake | ApiKey::SaslAuthenticate => continue,
             ApiKey::DescribeCluster => DescribeClusterRequest::default().into(),
             ApiKey::ListGroups => ListGroupsRequest::default().into(),
+            ApiKey::ListTransactions => ListTransactionsRequest::default().into(),
             _ => kafka_case(api, topic).unwrap().0,
         };
         let (_, frame) = encode(api, *api.versions().end(), &request);
@@ -339,7 +387,8 @@ fn every_version_of_every_request_is_refused_to_strangers_and_to_users_without_r
                         ask(&mut kafka, false, encode(api, version, &request)),
                         "{api:?} {version}"
                     );
-                    if api.is_about_groups() || api.is_about_access() {
+                    if api.is_about_groups() || api.is_about_transactions() || api.is_about_access()
+                    {
                         assert!(
                             ask(&mut own, true, encode(api, version, &request)),
                             "{api:?} {version}"
