@@ -1,5 +1,5 @@
-//! The records of `__consumer_offsets`, in a Kafka broker's format, so that either server can take
-//! over the other's groups.
+//! The records of `__consumer_offsets` and `__transaction_state`, in a Kafka broker's format, so
+//! that either server can take over the other's groups and transactions.
 
 use crate::api::NEVER;
 use crate::field::{Field, Reader, read_versioned, versioned};
@@ -9,8 +9,15 @@ use crate::{ITEMS_MAX, Malformed, TopicId};
 #[doc(hidden)]
 pub use crate::compat::stored::*;
 
-/// The compacted topic that holds these records.
+/// The compacted topic of [`GroupRecord`]s.
 pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
+/// The compacted topic of [`TransactionRecord`]s.
+pub const TRANSACTIONS_TOPIC: &str = "__transaction_state";
+
+/// Returns true for a topic that the server manages, and keeps its own state in.
+pub fn is_internal_topic(name: &str) -> bool {
+    name == OFFSETS_TOPIC || name == TRANSACTIONS_TOPIC
+}
 
 /// A key's version prefix gives its kind. Old brokers wrote 0 for offset keys.
 const OFFSET_KEY: u8 = 1;
@@ -19,6 +26,8 @@ const GROUP_KEY: u8 = 2;
 pub const VALUE_VERSION: i16 = 4;
 /// Only this version has an expiry time, so a broker uses it for offsets that have one.
 const EXPIRING_OFFSET_VERSION: i16 = 1;
+/// A transaction's value is flexible from this version on, and is written in it.
+const TRANSACTION_VERSION: i16 = 1;
 
 table! {
     OffsetKey {
@@ -60,6 +69,19 @@ table! {
         owned_partitions: Vec<TopicPartitions> [1..],
         generation_id: i32 [2..] = -1,
         rack_id: Option<String> [3..],
+    }
+    /// The whole state of a transactional id. `status` is the id of a [`TransactionStatus`].
+    StoredTransaction {
+        producer_id: i64,
+        producer_epoch: i16,
+        timeout_ms: i32,
+        status: i8,
+        partitions: Option<Vec<TopicPartitions>>,
+        last_update_timestamp: i64,
+        start_timestamp: i64,
+        previous_producer_id: i64 [1.., tag 0] = -1,
+        next_producer_id: i64 [1.., tag 1] = -1,
+        client_transaction_version: i16 [1.., tag 2],
     }
 }
 
@@ -130,9 +152,80 @@ impl GroupRecord {
     }
 }
 
-/// The partition that holds a group's records: Java's `hashCode` of the group id, as in a broker.
-pub fn partition_of(group: &str, partitions: usize) -> usize {
+/// The state of a transactional id. The discriminant is its id in a record.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum TransactionStatus {
+    Empty,
+    Ongoing,
+    PrepareCommit,
+    PrepareAbort,
+    CompleteCommit,
+    CompleteAbort,
+    /// A broker has this state and the next one only in memory.
+    Dead,
+    PrepareEpochFence,
+}
+
+impl TransactionStatus {
+    pub const ALL: [TransactionStatus; 8] = [
+        Self::Empty,
+        Self::Ongoing,
+        Self::PrepareCommit,
+        Self::PrepareAbort,
+        Self::CompleteCommit,
+        Self::CompleteAbort,
+        Self::Dead,
+        Self::PrepareEpochFence,
+    ];
+
+    pub fn from_id(id: i8) -> Option<TransactionStatus> {
+        Self::ALL.into_iter().find(|status| *status as i8 == id)
+    }
+
+    /// The name in Kafka's responses and tools.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Empty => "Empty",
+            Self::Ongoing => "Ongoing",
+            Self::PrepareCommit => "PrepareCommit",
+            Self::PrepareAbort => "PrepareAbort",
+            Self::CompleteCommit => "CompleteCommit",
+            Self::CompleteAbort => "CompleteAbort",
+            Self::Dead => "Dead",
+            Self::PrepareEpochFence => "PrepareEpochFence",
+        }
+    }
+}
+
+/// One record of `__transaction_state`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TransactionRecord {
+    /// The transactional id.
+    pub id: String,
+    /// `None` is a tombstone: the id has expired.
+    pub value: Option<StoredTransaction>,
+}
+
+impl TransactionRecord {
+    /// Returns `None` for a key of an unknown version.
+    pub fn parse(key: &[u8], value: Option<&[u8]>) -> Result<Option<Self>, Malformed> {
+        let [0, 0, ..] = key else { return Ok(None) };
+        let value = value.map(|value| read_versioned(value, TRANSACTION_VERSION));
+        Ok(Some(TransactionRecord { id: read_versioned(key, NEVER)?, value: value.transpose()? }))
+    }
+
+    pub fn key(&self) -> Vec<u8> {
+        versioned(0, false, &self.id)
+    }
+
+    pub fn value(&self) -> Option<Vec<u8>> {
+        Some(versioned(TRANSACTION_VERSION, true, self.value.as_ref()?))
+    }
+}
+
+/// The partition for a group id or a transactional id: by Java's `hashCode`, as in a broker.
+pub fn partition_of(id: &str, partitions: usize) -> usize {
     let step = |hash: i32, unit| hash.wrapping_mul(31).wrapping_add(i32::from(unit));
-    let hash = group.encode_utf16().fold(0, step);
+    let hash = id.encode_utf16().fold(0, step);
     hash.checked_abs().unwrap_or(0) as usize % partitions.max(1)
 }

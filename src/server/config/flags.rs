@@ -184,6 +184,13 @@ flags! {
     /// Forget an idempotent producer that has been idle for this long; its next batch is then
     /// accepted with any sequence number (producer.id.expiration.ms) [default: 1day]
     producer_expiration: TimeSpan, "RINGLOG_PRODUCER_EXPIRATION" [value_name = "TIME"];
+    /// The longest transaction timeout that a producer may ask for (transaction.max.timeout.ms)
+    /// [default: 1h]
+    transaction_timeout_max: TimeSpan, "RINGLOG_TRANSACTION_TIMEOUT_MAX" [value_name = "TIME"];
+    /// Forget a transactional id that has had no transaction for this long
+    /// (transactional.id.expiration.ms) [default: 7days]
+    transactional_id_retention: TimeSpan, "RINGLOG_TRANSACTIONAL_ID_RETENTION"
+        [value_name = "TIME"];
     /// Interval between checks for expired producers [default: 10min]
     producer_check_interval: TimeSpan, "RINGLOG_PRODUCER_CHECK_INTERVAL" [value_name = "TIME"];
 

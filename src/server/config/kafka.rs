@@ -1,4 +1,4 @@
-//! The settings of the Kafka listener and of consumer groups.
+//! The settings of the Kafka listener, of consumer groups and of transactions.
 
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::time::Duration;
@@ -24,6 +24,10 @@ pub struct KafkaConfig {
     /// Kafka's `group.initial.rebalance.delay.ms`.
     #[serde(rename = "group-join-delay", serialize_with = "as_duration")]
     pub group_join_delay: Duration,
+    #[serde(rename = "transaction-timeout-max", serialize_with = "as_duration")]
+    pub(crate) transaction_timeout_max: Duration,
+    #[serde(rename = "transactional-id-retention", serialize_with = "as_duration")]
+    pub(crate) transactional_id_retention: Duration,
 }
 
 impl KafkaConfig {
@@ -39,6 +43,8 @@ impl KafkaConfig {
         let most = flags.partitions_max.unwrap_or(PARTITIONS_MAX).max(1);
         let join_delay = flags.group_join_delay.filter(|span| !span.0.is_zero());
         let join_delay = join_delay.map(|span| millis("group-join-delay", Some(span), DAY));
+        let (timeout, retention) =
+            (flags.transaction_timeout_max, flags.transactional_id_retention);
         Ok(KafkaConfig {
             listen: listen.transpose()?,
             advertise,
@@ -46,6 +52,8 @@ impl KafkaConfig {
             creates_topics: flags.kafka_auto_create.unwrap_or(true),
             group_retention: millis("group-retention", flags.group_retention, 7 * DAY)?,
             group_join_delay: join_delay.transpose()?.unwrap_or_default(),
+            transaction_timeout_max: millis("transaction-timeout-max", timeout, DAY / 24)?,
+            transactional_id_retention: millis("transactional-id-retention", retention, 7 * DAY)?,
         })
     }
 

@@ -44,9 +44,9 @@ use super::state_store::Mailboxes;
 use crate::shard::catalogue::Catalogue;
 use crate::shard::groups_mailbox::GroupsMailbox;
 use budget::Budget;
-use worker::Worker;
 
 pub(super) use lag::LagRecipient;
+pub(super) use worker::{Worker, WorkerParts};
 
 /// The most requests that wait for a report of the lag.
 const LAG_REQUESTS_MAX: usize = 64;
@@ -74,6 +74,16 @@ impl SharedUpdates {
     fn lock(&self) -> MutexGuard<'_, TopicUpdates> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
+
+    fn catalogue(&self) -> Arc<Catalogue> {
+        Arc::clone(&self.lock().catalogue)
+    }
+
+    /// Returns the catalogue, and the topics that were deleted since the last call.
+    fn take(&self) -> (Arc<Catalogue>, Vec<DeletedTopic>) {
+        let mut updates = self.lock();
+        (Arc::clone(&updates.catalogue), std::mem::take(&mut updates.deleted))
+    }
 }
 
 /// A handle to the coordinator thread, which exits when all its mailbox senders are dropped.
@@ -83,20 +93,32 @@ pub(crate) struct CoordinatorHandle {
 }
 
 impl CoordinatorHandle {
-    /// The offsets of `deleted` topics are purged before any request is served.
+    /// Starts the thread. The offsets of `deleted` topics are purged before any request is served.
     pub(super) fn start(
         config: &ServerConfig,
         mailboxes: Mailboxes,
         catalogue: Arc<Catalogue>,
         deleted: Vec<DeletedTopic>,
     ) -> std::io::Result<CoordinatorHandle> {
+        let (handle, parts) = CoordinatorHandle::new(config, mailboxes, catalogue, deleted);
+        let run = move || Worker::new(parts, None).run();
+        std::thread::Builder::new().name("groups".into()).spawn(run)?;
+        Ok(handle)
+    }
+
+    /// Like [`CoordinatorHandle::start`], but the caller runs the [`Worker`].
+    pub(super) fn new(
+        config: &ServerConfig,
+        mailboxes: Mailboxes,
+        catalogue: Arc<Catalogue>,
+        deleted: Vec<DeletedTopic>,
+    ) -> (CoordinatorHandle, WorkerParts) {
         let budget = Budget::new(config.memory.groups_bytes);
         let (mailbox, inbox) = GroupsMailbox::new(budget.queue_bytes());
         let updates = TopicUpdates { catalogue, deleted, lag_requests: Vec::new() };
         let updates = SharedUpdates(Arc::new(Mutex::new(updates)));
-        let worker = Worker::new(config, budget, inbox, updates.clone(), mailboxes);
-        std::thread::Builder::new().name("groups".into()).spawn(move || worker.run())?;
-        Ok(CoordinatorHandle { mailbox, updates })
+        let parts = WorkerParts::new(config, inbox, updates.clone(), mailboxes);
+        (CoordinatorHandle { mailbox, updates }, parts)
     }
 
     pub fn mailbox(&self) -> &GroupsMailbox {

@@ -16,21 +16,12 @@ use crate::shard::internal::InternalError;
 use crate::shard::kafka::Caller;
 use crate::types::WallMs;
 
+pub(super) use crate::server::state_store::{Clocks, MonotonicMs};
+
 /// The partition's leader epoch at commit time, as a big-endian `i32`.
 pub(super) const LOG_EPOCH_HEADER: &[u8] = b"epoch";
 /// The topic id, for the offset record version that has no such field.
 pub(super) const TOPIC_ID_HEADER: &[u8] = b"topic";
-
-/// Milliseconds on the monotonic clock.
-pub(super) type MonotonicMs = i64;
-
-#[derive(Copy, Clone, Debug)]
-pub(super) struct Clocks {
-    /// For sessions and rebalances, so that a wall-clock jump evicts no member.
-    pub now: MonotonicMs,
-    /// For stored timestamps and retention.
-    pub wall: WallMs,
-}
 
 pub(super) struct Reply {
     pub caller: Caller,

@@ -1,21 +1,21 @@
 //! The coordinator thread's loop: takes requests from the mailbox, runs rounds, and sends the
-//! responses. Only this file reads a clock.
+//! responses.
 
 use std::rc::Rc;
-use std::sync::Arc;
 use std::sync::mpsc::RecvTimeoutError;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use ringlog_kafka::stored::OFFSETS_TOPIC;
 
+use super::SharedUpdates;
 use super::budget::Budget;
 use super::coordinator::Coordinator;
-use super::round::{Clocks, Reply, Round, RoundResult, not_stored};
-use super::{DeletedTopic, SharedUpdates};
+use super::round::{Reply, Round, RoundResult, not_stored};
 use crate::errors::ErrorCode;
 use crate::protocol::produce::BATCHES_AT;
-use crate::server::config::{KafkaConfig, ServerConfig};
-use crate::server::state_store::{Mailboxes, StateStore, StoreLimits, StoreTransport};
+use crate::server::config::ServerConfig;
+use crate::server::state_store::{Mailboxes, ServerLink, Simulation};
+use crate::server::state_store::{StateStore, StoreLimits, StoreTransport};
 use crate::shard::catalogue::Catalogue;
 use crate::shard::groups_mailbox::{GroupsInbox, QueuedCall};
 use crate::shard::guard::Rights;
@@ -38,85 +38,114 @@ const BATCH_BYTES_MAX: usize = 1 << 20;
 /// For larger responses the thread waits until the shard has taken them, as backpressure.
 const SMALL_RESPONSE_BYTES: usize = 4 << 10;
 
-pub(super) struct Worker {
-    config: KafkaConfig,
-    budget: Budget,
-    limits: StoreLimits,
+/// The parts of a [`Worker`] that its thread is started with.
+pub(crate) struct WorkerParts {
+    config: ServerConfig,
     inbox: GroupsInbox,
     updates: SharedUpdates,
     mailboxes: Mailboxes,
-    started: Instant,
+}
+
+impl WorkerParts {
+    pub(super) fn new(
+        config: &ServerConfig,
+        inbox: GroupsInbox,
+        updates: SharedUpdates,
+        mailboxes: Mailboxes,
+    ) -> WorkerParts {
+        WorkerParts { config: config.clone(), inbox, updates, mailboxes }
+    }
+}
+
+pub(crate) struct Worker {
+    config: ServerConfig,
+    inbox: GroupsInbox,
+    updates: SharedUpdates,
+    link: Rc<ServerLink>,
+    groups: Coordinator,
+    offsets_store: StateStore,
     /// A request that was received but not served yet.
     next: Option<QueuedCall>,
 }
 
-impl Worker {
-    pub fn new(
-        config: &ServerConfig,
-        budget: Budget,
-        inbox: GroupsInbox,
-        updates: SharedUpdates,
-        mailboxes: Mailboxes,
-    ) -> Worker {
+fn open_store(
+    config: &ServerConfig,
+    link: &Rc<ServerLink>,
+    topic: InternalTopic,
+    catalogue: &Catalogue,
+) -> StateStore {
+    let limits = StoreLimits {
         // The unflushed window assumes that no append is larger than a client's frame.
-        let append_bytes_max = BATCH_BYTES_MAX.min(config.frame_bytes_max - BATCHES_AT);
-        let limits = StoreLimits { append_bytes_max, load_bytes_max: budget.load_bytes_max() };
-        let (config, started) = (config.kafka.clone(), Instant::now());
-        Worker { config, budget, limits, inbox, updates, mailboxes, started, next: None }
+        append_bytes_max: BATCH_BYTES_MAX.min(config.frame_bytes_max - BATCHES_AT),
+        load_bytes_max: Budget::new(config.memory.groups_bytes).load_bytes_max(),
+    };
+    StateStore::new(Rc::clone(link) as _, topic, limits, catalogue)
+}
+
+fn new_groups(config: &ServerConfig, store: &StateStore) -> Coordinator {
+    Coordinator::new(&config.kafka, Budget::new(config.memory.groups_bytes), store.partitions())
+}
+
+impl Worker {
+    pub fn new(parts: WorkerParts, simulation: Option<Rc<dyn Simulation>>) -> Worker {
+        let WorkerParts { config, inbox, updates, mailboxes } = parts;
+        let link = Rc::new(ServerLink::new(mailboxes, simulation));
+        let catalogue = updates.catalogue();
+        let offsets_store = open_store(&config, &link, TOPIC, &catalogue);
+        let groups = new_groups(&config, &offsets_store);
+        Worker { config, inbox, updates, link, groups, offsets_store, next: None }
     }
 
-    fn clocks(&self) -> Clocks {
-        let wall = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        Clocks { now: self.started.elapsed().as_millis() as i64, wall: wall.as_millis() as i64 }
-    }
-
-    fn catalogue(&self) -> Arc<Catalogue> {
-        Arc::clone(&self.updates.lock().catalogue)
-    }
-
-    /// Serves until shutdown. Reloads all groups if a client deletes or creates the topic.
-    pub fn run(mut self) {
+    /// Serves until shutdown.
+    pub(super) fn run(mut self) {
         loop {
-            let transport = Rc::new(self.mailboxes.clone());
-            let mut store = StateStore::new(transport, TOPIC, self.limits, &self.catalogue());
-            let mut groups = Coordinator::new(&self.config, self.budget, store.partitions());
-            while store.is_current(&self.catalogue()) {
-                groups.load(&store, &self.catalogue(), &|| self.clocks());
-                self.run_round(&mut groups, &mut store);
-                self.report_lag(&groups);
-                if self.next.is_none() && !self.wait_for_request(&groups) {
-                    return;
+            let wait_ms = self.step();
+            if self.next.is_none() {
+                match self.inbox.recv_timeout(Duration::from_millis(wait_ms as u64)) {
+                    Err(RecvTimeoutError::Disconnected) => return,
+                    received => self.next = received.ok().flatten(),
                 }
             }
+        }
+    }
+
+    /// Runs one round. Returns the milliseconds until the next one is due, unless a request comes.
+    pub fn step(&mut self) -> i64 {
+        let catalogue = self.updates.catalogue();
+        self.follow_replaced_topics(&catalogue);
+        self.groups.load(&self.offsets_store, &catalogue, &|| self.link.clocks());
+        self.run_round();
+        self.report_lag();
+        let updates = self.updates.lock();
+        if self.next.is_some() || !updates.deleted.is_empty() || !updates.lag_requests.is_empty() {
+            return 0;
+        }
+        (self.groups.next_deadline() - self.link.clocks().now).max(0)
+    }
+
+    /// Starts over with a topic that a client has deleted or created.
+    fn follow_replaced_topics(&mut self, catalogue: &Catalogue) {
+        if !self.offsets_store.is_current(catalogue) {
             let why = format!("a client has created or deleted topic {OFFSETS_TOPIC}");
             tracing::warn!("{why}: the consumer groups are loaded again");
-            for caller in groups.waiting() {
-                caller.fail(&self.mailboxes.shards, ErrorCode::KafkaStorageError, &why);
+            self.offsets_store = open_store(&self.config, &self.link, TOPIC, catalogue);
+            let groups = new_groups(&self.config, &self.offsets_store);
+            let old = std::mem::replace(&mut self.groups, groups);
+            for caller in old.waiting() {
+                caller.fail(self.link.shards(), ErrorCode::KafkaStorageError, &why);
             }
-            self.updates.lock().deleted.extend(groups.into_deleted_topics());
+            self.updates.lock().deleted.extend(old.into_deleted_topics());
         }
     }
 
-    /// Waits for a request, a wake-up or the next deadline. Returns false on shutdown.
-    fn wait_for_request(&mut self, groups: &Coordinator) -> bool {
-        let updates = self.updates.lock();
-        let has_work = !updates.deleted.is_empty() || !updates.lag_requests.is_empty();
-        drop(updates);
-        let wait_ms = if has_work { 0 } else { groups.next_deadline() - self.clocks().now };
-        match self.inbox.recv_timeout(Duration::from_millis(wait_ms.max(0) as u64)) {
-            Err(RecvTimeoutError::Disconnected) => return false,
-            received => self.next = received.ok().flatten(),
-        }
-        true
-    }
-
-    fn run_round(&mut self, groups: &mut Coordinator, store: &mut StateStore) {
-        let mut round = Round::new(self.clocks(), store);
+    fn run_round(&mut self) {
+        let groups = &mut self.groups;
+        let mut round = Round::new(self.link.clocks(), &mut self.offsets_store);
         for _ in 0..MAILBOX_MESSAGES_MAX {
             // Reading the catalogue after the request makes it at least as new as the client's
             // view.
             self.next = self.next.take().or_else(|| self.inbox.try_recv());
-            let (catalogue, deleted) = self.take_updates();
+            let (catalogue, deleted) = self.updates.take();
             groups.delete_topics(deleted, &mut round);
             if !round.store().is_current(&catalogue) {
                 break;
@@ -133,39 +162,35 @@ impl Worker {
         for (partition, failure) in failures {
             let error = not_stored(&failure);
             for caller in groups.fail_partition(partition, failure) {
-                caller.fail(&self.mailboxes.shards, error.code, &error.why);
+                caller.fail(self.link.shards(), error.code, &error.why);
             }
         }
         self.send(replies);
-        let purged = groups.take_purged_topics();
+        let purged = self.groups.take_purged_topics();
         if !purged.is_empty() {
-            self.mailboxes.tell_control(ControlRequest::OffsetsDeleted(purged));
+            self.link.tell_control(ControlRequest::OffsetsDeleted(purged));
         }
     }
 
     /// One report serves all waiting requests that have all rights.
-    fn report_lag(&self, groups: &Coordinator) {
+    fn report_lag(&self) {
+        let groups = &self.groups;
         let waiting = std::mem::take(&mut self.updates.lock().lag_requests);
-        let (shards, mut whole) = (&self.mailboxes.shards, None);
+        let (shards, mut whole) = (self.link.shards(), None);
         for recipient in waiting {
-            let report = |rights| groups.lag(&self.catalogue(), rights);
+            let report = |rights| groups.lag(&self.updates.catalogue(), rights);
             match recipient.limits().map(report) {
                 Some(limited) => recipient.respond(shards, &limited),
                 None => {
-                    let all = || groups.lag(&self.catalogue(), &Rights::All);
+                    let all = || groups.lag(&self.updates.catalogue(), &Rights::All);
                     recipient.respond(shards, whole.get_or_insert_with(all));
                 }
             }
         }
     }
 
-    fn take_updates(&self) -> (Arc<Catalogue>, Vec<DeletedTopic>) {
-        let mut updates = self.updates.lock();
-        (Arc::clone(&updates.catalogue), std::mem::take(&mut updates.deleted))
-    }
-
     fn send(&self, replies: Vec<Reply>) {
-        let (shards, mut large) = (&self.mailboxes.shards, Vec::new());
+        let (shards, mut large) = (self.link.shards(), Vec::new());
         for Reply { caller, result, .. } in replies {
             let to = caller.waiter;
             match result {
@@ -179,6 +204,6 @@ impl Worker {
                 Err(error) => caller.fail(shards, error.code, &error.why),
             }
         }
-        self.mailboxes.exchange(large);
+        self.link.exchange(large);
     }
 }

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use ringlog_kafka::messages::*;
-use ringlog_kafka::stored::OFFSETS_TOPIC;
+use ringlog_kafka::stored::is_internal_topic;
 use ringlog_kafka::{Code, Response};
 
 use super::configs::source_number;
@@ -245,8 +245,9 @@ fn not_found(code: Code) -> ItemError {
 }
 
 fn not_internal(name: &str) -> ItemResult {
-    let why = "this internal topic holds the consumer groups and is managed by the server";
-    if name == OFFSETS_TOPIC { Err(invalid(why)) } else { Ok(()) }
+    let why =
+        "this internal topic holds consumer groups or transactions, and the server manages it";
+    if is_internal_topic(name) { Err(invalid(why)) } else { Ok(()) }
 }
 
 /// Returns the requested partition count; `None` means the server's default.

@@ -15,15 +15,18 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::errors::ErrorCode;
-use crate::format::batch::{Codec, HEADER_LEN};
+use crate::format::batch::{Attributes, Codec, HEADER_LEN, NO_SEQUENCE};
 use crate::format::builder::{BatchBuilder, NewHeader};
 use crate::shard::catalogue::{Catalogue, TopicEntry};
 use crate::shard::internal::{InternalError, InternalRequest};
 use crate::shard::mailbox::InternalTopic;
 use crate::types::WallMs;
+use transport::PendingResults;
 
 pub(crate) use replay::LoadedRecord;
-pub(crate) use transport::{Mailboxes, StoreTransport};
+pub(crate) use transport::{
+    Clocks, Mailboxes, MonotonicMs, ServerLink, Simulation, StoreTransport,
+};
 
 /// Buffered records are appended at this size, which bounds the memory of a large change.
 pub(crate) const BUFFER_BYTES: usize = 256 << 10;
@@ -45,6 +48,42 @@ pub(crate) struct NewRecord<'a> {
     pub timestamp: WallMs,
 }
 
+/// A partition's records for its next append. Each run of records of one transaction, or of none,
+/// is one batch.
+#[derive(Default)]
+struct BufferedRecords {
+    finished: Vec<u8>,
+    last: BatchBuilder,
+    /// The producer id and epoch of `last`, if it is transactional.
+    producer: Option<(i64, i16)>,
+}
+
+impl BufferedRecords {
+    fn len(&self) -> usize {
+        self.finished.len() + self.last.plain_len()
+    }
+
+    fn push(&mut self, producer: Option<(i64, i16)>, record: NewRecord<'_>) {
+        if producer != self.producer {
+            self.finish_batch();
+            self.producer = producer;
+            if let Some((id, epoch)) = producer {
+                self.last.producer(id, epoch, NO_SEQUENCE);
+                self.last.attributes(Attributes(0).with_transactional(true));
+            }
+        }
+        self.last.append(Some(record.key), record.value, record.headers, record.timestamp);
+    }
+
+    fn finish_batch(&mut self) {
+        if !self.last.is_empty() {
+            let batch = self.last.finish(Codec::None, None).expect("only compression fails");
+            self.finished.extend_from_slice(batch);
+            self.last.reset();
+        }
+    }
+}
+
 pub(crate) struct StateStore {
     transport: Rc<dyn StoreTransport>,
     spec: InternalTopic,
@@ -54,8 +93,10 @@ pub(crate) struct StateStore {
     /// The topic exists and has its settings.
     is_prepared: bool,
     /// Buffered records by partition.
-    batches: BTreeMap<usize, BatchBuilder>,
+    batches: BTreeMap<usize, BufferedRecords>,
     buffered_bytes: usize,
+    /// The partitions that have an append in flight, and its results.
+    in_flight: Option<(Vec<usize>, PendingResults)>,
     /// Partitions that failed since the last sync. Their records are dropped until the next one.
     failures: BTreeMap<usize, InternalError>,
 }
@@ -75,6 +116,7 @@ impl StateStore {
             is_prepared: false,
             batches: BTreeMap::new(),
             buffered_bytes: 0,
+            in_flight: None,
             failures: BTreeMap::new(),
         }
     }
@@ -112,14 +154,31 @@ impl StateStore {
 
     /// Buffers a record. May block on I/O, but only [`StateStore::sync`] reports errors.
     pub fn put(&mut self, partition: usize, record: NewRecord<'_>) {
-        let len = len_max(record);
-        let batch_len = self.batches.get(&partition).map_or(0, BatchBuilder::plain_len);
-        if batch_len + len > self.limits.append_bytes_max || self.buffered_bytes >= BUFFER_BYTES {
-            self.append_batches();
+        self.buffer(partition, None, record);
+    }
+
+    /// Like [`StateStore::put`], for a record that counts only if a marker commits it.
+    pub fn put_in_transaction(
+        &mut self,
+        partition: usize,
+        producer_id: i64,
+        epoch: i16,
+        record: NewRecord<'_>,
+    ) {
+        self.buffer(partition, Some((producer_id, epoch)), record);
+    }
+
+    fn buffer(&mut self, partition: usize, producer: Option<(i64, i16)>, record: NewRecord<'_>) {
+        let buffered = self.batches.get(&partition);
+        let starts_batch = buffered.is_some_and(|buffered| buffered.producer != producer);
+        let len = len_max(record) + if starts_batch { HEADER_LEN } else { 0 };
+        let append_len = buffered.map_or(0, BufferedRecords::len) + len;
+        if append_len > self.limits.append_bytes_max || self.buffered_bytes >= BUFFER_BYTES {
+            self.start_sync();
+            self.await_appends();
         }
         if !self.failures.contains_key(&partition) {
-            let batch = self.batches.entry(partition).or_default();
-            batch.append(Some(record.key), record.value, record.headers, record.timestamp);
+            self.batches.entry(partition).or_default().push(producer, record);
             self.buffered_bytes += len;
         }
     }
@@ -127,13 +186,17 @@ impl StateStore {
     /// Waits until all records are durable, and returns the partitions that failed. A failed
     /// partition holds a prefix of its records, possibly empty.
     pub fn sync(&mut self) -> BTreeMap<usize, InternalError> {
-        self.append_batches();
+        self.start_sync();
+        self.await_appends();
         std::mem::take(&mut self.failures)
     }
 
-    /// At most one batch per partition is in flight, so none can overtake a failed one.
-    fn append_batches(&mut self) {
-        let batches = std::mem::take(&mut self.batches);
+    /// Sends the buffered records without waiting, so that several stores can share a flush. At
+    /// most one append per partition is in flight, so none can overtake a failed one.
+    pub fn start_sync(&mut self) {
+        self.await_appends();
+        let mut batches = std::mem::take(&mut self.batches);
+        batches.retain(|partition, _| !self.failures.contains_key(partition));
         self.buffered_bytes = 0;
         if batches.is_empty() {
             return;
@@ -145,12 +208,16 @@ impl StateStore {
                 return self.failures.extend(indexes.iter().map(|at| (*at, error.clone())));
             }
         };
-        let requests = batches.into_iter().map(|(index, mut batch)| {
-            let batch = batch.finish(Codec::None, None).expect("only compression fails").to_vec();
-            let partition = &topic.partitions[index];
+        let requests = batches.into_iter().map(|(index, mut records)| {
+            records.finish_batch();
+            let (partition, batch) = (&topic.partitions[index], records.finished);
             (partition.shard, InternalRequest::Append { handle: partition.handle, batch })
         });
-        let results = self.transport.exchange(requests.collect());
+        self.in_flight = Some((indexes, self.transport.submit(requests.collect())));
+    }
+
+    fn await_appends(&mut self) {
+        let Some((indexes, results)) = self.in_flight.take() else { return };
         for (index, result) in indexes.into_iter().zip(results) {
             let Err(error) = result else { continue };
             // Except during shutdown, a later append may succeed.
@@ -185,7 +252,6 @@ fn len_max(record: NewRecord<'_>) -> usize {
 mod tests {
     use super::simulated::SimulatedServer;
     use super::*;
-    use crate::format::batch::Attributes;
     use crate::io::sim::World;
     use crate::log::LogConfig;
 

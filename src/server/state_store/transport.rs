@@ -1,25 +1,55 @@
-//! Carries a state store's requests to the shards and the control thread.
+//! Carries a state store's requests to the shards and the control thread. Only this file waits for
+//! a reply or reads a clock, so a test can run the sender on a simulated machine.
 //!
 //! The sender blocks on full mailboxes and on replies. This cannot deadlock as long as neither a
 //! shard nor the control thread waits for the sender. A thread that exits drops its mailbox and the
 //! reply channels in it, which wakes the sender.
 
+use std::rc::Rc;
 use std::sync::Arc;
-use std::sync::mpsc::{SyncSender, sync_channel};
+use std::sync::mpsc::{Receiver, SyncSender, TryRecvError, sync_channel};
+use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
 use crate::shard::catalogue::TopicEntry;
 use crate::shard::internal::{InternalCall, InternalError, InternalRequest, InternalResult};
 use crate::shard::mailbox::{ControlCall, ControlRequest, FromShard, InternalTopic};
 use crate::shard::mailbox::{ShardBox, ToShard};
-use crate::types::ShardId;
+use crate::types::{ShardId, WallMs};
+
+/// Milliseconds on the monotonic clock.
+pub(crate) type MonotonicMs = i64;
+
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct Clocks {
+    /// For sessions and timeouts, which a jump of the wall clock must not affect.
+    pub now: MonotonicMs,
+    /// For stored timestamps and retention.
+    pub wall: WallMs,
+}
+
+/// The results of submitted requests, in their order. Each step waits for one.
+pub(super) type PendingResults = Box<dyn Iterator<Item = InternalResult>>;
 
 /// Tests implement this with a shard on the simulator.
 pub(crate) trait StoreTransport {
     /// Sends all requests, then waits for their results, returned in the same order.
     fn exchange(&self, requests: Vec<(ShardId, InternalRequest)>) -> Vec<InternalResult>;
 
+    /// Like [`StoreTransport::exchange`], but need not wait.
+    fn submit(&self, requests: Vec<(ShardId, InternalRequest)>) -> PendingResults {
+        Box::new(self.exchange(requests).into_iter())
+    }
+
     /// Creates the topic with one partition, or adds the settings that an existing one lacks.
     fn prepare(&self, topic: InternalTopic) -> Result<Arc<TopicEntry>, InternalError>;
+}
+
+/// A simulated machine, on which all threads of the server take turns.
+pub(crate) trait Simulation {
+    fn clocks(&self) -> Clocks;
+
+    /// Runs the shards and the control thread for a moment. Returns false if they have stopped.
+    fn run_others(&self) -> bool;
 }
 
 #[derive(Clone)]
@@ -28,28 +58,79 @@ pub(crate) struct Mailboxes {
     pub control: SyncSender<FromShard>,
 }
 
-impl Mailboxes {
+/// A thread's link to the rest of the server, and its clocks.
+pub(crate) struct ServerLink {
+    mailboxes: Mailboxes,
+    simulation: Option<Rc<dyn Simulation>>,
+    started: Instant,
+}
+
+impl ServerLink {
+    pub fn new(mailboxes: Mailboxes, simulation: Option<Rc<dyn Simulation>>) -> ServerLink {
+        ServerLink { mailboxes, simulation, started: Instant::now() }
+    }
+
+    pub fn clocks(&self) -> Clocks {
+        if let Some(simulation) = &self.simulation {
+            return simulation.clocks();
+        }
+        let wall = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        Clocks { now: self.started.elapsed().as_millis() as i64, wall: wall.as_millis() as i64 }
+    }
+
+    pub fn shards(&self) -> &[ShardBox] {
+        &self.mailboxes.shards
+    }
+
     pub fn tell_control(&self, request: ControlRequest) {
         // This fails only if the control thread has already exited.
-        let _ = self.control.send(FromShard::Internal(ControlCall(request)));
+        let _ = self.mailboxes.control.send(FromShard::Internal(ControlCall(request)));
+    }
+
+    /// Sends the request that `request` makes of a reply channel, and waits for the reply.
+    pub fn ask_control<T>(
+        &self,
+        request: impl FnOnce(SyncSender<Result<T, InternalError>>) -> ControlRequest,
+    ) -> Result<T, InternalError> {
+        let (sender, reply) = sync_channel(1);
+        self.tell_control(request(sender));
+        receive(&reply, self.simulation.as_deref())
     }
 }
 
-impl StoreTransport for Mailboxes {
+fn receive<T>(
+    reply: &Receiver<Result<T, InternalError>>,
+    simulation: Option<&dyn Simulation>,
+) -> Result<T, InternalError> {
+    let Some(simulation) = simulation else {
+        return reply.recv().unwrap_or_else(|_| Err(InternalError::stopping()));
+    };
+    loop {
+        match reply.try_recv() {
+            Ok(result) => return result,
+            Err(TryRecvError::Empty) if simulation.run_others() => {}
+            Err(_) => return Err(InternalError::stopping()),
+        }
+    }
+}
+
+impl StoreTransport for ServerLink {
     fn exchange(&self, requests: Vec<(ShardId, InternalRequest)>) -> Vec<InternalResult> {
+        self.submit(requests).collect()
+    }
+
+    fn submit(&self, requests: Vec<(ShardId, InternalRequest)>) -> PendingResults {
         let mut replies = Vec::with_capacity(requests.len());
         for (shard, request) in requests {
             let (call, reply) = InternalCall::new(request);
-            self.shards[usize::from(shard.0)].send(ToShard::Internal(call));
+            self.shards()[usize::from(shard.0)].send(ToShard::Internal(call));
             replies.push(reply);
         }
-        let ended = |_| Err(InternalError::stopping());
-        replies.into_iter().map(|reply| reply.recv().unwrap_or_else(ended)).collect()
+        let simulation = self.simulation.clone();
+        Box::new(replies.into_iter().map(move |reply| receive(&reply, simulation.as_deref())))
     }
 
     fn prepare(&self, topic: InternalTopic) -> Result<Arc<TopicEntry>, InternalError> {
-        let (reply, prepared) = sync_channel(1);
-        self.tell_control(ControlRequest::PrepareTopic { topic, reply });
-        prepared.recv().unwrap_or_else(|_| Err(InternalError::stopping()))
+        self.ask_control(|reply| ControlRequest::PrepareTopic { topic, reply })
     }
 }

@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use ringlog_kafka::stored::OFFSETS_TOPIC;
+use ringlog_kafka::stored::is_internal_topic;
 
 use super::{ReplyTo, Topics};
 use crate::errors::ErrorCode;
@@ -23,8 +23,8 @@ impl Topics {
         name: &str,
         total: u32,
     ) -> AdminResult<(Arc<TopicEntry>, Vec<usize>)> {
-        if name == OFFSETS_TOPIC {
-            let why = "this internal topic holds the consumer groups and is managed by the server";
+        if is_internal_topic(name) {
+            let why = "this internal topic holds consumer groups or transactions, and the server manages it";
             return Err(invalid_request(why));
         }
         let entry = self.get(name)?;

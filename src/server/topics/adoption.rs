@@ -6,7 +6,7 @@
 //! requires. That file also lists topics that are no longer compacted, so compaction stays paused
 //! until an operator confirms the policy.
 
-use ringlog_kafka::stored::OFFSETS_TOPIC;
+use ringlog_kafka::stored::is_internal_topic;
 use uuid::Uuid;
 
 use crate::format::identity::render_uuid;
@@ -29,8 +29,8 @@ pub(super) fn adopt(file: &mut TopicFile, name: &str, id: Uuid, looks_compacted:
         shows_durable: false,
     };
     let adopting = format!("adopting topic {name:?}, which was found on disk without its settings");
-    if name == OFFSETS_TOPIC {
-        tracing::info!("{adopting}. It holds the consumer groups");
+    if is_internal_topic(name) {
+        tracing::info!("{adopting}. It holds consumer groups or transactions");
     } else if looks_compacted {
         tracing::info!("{adopting}. It was compacted, so it gets {CLEANUP_POLICY}=compact");
         topic.configs.insert(CLEANUP_POLICY.to_owned(), "compact".to_owned());

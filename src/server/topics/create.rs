@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
-use ringlog_kafka::stored::OFFSETS_TOPIC;
+use ringlog_kafka::stored::is_internal_topic;
 
 use super::{ChangeOutcome, FinishedChange, ReplyTo, Topics, check_name, window};
 use crate::errors::ErrorCode;
@@ -48,8 +48,8 @@ impl Topics {
         if self.catalogue().topic(name).is_some() || self.is_deleting(name) {
             return Err((ErrorCode::TopicAlreadyExists, format!("topic {name:?} exists already")));
         }
-        // Consumer groups must work even on a server that has reached `--partitions-max`.
-        if name != OFFSETS_TOPIC || partitions != 1 {
+        // Groups and transactions must work even on a server that has reached `--partitions-max`.
+        if !is_internal_topic(name) || partitions != 1 {
             self.check_partition_limit(cx, partitions)?;
         }
         let dirs = choose_dirs(cx, partitions)?;
