@@ -164,6 +164,7 @@ const CLOSED_STRUCTS: &[(&str, &str)] = &[
     ("src/log/segments/segment.rs", "Segment"),
     ("src/log/segments/index.rs", "SegmentIndex"),
     ("src/log/producers/mod.rs", "Producers"),
+    ("src/log/producers/transactions.rs", "UnstableTransactions"),
     ("src/log/write/mod.rs", "Writer"),
     ("src/log/durable/mod.rs", "Durable"),
     ("src/log/durable/progress.rs", "Progress"),
@@ -257,6 +258,7 @@ const METHODS_STAND_IN: &[(&str, &str, &[&str])] = &[
             "src/log/partition/compacted.rs",
             "src/log/partition/journaled.rs",
             "src/log/partition/tiered.rs",
+            "src/log/partition/transactions.rs",
         ],
     ),
     (

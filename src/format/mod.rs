@@ -7,6 +7,8 @@
 
 #![cfg_attr(not(test), deny(clippy::indexing_slicing, clippy::unwrap_used))]
 
+#[doc(hidden)]
+pub use ringlog_wire::format::marker;
 pub use ringlog_wire::format::{
     batch, builder, checksum, codec, record, reencode, sequence, stored, unpack, validate, varint,
 };

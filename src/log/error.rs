@@ -53,10 +53,11 @@ pub enum AppendError {
     },
     #[error("the append mixes duplicate and new batches, or its duplicates are not consecutive")]
     MixedRepeats,
+    /// Without `open`, the batch needs a grant to begin a transaction.
     #[error("producer {producer_id}: {}", if *open {
-        "a transaction is open, but this batch is not transactional"
+        "a transaction is open, but this batch is not part of it: end that transaction first"
     } else {
-        "transactions are not supported"
+        "this partition is not part of an ongoing transaction"
     })]
     Transaction { producer_id: i64, open: bool },
 }

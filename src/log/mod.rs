@@ -14,6 +14,7 @@
 //! | To change | go to |
 //! |---|---|
 //! | group commit, the durable offset, the high watermark | `durable/`; `policy::flush` |
+//! | markers, grants, the last stable offset | `{partition,producers}/transactions.rs` |
 //! | how appends are coalesced into buffered or `O_DIRECT` writes | `write/` |
 //! | idempotence: duplicates and sequence gaps | `producers/` |
 //! | when a segment rolls, and how its file is created | `policy::roll`; `files/` |
@@ -85,3 +86,5 @@ pub use retention::epochs::DivergingEpoch;
 
 #[doc(hidden)]
 pub use crate::compat::log::*;
+#[doc(hidden)]
+pub use crate::format::marker::Marker;

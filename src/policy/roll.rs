@@ -5,6 +5,10 @@ use crate::types::WallMs;
 /// Largest relative offset or position in a segment: the indexes store both as an i32.
 pub const COLUMN_MAX: u64 = i32::MAX as u64;
 
+/// A segment rolls before it gets more aborted transactions, which stay in memory until it is
+/// sealed. Kafka has no such limit.
+pub(crate) const ABORTED_MAX: u64 = 65_536;
+
 /// The active segment, including staged appends.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct RollState {

@@ -1,9 +1,9 @@
 //! Finds aborted transactions in the `.txnindex` files, segment by segment. Those of evicted
-//! segments stay in the log's directory.
+//! segments stay in the log's directory, and unsealed segments have their entries in memory.
 //!
-//! ringlog has no transactions, so only compaction changes these files, together with their
-//! segments. A file that is shorter than it was, or inconsistent, is therefore damaged. The lookup
-//! then fails, because readers would take aborted records for committed ones.
+//! Only compaction changes the file of a sealed segment, together with the segment. A file that is
+//! shorter than it was, or inconsistent, is therefore damaged. The lookup then fails, because
+//! readers would take aborted records for committed ones.
 
 use std::path::PathBuf;
 
@@ -144,10 +144,13 @@ impl AbortedLookup {
         if let Some(index) = evicted.find(has_more) {
             return Some(index);
         }
+        // A marker at or above the high watermark may be rolled back, and its transaction is not
+        // stable, so no reader needs it.
+        let high = partition.high_watermark();
         let segments = &*partition.log_ref().segments;
         (segments.floor(from)..=segments.active_number())
             .filter_map(|number| segments.get(number))
-            .map(|segment| TxnIndexFile { base: segment.base(), entries: segment.aborted() })
+            .map(|one| TxnIndexFile { base: one.base(), entries: one.aborted_before(high) })
             .find(has_more)
     }
 

@@ -119,9 +119,8 @@ impl OffsetLookup {
         loop {
             match self.state {
                 State::Segment(number) | State::Scan(number, ..)
-                    if !log.segments.still_has(number, self.generation) =>
+                    if self.is_outdated(log, number) =>
                 {
-                    // Retention or compaction has removed the segment meanwhile.
                     (self.state, self.reader, bytes) = (State::Start, Reader::default(), None);
                 }
                 State::Start => match log.range_check(self.wanted, self.view) {
@@ -157,6 +156,16 @@ impl OffsetLookup {
                 }
             }
         }
+    }
+
+    /// Returns true if retention or compaction has removed the segment since the last step, or if
+    /// the last stable offset has moved to a batch whose position is unknown.
+    #[inline]
+    fn is_outdated(&self, log: &LogRef<'_>, number: u32) -> bool {
+        !log.segments.still_has(number, self.generation)
+            || (self.view == View::Committed
+                && self.offset == self.wanted
+                && log.uncached_stable_offset(self.view).is_some())
     }
 
     /// Finds one of the newest batches without a read.

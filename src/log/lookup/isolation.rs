@@ -1,8 +1,10 @@
 //! Isolation levels: a reader sees up to the high watermark, or up to the last stable offset.
 //!
-//! ringlog runs no transactions, and only finds them in logs that a Kafka broker has written.
+//! The position of the last stable offset is known if its transaction began while the log was open.
+//! Otherwise the first lookup that needs it searches for it.
 
 use super::LogRef;
+use crate::log::producers::transactions::{BatchPosition, UnstableTransactions};
 use crate::types::Offset;
 
 /// The isolation level of a reader.
@@ -15,52 +17,54 @@ pub enum View {
     Committed,
 }
 
-/// The transactions that were open at recovery. They stay open while the log is.
-#[derive(Copy, Clone, Debug)]
-pub(in crate::log) struct OpenTransactions {
-    /// The first offset of the oldest one.
-    first: Option<Offset>,
-    /// The cached last stable offset, with its segment number and position.
-    place: Option<(Offset, u32, u64)>,
-}
-
-impl OpenTransactions {
-    pub fn from(first: Option<Offset>) -> OpenTransactions {
-        OpenTransactions { first, place: None }
-    }
-
+impl View {
     /// A reader's limit, given the log start offset and the high watermark.
     #[inline]
-    pub fn end_for(&self, view: View, start: Offset, high: Offset) -> Offset {
-        match view {
+    pub(in crate::log) fn end(
+        self,
+        transactions: &UnstableTransactions,
+        start: Offset,
+        high: Offset,
+    ) -> Offset {
+        match self {
             View::Uncommitted => high,
-            View::Committed => self.first.map_or(high, |first| first.max(start).min(high)),
+            View::Committed => transactions.last_stable(start, high),
         }
     }
 }
 
 impl LogRef<'_> {
-    /// The last stable offset, if this reader needs its position and that is not cached.
+    /// The last stable offset, if this reader needs its position and that is not known.
+    #[inline]
     pub(super) fn uncached_stable_offset(&self, view: View) -> Option<Offset> {
         let end = self.end_for(view);
-        let found = self.lookup.transactions.place.is_some_and(|(offset, ..)| offset == end);
-        (end < self.ends.high && !found).then_some(end)
+        (end < self.ends.high && self.stable_position(end).is_none()).then_some(end)
     }
 
     /// Caches the position of the batch that holds or follows `offset`.
     pub(super) fn cache_stable_position(&mut self, offset: Offset, segment: u32, pos: u64) {
-        self.lookup.transactions.place = Some((offset, segment, pos));
+        self.lookup.stable = Some((offset, BatchPosition { segment, pos }));
     }
 
     /// The position in this segment at which the reader must stop, if it may not read all of it.
+    #[inline]
     pub(super) fn stable_position_in(&self, view: View, segment: u32) -> Option<u64> {
         let end = self.end_for(view);
-        let place = self.lookup.transactions.place.filter(|_| end < self.ends.high);
-        let (offset, bound, pos) = place?;
-        match segment.cmp(&bound) {
-            std::cmp::Ordering::Less => None,
-            std::cmp::Ordering::Equal if offset == end => Some(pos),
+        if end == self.ends.high {
+            return None;
+        }
+        match self.stable_position(end) {
+            Some(stable) if segment < stable.segment => None,
+            Some(stable) if segment == stable.segment => Some(stable.pos),
             _ => Some(0),
         }
+    }
+
+    #[inline(never)]
+    fn stable_position(&self, stable: Offset) -> Option<BatchPosition> {
+        let searched = self.lookup.stable.filter(|(offset, _)| *offset == stable);
+        // The transaction may begin before the log start offset, in a segment that is deleted.
+        let staged = self.transactions.first_position().filter(|_| stable > self.ends.start);
+        staged.or(searched.map(|(_, position)| position))
     }
 }

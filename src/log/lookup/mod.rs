@@ -19,33 +19,30 @@ use super::config::LogConfig;
 use super::context::Wakeup;
 use super::files::Files;
 use super::journal_tail::JournalTail;
+use super::producers::transactions::{BatchPosition, UnstableTransactions};
 use super::seal::Reindexer;
 use super::segments::Segments;
 use super::segments::segment::Segment;
 use crate::format::name::{FileKind, file_name};
 use crate::types::Offset;
 use damage::DamageList;
-use isolation::{OpenTransactions, View};
+use isolation::View;
 use recent::{RecentBatch, RecentBatches};
 
 /// The state that a log keeps for its lookups.
 #[derive(Debug)]
 pub(super) struct Lookup {
     recent: RecentBatches,
-    transactions: OpenTransactions,
+    /// A last stable offset whose position a lookup had to search for.
+    stable: Option<(Offset, BatchPosition)>,
     damage: DamageList,
 }
 
 impl Lookup {
-    /// `open_transaction` is the first offset of the oldest open transaction.
-    pub fn new(
-        segments: &Segments,
-        batches_max: usize,
-        open_transaction: Option<Offset>,
-    ) -> Lookup {
+    pub fn new(segments: &Segments, batches_max: usize) -> Lookup {
         Lookup {
             recent: RecentBatches::new(batches_max),
-            transactions: OpenTransactions::from(open_transaction),
+            stable: None,
             damage: DamageList::new(segments),
         }
     }
@@ -68,12 +65,7 @@ impl Lookup {
     /// Evicts the batches before `start`.
     pub fn forget_before(&mut self, start: Offset) {
         self.recent.forget_before(start);
-    }
-
-    /// A reader's limit, given the log start offset and the high watermark.
-    #[inline]
-    pub fn end_for(&self, view: View, start: Offset, high: Offset) -> Offset {
-        self.transactions.end_for(view, start, high)
+        self.stable.take_if(|(offset, _)| *offset < start);
     }
 
     pub fn damage(&mut self) -> &mut DamageList {
@@ -102,6 +94,7 @@ pub(super) struct LogRef<'a> {
     pub files: &'a mut Files,
     pub reindexer: &'a mut Reindexer,
     pub lookup: &'a mut Lookup,
+    pub transactions: &'a UnstableTransactions,
     pub tail: &'a JournalTail,
     pub ends: LogOffsets,
     pub dir: &'a Path,
@@ -120,6 +113,6 @@ impl LogRef<'_> {
 
     /// The offset up to which a reader with this isolation level may fetch.
     fn end_for(&self, view: View) -> Offset {
-        self.lookup.transactions.end_for(view, self.ends.start, self.ends.high)
+        view.end(self.transactions, self.ends.start, self.ends.high)
     }
 }

@@ -145,7 +145,7 @@ impl Partition {
         self.segments.iter().map(|segment| segment.progress().staged().pos).sum()
     }
 
-    /// The memory used by indexes, including the active segment's.
+    /// The memory used by indexes, including the active segment's and its aborted transactions.
     pub fn index_bytes(&self) -> usize {
         self.segments.index_bytes()
     }
@@ -186,7 +186,7 @@ impl Partition {
 
     /// The offset up to which a reader with this isolation level may fetch.
     pub fn end_for(&self, view: View) -> Offset {
-        self.lookup.end_for(view, self.log_start(), self.high_watermark())
+        view.end(self.producers.transactions(), self.log_start(), self.high_watermark())
     }
 
     /// The greatest known leader epoch up to `epoch`, and its end offset. Returns `None` if `epoch`

@@ -3,12 +3,14 @@
 use super::{Common, Partition};
 use crate::format::batch;
 use crate::log::acks::{AckTimes, LogPoint, PendingAck, Waiter};
-use crate::log::batches::AppendBatches;
+use crate::log::batches::{AppendBatches, BatchSummary};
 use crate::log::context::CloseState;
 use crate::log::durable::marks::Mark;
 use crate::log::error::AppendError;
 use crate::log::lookup::recent::RecentBatch;
+use crate::log::producers::Producers;
 use crate::log::producers::check::Duplicate;
+use crate::log::producers::transactions::{BatchPosition, TxnStart};
 use crate::log::write::StagedAppend;
 use crate::policy::ack::{AckCondition, answer};
 use crate::policy::admit;
@@ -27,9 +29,11 @@ pub struct Staged {
 impl Partition {
     /// Assigns offsets and file positions to the batches; the next plan writes them. With the level
     /// `None` the return value is the only answer, otherwise a [`crate::log::LogAck`] follows.
+    /// The ack of a transactional batch waits until it is durable, whatever the level and policy:
+    /// otherwise its producer could commit a transaction of which a power cut has taken a part.
     pub fn append(
         &mut self,
-        mut batches: AppendBatches,
+        batches: AppendBatches,
         level: AckLevel,
         waiter: Waiter,
         now: Micros,
@@ -42,7 +46,11 @@ impl Partition {
         let staged = self.durable.staged();
         match self.producers.check(&batches, staged, now) {
             Ok(None) => {}
-            Ok(Some(original)) => return Ok(self.append_duplicate(original, level, waiter, now)),
+            Ok(Some(original)) => {
+                let is_transactional = batches.checked.iter().any(|one| one.transactional);
+                let level = if is_transactional { transactional(level) } else { level };
+                return Ok(self.append_duplicate(original, level, waiter, now));
+            }
             Err(error) => {
                 self.counters.refused += 1;
                 let gap =
@@ -51,7 +59,50 @@ impl Partition {
                 return Err(error);
             }
         }
+        Ok(self.append_new(batches, last, level, waiter, now, wall))
+    }
+
+    /// Appends batches that have passed all checks, and will end at the offset `last`.
+    #[inline(always)]
+    pub(super) fn append_new(
+        &mut self,
+        batches: AppendBatches,
+        last: Offset,
+        mut level: AckLevel,
+        waiter: Waiter,
+        now: Micros,
+        wall: WallMs,
+    ) -> Staged {
         self.roll_if_due(&batches, last, wall);
+        let base = self.durable.staged();
+        self.stage_batches(batches, last, now, |producers, summary, batch| {
+            producers.stage(summary, batch.last, now);
+            if summary.transactional {
+                let (first_offset, producer_id) = (batch.base.get(), summary.producer_id);
+                let position = BatchPosition { segment: batch.segment, pos: batch.pos };
+                producers
+                    .transactions_mut()
+                    .place(TxnStart { first_offset, producer_id }, position);
+                level = transactional(level);
+            }
+        });
+        if level == AckLevel::Written {
+            self.write_deferred();
+        }
+        self.wait(level, waiter, base, now);
+        Staged { base_offset: base, last_offset: last, repeats: None }
+    }
+
+    /// Gives the batches their offsets and positions in the active segment, and stages them.
+    /// `record` updates the producer state for each.
+    #[inline(always)]
+    pub(super) fn stage_batches(
+        &mut self,
+        mut batches: AppendBatches,
+        last: Offset,
+        now: Micros,
+        mut record: impl FnMut(&mut Producers, &BatchSummary, RecentBatch),
+    ) {
         let (number, base) = (self.segments.active_number(), self.durable.staged());
         let mut at = Mark { end: base, pos: self.segments.active().progress().staged().pos };
         let start = at.pos;
@@ -62,8 +113,9 @@ impl Partition {
             let last = at.end.checked_add(i64::from(summary.last_offset_delta)).expect("admitted");
             self.segments.active_mut().place(at.pos, last, summary.max_timestamp);
             let (base, pos, len) = (at.end, at.pos, summary.len);
-            self.producers.stage(summary, last, now);
-            self.lookup.appended(RecentBatch { base, last, segment: number, pos, len });
+            let batch = RecentBatch { base, last, segment: number, pos, len };
+            record(&mut self.producers, summary, batch);
+            self.lookup.appended(batch);
             at = Mark { end: last.next(), pos: at.pos + u64::from(summary.len) };
             self.counters.records += u64::from(summary.records);
             rest = remaining;
@@ -75,11 +127,6 @@ impl Partition {
         self.prealloc.appended(batches.bytes.len() as u64, now);
         let (bytes, index) = (batches.bytes.into(), self.segments.active().index().point());
         self.stage(StagedAppend { bytes, segment: number, pos: start, end: at, index }, now);
-        if level == AckLevel::Written {
-            self.write_deferred();
-        }
-        self.wait(level, waiter, base, now);
-        Ok(Staged { base_offset: base, last_offset: last, repeats: None })
     }
 
     /// Handles a duplicate: nothing is written, and the ack waits for the original batches.
@@ -119,7 +166,8 @@ impl Partition {
         segment.point(Mark { end, pos: pos.min(segment.progress().staged().pos) })
     }
 
-    fn roll_if_due(&mut self, batches: &AppendBatches, last: Offset, wall: WallMs) {
+    #[inline(always)]
+    pub(super) fn roll_if_due(&mut self, batches: &AppendBatches, last: Offset, wall: WallMs) {
         let active = self.segments.active();
         let incoming = Incoming {
             bytes: batches.len() as u64,
@@ -150,7 +198,8 @@ impl Partition {
     }
 
     /// Checks the log's state and limits, and returns the last offset that the append would get.
-    fn admit(&self, batches: &AppendBatches) -> Result<Offset, AppendError> {
+    #[inline(always)]
+    pub(super) fn admit(&self, batches: &AppendBatches) -> Result<Offset, AppendError> {
         self.check_accepts_appends()?;
         self.remote.check_accepts_appends()?;
         let len_max = self.common.config.max_message_bytes;
@@ -169,6 +218,12 @@ impl Partition {
         if !self.can_accept(batches.len()) {
             return Err(AppendError::Backpressure);
         }
+        self.last_offset_of(offsets)
+    }
+
+    /// The last offset of the next append, if it uses this many.
+    #[inline]
+    pub(super) fn last_offset_of(&self, offsets: i64) -> Result<Offset, AppendError> {
         let last = self.durable.staged().checked_add(offsets - 1);
         last.filter(|last| last.get() < i64::MAX).ok_or(AppendError::OffsetsExhausted)
     }
@@ -191,6 +246,7 @@ impl Partition {
         active.point(active.progress().staged())
     }
 
+    #[inline(always)]
     fn stage(&mut self, append: StagedAppend, now: Micros) {
         self.durable.stage(&mut self.segments, append.end);
         if self.common.config.direct {
@@ -210,4 +266,9 @@ impl Partition {
         let stamps = AckTimes { staged: now, ..AckTimes::default() };
         self.acks.wait(PendingAck { waiter, base, until, answer, stamps });
     }
+}
+
+/// The ack level of a transactional batch for which a client has asked for `level`.
+fn transactional(level: AckLevel) -> AckLevel {
+    if level == AckLevel::None { level } else { AckLevel::Durable }
 }

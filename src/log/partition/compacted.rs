@@ -118,6 +118,7 @@ impl Partition {
         let wake = &mut self.common.wake;
         self.files.note_exchanged(gone, &mut self.segments, from, many, wake);
         self.lookup.forget_before(next);
+        self.producers.transactions_mut().forget_positions(next);
         self.reindexer.clear();
         self.write.drop_kept_bytes();
         wake.soon();

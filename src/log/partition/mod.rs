@@ -12,6 +12,7 @@ mod journaled;
 mod requests;
 mod rollback;
 mod tiered;
+mod transactions;
 
 pub use accessors::LogCounters;
 pub use append::Staged;
@@ -128,7 +129,6 @@ impl Partition {
         let active = segments.active();
         let end = active.point(active.progress().written());
         assert!(log_start <= end.end, "log start {log_start} past its end {}", end.end);
-        let open_transaction = producers.first_unstable(None).and_then(Offset::new);
         let mut partition = Partition {
             leader_epoch: found.leader_epoch,
             active_at_open: active.base(),
@@ -147,7 +147,7 @@ impl Partition {
             reindexer: Reindexer::default(),
             retention: Retention::new(log_start, epochs, found.read_only),
             remote: RemoteTier::recovered(found.manifest, log_start, segments.first_base()),
-            lookup: Lookup::new(&segments, config.tail_batches_max, open_transaction),
+            lookup: Lookup::new(&segments, config.tail_batches_max),
             health: Health::new(found.read_only),
             counters: LogCounters::default(),
             in_flight: 0,
@@ -335,6 +335,7 @@ impl Partition {
         // Read before `Durable::advance`, which may end the policy that the waiters were promised.
         let policy = self.policy();
         let durable = self.durable.advance(&mut self.segments, self.common.config.flush);
+        self.producers.transactions_mut().advance(self.durable.high());
         self.acks.release(self.durable.written(), durable, policy, now);
         self.tail.trim(self.durable.flushed());
         let acks = self.acks.take_durable_acks();

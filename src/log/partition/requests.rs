@@ -139,7 +139,7 @@ impl Partition {
 
     /// The memory used by the active segment's indexes, which only a roll can free.
     pub(crate) fn active_index_bytes(&self) -> usize {
-        self.segments.active().index().held_bytes()
+        self.segments.active().index_bytes()
     }
 
     pub(crate) fn knows_producer(&self, producer_id: i64) -> bool {
@@ -190,6 +190,7 @@ impl Partition {
             files: &mut self.files,
             reindexer: &mut self.reindexer,
             lookup: &mut self.lookup,
+            transactions: self.producers.transactions(),
             tail: &self.tail,
             ends,
             dir,

@@ -1,5 +1,6 @@
 //! The idempotence check: an append is new, a duplicate, or out of order. The rules and their order
-//! are Kafka's.
+//! are Kafka's. A transactional batch is verified after the tests for a duplicate and an old epoch,
+//! and before that of its sequence.
 //!
 //! An append is atomic: either all its batches are new, or all duplicate consecutive batches in the
 //! log. A mixture is rejected like a sequence gap, because a retry resends exactly the same
@@ -42,7 +43,27 @@ impl Producers {
         let before = self.staged.len();
         let found = check_all(self, checked.iter(), base, now, checked.len() > 1);
         self.unstage(before);
+        if let Err(AppendError::Transaction { open: false, .. }) = found {
+            checked.iter().for_each(|summary| self.note_rejected(summary));
+        }
         found
+    }
+
+    /// Returns true if a batch would be refused for lack of a grant.
+    pub fn needs_grant(&self, summary: &BatchSummary) -> bool {
+        // Only the test of the sequence uses the offset, and that comes after the verification.
+        let checked = check_one(self, summary, Offset::ZERO);
+        matches!(checked, Err(AppendError::Transaction { open: false, .. }))
+    }
+
+    /// Fails if the log has seen a newer epoch of this producer.
+    pub fn check_epoch(&self, producer_id: i64, producer_epoch: i16) -> Result<(), AppendError> {
+        match self.known.get(&producer_id).map(|known| known.epoch) {
+            Some(current) if producer_epoch < current => {
+                Err(AppendError::StaleEpoch { producer_id, producer_epoch, current })
+            }
+            _ => Ok(()),
+        }
     }
 }
 
@@ -103,7 +124,7 @@ fn check_one(
         }
     }
     if summary.transactional {
-        return Err(AppendError::Transaction { producer_id, open: false });
+        verify(producers, summary)?;
     }
     let Some(known) = known.filter(|known| known.epoch >= 0) else {
         return check_unknown(producers, summary, base);
@@ -116,10 +137,26 @@ fn check_one(
     if first != next {
         return Err(out_of_order(summary, next, is_current));
     }
-    if known.txn_first_offset >= 0 {
+    // A new epoch must not adopt the records of an older one's transaction. The coordinator ends a
+    // transaction before it raises the epoch, so it has lost this one, and parts may be missing.
+    if known.txn_first_offset >= 0 && !(summary.transactional && is_current) {
         return Err(AppendError::Transaction { producer_id, open: true });
     }
     Ok(BatchCheck::New)
+}
+
+/// Checks that a transactional batch continues an open transaction, or has a grant to begin one.
+#[inline(never)]
+fn verify(producers: &Producers, summary: &BatchSummary) -> Result<(), AppendError> {
+    let BatchSummary { producer_id, producer_epoch, .. } = *summary;
+    producers.check_epoch(producer_id, producer_epoch)?;
+    let is_open = |known: &ProducerState| known.txn_first_offset >= 0;
+    let known = producers.known.get(&producer_id).filter(|known| known.epoch == producer_epoch);
+    if known.is_some_and(is_open) || producers.transactions.is_granted(producer_id, producer_epoch)
+    {
+        return Ok(());
+    }
+    Err(AppendError::Transaction { producer_id, open: false })
 }
 
 /// Checks a batch whose producer has no state in the log.

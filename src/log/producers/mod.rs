@@ -1,4 +1,5 @@
-//! The state of idempotent producers: epochs, and a window of recent batches to detect duplicates.
+//! The state of idempotent producers: epochs, open transactions, and a window of recent batches to
+//! detect duplicates.
 //!
 //! As in Kafka, a window holds five batches. A limited number of producers with deeper pipelines
 //! get up to [`PRODUCER_WINDOW_MAX`]; a second-chance queue picks the one that shrinks back to
@@ -6,19 +7,23 @@
 
 pub(super) mod check;
 mod rejected;
+pub(super) mod transactions;
 
 use std::collections::{BTreeMap, VecDeque};
+use std::mem::{replace, take};
 use std::ops::Bound::{Excluded, Unbounded};
 
 use crate::compaction::filter::LastBatch;
 use crate::format::batch::{BatchHeader, NO_SEQUENCE};
-use crate::format::record::records;
+use crate::format::marker::Marker;
 use crate::format::sequence::{sequence_add, sequence_sub};
 use crate::format::snapshot::{ProducerEntry, render};
+use crate::format::txn_index::AbortedTxn;
 use crate::log::batches::BatchSummary;
 use crate::log::context::Context;
 use crate::types::{Micros, Offset, WallMs};
 use rejected::{FirstBatch, RejectedFirstBatches};
+use transactions::{TxnStart, UnstableTransactions};
 
 /// The size of every producer's window, as in Kafka.
 const WINDOW_MIN: usize = 5;
@@ -28,8 +33,6 @@ pub const PRODUCER_WINDOW_MAX: usize = 64;
 const DEEP_MAX: usize = 32;
 /// The number of producers that one step of the expiry examines.
 const EXPIRY_STEP: usize = 512;
-/// The control record types of transaction markers: abort and commit.
-const MARKERS: [u16; 2] = [0, 1];
 
 /// A batch in a producer's window.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -88,6 +91,11 @@ impl ProducerState {
         sequence_add(last, 1)
     }
 
+    fn transaction(&self, producer_id: i64) -> Option<TxnStart> {
+        let first_offset = self.txn_first_offset;
+        (first_offset >= 0).then_some(TxnStart { first_offset, producer_id })
+    }
+
     fn is_idle(&self, now_ms: i64, expiration_ms: i64) -> bool {
         self.txn_first_offset < 0 && now_ms.saturating_sub(self.active_ms) >= expiration_ms
     }
@@ -135,6 +143,20 @@ enum Previous {
     OlderEpoch {
         window: VecDeque<BatchEntry>,
     },
+    /// The batch is a marker.
+    BeforeMarker {
+        /// `None` if the producer was unknown.
+        state: Option<Box<MarkerUndo>>,
+    },
+}
+
+/// The rest of what a marker overwrites.
+#[derive(Debug)]
+struct MarkerUndo {
+    coordinator_epoch: i32,
+    txn_first_offset: i64,
+    /// The window, if the marker has raised the epoch.
+    window: Option<VecDeque<BatchEntry>>,
 }
 
 #[derive(Debug, Default)]
@@ -143,6 +165,7 @@ pub(in crate::log) struct Producers {
     /// The undo records of the batches that are not written yet, in offset order.
     staged: VecDeque<UndoRecord>,
     rejected: RejectedFirstBatches,
+    transactions: UnstableTransactions,
     /// The eviction queue of producers with large windows. It may hold stale ids.
     deep: VecDeque<i64>,
     /// The greatest producer id seen. New ids are allocated above it.
@@ -176,6 +199,9 @@ impl Producers {
     ) -> Producers {
         let mut producers = Producers::new();
         for entry in entries {
+            if producers.knows(entry.producer_id) {
+                continue;
+            }
             producers.greatest = producers.greatest.max(entry.producer_id);
             let last_active = entry.timestamp.max(written_ms(entry.last_offset));
             let age_ms = wall.saturating_sub(last_active).max(0);
@@ -191,6 +217,9 @@ impl Producers {
                     last_offset: entry.last_offset,
                     timestamp: entry.timestamp,
                 });
+            }
+            if let Some(txn) = known.transaction(entry.producer_id) {
+                producers.transactions.begin(txn);
             }
             if !known.is_idle(ms(now), expiration_ms) {
                 producers.known.insert(entry.producer_id, known);
@@ -229,6 +258,62 @@ impl Producers {
         let batch = BatchEntry { last_sequence, offset_delta, last_offset, timestamp };
         let change = self.push(summary.producer_id, summary.producer_epoch, batch, ms(now));
         self.staged.push_back(change);
+        if summary.transactional {
+            self.begin_transaction(summary.producer_id, batch.first_offset());
+        }
+    }
+
+    /// Notes a transactional batch, which begins a transaction unless one is open.
+    #[inline(never)]
+    fn begin_transaction(&mut self, producer_id: i64, first_offset: i64) {
+        let Some(known) = self.known.get_mut(&producer_id) else { return };
+        if known.txn_first_offset < 0 && first_offset >= 0 {
+            known.txn_first_offset = first_offset;
+            self.transactions.begin(TxnStart { first_offset, producer_id });
+        }
+    }
+
+    /// Records a marker that is staged at `offset`.
+    pub fn stage_marker(
+        &mut self,
+        marker: Marker,
+        coordinator_epoch: i32,
+        offset: Offset,
+        timestamp: WallMs,
+        now: Micros,
+    ) {
+        if let Some(txn) = self.transaction_of(marker.producer_id) {
+            self.transactions.end(txn, offset);
+        }
+        let change = self.push_marker(marker, coordinator_epoch, offset.get(), timestamp, now);
+        self.staged.push_back(change);
+    }
+
+    /// Applies a marker, which counts as activity and clears the window of an older epoch.
+    fn push_marker(
+        &mut self,
+        Marker { producer_id, epoch, .. }: Marker,
+        coordinator_epoch: i32,
+        last_offset: i64,
+        timestamp: WallMs,
+        now: Micros,
+    ) -> UndoRecord {
+        self.greatest = self.greatest.max(producer_id);
+        let was_known = self.knows(producer_id);
+        let known = self.known.entry(producer_id).or_insert_with(|| ProducerState::new(ms(now)));
+        known.active_ms = ms(now);
+        let undo = MarkerUndo {
+            coordinator_epoch: replace(&mut known.coordinator_epoch, coordinator_epoch),
+            txn_first_offset: replace(&mut known.txn_first_offset, -1),
+            window: (known.epoch != epoch).then(|| take(&mut known.window)),
+        };
+        UndoRecord {
+            producer_id,
+            last_offset,
+            epoch: replace(&mut known.epoch, epoch),
+            timestamp: replace(&mut known.timestamp, timestamp),
+            previous: Previous::BeforeMarker { state: was_known.then(|| Box::new(undo)) },
+        }
     }
 
     fn push(
@@ -247,7 +332,7 @@ impl Producers {
         let previous = if is_new {
             Previous::Unknown
         } else if before.0 != epoch {
-            Previous::OlderEpoch { window: std::mem::take(&mut known.window) }
+            Previous::OlderEpoch { window: take(&mut known.window) }
         } else {
             let is_full = known.window.len() >= PRODUCER_WINDOW_MAX;
             Previous::SameEpoch { evicted: is_full.then(|| known.window.pop_front()).flatten() }
@@ -321,18 +406,34 @@ impl Producers {
     }
 
     fn undo(&mut self, change: UndoRecord) {
-        if matches!(change.previous, Previous::Unknown) {
-            self.known.remove(&change.producer_id);
-            return;
-        }
+        let UndoRecord { producer_id, previous, .. } = change;
         // A producer that has expired meanwhile stays expired.
-        let Some(known) = self.known.get_mut(&change.producer_id) else { return };
+        let Some(known) = self.known.get_mut(&producer_id) else { return };
         (known.epoch, known.timestamp) = (change.epoch, change.timestamp);
-        known.window.pop_back();
-        match change.previous {
+        if !matches!(previous, Previous::BeforeMarker { .. })
+            && let Some(batch) = known.window.pop_back()
+            && let Some(txn) = known.transaction(producer_id)
+            && txn.first_offset == batch.first_offset()
+        {
+            known.txn_first_offset = -1;
+            self.transactions.remove(txn);
+        }
+        match previous {
+            Previous::Unknown | Previous::BeforeMarker { state: None } => {
+                self.known.remove(&producer_id);
+                return;
+            }
+            Previous::SameEpoch { evicted: None } => {}
             Previous::SameEpoch { evicted: Some(batch) } => known.window.push_front(batch),
             Previous::OlderEpoch { window } => known.window = window,
-            Previous::SameEpoch { evicted: None } | Previous::Unknown => {}
+            Previous::BeforeMarker { state: Some(before) } => {
+                known.coordinator_epoch = before.coordinator_epoch;
+                known.txn_first_offset = before.txn_first_offset;
+                known.window = before.window.unwrap_or_else(|| take(&mut known.window));
+                if known.txn_first_offset >= 0 {
+                    self.transactions.reopen_last();
+                }
+            }
         }
         if !known.deep {
             known.shrink_window();
@@ -341,11 +442,15 @@ impl Producers {
 
     /// Applies a batch found in the log. `payload` is only needed for control batches.
     pub fn replay(&mut self, header: &BatchHeader, payload: &[u8], now: Micros) {
-        if !header.has_producer() {
-            return;
+        if let Some((marker, coordinator_epoch)) = Marker::decode(header, payload) {
+            if let Some(txn) = self.transaction_of(marker.producer_id) {
+                self.transactions.remove(txn);
+            }
+            let (offset, timestamp) = (header.last_offset(), header.max_timestamp);
+            self.push_marker(marker, coordinator_epoch, offset, timestamp, now);
         }
-        if header.is_control() {
-            return self.apply_marker(header, payload, now);
+        if !header.has_producer() || header.is_control() {
+            return;
         }
         let batch = BatchEntry {
             last_sequence: header.last_sequence(),
@@ -354,33 +459,9 @@ impl Producers {
             timestamp: header.max_timestamp,
         };
         self.push(header.producer_id, header.producer_epoch, batch, ms(now));
-        if header.is_transactional()
-            && let Some(known) = self.known.get_mut(&header.producer_id)
-            && known.txn_first_offset < 0
-        {
-            known.txn_first_offset = batch.first_offset();
+        if header.is_transactional() {
+            self.begin_transaction(header.producer_id, batch.first_offset());
         }
-    }
-
-    /// Applies a transaction marker, which also clears the window of an older epoch.
-    fn apply_marker(&mut self, header: &BatchHeader, payload: &[u8], now: Micros) {
-        let Some(Ok(record)) = records(payload, header).next() else { return };
-        let kind = record.key.and_then(|key| key.get(2..4)?.first_chunk().copied());
-        if !kind.is_some_and(|kind| MARKERS.contains(&u16::from_be_bytes(kind))) {
-            return;
-        }
-        let coordinator = record.value.and_then(|value| value.get(2..6)?.first_chunk().copied());
-        self.greatest = self.greatest.max(header.producer_id);
-        let known =
-            self.known.entry(header.producer_id).or_insert_with(|| ProducerState::new(ms(now)));
-        if known.epoch != header.producer_epoch {
-            known.window.clear();
-        }
-        known.epoch = header.producer_epoch;
-        known.coordinator_epoch = coordinator.map_or(-1, i32::from_be_bytes);
-        known.timestamp = header.max_timestamp;
-        known.txn_first_offset = -1;
-        known.active_ms = ms(now);
     }
 
     /// Expires idle producers periodically, a bounded number per plan.
@@ -417,7 +498,7 @@ impl Producers {
         let mut silent = [0; EXPIRY_STEP];
         let (mut count, mut last, mut seen) = (0, None, 0);
         for (id, known) in self.known.range((from, Unbounded)).take(EXPIRY_STEP) {
-            if known.is_idle(ms(now), expiration_ms) {
+            if known.is_idle(ms(now), expiration_ms) && !self.transactions.is_ending(*id) {
                 silent[count] = *id;
                 count += 1;
             }
@@ -430,16 +511,42 @@ impl Producers {
         is_over
     }
 
-    /// The first offset of a producer's open transaction.
-    pub fn open_transaction(&self, producer_id: i64) -> Option<i64> {
-        let known = self.known.get(&producer_id)?;
-        Some(known.txn_first_offset).filter(|first| *first >= 0)
+    #[inline]
+    pub fn transactions(&self) -> &UnstableTransactions {
+        &self.transactions
     }
 
-    /// The first offset of the oldest open transaction, ignoring the producer `except`.
-    pub fn first_unstable(&self, except: Option<i64>) -> Option<i64> {
-        let others = self.known.keys().filter(|id| Some(**id) != except);
-        others.filter_map(|id| self.open_transaction(*id)).min()
+    #[inline]
+    pub fn transactions_mut(&mut self) -> &mut UnstableTransactions {
+        &mut self.transactions
+    }
+
+    /// A producer's open transaction.
+    pub fn transaction_of(&self, producer_id: i64) -> Option<TxnStart> {
+        self.known.get(&producer_id)?.transaction(producer_id)
+    }
+
+    pub fn open_transactions(&self) -> impl Iterator<Item = ProducerEntry> + '_ {
+        let ids = self.transactions.open().map(|txn| txn.producer_id);
+        ids.filter_map(|id| Some(self.known.get(&id)?.entry(id)))
+    }
+
+    /// The coordinator epoch of a producer's last marker, or -1.
+    pub fn coordinator_epoch(&self, producer_id: i64) -> i32 {
+        self.known.get(&producer_id).map_or(-1, |known| known.coordinator_epoch)
+    }
+
+    /// The `.txnindex` entry of a marker at `offset` that is not applied yet, if it aborts records
+    /// in this log.
+    pub fn aborted_by(&self, marker: Marker, offset: i64) -> Option<AbortedTxn> {
+        let txn = self.transaction_of(marker.producer_id).filter(|_| !marker.commit)?;
+        let other = self.transactions.open().find(|other| *other != txn);
+        Some(AbortedTxn {
+            producer_id: txn.producer_id,
+            first_offset: txn.first_offset,
+            last_offset: offset,
+            last_stable_offset: other.map_or(offset.saturating_add(1), |txn| txn.first_offset),
+        })
     }
 
     /// Encodes the state, including staged batches, as a `.snapshot` file.

@@ -237,13 +237,13 @@ impl<I: Io> Recovery<'_, '_, I> {
         next: Offset,
     ) -> Result<bool, OpenError> {
         let log = &listing.logs[at];
-        let aborted = aborted::count(self.b, self.dir, log.base)?;
+        let aborted = aborted::read(self.b, self.dir, log.base)?;
         let rows = self.damage_of(log);
         let loaded = load::sealed(self.b, self.dir, log, next, &self.params, &rows, self.wall);
         let path = path_of(self.dir, log.base, FileKind::OffsetIndex);
         match (loaded.map_err(OpenError::io("reading", &path))?, aborted) {
             (Ok((mut segment, check)), Some(aborted)) => {
-                segment.aborted = aborted;
+                segment.aborted = aborted.len() as u64;
                 segment.damage = self.recheck_damage(log)?;
                 self.note_checked(check);
                 self.push(segment);
@@ -287,7 +287,7 @@ impl<I: Io> Recovery<'_, '_, I> {
 
     /// Loads the last segment after a clean shutdown, or scans it if it looks wrong.
     fn load_active(&mut self, log: &LogFiles) -> Result<bool, OpenError> {
-        let aborted = aborted::count(self.b, self.dir, log.base)?;
+        let aborted = aborted::read(self.b, self.dir, log.base)?;
         let path = path_of(self.dir, log.base, FileKind::Log);
         self.close_last()?;
         let file = self.open_log(&path)?;
@@ -311,7 +311,7 @@ impl<I: Io> Recovery<'_, '_, I> {
         let mut segment = SegmentInit::sealed(log.base, active.end, active.index, self.wall);
         segment.first_timestamp = active.first_timestamp;
         segment.index_stored = true;
-        segment.aborted = aborted;
+        segment.keep_aborted(&aborted);
         segment.is_max_timestamp_verified = active.check.is_max_timestamp_verified;
         self.note_checked(active.check);
         segment.file = Some(file);
@@ -365,7 +365,7 @@ impl<I: Io> Recovery<'_, '_, I> {
         self.close_last()?;
         let file = self.open_log(&path)?;
         let order = OffsetBounds { base: log.base, next_base: self.next_base, flushed };
-        let (cursor, scanned) = self.scan(log, file, &path, order)?;
+        let (cursor, mut scanned) = self.scan(log, file, &path, order)?;
         // A torn tail in a sealed segment loses only that tail, and not the later segments.
         let ends_log = scanned.torn.is_some() && !order.is_sealed();
         if ends_log {
@@ -382,10 +382,10 @@ impl<I: Io> Recovery<'_, '_, I> {
         // Makes the truncation durable, and any scanned bytes that were only in the page cache.
         self.b.fdatasync(file).map_err(OpenError::io("flushing", &path))?;
         let (is_damaged, read_only) = (!scanned.damage.is_empty(), self.report.read_only);
-        let aborted =
-            aborted::restore(self.b, self.dir, log.base, &scanned.aborted, is_damaged, read_only);
-        let aborted = self.unless_full(aborted)?.unwrap_or(scanned.aborted.len() as u64);
-        self.push_scanned(log, file, &path, scanned, aborted);
+        let (offsets, found) = (log.base..scanned.end.end, &mut scanned.aborted);
+        let restored = aborted::restore(self.b, self.dir, offsets, found, is_damaged, read_only);
+        self.unless_full(restored)?;
+        self.push_scanned(log, file, &path, scanned);
         Ok(!ends_log)
     }
 
@@ -430,16 +430,9 @@ impl<I: Io> Recovery<'_, '_, I> {
         Ok((cursor, scanned))
     }
 
-    fn push_scanned(
-        &mut self,
-        log: &LogFiles,
-        file: FileId,
-        path: &Path,
-        scanned: ScanResult,
-        aborted: u64,
-    ) {
+    fn push_scanned(&mut self, log: &LogFiles, file: FileId, path: &Path, scanned: ScanResult) {
         let mut segment = SegmentInit::sealed(log.base, scanned.end, scanned.index, self.wall);
-        segment.aborted = aborted;
+        segment.keep_aborted(&scanned.aborted);
         segment.first_timestamp = scanned.first_timestamp;
         segment.file = Some(file);
         // The rebuilt indexes are in memory only. Sealing the segment writes them.

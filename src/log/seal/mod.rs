@@ -106,6 +106,10 @@ impl Sealer {
         }
         segment.close_index();
         let mut files = index_files(segment.index(), segment.base(), cx.dir);
+        if let Some(rows) = segment.aborted_rows().filter(|rows| !rows.is_empty()) {
+            let path = cx.dir.join(file_name(segment.base().get(), FileKind::TxnIndex));
+            files.push_back(FileReplacement::new(path, rows.to_vec()));
+        }
         let path = cx.dir.join(file_name(end.get(), FileKind::Snapshot));
         files.extend(snapshot.map(|bytes| FileReplacement::new(path, bytes)));
         self.current = Some(Seal { segment: number, files, step: Step::Files });

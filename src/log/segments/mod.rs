@@ -257,7 +257,7 @@ impl Segments {
 
     /// The size of all cached index entries.
     pub fn index_bytes(&self) -> usize {
-        self.list.iter().map(|segment| segment.index().held_bytes()).sum()
+        self.list.iter().map(Segment::index_bytes).sum()
     }
 
     pub fn len(&self) -> usize {

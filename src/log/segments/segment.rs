@@ -2,6 +2,7 @@
 //! per-segment state. Any part may read those structs, but only the owner changes them.
 
 use super::index::{IndexPoint, SegmentIndex};
+use crate::format::txn_index::{AbortedTxn, TXN_ENTRY_LEN};
 use crate::io::FileId;
 use crate::log::acks::LogPoint;
 use crate::log::config::LogConfig;
@@ -44,7 +45,7 @@ pub(in crate::log) struct SegmentInit {
     pub damage: Vec<Damage>,
     /// The number of entries in the `.txnindex` file.
     pub aborted: u64,
-    /// Those entries, while the file has a temporary name.
+    /// Those entries, unless the segment is sealed and the file has its final name.
     pub aborted_rows: Option<Vec<u8>>,
     /// The offset range of a missing segment between this one and the next.
     pub missing_after: Option<(Offset, Offset)>,
@@ -58,6 +59,12 @@ impl SegmentInit {
         let (end, index) = (Mark { end: base, pos: 0 }, SegmentIndex::empty(base, config));
         let sealed = SegmentInit::sealed(base, end, index, now);
         SegmentInit { phase: Phase::Active, is_file_missing: true, ..sealed }
+    }
+
+    /// Sets the aborted transactions of a segment that is not sealed.
+    pub fn keep_aborted(&mut self, aborted: &[AbortedTxn]) {
+        self.aborted = aborted.len() as u64;
+        self.aborted_rows = Some(aborted.iter().flat_map(|txn| txn.encode()).collect());
     }
 
     /// Describes a sealed segment whose file is closed.
@@ -107,10 +114,9 @@ pub(in crate::log) struct Segment {
     space: PreallocSpace,
     damage: SegmentDamage,
     age: FileAge,
-    /// The number of entries in the `.txnindex` file. Only a Kafka broker adds any, because ringlog
-    /// has no transactions.
+    /// The number of transactions that the segment's markers abort, staged ones included.
     aborted: u64,
-    /// Those entries, while the file has a temporary name.
+    /// Their `.txnindex` entries, until the segment is sealed and the file has its final name.
     aborted_rows: Option<Vec<u8>>,
 }
 
@@ -216,6 +222,26 @@ impl Segment {
 
     pub fn aborted_rows(&self) -> Option<&[u8]> {
         self.aborted_rows.as_deref()
+    }
+
+    /// The number of aborted transactions whose markers are before `end`, which must not be below
+    /// the high watermark.
+    pub fn aborted_before(&self, end: Offset) -> u64 {
+        let Some(rows) = &self.aborted_rows else { return self.aborted };
+        let is_before =
+            |row: &_| AbortedTxn::decode(row).is_ok_and(|txn| txn.last_offset < end.get());
+        rows.as_chunks::<TXN_ENTRY_LEN>().0.partition_point(is_before) as u64
+    }
+
+    /// Adds the entry of an abort marker that is being staged.
+    pub fn add_aborted(&mut self, txn: AbortedTxn) {
+        self.aborted_rows.get_or_insert_default().extend(txn.encode());
+        self.aborted += 1;
+    }
+
+    /// The memory used by the indexes, that of aborted transactions included.
+    pub fn index_bytes(&self) -> usize {
+        self.index.held_bytes() + self.aborted_rows.as_ref().map_or(0, Vec::capacity)
     }
 
     /// Notes that the segment's files have their final names.
@@ -325,6 +351,7 @@ impl Segment {
     pub(super) fn seal(&mut self) {
         self.phase = Phase::Sealed;
         self.snapshot = None;
+        self.aborted_rows = None;
     }
 
     /// Makes the segment active again, and drops the index entries of rolled-back appends.
@@ -332,6 +359,10 @@ impl Segment {
         self.phase = Phase::Active;
         self.snapshot = None;
         self.index.restore(&self.index_written);
+        self.aborted = self.aborted_before(self.progress.kept().end);
+        if let Some(rows) = &mut self.aborted_rows {
+            rows.truncate(self.aborted as usize * TXN_ENTRY_LEN);
+        }
         if self.progress.kept().pos == 0 {
             self.first_timestamp = None;
         }

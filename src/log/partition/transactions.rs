@@ -1,0 +1,102 @@
+//! The log's side of transactions: grants, markers, and the server's own transactional batches.
+//!
+//! A client's batch may only begin a transaction that the coordinator has granted. A marker revokes
+//! the grant, so a late batch cannot begin one that nobody will end.
+
+use super::{Partition, Staged};
+use crate::format::batch::scan;
+use crate::format::marker::Marker;
+use crate::format::snapshot::ProducerEntry;
+use crate::format::txn_index::{self, AbortedTxn};
+use crate::log::acks::Waiter;
+use crate::log::batches::{AppendBatches, BatchSummary};
+use crate::log::error::AppendError;
+use crate::log::segments::segment::Phase;
+use crate::policy::roll::ABORTED_MAX;
+use crate::types::{AckLevel, Micros, WallMs};
+
+impl Partition {
+    /// Lets a producer begin a transaction at this epoch, until its next marker.
+    #[doc(hidden)]
+    pub fn grant(&mut self, producer_id: i64, epoch: i16) {
+        self.producers.transactions_mut().grant(producer_id, epoch);
+    }
+
+    /// The producer id and epoch of the first batch that [`Partition::append`] would refuse for
+    /// lack of a grant. The batches need not be validated yet.
+    #[doc(hidden)]
+    pub fn needs_grant(&self, batches: &[u8]) -> Option<(i64, i16)> {
+        let mut summaries = scan(batches).filter_map(|found| BatchSummary::of(&found.header));
+        let summary = summaries.find(|summary| self.producers.needs_grant(summary))?;
+        Some((summary.producer_id, summary.producer_epoch))
+    }
+
+    /// Appends a marker, and acks it once it is durable. The producer need not have an open
+    /// transaction, because a restarted coordinator repeats its markers. The limits on size,
+    /// backlog and upload lag do not apply: a marker is small, and readers wait for it.
+    #[doc(hidden)]
+    pub fn append_marker(
+        &mut self,
+        marker: Marker,
+        waiter: Waiter,
+        now: Micros,
+        wall: WallMs,
+    ) -> Result<Staged, AppendError> {
+        self.producers.transactions_mut().revoke(marker.producer_id, marker.epoch);
+        self.producers.check_epoch(marker.producer_id, marker.epoch)?;
+        self.check_accepts_appends()?;
+        let offset = self.last_offset_of(1)?;
+        // A Kafka broker refuses a marker whose coordinator epoch is lower than the previous one.
+        let coordinator_epoch = self.producers.coordinator_epoch(marker.producer_id).max(0);
+        let Some(bytes) = self.common.pool.copied(&marker.encode(coordinator_epoch, wall)) else {
+            self.write_deferred();
+            return Err(AppendError::Backpressure);
+        };
+        let batch = AppendBatches::from_headers(bytes).expect("a marker is a valid batch");
+        let aborted = self.producers.aborted_by(marker, offset.get());
+        if aborted.is_some() && self.segments.active().aborted() >= ABORTED_MAX {
+            self.begin_segment(wall);
+        }
+        self.roll_if_due(&batch, offset, wall);
+        if let Some(aborted) = aborted {
+            self.segments.active_mut().add_aborted(aborted);
+        }
+        self.producers.stage_marker(marker, coordinator_epoch, offset, wall, now);
+        self.stage_batches(batch, offset, now, |_, _, _| {});
+        self.wait(AckLevel::Durable, waiter, offset, now);
+        Ok(Staged { base_offset: offset, last_offset: offset, repeats: None })
+    }
+
+    /// Appends batches that the server has made, and acks them once they are durable. They need no
+    /// grant, and their sequences are not checked.
+    #[doc(hidden)]
+    pub fn append_unverified(
+        &mut self,
+        batches: AppendBatches,
+        waiter: Waiter,
+        now: Micros,
+        wall: WallMs,
+    ) -> Result<Staged, AppendError> {
+        let last = self.admit(&batches)?;
+        for summary in batches.summaries().iter() {
+            self.producers.check_epoch(summary.producer_id, summary.producer_epoch)?;
+        }
+        Ok(self.append_new(batches, last, AckLevel::Durable, waiter, now, wall))
+    }
+
+    /// The state of each producer with an open transaction, oldest transaction first.
+    #[doc(hidden)]
+    pub fn open_transactions(&self) -> impl Iterator<Item = ProducerEntry> + '_ {
+        self.producers.open_transactions()
+    }
+
+    /// The aborted transactions that no `.txnindex` file lists yet, because their markers are in
+    /// unsealed segments. Markers at or above the high watermark do not count.
+    #[doc(hidden)]
+    pub fn unsealed_aborted(&self) -> Vec<AbortedTxn> {
+        let unsealed = self.segments.live().filter(|segment| segment.phase() != Phase::Sealed);
+        let rows = unsealed.filter_map(|segment| segment.aborted_rows());
+        let entries = rows.flat_map(txn_index::entries).flatten();
+        entries.take_while(|entry| entry.last_offset < self.high_watermark().get()).collect()
+    }
+}
