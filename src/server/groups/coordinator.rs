@@ -10,14 +10,16 @@ use ringlog_kafka::{Code, Request, Response, TopicId};
 
 use super::DeletedTopic;
 use super::budget::{ADVICE, Budget, ResponseBudget, TooLarge};
+use super::commit::{self, CommitRules};
+use super::index::OffsetIndex;
 use super::lag;
 use super::loader::Loader;
 use super::member::join_refused;
 use super::members::{JoinCall, JoinCapacity, MemberClaim, NAME_BYTES_MAX};
-use super::offsets::{CommitRules, Expiry, TopicIndex};
+use super::offsets::Expiry;
 use super::placement::{COORDINATOR_NOT_AVAILABLE, Placement};
 use super::queries::Query;
-use super::round::{Clocks, MonotonicMs, Round};
+use super::round::{Clocks, MonotonicMs, Round, TransactionalProducer};
 use super::table::{Group, GroupTable};
 use crate::access::{Operation, Resource};
 use crate::errors::ErrorCode;
@@ -74,20 +76,24 @@ impl Coordinator {
         }
     }
 
-    /// Loads the partitions that are not in memory, unless a reload is not due yet.
+    /// Loads the partitions that are not in memory, unless a reload is not due yet. Returns true if
+    /// it read one; the caller must then repeat [`Coordinator::end_transaction`] for the
+    /// transactions that are decided, because their markers may not be in the log yet.
     pub(super) fn load(
         &mut self,
         store: &StateStore,
         catalogue: &Catalogue,
         clocks: &dyn Fn() -> Clocks,
-    ) {
+    ) -> bool {
         let partitions = self.placement.to_load();
         let began = clocks().now;
         if partitions.is_empty() || began < self.reload_at {
-            return;
+            return false;
         }
         let (table, placement, budget) = (&mut self.table, &mut self.placement, self.budget);
-        if (Loader { table, placement, store, budget, clocks }).load(&partitions, catalogue) {
+        let has_loaded =
+            Loader { table, placement, store, budget, clocks }.load(&partitions, catalogue);
+        if has_loaded {
             self.purged = 0;
         }
         let now = clocks().now;
@@ -97,6 +103,19 @@ impl Coordinator {
             }
             None => self.schedule_sweep(now),
         }
+        has_loaded
+    }
+
+    /// The partition of `__consumer_offsets` that a transaction needs for this group's offsets.
+    pub(super) fn offsets_partition(&self, group: &str) -> Result<usize, Code> {
+        legal(group)?;
+        self.placement.locate(group, &self.table).map_err(|_| COORDINATOR_NOT_AVAILABLE)
+    }
+
+    /// Does in memory what the producer's marker in this partition does at a load. Call it once the
+    /// decision is durable; repeating it before the producer's next transaction changes nothing.
+    pub(super) fn end_transaction(&mut self, producer_id: i64, partition: usize, commit: bool) {
+        self.table.end_transaction(producer_id, commit, |group| group.partition == partition);
     }
 
     /// After a failed append the partition's contents are unknown, so its groups are dropped and
@@ -253,7 +272,14 @@ impl Coordinator {
                 return Ok(());
             }
             Request::Heartbeat(request) => self.heartbeat(&request, round).into(),
-            Request::OffsetCommit(request) => self.commit(request, catalogue, rights, round).into(),
+            Request::OffsetCommit(request) => {
+                self.commit(request, None, catalogue, rights, round).into()
+            }
+            Request::TxnOffsetCommit(request) => {
+                let (producer, request) = commit::split(request);
+                let response = self.commit(request, Some(producer), catalogue, rights, round);
+                commit::transactional_response(response).into()
+            }
             Request::LeaveGroup(request) => self.leave(request, version, round).into(),
             Request::OffsetDelete(request) => {
                 self.delete_offsets(request, catalogue, rights, round).into()
@@ -299,7 +325,7 @@ impl Coordinator {
         &mut self,
         name: &str,
         round: &mut Round<'_>,
-        work: impl FnOnce(&mut Group, &mut TopicIndex, &mut Round<'_>) -> R,
+        work: impl FnOnce(&mut Group, &mut OffsetIndex, &mut Round<'_>) -> R,
     ) -> Result<R, Code> {
         let located = self.placement.locate(name, &self.table);
         let partition = located.map_err(|_| COORDINATOR_NOT_AVAILABLE)?;
@@ -384,6 +410,7 @@ impl Coordinator {
     fn commit(
         &mut self,
         request: OffsetCommitRequest,
+        producer: Option<TransactionalProducer>,
         catalogue: &Catalogue,
         rights: &Rights,
         round: &mut Round<'_>,
@@ -393,13 +420,26 @@ impl Coordinator {
             return commit_refused(&request, COORDINATOR_NOT_AVAILABLE);
         }
         let available_bytes = self.budget.state_bytes().saturating_sub(self.table.bytes());
+        // Pending offsets may take half of the headroom, so that known offsets can still advance.
+        let pending_bytes_max = self.budget.state_bytes().midpoint(self.budget.state_bytes_max());
+        let pending_available_bytes = pending_bytes_max.saturating_sub(self.table.bytes());
         let committed = self.update(&name, round, |group, index, round| {
             let (member, instance) = (&request.member_id, request.group_instance_id.as_deref());
             let claim =
                 MemberClaim { member, instance, generation: request.generation_id_or_member_epoch };
-            let allowed = legal(&name).and(group.members.may_commit(claim, round.now));
-            let rules = CommitRules { catalogue, rights, allowed, available_bytes };
-            group.offsets.commit(request, rules, index, round)
+            let allowed = legal(&name).and(match producer {
+                Some(_) => may_commit_in_transaction(group, claim),
+                None => group.members.may_commit(claim, round.now),
+            });
+            let rules = CommitRules {
+                catalogue,
+                rights,
+                allowed,
+                producer,
+                available_bytes,
+                pending_available_bytes,
+            };
+            commit::commit(&mut group.offsets, request, rules, index, round)
         });
         let response = committed.expect("the group is available");
         let mut results = response.topics.iter().flat_map(|topic| &topic.partitions);
@@ -499,7 +539,7 @@ impl Coordinator {
 fn expire_offsets(
     group: &mut Group,
     retention_ms: i64,
-    index: &mut TopicIndex,
+    index: &mut OffsetIndex,
     round: &mut Round<'_>,
 ) {
     round.select(Some(group.partition));
@@ -529,9 +569,21 @@ fn changed_group(request: &Request) -> Option<&String> {
         Request::Heartbeat(request) => Some(&request.group_id),
         Request::LeaveGroup(request) => Some(&request.group_id),
         Request::OffsetCommit(request) => Some(&request.group_id),
+        Request::TxnOffsetCommit(request) => Some(&request.group_id),
         Request::OffsetDelete(request) => Some(&request.group_id),
         _ => None,
     }
+}
+
+/// A producer need not name a member. One that does is fenced by the group's next generation, but
+/// not by a running rebalance.
+fn may_commit_in_transaction(group: &Group, claim: MemberClaim<'_>) -> Result<(), Code> {
+    let is_anonymous = claim.member.is_empty() && claim.instance.is_none();
+    if claim.generation < 0 && (is_anonymous || group.members.empty_since().is_some()) {
+        return Ok(());
+    }
+    existing(group).map_err(|_| Code::ILLEGAL_GENERATION)?;
+    group.members.check_claim(claim)
 }
 
 fn existing(group: &Group) -> Result<(), Code> {

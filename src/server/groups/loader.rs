@@ -9,12 +9,13 @@ use std::rc::Rc;
 use ringlog_kafka::stored::{GroupRecord, OFFSETS_TOPIC, OffsetKey, StoredGroup, StoredOffset};
 
 use super::budget::{ADVICE, Budget};
+use super::index::OffsetIndex;
 use super::members::Members;
-use super::offsets::TopicIndex;
+use super::offset::{Offset, PendingOffset};
 use super::placement::{NameFilter, Placement};
 use super::round::{Clocks, LOG_EPOCH_HEADER, TOPIC_ID_HEADER};
 use super::table::{Group, GroupTable};
-use crate::server::state_store::{LoadedRecord, StateStore};
+use crate::server::state_store::{LoadedRecord, RecordKind, StateStore};
 use crate::shard::catalogue::{Catalogue, PartitionEntry};
 use crate::shard::internal::{InternalReply, InternalRequest, PartitionEpoch};
 use crate::types::ShardId;
@@ -37,7 +38,6 @@ pub(super) struct Loader<'a> {
 struct LoadCounts {
     records: u64,
     malformed: u64,
-    pending: u64,
 }
 
 impl Loader<'_> {
@@ -77,7 +77,7 @@ impl Loader<'_> {
                     has_loaded = true;
                     self.placement.set_loaded(partition);
                     if wanted.is_none() {
-                        log_findings(partition, damaged + counts.malformed, counts.pending);
+                        log_findings(partition, damaged + counts.malformed);
                     }
                 }
                 Err(error) => {
@@ -107,9 +107,17 @@ impl Loader<'_> {
         counts: &mut LoadCounts,
     ) {
         counts.records += 1;
-        counts.pending += u64::from(record.is_pending);
+        if let RecordKind::Marker { producer_id, commit } = record.kind {
+            // Groups that an earlier pass has loaded have seen this marker, and later offsets.
+            let is_covered = |group: &Group| group.is_loading && group.partition == partition;
+            return self.table.end_transaction(producer_id, commit, is_covered);
+        }
         let Ok(parsed) = self.parse(&record) else { return counts.malformed += 1 };
         let Some(parsed) = parsed else { return };
+        // Nothing but offsets is ever written in a transaction.
+        if record.kind != RecordKind::Plain && !matches!(parsed, GroupRecord::Offset(_, Some(_))) {
+            return counts.malformed += 1;
+        }
         let name: Rc<str> = match &parsed {
             GroupRecord::Offset(OffsetKey { group, .. }, _) | GroupRecord::Group(group, _) => {
                 group.as_str().into()
@@ -132,7 +140,6 @@ impl Loader<'_> {
                 GroupRecord::Offset(key, offset) => {
                     replay_offset(group, &key, offset, record, index)
                 }
-                GroupRecord::Group(..) if record.is_pending => {}
                 GroupRecord::Group(_, stored) => {
                     group.members =
                         Members::from_stored(group.members.group(), stored.unwrap_or_default());
@@ -256,43 +263,38 @@ fn replay_offset(
     key: &OffsetKey,
     offset: Option<StoredOffset>,
     record: LoadedRecord<'_>,
-    index: &mut TopicIndex,
+    index: &mut OffsetIndex,
 ) {
-    match offset {
-        Some(offset) if record.is_pending => {
-            group.offsets.replay_pending(key, offset.topic_id, index)
+    let Some(mut stored) = offset else {
+        group.offsets.remove(&key.topic, key.partition, index);
+        return;
+    };
+    let mut log_epoch = None;
+    for header in record.headers {
+        let value = header.value.unwrap_or_default();
+        match header.key {
+            LOG_EPOCH_HEADER => log_epoch = value.try_into().ok().map(i32::from_be_bytes),
+            TOPIC_ID_HEADER => stored.topic_id = value.try_into().unwrap_or(stored.topic_id),
+            _ => {}
         }
-        Some(mut offset) => {
-            let mut log_epoch = None;
-            for header in record.headers.into_iter().flatten() {
-                let value = header.value.unwrap_or_default();
-                match header.key {
-                    LOG_EPOCH_HEADER => log_epoch = value.try_into().ok().map(i32::from_be_bytes),
-                    TOPIC_ID_HEADER => {
-                        offset.topic_id = value.try_into().unwrap_or(offset.topic_id)
-                    }
-                    _ => {}
-                }
-            }
-            group.offsets.replay(key, &offset, log_epoch, index);
-        }
-        None if record.is_pending => {}
-        None => drop(group.offsets.remove(&key.topic, key.partition, index)),
+    }
+    let (topic_id, offset) = (stored.topic_id, Offset::new(key.partition, &stored, log_epoch));
+    if let RecordKind::Transactional { producer_id } = record.kind {
+        group.offsets.add_pending(
+            &key.topic,
+            PendingOffset { producer_id, topic_id, offset },
+            index,
+        );
+    } else {
+        group.offsets.insert(&key.topic, topic_id, offset, index);
     }
 }
 
-fn log_findings(partition: usize, unreadable: u64, pending: u64) {
+fn log_findings(partition: usize, unreadable: u64) {
     if unreadable > 0 {
         tracing::error!(
             "{OFFSETS_TOPIC}-{partition}: {unreadable} batches or records are damaged or unknown, \
              so some groups may resume at older offsets; run `ringlog verify` for details"
-        );
-    }
-    if pending > 0 {
-        tracing::warn!(
-            "{OFFSETS_TOPIC}-{partition}: {pending} offsets belong to transactions that a broker \
-             has left open. They stay stored, and their groups continue at their last committed \
-             offsets"
         );
     }
 }

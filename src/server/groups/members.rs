@@ -400,12 +400,14 @@ impl Members {
         now: MonotonicMs,
         refused_in: State,
     ) -> Result<(), Code> {
-        self.identify(claim.member, claim.instance)?;
-        if claim.generation != self.generation {
-            return Err(Code::ILLEGAL_GENERATION);
-        }
+        self.check_claim(claim)?;
         self.members.get_mut(claim.member).expect("it was identified").last_heartbeat = now;
         if self.state == refused_in { Err(Code::REBALANCE_IN_PROGRESS) } else { Ok(()) }
+    }
+
+    pub fn check_claim(&self, claim: MemberClaim<'_>) -> Result<(), Code> {
+        self.identify(claim.member, claim.instance)?;
+        if claim.generation == self.generation { Ok(()) } else { Err(Code::ILLEGAL_GENERATION) }
     }
 
     fn identify(&self, id: &str, instance: Option<&str>) -> Result<(), Code> {

@@ -12,20 +12,26 @@
 //! | `coordinator.rs` | dispatches requests; expires members and offsets            |
 //! | `queries.rs`     | OffsetFetch, DescribeGroups and ListGroups                  |
 //! | `lag.rs`         | consumer lag, for monitoring                                |
-//! | `table.rs`       | all groups, indexed by name, deadline and topic             |
+//! | `table.rs`       | all groups, indexed by name and deadline                    |
+//! | `index.rs`       | the groups by topic, and by producer of pending offsets     |
 //! | `members.rs`     | one group's membership and rebalances                       |
 //! | `member.rs`      | one member and its pending requests                         |
-//! | `offsets.rs`     | one group's committed offsets                               |
+//! | `commit.rs`      | OffsetCommit and TxnOffsetCommit                            |
+//! | `offsets.rs`     | one group's offsets                                         |
+//! | `offset.rs`      | one partition's committed offset and its pending ones       |
 //! | `placement.rs`   | each group's partition, and which groups are unavailable    |
 //! | `loader.rs`      | rebuilds the groups from their records                      |
 //! | `budget.rs`      | divides the thread's memory                                 |
 
 mod budget;
+mod commit;
 mod coordinator;
+mod index;
 mod lag;
 mod loader;
 mod member;
 mod members;
+mod offset;
 mod offsets;
 mod placement;
 mod queries;

@@ -1,100 +1,35 @@
-//! The committed offsets of one group. `members` decides whether a client may commit.
+//! The committed and pending offsets of one group.
 //!
 //! An offset belongs to a topic name and id. It is hidden while another topic has that name, and
 //! deleted only on request, by retention, or with its topic. A topic that is merely absent, because
 //! another disk or broker has it, keeps its offsets.
 
-use std::collections::{BTreeMap, BTreeSet, HashSet, VecDeque};
-use std::ops::{Bound, Range};
+use std::collections::{HashSet, VecDeque};
+use std::ops::Range;
 use std::rc::Rc;
 
 use ringlog_kafka::messages::*;
-use ringlog_kafka::stored::{OffsetKey, StoredOffset};
+use ringlog_kafka::stored::OffsetKey;
 use ringlog_kafka::{Code, TopicId};
 
 use super::DeletedTopic;
 use super::budget::{ResponseBudget, TooLarge, btree_entry_bytes};
+use super::index::OffsetIndex;
+use super::offset::{Offset, PendingOffset, is_same_topic};
 use super::round::Round;
-use crate::access::Operation::{Describe, Read};
+use crate::access::Operation::Describe;
 use crate::shard::catalogue::{Catalogue, PartitionEntry, TopicEntry};
 use crate::shard::groups_mailbox::allocated;
 use crate::shard::guard::Rights;
-use crate::shard::kafka::named::{ANY_EPOCH, NO_ID, Named, epoch, is_open};
+use crate::shard::kafka::named::{NO_ID, Named};
 use crate::types::WallMs;
 
-/// Kafka's `offset.metadata.max.bytes`.
-const METADATA_BYTES_MAX: usize = 4096;
 /// Heap overhead per topic of a group, beyond its name and offsets.
 const TOPIC_BYTES: usize = 2 * size_of::<usize>() + btree_entry_bytes(2 * size_of::<Rc<str>>());
 
-/// Pairs of a topic name and a group that has offsets for it.
-#[derive(Default)]
-pub(super) struct TopicIndex(BTreeSet<(Rc<str>, Rc<str>)>);
-
-impl TopicIndex {
-    pub fn next_group(&self, topic: &Rc<str>, previous: Option<Rc<str>>) -> Option<Rc<str>> {
-        let from = match previous {
-            Some(group) => Bound::Excluded((Rc::clone(topic), group)),
-            None => Bound::Included((Rc::clone(topic), Rc::from(""))),
-        };
-        let (found, group) = self.0.range((from, Bound::Unbounded)).next()?;
-        (found == topic).then(|| Rc::clone(group))
-    }
-}
-
-/// One committed offset. Without metadata or an expiry time it takes 40 bytes.
-struct Offset {
-    partition: i32,
-    /// The leader epoch that the client sent.
-    leader_epoch: i32,
-    /// The partition's leader epoch at commit time, until the offset is checked for truncation.
-    log_epoch: i32,
-    /// False if there is only a pending offset.
-    is_committed: bool,
-    /// A broker's open transaction has a later offset. That offset is hidden, but it keeps this
-    /// entry from expiring, because the tombstone would delete both.
-    has_pending: bool,
-    offset: i64,
-    committed_at: WallMs,
-    extra: Option<Box<Extra>>,
-}
-
-struct Extra {
-    metadata: Box<str>,
-    /// The expiry time that the commit requested.
-    expires_at: Option<WallMs>,
-}
-
-impl Offset {
-    fn new(partition: i32, stored: &StoredOffset, log_epoch: Option<i32>) -> Offset {
-        let expires_at = (stored.expire_timestamp != -1).then_some(stored.expire_timestamp);
-        let extra = (expires_at.is_some() || !stored.metadata.is_empty())
-            .then(|| Box::new(Extra { metadata: stored.metadata.as_str().into(), expires_at }));
-        Offset {
-            partition,
-            leader_epoch: stored.leader_epoch,
-            log_epoch: log_epoch.unwrap_or(ANY_EPOCH),
-            is_committed: true,
-            has_pending: false,
-            offset: stored.offset,
-            committed_at: stored.commit_timestamp,
-            extra,
-        }
-    }
-
-    fn metadata(&self) -> &str {
-        self.extra.as_ref().map_or("", |extra| &extra.metadata)
-    }
-
-    fn extra_bytes(&self) -> usize {
-        let bytes = allocated(size_of::<Extra>()) + allocated(self.metadata().len());
-        if self.extra.is_some() { bytes } else { 0 }
-    }
-}
-
 struct TopicOffsets {
     name: Rc<str>,
-    /// Brokers before Kafka 4.1 stored no id.
+    /// The topic id of the committed offsets. Each pending one has its own.
     id: TopicId,
     /// Sorted by partition.
     offsets: VecDeque<Offset>,
@@ -107,7 +42,7 @@ impl TopicOffsets {
     }
 
     fn belongs_to(&self, id: TopicId) -> bool {
-        self.id == NO_ID || self.id == id
+        is_same_topic(self.id, id)
     }
 
     fn bytes(&self) -> usize {
@@ -115,38 +50,48 @@ impl TopicOffsets {
         TOPIC_BYTES + allocated(self.name.len()) + offsets + self.extra_bytes
     }
 
-    fn insert(&mut self, offset: Offset) {
-        self.extra_bytes += offset.extra_bytes();
+    /// Returns the offset that it replaces.
+    fn insert(&mut self, offset: Offset) -> Option<Offset> {
+        self.extra_bytes += offset.heap_bytes();
         match self.find(offset.partition) {
             Ok(at) => {
-                self.extra_bytes -= std::mem::replace(&mut self.offsets[at], offset).extra_bytes()
+                let replaced = std::mem::replace(&mut self.offsets[at], offset);
+                self.extra_bytes -= replaced.heap_bytes();
+                Some(replaced)
             }
             Err(at) => {
                 if self.offsets.len() == self.offsets.capacity() {
                     self.offsets.reserve_exact(1 + self.offsets.len() / 8);
                 }
                 self.offsets.insert(at, offset);
+                None
             }
         }
     }
 
-    fn remove(&mut self, partition: i32) {
-        let removed = self.find(partition).ok().and_then(|at| self.offsets.remove(at));
-        self.extra_bytes -= removed.map_or(0, |offset| offset.extra_bytes());
+    fn remove(&mut self, partition: i32) -> Option<Offset> {
+        let removed = self.offsets.remove(self.find(partition).ok()?)?;
+        self.extra_bytes -= removed.heap_bytes();
         if self.offsets.len() < self.offsets.capacity() / 2 {
             self.offsets.shrink_to_fit();
         }
+        Some(removed)
     }
-}
 
-#[derive(Copy, Clone)]
-pub(super) struct CommitRules<'a> {
-    pub catalogue: &'a Catalogue,
-    pub rights: &'a Rights,
-    /// An error here applies to all partitions.
-    pub allowed: Result<(), Code>,
-    /// The memory that the commit may add. An offset that does not grow always fits.
-    pub available_bytes: usize,
+    /// What OffsetFetch returns for one of these offsets. `current_id` is the id of the topic that
+    /// now has this name.
+    fn visible<'a>(
+        &self,
+        offset: &'a Offset,
+        current_id: Option<TopicId>,
+        require_stable: bool,
+    ) -> Result<Option<&'a Offset>, Code> {
+        let is_current = |stored_id| current_id.is_none_or(|id| is_same_topic(stored_id, id));
+        if require_stable && offset.pending().iter().any(|pending| is_current(pending.topic_id)) {
+            return Err(Code::UNSTABLE_OFFSET_COMMIT);
+        }
+        Ok((offset.is_committed && is_current(self.id)).then_some(offset))
+    }
 }
 
 #[derive(Copy, Clone)]
@@ -192,11 +137,23 @@ impl Offsets {
         self.named(name).find_map(|at| Some((at, self.topics[at].find(partition).ok()?)))
     }
 
-    /// Changes one topic, and removes it if that leaves it empty.
-    fn update(&mut self, at: usize, index: &mut TopicIndex, work: impl FnOnce(&mut TopicOffsets)) {
+    pub fn key(&self, topic: &str, partition: i32) -> OffsetKey {
+        OffsetKey { group: self.group.to_string(), topic: topic.to_owned(), partition }
+    }
+
+    /// Changes one topic, and removes it if that leaves it empty. `work` returns the offset that it
+    /// has dropped.
+    fn update(
+        &mut self,
+        at: usize,
+        index: &mut OffsetIndex,
+        work: impl FnOnce(&mut TopicOffsets) -> Option<Offset>,
+    ) {
         let topic = &mut self.topics[at];
         self.bytes -= topic.bytes();
-        work(topic);
+        if let Some(dropped) = work(topic) {
+            index.remove_pending(&self.group, &topic.name, dropped.pending());
+        }
         if !topic.offsets.is_empty() {
             return self.bytes += topic.bytes();
         }
@@ -205,11 +162,12 @@ impl Offsets {
             self.topics.shrink_to_fit();
         }
         if !self.has_topic(&name) {
-            index.0.remove(&(name, Rc::clone(&self.group)));
+            index.remove_topic(&self.group, name);
         }
     }
 
-    fn insert(&mut self, name: &str, id: TopicId, offset: Offset, index: &mut TopicIndex) {
+    /// Sets a committed offset in memory, which supersedes the partition's pending ones.
+    pub fn insert(&mut self, name: &str, id: TopicId, offset: Offset, index: &mut OffsetIndex) {
         if self.find(name, offset.partition).is_some_and(|(at, _)| self.topics[at].id != id) {
             self.remove(name, offset.partition, index);
         }
@@ -217,7 +175,7 @@ impl Offsets {
         let at = named.clone().find(|at| self.topics[*at].id == id).unwrap_or_else(|| {
             let shared = self.topics[named.clone()].first().map(|topic| Rc::clone(&topic.name));
             let name = shared.unwrap_or_else(|| name.into());
-            index.0.insert((Rc::clone(&name), Rc::clone(&self.group)));
+            index.add_topic(&self.group, &name);
             let topic = TopicOffsets { name, id, offsets: VecDeque::new(), extra_bytes: 0 };
             self.bytes += topic.bytes();
             if self.topics.len() == self.topics.capacity() {
@@ -229,45 +187,75 @@ impl Offsets {
         self.update(at, index, |topic| topic.insert(offset));
     }
 
-    /// Removes an offset from memory only. Returns false if there was none.
-    pub fn remove(&mut self, name: &str, partition: i32, index: &mut TopicIndex) -> bool {
+    /// Removes a partition's committed and pending offsets from memory only. Returns false if there was none.
+    pub fn remove(&mut self, name: &str, partition: i32, index: &mut OffsetIndex) -> bool {
         let found = self.find(name, partition);
         found.inspect(|(at, _)| self.update(*at, index, |topic| topic.remove(partition))).is_some()
     }
 
     /// Removes all offsets from memory only.
-    pub fn clear(&mut self, index: &mut TopicIndex) {
+    pub fn clear(&mut self, index: &mut OffsetIndex) {
         for topic in std::mem::take(&mut self.topics) {
-            index.0.remove(&(topic.name, Rc::clone(&self.group)));
+            for offset in &topic.offsets {
+                index.remove_pending(&self.group, &topic.name, offset.pending());
+            }
+            index.remove_topic(&self.group, topic.name);
         }
         self.bytes = 0;
     }
 
-    /// Applies a loaded offset.
-    pub fn replay(
+    /// Exchanges the pending offsets of an entry that exists. The caller maintains the index.
+    fn replace_pending(
         &mut self,
-        key: &OffsetKey,
-        stored: &StoredOffset,
-        log_epoch: Option<i32>,
-        index: &mut TopicIndex,
-    ) {
-        let offset = Offset::new(key.partition, stored, log_epoch);
-        self.insert(&key.topic, stored.topic_id, offset, index);
+        (topic, at): (usize, usize),
+        pending: Vec<PendingOffset>,
+    ) -> Vec<PendingOffset> {
+        let topic = &mut self.topics[topic];
+        let before = topic.offsets[at].heap_bytes();
+        let old = topic.offsets[at].replace_pending(pending);
+        let after = topic.offsets[at].heap_bytes();
+        topic.extra_bytes = topic.extra_bytes + after - before;
+        self.bytes = self.bytes + after - before;
+        old
     }
 
-    /// Applies a loaded offset of an open transaction.
-    pub fn replay_pending(&mut self, key: &OffsetKey, topic_id: TopicId, index: &mut TopicIndex) {
-        if let Some((topic, at)) = self.find(&key.topic, key.partition) {
-            return self.topics[topic].offsets[at].has_pending = true;
+    /// Adds a pending offset in memory. It replaces its producer's earlier one.
+    pub fn add_pending(&mut self, name: &str, new: PendingOffset, index: &mut OffsetIndex) {
+        let partition = new.offset.partition;
+        if self.find(name, partition).is_none() {
+            self.insert(name, new.topic_id, Offset::uncommitted(partition), index);
         }
-        let none = Offset::new(key.partition, &StoredOffset::default(), None);
-        let offset = Offset { is_committed: false, has_pending: true, ..none };
-        self.insert(&key.topic, topic_id, offset, index);
+        let place = self.find(name, partition).expect("it was inserted");
+        index.add_pending(&self.group, &self.topics[place.0].name, &new);
+        let mut pending = self.replace_pending(place, Vec::new());
+        pending.retain(|other| other.producer_id != new.producer_id);
+        pending.push(new);
+        self.replace_pending(place, pending);
     }
 
-    /// Lowers offsets beyond a crash truncation to the end of their commit's leader epoch.
-    /// Otherwise the group would skip the records that reuse the lost offsets. An offset for which
-    /// `epoch_end` has no answer yet is left for the next call. Returns how many were lowered.
+    /// Commits or drops a producer's pending offsets in memory.
+    pub fn end_transaction(&mut self, producer_id: i64, commit: bool, index: &mut OffsetIndex) {
+        const INDEXED: &str = "the index lists exactly the pending offsets";
+        while let Some((name, partition)) = index.first_pending(producer_id, &self.group) {
+            let place = self.find(&name, partition).expect(INDEXED);
+            let mut pending = self.replace_pending(place, Vec::new());
+            let own = pending.iter().position(|one| one.producer_id == producer_id).expect(INDEXED);
+            let ended = if commit { 0..=own } else { own..=own };
+            index.remove_pending(&self.group, &name, &pending[ended.clone()]);
+            let last = pending.drain(ended).next_back();
+            if let Some(PendingOffset { topic_id, offset, .. }) = last.filter(|_| commit) {
+                self.insert(&name, topic_id, offset, index);
+            }
+            let (topic, at) = self.find(&name, partition).expect(INDEXED);
+            if !pending.is_empty() {
+                self.replace_pending((topic, at), pending);
+            } else if !self.topics[topic].offsets[at].is_committed {
+                self.remove(&name, partition, index);
+            }
+        }
+    }
+
+    /// Applies [`Offset::follow_truncation`] to all offsets.
     pub fn follow_truncation(
         &mut self,
         catalogue: &Catalogue,
@@ -275,81 +263,17 @@ impl Offsets {
     ) -> u64 {
         let mut lowered = 0;
         for topic in &mut self.topics {
-            let entry = catalogue.topic(&topic.name).filter(|entry| topic.belongs_to(entry.id));
-            let Some(entry) = entry.map(|entry| Named(Ok(entry))) else { continue };
-            for offset in topic.offsets.iter_mut().filter(|offset| offset.log_epoch >= 0) {
-                let Ok(partition) = entry.partition(offset.partition) else { continue };
-                if offset.log_epoch < epoch(partition)
-                    && let Some(end) = epoch_end(partition, offset.log_epoch)
-                {
-                    offset.log_epoch = ANY_EPOCH;
-                    if end < offset.offset {
-                        (offset.offset, offset.leader_epoch) = (end, ANY_EPOCH);
-                        lowered += 1;
-                    }
-                }
+            let Some(entry) = catalogue.topic(&topic.name) else { continue };
+            for offset in &mut topic.offsets {
+                let Ok(partition) = Named(Ok(entry)).partition(offset.partition) else { continue };
+                lowered += offset.follow_truncation(topic.id, entry.id, partition, epoch_end);
             }
         }
         lowered
     }
 
-    pub fn commit(
-        &mut self,
-        request: OffsetCommitRequest,
-        rules: CommitRules<'_>,
-        index: &mut TopicIndex,
-        round: &mut Round<'_>,
-    ) -> OffsetCommitResponse {
-        let bytes_max = self.bytes() + rules.available_bytes;
-        let (wall, retention_ms) = (round.wall, request.retention_time_ms);
-        let expire_timestamp =
-            if retention_ms < 0 { -1 } else { wall.saturating_add(retention_ms) };
-        // If a request lists a partition twice, only the last offset is stored.
-        let mut taken = BTreeMap::new();
-        let mut take = |name: &str, topic_id, one: OffsetCommitRequestPartition| {
-            let topic = Named::authorized(rules.rights, Read, rules.catalogue, name, topic_id);
-            let partition = topic.partition(one.partition_index)?;
-            let topic = rules.allowed.and(topic.0)?;
-            let stored = StoredOffset {
-                offset: one.committed_offset,
-                leader_epoch: one.committed_leader_epoch,
-                metadata: one.committed_metadata.unwrap_or_default(),
-                commit_timestamp: wall,
-                expire_timestamp,
-                topic_id: topic.id,
-            };
-            if stored.metadata.len() > METADATA_BYTES_MAX {
-                return Err(Code::OFFSET_METADATA_TOO_LARGE);
-            }
-            // An offset beyond the log end was never read, so no truncation affects it.
-            let is_in_log = is_open(partition) && stored.offset <= partition.marks.now().staged;
-            let log_epoch = is_in_log.then(|| epoch(partition));
-            let offset = Offset::new(one.partition_index, &stored, log_epoch);
-            let growth = self.growth(&topic.name, &offset);
-            if growth > 0 && self.bytes() + growth > bytes_max {
-                return Err(Code::INVALID_COMMIT_OFFSET_SIZE);
-            }
-            self.insert(&topic.name, topic.id, offset, index);
-            taken.insert((topic.name.as_str(), one.partition_index), (stored, log_epoch));
-            Ok(())
-        };
-        let topics = request.topics.into_iter().map(|topic| {
-            let OffsetCommitRequestTopic { name, topic_id, partitions } = topic;
-            let partitions = partitions.into_iter().map(|one| OffsetCommitResponsePartition {
-                partition_index: one.partition_index,
-                error_code: Code::of(take(&name, topic_id, one)),
-            });
-            OffsetCommitResponseTopic { partitions: partitions.collect(), name, topic_id }
-        });
-        let response = OffsetCommitResponse { throttle_time_ms: 0, topics: topics.collect() };
-        for ((topic, partition), (stored, log_epoch)) in taken {
-            round.write_offset(key(&self.group, topic, partition), stored, log_epoch);
-        }
-        response
-    }
-
-    /// The heap bytes that this offset adds.
-    fn growth(&self, name: &str, offset: &Offset) -> usize {
+    /// The heap bytes that this offset adds once it is committed.
+    pub fn growth(&self, name: &str, offset: &Offset) -> usize {
         match self.find(name, offset.partition) {
             Some((topic, at)) => {
                 offset.extra_bytes().saturating_sub(self.topics[topic].offsets[at].extra_bytes())
@@ -358,17 +282,11 @@ impl Offsets {
         }
     }
 
-    /// The offset visible to clients. `current_id` is the id of the topic that now has this name.
-    fn visible(&self, name: &str, current_id: Option<TopicId>, partition: i32) -> Option<&Offset> {
-        let (topic, at) = self.find(name, partition)?;
-        let (topic, offset) = (&self.topics[topic], &self.topics[topic].offsets[at]);
-        (offset.is_committed && current_id.is_none_or(|id| topic.belongs_to(id))).then_some(offset)
-    }
-
     /// A partition without an offset gets -1.
     pub fn fetch(
         &self,
         asked: Vec<OffsetFetchRequestTopic>,
+        require_stable: bool,
         catalogue: &Catalogue,
         rights: &Rights,
         budget: &mut ResponseBudget,
@@ -379,13 +297,16 @@ impl Offsets {
             let topic = Named::authorized(rights, Describe, catalogue, &name, topic_id).0;
             // A topic that is merely absent keeps its offsets.
             let error = topic.err().filter(|code| *code != Code::UNKNOWN_TOPIC_OR_PARTITION);
-            let error_code = error.unwrap_or(Code::NONE);
             let (known_as, id) = topic.map_or((&name, None), |topic| (&topic.name, Some(topic.id)));
             let mut partitions = Vec::new();
             for partition in partition_indexes {
-                let found = self.visible(known_as, id, partition).filter(|_| error.is_none());
-                if found.is_none_or(|offset| seen.insert(std::ptr::from_ref(offset))) {
-                    partitions.push(fetched(partition, found, error_code, budget)?);
+                let place = self.find(known_as, partition).filter(|_| error.is_none());
+                let found = place.map_or(error.map_or(Ok(None), Err), |(topic, at)| {
+                    let topic = &self.topics[topic];
+                    topic.visible(&topic.offsets[at], id, require_stable)
+                });
+                if found.ok().flatten().is_none_or(|one| seen.insert(std::ptr::from_ref(one))) {
+                    partitions.push(fetched(partition, found, budget)?);
                 }
             }
             let topic_id = id.unwrap_or(topic_id);
@@ -394,9 +315,11 @@ impl Offsets {
         Ok(topics)
     }
 
-    /// Unknown topics are returned without an id.
+    /// Unknown topics are returned without an id. With `require_stable`, a partition whose first
+    /// offset is pending is listed too: a client must not conclude that it has none.
     pub fn fetch_all(
         &self,
+        require_stable: bool,
         catalogue: &Catalogue,
         budget: &mut ResponseBudget,
     ) -> Result<Vec<OffsetFetchResponseTopic>, TooLarge> {
@@ -404,10 +327,14 @@ impl Offsets {
         for named in self.topics.chunk_by(|a, b| a.name == b.name) {
             let name = &*named[0].name;
             let id = catalogue.topic(name).map(|topic| topic.id);
-            let current = named.iter().filter(|topic| id.is_none_or(|id| topic.belongs_to(id)));
             let mut partitions = Vec::new();
-            for offset in current.flat_map(|topic| &topic.offsets).filter(|one| one.is_committed) {
-                partitions.push(fetched(offset.partition, Some(offset), Code::NONE, budget)?);
+            for topic in named {
+                for offset in &topic.offsets {
+                    let found = topic.visible(offset, id, require_stable);
+                    if !matches!(found, Ok(None)) {
+                        partitions.push(fetched(offset.partition, found, budget)?);
+                    }
+                }
             }
             if !partitions.is_empty() {
                 budget.charge(size_of::<OffsetFetchResponseTopic>() + allocated(name.len()))?;
@@ -437,37 +364,37 @@ impl Offsets {
         &mut self,
         name: &str,
         partition: i32,
-        index: &mut TopicIndex,
+        index: &mut OffsetIndex,
         round: &mut Round<'_>,
     ) {
         if self.remove(name, partition, index) {
-            round.delete_offset(key(&self.group, name, partition));
+            round.delete_offset(self.key(name, partition));
         }
     }
 
-    pub fn delete_all(&mut self, index: &mut TopicIndex, round: &mut Round<'_>) {
+    pub fn delete_all(&mut self, index: &mut OffsetIndex, round: &mut Round<'_>) {
         self.delete_if(0..self.topics.len(), |_, _| true, index, round);
     }
 
     /// Offsets of a later topic with the same name stay, because each is stored with its topic id.
+    /// A tombstone deletes all offsets of its partition, so the newest one decides.
     pub fn delete_topic(
         &mut self,
         deleted: &DeletedTopic,
-        index: &mut TopicIndex,
+        index: &mut OffsetIndex,
         round: &mut Round<'_>,
     ) {
         let named = self.named(&deleted.name);
-        self.delete_if(named, |topic, _| topic.belongs_to(deleted.id), index, round);
+        let is_gone = |topic: &TopicOffsets, offset: &Offset| {
+            is_same_topic(offset.pending().last().map_or(topic.id, |one| one.topic_id), deleted.id)
+        };
+        self.delete_if(named, is_gone, index, round);
     }
 
-    pub fn expire(&mut self, expiry: Expiry<'_>, index: &mut TopicIndex, round: &mut Round<'_>) {
+    pub fn expire(&mut self, expiry: Expiry<'_>, index: &mut OffsetIndex, round: &mut Round<'_>) {
         let wall = round.wall;
         let has_expired = |topic: &TopicOffsets, offset: &Offset| {
-            let usual =
-                offset.committed_at.max(expiry.not_before).saturating_add(expiry.retention_ms);
-            let asked = offset.extra.as_ref().and_then(|extra| extra.expires_at);
-            asked.unwrap_or(usual) < wall
-                && !offset.has_pending
+            offset.has_expired(expiry.retention_ms, expiry.not_before, wall)
                 && !expiry.subscribed.contains(&*topic.name)
         };
         self.delete_if(0..self.topics.len(), has_expired, index, round);
@@ -477,33 +404,27 @@ impl Offsets {
         &mut self,
         topics: Range<usize>,
         is_gone: impl Fn(&TopicOffsets, &Offset) -> bool,
-        index: &mut TopicIndex,
+        index: &mut OffsetIndex,
         round: &mut Round<'_>,
     ) {
         for at in topics.rev() {
             let topic = &self.topics[at];
             let gone = topic.offsets.iter().filter(|offset| is_gone(topic, offset));
             let gone: Vec<i32> = gone.map(|offset| offset.partition).collect();
-            for partition in &gone {
-                round.delete_offset(key(&self.group, &topic.name, *partition));
+            for partition in gone {
+                round.delete_offset(self.key(&self.topics[at].name, partition));
+                self.update(at, index, |topic| topic.remove(partition));
             }
-            self.update(at, index, |topic| {
-                gone.iter().for_each(|partition| topic.remove(*partition))
-            });
         }
     }
 }
 
-fn key(group: &str, topic: &str, partition: i32) -> OffsetKey {
-    OffsetKey { group: group.to_owned(), topic: topic.to_owned(), partition }
-}
-
 fn fetched(
     partition_index: i32,
-    offset: Option<&Offset>,
-    error_code: Code,
+    found: Result<Option<&Offset>, Code>,
     budget: &mut ResponseBudget,
 ) -> Result<OffsetFetchResponsePartition, TooLarge> {
+    let (offset, error_code) = (found.ok().flatten(), Code::of(found));
     let metadata = offset.map_or("", Offset::metadata);
     budget.charge(size_of::<OffsetFetchResponsePartition>() + allocated(metadata.len()))?;
     Ok(OffsetFetchResponsePartition {

@@ -42,13 +42,13 @@ impl<'a> Query<'a> {
         &mut self,
         request: OffsetFetchRequest,
     ) -> Result<OffsetFetchResponse, TooLarge> {
-        let mut response = OffsetFetchResponse::default();
+        let (mut response, stable) = (OffsetFetchResponse::default(), request.require_stable);
         if self.version < GROUPS_FROM_VERSION {
-            let only = self.offsets_of(request.group_id, request.topics)?;
+            let only = self.offsets_of(request.group_id, request.topics, stable)?;
             (response.topics, response.error_code) = (only.topics, only.error_code);
         }
         for asked in once_each(request.groups, |asked| asked.group_id.clone()) {
-            response.groups.push(self.offsets_of(asked.group_id, asked.topics)?);
+            response.groups.push(self.offsets_of(asked.group_id, asked.topics, stable)?);
         }
         Ok(response)
     }
@@ -58,14 +58,22 @@ impl<'a> Query<'a> {
         &mut self,
         group_id: String,
         asked: Option<Vec<OffsetFetchRequestTopic>>,
+        require_stable: bool,
     ) -> Result<OffsetFetchResponseGroup, TooLarge> {
         self.budget.charge(size_of::<OffsetFetchResponseGroup>() + allocated(group_id.len()))?;
         let (group, none) = (self.group(&group_id), Offsets::new(&Rc::from("")));
         let offsets = group.ok().flatten().map_or(&none, |group| &group.offsets);
         let mut topics = match asked {
-            Some(asked) => offsets.fetch(asked, self.catalogue, self.rights, &mut self.budget)?,
+            Some(asked) => offsets.fetch(
+                asked,
+                require_stable,
+                self.catalogue,
+                self.rights,
+                &mut self.budget,
+            )?,
             None => {
-                let mut all = offsets.fetch_all(self.catalogue, &mut self.budget)?;
+                let mut all =
+                    offsets.fetch_all(require_stable, self.catalogue, &mut self.budget)?;
                 all.retain(|topic| self.version < IDS_FROM_VERSION || topic.topic_id != NO_ID);
                 all.retain(|topic| self.rights.allows(Describe, Resource::Topic(&topic.name)));
                 all

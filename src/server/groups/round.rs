@@ -23,6 +23,13 @@ pub(super) const LOG_EPOCH_HEADER: &[u8] = b"epoch";
 /// The topic id, for the offset record version that has no such field.
 pub(super) const TOPIC_ID_HEADER: &[u8] = b"topic";
 
+/// The producer whose transaction a record belongs to.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct TransactionalProducer {
+    pub id: i64,
+    pub epoch: i16,
+}
+
 pub(super) struct Reply {
     pub caller: Caller,
     pub result: Result<Vec<u8>, InternalError>,
@@ -77,18 +84,24 @@ impl<'a> Round<'a> {
         self.replies.push(Reply { caller, result, partition: self.partition });
     }
 
-    pub fn write_offset(&mut self, key: OffsetKey, offset: StoredOffset, log_epoch: Option<i32>) {
+    pub fn write_offset(
+        &mut self,
+        key: OffsetKey,
+        offset: StoredOffset,
+        log_epoch: Option<i32>,
+        producer: Option<TransactionalProducer>,
+    ) {
         let epoch = log_epoch.map(i32::to_be_bytes);
         let topic_id: Option<TopicId> = (offset.expire_timestamp != -1).then_some(offset.topic_id);
         let epoch = epoch.as_ref().map(|epoch| (LOG_EPOCH_HEADER, Some(&epoch[..])));
         let topic_id = topic_id.as_ref().map(|id| (TOPIC_ID_HEADER, Some(&id[..])));
         let headers: Vec<NewHeader<'_>> = epoch.into_iter().chain(topic_id).collect();
         let record = GroupRecord::Offset(key, Some(offset));
-        self.put(&record.key(), record.value().as_deref(), &headers);
+        self.put(&record.key(), record.value().as_deref(), &headers, producer);
     }
 
     pub fn delete_offset(&mut self, key: OffsetKey) {
-        self.put(&GroupRecord::Offset(key, None).key(), None, &[]);
+        self.put(&GroupRecord::Offset(key, None).key(), None, &[], None);
     }
 
     /// `None` writes a tombstone. A group too large for one batch is stored without its members,
@@ -103,13 +116,25 @@ impl<'a> Round<'a> {
             let group = StoredGroup { members: Vec::new(), leader: None, protocol: None, ..group };
             value = GroupRecord::Group(name, Some(group)).value();
         }
-        self.put(&key, value.as_deref(), &[]);
+        self.put(&key, value.as_deref(), &[], None);
     }
 
-    fn put(&mut self, key: &[u8], value: Option<&[u8]>, headers: &[NewHeader<'_>]) {
+    fn put(
+        &mut self,
+        key: &[u8],
+        value: Option<&[u8]>,
+        headers: &[NewHeader<'_>],
+        producer: Option<TransactionalProducer>,
+    ) {
         self.bytes += key.len() + value.map_or(0, <[u8]>::len);
         let partition = self.partition.expect("records belong to a group");
-        self.store.put(partition, NewRecord { key, value, headers, timestamp: self.wall });
+        let record = NewRecord { key, value, headers, timestamp: self.wall };
+        match producer {
+            Some(TransactionalProducer { id, epoch }) => {
+                self.store.put_in_transaction(partition, id, epoch, record);
+            }
+            None => self.store.put(partition, record),
+        }
     }
 
     /// Waits until the records are durable. A response that depends on a failed partition is

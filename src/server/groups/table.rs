@@ -1,5 +1,5 @@
-//! All groups in memory, with heap accounting and indexes by deadline and topic. Every change goes
-//! through an `update` method, which maintains both.
+//! All groups in memory, with heap accounting and indexes by deadline, topic and producer. Every
+//! change goes through an `update` method, which maintains them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -7,8 +7,9 @@ use std::rc::Rc;
 use ringlog_kafka::messages::ListedGroup;
 
 use super::budget::btree_entry_bytes;
+use super::index::OffsetIndex;
 use super::members::Members;
-use super::offsets::{Offsets, TopicIndex};
+use super::offsets::Offsets;
 use super::round::{MonotonicMs, Round};
 use crate::shard::groups_mailbox::allocated;
 
@@ -38,16 +39,16 @@ impl Group {
         self.members.is_unused() && self.offsets.is_empty()
     }
 
-    pub fn delete(&mut self, topics: &mut TopicIndex, round: &mut Round<'_>) {
-        self.offsets.delete_all(topics, round);
+    pub fn delete(&mut self, index: &mut OffsetIndex, round: &mut Round<'_>) {
+        self.offsets.delete_all(index, round);
         self.members.clear();
         round.write_group(self.members.group(), None);
     }
 
     /// Drops the group's state from memory without writing a tombstone.
-    pub fn clear(&mut self, topics: &mut TopicIndex) {
+    pub fn clear(&mut self, index: &mut OffsetIndex) {
         self.members.clear();
-        self.offsets.clear(topics);
+        self.offsets.clear(index);
     }
 
     /// Updates the table's deadlines and size. Returns false if the group is now unused.
@@ -79,7 +80,7 @@ impl Group {
 pub(super) struct GroupTable {
     groups: BTreeMap<Rc<str>, Box<Group>>,
     deadlines: Deadlines,
-    topics: TopicIndex,
+    index: OffsetIndex,
     bytes: usize,
 }
 
@@ -106,7 +107,7 @@ impl GroupTable {
         &mut self,
         name: &str,
         partition: usize,
-        work: impl FnOnce(&mut Group, &mut TopicIndex) -> R,
+        work: impl FnOnce(&mut Group, &mut OffsetIndex) -> R,
     ) -> R {
         let group = match self.groups.get_mut(name) {
             Some(group) => group,
@@ -116,37 +117,55 @@ impl GroupTable {
                 Box::new(Group { members, offsets, partition, is_loading, deadline, bytes: 0 })
             }),
         };
-        let result = work(group, &mut self.topics);
+        let result = work(group, &mut self.index);
         if !group.refresh(&mut self.deadlines, &mut self.bytes) {
             self.groups.remove(name);
         }
         result
     }
 
-    pub fn update_all(&mut self, mut work: impl FnMut(&mut Group, &mut TopicIndex)) {
+    pub fn update_all(&mut self, mut work: impl FnMut(&mut Group, &mut OffsetIndex)) {
         self.groups.retain(|_, group| {
-            work(group, &mut self.topics);
+            work(group, &mut self.index);
             group.refresh(&mut self.deadlines, &mut self.bytes)
         });
     }
 
     /// Drops the groups of a partition from memory.
     pub fn forget(&mut self, partition: usize) {
-        self.update_all(|group, topics| {
+        self.update_all(|group, index| {
             if group.partition == partition {
-                group.clear(topics);
+                group.clear(index);
             }
         });
+    }
+
+    /// Commits or drops a producer's pending offsets in the groups that its marker covers.
+    pub fn end_transaction(
+        &mut self,
+        producer_id: i64,
+        commit: bool,
+        is_covered: impl Fn(&Group) -> bool,
+    ) {
+        let mut previous = None;
+        while let Some(name) = self.index.next_pending_group(producer_id, previous.as_deref()) {
+            if self.get(&name).is_some_and(&is_covered) {
+                self.update(&name, 0, |group, index| {
+                    group.offsets.end_transaction(producer_id, commit, index);
+                });
+            }
+            previous = Some(name);
+        }
     }
 
     /// Runs `work` on each group that has offsets for this topic name.
     pub fn update_readers(
         &mut self,
         topic: &str,
-        mut work: impl FnMut(&mut Group, &mut TopicIndex),
+        mut work: impl FnMut(&mut Group, &mut OffsetIndex),
     ) {
         let (topic, mut previous) = (Rc::from(topic), None);
-        while let Some(name) = self.topics.next_group(&topic, previous) {
+        while let Some(name) = self.index.next_reader(&topic, previous) {
             self.update(&name, 0, &mut work);
             previous = Some(name);
         }

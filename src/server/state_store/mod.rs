@@ -3,7 +3,7 @@
 //! restart or a partition failure, [`StateStore::load`] replays the log.
 //!
 //! Partitions fail independently, and records are opaque to the store. `transport` reaches the
-//! shards and the control thread; `replay` reads a partition and resolves its transactions.
+//! shards and the control thread; `replay` reads a partition.
 
 mod replay;
 #[cfg(test)]
@@ -23,7 +23,7 @@ use crate::shard::mailbox::InternalTopic;
 use crate::types::WallMs;
 use transport::PendingResults;
 
-pub(crate) use replay::LoadedRecord;
+pub(crate) use replay::{LoadedRecord, RecordKind};
 pub(crate) use transport::{
     Clocks, Mailboxes, MonotonicMs, ServerLink, Simulation, StoreTransport,
 };
@@ -34,8 +34,8 @@ pub(crate) const BUFFER_BYTES: usize = 256 << 10;
 #[derive(Copy, Clone, Debug)]
 pub(crate) struct StoreLimits {
     pub append_bytes_max: usize,
-    /// Limits each of: a loaded batch, its decompressed records, and the records of open
-    /// transactions. Exceeding it fails the load with `MessageTooLarge`.
+    /// Limits a loaded batch, and its decompressed records. Exceeding it fails the load with
+    /// `MessageTooLarge`.
     pub load_bytes_max: usize,
 }
 
@@ -136,7 +136,7 @@ impl StateStore {
         catalogue.topic(self.spec.name).map(identity) == self.topic.as_ref().map(identity)
     }
 
-    /// Replays a partition into `apply`, in log order per key. Returns the number of corrupt ranges
+    /// Replays a partition into `apply`, in log order. Returns the number of corrupt ranges
     /// that were skipped.
     pub fn load(
         &self,
@@ -271,13 +271,12 @@ mod tests {
         store.put(partition, NewRecord { key, value: Some(value), headers: &[], timestamp: 1 });
     }
 
-    /// The records of a partition as `key=value`, or as `key?value` while they are pending.
+    /// The records of a partition as `key=value`.
     fn loaded(store: &StateStore, partition: usize) -> Result<Vec<String>, InternalError> {
         let mut all = Vec::new();
         store.load(partition, &mut |record| {
             let text = |bytes| String::from_utf8_lossy(bytes).trim_end().to_owned();
-            let sign = if record.is_pending { '?' } else { '=' };
-            all.push(format!("{}{sign}{}", text(record.key), text(record.value.unwrap_or(b""))));
+            all.push(format!("{}={}", text(record.key), text(record.value.unwrap_or(b""))));
         })?;
         Ok(all)
     }
@@ -385,46 +384,5 @@ mod tests {
             assert_eq!(loaded(&small, 0).unwrap_err().code, ErrorCode::MessageTooLarge);
             assert_eq!(loaded(&open(&server, LIMITS), 0).unwrap(), ["k="]);
         }
-    }
-
-    /// Loads a broker's log. `k=v` is a plain record, `7:k=v` one of producer 7's transaction, and
-    /// `7:commit` or `7:abort` is its marker.
-    fn loaded_from_a_broker(history: &str) -> Vec<String> {
-        let mut log = Vec::new();
-        for (offset, step) in (0_i64..).zip(history.split(' ')) {
-            let (producer, step) = step.split_once(':').unwrap_or(("", step));
-            let mut batch = BatchBuilder::new();
-            if let Ok(producer) = producer.parse() {
-                let is_marker = !step.contains('=');
-                batch.attributes(Attributes(if is_marker { 0x30 } else { 0x10 }));
-                batch.producer(producer, 0, if is_marker { -1 } else { 0 });
-            }
-            match step.split_once('=') {
-                Some((k, v)) => batch.append(Some(k.as_bytes()), Some(v.as_bytes()), &[], 1),
-                None => {
-                    let key = [0, 0, 0, u8::from(step == "commit")];
-                    batch.append(Some(&key), Some(&[0; 6]), &[], 1);
-                }
-            }
-            let mut bytes = batch.finish(Codec::None, None).unwrap().to_vec();
-            crate::format::batch::assign(&mut bytes, offset, 0).unwrap();
-            log.extend(bytes);
-        }
-        loaded(&open(&SimulatedServer::with_log(&World::new(4), TOPIC.name, &log), LIMITS), 0)
-            .unwrap()
-    }
-
-    #[test]
-    fn of_two_records_of_a_key_the_later_one_wins_whenever_its_transaction_ends() {
-        assert_eq!(loaded_from_a_broker("7:k=old k=new 7:commit"), ["k=new"]);
-        assert_eq!(loaded_from_a_broker("k=old 7:k=new 7:commit"), ["k=old", "k=new"]);
-        assert_eq!(loaded_from_a_broker("7:k=old 8:k=new 8:commit 7:commit"), ["k=new"]);
-        assert_eq!(loaded_from_a_broker("7:k=old 8:k=new 7:commit 8:commit"), ["k=old", "k=new"]);
-        assert_eq!(loaded_from_a_broker("7:k=old 8:k=new 8:abort 7:commit"), ["k=old"]);
-    }
-
-    #[test]
-    fn records_of_an_open_transaction_are_loaded_as_pending() {
-        assert_eq!(loaded_from_a_broker("k=old 7:k=new 8:j=no 8:abort"), ["k=old", "k?new"]);
     }
 }

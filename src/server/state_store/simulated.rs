@@ -8,7 +8,6 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, TryRecvError, sync_channel};
 
 use super::StoreTransport;
-use crate::format::name::{FileKind, file_name};
 use crate::format::validate::Depth;
 use crate::io::Io;
 use crate::io::blocking::BlockingFs;
@@ -54,15 +53,6 @@ impl SimulatedServer {
     pub fn create(world: &World, topics: Topics<'_>, log: &LogConfig) -> Rc<SimulatedServer> {
         create_partitions(world, topics);
         SimulatedServer::start(world, topics, log)
-    }
-
-    /// Serves one partition that holds these bytes.
-    pub fn with_log(world: &World, topic: &str, bytes: &[u8]) -> Rc<SimulatedServer> {
-        create_partitions(world, &[(topic, 1)]);
-        let (mut io, path) = (world.engine(), dir(topic, 0).join(file_name(0, FileKind::Log)));
-        BlockingFs::new(&mut io, Pool::new(16 << 20)).replace_file(&path, bytes).unwrap();
-        drop(io);
-        SimulatedServer::start(world, &[(topic, 1)], &LogConfig::default())
     }
 
     /// Starts as after a crash.

@@ -1,9 +1,10 @@
 //! Tests of the coordinator that need their own clocks, a small memory budget, or a count of heap
 //! bytes. They send it requests and read its responses; its topic is a log in memory.
 
-#[path = "../../../tests/allocations/counting.rs"]
+#[path = "../../../../tests/allocations/counting.rs"]
 #[expect(dead_code, reason = "these tests count bytes, not calls")]
 mod counting;
+mod transactions;
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -11,7 +12,7 @@ use std::sync::Arc;
 
 use ringlog_kafka::consumer::Subscription;
 use ringlog_kafka::messages::*;
-use ringlog_kafka::stored::{GroupRecord, OFFSETS_TOPIC, OffsetKey, StoredOffset};
+use ringlog_kafka::stored::OFFSETS_TOPIC;
 use ringlog_kafka::{ApiRequest, Code, RequestHead};
 
 use super::DeletedTopic;
@@ -19,9 +20,8 @@ use super::budget::Budget;
 use super::coordinator::Coordinator;
 use super::round::{Clocks, Round};
 use super::worker::TOPIC;
-use crate::format::batch::{self, Attributes, Codec};
-use crate::format::builder::BatchBuilder;
-use crate::format::stored::parse_header;
+use crate::format::batch;
+use crate::format::stored::scan;
 use crate::server::config::{Flags, ServerConfig};
 use crate::server::state_store::{StateStore, StoreLimits, StoreTransport};
 use crate::shard::catalogue::{Catalogue, PartitionEntry, TopicEntry, handle};
@@ -36,6 +36,8 @@ const MIB: usize = 1 << 20;
 const DAY_MS: i64 = 86_400_000;
 /// The partitions of topic `t`.
 const PARTITIONS: i32 = 500;
+/// The offset at which every earlier leader epoch of `t` ends.
+const EPOCH_END: i64 = 60;
 
 /// One partition, whose memory is allocated in advance so that it is not counted.
 struct MemoryLog {
@@ -62,12 +64,14 @@ impl MemoryLog {
         Rc::new(MemoryLog { catalogue: Catalogue::new(topics), bytes, ends })
     }
 
-    fn append(&self, mut bytes: Vec<u8>) {
-        let base = self.ends.borrow().last().map_or(0, |(offset, _)| *offset);
-        batch::assign(&mut bytes, base, 0).unwrap();
-        self.bytes.borrow_mut().extend(&bytes);
-        let end = (parse_header(&bytes).unwrap().next_offset(), self.bytes.borrow().len());
-        self.ends.borrow_mut().push(end);
+    fn append(&self, batches: Vec<u8>) {
+        let (mut bytes, mut ends) = (self.bytes.borrow_mut(), self.ends.borrow_mut());
+        for one in scan(&batches) {
+            let (base, from) = ends.last().copied().unwrap_or_default();
+            bytes.extend(one.bytes);
+            batch::assign(&mut bytes[from..], base, 0).unwrap();
+            ends.push((base + i64::from(one.header.records_count), bytes.len()));
+        }
     }
 
     fn read(&self, offset: i64) -> InternalReply {
@@ -87,6 +91,9 @@ impl StoreTransport for MemoryLog {
                 Ok(InternalReply::Done)
             }
             InternalRequest::Read { offset, .. } => Ok(self.read(offset)),
+            InternalRequest::EpochEnds(all) => {
+                Ok(InternalReply::EpochEnds(vec![Some(EPOCH_END); all.len()]))
+            }
             other => unreachable!("{other:?}"),
         });
         results.collect()
@@ -315,25 +322,6 @@ fn retention_follows_the_wall_clock_and_sessions_do_not() {
     assert_eq!(restarted.offsets("g"), Ok(vec![7]));
     restarted.pass(DAY_MS, 2 * DAY_MS);
     assert_eq!(restarted.offsets("g"), Ok(Vec::new()));
-}
-
-#[test]
-fn a_brokers_pending_offset_is_not_shown_and_keeps_its_group_until_a_later_commit() {
-    let log = MemoryLog::new();
-    Fixture::start(&log, 16 * MIB).commit("g", 1, 0);
-    let key = OffsetKey { group: "g".into(), topic: "t".into(), partition: 0 };
-    let record = GroupRecord::Offset(key, Some(StoredOffset { offset: 9, ..Default::default() }));
-    let mut batch = BatchBuilder::new();
-    batch.attributes(Attributes(0x10));
-    batch.producer(5, 0, 0);
-    batch.append(Some(&record.key()), record.value().as_deref(), &[], 1);
-    log.append(batch.finish(Codec::None, None).unwrap().to_vec());
-    let mut server = Fixture::start(&log, 16 * MIB);
-    server.pass(DAY_MS, 8 * DAY_MS);
-    assert_eq!(server.offsets("g"), Ok(vec![7]), "its tombstone would delete the pending one");
-    server.commit("g", 1, 0);
-    server.pass(DAY_MS, 8 * DAY_MS);
-    assert_eq!(server.offsets("g"), Ok(Vec::new()));
 }
 
 #[test]
