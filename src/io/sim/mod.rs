@@ -180,6 +180,11 @@ impl SimSocket {
         self.machine.borrow().net.peer_unsent(self.conn)
     }
 
+    /// True if bytes have arrived. Polling this costs less than polling `recv`.
+    pub fn is_readable(&self) -> bool {
+        self.machine.borrow().net.peer_has_data(self.conn)
+    }
+
     /// Returns all bytes that have arrived, which may be none.
     pub fn recv(&self) -> Vec<u8> {
         self.act(|machine, conn| machine.net.peer_recv(conn))

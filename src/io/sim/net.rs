@@ -185,6 +185,10 @@ impl Net {
         self.conns[&id].outbox.len()
     }
 
+    pub fn peer_has_data(&self, id: ConnId) -> bool {
+        !self.conns[&id].to_peer.bytes.is_empty()
+    }
+
     pub fn peer_recv(&mut self, id: ConnId) -> Vec<u8> {
         self.conn(id).to_peer.bytes.drain(..).collect()
     }

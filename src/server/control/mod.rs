@@ -8,11 +8,12 @@
 mod lifecycle;
 mod maintenance;
 mod requests;
+mod simulated;
 #[cfg(test)]
 mod tests;
 
 use std::path::Path;
-use std::sync::mpsc::SyncSender;
+use std::sync::mpsc::{SyncSender, sync_channel};
 
 use super::access::AccessService;
 use super::cleaner::Rounds;
@@ -28,6 +29,7 @@ use super::topics::{FinishedChange, ReplyTo, TopicFile, Topics};
 use crate::access::SharedRules;
 use crate::io::Io;
 use crate::io::probe::ProbeResults;
+use crate::io::sim::World;
 use crate::shard::guard::Rights;
 use crate::shard::internal::InternalError;
 use crate::shard::mailbox::{CalibrationUpdate, Closed, ControlRequest, FromShard, Recovered};
@@ -40,6 +42,8 @@ pub use super::error::ControlError;
 #[doc(hidden)]
 pub use crate::compat::server_control::*;
 pub use lifecycle::Phase;
+#[doc(hidden)]
+pub use simulated::SimulatedCoordinator;
 
 /// The state machine of the control thread.
 pub struct Control<I: Io> {
@@ -142,6 +146,21 @@ impl<I: Io> Control<I> {
     #[doc(hidden)]
     pub fn simulated_cleaner(&self, control: SyncSender<FromShard>, memory_bytes: usize) -> Rounds {
         Rounds::simulated(&self.cx.config, control, self.cx.shards.clone(), memory_bytes)
+    }
+
+    /// Has the caller run the coordinator in place of a thread. Whenever the coordinator waits, it
+    /// calls `run_others`, which returns false once the other threads have stopped.
+    #[doc(hidden)]
+    pub fn simulated_coordinator(
+        &mut self,
+        control: SyncSender<FromShard>,
+        world: &World,
+        run_others: Box<dyn Fn() -> bool>,
+    ) -> SimulatedCoordinator {
+        let (sender, parts) = sync_channel(1);
+        self.topics.set_control_mailbox(control);
+        self.topics.simulate_coordinator(sender);
+        SimulatedCoordinator::new(parts, world.clone(), run_others)
     }
 
     /// Handles the queued messages, then checkpoints all their log start offsets at once.

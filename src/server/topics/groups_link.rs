@@ -10,7 +10,7 @@ use ringlog_kafka::stored::OFFSETS_TOPIC;
 
 use crate::errors::ErrorCode;
 use crate::server::context::Context;
-use crate::server::groups::{CoordinatorHandle, DeletedTopic, LagRecipient};
+use crate::server::groups::{CoordinatorHandle, DeletedTopic, LagRecipient, WorkerParts};
 use crate::server::state_store::Mailboxes;
 use crate::server::topic_file::{TopicFile, topic_id};
 use crate::shard::catalogue::Catalogue;
@@ -21,6 +21,8 @@ pub(super) struct GroupsLink {
     control: Option<SyncSender<FromShard>>,
     catalogue: Arc<Catalogue>,
     coordinator: Option<CoordinatorHandle>,
+    /// A test that runs the coordinator in place of a thread.
+    simulator: Option<SyncSender<WorkerParts>>,
     /// Deleted topics that may still have committed offsets.
     deletions: HashMap<TopicId, Deletion>,
 }
@@ -35,6 +37,10 @@ impl GroupsLink {
         self.control = Some(mailbox);
     }
 
+    pub fn simulate(&mut self, simulator: SyncSender<WorkerParts>) {
+        self.simulator = Some(simulator);
+    }
+
     /// Starts the coordinator on first use. From then on the shards send it requests directly.
     pub fn coordinator<I>(&mut self, cx: &Context<I>) -> Result<&CoordinatorHandle, String> {
         if self.coordinator.is_none() {
@@ -43,8 +49,15 @@ impl GroupsLink {
             let deleted = self.deletions.iter();
             let deleted = deleted.map(|(id, one)| DeletedTopic { name: one.name.clone(), id: *id });
             let (catalogue, deleted) = (Arc::clone(&self.catalogue), deleted.collect());
-            let started = CoordinatorHandle::start(&cx.config, mailboxes, catalogue, deleted)
-                .map_err(|error| format!("starting the group coordinator: {error}"))?;
+            let started = if let Some(simulator) = &self.simulator {
+                let (handle, parts) =
+                    CoordinatorHandle::new(&cx.config, mailboxes, catalogue, deleted);
+                simulator.try_send(parts).map_err(|_| "the simulation has ended")?;
+                handle
+            } else {
+                CoordinatorHandle::start(&cx.config, mailboxes, catalogue, deleted)
+                    .map_err(|error| format!("starting the group coordinator: {error}"))?
+            };
             cx.broadcast(|| ToShard::Groups(started.mailbox().clone()));
             self.coordinator = Some(started);
         }

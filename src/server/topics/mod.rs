@@ -28,7 +28,7 @@ use std::sync::mpsc::SyncSender;
 use super::context::{Context, Requester};
 use super::dirs::{DataDirs, DirFailure};
 use super::error::{AdminResult, ControlError};
-use super::groups::{CoordinatorHandle, LagRecipient};
+use super::groups::{CoordinatorHandle, LagRecipient, WorkerParts};
 use super::topic_config::{EffectiveSettings, TopicDefaults};
 use crate::errors::ErrorCode;
 use crate::format::name::check_topic;
@@ -148,6 +148,10 @@ impl Topics {
 
     pub fn set_control_mailbox(&mut self, mailbox: SyncSender<FromShard>) {
         self.groups.set_control_mailbox(mailbox);
+    }
+
+    pub fn simulate_coordinator(&mut self, simulator: SyncSender<WorkerParts>) {
+        self.groups.simulate(simulator);
     }
 
     /// Returns the group coordinator, which is started on first use.
