@@ -168,6 +168,10 @@ flags! {
     /// Create a topic when a Kafka client first uses it (auto.create.topics.enable) [default: true]
     kafka_auto_create: bool, "RINGLOG_KAFKA_AUTO_CREATE"
         [num_args = 0..=1, default_missing_value = "true", value_name = "BOOL"];
+    /// Accept any replication factor for a new topic, for programs that insist on several replicas.
+    /// There is still only one copy [default: false]
+    kafka_any_replication: bool, "RINGLOG_KAFKA_ANY_REPLICATION"
+        [num_args = 0..=1, default_missing_value = "true", value_name = "BOOL"];
     /// Partitions of a topic that a Kafka client creates without a count (num.partitions) [default:
     /// 1]
     kafka_partitions: u32, "RINGLOG_KAFKA_PARTITIONS" [value_name = "N"];

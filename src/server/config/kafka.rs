@@ -19,6 +19,8 @@ pub struct KafkaConfig {
     pub partitions: u32,
     #[serde(rename = "kafka-auto-create")]
     pub creates_topics: bool,
+    #[serde(rename = "kafka-any-replication")]
+    pub(crate) accepts_any_replication: bool,
     #[serde(rename = "group-retention", serialize_with = "as_duration")]
     pub group_retention: Duration,
     /// Kafka's `group.initial.rebalance.delay.ms`.
@@ -50,6 +52,7 @@ impl KafkaConfig {
             advertise,
             partitions: within("kafka-partitions", flags.kafka_partitions.unwrap_or(1), 1..=most)?,
             creates_topics: flags.kafka_auto_create.unwrap_or(true),
+            accepts_any_replication: flags.kafka_any_replication.unwrap_or(false),
             group_retention: millis("group-retention", flags.group_retention, 7 * DAY)?,
             group_join_delay: join_delay.transpose()?.unwrap_or_default(),
             transaction_timeout_max: millis("transaction-timeout-max", timeout, DAY / 24)?,

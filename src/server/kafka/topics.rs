@@ -195,8 +195,7 @@ fn create_one<I: Io>(
 ) -> ItemResult<CreatableTopicResult> {
     admin.rights.check_create(&asked.name)?;
     not_internal(&asked.name)?;
-    let partitions =
-        partitions_of(admin.cluster, asked)?.unwrap_or(admin.cx.config.kafka.partitions);
+    let partitions = partitions_of(admin, asked)?.unwrap_or(admin.cx.config.kafka.partitions);
     let mut configs = Vec::new();
     for CreatableTopicConfig { name, value } in &asked.configs {
         let missing = || ItemError(Code::INVALID_CONFIG, format!("{name:?} needs a value"));
@@ -231,7 +230,7 @@ fn grow_one<I: Io>(
     let (entry, dirs) = admin.topics.plan_growth(admin.cx, &asked.name, total)?;
     if let Some(assigned) = &asked.assignments {
         let brokers = assigned.iter().map(|one| &one.broker_ids[..]);
-        check_replicas(admin.cluster, brokers, assigned.len() == dirs.len())?;
+        check_replicas(admin, brokers, assigned.len() == dirs.len())?;
     }
     Ok(reply_to.map_or(Ok(()), |reply_to| {
         admin.topics.add_partitions(admin.cx, reply_to, &entry, &dirs)
@@ -251,8 +250,12 @@ fn not_internal(name: &str) -> ItemResult {
 }
 
 /// Returns the requested partition count; `None` means the server's default.
-fn partitions_of(cluster: &Cluster, asked: &CreatableTopic) -> ItemResult<Option<u32>> {
-    match (&asked.assignments[..], asked.num_partitions, asked.replication_factor) {
+fn partitions_of<I>(admin: &Admin<'_, I>, asked: &CreatableTopic) -> ItemResult<Option<u32>> {
+    let factor = match asked.replication_factor {
+        2.. if admin.cx.config.kafka.accepts_any_replication => 1,
+        factor => factor,
+    };
+    match (&asked.assignments[..], asked.num_partitions, factor) {
         ([], -1, -1 | 1) => Ok(None),
         ([], count @ 1.., -1 | 1) => Ok(Some(count as u32)),
         ([], count, -1 | 1) => {
@@ -261,7 +264,7 @@ fn partitions_of(cluster: &Cluster, asked: &CreatableTopic) -> ItemResult<Option
         ([], _, factor) => {
             let why = format!(
                 "replication factor {factor}: ringlog has no replication, and the brokers that it \
-                 reports are the shards of one server; give 1"
+                 reports are the shards of one server; give 1, or start it with --kafka-any-replication"
             );
             Err(ItemError(Code::INVALID_REPLICATION_FACTOR, why))
         }
@@ -269,7 +272,7 @@ fn partitions_of(cluster: &Cluster, asked: &CreatableTopic) -> ItemResult<Option
             let mut indexes: Vec<i32> = assigned.iter().map(|one| one.partition_index).collect();
             indexes.sort_unstable();
             let is_whole = indexes.into_iter().eq(0..assigned.len() as i32);
-            check_replicas(cluster, assigned.iter().map(|one| &one.broker_ids[..]), is_whole)?;
+            check_replicas(admin, assigned.iter().map(|one| &one.broker_ids[..]), is_whole)?;
             Ok(Some(assigned.len() as u32))
         }
         _ => {
@@ -279,13 +282,17 @@ fn partitions_of(cluster: &Cluster, asked: &CreatableTopic) -> ItemResult<Option
 }
 
 /// Validates a replica assignment, which is then ignored: `policy::place` chooses the shard.
-fn check_replicas<'a>(
-    cluster: &Cluster,
+fn check_replicas<'a, I>(
+    admin: &Admin<'_, I>,
     mut brokers: impl Iterator<Item = &'a [i32]>,
     is_whole: bool,
 ) -> ItemResult {
-    let nodes: Vec<i32> = cluster.nodes().map(|node| node.node_id).collect();
-    if is_whole && brokers.all(|ids| matches!(ids, [only] if nodes.contains(only))) {
+    let nodes: Vec<i32> = admin.cluster.nodes().map(|node| node.node_id).collect();
+    let is_lenient = admin.cx.config.kafka.accepts_any_replication;
+    let is_valid = |ids: &[i32]| {
+        (ids.len() == 1 || is_lenient && ids.len() > 1) && ids.iter().all(|id| nodes.contains(id))
+    };
+    if is_whole && brokers.all(is_valid) {
         return Ok(());
     }
     let why = format!("ringlog has no replication: name one of {nodes:?} for each new partition");
