@@ -17,6 +17,7 @@ pub struct ProduceStream {
     items_left: usize,
     /// The request's head and its `acks`, from the first step on.
     header: Option<(RequestHead, i16)>,
+    transactional_id: Option<String>,
     topics_left: usize,
     topic: Option<(String, TopicId)>,
     partitions_left: usize,
@@ -46,6 +47,7 @@ impl ProduceStream {
             bytes_left: frame_len,
             items_left: items_max,
             header: None,
+            transactional_id: None,
             topics_left: 0,
             topic: None,
             partitions_left: 0,
@@ -88,7 +90,7 @@ impl ProduceStream {
                 acks
             }
             None => {
-                from.field::<Option<String>>("transactional_id")?;
+                self.transactional_id = from.field("transactional_id")?;
                 let acks = from.field("acks")?;
                 from.field::<i32>("timeout_ms")?;
                 self.topics_left = self.count(from, "topic_data")?;
@@ -104,7 +106,8 @@ impl ProduceStream {
         let left = rest.checked_sub(payload_len);
         self.bytes_left = left.ok_or(from.fault("announces more than the frame has"))?;
         let topic_data = topic.into_iter().collect();
-        let request = ProduceRequest { acks, topic_data, ..Default::default() };
+        let transactional_id = self.transactional_id.clone();
+        let request = ProduceRequest { transactional_id, acks, topic_data, timeout_ms: 0 };
         Ok(ProduceStep { head, request, fields_len, payload_len })
     }
 

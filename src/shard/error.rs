@@ -14,11 +14,14 @@ pub(super) struct RequestError {
     pub detail: Detail,
     /// The indexes of the records that lack a key, if a compacted topic has refused them.
     pub keyless_records: Option<Box<[i32]>>,
+    /// The producer can continue after an abort, which newer Kafka clients are told.
+    pub is_abortable: bool,
 }
 
 impl RequestError {
     pub fn new(code: ErrorCode, message: impl Into<String>) -> RequestError {
-        RequestError { code, message: message.into(), detail: Detail::None, keyless_records: None }
+        let (message, detail) = (message.into(), Detail::None);
+        RequestError { code, message, detail, keyless_records: None, is_abortable: false }
     }
 
     pub fn storage(message: impl Into<String>) -> RequestError {

@@ -8,6 +8,11 @@ const GENERATION_BITS: u32 = 12;
 /// Internal appends use the waiters from this one on. No connection has all these bits set.
 pub(super) const FIRST_INTERNAL_WAITER: u64 = (u32::MAX as u64) << 32;
 
+/// The waiter of a marker. It lies behind those of internal appends, which are numbered by a `u16`.
+pub(super) fn marker_waiter(number: u64) -> Waiter {
+    Waiter(FIRST_INTERNAL_WAITER + (1 << u16::BITS) + number % (1 << 31))
+}
+
 pub(super) fn is_internal(waiter: Waiter) -> bool {
     waiter.0 >= FIRST_INTERNAL_WAITER
 }

@@ -1,12 +1,14 @@
 //! Handles the messages in a shard's mailbox: partitions to open, close or alter, responses to
 //! forwarded requests, internal requests, and requests for metrics.
 
+use super::connections::queue::RequestState;
 use super::error::RequestError;
 use super::ids::RequestId;
 use super::internal::{InternalCall, InternalError, InternalReply, InternalRequest};
 use super::internal_requests::{InternalRead, epoch_ends};
 use super::mailbox::{CalibrationUpdate, FromShard, MAILBOX_MESSAGES_MAX, ToShard};
 use super::response::Response;
+use super::transactions::{markers, native, verify};
 use super::{Lifecycle, Shard, ShardRefs};
 use crate::errors::ErrorCode;
 use crate::io::Io;
@@ -123,8 +125,14 @@ impl<I: Io> Shard<I> {
                 let read = InternalRead::new(handle, offset, batch_bytes_max);
                 parts.internal.read(refs, read, reply);
             }
-            InternalRequest::Grant(_) | InternalRequest::Markers(_) => {
-                reply.send(Err(InternalError::storage("the log takes no markers")));
+            InternalRequest::Grant(grants) => {
+                markers::grant(refs, &grants);
+                reply.send(Ok(InternalReply::Done));
+            }
+            InternalRequest::Markers(all) => {
+                if parts.markers.append(refs, &all, reply) {
+                    parts.forwarder.wake_coordinator();
+                }
             }
             InternalRequest::EpochEnds(epochs) => reply.send(Ok(epoch_ends(refs, &epochs))),
         }
@@ -142,8 +150,17 @@ impl<I: Io> Shard<I> {
     /// Takes another thread's reply to a forwarded request. With an error, `body` is its message.
     fn forwarded_reply(&mut self, to: Waiter, error: ErrorCode, body: Vec<u8>) {
         let (request, (refs, _)) = (RequestId::of(to), &mut self.split());
+        if refs.connections.is_held_for(request) {
+            let why = || String::from_utf8_lossy(&body).into_owned();
+            let answer = (error == ErrorCode::None).then_some(&body[..]).ok_or_else(why);
+            return verify::answered(refs, request.conn, answer);
+        }
         if error == ErrorCode::None {
-            return refs.connections.respond(request, Response::Bytes(body));
+            let response = match refs.connections.state_mut(request) {
+                Some(RequestState::Translated(head)) => native::response(*head, &body),
+                _ => Response::Bytes(body),
+            };
+            return refs.connections.respond(request, response);
         }
         let error = RequestError::new(error, String::from_utf8_lossy(&body));
         refs.connections.fail(&mut refs.cx, request, error);

@@ -129,12 +129,16 @@ impl<I: Io> Shard<I> {
 
     /// Submits each log's writes and flushes, then passes on acks and wakes waiting fetches.
     fn plan_logs(&mut self) {
-        let (refs, Parts { fetches, internal, log_events, .. }) = &mut self.split();
+        let (refs, Parts { fetches, forwarder, internal, markers, log_events, .. }) =
+            &mut self.split();
         refs.partitions.plan(&mut refs.cx, log_events);
         for (ack, log_start) in log_events.acks.drain(..) {
             let request = RequestId::of(ack.waiter);
             if is_internal(ack.waiter) {
                 internal.acked(&ack);
+                if markers.acked(&ack) {
+                    forwarder.wake_coordinator();
+                }
             } else if let Some(state) = refs.connections.state_mut(request) {
                 let response = acked::response(&ack, log_start, state, refs.cx.metrics);
                 refs.connections.respond(request, response);

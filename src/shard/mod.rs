@@ -20,6 +20,7 @@
 //! | a small native request, or a new one               | `requests.rs`             |
 //! | the right that a request needs                     | `guard/`                  |
 //! | Kafka's requests                                   | `kafka/`                  |
+//! | verification, grants and markers                   | `transactions/`           |
 //! | messages of other threads                          | `inbox.rs`, `mailbox.rs`  |
 //! | appends and reads for internal topics              | `internal_requests.rs`    |
 //! | counters and latencies                             | `histograms.rs`           |
@@ -55,6 +56,7 @@ mod produce;
 mod requests;
 mod response;
 mod stop;
+mod transactions;
 
 use std::sync::Arc;
 use std::sync::mpsc::Receiver;
@@ -74,12 +76,13 @@ use fetch::Fetches;
 use guard::{Guard, Rights};
 use ids::ConnId;
 use internal_requests::InternalRequests;
-use kafka::Forwarder;
 use kafka::cluster::Cluster;
+use kafka::forward::Forwarder;
 use mailbox::{ControlBox, ToShard};
 use metrics::ShardMetrics;
 use partitions::{LogEvents, Partitions};
 use produce::Produce;
+use transactions::markers::PendingMarkers;
 
 pub(crate) use config::ShardLimits;
 pub use config::{ColdReads, FetchConfig, Hello, ShardConfig};
@@ -114,6 +117,7 @@ pub struct Shard<I: Io> {
     fetches: Fetches,
     forwarder: Forwarder,
     internal: InternalRequests,
+    markers: PendingMarkers,
     log_events: LogEvents,
     config: ShardConfig,
     pool: Pool,
@@ -147,6 +151,7 @@ struct Parts<'a> {
     fetches: &'a mut Fetches,
     forwarder: &'a mut Forwarder,
     internal: &'a mut InternalRequests,
+    markers: &'a mut PendingMarkers,
     log_events: &'a mut LogEvents,
 }
 
@@ -181,6 +186,7 @@ impl<I: Io> Shard<I> {
             fetches: Fetches::new(&config.fetch, config.id),
             forwarder: Forwarder::default(),
             internal: InternalRequests::default(),
+            markers: PendingMarkers::default(),
             log_events: LogEvents::default(),
             config,
             pool,
@@ -269,6 +275,7 @@ impl<I: Io> Shard<I> {
             fetches: &mut self.fetches,
             forwarder: &mut self.forwarder,
             internal: &mut self.internal,
+            markers: &mut self.markers,
             log_events: &mut self.log_events,
         };
         (refs, parts)

@@ -16,8 +16,10 @@ use super::guard::{self, Rights};
 use super::histograms::RefusedFor;
 use super::ids::{ConnId, RequestId};
 use super::mailbox::FromShard;
-use super::produce::{ProduceOutcome, count_refused};
+use super::produce::{ProduceOutcome, count_refused, refuse};
 use super::response::Response;
+use super::transactions::native;
+use super::transactions::verify::{Verification, is_transactional, verify_native};
 use super::{Shard, kafka};
 use crate::access::Operation::Describe;
 use crate::errors::ErrorCode;
@@ -34,6 +36,7 @@ use crate::protocol::metadata::{MetadataRequest, MetadataResponse, PartitionMeta
 use crate::protocol::offsets::{
     DeleteRecordsRequest, FlushRequest, ListOffsetsRequest, RollRequest, RollResponse,
 };
+use crate::protocol::produce::BATCHES_AT;
 use crate::types::Handle;
 
 /// The random number by which clients know that two shards belong to the same process.
@@ -91,6 +94,9 @@ impl<I: Io> Shard<I> {
         match admitted {
             Ok(Api::Produce) => return self.produce(id, header, frame),
             Ok(Api::Groups) => return parts.forwarder.forward_wrapped(refs, id, header, frame),
+            Ok(api @ (Api::InitProducer | Api::EndTransaction)) => {
+                return self.handle_producer(id, header, api, frame, rights);
+            }
             Ok(api) => {
                 if let Err(error) = self.handle_api(id, header, api, &frame[BODY_AT..], rights) {
                     self.respond(id, header, error.into());
@@ -113,7 +119,20 @@ impl<I: Io> Shard<I> {
     fn produce(&mut self, id: ConnId, header: RequestHeader, frame: Slice) -> bool {
         let waiter = self.connections.next_waiter(id);
         let (refs, parts) = &mut self.split();
-        match parts.produce.append_native(&mut refs.cx, refs.partitions, waiter, frame) {
+        let verification = match frame.get(BATCHES_AT..) {
+            Some(batches) if is_transactional(batches) => {
+                verify_native(refs, parts.forwarder, id, &frame[BODY_AT..])
+            }
+            _ => Verification::Passed,
+        };
+        let outcome = match verification {
+            Verification::Passed => {
+                parts.produce.append_native(&mut refs.cx, refs.partitions, waiter, frame)
+            }
+            Verification::Refused(error) => refuse(&mut refs.cx, RefusedFor::Invalid, error),
+            Verification::Held => ProduceOutcome::Backpressure(frame),
+        };
+        match outcome {
             ProduceOutcome::Staged { append_time } => {
                 self.push(id, header, RequestState::Produce { append_time });
             }
@@ -122,6 +141,29 @@ impl<I: Io> Shard<I> {
                 refs.connections.pause_reading(&mut refs.cx, id, frame);
                 return false;
             }
+        }
+        true
+    }
+
+    /// Handles "init producer" and "end transaction". Returns false under backpressure.
+    fn handle_producer(
+        &mut self,
+        id: ConnId,
+        header: RequestHeader,
+        api: Api,
+        frame: Slice,
+        rights: Rights,
+    ) -> bool {
+        let handled = match native::request(api, &frame[BODY_AT..]) {
+            Ok(Some(request)) => {
+                let (refs, parts) = &mut self.split();
+                return parts.forwarder.forward_translated(refs, id, header, request, frame);
+            }
+            Ok(None) => self.handle_api(id, header, api, &frame[BODY_AT..], rights),
+            Err(error) => Err(error),
+        };
+        if let Err(error) = handled {
+            self.respond(id, header, error.into());
         }
         true
     }
@@ -204,6 +246,7 @@ impl<I: Io> Shard<I> {
                 | features::IDEMPOTENCE
                 | features::ABORTED_TRANSACTIONS
                 | features::GROUPS
+                | features::TRANSACTIONS
                 | if self.fetches.reads_remote() { features::REMOTE_READS } else { 0 }
                 | *RUN_ID,
             limits: Limits {

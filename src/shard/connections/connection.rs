@@ -14,6 +14,7 @@ use crate::shard::fetch::read_ahead::ReadAheadState;
 use crate::shard::histograms::Stage;
 use crate::shard::ids::ConnId;
 use crate::shard::response::{Encoding, Piece, Response};
+use crate::shard::transactions::hold::Hold;
 use crate::types::Micros;
 
 /// With this many bytes of unsent responses, no more requests are read: a peer that does not read
@@ -56,6 +57,8 @@ pub(super) struct Connection {
     read_ahead: ReadAheadState,
     /// A request under backpressure, which is retried before the next one is read.
     blocked_frame: Option<Slice>,
+    /// The verification of the blocked frame's transaction.
+    hold: Option<Box<Hold>>,
     /// No request is read until the queue is empty.
     is_draining: bool,
     is_closing: bool,
@@ -75,6 +78,7 @@ impl Connection {
             timed: VecDeque::new(),
             read_ahead: ReadAheadState::default(),
             blocked_frame: None,
+            hold: None,
             is_draining: false,
             is_closing: false,
             is_scheduled: false,
@@ -154,7 +158,16 @@ impl Connection {
     }
 
     pub fn take_blocked_frame(&mut self) -> Option<Slice> {
-        self.blocked_frame.take()
+        if self.is_held() { None } else { self.blocked_frame.take() }
+    }
+
+    pub fn hold(&mut self) -> &mut Option<Box<Hold>> {
+        &mut self.hold
+    }
+
+    /// Returns true while the blocked frame waits for the transaction coordinator.
+    pub fn is_held(&self) -> bool {
+        self.hold.as_ref().is_some_and(|hold| hold.is_waiting())
     }
 
     pub fn pause_until_drained(&mut self) {
@@ -191,10 +204,13 @@ impl Connection {
     /// Returns true if buffers wait here for the peer, not for the disk: unread responses, or a
     /// partial frame. A partial frame that waits for memory counts only if `is_stuck`.
     pub fn waits_for_peer(&self, is_stuck: bool) -> bool {
-        use RequestState::{Deferred, Flush, Produce};
+        use RequestState::{Deferred, Flush, Produce, Translated};
         let has_partial = self.transport.input().awaits_rest()
             && !self.is_blocked()
-            && !self.requests.states().any(|one| matches!(one, Produce { .. } | Flush | Deferred));
+            && !self
+                .requests
+                .states()
+                .any(|one| matches!(one, Produce { .. } | Flush | Deferred | Translated(_)));
         self.transport.unsent_bytes() > 0
             || has_partial && (self.transport.is_receiving() || is_stuck)
     }

@@ -2,6 +2,8 @@
 
 use std::collections::VecDeque;
 
+use ringlog_kafka::RequestHead;
+
 use super::decoded::{Cost, DecodedBytes};
 use crate::protocol::api::RequestHeader;
 use crate::shard::fetch::request::FetchSpec;
@@ -24,6 +26,8 @@ pub(crate) enum RequestState {
     Task(u32),
     /// Awaits a response from another thread, or from its handler.
     Deferred,
+    /// A native request that awaits the response to the Kafka request with this head.
+    Translated(RequestHead),
     Ready(Response),
 }
 

@@ -8,8 +8,9 @@ use super::{Connections, find};
 use crate::io::buffers::Slice;
 use crate::io::{Completion, Io, Op};
 use crate::shard::context::Context;
-use crate::shard::ids::ConnId;
+use crate::shard::ids::{ConnId, RequestId};
 use crate::shard::label::Label;
+use crate::shard::transactions::hold::Hold;
 
 /// Most requests of one connection per iteration, for fairness.
 const REQUESTS_PER_ITERATION: usize = 64;
@@ -168,11 +169,35 @@ impl Connections {
 
     /// Takes back a frame that cannot be handled yet. Nothing else is read until a retry succeeds.
     pub fn pause_reading<I: Io>(&mut self, cx: &mut Context<'_, I>, id: ConnId, frame: Slice) {
-        cx.metrics.count(|sum| sum.backpressure += 1);
-        if let Some(connection) = self.get(id) {
-            connection.block_on(frame);
+        let Some(connection) = self.get(id) else { return };
+        connection.block_on(frame);
+        // A held frame is retried when the coordinator has answered.
+        if !connection.is_held() {
+            cx.metrics.count(|sum| sum.backpressure += 1);
+            self.blocked.push(id);
         }
-        self.blocked.push(id);
+    }
+
+    pub fn take_hold(&mut self, id: ConnId) -> Option<Box<Hold>> {
+        self.get(id)?.hold().take()
+    }
+
+    pub fn set_hold(&mut self, id: ConnId, hold: Box<Hold>) {
+        if let Some(connection) = self.get(id) {
+            *connection.hold() = Some(hold);
+        }
+    }
+
+    /// Returns true if `request` is the question that a held frame waits for. That has the number
+    /// of the entry which the frame will push.
+    pub fn is_held_for(&mut self, request: RequestId) -> bool {
+        self.get(request.conn)
+            .is_some_and(|one| one.is_held() && one.requests().next_sequence() == request.sequence)
+    }
+
+    /// Retries a connection's blocked frame in this iteration.
+    pub fn retry_now(&mut self, id: ConnId) {
+        self.to_read.push_back(id);
     }
 
     pub fn has_blocked(&self) -> bool {

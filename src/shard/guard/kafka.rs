@@ -1,7 +1,7 @@
 //! The right that each Kafka request needs, as on a broker.
 
 use ringlog_kafka::messages::*;
-use ringlog_kafka::stored::OFFSETS_TOPIC;
+use ringlog_kafka::stored::is_internal_topic;
 use ringlog_kafka::{Code, ParsedRequest, Request, Response};
 
 use super::rights::Rights;
@@ -11,19 +11,19 @@ use crate::access::Operation::{
 use crate::access::Resource;
 use crate::shard::kafka::access::access_failure;
 
+/// Returns `None` if the right is granted, and otherwise makes a response with the error.
+macro_rules! unless {
+    ($denied:expr, $response:ident $(, $field:ident: $value:expr)*) => {
+        $response { error_code: $denied?.into(), $($field: $value,)* ..Default::default() }
+            .into()
+    };
+}
+
 /// The response to a request that is refused as a whole.
 pub(in crate::shard) fn refusal(rights: &Rights, received: &ParsedRequest) -> Option<Response> {
     let request = &received.request;
     let group = |operation, name| rights.check(operation, Resource::Group(name)).err();
     let cluster = |operation| rights.check(operation, Resource::Cluster).err();
-    let id = |name| rights.check(Write, Resource::TransactionalId(name)).err();
-    // Returns `None` if the right is granted, and otherwise makes a response with the error.
-    macro_rules! unless {
-        ($denied:expr, $response:ident $(, $field:ident: $value:expr)*) => {
-            $response { error_code: $denied?.into(), $($field: $value,)* ..Default::default() }
-                .into()
-        };
-    }
     Some(match request {
         Request::JoinGroup(r) => {
             unless!(group(Read, &r.group_id), JoinGroupResponse, protocol_name: Some("".into()))
@@ -38,20 +38,11 @@ pub(in crate::shard) fn refusal(rights: &Rights, received: &ParsedRequest) -> Op
             let denied = rights.check_init_producer(r.transactional_id.as_deref()).err();
             unless!(denied, InitProducerIdResponse, producer_epoch: -1)
         }
-        Request::AddPartitionsToTxn(_) if received.head.version >= 4 => {
-            unless!(cluster(ClusterAction), AddPartitionsToTxnResponse)
-        }
-        Request::AddPartitionsToTxn(r) => addition_refused(rights, r)?.into(),
-        Request::AddOffsetsToTxn(r) => {
-            unless!(id(&r.transactional_id).or_else(|| group(Read, &r.group_id)), AddOffsetsToTxnResponse)
-        }
-        // This one also needs Read on each topic.
-        Request::TxnOffsetCommit(r) => {
-            let denied = id(&r.transactional_id).or_else(|| group(Read, &r.group_id))?;
-            txn_commit_refused(r, denied.into()).into()
-        }
-        Request::EndTxn(r) => unless!(id(&r.transactional_id), EndTxnResponse),
-        Request::WriteTxnMarkers(r) => markers_refused(rights, r)?.into(),
+        Request::AddPartitionsToTxn(_)
+        | Request::AddOffsetsToTxn(_)
+        | Request::TxnOffsetCommit(_)
+        | Request::EndTxn(_)
+        | Request::WriteTxnMarkers(_) => transaction_refused(rights, received)?,
         Request::ElectLeaders(r) => election_refused(r, cluster(Alter)?.into()).into(),
         Request::ListPartitionReassignments(_) => {
             unless!(cluster(Describe), ListPartitionReassignmentsResponse)
@@ -72,7 +63,7 @@ pub(in crate::shard) fn refusal(rights: &Rights, received: &ParsedRequest) -> Op
             access_failure(request, denied.into(), denied.to_string())
         }
         // Their handlers check each item that the request names, or that the response lists.
-        Request::Produce(_) // Write
+        Request::Produce(_) // Write, on topic and transactional id
         | Request::Fetch(_) // Read
         | Request::DescribeProducers(_) // Read
         | Request::ListOffsets(_) // Describe
@@ -96,6 +87,32 @@ pub(in crate::shard) fn refusal(rights: &Rights, received: &ParsedRequest) -> Op
         // These need no right.
         Request::ApiVersions(_) | Request::DescribeCluster(_) => return None,
         Request::SaslHandshake(_) | Request::SaslAuthenticate(_) => return None,
+    })
+}
+
+fn transaction_refused(rights: &Rights, received: &ParsedRequest) -> Option<Response> {
+    let id = |name| rights.check(Write, Resource::TransactionalId(name)).err();
+    let group = |name| rights.check(Read, Resource::Group(name)).err();
+    Some(match &received.request {
+        // These versions are for brokers.
+        Request::AddPartitionsToTxn(_) if received.head.version >= 4 => {
+            unless!(
+                rights.check(ClusterAction, Resource::Cluster).err(),
+                AddPartitionsToTxnResponse
+            )
+        }
+        Request::AddPartitionsToTxn(r) => addition_refused(rights, r)?.into(),
+        Request::AddOffsetsToTxn(r) => {
+            unless!(id(&r.transactional_id).or_else(|| group(&r.group_id)), AddOffsetsToTxnResponse)
+        }
+        // This one also needs Read on each topic.
+        Request::TxnOffsetCommit(r) => {
+            let denied = id(&r.transactional_id).or_else(|| group(&r.group_id))?;
+            txn_commit_refused(r, denied.into()).into()
+        }
+        Request::EndTxn(r) => unless!(id(&r.transactional_id), EndTxnResponse),
+        Request::WriteTxnMarkers(r) => markers_refused(rights, r)?.into(),
+        _ => unreachable!("the request changes no transaction"),
     })
 }
 
@@ -137,7 +154,7 @@ fn addition_refused(
     let on_id = rights.check(Write, Resource::TransactionalId(id)).map_err(Code::from);
     let on_topic = |topic: &AddPartitionsToTxnTopic| {
         on_id?;
-        if topic.name == OFFSETS_TOPIC {
+        if is_internal_topic(&topic.name) {
             return Err(Code::TOPIC_AUTHORIZATION_FAILED);
         }
         Ok(rights.check_topic(Write, &topic.name)?)

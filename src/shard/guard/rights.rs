@@ -4,10 +4,10 @@
 use std::fmt;
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicI64, AtomicU64, Ordering::Relaxed};
 
 use ringlog_kafka::Code;
-use ringlog_kafka::stored::OFFSETS_TOPIC;
+use ringlog_kafka::stored::is_internal_topic;
 
 use crate::access::Operation::{
     self, Alter, AlterConfigs, Create, Delete, Describe, IdempotentWrite, Write,
@@ -21,6 +21,7 @@ use crate::types::Handle;
 
 /// A connection caches its verdicts on up to two to the power of this many topics.
 const CACHE_BITS: u32 = 6;
+const PRODUCERS_CACHED: usize = 8;
 /// Marks a cache entry as filled. No operation has this bit.
 const FILLED: u64 = 1 << 31;
 /// Names in the log are cut to this length.
@@ -44,19 +45,26 @@ pub(crate) struct Grantee {
     /// A direct-mapped cache. An entry has the handle of a topic's first partition in its upper
     /// half, and the allowed operations in its lower half.
     verdicts: [AtomicU64; 1 << CACHE_BITS],
+    /// Producer ids whose transactional id the coordinator has found the client to have Write on.
+    /// The cache is direct-mapped, and an empty entry is -1.
+    producers: [AtomicI64; PRODUCERS_CACHED],
 }
 
 impl Grantee {
     fn operations(&self, resource: Resource<'_>) -> i32 {
         let granted = self.rules.authorized_operations(&self.principal, self.host, resource);
-        // A right on all topics must not let a client forge or erase the offsets of any group.
+        // A right on all topics must not let a client forge or erase offsets and transactions.
         // A short retention erases them too, and a small batch limit stops all commits.
-        if resource == Resource::Topic(OFFSETS_TOPIC)
+        if matches!(resource, Resource::Topic(name) if is_internal_topic(name))
             && self.operations(Resource::Cluster) & Alter.bit() == 0
         {
             return granted & !(Write.bit() | Create.bit() | Delete.bit() | AlterConfigs.bit());
         }
         granted
+    }
+
+    fn producer_entry(&self, id: i64) -> &AtomicI64 {
+        &self.producers[id as usize % PRODUCERS_CACHED]
     }
 
     #[inline]
@@ -85,6 +93,7 @@ impl Rights {
             host: peer.host,
             rules: Arc::clone(rules),
             verdicts: std::array::from_fn(|_| AtomicU64::new(0)),
+            producers: std::array::from_fn(|_| AtomicI64::new(-1)),
         }))
     }
 
@@ -151,10 +160,10 @@ impl Rights {
         Ok(self.check_entry(operation, topic)?)
     }
 
-    /// Create on the cluster stands for Create on all topics but the internal one.
+    /// Create on the cluster stands for Create on all topics but the internal ones.
     fn may_create(&self, name: &str) -> bool {
         self.allows(Create, Resource::Topic(name))
-            || name != OFFSETS_TOPIC && self.allows(Create, Resource::Cluster)
+            || !is_internal_topic(name) && self.allows(Create, Resource::Cluster)
     }
 
     pub fn check_create(&self, name: &str) -> Result<(), Denied> {
@@ -175,6 +184,21 @@ impl Rights {
                 Ok(())
             }
             _ => self.check(IdempotentWrite, Resource::Cluster),
+        }
+    }
+
+    /// Returns true if the client is known to have Write on the transactional id of a producer id.
+    pub(in crate::shard) fn owns_producer(&self, id: i64) -> bool {
+        match self {
+            Rights::Limited(one) => id >= 0 && one.producer_entry(id).load(Relaxed) == id,
+            _ => self.is_unrestricted(),
+        }
+    }
+
+    /// Remembers that the coordinator has let the client write with this producer id.
+    pub(in crate::shard) fn note_producer(&self, id: i64) {
+        if let Rights::Limited(one) = self {
+            one.producer_entry(id).store(id, Relaxed);
         }
     }
 

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use ringlog_kafka::messages::*;
-use ringlog_kafka::stored::OFFSETS_TOPIC;
+use ringlog_kafka::stored::is_internal_topic;
 use ringlog_kafka::{ApiKey, Code, ParsedRequest, Request, Response};
 
 use super::named::{NO_ID, Named, epoch, is_open, once_each};
@@ -13,11 +13,11 @@ use crate::access::Resource;
 use crate::format::name::check_topic;
 use crate::policy::place::shard_of;
 use crate::shard::catalogue::{Catalogue, PartitionEntry};
-use crate::shard::guard::{Denied, Rights};
+use crate::shard::guard::Rights;
 use crate::types::ShardId;
 
-const NO_TRANSACTIONS: &str =
-    "ringlog has no transactions: remove transactional.id; enable.idempotence works";
+/// The feature whose level 2 makes clients use the newer transaction protocol (KIP-890).
+const TRANSACTION_VERSION: &str = "transaction.version";
 
 /// Most partitions in one DescribeTopicPartitions response, as in a Kafka broker.
 const PAGE_PARTITIONS: i32 = 2000;
@@ -56,7 +56,7 @@ impl Cluster {
         NodeEndpoint { node_id: self.node_id(shard), host: self.host.clone(), port, rack: None }
     }
 
-    /// The advertised coordinator of a group. Any other shard would serve it as well.
+    /// The advertised coordinator of a group or a transactional id. Any shard would serve it.
     pub fn coordinator(&self, group: &str) -> ShardId {
         shard_of(group, 0, self.ports.len() as u16)
     }
@@ -89,7 +89,7 @@ impl Cluster {
     ) -> Option<Response> {
         let version = received.head.version;
         Some(match &received.request {
-            Request::ApiVersions(request) => self.versions(here, request).into(),
+            Request::ApiVersions(request) => self.versions(here, request, version).into(),
             Request::Metadata(request)
                 if !self.to_create(catalogue, request).any(|name| rights.may_auto_create(name)) =>
             {
@@ -127,12 +127,29 @@ impl Cluster {
         })
     }
 
-    fn versions(&self, here: ShardId, request: &ApiVersionsRequest) -> ApiVersionsResponse {
+    fn versions(
+        &self,
+        here: ShardId,
+        request: &ApiVersionsRequest,
+        version: i16,
+    ) -> ApiVersionsResponse {
         let means_another = request.cluster_id.as_ref().is_some_and(|id| *id != self.id)
             || ![-1, self.node_id(here)].contains(&request.node_id);
+        let name = || TRANSACTION_VERSION.to_owned();
+        // Clients that send an older version fail on a feature whose range begins at 0.
+        let supported = (version >= 4).then(|| SupportedFeatureKey {
+            name: name(),
+            min_version: 0,
+            max_version: 2,
+        });
+        let finalized =
+            FinalizedFeatureKey { name: name(), min_version_level: 2, max_version_level: 2 };
         ApiVersionsResponse {
             error_code: if means_another { Code::REBOOTSTRAP_REQUIRED } else { Code::NONE },
             api_keys: ApiKey::ALL.iter().copied().map(announced).collect(),
+            supported_features: supported.into_iter().collect(),
+            finalized_features_epoch: 0,
+            finalized_features: vec![finalized],
             ..Default::default()
         }
     }
@@ -147,7 +164,7 @@ impl Cluster {
         let asked = request.topics.iter().filter(move |_| creates).flatten();
         let names = asked.filter_map(|one| one.name.as_deref().filter(|_| one.topic_id == NO_ID));
         names.filter(|name| {
-            catalogue.topic(name).is_none() && check_topic(name).is_ok() && *name != OFFSETS_TOPIC
+            catalogue.topic(name).is_none() && check_topic(name).is_ok() && !is_internal_topic(name)
         })
     }
 
@@ -184,7 +201,7 @@ impl Cluster {
                 // A name may be null only from version 12 on.
                 name: name.or((version < 12).then_some("")).map(str::to_owned),
                 topic_id: found.map_or(id, |topic| topic.id),
-                is_internal: name == Some(OFFSETS_TOPIC),
+                is_internal: name.is_some_and(is_internal_topic),
                 partitions: partitions.map(|partition| self.placed(partition)).collect(),
                 topic_authorized_operations: operations(
                     request.include_topic_authorized_operations,
@@ -257,7 +274,7 @@ impl Cluster {
                     error_code: topic_error(Some(name), Code::of(found)),
                     name: Some(name.clone()),
                     topic_id: found.map_or(NO_ID, |topic| topic.id),
-                    is_internal: name == OFFSETS_TOPIC,
+                    is_internal: is_internal_topic(name),
                     partitions: shown.iter().map(|one| described(self.placed(one))).collect(),
                     topic_authorized_operations: rights.operations(Resource::Topic(name)),
                 });
@@ -304,25 +321,20 @@ impl Cluster {
         version: i16,
         rights: &Rights,
     ) -> FindCoordinatorResponse {
-        let (error_code, why) = match request.key_type {
-            0 => (Code::NONE, None),
-            // librdkafka, which sends the old versions, gives up only at this error. The Java
-            // client would hide the message behind it, and gives up at any other, too.
-            1 if version < 4 => {
-                (Code::TRANSACTIONAL_ID_AUTHORIZATION_FAILED, Some(NO_TRANSACTIONS))
-            }
-            1 => (Code::UNSUPPORTED_VERSION, Some(NO_TRANSACTIONS)),
-            _ => (Code::INVALID_REQUEST, Some("ringlog coordinates consumer groups only")),
-        };
         let find = |key: &String| {
-            let allowed = match request.key_type {
-                0 => rights.check(Describe, Resource::Group(key)),
-                1 => rights.check(Describe, Resource::TransactionalId(key)),
-                _ => Ok(()),
+            let check = |resource| {
+                let denied = rights.check(Describe, resource).err();
+                denied
+                    .map_or((Code::NONE, None), |denied| (denied.into(), Some(denied.to_string())))
             };
-            let refuse = |denied: Denied| (denied.into(), Some(denied.to_string()));
-            let (error_code, error_message) =
-                allowed.map_or_else(refuse, |()| (error_code, why.map(str::to_owned)));
+            let (error_code, error_message) = match request.key_type {
+                0 => check(Resource::Group(key)),
+                1 => check(Resource::TransactionalId(key)),
+                _ => {
+                    let why = "ringlog coordinates only consumer groups and transactions";
+                    (Code::INVALID_REQUEST, Some(why.to_owned()))
+                }
+            };
             let NodeEndpoint { node_id, host, port, .. } = match error_message {
                 None => self.node(self.coordinator(key)),
                 Some(_) => NodeEndpoint { node_id: -1, port: -1, ..Default::default() },

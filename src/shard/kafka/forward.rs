@@ -1,10 +1,10 @@
-//! Forwards requests about groups to the group coordinator's thread, and others to the control
-//! thread. Their responses return through the shard's mailbox.
+//! Forwards requests about groups and transactions to the coordinator's thread, and others to the
+//! control thread. Their responses return through the shard's mailbox.
 
 use std::sync::Arc;
 use std::sync::mpsc::TrySendError;
 
-use ringlog_kafka::{ApiKey, ParsedRequest, Response};
+use ringlog_kafka::{ApiKey, ParsedRequest, Request, RequestHead, Response};
 
 use super::LIGHT_BYTES_MAX;
 use super::call::{Call, Caller};
@@ -17,7 +17,7 @@ use crate::shard::ShardRefs;
 use crate::shard::connections::queue::RequestState;
 use crate::shard::error::RequestError;
 use crate::shard::guard::{self, Rights};
-use crate::shard::ids::ConnId;
+use crate::shard::ids::{ConnId, RequestId};
 use crate::shard::mailbox::{FromShard, ShardBox, ToShard};
 use crate::shard::response::Response as ShardResponse;
 
@@ -45,14 +45,51 @@ impl Caller {
 #[derive(Default)]
 pub(crate) struct Forwarder {
     /// The group coordinator's mailbox. The control thread starts that thread on the first request
-    /// about a group.
+    /// for it.
     groups: Option<GroupsMailbox>,
     heavy_calls: Arc<()>,
 }
 
 impl Forwarder {
     pub fn groups_started(&mut self, mailbox: GroupsMailbox) {
-        self.groups = Some(mailbox);
+        // The thread may have sent markers first, whose replies nobody could announce.
+        self.groups.insert(mailbox).wake();
+    }
+
+    /// Tells the coordinator's thread that a reply to its markers is there.
+    pub fn wake_coordinator(&self) {
+        self.groups.iter().for_each(GroupsMailbox::wake);
+    }
+
+    /// Sends a request of the shard's own on behalf of a connection, whose next entry the response
+    /// is addressed to. Returns false if the mailbox is full.
+    pub fn ask<I: Io>(
+        &mut self,
+        refs: &mut ShardRefs<'_, I>,
+        conn: ConnId,
+        head: RequestHead,
+        request: Request,
+    ) -> bool {
+        let call = call(refs, conn, ParsedRequest { head, client_id: String::new(), request });
+        let rights = refs.rights(conn);
+        self.send(refs, call, rights)
+    }
+
+    /// Forwards the translation of a native request. Returns false under backpressure.
+    pub fn forward_translated<I: Io>(
+        &mut self,
+        refs: &mut ShardRefs<'_, I>,
+        conn: ConnId,
+        header: RequestHeader,
+        request: ParsedRequest,
+        frame: Slice,
+    ) -> bool {
+        let (entry, head) = (RequestId::of(refs.connections.next_waiter(conn)), request.head);
+        let is_sent = self.forward(refs, conn, Some(header), request, frame);
+        if let Some(state) = refs.connections.state_mut(entry) {
+            *state = RequestState::Translated(head);
+        }
+        is_sent
     }
 
     /// Handles a native "groups" request, whose body is a Kafka request. Returns false under
@@ -90,21 +127,14 @@ impl Forwarder {
         refs: &mut ShardRefs<'_, I>,
         conn: ConnId,
         header: Option<RequestHeader>,
-        ParsedRequest { head, client_id, request }: ParsedRequest,
+        received: ParsedRequest,
         frame: Slice,
     ) -> bool {
-        let is_heavy = frame.len() > LIGHT_BYTES_MAX;
-        let waiter = refs.connections.next_waiter(conn);
+        let (is_heavy, head) = (frame.len() > LIGHT_BYTES_MAX, received.head);
         let calls_max = if frame.len() > SHARED_BYTES_MAX { 1 } else { HEAVY_CALLS_MAX };
         let is_allowed = !is_heavy || Arc::strong_count(&self.heavy_calls) <= calls_max;
-        let call = Box::new(Call {
-            caller: Caller { shard: refs.cx.config.id, waiter, head },
-            request,
-            client_id,
-            peer: refs.connections.peer(conn),
-            cluster: refs.connections.kafka(conn).map(|kafka| kafka.cluster()),
-            counted: is_heavy.then(|| Arc::clone(&self.heavy_calls)),
-        });
+        let mut call = call(refs, conn, received);
+        call.counted = is_heavy.then(|| Arc::clone(&self.heavy_calls));
         let rights = refs.rights(conn);
         if !is_allowed || !self.send(refs, call, rights) {
             refs.connections.pause_reading(&mut refs.cx, conn, frame);
@@ -139,6 +169,22 @@ impl Forwarder {
         }
         sent.is_ok()
     }
+}
+
+fn call<I: Io>(
+    refs: &mut ShardRefs<'_, I>,
+    conn: ConnId,
+    ParsedRequest { head, client_id, request }: ParsedRequest,
+) -> Box<Call> {
+    let waiter = refs.connections.next_waiter(conn);
+    Box::new(Call {
+        caller: Caller { shard: refs.cx.config.id, waiter, head },
+        request,
+        client_id,
+        peer: refs.connections.peer(conn),
+        cluster: refs.connections.kafka(conn).map(|kafka| kafka.cluster()),
+        counted: None,
+    })
 }
 
 fn may_be_wrapped(api: ApiKey) -> bool {

@@ -106,7 +106,9 @@ impl Gather {
                     one.record_errors = records.iter().map(named).collect();
                     message = "the topic is compacted: every record needs a key".into();
                 }
-                (one.error_code, one.error_message) = (code, Some(message));
+                let is_abortable = error.is_abortable && self.head.version >= 11;
+                one.error_code = if is_abortable { Code::TRANSACTION_ABORTABLE } else { code };
+                one.error_message = Some(message);
             }
             Response::ListOffsets(all) => all.topics[topic].partitions[at].error_code = code,
             Response::DeleteRecords(all) => all.topics[topic].partitions[at].error_code = code,

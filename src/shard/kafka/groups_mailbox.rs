@@ -1,5 +1,5 @@
-//! The mailbox of the group coordinator's thread. It bounds the number of requests and their heap
-//! bytes, because a decoded request may take fifty times the bytes of its frame.
+//! The mailbox of the coordinator's thread. It bounds the number of requests and their heap bytes,
+//! because a decoded request may take fifty times the bytes of its frame.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};

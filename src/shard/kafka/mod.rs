@@ -1,5 +1,5 @@
 //! The Kafka protocol. Requests about partitions become the same appends, fetches and searches as
-//! native ones. Most others are forwarded to the control thread or the group coordinator.
+//! native ones. Most others are forwarded to the control thread or the coordinator.
 //!
 //! | File                | Purpose                                                   |
 //! |---------------------|-----------------------------------------------------------|
@@ -26,12 +26,12 @@ pub(crate) mod access;
 pub(crate) mod groups_mailbox;
 
 pub(super) mod fetch;
+pub(super) mod forward;
 pub(super) mod gather;
 pub(super) mod protocol;
 pub(super) mod session_cache;
 
 mod call;
-mod forward;
 mod offsets;
 mod produce;
 mod session;
@@ -61,7 +61,6 @@ use fetch::KafkaEnvelope;
 use produce::Staging;
 
 pub use call::{Call, Caller};
-pub(super) use forward::Forwarder;
 
 /// A request with more bytes than this, records not counted, is answered before the next one of its
 /// connection is read. Decoded, it may be many times as large.
@@ -86,14 +85,14 @@ pub(super) fn handle<I: Io>(
     let rights = &refs.rights(conn);
     let Some(kafka) = refs.connections.kafka(conn) else { return false };
     if let Some(staging) = kafka.take_suspended() {
-        return staging.resume(refs, parts.produce, conn, frame);
+        return staging.resume(refs, parts, conn, frame);
     }
     let cluster = kafka.cluster();
     if let Some(step) = kafka.take_produce_step() {
         let (origin, is_last) =
             (Origin { conn, head: step.head, cluster: &cluster, rights }, step.is_last());
         let staging = Staging::new(refs, origin, step.request, frame, is_last);
-        return staging.stage_all(refs, parts.produce, conn);
+        return staging.stage_all(refs, parts, conn);
     }
     let received =
         match ParsedRequest::read_bounded(&frame, refs.connections.limits().kafka_items_max) {
@@ -105,7 +104,7 @@ pub(super) fn handle<I: Io>(
     match received.request {
         Request::Produce(request) => {
             let staging = Staging::new(refs, origin, request, frame, true);
-            return staging.stage_all(refs, parts.produce, conn);
+            return staging.stage_all(refs, parts, conn);
         }
         Request::Fetch(request) => {
             let spec = fetch_spec(origin, request, refs.cx.config.fetch_bytes_max);

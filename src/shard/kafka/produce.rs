@@ -5,22 +5,26 @@ use std::collections::VecDeque;
 
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
-use ringlog_kafka::stored::OFFSETS_TOPIC;
+use ringlog_kafka::stored::is_internal_topic;
 
 use super::gather::Gather;
 use super::named::{ANY_EPOCH, Named, code};
 use super::{LIGHT_BYTES_MAX, Origin, push, push_ready};
 use crate::access::Operation::Write;
+use crate::access::Resource;
 use crate::errors::ErrorCode;
 use crate::format::batch::{Codec, parse_header};
 use crate::io::Io;
 use crate::io::buffers::Slice;
-use crate::shard::ShardRefs;
 use crate::shard::connections::queue::RequestState;
 use crate::shard::histograms::RefusedFor;
 use crate::shard::ids::ConnId;
-use crate::shard::produce::{Append, Produce, ProduceOutcome, count_refused};
+use crate::shard::produce::{Append, ProduceOutcome, count_refused, refuse};
 use crate::shard::response::Response;
+use crate::shard::transactions::verify::{
+    NEEDS_ACK, PartitionBatches, TransactionClaim, Verification, verify,
+};
+use crate::shard::{Parts, ShardRefs};
 use crate::types::{AckLevel, Handle};
 
 /// The batches of a request that are not staged yet. After backpressure the request resumes here,
@@ -31,6 +35,8 @@ pub(super) struct Staging {
     /// The blocked batch is `None` here, because its connection holds it.
     left: VecDeque<(Handle, Option<Slice>)>,
     is_heavy: bool,
+    /// Without it, no batch in `left` is transactional.
+    claim: Option<Box<TransactionClaim>>,
 }
 
 impl Staging {
@@ -48,6 +54,7 @@ impl Staging {
         let (mut left, mut open) = (VecDeque::new(), Vec::new());
         let mut response = ProduceResponse::default();
         let (mut cut_to, mut other_bytes) = (0, frame.len());
+        let claim = request.transactional_id.and_then(|id| claim(origin, id));
         for TopicProduceData { name, topic_id, partition_data } in request.topic_data {
             let topic = Named::authorized(origin.rights, Write, refs.cx.catalogue, &name, topic_id);
             let mut partition_responses = Vec::with_capacity(partition_data.len());
@@ -61,7 +68,7 @@ impl Staging {
                 let fault = if batch.len() < records.len {
                     Some(too_large(records.len, refs.connections.limits().kafka_buffered_bytes_max))
                 } else {
-                    fault(topic, &batch, request.acks, origin.head.version)
+                    fault(topic, &batch, request.acks, origin.head.version, claim.is_some())
                         .map(|(code, why)| (code, why.to_owned()))
                 };
                 match (topic.led_by(refs.cx.config.id, index, ANY_EPOCH), fault) {
@@ -91,33 +98,47 @@ impl Staging {
         push_ready(refs, origin.conn, Response::Gather(gather));
         // With one replica, acks=1 and acks=all are the same in Kafka, too.
         let level = if is_silent { AckLevel::None } else { AckLevel::Policy };
-        Staging { level, left, is_heavy: other_bytes > LIGHT_BYTES_MAX }
+        Staging { level, left, is_heavy: other_bytes > LIGHT_BYTES_MAX, claim }
     }
 
     /// Continues with the batch that was blocked.
     pub(super) fn resume<I: Io>(
         mut self,
         refs: &mut ShardRefs<'_, I>,
-        produce: &mut Produce,
+        parts: &mut Parts<'_>,
         conn: ConnId,
         batch: Slice,
     ) -> bool {
         self.left[0].1 = Some(batch);
-        self.stage_all(refs, produce, conn)
+        self.stage_all(refs, parts, conn)
     }
 
-    /// Stages the batches in order. Returns false under backpressure.
+    /// Stages the batches in order. Returns false if one has to wait.
     pub(super) fn stage_all<I: Io>(
         mut self,
         refs: &mut ShardRefs<'_, I>,
-        produce: &mut Produce,
+        parts: &mut Parts<'_>,
         conn: ConnId,
     ) -> bool {
         while let Some((handle, batch)) = self.left.pop_front() {
             let batch = batch.expect("a batch that waited was given back");
             let waiter = refs.connections.next_waiter(conn);
             let append = Append { handle, level: self.level, waiter, batches_at: 0 };
-            match produce.append(&mut refs.cx, refs.partitions, append, batch) {
+            let verification = self.claim.as_ref().map_or(Verification::Passed, |claim| {
+                let later = self.left.iter().filter_map(|(handle, batch)| {
+                    Some(PartitionBatches { handle: *handle, bytes: batch.as_ref()? })
+                });
+                let next = PartitionBatches { handle, bytes: &batch };
+                verify(refs, parts.forwarder, conn, claim, next, later)
+            });
+            let outcome = match verification {
+                Verification::Passed => {
+                    parts.produce.append(&mut refs.cx, refs.partitions, append, batch)
+                }
+                Verification::Refused(error) => refuse(&mut refs.cx, RefusedFor::Invalid, error),
+                Verification::Held => ProduceOutcome::Backpressure(batch),
+            };
+            match outcome {
                 ProduceOutcome::Staged { append_time } => {
                     push(refs, conn, RequestState::Produce { append_time });
                 }
@@ -139,6 +160,15 @@ impl Staging {
     }
 }
 
+/// Returns `None` if the client may not use this transactional id.
+#[inline(never)]
+fn claim(origin: Origin<'_>, transactional_id: String) -> Option<Box<TransactionClaim>> {
+    origin.rights.check(Write, Resource::TransactionalId(&transactional_id)).ok()?;
+    let verify_only = origin.head.version < 12;
+    Some(Box::new(TransactionClaim { transactional_id, verify_only }))
+        .filter(|claim| !claim.transactional_id.is_empty())
+}
+
 /// The reason, for the metrics, why a partition could not be resolved.
 fn reason(error: Code) -> RefusedFor {
     let is_denied = error == Code::TOPIC_AUTHORIZATION_FAILED;
@@ -154,17 +184,28 @@ fn too_large(len: usize, max: usize) -> (Code, String) {
 }
 
 /// Checks the rules that Kafka has beyond those of every append.
-fn fault(topic: Named<'_>, batch: &[u8], acks: i16, version: i16) -> Option<(Code, &'static str)> {
+fn fault(
+    topic: Named<'_>,
+    batch: &[u8],
+    acks: i16,
+    version: i16,
+    has_claim: bool,
+) -> Option<(Code, &'static str)> {
     let header = parse_header(batch).ok();
     if !(-1..=1).contains(&acks) {
         Some((Code::INVALID_REQUIRED_ACKS, "acks must be 0, 1 or all"))
-    } else if topic.0.is_ok_and(|topic| topic.name == OFFSETS_TOPIC) {
-        Some((Code::INVALID_TOPIC_EXCEPTION, "only the server writes to __consumer_offsets"))
+    } else if topic.0.is_ok_and(|topic| is_internal_topic(&topic.name)) {
+        Some((Code::INVALID_TOPIC_EXCEPTION, "only the server writes to this topic"))
     } else if batch.is_empty() || header.is_some_and(|header| header.total_len() < batch.len()) {
         Some((Code::INVALID_RECORD, "send exactly one batch for a partition"))
     } else if version < 7 && header.is_some_and(|header| header.codec() == Some(Codec::Zstd)) {
         Some((Code::UNSUPPORTED_COMPRESSION_TYPE, "zstd needs version 7 of Produce"))
-    } else {
+    } else if header.is_none_or(|header| !header.is_transactional()) {
         None
+    } else if !has_claim {
+        let why = "a transactional batch needs a transactional id that its client has Write on";
+        Some((Code::TRANSACTIONAL_ID_AUTHORIZATION_FAILED, why))
+    } else {
+        (acks == 0).then_some((Code::INVALID_REQUIRED_ACKS, NEEDS_ACK))
     }
 }

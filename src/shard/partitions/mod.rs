@@ -152,6 +152,11 @@ impl Partitions {
         Some(&self.slots[self.find_any(handle)? as usize].as_ref()?.log)
     }
 
+    pub fn topic_and_index(&self, handle: Handle) -> Option<(&str, u32)> {
+        let spec = &self.slots[self.find(handle)? as usize].as_ref()?.spec;
+        Some((&spec.topic, spec.index))
+    }
+
     /// The error for a request whose partition is not open here.
     pub fn not_open_error<I: Io>(&self, cx: &Context<'_, I>, handle: Handle) -> RequestError {
         match cx.catalogue.owner(handle) {

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use ringlog_kafka::stored::TRANSACTIONS_TOPIC;
+
 use super::Closing;
 use super::journal::JournalLink;
 use super::reopen::Reopen;
@@ -33,6 +35,8 @@ pub(crate) struct OpenPartition {
     /// `None` if the flush method is not the journal.
     pub(super) link: Option<JournalLink>,
     pub(super) settings: TopicSettings,
+    /// Only the server appends here.
+    is_closed_to_clients: bool,
     /// Kept for reopening.
     pub(super) spec: Box<PartitionSpec>,
     pub(super) marks: Arc<Marks>,
@@ -76,6 +80,7 @@ impl OpenPartition {
             handle: spec.handle,
             settings: spec.settings.clone(),
             marks: Arc::clone(&spec.marks),
+            is_closed_to_clients: spec.topic == TRANSACTIONS_TOPIC,
             spec,
             link: None,
             traffic: Traffic::default(),
@@ -106,6 +111,10 @@ impl OpenPartition {
 
     pub fn settings(&self) -> &TopicSettings {
         &self.settings
+    }
+
+    pub fn is_closed_to_clients(&self) -> bool {
+        self.is_closed_to_clients
     }
 
     /// Topic and index, as messages name a partition.

@@ -13,6 +13,7 @@ use super::ShardConfig;
 use super::context::Context;
 use super::error::RequestError;
 use super::histograms::{RefusedFor, Stage};
+use super::ids::is_internal;
 use super::mailbox::TopicSettings;
 use super::partitions::{OpenPartition, Partitions};
 use super::response::Response;
@@ -28,7 +29,7 @@ use crate::protocol::produce::{BATCHES_AT, ProduceRequest, ProduceResponse};
 use crate::types::{AckLevel, Handle, WallMs};
 use reencode::Reencoding;
 
-pub(super) use refusals::code_of_failure;
+pub(super) use refusals::{code_of_failure, error as error_of_refusal};
 
 pub(super) enum ProduceOutcome {
     /// The log will ack the batches. `append_time` is their LogAppendTime, or -1.
@@ -91,7 +92,9 @@ impl Produce {
         frame: Slice,
     ) -> ProduceOutcome {
         let handle = append.handle;
-        if let Err(error) = partitions.admit_producers(handle, &frame[append.batches_at..]) {
+        if let Err(error) = partitions.admit_producers(handle, &frame[append.batches_at..])
+            && !is_internal(append.waiter)
+        {
             return refuse(cx, RefusedFor::NoResources, error);
         }
         partitions
@@ -132,8 +135,13 @@ impl Produce {
         };
         let records: u64 = checked.iter().map(|batch| u64::from(batch.records)).sum();
         let old_records = older_than_retention(partition.settings(), &checked, wall);
-        let batches = AppendBatches::new(frame, checked);
-        let staged = match partition.log().append(batches, level, waiter, now, wall) {
+        let staged = if is_internal(waiter) {
+            partition.log().append_unverified(AppendBatches::new(frame, checked), waiter, now, wall)
+        } else {
+            check_client(partition, &checked)?;
+            partition.log().append(AppendBatches::new(frame, checked), level, waiter, now, wall)
+        };
+        let staged = match staged {
             Ok(staged) => staged,
             Err(why) => return Ok(refuse(cx, refusals::reason(&why), refusals::error(&why))),
         };
@@ -174,7 +182,7 @@ impl Produce {
 }
 
 #[cold]
-fn refuse<I: Io>(
+pub(super) fn refuse<I: Io>(
     cx: &mut Context<'_, I>,
     reason: RefusedFor,
     error: RequestError,
@@ -234,6 +242,24 @@ fn check_all(
             return Ok(summaries);
         }
         rest = behind;
+    }
+}
+
+/// Checks the rules that the server's own appends are exempt from. The shard verifies an append's
+/// transaction by its first batch, so the others must agree with that.
+#[inline]
+fn check_client(partition: &OpenPartition, batches: &Summaries) -> Result<(), RequestError> {
+    let transaction = |batch: &BatchSummary| {
+        batch.transactional.then_some((batch.producer_id, batch.producer_epoch))
+    };
+    if partition.is_closed_to_clients() {
+        return Err(refusals::closed_topic());
+    }
+    match batches.iter().as_slice() {
+        [first, rest @ ..] if rest.iter().any(|one| transaction(one) != transaction(first)) => {
+            Err(refusals::mixed_transactions())
+        }
+        _ => Ok(()),
     }
 }
 

@@ -30,8 +30,19 @@ fn keyless(batch: &[u8], limits: &BatchLimits) -> Option<Box<[i32]>> {
     Some(places.take(KEYLESS_MAX).collect())
 }
 
+#[cold]
+pub(super) fn closed_topic() -> RequestError {
+    RequestError::new(ErrorCode::InvalidTopicException, "only the server writes to this topic")
+}
+
+#[cold]
+pub(super) fn mixed_transactions() -> RequestError {
+    let why = "the batches of one request must all belong to one transaction, or all to none";
+    RequestError::new(ErrorCode::InvalidRecord, why)
+}
+
 /// The error for an append that the log refuses.
-pub(super) fn error(refusal: &AppendError) -> RequestError {
+pub(crate) fn error(refusal: &AppendError) -> RequestError {
     let code = match refusal {
         AppendError::Poisoned
         | AppendError::NoSpace

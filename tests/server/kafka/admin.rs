@@ -163,16 +163,58 @@ fn settings_are_changed_and_shown_with_their_sources() {
 }
 
 #[test]
-fn transactions_and_logins_are_refused_with_the_reason() {
+fn logins_and_unknown_coordinators_are_refused_with_the_reason() {
     let served = Served::new(&[]);
     let login = served.connect(0).ask(1, SaslHandshakeRequest { mechanism: "PLAIN".into() });
     assert_eq!(login.error_code, Code::UNSUPPORTED_SASL_MECHANISM);
     let request = FindCoordinatorRequest {
-        key_type: 1,
+        key_type: 2,
         coordinator_keys: vec!["id".into()],
         ..Default::default()
     };
     let refused = served.connect(0).ask(6, request).coordinators.remove(0);
-    assert_eq!(refused.error_code, Code::UNSUPPORTED_VERSION);
-    assert!(refused.error_message.unwrap().contains("remove transactional.id"));
+    assert_eq!(refused.error_code, Code::INVALID_REQUEST);
+    assert!(refused.error_message.unwrap().contains("only consumer groups and transactions"));
+}
+
+#[test]
+fn clients_are_told_of_the_newer_transaction_protocol_and_of_their_coordinator() {
+    let served = Served::new(&[]);
+    let mut peer = served.connect(0);
+    for version in [3, 4] {
+        let told = peer.ask(version, ApiVersionsRequest::default());
+        let [feature] = &told.finalized_features[..] else { panic!("{told:?}") };
+        assert_eq!((&*feature.name, feature.max_version_level), ("transaction.version", 2));
+        assert_eq!(told.finalized_features_epoch, 0);
+        assert_eq!(told.supported_features.len(), usize::from(version == 4));
+    }
+    let coordinator_keys = (0..8).map(|number| format!("id-{number}")).collect();
+    let request = FindCoordinatorRequest { key_type: 1, coordinator_keys, ..Default::default() };
+    let found = peer.ask(6, request).coordinators;
+    assert!(found.iter().all(|one| one.error_code == Code::NONE));
+    assert!([1, 2].iter().all(|node| found.iter().any(|one| one.node_id == *node)));
+}
+
+#[test]
+fn any_replication_factor_is_accepted_only_on_request_and_one_copy_is_kept() {
+    for (flags, wanted) in [(&[][..], [38, 38, 39]), (&["--kafka-any-replication"], [0, 38, 0])] {
+        let served = Served::new(flags);
+        let by_factor = |name: &str, replication_factor| CreatableTopic {
+            name: name.into(),
+            num_partitions: -1,
+            replication_factor,
+            ..Default::default()
+        };
+        let mut assigned = by_factor("assigned", -1);
+        assigned.assignments.push(Default::default());
+        assigned.assignments[0].broker_ids = vec![1, 2];
+        let topics = vec![by_factor("three", 3), by_factor("none", 0), assigned];
+        let request = CreateTopicsRequest { topics, timeout_ms: 0, validate_only: false };
+        let results = served.connect(0).ask(7, request).topics;
+        assert!(results.iter().map(|one| one.error_code.0).eq(wanted), "{results:?}");
+        let is_accepted = wanted[0] == 0;
+        assert_eq!(results[0].replication_factor == 1, is_accepted);
+        let message = results[0].error_message.clone().unwrap_or_default();
+        assert_eq!(message.contains("--kafka-any-replication"), !is_accepted);
+    }
 }

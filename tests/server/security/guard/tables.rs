@@ -197,11 +197,8 @@ fn kafka_case(api: ApiKey, topic: Topic) -> Option<(Request, Vec<AclCreation>)> 
         AddPartitionsToTxn | AddOffsetsToTxn | TxnOffsetCommit | EndTxn | WriteTxnMarkers
         | DescribeTransactions | ListTransactions => about_transactions(api, topic)?,
         FindCoordinator => {
-            let coordinator_keys = vec![id.clone()];
-            group(
-                FindCoordinatorRequest { key: id, key_type: 0, coordinator_keys }.into(),
-                DESCRIBE,
-            )
+            let request = with!(FindCoordinatorRequest, coordinator_keys: vec![id.clone()]);
+            group(FindCoordinatorRequest { key: id, ..request }.into(), DESCRIBE)
         }
         JoinGroup => group(with!(JoinGroupRequest, group_id: id).into(), READ),
         SyncGroup => group(with!(SyncGroupRequest, group_id: id).into(), READ),

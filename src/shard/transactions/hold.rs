@@ -1,0 +1,32 @@
+//! The verification of one connection's Produce request. While the coordinator's answer is due, the
+//! connection holds its frame and reads no other, so nothing overtakes the batch.
+
+use std::collections::HashMap;
+
+use ringlog_kafka::Code;
+
+use crate::shard::guard::Rights;
+use crate::types::Handle;
+
+#[derive(Debug, Default)]
+pub(in crate::shard) struct Hold {
+    pub(super) question: Option<Question>,
+    /// How often the coordinator was asked about the batch that is next.
+    pub(super) attempts: u8,
+    /// The coordinator's errors that no batch has taken yet.
+    pub(super) refusals: HashMap<Handle, Code>,
+}
+
+/// A request for verification that has no answer yet.
+#[derive(Debug)]
+pub(super) struct Question {
+    pub producer_id: i64,
+    /// The rights by which the coordinator judges it.
+    pub rights: Rights,
+}
+
+impl Hold {
+    pub fn is_waiting(&self) -> bool {
+        self.question.is_some()
+    }
+}

@@ -1,0 +1,97 @@
+//! Applies the coordinator's grants, and appends its markers. The markers of one mail are staged in
+//! one iteration, so they share a write of the journal.
+
+use std::collections::HashMap;
+
+use crate::io::Io;
+use crate::log::{LogAck, Marker, Waiter};
+use crate::shard::ShardRefs;
+use crate::shard::error::RequestError;
+use crate::shard::ids::marker_waiter;
+use crate::shard::internal::{
+    InternalError, InternalReply, PartitionGrant, PartitionMarker, ReplySender,
+};
+use crate::shard::produce::{code_of_failure, error_of_refusal};
+
+/// A partition that is not open needs no grant: it takes no batch.
+pub(in crate::shard) fn grant<I: Io>(refs: &mut ShardRefs<'_, I>, grants: &[PartitionGrant]) {
+    for &PartitionGrant { handle, producer_id, epoch } in grants {
+        refs.partitions.with(handle, |open| open.log().grant(producer_id, epoch));
+    }
+}
+
+/// The markers that are not durable yet. The coordinator has at most one in flight for each
+/// partition of each transaction, which bounds them.
+#[derive(Default)]
+pub(in crate::shard) struct PendingMarkers {
+    /// By the number of their first marker.
+    mails: HashMap<u64, MarkerMail>,
+    /// The mail of each staged marker, and its position there.
+    staged: HashMap<Waiter, (u64, usize)>,
+    next_number: u64,
+}
+
+struct MarkerMail {
+    results: Vec<Result<(), InternalError>>,
+    unacked: usize,
+    reply: ReplySender,
+}
+
+impl PendingMarkers {
+    /// Stages markers. Returns true if the reply was sent already, because all have failed.
+    pub fn append<I: Io>(
+        &mut self,
+        refs: &mut ShardRefs<'_, I>,
+        markers: &[PartitionMarker],
+        reply: ReplySender,
+    ) -> bool {
+        let number = self.next_number;
+        let mut mail = MarkerMail { results: Vec::with_capacity(markers.len()), unacked: 0, reply };
+        for (at, marker) in markers.iter().enumerate() {
+            let waiter = marker_waiter(self.next_number);
+            self.next_number += 1;
+            let result = stage(refs, *marker, waiter);
+            if result.is_ok() {
+                self.staged.insert(waiter, (number, at));
+                mail.unacked += 1;
+            }
+            mail.results.push(result.map_err(InternalError::from));
+        }
+        if mail.unacked == 0 {
+            mail.reply.send(Ok(InternalReply::Markers(mail.results)));
+            return true;
+        }
+        self.mails.insert(number, mail);
+        false
+    }
+
+    /// Takes an ack, which need not be a marker's. Returns true if it has completed a reply.
+    pub fn acked(&mut self, ack: &LogAck) -> bool {
+        let Some((number, at)) = self.staged.remove(&ack.waiter) else { return false };
+        let mail = self.mails.get_mut(&number).expect("a mail waits for its markers");
+        mail.results[at] = ack.result.map_err(|error| InternalError {
+            code: code_of_failure(error),
+            why: error.to_string(),
+        });
+        mail.unacked -= 1;
+        if mail.unacked > 0 {
+            return false;
+        }
+        let MarkerMail { results, reply, .. } = self.mails.remove(&number).expect("it was found");
+        reply.send(Ok(InternalReply::Markers(results)));
+        true
+    }
+}
+
+fn stage<I: Io>(
+    refs: &mut ShardRefs<'_, I>,
+    PartitionMarker { handle, producer_id, epoch, commit }: PartitionMarker,
+    waiter: Waiter,
+) -> Result<(), RequestError> {
+    let (marker, events) = (Marker { producer_id, epoch, commit }, &refs.cx.events);
+    let (now, wall) = (events.now(), events.wall());
+    match refs.partitions.with(handle, |open| open.log().append_marker(marker, waiter, now, wall)) {
+        Some(staged) => staged.map(drop).map_err(|refusal| error_of_refusal(&refusal)),
+        None => Err(refs.partitions.not_open_error(&refs.cx, handle)),
+    }
+}
