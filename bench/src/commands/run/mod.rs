@@ -6,6 +6,7 @@ pub mod file;
 mod rows;
 mod sentences;
 mod table;
+mod targets;
 mod tls;
 
 use clap::Args;
