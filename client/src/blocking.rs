@@ -7,7 +7,7 @@
 use std::future::{Future, poll_fn};
 use std::ops::Range;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant};
 
 use crate::builder::{ClientBuilder, ConsumerBuilder, ProducerBuilder};
@@ -19,12 +19,13 @@ use crate::net::Net;
 use crate::net::admin::OffsetSpec;
 use crate::net::polled::{EpollNet, Executor, Wakers};
 use crate::net::session::Session;
-use crate::produce::buffer::{Accumulator, Pushed};
+use crate::produce::buffer::{Accumulator, Added, Pushed};
 use crate::produce::delivery::Delivery as Pending;
-use crate::produce::{self, SendFuture};
+use crate::produce::transaction::{EndCall, SharedTransaction};
+use crate::produce::{self, ProducerParts, SendFuture, not_transactional};
 use crate::raw::ServerInfo;
 use crate::raw::admin::{Altered, Stats, TopicDescription};
-use crate::record::{Appended, AsRecord, ConsumerRecord, Position, Start};
+use crate::record::{Appended, AsRecord, ConsumerRecord, Position, Record, Start};
 use ringlog_wire::format::record::Record as RecordView;
 
 #[doc(hidden)]
@@ -198,9 +199,9 @@ impl ProducerBuilder<Client> {
         let Calls { session, executor } = &mut *calls;
         let drop_timeout = session.settings().options.request_timeout;
         let opened = produce::open(session, net.clone(), &self.topic, self.config);
-        let (buffer, task) = executor.wait(opened)?;
+        let ProducerParts { buffer, transaction, task } = executor.wait(opened)?;
         let polled_at = Instant::now();
-        Ok(Producer { buffer, task, executor: own, net, polled_at, drop_timeout })
+        Ok(Producer { buffer, transaction, task, executor: own, net, polled_at, drop_timeout })
     }
 }
 
@@ -246,9 +247,10 @@ impl ConsumerBuilder<Client> {
 /// record is stored once. Records with the same key stay in order.
 ///
 /// Dropping it sends the queued records, for at most one request timeout. Call [`Self::flush`]
-/// first to see errors.
+/// first to see errors. An open transaction is aborted.
 pub struct Producer {
     buffer: Arc<Accumulator>,
+    transaction: Option<Arc<SharedTransaction>>,
     task: SendFuture,
     executor: Executor,
     net: EpollNet,
@@ -273,11 +275,14 @@ impl Producer {
     /// Queues a record, and waits only while the buffer is full. Pass the [`Delivery`] to
     /// [`Self::wait`] for the ack, or drop it and call [`Self::flush`] later.
     pub fn queue(&mut self, record: impl AsRecord) -> Result<Delivery> {
-        let added = match self.buffer.try_add(&record.as_record())? {
+        let added = match self.try_add(&record.as_record())? {
             Some(added) => added,
             None => {
-                let buffer = Arc::clone(&self.buffer);
-                self.run_until(|cx| buffer.poll_add(&record.as_record(), cx))?
+                let (buffer, transaction) = (Arc::clone(&self.buffer), self.transaction.clone());
+                self.run_until(|cx| match &transaction {
+                    None => buffer.poll_add(&record.as_record(), cx),
+                    Some(transaction) => transaction.poll_add(&record.as_record(), cx),
+                })?
             }
         };
         let is_woken = self.executor.is_woken();
@@ -287,6 +292,16 @@ impl Producer {
             self.polled_at = Instant::now();
         }
         Ok(Delivery(added.delivery))
+    }
+
+    /// Returns `None` if the record has to wait.
+    #[inline]
+    fn try_add(&self, record: &Record<'_>) -> Result<Option<Added>> {
+        let Some(transaction) = &self.transaction else { return self.buffer.try_add(record) };
+        match transaction.poll_add(record, &mut Context::from_waker(Waker::noop())) {
+            Poll::Ready(added) => added.map(Some),
+            Poll::Pending => Ok(None),
+        }
     }
 
     /// Waits for the ack of a queued record.
@@ -301,6 +316,27 @@ impl Producer {
         let buffer = Arc::clone(&self.buffer);
         let flush = buffer.begin_flush();
         self.run_until(|cx| flush.poll(cx))
+    }
+
+    /// Commits the [transaction](crate#transactions) and begins the next one. It waits for the acks
+    /// of all queued records, and then until the decision is durable.
+    ///
+    /// After an error with [`Fate::Unknown`] the transaction may be committed: call this again.
+    /// After any other it is not: call [`Self::abort`].
+    pub fn commit(&mut self) -> Result<()> {
+        self.end_transaction(EndCall::Commit)
+    }
+
+    /// Aborts the [transaction](crate#transactions) and begins the next one. Unsent records fail.
+    /// It succeeds only if the transaction is certainly not committed.
+    pub fn abort(&mut self) -> Result<()> {
+        self.end_transaction(EndCall::Abort)
+    }
+
+    fn end_transaction(&mut self, call: EndCall) -> Result<()> {
+        let transaction = self.transaction.clone().ok_or_else(not_transactional)?;
+        let mut ended = std::pin::pin!(transaction.end(call));
+        self.run_until(|cx| ended.as_mut().poll(cx))
     }
 
     /// Sends and receives until `done` is ready.
@@ -323,6 +359,9 @@ impl Producer {
     /// record. Each full batch is sent before the next record is queued.
     pub fn queue_all(&mut self, records: impl IntoIterator<Item = impl AsRecord>) -> Result<()> {
         let mut records = records.into_iter();
+        if self.transaction.is_some() {
+            return records.try_for_each(|record| self.queue(record).map(drop));
+        }
         loop {
             match self.buffer.add_all(&mut records)? {
                 Pushed::All => return Ok(()),

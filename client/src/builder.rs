@@ -186,6 +186,21 @@ impl<C> ProducerBuilder<C> {
         self.config.is_idempotent = is_on;
         self
     }
+
+    /// Makes the producer write [transactions](crate#transactions). Opening it aborts the open
+    /// transaction of an earlier producer with this id, and fences that producer. All acks are
+    /// [`AckLevel::Durable`], whatever [`acks`](Self::acks) says.
+    pub fn transactional_id(mut self, id: &str) -> Self {
+        self.config.transactional_id = Some(id.to_owned());
+        self
+    }
+
+    /// The server aborts a transaction that is open for longer; 60 s by default, and at most the
+    /// server's `--transaction-timeout-max`.
+    pub fn transaction_timeout(mut self, time: Duration) -> Self {
+        self.config.transaction_timeout = time;
+        self
+    }
 }
 
 /// Configures a consumer. Created by `Client::consumer`.
@@ -239,8 +254,7 @@ impl<C> ConsumerBuilder<C> {
         self
     }
 
-    /// Kafka's `isolation.level`. ringlog has no transactions of its own, but a log taken over from
-    /// a Kafka broker may contain some.
+    /// Kafka's `isolation.level`, for logs with [transactions](crate#transactions).
     ///
     /// By default all records are read. With [`Isolation::ReadCommitted`], the consumer omits
     /// aborted records and stops at the first open transaction.

@@ -15,9 +15,10 @@ use crate::group::member::OnDrop;
 use crate::net::admin::OffsetSpec;
 use crate::net::session::Session;
 use crate::net::tokio::Tokio;
-use crate::produce;
 use crate::produce::buffer::Accumulator;
 use crate::produce::delivery::Delivery;
+use crate::produce::transaction::{EndCall, SendGuard, SharedTransaction};
+use crate::produce::{self, ProducerParts, not_transactional};
 use crate::raw::ServerInfo;
 use crate::raw::admin::{Altered, Stats, TopicDescription};
 use crate::record::{Appended, AsRecord, ConsumerRecord, Position, Start};
@@ -150,9 +151,10 @@ impl ProducerBuilder<Client> {
     /// Looks up the topic and spawns the producer's task on the current runtime.
     pub async fn open(self) -> Result<Producer> {
         let mut session = self.client.session().await;
-        let (buffer, task) = produce::open(&mut session, Tokio, &self.topic, self.config).await?;
+        let ProducerParts { buffer, transaction, task } =
+            produce::open(&mut session, Tokio, &self.topic, self.config).await?;
         tokio::spawn(task);
-        Ok(Producer::of(buffer))
+        Ok(Producer::of(buffer, transaction))
     }
 }
 
@@ -166,39 +168,55 @@ impl ConsumerBuilder<Client> {
     }
 }
 
-/// Sends records to a topic. Clones share batches and connections.
+/// Sends records to a topic. Clones share batches, connections and the transaction.
 ///
 /// By default it is idempotent: it resends after a lost connection or a server restart, and each
 /// record is stored once. Records with the same key stay in order.
 ///
 /// Queued records are sent even if the producer is dropped, but not after the runtime has shut
-/// down: call [`Self::flush`] first.
+/// down: call [`Self::flush`] first. Dropping the last clone aborts an open transaction.
 pub struct Producer {
     buffer: Arc<Accumulator>,
+    transaction: Option<Arc<SharedTransaction>>,
     /// The last call of [`Self::queue`] gave the task something to send.
     has_woken_task: AtomicBool,
 }
 
 impl Producer {
-    fn of(buffer: Arc<Accumulator>) -> Producer {
-        Producer { buffer, has_woken_task: AtomicBool::new(false) }
+    fn of(buffer: Arc<Accumulator>, transaction: Option<Arc<SharedTransaction>>) -> Producer {
+        Producer { buffer, transaction, has_woken_task: AtomicBool::new(false) }
     }
 
     /// Sends a record and waits for its ack. For throughput, use [`Self::queue`].
     pub async fn send(&self, record: impl AsRecord) -> Result<Appended> {
-        self.queue(record).await?.await
+        let delivery = self.queue(record).await?;
+        let Some(transaction) = &self.transaction else { return delivery.await };
+        let guard = SendGuard::until_acked(transaction);
+        let appended = delivery.await;
+        guard.disarm();
+        appended
     }
 
     /// Queues a record for sending, and waits only while the buffer is full. Await the [`Delivery`]
     /// for the ack, or drop it and call [`Self::flush`] later.
     pub async fn queue(&self, record: impl AsRecord) -> Result<Delivery> {
+        let transaction = self.transaction.as_deref();
+        let guard = transaction.map(SendGuard::until_queued);
         // Without a yield, a loop of calls would starve the task until the buffer is full. Nothing
         // is queued yet, so cancellation here is safe.
         if self.has_woken_task.load(Ordering::Relaxed) {
             self.has_woken_task.store(false, Ordering::Relaxed);
             tokio::task::yield_now().await;
         }
-        let added = poll_fn(|cx| self.buffer.poll_add(&record.as_record(), cx)).await?;
+        let added = poll_fn(|cx| match transaction {
+            None => self.buffer.poll_add(&record.as_record(), cx),
+            Some(transaction) => transaction.poll_add(&record.as_record(), cx),
+        })
+        .await;
+        if let Some(guard) = guard {
+            guard.disarm();
+        }
+        let added = added?;
         if added.has_woken_task {
             self.has_woken_task.store(true, Ordering::Relaxed);
         }
@@ -211,12 +229,32 @@ impl Producer {
         let flush = self.buffer.begin_flush();
         poll_fn(|cx| flush.poll(cx)).await
     }
+
+    /// Commits the [transaction](crate#transactions) and begins the next one. It waits for the acks
+    /// of all queued records, and then until the decision is durable.
+    ///
+    /// After an error with [`Fate::Unknown`] the transaction may be committed: call this again.
+    /// After any other it is not: call [`Self::abort`].
+    ///
+    /// If this future is dropped, the commit may still happen. Records are then refused until
+    /// another call of `commit` or `abort` has reported the outcome.
+    pub async fn commit(&self) -> Result<()> {
+        self.transaction.as_ref().ok_or_else(not_transactional)?.end(EndCall::Commit).await
+    }
+
+    /// Aborts the [transaction](crate#transactions) and begins the next one. Unsent records fail.
+    /// It succeeds only if the transaction is certainly not committed.
+    ///
+    /// If this future is dropped, records are refused until it is called again.
+    pub async fn abort(&self) -> Result<()> {
+        self.transaction.as_ref().ok_or_else(not_transactional)?.end(EndCall::Abort).await
+    }
 }
 
 impl Clone for Producer {
     fn clone(&self) -> Producer {
         self.buffer.join();
-        Producer::of(Arc::clone(&self.buffer))
+        Producer::of(Arc::clone(&self.buffer), self.transaction.clone())
     }
 }
 

@@ -51,9 +51,17 @@ pub enum ErrorKind {
     Authentication,
     /// The server's access rules do not allow this user the operation.
     Authorization,
+    /// The server no longer accepts this transactional producer: a newer one has its id, or its
+    /// transaction has timed out. If `abort` fails in the same way, it cannot continue.
+    Fenced,
+    /// The transaction cannot be committed, for example because a send has failed. Call `abort`.
+    TransactionFailed,
+    /// `abort` came too late: a cancelled `commit` had succeeded. The next transaction has begun.
+    AlreadyCommitted,
 }
 
-/// Whether the records of a failed send may be in the log.
+/// Whether the records of a failed send may be in the log. After a failed `commit` or `abort`,
+/// whether the transaction may be committed.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Fate {
     /// The records are not in the log and never will be, so resending them is safe.
@@ -69,6 +77,7 @@ pub type Result<T> = std::result::Result<T, Error>;
 #[derive(Clone)]
 pub struct Error(Arc<Parts>);
 
+#[derive(Clone)]
 struct Parts {
     kind: ErrorKind,
     fate: Fate,
@@ -85,6 +94,7 @@ pub(crate) enum About<'a> {
     Server,
     Topic(&'a str),
     Partition(&'a str, u32),
+    TransactionalId(&'a str),
 }
 
 impl About<'_> {
@@ -93,6 +103,7 @@ impl About<'_> {
             About::Server => String::new(),
             About::Topic(topic) => format!("topic {topic}"),
             About::Partition(topic, partition) => format!("{topic}-{partition}"),
+            About::TransactionalId(id) => format!("transactional id {id:?}"),
         }
     }
 }
@@ -149,6 +160,45 @@ impl Error {
             Fate::Unknown
         };
         Error::because(Cause::Server(error), fate, about)
+    }
+
+    /// This error as a transactional producer reports it: an outdated id or epoch means fencing.
+    pub(crate) fn in_transaction(self) -> Error {
+        let advice = match self.server_code() {
+            Some(ErrorCode::InvalidProducerEpoch) => {
+                "A newer producer has this transactional id, or the transaction has timed out"
+            }
+            Some(ErrorCode::InvalidProducerIdMapping) => {
+                "A newer producer has this transactional id, or the id has expired"
+            }
+            _ => return self,
+        };
+        let text = format!("{self}. {advice}");
+        Error(Arc::new(Parts { kind: ErrorKind::Fenced, text, ..Parts::clone(&self.0) }))
+    }
+
+    /// Adds that the outcome of a commit is unknown.
+    pub(crate) fn in_doubt(self) -> Error {
+        let advice = if self.kind() == ErrorKind::Fenced { "" } else { ": call `commit` again" };
+        let text = format!("{self}. The transaction may be committed{advice}");
+        Error(Arc::new(Parts { text, ..Parts::clone(&self.0) }))
+    }
+
+    /// The error for the commit and the later records of a transaction that this error has failed.
+    pub(crate) fn failing_transaction(&self) -> Error {
+        let kind = match self.kind() {
+            ErrorKind::Fenced => ErrorKind::Fenced,
+            _ => ErrorKind::TransactionFailed,
+        };
+        let text = format!("the transaction has failed, so call `abort`: {self}");
+        let (fate, is_retriable) = (Fate::NotAppended, false);
+        Error(Arc::new(Parts { kind, fate, is_retriable, text, ..Parts::clone(&self.0) }))
+    }
+
+    pub(crate) fn already_committed() -> Error {
+        let text = "the transaction cannot be aborted: a cancelled `commit` has committed it";
+        let error = Error::new(ErrorKind::AlreadyCommitted, None, text.to_owned());
+        Error(Arc::new(Parts { fate: Fate::Unknown, ..Parts::clone(&error.0) }))
     }
 
     pub fn kind(&self) -> ErrorKind {
@@ -216,7 +266,8 @@ fn kind_of(cause: &Cause) -> ErrorKind {
                 Some(
                     ErrorCode::TopicAuthorizationFailed
                     | ErrorCode::GroupAuthorizationFailed
-                    | ErrorCode::ClusterAuthorizationFailed,
+                    | ErrorCode::ClusterAuthorizationFailed
+                    | ErrorCode::TransactionalIdAuthorizationFailed,
                 ),
                 _,
             ) => ErrorKind::Authorization,
@@ -245,7 +296,7 @@ fn advice(kind: ErrorKind) -> &'static str {
 }
 
 /// True if the server returns this error only before appending. Storage errors may follow a write.
-fn is_rejected_before_append(error: &ServerError) -> bool {
+pub(crate) fn is_rejected_before_append(error: &ServerError) -> bool {
     matches!(
         error.code(),
         Some(
@@ -259,6 +310,8 @@ fn is_rejected_before_append(error: &ServerError) -> bool {
                 | ErrorCode::OutOfOrderSequenceNumber
                 | ErrorCode::InvalidProducerEpoch
                 | ErrorCode::InvalidTxnState
+                | ErrorCode::InvalidProducerIdMapping
+                | ErrorCode::TransactionalIdAuthorizationFailed
                 | ErrorCode::TopicAuthorizationFailed
         )
     )

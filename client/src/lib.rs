@@ -60,6 +60,36 @@
 //! - **An [`Error`] says whether the records may be stored.** Only those with
 //!   [`Fate::NotAppended`] can be resent without the risk of duplicates.
 //!
+//! # Transactions
+//!
+//! A producer with a [`transactional_id`](ProducerBuilder::transactional_id) writes to the
+//! partitions of its topic atomically. A transaction begins with its first record, and ends with
+//! `commit` or `abort`. Consumers with [`Isolation::ReadCommitted`] get all of its records or none.
+//!
+//! ```no_run
+//! # fn main() -> ringlog_client::Result<()> {
+//! let client = ringlog_client::blocking::Client::connect("127.0.0.1:7440")?;
+//! let mut producer = client.producer("ledger").transactional_id("transfers-1").open()?;
+//! drop(producer.queue(("alice", "-20"))?);
+//! drop(producer.queue(("bob", "+20"))?);
+//! producer.commit() // both records survive a power cut; consumers get them one flush later
+//! # }
+//! ```
+//!
+//! - **A failed or cancelled send fails the transaction.** Later sends and `commit` return
+//!   [`ErrorKind::TransactionFailed`] until you call `abort`. Dropping a delivery cancels nothing.
+//! - **A transaction survives a lost connection and a server restart.** If the server stays away
+//!   for longer than [`reconnect`](ClientBuilder::reconnect), `commit` may fail with
+//!   [`Fate::Unknown`]. Call it again to learn the outcome; records are refused until then.
+//! - **An id has one producer.** Opening another aborts the open transaction, and the old producer
+//!   gets [`ErrorKind::Fenced`]. So does one whose transaction has
+//!   [timed out](ProducerBuilder::transaction_timeout), but that one can continue after `abort`.
+//! - **Clones share the transaction.** A record that is sent while `commit` or `abort` runs waits,
+//!   and belongs to the next one.
+//! - **Dropping the producer aborts** its open transaction.
+//!
+//! Transactions over several topics, or with a group's offsets, need one of Kafka's clients.
+//!
 //! # Consuming
 //!
 //! A consumer reads all partitions of a topic, each in offset order. Without a group it commits no

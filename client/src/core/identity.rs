@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use super::error::ServerError;
 use ringlog_wire::errors::ErrorCode;
-use ringlog_wire::format::batch;
+use ringlog_wire::format::batch::{self, Attributes};
 use ringlog_wire::format::builder::BatchBuilder;
 use ringlog_wire::format::sequence::sequence_add;
 use ringlog_wire::protocol::error::Detail;
@@ -34,12 +34,24 @@ pub(crate) struct ProducerIdentity {
     next: i32,
     /// Send time of the newest batch that the server is known to have.
     confirmed_at: Option<Instant>,
+    is_transactional: bool,
 }
 
 impl ProducerIdentity {
     /// A new id or epoch starts at sequence number 0.
     pub(crate) fn new(got: InitProducerResponse) -> ProducerIdentity {
-        ProducerIdentity { id: got.producer_id, epoch: got.epoch, next: 0, confirmed_at: None }
+        let InitProducerResponse { producer_id: id, epoch } = got;
+        ProducerIdentity { id, epoch, next: 0, confirmed_at: None, is_transactional: false }
+    }
+
+    /// The identity of one transaction.
+    pub(crate) fn transactional(got: InitProducerResponse) -> ProducerIdentity {
+        ProducerIdentity { is_transactional: true, ..ProducerIdentity::new(got) }
+    }
+
+    /// False in a transaction, whose epoch changes only when it ends.
+    pub(crate) fn is_renewable(&self) -> bool {
+        !self.is_transactional
     }
 
     /// True if the server knows this producer and so rejects a batch after a gap. An unknown
@@ -71,6 +83,9 @@ impl ProducerIdentity {
     /// Sets the id, epoch and next sequence number of a batch before it is sealed.
     pub(crate) fn mark(&self, batch: &mut BatchBuilder) {
         batch.producer(self.id, self.epoch, self.next);
+        if self.is_transactional {
+            batch.attributes(Attributes(0).with_transactional(true));
+        }
     }
 
     /// Consumes the sequence numbers of a stamped or marked batch.
@@ -105,7 +120,7 @@ mod tests {
     use ringlog_wire::protocol::Api;
 
     fn in_log(first: i32, records: u32, epoch: i16, next: i32) -> bool {
-        let identity = ProducerIdentity { id: 7, epoch: 3, next: 0, confirmed_at: None };
+        let identity = ProducerIdentity::new(InitProducerResponse { producer_id: 7, epoch: 3 });
         let error = ServerError {
             api: Api::Produce,
             number: ErrorCode::OutOfOrderSequenceNumber.code(),

@@ -91,6 +91,12 @@ impl SendQueues {
         self.add_queue(owner.shard);
     }
 
+    /// Gives all partitions the identity of the next transaction. No batch may be unacked.
+    pub(crate) fn restart(&mut self, identity: ProducerIdentity) {
+        self.first_identity = Some(identity);
+        self.parts.iter_mut().for_each(|part| part.identity = Some(identity));
+    }
+
     fn add_queue(&mut self, shard: ShardId) {
         if !self.queues.iter().any(|queue| queue.shard == shard) {
             self.queues.push(ShardQueue::new(shard, 0));
@@ -286,7 +292,7 @@ impl SendQueues {
             part.confirm(&batch);
             return part.held.push((batch, None));
         }
-        part.needs_new_epoch = true;
+        part.needs_new_epoch = identity.is_renewable();
         // The first batch of an epoch has no predecessor, so its rejection is not caused by a gap.
         let is_gap = error.code() == Some(ErrorCode::OutOfOrderSequenceNumber)
             && sequences.first != 0
@@ -495,7 +501,7 @@ impl SendQueues {
         for part in &mut self.parts {
             given_up.extend(part.retries.drain(..).map(|batch| (batch.sent, false)));
             (part.unacked, part.attempts, part.awaits_control) = (0, 0, false);
-            part.needs_new_epoch = part.identity.is_some();
+            part.needs_new_epoch = part.identity.is_some_and(|identity| identity.is_renewable());
         }
         given_up
     }

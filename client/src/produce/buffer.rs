@@ -406,7 +406,7 @@ fn wake_waiters(mut state: MutexGuard<'_, State>) {
     waiting.into_iter().for_each(Waker::wake);
 }
 
-fn listen(waiting: &mut Vec<Waker>, waker: &Waker) {
+pub(super) fn listen(waiting: &mut Vec<Waker>, waker: &Waker) {
     if !waiting.iter().any(|known| known.will_wake(waker)) {
         waiting.push(waker.clone());
     }

@@ -20,6 +20,8 @@ pub struct ProducerConfig {
     pub is_idempotent: bool,
     pub partitioner: Option<Arc<dyn Partitioner>>,
     pub bulk: Option<BulkLoad>,
+    pub transactional_id: Option<String>,
+    pub transaction_timeout: Duration,
 }
 
 impl Default for ProducerConfig {
@@ -34,6 +36,8 @@ impl Default for ProducerConfig {
             is_idempotent: true,
             partitioner: None,
             bulk: None,
+            transactional_id: None,
+            transaction_timeout: Duration::from_secs(60),
         }
     }
 }

@@ -10,7 +10,9 @@ use std::time::Instant;
 use super::buffer::{Accumulator, QueuedBatch, Receipt};
 use super::bulk::{LoadEvent, Loader, stable_log_end};
 use super::config::ProducerConfig;
+use super::coordinator::TransactionClient;
 use super::delivery::BatchAck;
+use super::transaction::EndCall;
 use crate::core::error::Error as Cause;
 use crate::core::growth::{METADATA_MAX_AGE, PartitionCount};
 use crate::core::identity::{IDEMPOTENT_IN_FLIGHT_MAX, ProducerIdentity};
@@ -35,6 +37,7 @@ enum Action {
     Connect(ShardId),
     /// A metadata request is due, and there is no connection for it.
     Refresh,
+    EndTransaction(EndCall),
     End,
 }
 
@@ -61,6 +64,7 @@ pub(super) struct SendTask<N: Net> {
     timeout_timer: Timer,
     reconnect_state: ReconnectState,
     loader: Option<Loader>,
+    transaction: Option<TransactionClient>,
 }
 
 impl<N: Net> SendTask<N> {
@@ -69,11 +73,13 @@ impl<N: Net> SendTask<N> {
         name: &str,
         topic: &Topic,
         identity: Option<ProducerIdentity>,
+        transaction: Option<TransactionClient>,
         mut config: ProducerConfig,
         buffer: Arc<Accumulator>,
     ) -> SendTask<N> {
         let loader = config.bulk.take().map(Loader::new);
-        let policy = if loader.is_some() { GapPolicy::Report } else { GapPolicy::SendAgain };
+        let stops_at_gap = loader.is_some() || transaction.is_some();
+        let policy = if stops_at_gap { GapPolicy::Report } else { GapPolicy::SendAgain };
         SendTask {
             topic: name.to_owned(),
             topic_id: topic.id,
@@ -89,6 +95,7 @@ impl<N: Net> SendTask<N> {
             timeout_timer: session.net().timer(session.settings().options.request_timeout),
             reconnect_state: ReconnectState::default(),
             loader,
+            transaction,
             session,
         }
     }
@@ -99,12 +106,23 @@ impl<N: Net> SendTask<N> {
         }
         loop {
             match poll_fn(|cx| self.poll_io(cx)).await {
-                Ok(Action::End) => return,
+                Ok(Action::End) => break,
+                Ok(Action::EndTransaction(call)) => self.end_transaction(call).await,
                 Ok(Action::Connect(shard)) => self.connect(shard).await,
                 Ok(Action::Refresh) => self.refresh().await,
                 Err(Lost(shard, cause)) => self.disconnect(shard, cause),
             }
         }
+        if let Some(transaction) = &self.transaction {
+            transaction.close(&mut self.session).await;
+        }
+    }
+
+    async fn end_transaction(&mut self, call: EndCall) {
+        let Some(transaction) = &mut self.transaction else { return };
+        transaction.end(&mut self.session, call).await;
+        // After a failure the epoch is the old one, but no batch is sent until a request succeeds.
+        self.sending.restart(transaction.identity());
     }
 
     /// Sends and receives as much as possible without blocking.
@@ -120,6 +138,9 @@ impl<N: Net> SendTask<N> {
             if let Some(action) = self.send(cx)? {
                 return Poll::Ready(Ok(action));
             }
+        }
+        if let Some(call) = self.transaction.as_ref().and_then(|it| it.shared().request(cx)) {
+            return Poll::Ready(Ok(Action::EndTransaction(call)));
         }
         if self.buffer.is_over() {
             return Poll::Ready(Ok(Action::End));
@@ -346,7 +367,11 @@ impl<N: Net> SendTask<N> {
         self.buffer.partitioner(|it| it.is_excluded(receipt.partition))
     }
 
-    fn reject(&mut self, receipt: Receipt, error: Error) {
+    fn reject(&mut self, receipt: Receipt, mut error: Error) {
+        if let Some(transaction) = &self.transaction {
+            error = error.in_transaction();
+            transaction.shared().fail(&error);
+        }
         if let Some(loader) = &mut self.loader {
             loader.rejected(receipt.summary, &error);
             self.buffer.fail_from(receipt.summary.first, &error, true);
@@ -504,6 +529,11 @@ impl<N: Net> SendTask<N> {
     /// Fails all queued and in-flight records, and if `is_fatal`, all later ones too.
     fn give_up(&mut self, cause: Cause, is_fatal: bool) {
         let cause = Arc::new(cause);
+        let error =
+            Error::because(Arc::clone(&cause), Fate::NotAppended, About::Topic(&self.topic));
+        if let Some(transaction) = &self.transaction {
+            transaction.shared().fail(&error);
+        }
         self.links.clear();
         self.metadata_from = None;
         for (sent, may_be_in_log) in self.sending.give_up() {
@@ -513,7 +543,6 @@ impl<N: Net> SendTask<N> {
                 self.buffer.complete(&receipt, Err(error));
             }
         }
-        let error = Error::because(cause, Fate::NotAppended, About::Topic(&self.topic));
         self.emit(LoadEvent::GaveUp(&error));
         self.buffer.fail_from(0, &error, is_fatal);
         self.reconnect_state = ReconnectState::default();
@@ -524,8 +553,12 @@ impl<N: Net> SendTask<N> {
 impl<N: Net> Drop for SendTask<N> {
     fn drop(&mut self) {
         if !self.buffer.is_over() {
-            let (address, unanswered) = (self.session.address().to_owned(), 0);
-            self.give_up(Cause::Closed { address, unanswered }, true);
+            let address = self.session.address().to_owned();
+            let closed = || Cause::Closed { address: address.clone(), unanswered: 0 };
+            self.give_up(closed(), true);
+            if let Some(transaction) = &self.transaction {
+                transaction.shared().stop(Error::because(closed(), Fate::Unknown, About::Server));
+            }
         }
     }
 }

@@ -1,0 +1,111 @@
+//! A transactional producer's requests to the transaction coordinator, with their retries.
+
+use std::sync::Arc;
+
+use super::config::ProducerConfig;
+use super::transaction::{EndCall, SharedTransaction};
+use crate::core::error::Error as Cause;
+use crate::core::identity::{ProducerIdentity, new_id};
+use crate::error::{About, Error, ErrorKind, Fate, Result, is_rejected_before_append};
+use crate::net::Net;
+use crate::net::reconnect::{ReconnectState, is_retriable};
+use crate::net::session::Session;
+use ringlog_wire::protocol::Request;
+use ringlog_wire::protocol::hello::features;
+use ringlog_wire::protocol::offsets::{InitProducerRequest, InitProducerResponse};
+use ringlog_wire::protocol::transactions::EndTransactionRequest;
+
+/// The task's part of a transactional producer.
+pub(super) struct TransactionClient {
+    shared: Arc<SharedTransaction>,
+    id: String,
+    /// The producer id and epoch of the current transaction.
+    current: InitProducerResponse,
+    /// A request to commit the current transaction may have been carried out. A refusal of a later
+    /// request does not show otherwise: a newer producer may have taken the id in between.
+    may_be_committed: bool,
+}
+
+impl TransactionClient {
+    /// Takes the transactional id over, which fences its earlier producers.
+    pub(super) async fn init<N: Net>(
+        session: &mut Session<N>,
+        id: &str,
+        config: &ProducerConfig,
+        shared: Arc<SharedTransaction>,
+    ) -> Result<TransactionClient> {
+        let refused = |text| Err(Error::new(ErrorKind::Refused, None, text));
+        if !config.is_idempotent || config.bulk.is_some() {
+            return refused("a producer with a transactional id needs idempotence".to_owned());
+        }
+        if session.info().features & features::TRANSACTIONS == 0 {
+            let server = &session.info().server;
+            return refused(format!("{server:?} has no transactions: upgrade the server"));
+        }
+        let timeout_ms = config.transaction_timeout.as_millis().try_into().unwrap_or(u32::MAX);
+        let request = InitProducerRequest { transactional_id: Some(id), timeout_ms, ..new_id() };
+        let current = call_with_retries(session, &request, |_| {}).await;
+        let current = current.map_err(|cause| failure(id, cause, Fate::NotAppended))?;
+        Ok(TransactionClient { shared, id: id.to_owned(), current, may_be_committed: false })
+    }
+
+    pub(super) fn shared(&self) -> &Arc<SharedTransaction> {
+        &self.shared
+    }
+
+    /// The identity of the current transaction's batches.
+    pub(super) fn identity(&self) -> ProducerIdentity {
+        ProducerIdentity::transactional(self.current)
+    }
+
+    /// Commits or aborts. No batch may be in flight.
+    pub(super) async fn end<N: Net>(&mut self, session: &mut Session<N>, call: EndCall) {
+        let mut may_be_committed = self.may_be_committed;
+        let answer = call_with_retries(session, &self.request(call), |cause| {
+            let had_no_effect = matches!(cause, Cause::Server(it) if is_rejected_before_append(it));
+            may_be_committed |= call == EndCall::Commit && !had_no_effect;
+        })
+        .await;
+        self.may_be_committed = may_be_committed && answer.is_err();
+        let fate = if may_be_committed { Fate::Unknown } else { Fate::NotAppended };
+        let result = answer.map(|next| self.current = next);
+        self.shared.answered(call, result.map_err(|cause| failure(&self.id, cause, fate)));
+    }
+
+    /// Aborts the transaction of a dropped producer, so that readers need not wait for its timeout.
+    /// That remains the fallback if the server cannot be reached.
+    pub(super) async fn close<N: Net>(&self, session: &mut Session<N>) {
+        if self.shared.has_records() {
+            let _ = session.query(&self.request(EndCall::Abort)).await;
+        }
+    }
+
+    fn request(&self, call: EndCall) -> EndTransactionRequest<'_> {
+        let InitProducerResponse { producer_id, epoch } = self.current;
+        let commit = call == EndCall::Commit;
+        EndTransactionRequest { transactional_id: &self.id, producer_id, epoch, commit }
+    }
+}
+
+/// Repeats a request until the reconnect deadline. `on_failure` sees every attempt's error, which
+/// [`Session::query`] would hide.
+async fn call_with_retries<'a, N: Net>(
+    session: &mut Session<N>,
+    request: &impl Request<'a>,
+    mut on_failure: impl FnMut(&Cause),
+) -> std::result::Result<InitProducerResponse, Cause> {
+    let mut retries = ReconnectState::default();
+    loop {
+        retries.back_off(session).await?;
+        let answer = session.call(session.info().shard, request).await;
+        match answer.and_then(|link| link.response()).inspect_err(&mut on_failure) {
+            Err(cause) if is_retriable(&cause) => retries.record_failure(cause),
+            result => return result,
+        }
+    }
+}
+
+fn failure(id: &str, cause: Cause, fate: Fate) -> Error {
+    let error = Error::because(cause, fate, About::TransactionalId(id)).in_transaction();
+    if fate == Fate::Unknown { error.in_doubt() } else { error }
+}
