@@ -15,6 +15,7 @@ use crate::load::logins::{self, LoginPlan};
 use crate::load::open_loop::{self, OpenLoopClient, OpenLoopPlan, OpenLoopResult};
 use crate::load::result::LoadResult;
 use crate::load::threads::{ThreadShare, in_parallel};
+use crate::load::transactions::{TransactionPlan, TransactionProducers};
 use crate::metrics::row::RawMetrics;
 use crate::metrics::slices::{exposed_bytes, sample_during};
 use crate::server::instance::{BenchTopic, ServerUnderTest};
@@ -30,6 +31,7 @@ pub enum ProduceMode {
     /// A closed loop of prebuilt frames.
     ClosedLoop(Concurrency),
     Library(Box<LibraryPlan>),
+    Transactions(Box<TransactionPlan>),
 }
 
 /// The clients of a load, one for each thread.
@@ -37,6 +39,7 @@ enum Clients {
     OpenLoop(Vec<OpenLoopClient>),
     ClosedLoop(Vec<ClosedLoopClient>),
     Library(Box<LibraryClient>),
+    Transactions(Box<TransactionProducers>),
 }
 
 impl Clients {
@@ -56,6 +59,9 @@ impl Clients {
             Self::Library(one) => {
                 one.run_trial(device, seconds, bytes_max).map(LoadResult::into_metrics)
             }
+            Self::Transactions(all) => {
+                all.run_trial(device, seconds, bytes_max).map(LoadResult::into_metrics)
+            }
         }
     }
 
@@ -68,7 +74,7 @@ impl Clients {
             Self::ClosedLoop(threads) => {
                 threads.iter().flat_map(|one| one.acks_by_endpoint()).collect()
             }
-            Self::Library(_) => return Vec::new(),
+            Self::Library(_) | Self::Transactions(_) => return Vec::new(),
         };
         let mut sums = vec![0; endpoints];
         acks.into_iter().for_each(|(endpoint, acks)| sums[endpoint] += acks);
@@ -204,10 +210,14 @@ impl ProduceDriver {
                 let (addr, name) = self.topic.name();
                 Clients::Library(Box::new(LibraryClient::connect(plan, addr, name)?))
             }
+            (None, ProduceMode::Transactions(plan)) => {
+                let (addr, name) = self.topic.name();
+                Clients::Transactions(Box::new(TransactionProducers::connect(plan, addr, name)?))
+            }
         };
         let first = match &self.load {
             ProduceMode::OpenLoop(_, warm_up) => (*warm_up).max(open_loop::WARM_UP_MIN),
-            ProduceMode::ClosedLoop(_) | ProduceMode::Library(_) => Duration::ZERO,
+            _ => Duration::ZERO,
         };
         Ok((client, if is_new { first } else { WARM_UP }))
     }

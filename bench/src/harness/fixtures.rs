@@ -33,6 +33,7 @@ use crate::load::library::{LibraryPlan, ProducerKind};
 use crate::load::open_loop::{Arrivals, OpenLoopPlan};
 use crate::load::records::RecordSpec;
 use crate::load::threads::ThreadShare;
+use crate::load::transactions::TransactionPlan;
 use crate::metrics::row::{DataPath, RawMetrics, RowKind, RowLabel, TrialRow};
 use crate::server::Servers;
 use crate::server::instance::BenchTopic;
@@ -176,8 +177,18 @@ impl FixturePool {
                 partitions,
                 by,
                 logins,
+                transactions,
             }) => {
                 let load = match rate {
+                    _ if let Some(load) = *transactions => {
+                        ProduceMode::Transactions(Box::new(TransactionPlan {
+                            load,
+                            records: records.clone(),
+                            producers: shape.connections,
+                            partitions: *partitions,
+                            cpu: ctx.client_cpu,
+                        }))
+                    }
                     None if *by == ProducerKind::Frames => ProduceMode::ClosedLoop((*shape).into()),
                     None => ProduceMode::Library(Box::new(LibraryPlan {
                         sender: *by,

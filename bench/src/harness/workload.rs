@@ -10,6 +10,7 @@ pub use crate::drivers::remote::{LiveCondition, RemoteLoad};
 use crate::load::bucket::BucketSpec;
 use crate::load::library::ProducerKind;
 use crate::load::records::RecordSpec;
+use crate::load::transactions::TransactionLoad;
 use crate::metrics::row::DataPath;
 use crate::server::target::ServerSpec;
 use crate::text::counted;
@@ -104,6 +105,10 @@ pub struct ProduceWorkload {
     #[arg(long, value_parser = parse_rate, value_name = "RATE", requires = "user")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub logins: Option<f64>,
+    // No flag: only the question 'transactions' sets it.
+    #[arg(skip)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub transactions: Option<TransactionLoad>,
 }
 
 impl ProduceWorkload {
@@ -114,8 +119,18 @@ impl ProduceWorkload {
         rate: Option<f64>,
         shape: ConnectionArgs,
     ) -> Self {
-        let by = ProducerKind::Frames;
-        Self { records, target, rate, poisson: false, shape, partitions: 1, by, logins: None }
+        let (by, logins, transactions) = (ProducerKind::Frames, None, None);
+        Self {
+            records,
+            target,
+            rate,
+            poisson: false,
+            shape,
+            partitions: 1,
+            by,
+            logins,
+            transactions,
+        }
     }
 }
 

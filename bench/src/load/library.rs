@@ -114,7 +114,7 @@ impl LibraryClient {
 }
 
 /// Distinct records, like those in the other loads' batches.
-fn distinct(records: &RecordSpec) -> io::Result<Vec<(Vec<u8>, Vec<u8>)>> {
+pub(super) fn distinct(records: &RecordSpec) -> io::Result<Vec<(Vec<u8>, Vec<u8>)>> {
     let mut source = RecordGenerator::open(records)?;
     let (mut all, mut bytes) = (Vec::new(), 0);
     while bytes < RECORDS_BYTES {

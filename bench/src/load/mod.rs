@@ -23,6 +23,7 @@ pub mod result;
 pub mod stream;
 pub mod tail;
 pub mod threads;
+pub mod transactions;
 pub mod wire;
 
 use std::io;

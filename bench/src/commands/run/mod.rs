@@ -8,6 +8,7 @@ mod sentences;
 mod table;
 mod targets;
 mod tls;
+mod transactions;
 
 use clap::Args;
 
@@ -59,11 +60,12 @@ pub struct LoadArgs<T: Args> {
 }
 
 fn list() -> Result<(), String> {
-    let mut text = format!("{:<10} {}\n", "hotcold", hotcold::QUESTION);
-    text += &format!("{:<10} {}\n", "shapes", shapes::QUESTION);
-    text += &format!("{:<10} {}\n", "tls", tls::QUESTION);
+    let mut text = format!("{:<12} {}\n", "hotcold", hotcold::QUESTION);
+    text += &format!("{:<12} {}\n", "shapes", shapes::QUESTION);
+    text += &format!("{:<12} {}\n", "tls", tls::QUESTION);
+    text += &format!("{:<12} {}\n", "transactions", transactions::QUESTION);
     for (name, _) in BUILT_IN {
-        text += &format!("{name:<10} {}\n", ExperimentFile::open(name)?.question);
+        text += &format!("{name:<12} {}\n", ExperimentFile::open(name)?.question);
     }
     output::print(&text)
 }
@@ -78,6 +80,7 @@ pub fn main(run: &RunArgs) -> Result<(), String> {
         }
         "hotcold" => hotcold::main(&run.set, &Default::default()),
         "tls" => tls::main(&run.set),
+        "transactions" => transactions::main(&run.set),
         name => from_file(name, &run.set),
     }
 }

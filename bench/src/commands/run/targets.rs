@@ -75,6 +75,12 @@ impl CostRatio {
         trials.median(&self.case, |row| row.logins_per_s)
     }
 
+    fn commits_per_s(&self, trials: TrialSet<'_>) -> Option<f64> {
+        let Workload::Produce(load) = &self.case.workload else { return None };
+        load.transactions.filter(|it| it.commits)?;
+        trials.median(&self.case, |row| Some(row.requests as f64 / row.seconds))
+    }
+
     /// A target is met or missed only if the ratio and its whole interval lie on one side of it.
     fn verdict(&self, ratio: &Ratio, trials: TrialSet<'_>) -> Option<&'static str> {
         let (target, times) = (self.target?, ratio.times());
@@ -104,8 +110,9 @@ fn output(asked: &CostQuestion, run: &RunResults<'_>) -> CommandOutput {
             continue;
         };
         let verdict = cost.verdict(&ratio, trials);
-        let logins = cost.logins_per_s(trials);
-        let at = logins.map_or(String::new(), |rate| format!(", at {} logins/s", precise(rate)));
+        let (logins, commits) = (cost.logins_per_s(trials), cost.commits_per_s(trials));
+        let rate = logins.zip(Some("logins")).or(commits.zip(Some("commits")));
+        let at = rate.map_or(String::new(), |(rate, of)| format!(", at {} {of}/s", precise(rate)));
         let lead = format!("{} for {}", ratio.phrase(), cost.name);
         sentences.push(Sentence::new(lead, format!("{}{at}.", ratio.evidence())));
         let target = cost.target.map_or("-".into(), factor);
@@ -122,6 +129,7 @@ fn output(asked: &CostQuestion, run: &RunResults<'_>) -> CommandOutput {
             "value": ratio.value, "baseline": ratio.baseline, "ratio": ratio.times(),
             "interval": ratio.blocks.range.map(|range| [range.low, range.high]),
             "target": cost.target, "verdict": verdict, "logins_per_s": logins,
+            "commits_per_s": commits,
         }));
     }
     sentences.extend(missing(trials, run.experiment.plan.cases.iter().map(|it| &it.case)));
