@@ -60,8 +60,8 @@ pub fn run(args: &CompactArgs) -> Result<(), Failure> {
     }
     let mut io = SyscallIo::new(SyscallOptions::inline())?;
     let b = &mut BlockingFs::new(&mut io, Pool::new(16 << 20));
-    let (done, CleanerOffsets { growing: active, end, .. }) = dry_run(b, &args.dir, args.offset)?;
-    let answer = args.offset.map(|offset| answer(offset, active, end, done.answer));
+    let (done, ends) = dry_run(b, &args.dir, args.offset)?;
+    let (answer, active) = (args.offset.map(|offset| answer(offset, &ends, &done)), ends.growing);
     if args.json {
         let reasons = Reason::ALL.iter().filter(|one| done.records.of(**one) > 0);
         let reasons = reasons.map(|one| {
@@ -105,7 +105,7 @@ fn dry_run<I: Io>(
     let ends = CleanerOffsets {
         start: found.segments.first().map_or(0, |first| first.base),
         end: found.end,
-        last_stable: found.last_stable(),
+        last_stable: found.indexed_stable(),
         growing: active.base,
         clean_to: None,
     };
@@ -156,8 +156,9 @@ fn summary(dir: &Path, done: &PassResult, active: i64) -> String {
 }
 
 /// Explains why one record is kept or removed.
-fn answer(offset: i64, active: i64, end: i64, answer: Option<RecordDecision>) -> String {
-    let Some(RecordDecision { reason, newest, until_ms }) = answer else {
+fn answer(offset: i64, ends: &CleanerOffsets, done: &PassResult) -> String {
+    let CleanerOffsets { growing: active, end, last_stable, .. } = *ends;
+    let Some(RecordDecision { reason, newest, until_ms }) = done.answer else {
         return match offset {
             _ if offset >= end => {
                 format!("offset {offset} is not written yet: the log ends at {end}")
@@ -165,6 +166,10 @@ fn answer(offset: i64, active: i64, end: i64, answer: Option<RecordDecision>) ->
             _ if offset >= active => {
                 format!("offset {offset} stays: it is in the active segment")
             }
+            _ if offset >= done.clean_to && last_stable < active => format!(
+                "offset {offset} stays: the transaction from offset {last_stable} is open, or was \
+                 aborted in the active segment"
+            ),
             _ => format!("offset {offset} has no record: it was removed before"),
         };
     };

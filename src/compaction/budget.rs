@@ -40,7 +40,7 @@ pub(crate) struct PassBudget {
 pub(super) struct PassLimits {
     /// Largest batch, both as stored and decompressed.
     pub batch_bytes_max: usize,
-    /// Maximum number of aborted transactions that overlap one segment.
+    /// Maximum number of aborted transactions that are looked up at once.
     pub transactions_max: usize,
 }
 

@@ -6,7 +6,7 @@ use super::budget::CHUNK_BYTES;
 use super::keys::KeyMap;
 use super::reason::{Reason, Tally};
 use super::rewrite::Rewriter;
-use super::transactions::{Marker, TransactionTracker};
+use super::transactions::{ControlType, TransactionTracker};
 use crate::format::batch::{BatchHeader, Codec};
 use crate::format::codec::CodecError;
 use crate::format::record::Record;
@@ -275,8 +275,8 @@ pub fn marker_of(
     unpacker: &mut Unpacker,
     header: &BatchHeader,
     bytes: &[u8],
-) -> Result<Option<Marker>, String> {
+) -> Result<Option<ControlType>, String> {
     let mut records = unpacker.open_bytes(bytes, header).map_err(|error| error.to_string())?;
     let first = records.next().transpose().map_err(|error| error.to_string())?;
-    Ok(first.map(|unpacked| Marker::of(unpacked.record.key)))
+    Ok(first.map(|unpacked| ControlType::of(unpacked.record.key)))
 }

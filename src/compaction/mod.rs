@@ -36,7 +36,7 @@ use keys::KeyMap;
 use output::SegmentWriter;
 use reason::Tally;
 use source::SegmentReader;
-use transactions::TransactionTracker;
+use transactions::{ControlType, TransactionTracker};
 
 #[doc(hidden)]
 pub use crate::compat::compaction::{Alone, Done, Host, Job, Survey, settle, undo};
@@ -45,6 +45,9 @@ pub use error::Error;
 pub use output::{NewSegment, path_of};
 pub use survey::{LogSurvey, survey};
 pub use swap::{commit, finish_swap, roll_back};
+
+/// The error text for an abort marker that no `.txnindex` lists.
+const UNLISTED_ABORT: &str = "an aborted transaction is missing from the segment's .txnindex";
 
 /// A closed segment, and the lengths of its files in bytes.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -150,7 +153,7 @@ pub(crate) fn run_within<I: Io>(
     let mut keys = KeyMap::new(key_map_bytes, job.first_dirty, records_max);
     let PassLimits { batch_bytes_max, transactions_max } = budget.limits(keys.bytes());
     let txn_indexes = TxnIndexes::list(b, job.dir, transactions_max)?;
-    let input = Input { job, txn_indexes, batch_bytes_max };
+    let input = Input { job, txn_indexes, batch_bytes_max, transactions_max };
     let clean_to = read_keys(b, &input, &mut keys, host)?;
     let filter = Filter::new(&keys, clean_to, job.rules, job.producers, job.asked, batch_bytes_max);
     let mut pass = Pass {
@@ -169,7 +172,7 @@ pub(crate) fn run_within<I: Io>(
     let copied = job.segments.partition_point(|segment| segment.base < clean_to);
     let mut rest = job.segments.get(..copied).unwrap_or_default();
     while !rest.is_empty() {
-        let (group, others) = rest.split_at(group_len(rest, job));
+        let (group, others) = rest.split_at(group_len(rest, &pass.input));
         let new = match pass.copy(b, group, host) {
             Ok(new) => new,
             Err(error) => {
@@ -196,6 +199,7 @@ struct Input<'a, 'j> {
     job: &'a CompactionJob<'j>,
     txn_indexes: TxnIndexes<'j>,
     batch_bytes_max: usize,
+    transactions_max: usize,
 }
 
 impl Input<'_, '_> {
@@ -206,15 +210,27 @@ impl Input<'_, '_> {
         segments.get(next).map_or(rules.end, |next| next.base)
     }
 
-    /// Opens a segment, and loads its aborted transactions into `transactions`.
     fn open<I: Io>(
         &self,
         b: &mut BlockingFs<'_, I>,
         segment: &OldSegment,
-        transactions: &mut TransactionTracker,
     ) -> Result<SegmentReader, Error> {
-        transactions.learn(self.txn_indexes.overlapping(b, segment.base..self.end_of(segment))?);
         SegmentReader::open(b, self.job.dir, segment, self.batch_bytes_max)
+    }
+
+    /// Loads the next aborted transactions, unless `transactions` covers this batch of `segment`.
+    fn load_aborted<I: Io>(
+        &self,
+        b: &mut BlockingFs<'_, I>,
+        segment: &OldSegment,
+        header: &BatchHeader,
+        transactions: &mut TransactionTracker,
+    ) -> Result<(), Error> {
+        if !transactions.covers(header) {
+            let offsets = header.base_offset..self.end_of(segment);
+            transactions.learn_window(self.txn_indexes.overlapping(b, segment.base, offsets)?);
+        }
+        Ok(())
     }
 }
 
@@ -238,8 +254,8 @@ fn read_keys<I: Io>(
     let mut scan =
         KeyScan { keys, first_dirty, transactions: TransactionTracker::default(), unpacker };
     for segment in job.segments.iter().filter(|segment| input.end_of(segment) > first_dirty) {
-        let mut source = input.open(b, segment, &mut scan.transactions)?;
-        let read = scan.add_segment(b, &mut source, host);
+        let mut source = input.open(b, segment)?;
+        let read = scan.add_segment(b, input, segment, &mut source, host);
         source.close(b)?;
         if let Some(known_to) = read? {
             if known_to <= first_dirty {
@@ -257,10 +273,13 @@ impl KeyScan<'_> {
     fn add_segment<I: Io>(
         &mut self,
         b: &mut BlockingFs<'_, I>,
+        input: &Input<'_, '_>,
+        segment: &OldSegment,
         source: &mut SegmentReader,
         host: &mut impl PassHost<I>,
     ) -> Result<Option<i64>, Error> {
         while let Some((header, bytes)) = source.next(b)? {
+            input.load_aborted(b, segment, &header, &mut self.transactions)?;
             let full_at = self.add_batch(&header, bytes).map_err(|why| source.unreadable(&why))?;
             if full_at.is_some() {
                 return Ok(full_at);
@@ -272,7 +291,14 @@ impl KeyScan<'_> {
 
     fn add_batch(&mut self, header: &BatchHeader, bytes: &[u8]) -> Result<Option<i64>, String> {
         if header.is_control() {
-            self.transactions.marker(header, marker_of(&mut self.unpacker, header, bytes)?);
+            let marker = marker_of(&mut self.unpacker, header, bytes)?;
+            // Its keys are in the map by now, and would replace the committed values.
+            if marker == Some(ControlType::Abort)
+                && self.transactions.has_committed(header.producer_id)
+            {
+                return Err(UNLISTED_ABORT.to_owned());
+            }
+            self.transactions.marker(header, marker);
             return Ok(None);
         }
         if self.transactions.records(header) {
@@ -293,19 +319,22 @@ impl KeyScan<'_> {
 }
 
 /// The number of leading segments that can be merged into one.
-fn group_len(segments: &[OldSegment], job: &CompactionJob<'_>) -> usize {
+fn group_len(segments: &[OldSegment], input: &Input<'_, '_>) -> usize {
+    let job = input.job;
     let index_max = job.index_limits.index_bytes_max as u64;
-    let (mut len, mut index, mut time_index) = (0, 0, 0);
+    let (mut len, mut index, mut time_index, mut aborted) = (0, 0, 0, 0);
     let base = segments.first().map_or(0, |first| first.base);
     let fits = |(at, segment): &(usize, &OldSegment)| {
         len += segment.len;
         index += segment.index_len;
         time_index += segment.time_index_len;
+        // A new segment's `.txnindex` is built in memory.
+        aborted += input.txn_indexes.entries_of(segment.base);
         let next = segments.get(at + 1).map_or(job.rules.end, |next| next.base);
         let offsets_fit = segment.len == 0 || next - 1 - base <= i64::from(COLUMN_MAX);
         let has_capacity =
             len <= job.segment_bytes && index <= index_max && time_index <= index_max;
-        *at == 0 || (has_capacity && offsets_fit)
+        *at == 0 || (has_capacity && offsets_fit && aborted <= input.transactions_max as u64)
     };
     segments.iter().enumerate().take_while(fits).count()
 }
@@ -357,8 +386,8 @@ impl Pass<'_, '_> {
         new: &mut Vec<NewSegment>,
         host: &mut impl PassHost<I>,
     ) -> Result<(), Error> {
-        let mut source = self.input.open(b, &segment, self.filter.transactions())?;
-        let copied = self.copy_batches(b, &mut source, output, new, host);
+        let mut source = self.input.open(b, &segment)?;
+        let copied = self.copy_batches(b, &segment, &mut source, output, new, host);
         source.close(b)?;
         copied
     }
@@ -366,6 +395,7 @@ impl Pass<'_, '_> {
     fn copy_batches<I: Io>(
         &mut self,
         b: &mut BlockingFs<'_, I>,
+        segment: &OldSegment,
         source: &mut SegmentReader,
         output: &mut SegmentWriter,
         new: &mut Vec<NewSegment>,
@@ -374,6 +404,7 @@ impl Pass<'_, '_> {
         let job = self.input.job;
         let dir = Some(job.dir).filter(|_| !job.is_dry);
         while let Some((header, bytes)) = source.next(b)? {
+            self.input.load_aborted(b, segment, &header, self.filter.transactions())?;
             let mut moved = header.total_len() as u64;
             let (left, ended) = match self.filter.pass(&header, bytes) {
                 Ok(filtered) => filtered,

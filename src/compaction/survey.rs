@@ -8,7 +8,7 @@ use super::OldSegment;
 use super::error::Error;
 use super::filter::{LastBatch, UNPACKED_BYTES_MAX, marker_of};
 use super::source::SegmentReader;
-use super::transactions::Marker;
+use super::transactions::ControlType;
 use crate::format::batch::BatchHeader;
 use crate::format::name::{FileKind, FileState, SegmentFile};
 use crate::format::unpack::Unpacker;
@@ -26,6 +26,8 @@ pub struct LogSurvey {
     producers: HashMap<i64, (LastBatch, i64)>,
     /// The first offset of each open transaction, by producer.
     open: HashMap<i64, i64>,
+    /// The first offset of the oldest transaction that the last segment aborts.
+    aborted_from: Option<i64>,
     /// The log end offset.
     pub end: i64,
 }
@@ -42,7 +44,13 @@ impl LogSurvey {
         self.open.values().copied().min().unwrap_or(self.end)
     }
 
-    fn take(&mut self, header: &BatchHeader, marker: Option<Marker>) {
+    /// The offset up to which a server compacts. The active segment's `.txnindex` is incomplete, so
+    /// the transactions that it aborts still count as open.
+    pub(crate) fn indexed_stable(&self) -> i64 {
+        self.last_stable().min(self.aborted_from.unwrap_or(i64::MAX))
+    }
+
+    fn take(&mut self, header: &BatchHeader, marker: Option<ControlType>) {
         self.end = header.next_offset();
         if !header.has_producer() {
             return;
@@ -55,8 +63,9 @@ impl LogSurvey {
             *known = new;
         }
         if header.is_control() {
-            if matches!(marker, Some(Marker::Abort | Marker::Commit)) {
-                self.open.remove(&id);
+            if matches!(marker, Some(ControlType::Abort | ControlType::Commit)) {
+                let aborted = self.open.remove(&id).filter(|_| marker == Some(ControlType::Abort));
+                self.aborted_from = self.aborted_from.into_iter().chain(aborted).min();
             }
             return;
         }
@@ -112,6 +121,7 @@ fn read<I: Io>(
     unpacker: &mut Unpacker,
 ) -> Result<(), Error> {
     survey.newest_ms.push(-1);
+    survey.aborted_from = None;
     while let Some((header, bytes)) = source.next(b)? {
         let marker = if header.is_control() {
             marker_of(unpacker, &header, bytes).unwrap_or(None)

@@ -5,24 +5,25 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
+use super::aborted::AbortedWindow;
 use crate::format::batch::BatchHeader;
 use crate::format::txn_index::AbortedTxn;
 
 /// The type of a control record, from its key (version and type).
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Marker {
+pub enum ControlType {
     Abort,
     Commit,
     /// Any other control record, such as a leader change.
     Other,
 }
 
-impl Marker {
-    pub fn of(key: Option<&[u8]>) -> Marker {
+impl ControlType {
+    pub fn of(key: Option<&[u8]>) -> ControlType {
         match key.and_then(|key| key.get(2..4)) {
-            Some([0, 0]) => Marker::Abort,
-            Some([0, 1]) => Marker::Commit,
-            _ => Marker::Other,
+            Some([0, 0]) => ControlType::Abort,
+            Some([0, 1]) => ControlType::Commit,
+            _ => ControlType::Other,
         }
     }
 }
@@ -42,6 +43,8 @@ pub struct TransactionTracker {
     aborted: HashMap<i64, Aborted>,
     /// Producers with records of a transaction that was not aborted.
     committed: HashSet<i64>,
+    /// All aborted transactions that start before this offset have been added.
+    known_to: i64,
 }
 
 impl TransactionTracker {
@@ -50,6 +53,21 @@ impl TransactionTracker {
         for one in transactions {
             self.upcoming.insert((one.first_offset, one.producer_id), one);
         }
+    }
+
+    pub(super) fn learn_window(&mut self, window: AbortedWindow) {
+        self.known_to = window.offsets.end;
+        self.learn(window.transactions);
+    }
+
+    /// Returns true if the tracker can tell whether this batch was aborted.
+    pub(super) fn covers(&self, header: &BatchHeader) -> bool {
+        header.base_offset < self.known_to
+    }
+
+    /// Returns true if the producer's current transaction has records that count as committed.
+    pub(super) fn has_committed(&self, producer_id: i64) -> bool {
+        self.committed.contains(&producer_id)
     }
 
     fn reach(&mut self, last: i64) {
@@ -81,14 +99,14 @@ impl TransactionTracker {
     pub fn marker(
         &mut self,
         header: &BatchHeader,
-        marker: Option<Marker>,
+        marker: Option<ControlType>,
     ) -> (bool, Option<AbortedTxn>) {
         self.reach(header.last_offset());
         match marker {
             None => (true, None),
-            Some(Marker::Other) => (false, None),
-            Some(Marker::Commit) => (!self.committed.remove(&header.producer_id), None),
-            Some(Marker::Abort) => {
+            Some(ControlType::Other) => (false, None),
+            Some(ControlType::Commit) => (!self.committed.remove(&header.producer_id), None),
+            Some(ControlType::Abort) => {
                 let ended = self.aborted.remove(&header.producer_id);
                 let had_records = ended.filter(|ended| ended.has_records);
                 (had_records.is_none(), had_records.map(|ended| ended.transaction))

@@ -7,8 +7,9 @@ use std::fs;
 use std::path::Path;
 use std::sync::mpsc::sync_channel;
 
-use ringlog::format::batch::{Codec, assign};
+use ringlog::format::batch::{Attributes, Codec, assign};
 use ringlog::format::builder::BatchBuilder;
+use ringlog::format::marker::Marker;
 use ringlog::format::name::{FileKind, file_name};
 use ringlog::format::txn_index::AbortedTxn;
 use ringlog::io::Io;
@@ -49,8 +50,12 @@ impl Log {
         let mut builder = BatchBuilder::new();
         keys.for_each(|key| builder.append(Some(&key.to_be_bytes()), Some(value), &[], 1000));
         let records = i64::from(builder.records_count());
+        self.push_batch(builder.finish(codec, None).unwrap(), records);
+    }
+
+    fn push_batch(&mut self, batch: &[u8], records: i64) {
         let at = self.bytes.len();
-        self.bytes.extend(builder.finish(codec, None).unwrap());
+        self.bytes.extend(batch);
         assign(&mut self.bytes[at..], self.end, 0).unwrap();
         self.end += records;
     }
@@ -142,6 +147,41 @@ fn dense_indexes_are_thinned_out() {
     assert_eq!(log.compact(&settings), Ok(0));
     let index = fs::metadata(log.dir.path().join(file_name(0, FileKind::OffsetIndex))).unwrap();
     assert!((1..40_000 / 2 * 8 + 1).contains(&index.len()), "{}", index.len());
+}
+
+/// The budget has space for fewer than 2,000 aborted transactions at a time.
+#[test]
+fn a_segment_with_many_aborted_transactions_loses_exactly_their_records() {
+    let (mut log, mut txn_index) = (Log::new(), Vec::new());
+    let write = |log: &mut Log, producer_id, key: u32| {
+        let mut builder = BatchBuilder::new();
+        builder.producer(producer_id, 0, 0);
+        builder.attributes(Attributes(0).with_transactional(true));
+        builder.append(Some(&key.to_be_bytes()), Some(b""), &[], 1000);
+        log.push_batch(builder.finish(Codec::None, None).unwrap(), 1);
+    };
+    let mut end = |log: &mut Log, producer_id, first_offset, commit: bool| {
+        let (last_offset, last_stable_offset) =
+            (log.end, if producer_id == 1 { log.end + 1 } else { 0 });
+        let entry = AbortedTxn { producer_id, first_offset, last_offset, last_stable_offset };
+        txn_index.extend((!commit).then(|| entry.encode()).into_iter().flatten());
+        log.push_batch(&Marker { producer_id, epoch: 0, commit }.encode(0, 1000), 1);
+    };
+    // The transaction of producer 1 spans all others, so its entry comes last. All keys differ.
+    write(&mut log, 1, 0);
+    for key in 1..=6_000 {
+        let first_offset = log.end;
+        write(&mut log, 2, key);
+        end(&mut log, 2, first_offset, key % 6 == 0);
+    }
+    write(&mut log, 1, 9_999);
+    end(&mut log, 1, 0, false);
+    let path = log.dir.path().join(file_name(0, FileKind::TxnIndex));
+    let why = log.compact(&TopicSettings::default()).unwrap_err();
+    assert!(why.contains("missing from the segment's .txnindex"), "{why}");
+    fs::write(&path, &txn_index).unwrap();
+    assert_eq!(log.compact(&TopicSettings::default()), Ok(5_002));
+    assert!(fs::read(path).unwrap() == txn_index);
 }
 
 #[test]

@@ -8,7 +8,7 @@ use super::Partition;
 use crate::compaction::filter::LastBatch;
 use crate::compaction::{NewSegment, OldSegment};
 use crate::format::index::IndexBuilder;
-use crate::format::txn_index::TXN_ENTRY_LEN;
+use crate::format::txn_index::{self, TXN_ENTRY_LEN};
 use crate::io::FileId;
 use crate::log::context::CloseState;
 use crate::log::durable::marks::Mark;
@@ -42,12 +42,24 @@ impl Partition {
             ends: CleanerOffsets {
                 start: self.log_start().get(),
                 end: self.staged_end().get(),
-                last_stable: self.end_for(View::Committed).get(),
+                last_stable: self.indexed_stable(),
                 growing: growing.unwrap_or_else(|| self.staged_end()).get(),
                 clean_to: None,
             },
             is_unsound: !self.may_compact(),
         }
+    }
+
+    /// The last stable offset as the cleaner must see it. The cleaner reads `.txnindex` files, so
+    /// an aborted transaction is open for it until the segment with its marker is sealed. Otherwise
+    /// its records would count as committed, and replace those that are.
+    fn indexed_stable(&self) -> i64 {
+        let unsealed = self.segments.iter().filter(|one| one.phase() != Phase::Sealed);
+        let oldest =
+            unsealed.filter_map(|one| txn_index::entries(one.aborted_rows()?).next()?.ok());
+        // No transaction that was aborted later starts before an entry's last stable offset.
+        let starts = oldest.map(|entry| entry.first_offset.min(entry.last_stable_offset));
+        starts.fold(self.end_for(View::Committed).get(), i64::min)
     }
 
     /// Evicted segments rule compaction out: it could remove a tombstone and not the older value.
