@@ -9,7 +9,7 @@ pub mod index_file;
 pub mod lookup;
 pub mod page;
 pub mod partition;
-mod producers;
+pub(crate) mod producers;
 pub mod rebuild;
 pub mod records;
 pub mod source;

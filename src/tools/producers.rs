@@ -2,18 +2,17 @@
 //! producer expires here, because only a server knows the expiration time.
 
 use std::collections::BTreeMap;
+use std::io;
+use std::path::Path;
 
-use super::walk::ScannedBatch;
+use super::partition::{Listing, read_small};
+use super::source;
+use super::walk::{Item, ScannedBatch, Walk};
 use crate::format::batch::NO_SEQUENCE;
-use crate::format::record::records;
-use crate::format::snapshot::{ProducerEntry, render};
+use crate::format::marker::Marker;
+use crate::format::name::FileKind;
+use crate::format::snapshot::{self, ProducerEntry, render};
 use crate::format::txn_index::AbortedTxn;
-
-/// A transaction marker.
-struct Marker {
-    aborts: bool,
-    coordinator_epoch: i32,
-}
 
 #[derive(Debug, Default)]
 pub(super) struct Producers {
@@ -48,13 +47,13 @@ impl Producers {
 
     fn end(&mut self, batch: &ScannedBatch<'_>) -> Option<AbortedTxn> {
         let header = &batch.header;
-        let marker = marker(batch)?;
+        let (marker, coordinator_epoch) = Marker::decode(header, batch.payload())?;
         let entry = self.entry(header.producer_id);
         if entry.producer_epoch != header.producer_epoch {
             (entry.last_sequence, entry.last_offset, entry.offset_delta) = (NO_SEQUENCE, -1, 0);
         }
         entry.producer_epoch = header.producer_epoch;
-        entry.coordinator_epoch = marker.coordinator_epoch;
+        entry.coordinator_epoch = coordinator_epoch;
         entry.timestamp = header.max_timestamp;
         let first_offset = std::mem::replace(&mut entry.current_txn_first_offset, -1);
         let last_offset = header.base_offset;
@@ -62,7 +61,7 @@ impl Producers {
         let last_stable_offset =
             open.filter(|first| *first >= 0).min().unwrap_or(last_offset.saturating_add(1));
         let producer_id = header.producer_id;
-        (marker.aborts && first_offset >= 0).then_some(AbortedTxn {
+        (!marker.commit && first_offset >= 0).then_some(AbortedTxn {
             producer_id,
             first_offset,
             last_offset,
@@ -89,19 +88,40 @@ impl Producers {
     }
 }
 
-/// Returns true if a batch is the marker that aborts a transaction.
-pub(super) fn is_abort(batch: &ScannedBatch<'_>) -> bool {
-    batch.header.is_control() && marker(batch).is_some_and(|marker| marker.aborts)
+/// The producers whose transactions are open at the end of the log in `dir`, by its newest snapshot
+/// and the batches after it. A corrupt snapshot is an error of the kind `InvalidData`, unless
+/// `skips_corrupt` is set.
+pub(crate) fn open_transactions(dir: &Path, skips_corrupt: bool) -> io::Result<Vec<ProducerEntry>> {
+    let listing = Listing::read(dir)?;
+    let (mut producers, mut end) = (Producers::default(), 0);
+    if let Some(offset) = listing.snapshots.keys().next_back() {
+        let path = listing.path(*offset, FileKind::Snapshot);
+        match snapshot::parse(&read_small(&path)?.unwrap_or_default()) {
+            Ok(entries) => (producers, end) = (Producers::from_snapshot(entries), *offset),
+            Err(_) if skips_corrupt => {}
+            Err(why) => {
+                let why = format!("the producer snapshot at offset {offset} is corrupt: {why}");
+                return Err(io::Error::new(io::ErrorKind::InvalidData, why));
+            }
+        }
+    }
+    let bases = listing.log_bases();
+    for base in &bases[bases.partition_point(|base| *base <= end).saturating_sub(1)..] {
+        let mut walk = Walk::new(source::open(listing.path(*base, FileKind::Log))?)?;
+        while let Some(item) = walk.next_item()? {
+            if let Item::Batch(batch) = item
+                && batch.fault.is_none()
+                && batch.header.base_offset >= end
+            {
+                end = batch.header.next_offset();
+                producers.apply(&batch);
+            }
+        }
+    }
+    Ok(producers.entries.into_values().filter(|it| it.current_txn_first_offset >= 0).collect())
 }
 
-fn marker(batch: &ScannedBatch<'_>) -> Option<Marker> {
-    let record = records(batch.payload(), &batch.header).next()?.ok()?;
-    let kind = record.key?.get(2..4)?;
-    let aborts = match kind {
-        [0, 0] => true,
-        [0, 1] => false,
-        _ => return None,
-    };
-    let epoch = record.value.and_then(|value| value.get(2..6)?.first_chunk().copied());
-    Some(Marker { aborts, coordinator_epoch: epoch.map_or(-1, i32::from_be_bytes) })
+/// Returns true if a batch is the marker that aborts a transaction.
+pub(super) fn is_abort(batch: &ScannedBatch<'_>) -> bool {
+    Marker::decode(&batch.header, batch.payload()).is_some_and(|(marker, _)| !marker.commit)
 }

@@ -1,14 +1,14 @@
 //! Rebuilds indexes, transaction indexes and producer snapshots from the log, which is never
 //! changed. The caller must hold the data directory's lock.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use super::findings::{Finding, FindingKind, Reporter};
 use super::partition::{Listing, read_small};
-use super::producers::Producers;
+use super::producers::{Producers, is_abort};
 use super::source;
 use super::verify;
 use super::walk::{Item, Walk};
@@ -17,6 +17,7 @@ pub use crate::compat::tools::Options;
 use crate::format::index::{IndexBuilder, IndexLimits};
 use crate::format::name::FileKind;
 use crate::format::snapshot;
+use crate::format::txn_index::{self, AbortedTxn};
 
 /// The choice of files to rebuild, and the limits of the indexes.
 #[derive(Clone, Copy, Debug)]
@@ -118,7 +119,9 @@ impl Rebuild<'_> {
     fn segment(&mut self, base: i64, reporter: &mut dyn Reporter) -> io::Result<i64> {
         let mut builder = IndexBuilder::new(base, self.options.limits);
         let (mut offsets, mut times, mut aborted) = (Vec::new(), Vec::new(), Vec::new());
-        let mut end = base;
+        let (mut end, mut follows_damage) = (base, false);
+        let stored = self.stored_aborted(base)?;
+        let first_base = self.listing.segments.keys().next().copied().unwrap_or(base);
         let mut walk = Walk::new(source::open(self.listing.path(base, FileKind::Log))?)?;
         loop {
             let from = walk.pos();
@@ -128,23 +131,48 @@ impl Rebuild<'_> {
                 && batch.header.base_offset >= end
             {
                 let header = &batch.header;
+                // Only the old file knows of markers that damage hides.
+                if std::mem::take(&mut follows_damage) {
+                    let hidden = stored.range(end..header.base_offset);
+                    aborted.extend(hidden.flat_map(|(_, txn)| txn.encode()));
+                }
                 end = header.next_offset();
                 let (last, max) = (header.last_offset(), header.max_timestamp);
                 if let Some((entry, time)) = builder.on_batch(batch.pos, last, max) {
                     offsets.extend(entry.encode());
                     times.extend(time.into_iter().flat_map(|time| time.encode()));
                 }
-                if let Some(txn) = self.producers.apply(&batch) {
+                // Without a snapshot, the same holds for a transaction's evicted records.
+                let older = stored.get(&last).copied().filter(|txn| {
+                    (0..first_base).contains(&txn.first_offset)
+                        && txn.producer_id == header.producer_id
+                        && is_abort(&batch)
+                });
+                let found = self.producers.apply(&batch);
+                let whole = found.filter(|txn| txn.first_offset < first_base);
+                if let Some(txn) = whole.or(older).or(found) {
                     aborted.extend(txn.encode());
                 }
+            } else {
+                follows_damage = true;
             }
             reporter.progress(walk.pos() - from);
+        }
+        let next_base = self.listing.segments.range(base..).nth(1).map(|(next, _)| *next);
+        if let Some(next) = next_base.filter(|next| follows_damage && *next > end) {
+            aborted.extend(stored.range(end..next).flat_map(|(_, txn)| txn.encode()));
         }
         times.extend(builder.close().into_iter().flat_map(|time| time.encode()));
         self.put(base, FileKind::OffsetIndex, Some(offsets))?;
         self.put(base, FileKind::TimeIndex, Some(times))?;
         self.put(base, FileKind::TxnIndex, (!aborted.is_empty()).then_some(aborted))?;
         Ok(end)
+    }
+
+    /// The readable entries of a segment's `.txnindex`, by the offsets of their markers.
+    fn stored_aborted(&self, base: i64) -> io::Result<BTreeMap<i64, AbortedTxn>> {
+        let bytes = read_small(&self.listing.path(base, FileKind::TxnIndex))?.unwrap_or_default();
+        Ok(txn_index::entries(&bytes).flatten().map(|txn| (txn.last_offset, txn)).collect())
     }
 
     /// Rebuilds the snapshot at `offset`. Where the state is not `known`, as at the first segment's

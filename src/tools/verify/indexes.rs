@@ -1,5 +1,6 @@
 //! Compares a segment's index entries with its batches, streaming both in one pass.
 
+use std::collections::HashSet;
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -94,7 +95,7 @@ pub(super) struct Indexes {
     base_offset: i64,
     offsets: Option<IndexCursor<OffsetEntry>>,
     times: Option<IndexCursor<TimeEntry>>,
-    aborted: Option<TxnIndexCheck>,
+    aborted: TxnIndexCheck,
     /// Greatest timestamp of the batches so far.
     max_timestamp: i64,
     last_time: Option<i64>,
@@ -122,13 +123,19 @@ impl Indexes {
         offsets.into_iter().chain(times)
     }
 
-    pub fn check_batch(&mut self, batch: &ScannedBatch<'_>) -> io::Result<()> {
+    pub fn check_batch(
+        &mut self,
+        batch: &ScannedBatch<'_>,
+        open: &mut HashSet<i64>,
+    ) -> io::Result<()> {
         let header = &batch.header;
         self.check_offsets(batch.pos, header)?;
         self.check_times(header)?;
-        if let Some(aborted) = &mut self.aborted {
-            aborted.check_batch(batch, self.gap);
+        let ends_records = header.is_control() && open.remove(&header.producer_id);
+        if header.is_transactional() && !header.is_control() {
+            open.insert(header.producer_id);
         }
+        self.aborted.check_batch(batch, ends_records, self.gap);
         Ok(())
     }
 
@@ -228,24 +235,25 @@ impl Indexes {
             };
             cursor.close(FindingKind::TimeIndex, closed, left, reporter)?;
         }
-        if let Some(aborted) = self.aborted.take() {
-            aborted.close(self.gap, reporter);
-        }
+        self.aborted.close(self.gap, closed, reporter);
         Ok(())
     }
 }
 
-/// The `.txnindex` file. Each entry names the marker that aborted a transaction.
+/// The `.txnindex` file. Each entry names the marker that aborted a transaction. Once the segment
+/// is closed, each aborted transaction with records has an entry.
 struct TxnIndexCheck {
     path: PathBuf,
     entries: std::vec::IntoIter<AbortedTxn>,
     next: Option<AbortedTxn>,
     faults: Vec<String>,
+    /// The offset of the first abort marker that lacks its entry.
+    unlisted: Option<i64>,
 }
 
 impl TxnIndexCheck {
-    fn open(path: &Path) -> io::Result<Option<TxnIndexCheck>> {
-        let Some(bytes) = read_small(path)? else { return Ok(None) };
+    fn open(path: &Path) -> io::Result<TxnIndexCheck> {
+        let bytes = read_small(path)?.unwrap_or_default();
         let mut faults = Vec::new();
         let mut entries: Vec<AbortedTxn> = Vec::new();
         for (number, entry) in txn_index::entries(&bytes).enumerate() {
@@ -263,11 +271,13 @@ impl TxnIndexCheck {
         }
         let mut entries = entries.into_iter();
         let next = entries.next();
-        Ok(Some(TxnIndexCheck { path: path.to_path_buf(), entries, next, faults }))
+        Ok(TxnIndexCheck { path: path.to_path_buf(), entries, next, faults, unlisted: None })
     }
 
-    fn check_batch(&mut self, batch: &ScannedBatch<'_>, gap: bool) {
+    /// `ends_records` is true for a control batch of a producer with an open transaction.
+    fn check_batch(&mut self, batch: &ScannedBatch<'_>, ends_records: bool, gap: bool) {
         let header = &batch.header;
+        let mut lacks_entry = ends_records && is_abort(batch);
         while let Some(txn) = self.next.filter(|txn| txn.last_offset <= header.last_offset()) {
             let is_marker = txn.last_offset >= header.base_offset
                 && txn.producer_id == header.producer_id
@@ -275,7 +285,11 @@ impl TxnIndexCheck {
             if !is_marker && !gap {
                 self.no_marker(&txn);
             }
+            lacks_entry &= !is_marker;
             self.next = self.entries.next();
+        }
+        if lacks_entry {
+            self.unlisted.get_or_insert(header.base_offset);
         }
     }
 
@@ -284,10 +298,13 @@ impl TxnIndexCheck {
         self.faults.push(format!("no marker of producer {producer_id} at offset {last_offset}"));
     }
 
-    fn close(mut self, gap: bool, reporter: &mut dyn Reporter) {
+    fn close(mut self, gap: bool, closed: bool, reporter: &mut dyn Reporter) {
         while let Some(txn) = self.next.filter(|_| !gap) {
             self.no_marker(&txn);
             self.next = self.entries.next();
+        }
+        if let Some(offset) = self.unlisted.filter(|_| closed && self.faults.is_empty()) {
+            self.faults.push(format!("no entry for the abort marker at offset {offset}"));
         }
         if let Some(first) = self.faults.first() {
             let fault = match self.faults.len() {

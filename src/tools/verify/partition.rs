@@ -1,5 +1,6 @@
 //! Verifies one partition directory: file names, segments, snapshots and checkpointed offsets.
 
+use std::collections::HashSet;
 use std::io;
 use std::path::Path;
 
@@ -28,6 +29,7 @@ pub(super) fn check(
     let bases: Vec<i64> = listing.segments.keys().copied().collect();
     let mut epochs = Epochs::read(&listing, &state, reporter);
     let mut expected = bases.first().copied().unwrap_or(0);
+    let mut open = HashSet::new();
     for (i, base) in bases.iter().enumerate() {
         let Some(files) = listing.segments.get(base) else { continue };
         if files.log_bytes.is_none() {
@@ -42,7 +44,7 @@ pub(super) fn check(
             state: &state,
             expected,
         };
-        match segment::check(&listing, &context, &mut epochs, reporter, totals) {
+        match segment::check(&listing, &context, &mut epochs, &mut open, reporter, totals) {
             Ok(end) => expected = end,
             Err(error) => {
                 let path = listing.path(*base, FileKind::Log);

@@ -1,5 +1,6 @@
 //! Verifies one `.log` file: checksums, invalid ranges, offset order and records.
 
+use std::collections::HashSet;
 use std::io;
 use std::path::PathBuf;
 
@@ -52,11 +53,13 @@ struct SegmentCheck<'a> {
     reporter: &'a mut dyn Reporter,
 }
 
-/// Checks a segment, and returns the offset at which it ends.
+/// Checks a segment, and returns the offset at which it ends. `open` has the producers with an
+/// open transaction.
 pub(super) fn check(
     listing: &Listing,
     context: &SegmentContext<'_>,
     epochs: &mut Epochs,
+    open: &mut HashSet<i64>,
     reporter: &mut dyn Reporter,
     totals: &mut Totals,
 ) -> io::Result<i64> {
@@ -98,7 +101,7 @@ pub(super) fn check(
                     indexes.skip(end_pos)?;
                     check.suspect(batch.pos, end_pos, why, false);
                 } else {
-                    indexes.check_batch(&batch)?;
+                    indexes.check_batch(&batch, open)?;
                     epochs.check_batch(batch.header.leader_epoch, batch.header.base_offset);
                     check.valid_batch(&batch);
                 }
