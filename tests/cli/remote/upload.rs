@@ -25,6 +25,9 @@ use crate::support::s3::Fault;
 
 const ENABLE: &str = "remote.storage.enable";
 const EVICT: (&str, &str) = ("local.retention.bytes", "1");
+/// A compacted topic whose records are too young for the cleaner.
+const UNCLEANED: [(&str, &str); 2] =
+    [("cleanup.policy", "compact"), ("min.compaction.lag.ms", "9000000000000")];
 
 fn create(server: &Server, configs: &[(&str, &str)]) {
     let common = [(ENABLE, "true"), ("retention.ms", "-1"), ("file.delete.delay.ms", "0")];
@@ -40,6 +43,10 @@ fn alter(server: &Server, configs: &[(&str, &str)]) {
 fn try_put(server: &Server, key: &str, value: Option<&[u8]>) -> Result<(), Error> {
     let mut builder = BatchBuilder::new();
     builder.append(Some(key.as_bytes()), value, &[], 1_000);
+    send(server, &mut builder)
+}
+
+fn send(server: &Server, builder: &mut BatchBuilder) -> Result<(), Error> {
     let (batches, ack) = (builder.finish(Codec::None, None).unwrap(), AckLevel::Written);
     let mut client = server.client();
     let owner = client.partition("t", 0)?;
@@ -241,6 +248,75 @@ fn an_emptied_log_that_outgrows_its_copy_in_segments_of_equal_size_loses_neither
         assert_copy_stays(&site, site.serve("a", &[]), "ab");
         assert_eq!(site.local_segments("a/t-0")[0], 0, "no copy has these records");
     }
+}
+
+#[test]
+fn an_emptied_compacted_log_that_outgrows_its_copy_and_rolls_leaves_the_copy_alone() {
+    let cases = [
+        ("a|b|", "xyz|", ""),
+        ("ab", "xyz|", SAVED_MANIFEST_FILE),
+        ("a|b", "xy|", SAVED_MANIFEST_FILE),
+    ];
+    for (old, new, spared) in cases {
+        let site = copied_site(&UNCLEANED, old);
+        for file in std::fs::read_dir(site.path("a/t-0")).unwrap().map(Result::unwrap) {
+            if file.file_name() != "partition.metadata" && file.file_name() != spared {
+                std::fs::remove_file(file.path()).unwrap();
+            }
+        }
+        assert_copy_stays(&site, outgrow_copy(&site, new), "ab");
+    }
+}
+
+#[test]
+fn a_segment_whose_files_are_all_lost_is_not_taken_for_compacted_away() {
+    let site = copied_site(&UNCLEANED, "a|b|c|d");
+    for kind in FileKind::ALL {
+        _ = std::fs::remove_file(site.path("a/t-0").join(file_name(1, kind)));
+    }
+    assert_copy_stays(&site, site.serve("a", &[]), "abcd");
+}
+
+#[test]
+fn a_compaction_that_the_copy_has_missed_is_no_difference() {
+    let site = copied_site(&UNCLEANED, "a|b|b|c");
+    site.s3.inject(|request| request.is_commit().then_some(Fault::Status(400)));
+    let server = site.serve("a", &["--compaction-interval", "10ms"]);
+    fill(&server, "c|");
+    alter(&server, &[("min.compaction.lag.ms", "0"), ("min.cleanable.dirty.ratio", "0")]);
+    wait_until(&server, "a pass ends", || !server.lines("compacted up to offset 5").is_empty());
+    server.kill();
+    site.s3.heal();
+    let server = site.serve("a", &[]);
+    wait_until(&server, "it is copied", || BucketCopy::last(&site).keys().join("") == "abc");
+}
+
+#[test]
+fn a_segment_that_compaction_changes_at_the_same_size_is_copied_again() {
+    let site = Site::new();
+    let server = site.serve("a", &["--compaction-interval", "10ms"]);
+    create(&server, &[&UNCLEANED[..], &[("segment.bytes", "4096")]].concat());
+    // A delete horizon adds three bytes to each of three records, and the removed one has nine.
+    let now = std::time::SystemTime::UNIX_EPOCH.elapsed().unwrap().as_millis() as i64;
+    let mut builder = BatchBuilder::new();
+    for (key, value) in [(b"a", Some(&b"1"[..])), (b"x", None), (b"y", None), (b"z", None)] {
+        builder.append(Some(key), value, &[], now - 1000);
+    }
+    send(&server, &mut builder).unwrap();
+    for key in ["p", "a"] {
+        try_put(&server, key, Some(&[0; 3000])).unwrap();
+        roll(&server);
+    }
+    wait_for(&server, "the segments are copied", |it| it.segments_end == 6);
+    let before = BucketCopy::last(&site).manifest.segments;
+    alter(&server, &[("min.compaction.lag.ms", "0")]);
+    wait_until(&server, "a pass ends", || !server.lines("compacted up to offset 6").is_empty());
+    put(&server, "b");
+    wait_for(&server, "the record is copied", |it| it.copied_end == 7);
+    let copy = BucketCopy::last(&site);
+    assert_eq!(copy.keys().join(""), "-x-y-zpab");
+    assert_eq!(copy.manifest.segments[0].bytes, before[0].bytes);
+    assert_eq!(copy.manifest.segments[1].upload, before[1].upload, "an unchanged copy stays");
 }
 
 #[test]

@@ -4,7 +4,8 @@
 
 use std::io::ErrorKind;
 
-use super::plan::{first_local, is_evicted, plan};
+use super::plan::{first_local, is_evicted, may_be_compacted, plan};
+use super::rewritten;
 use super::scan::LogRange;
 use super::shared::UploadContext;
 use super::tracked::{Identity, REPLACE_FILE, explain};
@@ -36,23 +37,24 @@ pub(super) async fn check(
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
         removed => removed.map(|()| true),
     });
-    let planned = plan(copy, view).map(drop);
+    let planned = plan(copy, view, &[]).map(drop);
     if request.await? || (planned.is_err() && copy.uploads().next().is_none()) {
         return Ok(Continuity::Replaced(evicted_part(copy, &view.state)));
     }
     if let Err(why) = planned {
         return Ok(Continuity::Diverges(why));
     }
-    if ends_alike(cx, id, view, copy).await? {
-        return Ok(Continuity::Continues);
-    }
+    let difference = match rewritten::first_lost(id, view, copy).await? {
+        Some(base) => format!("the local segment {base} is missing"),
+        None if ends_alike(cx, id, view, copy).await? => return Ok(Continuity::Continues),
+        None => format!("the log and its copy differ before offset {}", copy.end()),
+    };
     // Retention or the cleaner may have taken the file away while it was read.
     let files = |view: &LogView| (first_local(&view.state), view.swaps);
     if cx.link.view(&id.entry).await.is_none_or(|after| files(&after) != files(view)) {
         return Ok(Continuity::Unknown);
     }
-    let end = copy.end();
-    Ok(Continuity::Diverges(explain(format!("the log and its copy differ before offset {end}"))))
+    Ok(Continuity::Diverges(explain(difference)))
 }
 
 fn evicted_part(copy: &Manifest, log: &CopyState) -> Manifest {
@@ -72,10 +74,7 @@ async fn ends_alike(
     copy: &Manifest,
 ) -> Result<bool, StoreError> {
     let log = &view.state;
-    let is_comparable = |base| {
-        let may_be_compacted = (log.is_compacted || view.swaps > 0) && base < log.tail.base;
-        copy.end() > log.log_start && base >= first_local(log) && !may_be_compacted
-    };
+    let is_comparable = |base| copy.end() > log.log_start && base >= first_local(log);
     let (base, bytes, crc) = match (copy.tail.last(), copy.segments.last()) {
         (Some(piece), _) if is_comparable(piece.segment_base) => {
             (piece.segment_base, piece.position..piece.position + piece.bytes, piece.crc)
@@ -91,7 +90,16 @@ async fn ends_alike(
         }
         _ => return Ok(true),
     };
+    // A directory without a saved manifest has not seen this copy committed, and the cleaner leaves
+    // a log with evicted segments alone.
+    let has_excuse = may_be_compacted(view)
+        && base < log.tail.base
+        && view.manifest.is_some()
+        && log.local_start == log.log_start;
+    if has_excuse && !rewritten::is_uncompacted(cx, id, view, base).await? {
+        return Ok(true);
+    }
     let path = id.dir.join(file_name(base, FileKind::Log));
     let range = LogRange { path, bytes, offsets: base..copy.end(), is_direct: view.is_direct };
-    Ok(cx.transfers.checksum(range).await? == Some(crc))
+    Ok(cx.transfers.checksums(range).await?.is_some_and(|found| found.crc == crc))
 }

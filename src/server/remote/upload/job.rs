@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use tokio::time::sleep;
 
 use super::plan::{UploadPlan, first_local, plan, trimmed};
+use super::rewritten;
 use super::shared::UploadContext;
 use super::tracked::{CopyPhase, Tracked, conflict, explain};
 use super::transfer::UploadRoute;
@@ -47,7 +48,7 @@ pub(super) fn start_if_due(cx: &Rc<UploadContext>, partition: &Rc<Tracked>) {
         TieringMode::Delete => committed.is_some(),
         TieringMode::Copy => {
             let copy = committed.as_deref().unwrap_or(&none);
-            let planned = plan(copy, &view);
+            let planned = plan(copy, &view, &[]);
             let ready = planned.as_ref().ok().and_then(Option::as_ref);
             is_rewrite = ready.is_some_and(|plan| plan.is_rewrite);
             progress.due_end.take_if(|end| copy.end() >= *end && !is_rewrite);
@@ -106,7 +107,7 @@ impl UploadJob<'_> {
         let committed = self.partition.progress.borrow().committed.clone();
         let manifest = match (self.partition.id.mode(view.state.mode), &committed) {
             (TieringMode::Copy, _) => {
-                self.copy(&committed.clone().unwrap_or_default(), &view).await?
+                self.copy(committed.as_deref().cloned().unwrap_or_default(), &view).await?
             }
             (_, None) => None,
             (TieringMode::Keep, Some(copy)) => {
@@ -153,10 +154,12 @@ impl UploadJob<'_> {
 
     async fn copy(
         &self,
-        committed: &Manifest,
+        mut committed: Manifest,
         view: &LogView,
     ) -> Result<Option<Manifest>, StoreError> {
-        let plan = plan(committed, view).map_err(conflict)?;
+        let stale =
+            rewritten::stale_copies(self.cx, &self.partition.id, view, &mut committed).await?;
+        let plan = plan(&committed, view, &stale).map_err(conflict)?;
         let Some(plan) = plan.filter(|_| !view.state.is_swapping) else { return Ok(None) };
         let (mut manifest, mut damage) = (plan.kept.clone(), Vec::new());
         let uploaded = self.upload(&plan, view, &mut manifest, &mut damage).await;
@@ -206,7 +209,9 @@ impl UploadJob<'_> {
             damage.extend(damaged);
         }
         let is_due = self.partition.progress.borrow().due_end.is_some();
-        if let Some(piece) = plan.piece.filter(|_| is_due || plan.is_rewrite) {
+        // The tail may commit a transaction whose records have replaced others in these segments.
+        let is_needed = plan.is_rewrite || (view.state.is_compacted && !plan.segments.is_empty());
+        if let Some(piece) = plan.piece.filter(|_| is_due || is_needed) {
             let piece = TailPiece { upload: self.new_id(), ..piece };
             manifest.tail.push(transfers.piece(route, piece).await?);
         }

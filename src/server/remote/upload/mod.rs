@@ -13,6 +13,7 @@ mod divergence;
 mod job;
 mod link;
 mod plan;
+mod rewritten;
 mod saved;
 mod scan;
 mod shared;

@@ -42,11 +42,18 @@ pub(super) fn trimmed(mut manifest: Manifest, log_start: i64) -> Manifest {
     manifest
 }
 
+/// Returns true if the cleaner may have replaced sealed segments since they were copied.
+pub(super) fn may_be_compacted(view: &LogView) -> bool {
+    view.state.is_compacted || view.swaps > 0
+}
+
 /// Returns `None` while the log is still flushing or sealing what the manifest has. Fails if the
-/// log has lost records, whose only copy the bucket then holds.
+/// log has lost records, whose only copy the bucket then holds. `stale` has the base offsets of
+/// the segments that have changed although their offsets and sizes have not.
 pub(super) fn plan<'a>(
     committed: &Manifest,
     view: &'a LogView,
+    stale: &[i64],
 ) -> Result<Option<UploadPlan<'a>>, String> {
     let log = &view.state;
     let mut kept = trimmed(committed.clone(), log.log_start);
@@ -63,12 +70,12 @@ pub(super) fn plan<'a>(
         return Ok(None);
     }
     let stays = |row: &RemoteSegment| {
-        let at = log.sealed.binary_search_by_key(&row.base, |segment| segment.base);
-        is_evicted(row, log) || at.is_ok_and(|at| is_copy_of(row, &log.sealed[at]))
+        let is_copy = sealed_at(log, row.base).is_some_and(|local| is_copy_of(row, local));
+        is_evicted(row, log) || (is_copy && !stale.contains(&row.base))
     };
     // Only the cleaner may change a sealed segment, and it leaves a damaged log alone.
     let changed = kept.segments.iter().find(|row| !stays(row)).map(|row| row.base);
-    let may_change = (log.is_compacted || view.swaps > 0) && !log.has_damage;
+    let may_change = may_be_compacted(view) && !log.has_damage;
     if let Some(base) = changed.filter(|_| !may_change) {
         return Err(explain(format!("the local segment {base} or the next has lost records")));
     }
@@ -88,7 +95,11 @@ pub(super) fn plan<'a>(
     Ok(Some(UploadPlan { kept, segments, piece, is_rewrite }))
 }
 
-fn is_copy_of(row: &RemoteSegment, segment: &LocalSegment) -> bool {
+pub(super) fn sealed_at(log: &CopyState, base: i64) -> Option<&LocalSegment> {
+    log.sealed.get(log.sealed.binary_search_by_key(&base, |segment| segment.base).ok()?)
+}
+
+pub(super) fn is_copy_of(row: &RemoteSegment, segment: &LocalSegment) -> bool {
     (row.base, row.end, row.bytes) == (segment.base, segment.end, segment.bytes)
 }
 

@@ -1,7 +1,7 @@
 //! Reads a range of a `.log` file once: checks its batches, builds the chunk rows from them, and
 //! cuts the same bytes into the parts of an upload. It blocks.
 
-use std::fs::File;
+use std::fs::{File, Metadata};
 use std::io::{self, IoSliceMut};
 use std::num::NonZeroU64;
 use std::ops::Range;
@@ -35,6 +35,9 @@ pub(super) struct ScannedRange {
     /// The CRC-32C of the whole range.
     pub crc: u32,
     pub modified_ms: i64,
+    /// Every offset of the range has its record, and no batch has a delete horizon. So compaction
+    /// has changed none of these batches.
+    pub is_uncompacted: bool,
 }
 
 /// A file up to `end`, whose reads do not populate the page cache.
@@ -61,7 +64,7 @@ impl ReadAt for Uncached<'_> {
 /// Passes each part to `emit`, which returns false to cancel the scan.
 pub(super) fn scan(range: &LogRange, emit: impl FnMut(Bytes) -> bool) -> io::Result<ScannedRange> {
     let file = source::open(&range.path)?;
-    let modified = file.metadata()?.modified()?.duration_since(UNIX_EPOCH).unwrap_or_default();
+    let modified_ms = modified_ms(&file.metadata()?)?;
     // A buffered read that races with a direct write can leave a stale page in the cache. So
     // nothing is read ahead, and nothing that is cached is trusted or left behind.
     let drop_cache = || match range.is_direct {
@@ -79,8 +82,13 @@ pub(super) fn scan(range: &LogRange, emit: impl FnMut(Bytes) -> bool) -> io::Res
     drop_cache()?;
     walked?;
     cutter.emit_part()?;
-    let modified_ms = i64::try_from(modified.as_millis()).unwrap_or(i64::MAX);
-    Ok(ScannedRange { rows: cutter.rows, crc: cutter.crc.value(), modified_ms })
+    let is_uncompacted = cutter.untouched_records == range.offsets.end - range.offsets.start;
+    Ok(ScannedRange { rows: cutter.rows, crc: cutter.crc.value(), modified_ms, is_uncompacted })
+}
+
+pub(super) fn modified_ms(metadata: &Metadata) -> io::Result<i64> {
+    let modified = metadata.modified()?.duration_since(UNIX_EPOCH).unwrap_or_default();
+    Ok(i64::try_from(modified.as_millis()).unwrap_or(i64::MAX))
 }
 
 fn walk(
@@ -123,13 +131,25 @@ struct Cutter<F> {
     position: u64,
     left: u64,
     next_offset: i64,
+    /// The number of records in batches without a delete horizon.
+    untouched_records: i64,
 }
 
 impl<F: FnMut(Bytes) -> bool> Cutter<F> {
     fn new(range: &LogRange, emit: F) -> Cutter<F> {
         let (part, rows, row_crc, crc) = Default::default();
         let (left, next_offset) = (range.bytes.end - range.bytes.start, range.offsets.start);
-        Cutter { emit, part, rows, row_crc, crc, position: 0, left, next_offset }
+        Cutter {
+            emit,
+            part,
+            rows,
+            row_crc,
+            crc,
+            position: 0,
+            left,
+            next_offset,
+            untouched_records: 0,
+        }
     }
 
     /// Adds a batch or, without a header, damaged bytes.
@@ -155,6 +175,9 @@ impl<F: FnMut(Bytes) -> bool> Cutter<F> {
         if let Some(header) = header {
             row.max_timestamp = row.max_timestamp.max(header.max_timestamp);
             self.next_offset = header.next_offset();
+            if header.delete_horizon_ms().is_none() {
+                self.untouched_records += i64::from(header.records_count);
+            }
         }
         self.position += bytes.len() as u64;
         while !bytes.is_empty() {

@@ -4,6 +4,7 @@
 use std::rc::Rc;
 use std::time::Instant;
 
+use ringlog_kafka::stored::is_internal_topic;
 use tokio::time::sleep;
 
 use super::job;
@@ -51,12 +52,13 @@ pub(super) async fn survey(cx: &Rc<UploadContext>, are_tails_due: bool) {
     cx.publish();
 }
 
-/// Offset commits are exempt, so that consumers continue during an outage.
+/// The internal topics are exempt, so that consumers continue and transactions end during an
+/// outage.
 fn throttle(cx: &UploadContext, partition: &Tracked) {
     let mut progress = partition.progress.borrow_mut();
     let view = progress.view.as_ref().filter(|view| view.state.mode == TieringMode::Copy);
     let is_late = view.zip(cx.lag_max).is_some_and(|(view, most)| view.lag > most)
-        && !partition.id.is_offsets_topic();
+        && !is_internal_topic(&partition.id.topic.name);
     if std::mem::replace(&mut progress.is_throttled, is_late) != is_late {
         cx.link.order(&partition.id.entry, LogOrder::Throttle(is_late));
     }

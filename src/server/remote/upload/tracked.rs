@@ -30,13 +30,9 @@ pub(super) struct Identity {
 }
 
 impl Identity {
-    pub fn is_offsets_topic(&self) -> bool {
-        self.topic.name == OFFSETS_TOPIC
-    }
-
     /// Group offsets are always copied, because a restore needs them.
     pub fn mode(&self, of_topic: TieringMode) -> TieringMode {
-        if self.is_offsets_topic() { TieringMode::Copy } else { of_topic }
+        if self.topic.name == OFFSETS_TOPIC { TieringMode::Copy } else { of_topic }
     }
 
     /// Saves a manifest in the partition's directory, or removes the saved one.

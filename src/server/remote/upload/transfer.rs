@@ -50,13 +50,13 @@ impl Transfers {
         &self.store
     }
 
-    /// Returns the CRC-32C of a range, or `None` if the file is missing or too short.
-    pub async fn checksum(&self, range: LogRange) -> Result<Option<u32>, StoreError> {
+    /// Returns the checksums of a range, or `None` if the file is missing or too short.
+    pub async fn checksums(&self, range: LogRange) -> Result<Option<ScannedRange>, StoreError> {
         let _permit = self.large.acquire().await;
         let lacking = [io::ErrorKind::NotFound, io::ErrorKind::UnexpectedEof];
         on_disk(range.path.clone(), move |_| match scan(&range, |_| true) {
             Err(error) if lacking.contains(&error.kind()) => Ok(None),
-            scanned => scanned.map(|scanned| Some(scanned.crc)),
+            scanned => scanned.map(Some),
         })
         .await
     }
@@ -98,7 +98,11 @@ impl Transfers {
             let kind = FileKind::TxnIndex;
             files.push((row.key(route.prefix, kind), read(base, kind).await?));
         }
-        if let Ok(snapshot) = read(end, FileKind::Snapshot).await {
+        // After a restore, only the snapshot knows of the transactions that are open at `end`. So
+        // it is left out only if there is none, and not because one read has failed.
+        let path = route.dir.join(file_name(end, FileKind::Snapshot));
+        if on_disk(path, |path| path.try_exists()).await? {
+            let snapshot = read(end, FileKind::Snapshot).await?;
             row.has_snapshot = true;
             files.push((row.key(route.prefix, FileKind::Snapshot), snapshot));
         }
