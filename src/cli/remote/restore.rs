@@ -24,7 +24,8 @@ Examples:
 It fences the server that owns the prefix: that one refuses appends from its
 next commit on. Topics, settings and group offsets return. Sealed segments stay
 in the bucket, except those of compacted topics. Topics that were not copied
-return empty. If it is interrupted, run it again.")]
+return empty. Transactions that are open at the end of a copy are aborted. If
+it is interrupted, run it again.")]
 pub struct RemoteRestoreArgs {
     /// The new data directory. It must be empty or not exist.
     #[arg(long, value_name = "DIR")]
@@ -55,6 +56,13 @@ pub fn run(args: &RemoteRestoreArgs) -> Result<(), Failure> {
          {ACCESS_FILE_NAME} from a backup into {}, and start this one with the same --login",
         data_dir.display()
     ));
+    if report.abort_markers > 0 {
+        eprint_line(&format!(
+            "ringlog: open transactions were aborted (markers: {}). The old server may have \
+             committed them, and other partitions may show their records",
+            report.abort_markers
+        ));
+    }
     if args.json {
         return print_line(&as_json(&report).to_string());
     }
@@ -87,5 +95,6 @@ fn as_json(report: &RestoreReport) -> serde_json::Value {
         })
     });
     json!({"partitions": partitions.collect::<Vec<_>>(),
-        "downloaded_bytes": report.downloaded_bytes, "damage": report.damage})
+        "downloaded_bytes": report.downloaded_bytes, "abort_markers": report.abort_markers,
+        "damage": report.damage})
 }

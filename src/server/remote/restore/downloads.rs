@@ -9,6 +9,7 @@ use std::time::{Duration, SystemTime};
 use futures_util::{StreamExt, stream};
 use ringlog_kafka::stored::OFFSETS_TOPIC;
 
+use super::transactions::restored_part;
 use super::{RestoreOptions, failed};
 use crate::format::name::{FileKind, dir_name, file_name};
 use crate::format::remote::{Manifest, PartitionPrefix, RemoteSegment, RootTopic};
@@ -49,7 +50,7 @@ pub(super) async fn run(
     for topic in &committer.root().topics {
         for index in 0..topic.partitions.len() as u32 {
             let prefix = topic.prefix(index);
-            let Some(manifest) = committer.manifest(&prefix) else { continue };
+            let Some(manifest) = &restored_part(committer, topic, index) else { continue };
             let dir = options.data_dir.join(dir_name(&topic.name, index as i32));
             plan.add_segments(&dir, &prefix, manifest, is_compacted(topic));
             plan.add_tail(&dir, &prefix, manifest);

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
+use super::transactions::restored_part;
 use super::{RestoredTopic, failed, now_ms};
 use crate::format::checkpoint::{EpochCache, OffsetRow, render_offsets};
 use crate::format::identity::{MetaProperties, render_partition_metadata};
@@ -23,21 +24,26 @@ const EPOCH_MARGIN: i32 = 1000;
 /// The number of producer ids that the old server may have handed out after its last commit.
 const PRODUCER_ID_MARGIN: i64 = 1 << 32;
 
+/// All partitions get one leader epoch, because those without a copy have left no record of theirs.
+pub(super) fn new_epoch(committer: &Committer) -> i32 {
+    let manifests = committer.root().manifests().filter_map(|(it, _)| committer.manifest(&it));
+    let newest = manifests.filter_map(|it| it.epochs.last().map(|start| start.epoch)).max();
+    newest.unwrap_or(0).saturating_add(EPOCH_MARGIN)
+}
+
 pub(super) fn write(
     dir: &Path,
     url: &str,
     committer: &Committer,
 ) -> Result<Vec<RestoredTopic>, String> {
     let root = committer.root();
-    // All partitions get one epoch, because those without a copy have left no record of theirs.
-    let manifests = root.manifests().filter_map(|(prefix, _)| committer.manifest(&prefix));
-    let newest = manifests.filter_map(|it| it.epochs.last().map(|start| start.epoch)).max();
-    let epoch = newest.unwrap_or(0).saturating_add(EPOCH_MARGIN);
+    let epoch = new_epoch(committer);
     let (mut restored, mut starts, mut ends) = (Vec::new(), Vec::new(), Vec::new());
     for topic in &root.topics {
         let mut partitions = Vec::new();
         for index in 0..topic.partitions.len() as u32 {
-            let manifest = committer.manifest(&topic.prefix(index)).map(|it| &**it);
+            let manifest = restored_part(committer, topic, index);
+            let manifest = manifest.as_deref();
             let partition = index as i32;
             let log_dir = dir.join(dir_name(&topic.name, partition));
             write_partition(&log_dir, topic, manifest, epoch)?;

@@ -3,12 +3,14 @@
 //! 1. Write [`UNFINISHED_MARKER`]. No server starts on a directory that has it.
 //! 2. Commit the root under a new id, which fences the old server.
 //! 3. Download what a server needs locally (`downloads`), and write the rest (`metadata`).
-//! 4. Call `syncfs`, and remove the marker.
+//! 4. Abort the transactions that are open at the end of each copy (`transactions`).
+//! 5. Call `syncfs`, and remove the marker.
 //!
 //! An interrupted restore is repeated from the start. It recognizes its own root by the id.
 
 mod downloads;
 mod metadata;
+mod transactions;
 
 use std::fs::{self, File};
 use std::path::Path;
@@ -37,6 +39,8 @@ pub(crate) struct RestoreOptions<'a> {
 pub(crate) struct RestoreReport {
     pub topics: Vec<RestoredTopic>,
     pub downloaded_bytes: u64,
+    /// The number of abort markers that were appended, one per transaction and partition.
+    pub abort_markers: usize,
     /// The errors that [`RestoreOptions::accept_damage`] has passed over.
     pub damage: Vec<String>,
 }
@@ -67,10 +71,12 @@ pub(crate) async fn restore(
         remove_partitions(dir)?;
         let topics = metadata::write(dir, store.url(), &committer)?;
         let (downloaded_bytes, damage) = downloads::run(store, &committer, options).await?;
+        let abort_markers =
+            transactions::abort_open(options, &topics, metadata::new_epoch(&committer))?;
         sync()?;
         fs::remove_file(&marker).map_err(failed("removing", &marker))?;
         committer.finish_restore().map_err(|error| error.to_string())?;
-        Ok(RestoreReport { topics, downloaded_bytes, damage })
+        Ok(RestoreReport { topics, downloaded_bytes, abort_markers, damage })
     };
     filled.await.map_err(|why: String| {
         format!("{why}\nThe old server is fenced, and the restore is unfinished: run it again")
