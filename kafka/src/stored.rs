@@ -27,7 +27,7 @@ pub const VALUE_VERSION: i16 = 4;
 /// Only this version has an expiry time, so a broker uses it for offsets that have one.
 const EXPIRING_OFFSET_VERSION: i16 = 1;
 /// A transaction's value is flexible from this version on, and is written in it.
-const TRANSACTION_VERSION: i16 = 1;
+pub const TRANSACTION_VERSION: i16 = 1;
 
 table! {
     OffsetKey {
@@ -82,6 +82,7 @@ table! {
         previous_producer_id: i64 [1.., tag 0] = -1,
         next_producer_id: i64 [1.., tag 1] = -1,
         client_transaction_version: i16 [1.., tag 2],
+        next_producer_epoch: i16 [1.., tag 3] = -1,
     }
 }
 

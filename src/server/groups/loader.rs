@@ -107,10 +107,14 @@ impl Loader<'_> {
         counts: &mut LoadCounts,
     ) {
         counts.records += 1;
-        if let RecordKind::Marker { producer_id, commit } = record.kind {
-            // Groups that an earlier pass has loaded have seen this marker, and later offsets.
-            let is_covered = |group: &Group| group.is_loading && group.partition == partition;
-            return self.table.end_transaction(producer_id, commit, is_covered);
+        match record.kind {
+            RecordKind::Plain | RecordKind::Transactional { .. } => {}
+            RecordKind::Marker { producer_id, commit } => {
+                // Groups that an earlier pass has loaded have seen this marker, and later offsets.
+                let is_covered = |group: &Group| group.is_loading && group.partition == partition;
+                return self.table.end_transaction(producer_id, commit, is_covered);
+            }
+            RecordKind::Damage => return,
         }
         let Ok(parsed) = self.parse(&record) else { return counts.malformed += 1 };
         let Some(parsed) = parsed else { return };
@@ -270,7 +274,7 @@ fn replay_offset(
         return;
     };
     let mut log_epoch = None;
-    for header in record.headers {
+    for header in record.headers.into_iter().flatten() {
         let value = header.value.unwrap_or_default();
         match header.key {
             LOG_EPOCH_HEADER => log_epoch = value.try_into().ok().map(i32::from_be_bytes),

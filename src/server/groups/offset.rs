@@ -57,8 +57,8 @@ impl PendingOffset {
     }
 }
 
-/// Whether an offset that was stored with topic id `stored` is one of the topic `id`. Brokers before
-/// Kafka 4.1 stored no id.
+/// Whether an offset that was stored with topic id `stored` is one of the topic `id`. Brokers
+/// before Kafka 4.1 stored no id.
 pub(super) fn is_same_topic(stored: TopicId, id: TopicId) -> bool {
     stored == NO_ID || stored == id
 }
@@ -115,8 +115,8 @@ impl Offset {
         self.extra_bytes() + self.pending().iter().map(PendingOffset::bytes).sum::<usize>()
     }
 
-    /// Retention counts from the commit or from `not_before`, whichever is later. An offset does not
-    /// expire while others are pending, because its tombstone would delete them too.
+    /// Retention counts from the commit or from `not_before`, whichever is later. An offset does
+    /// not expire while others are pending, because its tombstone would delete them too.
     pub fn has_expired(&self, retention_ms: i64, not_before: WallMs, wall: WallMs) -> bool {
         let usual = self.committed_at.max(not_before).saturating_add(retention_ms);
         let asked = self.extra.as_ref().and_then(|extra| extra.expires_at);
@@ -124,9 +124,9 @@ impl Offset {
     }
 
     /// Lowers the offsets of the topic `id` that lie beyond a crash truncation to the end of their
-    /// commit's leader epoch. Otherwise the group would skip the records that reuse the lost offsets.
-    /// An offset for which `epoch_end` has no answer yet is left for the next call. Returns how many
-    /// were lowered.
+    /// commit's leader epoch. Otherwise the group would skip the records that reuse the lost
+    /// offsets. An offset for which `epoch_end` has no answer yet is left for the next call.
+    /// Returns how many were lowered.
     pub fn follow_truncation(
         &mut self,
         stored_id: TopicId,

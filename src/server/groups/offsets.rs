@@ -187,7 +187,7 @@ impl Offsets {
         self.update(at, index, |topic| topic.insert(offset));
     }
 
-    /// Removes a partition's committed and pending offsets from memory only. Returns false if there was none.
+    /// Removes all offsets of a partition from memory only. Returns false if there was none.
     pub fn remove(&mut self, name: &str, partition: i32, index: &mut OffsetIndex) -> bool {
         let found = self.find(name, partition);
         found.inspect(|(at, _)| self.update(*at, index, |topic| topic.remove(partition))).is_some()

@@ -26,6 +26,8 @@ pub(crate) enum RecordKind {
         producer_id: i64,
         commit: bool,
     },
+    /// Records are unreadable here. There is no key, value or headers.
+    Damage,
 }
 
 pub(crate) struct LoadedRecord<'a> {
@@ -33,7 +35,7 @@ pub(crate) struct LoadedRecord<'a> {
     pub key: &'a [u8],
     /// `None` is a tombstone.
     pub value: Option<&'a [u8]>,
-    pub headers: Headers<'a>,
+    pub headers: Option<Headers<'a>>,
 }
 
 pub(super) fn replay(
@@ -54,7 +56,7 @@ pub(super) fn replay(
                     if !batch.crc_ok() {
                         // A corrupt batch's offsets are unreliable, so they do not advance the
                         // read.
-                        replay.damaged += 1;
+                        replay.skip_damage();
                     } else if batch.header.base_offset < end {
                         replay.batch(&batch)?;
                         offset = offset.max(batch.header.next_offset());
@@ -62,7 +64,7 @@ pub(super) fn replay(
                 }
             }
             InternalReply::Damaged { next } => {
-                replay.damaged += 1;
+                replay.skip_damage();
                 offset = offset.max(next);
             }
             InternalReply::EndOfLog => break,
@@ -79,6 +81,12 @@ struct Replay<'a> {
 }
 
 impl Replay<'_> {
+    fn skip_damage(&mut self) {
+        self.damaged += 1;
+        let kind = RecordKind::Damage;
+        (self.apply)(LoadedRecord { kind, key: &[], value: None, headers: None });
+    }
+
     fn batch(&mut self, batch: &BatchRef<'_>) -> Result<(), InternalError> {
         match self.records(batch).map_err(|error| error.fault) {
             Ok(()) => {}
@@ -86,7 +94,7 @@ impl Replay<'_> {
                 let why = "it has a batch that is too large to decompress".into();
                 return Err(InternalError { code: ErrorCode::MessageTooLarge, why });
             }
-            Err(_) => self.damaged += 1,
+            Err(_) => self.skip_damage(),
         }
         Ok(())
     }
@@ -104,7 +112,12 @@ impl Replay<'_> {
             } else {
                 RecordKind::Plain
             };
-            (self.apply)(LoadedRecord { kind, key, value: record.value, headers: record.headers });
+            (self.apply)(LoadedRecord {
+                kind,
+                key,
+                value: record.value,
+                headers: Some(record.headers),
+            });
         }
         Ok(())
     }
