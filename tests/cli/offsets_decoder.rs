@@ -1,4 +1,4 @@
-//! `ringlog dump --offsets-decoder` prints `__consumer_offsets` as Kafka's tool does.
+//! `ringlog dump` decodes `__consumer_offsets` and `__transaction_state` as Kafka's tool does.
 
 use std::path::Path;
 
@@ -8,31 +8,40 @@ use serde_json::{Value, json};
 
 use super::{output_of, ringlog};
 
-const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/offsets_decoder");
+const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures");
 const LOG: &str = "00000000000000000000.log";
 
 fn decoded(dir: &Path, flags: &[&str]) -> String {
     let mut command = ringlog();
-    command.current_dir(dir).args(["dump", LOG, "--offsets-decoder"]).args(flags);
+    command.current_dir(dir).args(["dump", LOG]).args(flags);
     let (code, text, error) = output_of(&command.output().expect("runs"));
     assert_eq!(code, 0, "{error}");
     text
 }
 
 /// The field `decoded` of each record.
-fn decoded_json(dir: &Path) -> Vec<Value> {
+fn decoded_json(dir: &Path, decoder: &str) -> Vec<Value> {
     let records = |line: &str| {
         let line: Value = line.parse().expect("JSON");
         line["records"].as_array().cloned().unwrap_or_default()
     };
-    decoded(dir, &["--json"]).lines().flat_map(records).map(|one| one["decoded"].clone()).collect()
+    decoded(dir, &[decoder, "--json"])
+        .lines()
+        .flat_map(records)
+        .map(|one| one["decoded"].clone())
+        .collect()
 }
 
 #[test]
 fn every_version_of_every_record_is_printed_as_by_kafka_dump_log() {
-    let dir = Path::new(FIXTURES);
+    assert_as_kafka("offsets_decoder", "--offsets-decoder");
+    assert_as_kafka("transaction_log_decoder", "--transaction-log-decoder");
+}
+
+fn assert_as_kafka(fixture: &str, decoder: &str) {
+    let dir = &Path::new(FIXTURES).join(fixture);
     let wanted = std::fs::read_to_string(dir.join("decoded.txt")).expect("a fixture");
-    assert_eq!(decoded(dir, &[]), wanted);
+    assert_eq!(decoded(dir, &[decoder]), wanted);
     let as_json = |line: &str| {
         let (_, data) = line.split_once(" key: ")?;
         let parse = |text: &str| text.parse::<Value>().expect("JSON");
@@ -42,7 +51,7 @@ fn every_version_of_every_record_is_printed_as_by_kafka_dump_log() {
             None => json!({"error": data}),
         })
     };
-    assert_eq!(decoded_json(dir), wanted.lines().filter_map(as_json).collect::<Vec<_>>());
+    assert_eq!(decoded_json(dir, decoder), wanted.lines().filter_map(as_json).collect::<Vec<_>>());
 }
 
 /// Kafka's tool ends with an exception at a record without a key.
@@ -55,7 +64,7 @@ fn a_record_that_cannot_be_decoded_is_reported_and_the_dump_continues() {
     builder.append(key, None, &[], 0);
     let batch = builder.finish(Codec::None, None).expect("plain");
     std::fs::write(dir.path().join(LOG), batch).expect("written");
-    let records = decoded_json(dir.path());
+    let records = decoded_json(dir.path(), "--offsets-decoder");
     for (record, named) in records.iter().zip(["offset 0", "protocol_type at byte 4"]) {
         assert!(record["error"].as_str().is_some_and(|error| error.contains(named)), "{record}");
     }

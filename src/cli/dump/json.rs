@@ -6,7 +6,8 @@
 use serde::Serialize;
 use serde_json::json;
 
-use super::offsets_decoder::DecodedRecord;
+use super::Decoder;
+use super::decoder::DecodedRecord;
 use crate::cli::output::StdoutWriter;
 use crate::cli::output::json::{Base64, StoredRecord};
 use crate::format::batch::{BatchHeader, TimestampType};
@@ -99,7 +100,7 @@ pub fn batch(
     out: &mut StdoutWriter,
     batch: &ScannedBatch<'_>,
     reader: Option<&mut RecordReader>,
-    decodes_offsets: bool,
+    decoder: Option<Decoder>,
     see: &mut dyn FnMut(&Record<'_>),
 ) -> Result<(), UnpackError> {
     let text = serde_json::to_string(&head(batch)).unwrap_or_default(); // can't fail: plain fields
@@ -107,7 +108,7 @@ pub fn batch(
     let mut read = Ok(());
     if let Some(reader) = reader {
         out.bytes(b",\"records\":[");
-        read = records(out, batch, reader, decodes_offsets, see);
+        read = records(out, batch, reader, decoder, see);
         out.bytes(b"]");
     }
     if let Err(error) = &read {
@@ -139,7 +140,7 @@ fn records(
     out: &mut StdoutWriter,
     batch: &ScannedBatch<'_>,
     reader: &mut RecordReader,
-    decodes_offsets: bool,
+    decoder: Option<Decoder>,
     see: &mut dyn FnMut(&Record<'_>),
 ) -> Result<(), UnpackError> {
     let told = &batch.header;
@@ -159,7 +160,7 @@ fn records(
             is_control: told.is_control(),
             own_crc: unpacked.own_crc,
         };
-        let decoded = (decodes_offsets && !told.is_control()).then(|| DecodedRecord::of(record));
+        let decoded = decoder.filter(|_| !told.is_control()).map(|decode| decode(record));
         out.json(&DumpedRecord { stored, decoded });
     })
 }

@@ -5,7 +5,6 @@ use std::fs::File;
 use std::io;
 use std::path::Path;
 
-use super::offsets_decoder::DecodedRecord;
 use super::{Diagnostics, DumpArgs, OffsetRange, json};
 use crate::cli::output::StdoutWriter;
 use crate::format::dump;
@@ -196,12 +195,11 @@ impl<'a> LogDump<'a> {
         self.shown.uncounted_sets += u64::from(counts_none);
         self.shown.corrupt_batches += u64::from(batch.fault.is_some());
         self.tally.corrupt_batches += u64::from(batch.fault.is_some());
-        let deep = self.args.records || self.args.deep || self.args.offsets_decoder;
+        let deep = self.args.records || self.args.deep || self.args.decoder().is_some();
         if self.args.json {
             let LogDump { args, out, reader, tally, shown } = self;
             let mut seen = |record: &Record<'_>| tally.see(record, shown);
-            let read =
-                json::batch(out, batch, deep.then_some(reader), args.offsets_decoder, &mut seen);
+            let read = json::batch(out, batch, deep.then_some(reader), args.decoder(), &mut seen);
             tally.broken_batches += u64::from(read.is_err() && batch.fault.is_none());
             return;
         }
@@ -214,14 +212,14 @@ impl<'a> LogDump<'a> {
     fn records(&mut self, batch: &ScannedBatch<'_>) {
         let LogDump { args, out, reader, tally, shown } = self;
         let (data, metadata) = (args.records, !args.skip_record_metadata);
+        let decoder = args.decoder().filter(|_| !batch.header.is_control());
         let read = reader.each(batch, &mut |unpacked| {
             tally.see(&unpacked.record, shown);
-            let decoded = || DecodedRecord::of(&unpacked.record).text();
-            let line = match (metadata, args.offsets_decoder && !batch.header.is_control()) {
-                (true, true) => dump::record_line(unpacked, &batch.header, false) + &decoded(),
-                (false, true) => format!("|{}", decoded()),
-                (true, false) => dump::record_line(unpacked, &batch.header, data),
-                (false, false) => dump::data_line(&unpacked.record, &batch.header, data),
+            let line = match (metadata, decoder.map(|decode| decode(&unpacked.record).text())) {
+                (true, Some(text)) => dump::record_line(unpacked, &batch.header, false) + &text,
+                (false, Some(text)) => format!("|{text}"),
+                (true, None) => dump::record_line(unpacked, &batch.header, data),
+                (false, None) => dump::data_line(&unpacked.record, &batch.header, data),
             };
             out.line(line.as_bytes());
         });

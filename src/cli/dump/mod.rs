@@ -3,23 +3,27 @@
 //!
 //! This file has the flags and dispatches by file name.
 
+mod decoder;
 mod index;
 mod journal;
 mod json;
 mod log;
 mod offsets_decoder;
 mod small;
+mod transaction_decoder;
 
 use std::path::{Path, PathBuf};
 
 use clap::Args;
 
+use self::decoder::DecodedRecord;
 use self::index::IndexFaults;
 use self::log::{DumpTotals, LogDump};
 use super::Failure;
 use super::output::{self, StdoutWriter};
 use crate::format::name::{FileKind, SegmentFile};
 use crate::format::node_file::NodeFile;
+use crate::format::record::Record;
 use crate::format::{self, damage, dump};
 
 #[derive(Args, Debug)]
@@ -31,6 +35,7 @@ Examples:
   ringlog dump d/events-0/00000000000000000000.index
   ringlog dump big.log --offset-range 500000.. --max-bytes 1048576
   ringlog dump d/__consumer_offsets-0/*.log --offsets-decoder
+  ringlog dump d/__transaction_state-0/*.log --transaction-log-decoder
 
 It reads .log, .checkpoint, .index, .timeindex, .txnindex, .snapshot and
 .journal files, offset and leader-epoch checkpoints, and the small text files
@@ -60,6 +65,9 @@ pub struct DumpArgs {
     /// classic groups. With --json that is the field "decoded".
     #[arg(long)]
     pub offsets_decoder: bool,
+    /// Also print each record of __transaction_state, decoded in the same way.
+    #[arg(long, conflicts_with = "offsets_decoder")]
+    pub transaction_log_decoder: bool,
     /// With --records: print only keys and values.
     #[arg(long)]
     pub skip_record_metadata: bool,
@@ -79,6 +87,21 @@ pub struct DumpArgs {
     /// Print JSON, one object a line.
     #[arg(long)]
     pub json: bool,
+}
+
+/// Decodes a record of an internal topic.
+type Decoder = fn(&Record<'_>) -> DecodedRecord;
+
+impl DumpArgs {
+    fn decoder(&self) -> Option<Decoder> {
+        if self.offsets_decoder {
+            Some(|record| DecodedRecord::of(record, offsets_decoder::decode))
+        } else if self.transaction_log_decoder {
+            Some(|record| DecodedRecord::of(record, transaction_decoder::decode))
+        } else {
+            None
+        }
+    }
 }
 
 /// A half-open range of offsets.

@@ -8,95 +8,27 @@ use ringlog_kafka::messages::TopicPartitions;
 use ringlog_kafka::stored::{
     GroupRecord, StoredGroup, StoredMember, StoredOffset, StoredSubscription, VALUE_VERSION,
 };
-use serde::{Serialize, Serializer};
-use serde_json::Value;
 
+use super::decoder::{DecodeFault, Node, RecordFields, leaf, object, prefix};
 use crate::format::identity::render_uuid;
-use crate::format::record::Record;
 
 /// The last version of the consumer protocol. Later ones are printed as base64.
 const CONSUMER_VERSION: i16 = 3;
-
-#[derive(Serialize)]
-#[serde(untagged)]
-pub(super) enum DecodedRecord {
-    /// A tombstone has no value.
-    Known {
-        key: Node,
-        value: Option<Node>,
-    },
-    Skipped {
-        error: String,
-    },
-}
-
-/// A JSON value whose objects keep the order of their fields, unlike [`Value`].
-#[derive(Serialize)]
-#[serde(untagged)]
-pub(super) enum Node {
-    Leaf(Value),
-    List(Vec<Node>),
-    #[serde(serialize_with = "in_order")]
-    Object(Vec<(&'static str, Node)>),
-}
-
-fn in_order<S: Serializer>(fields: &[(&str, Node)], serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.collect_map(fields.iter().map(|(name, node)| (name, node)))
-}
-
-fn leaf(value: impl Into<Value>) -> Option<Node> {
-    Some(Node::Leaf(value.into()))
-}
-
-/// An object of the fields that are present.
-fn object<const N: usize>(fields: [(&'static str, Option<Node>); N]) -> Node {
-    Node::Object(fields.into_iter().filter_map(|(name, node)| Some((name, node?))).collect())
-}
 
 fn base64(bytes: Option<&[u8]>) -> Option<Node> {
     leaf(bytes.map(|bytes| BASE64.encode(bytes)))
 }
 
-/// The type of a key, or the version of a value.
-fn prefix(bytes: &[u8]) -> Option<i16> {
-    bytes.first_chunk().copied().map(i16::from_be_bytes)
-}
-
-impl DecodedRecord {
-    pub(super) fn of(record: &Record<'_>) -> DecodedRecord {
-        let offset = record.offset;
-        decode(record).unwrap_or_else(|why| DecodedRecord::Skipped {
-            error: format!("Error at offset {offset}, skipping. {why}"),
-        })
-    }
-
-    /// The end of the record's line in a text dump.
-    pub(super) fn text(&self) -> String {
-        // This can't fail: all field names are strings.
-        let json = |node| serde_json::to_string(node).unwrap_or_default();
-        match self {
-            DecodedRecord::Known { key, value } => {
-                let payload = value.as_ref().map_or("<DELETE>".to_owned(), json);
-                format!(" key: {} payload: {payload}", json(key))
-            }
-            DecodedRecord::Skipped { error } => format!(" key: {error}"),
-        }
-    }
-}
-
-fn decode(record: &Record<'_>) -> Result<DecodedRecord, String> {
-    let key = record.key.unwrap_or_default();
-    let kind = prefix(key).ok_or("Could not read version from key's buffer.")?;
-    let parsed = GroupRecord::parse(key, record.value).transpose();
-    let Some(parsed) = parsed else {
-        let error = format!("Unknown record type {kind} at offset {}, skipping.", record.offset);
-        return Ok(DecodedRecord::Skipped { error });
-    };
-    let version = record.value.and_then(prefix).unwrap_or(0);
+pub(super) fn decode(
+    key: &[u8],
+    value: Option<&[u8]>,
+    version: i16,
+) -> Result<RecordFields, DecodeFault> {
+    let parsed = GroupRecord::parse(key, value).transpose().ok_or(DecodeFault::UnknownType)?;
     if !(0..=VALUE_VERSION).contains(&version) {
-        return Err(format!("Found an unknown record version {version} for {kind} type"));
+        return Err(DecodeFault::UnknownVersion);
     }
-    let (key, value) = match parsed.map_err(|why| format!("Could not read the record: {why}."))? {
+    let (key, value) = match parsed.map_err(DecodeFault::Malformed)? {
         GroupRecord::Offset(key, value) => (
             object([
                 ("group", leaf(key.group)),
@@ -109,11 +41,7 @@ fn decode(record: &Record<'_>) -> Result<DecodedRecord, String> {
             (object([("group", leaf(name))]), value.map(|value| group(value, version)))
         }
     };
-    let tagged = |tag, number: i16, data| object([(tag, leaf(number.to_string())), ("data", data)]);
-    Ok(DecodedRecord::Known {
-        key: tagged("type", kind, Some(key)),
-        value: value.map(|value| tagged("version", version, Some(value))),
-    })
+    Ok(RecordFields { key, value })
 }
 
 fn offset(stored: StoredOffset, version: i16) -> Node {

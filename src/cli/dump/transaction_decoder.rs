@@ -1,0 +1,43 @@
+//! `ringlog dump --transaction-log-decoder`: the records of `__transaction_state` as the JSON that
+//! `kafka-dump-log` prints. As there, a tagged field appears only if it differs from its default.
+
+use ringlog_kafka::messages::TopicPartitions;
+use ringlog_kafka::stored::{StoredTransaction, TRANSACTION_VERSION, TransactionRecord};
+use serde_json::Value;
+
+use super::decoder::{DecodeFault, Node, RecordFields, leaf, object};
+
+pub(super) fn decode(
+    key: &[u8],
+    value: Option<&[u8]>,
+    version: i16,
+) -> Result<RecordFields, DecodeFault> {
+    let parsed =
+        TransactionRecord::parse(key, value).transpose().ok_or(DecodeFault::UnknownType)?;
+    if !(0..=TRANSACTION_VERSION).contains(&version) {
+        return Err(DecodeFault::UnknownVersion);
+    }
+    let TransactionRecord { id, value } = parsed.map_err(DecodeFault::Malformed)?;
+    Ok(RecordFields { key: object([("transactionalId", leaf(id))]), value: value.map(transaction) })
+}
+
+fn transaction(stored: StoredTransaction) -> Node {
+    let tagged = |value: i64, default| leaf(value).filter(|_| value != default);
+    let topic = |one: TopicPartitions| {
+        object([("topic", leaf(one.topic)), ("partitionIds", leaf(one.partitions))])
+    };
+    let partitions = stored.partitions.map(|all| Node::List(all.into_iter().map(topic).collect()));
+    object([
+        ("producerId", leaf(stored.producer_id)),
+        ("previousProducerId", tagged(stored.previous_producer_id, -1)),
+        ("nextProducerId", tagged(stored.next_producer_id, -1)),
+        ("producerEpoch", leaf(stored.producer_epoch)),
+        ("nextProducerEpoch", tagged(stored.next_producer_epoch.into(), -1)),
+        ("transactionTimeoutMs", leaf(stored.timeout_ms)),
+        ("transactionStatus", leaf(stored.status)),
+        ("transactionPartitions", partitions.or(leaf(Value::Null))),
+        ("transactionLastUpdateTimestampMs", leaf(stored.last_update_timestamp)),
+        ("transactionStartTimestampMs", leaf(stored.start_timestamp)),
+        ("clientTransactionVersion", tagged(stored.client_transaction_version.into(), 0)),
+    ])
+}
