@@ -157,7 +157,7 @@ pub(crate) enum ControlRequest {
     Inventory { known: u64, to: oneshot::Sender<Inventory> },
 }
 
-/// The lag of all consumer groups.
+/// The lag of all consumer groups, and the state of the transaction coordinator beside them.
 #[derive(Clone, Debug)]
 pub(crate) struct LagReport {
     /// False if some stored groups are not served, and so are missing here.
@@ -169,11 +169,49 @@ pub(crate) struct LagReport {
     pub largest: Vec<TopicLag>,
     /// The number of lags that are not in `largest`.
     pub omitted: usize,
+    pub transactions: TransactionReport,
 }
 
 impl LagReport {
-    pub const NO_GROUPS: LagReport =
-        LagReport { is_complete: true, groups: 0, records: 0, largest: Vec::new(), omitted: 0 };
+    pub const NO_GROUPS: LagReport = LagReport {
+        is_complete: true,
+        groups: 0,
+        records: 0,
+        largest: Vec::new(),
+        omitted: 0,
+        transactions: TransactionReport::NONE,
+    };
+}
+
+/// The metrics of the transaction coordinator.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct TransactionReport {
+    /// False if some stored transactional ids are not served, and so are missing here.
+    pub is_complete: bool,
+    pub ids: usize,
+    /// Transactions that are ongoing, or whose markers are not all durable yet.
+    pub open: usize,
+    /// The age of the oldest of those, or 0.
+    pub oldest_open_ms: i64,
+    pub commits: u64,
+    /// This includes the timeouts.
+    pub aborts: u64,
+    pub timeouts: u64,
+    /// Ids that expired before their retention, for lack of memory.
+    pub early_expiries: u64,
+}
+
+impl TransactionReport {
+    pub const NONE: TransactionReport = TransactionReport {
+        is_complete: true,
+        ids: 0,
+        open: 0,
+        oldest_open_ms: 0,
+        commits: 0,
+        aborts: 0,
+        timeouts: 0,
+        early_expiries: 0,
+    };
 }
 
 /// The lag of one group in one topic, over the open partitions that have a committed offset.

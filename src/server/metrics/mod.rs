@@ -1,7 +1,8 @@
 //! Metrics, for the Stats request and for Prometheus. `collector` merges the shards' counters and
 //! histograms on the control thread; `endpoint` serves them over HTTP from its own thread.
 //! `guard` decides who may read them.
-//! `prometheus` renders the page, with the parts `topics`, `groups`, `remote` and `process`.
+//! `prometheus` renders the page, with the parts `topics`, `groups`, `transactions`, `remote` and
+//! `process`.
 
 mod busiest;
 mod collector;
@@ -14,6 +15,7 @@ mod process;
 mod prometheus;
 mod remote;
 mod topics;
+mod transactions;
 
 pub(super) use collector::StatsCollector;
 pub(super) use endpoint::{DESCRIPTORS_MAX, MetricsEndpoint, Readiness};

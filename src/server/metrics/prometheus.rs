@@ -11,7 +11,7 @@ use prometheus_client::registry::Registry;
 
 use super::family::{counters, gauge, gauges};
 use super::process::ProcessMetrics;
-use super::{groups, remote, topics};
+use super::{groups, remote, topics, transactions};
 use crate::io::host::volume;
 use crate::server::remote::RemoteMonitor;
 use crate::shard::catalogue::STATE_NAMES;
@@ -71,6 +71,7 @@ impl Collector for Page {
         self.latencies(&mut encoder)?;
         topics::encode(&mut encoder, &self.metrics.catalogue)?;
         self.remote.iter().try_for_each(|monitor| remote::encode(&mut encoder, monitor))?;
+        transactions::encode(&mut encoder, self.lag.as_ref().map(|lag| &lag.transactions))?;
         groups::encode(&mut encoder, self.lag.as_ref())
     }
 }
