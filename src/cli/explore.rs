@@ -13,8 +13,12 @@ use super::output::print_line;
 use super::output::render::{bytes, lines, table};
 use crate::tools::explore::{PartitionSummary, picture};
 use crate::tools::lookup::{self, LookupTrace};
+use crate::tools::open_transactions::{OpenTransactionSummary, open_transactions};
 use crate::tools::page::page;
 use crate::tools::partition::Listing;
+
+/// Without --transactions, at most this much of the log is read to find the open transactions.
+const SCAN_BYTES_MAX: u64 = 16 << 20;
 
 #[derive(Args, Debug)]
 #[command(after_help = "\
@@ -26,8 +30,9 @@ Examples:
   ringlog explore d/events-0 --html events.html
 
 --html draws the partition as a web page, with the steps of each lookup and the
-bytes of each batch. The other forms read only file names, indexes, checkpoints
-and the parts of the log that a lookup needs. The command is read-only, so the
+bytes of each batch. The other forms read only file names, indexes, checkpoints,
+the parts of the log that a lookup needs, and up to 16 MiB after the last
+producer snapshot, for the open transactions. The command is read-only, so the
 server may be running; its in-memory state is not shown.")]
 pub struct ExploreArgs {
     /// The directory of a partition.
@@ -40,6 +45,9 @@ pub struct ExploreArgs {
     /// seconds or milliseconds since 1970.
     #[arg(long, value_name = "T", value_parser = time::parse, allow_hyphen_values = true)]
     lookup_time: Option<time::TimeArg>,
+    /// Find the open transactions however much of the log follows the last producer snapshot.
+    #[arg(long, conflicts_with = "html")]
+    transactions: bool,
     /// Write an HTML view of the partition to this file.
     #[arg(long, value_name = "FILE", conflicts_with = "json")]
     html: Option<PathBuf>,
@@ -73,11 +81,14 @@ pub fn run(args: &ExploreArgs) -> Result<(), Failure> {
         std::fs::write(file, page).map_err(|why| Failure(format!("{}: {why}", file.display())))?;
         return print_line(&format!("wrote {}: open it in a browser", file.display()));
     }
+    let bytes_max = if args.transactions { u64::MAX } else { SCAN_BYTES_MAX };
+    let open = open_transactions(&listing, picture.log_end, bytes_max).map_err(failed)?;
     if args.json {
-        let value = json!({"partition": picture, "lookup": by_offset, "lookup_time": by_time});
+        let value = json!({"partition": picture, "open_transactions": open, "lookup": by_offset,
+            "lookup_time": by_time});
         return print_line(&value.to_string());
     }
-    let mut text = overview(&picture);
+    let mut text = overview(&picture, open.as_deref());
     if let Some((offset, lookup)) = args.lookup.zip(by_offset) {
         let evicted = picture.evicted.as_ref().filter(|it| (it.start..it.end).contains(&offset));
         let absent = evicted.map_or("nothing".to_owned(), |it| {
@@ -91,7 +102,8 @@ pub fn run(args: &ExploreArgs) -> Result<(), Failure> {
     print_line(text.trim_end())
 }
 
-fn overview(picture: &PartitionSummary) -> String {
+/// `open` is `None` if the open transactions are unknown.
+fn overview(picture: &PartitionSummary, open: Option<&[OpenTransactionSummary]>) -> String {
     let mut text = format!("{}\n", picture.directory);
     let mut row = |name: &str, value: String| {
         let _ = writeln!(text, "  {name:15}{value}"); // writing to a String can't fail
@@ -125,6 +137,17 @@ fn overview(picture: &PartitionSummary) -> String {
     let epochs = list(epochs.collect());
     row("leader epochs", picture.epochs_error.clone().unwrap_or(epochs));
     row("snapshots", list(picture.snapshots.iter().map(|s| s.offset.to_string()).collect()));
+    let transactions = match open {
+        None => "not read: the last snapshot is far back; add --transactions".to_owned(),
+        Some([]) => "none open".to_owned(),
+        Some(all @ [oldest, ..]) => {
+            let stable = oldest
+                .first_offset
+                .max(picture.evicted.as_ref().map_or(picture.log_start, |it| it.start));
+            format!("{} open; last stable offset {stable}", all.len())
+        }
+    };
+    row("transactions", transactions);
     for name in &picture.deleted {
         row("deleted", name.clone());
     }
@@ -139,7 +162,23 @@ fn overview(picture: &PartitionSummary) -> String {
     }
     text.push('\n');
     text += &segments(picture);
+    if let Some(open @ [_, ..]) = open {
+        text += &transactions_table(open);
+    }
     text
+}
+
+fn transactions_table(open: &[OpenTransactionSummary]) -> String {
+    let mut rows = table(&["open transaction from", "producer", "epoch", "last batch"]);
+    for one in open {
+        rows.add_row([
+            one.first_offset.to_string(),
+            one.producer_id.to_string(),
+            one.producer_epoch.to_string(),
+            time::show(one.last_timestamp),
+        ]);
+    }
+    format!("\n{}\n", lines(&rows))
 }
 
 fn segments(picture: &PartitionSummary) -> String {

@@ -7,6 +7,7 @@ pub mod findings;
 pub mod index_check;
 pub mod index_file;
 pub mod lookup;
+pub(crate) mod open_transactions;
 pub mod page;
 pub mod partition;
 pub(crate) mod producers;

@@ -3,7 +3,8 @@
 use std::fs;
 use std::path::Path;
 
-use ringlog::format::batch;
+use ringlog::format::builder::BatchBuilder;
+use ringlog::format::{batch, snapshot};
 use serde_json::Value;
 
 use super::{golden, output_of, ringlog};
@@ -123,4 +124,51 @@ fn damaged_and_lone_directories_are_shown_too() {
     assert!(stdout.contains("no offset index: the scan begins at position 0"), "{stdout}");
     let (code, _, stderr) = explore(dir.path(), &[]);
     assert!(code == 1 && stderr.contains("holds no segment"), "{stderr}");
+}
+
+#[test]
+fn open_transactions_are_found_with_any_snapshots_or_none() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let batch = |offset: i64, producer_id, attributes, value_bytes| {
+        let mut builder = BatchBuilder::new();
+        builder.attributes(batch::Attributes(attributes));
+        builder.producer(producer_id, 2, 0);
+        builder.append(Some(&[0, 0, 0, 1]), Some(&vec![0; value_bytes]), &[], 1000 + offset);
+        let mut bytes = builder.finish(batch::Codec::None, None).expect("plain").to_vec();
+        batch::assign(&mut bytes, offset, 0).expect("a batch");
+        bytes
+    };
+    let write = |offset: i64, kind: &str, bytes: &[u8]| {
+        fs::write(dir.path().join(format!("{offset:020}.{kind}")), bytes).expect("written");
+    };
+    // Producer 8 commits and begins again, 7 stays open, and 9 is not transactional.
+    write(0, "log", &[batch(0, 8, 0x10, 6), batch(1, 7, 0x10, 6)].concat());
+    let rest =
+        [batch(2, 8, 0x30, 6), batch(3, 9, 0, 6), batch(4, 8, 0x10, 6), batch(5, 7, 0x10, 6)];
+    write(2, "log", &rest.concat());
+    let wanted = serde_json::json!([
+        {"producer_id": 7, "producer_epoch": 2, "first_offset": 1, "last_timestamp": 1005},
+        {"producer_id": 8, "producer_epoch": 2, "first_offset": 4, "last_timestamp": 1004},
+    ]);
+    assert_eq!(json(dir.path(), &[])["open_transactions"], wanted);
+    let entry = |producer_id, offset| snapshot::ProducerEntry {
+        producer_id,
+        producer_epoch: 2,
+        last_sequence: 0,
+        last_offset: offset,
+        offset_delta: 0,
+        timestamp: 1000 + offset,
+        coordinator_epoch: -1,
+        current_txn_first_offset: offset,
+    };
+    write(2, "snapshot", &snapshot::render(&[entry(7, 1), entry(8, 0)]));
+    write(5, "snapshot", b"damaged");
+    write(9, "snapshot", &snapshot::render(&[]));
+    write(0, "log", &[]);
+    assert_eq!(json(dir.path(), &[])["open_transactions"], wanted);
+    assert!(explore(dir.path(), &[]).1.contains("2 open; last stable offset 1"));
+
+    write(6, "log", &batch(6, 9, 0, 17 << 20));
+    assert_eq!(json(dir.path(), &[])["open_transactions"], Value::Null);
+    assert_eq!(json(dir.path(), &["--transactions"])["open_transactions"], wanted);
 }

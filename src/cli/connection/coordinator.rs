@@ -1,11 +1,11 @@
 //! The connection to the group coordinator, for `ringlog groups`.
 //! Kafka's requests are tunnelled through the native protocol, so no Kafka listener is needed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use ringlog_kafka::messages::OffsetFetchRequest;
-use ringlog_kafka::{ApiKey, ApiRequest, RequestHead};
+use ringlog_kafka::{ApiKey, ApiRequest, Code, RequestHead};
 
 use super::{RESTART_TIMEOUT, ServerArgs};
 use crate::cli::{Failure, interrupt};
@@ -42,6 +42,13 @@ impl CoordinatorClient {
             client,
             lost_at: None,
         })
+    }
+
+    pub fn require_transactions(&self) -> Result<(), Failure> {
+        if self.client.info().features & features::TRANSACTIONS == 0 {
+            return Err(Failure("the server is too old for transactions: upgrade it".into()));
+        }
+        Ok(())
     }
 
     fn call<'a>(&mut self, request: &impl Request<'a>) -> Result<(), Error> {
@@ -81,6 +88,21 @@ impl CoordinatorClient {
         self.call(&MetadataRequest::Names(vec![topic]))?;
         let response: MetadataResponse = self.connection.response()?;
         Ok(response.topics.into_iter().flat_map(|topic| topic.partitions).collect())
+    }
+
+    /// The topics and partitions for which an open transaction has offsets of this group.
+    pub fn pending(&mut self, group: &str) -> Result<BTreeSet<(String, u32)>, Failure> {
+        let group_id = group.to_owned();
+        let request = OffsetFetchRequest { group_id, require_stable: true, ..Default::default() };
+        let mut pending = BTreeSet::new();
+        for topic in self.ask(request)?.topics {
+            let unstable = topic
+                .partitions
+                .iter()
+                .filter(|one| one.error_code == Code::UNSTABLE_OFFSET_COMMIT);
+            pending.extend(unstable.map(|one| (topic.name.clone(), one.partition_index as u32)));
+        }
+        Ok(pending)
     }
 
     pub fn committed(&mut self, group: &str) -> Result<Committed, Failure> {

@@ -1,7 +1,8 @@
 //! `ringlog groups`: lists the consumer groups, or shows one with its members, offsets and lag.
-//! [`reset`] moves its offsets.
+//! [`reset`] moves its offsets, and [`transactions`] lists the open transactions.
 
 mod reset;
+mod transactions;
 
 use std::collections::BTreeMap;
 
@@ -26,11 +27,13 @@ Examples:
   ringlog groups billing --reset-time -1h
   ringlog groups billing --shift -100 --topic events:0,3
   ringlog groups billing --delete
+  ringlog groups --transactions
 
 Groups are created by `ringlog consume --group` and by Kafka's consumers. A
 committed offset is the next offset to read, and lag is its distance from the
 high watermark. Partitions without a committed offset do not count, and an
-offset past the end has a lag of 0.
+offset past the end has a lag of 0. An offset is pending while its transaction
+is open, and does not count until that commits.
 
 Offsets can be moved only while the group has no members. Without --topic, all
 partitions of the group's topics are moved. With --topic, the group need not
@@ -43,7 +46,10 @@ pub struct GroupsArgs {
     delete: bool,
     #[command(flatten)]
     reset: ResetArgs,
-    /// Print one line of JSON for each group, or for each partition that is reset.
+    /// List the open transactions instead, oldest first.
+    #[arg(long, conflicts_with = "group")]
+    transactions: bool,
+    /// Print one line of JSON for each group or transaction, or for each partition that is reset.
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -77,10 +83,15 @@ struct PartitionLag {
     end: Option<i64>,
     lag: Option<i64>,
     member: Option<String>,
+    /// An open transaction has a later offset.
+    pending: bool,
 }
 
 pub fn run(args: &GroupsArgs) -> Result<(), Failure> {
     let mut coordinator = CoordinatorClient::connect(&args.server)?;
+    if args.transactions {
+        return transactions::run(&mut coordinator, args.json);
+    }
     if let (Some(name), Some(target)) = (&args.group, args.reset.target()) {
         let (group, client) = (describe(&mut coordinator, name)?, args.server.connect_raw()?);
         let group = group.as_ref();
@@ -135,9 +146,9 @@ fn describe(coordinator: &mut CoordinatorClient, name: &str) -> Result<Option<Gr
     let described =
         coordinator.ask(request)?.groups.pop().filter(|one| one.error_code == Code::NONE);
     let Some(described) = described else { return Ok(None) };
-    let committed = coordinator.committed(name)?;
+    let (committed, pending) = (coordinator.committed(name)?, coordinator.pending(name)?);
     let mut readers: BTreeMap<String, BTreeMap<u32, Option<String>>> = BTreeMap::new();
-    for (topic, partition) in committed.keys() {
+    for (topic, partition) in committed.keys().chain(&pending) {
         readers.entry(topic.clone()).or_default().insert(*partition, None);
     }
     for member in described.members.iter().filter(|_| described.protocol_type == PROTOCOL_TYPE) {
@@ -154,7 +165,8 @@ fn describe(coordinator: &mut CoordinatorClient, name: &str) -> Result<Option<Gr
             readers.entry(log.index).or_default();
         }
         for (partition, member) in readers {
-            let offset = committed.get(&(topic.clone(), partition)).map(|(offset, _)| *offset);
+            let key = (topic.clone(), partition);
+            let offset = committed.get(&key).map(|(offset, _)| *offset);
             let log = logs.get(partition as usize).filter(|log| log.error == 0);
             let end = log.map(|log| log.high_watermark);
             let lag = end.zip(offset).map(|(end, offset)| end.saturating_sub(offset).max(0));
@@ -165,6 +177,7 @@ fn describe(coordinator: &mut CoordinatorClient, name: &str) -> Result<Option<Gr
                 end,
                 lag,
                 member,
+                pending: pending.contains(&key),
             });
         }
     }
@@ -193,7 +206,14 @@ fn overview(groups: &[GroupJson]) -> String {
         let (members, lag) = (one.members.len().to_string(), one.lag.to_string());
         table.add_row([shown(&one.group), one.state.clone(), members, lag, topics.join(", ")]);
     }
-    render::lines(&table)
+    let partitions = groups.iter().flat_map(|one| &one.partitions);
+    match partitions.filter(|place| place.pending).count() {
+        0 => render::lines(&table),
+        count => format!(
+            "{}\n\npending offsets: {count}; `ringlog groups --transactions` shows the open transactions",
+            render::lines(&table)
+        ),
+    }
 }
 
 /// Member ids are long, so the partition table refers to members by number.
@@ -210,14 +230,20 @@ fn details(GroupJson { group, state, lag, members, partitions }: &GroupJson) -> 
         text += &format!(", offsets past the end of their partition: {past_end}");
     }
     if !partitions.is_empty() {
-        let mut table = render::table(&["topic", "partition", "offset", "end", "lag", "member"]);
+        let has_pending = partitions.iter().any(|place| place.pending);
+        let mut header = vec!["topic", "partition", "offset", "end", "lag", "member"];
+        header.extend(has_pending.then_some("pending"));
+        let mut table = render::table(&header);
         for place in partitions {
             let member = members.iter().position(|one| Some(&one.id) == place.member.as_ref());
             let member = member.map(|at| at as i64 + 1);
             let numbers =
                 [Some(place.partition.into()), place.offset, place.end, place.lag, member];
             let numbers = numbers.map(|number| number.map_or("-".into(), |n| n.to_string()));
-            table.add_row([shown(&place.topic)].into_iter().chain(numbers).collect::<Vec<_>>());
+            let pending = has_pending.then(|| if place.pending { "yes" } else { "-" }.to_owned());
+            table.add_row(
+                [shown(&place.topic)].into_iter().chain(numbers).chain(pending).collect::<Vec<_>>(),
+            );
         }
         text = format!("{text}\n\n{}", render::lines(&table));
     }
