@@ -1,5 +1,7 @@
 //! Encodes Kafka requests for the topic `t`, and decodes their responses.
 
+use ringlog::format::batch::{Attributes, Codec};
+use ringlog::format::builder::BatchBuilder;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{ApiRequest, RecordsRange, RequestHead};
 
@@ -20,6 +22,11 @@ fn head<R: ApiRequest>(version: i16) -> RequestHead {
 /// A frame that appends a batch to each of these partitions. The topic's id is that of the
 /// simulated shards.
 pub fn produce(version: i16, acks: i16, batches: &[(i32, &[u8])]) -> Vec<u8> {
+    produce_as(None, version, acks, batches)
+}
+
+/// Like [`produce`], with a transactional id.
+pub fn produce_as(id: Option<&str>, version: i16, acks: i16, batches: &[(i32, &[u8])]) -> Vec<u8> {
     let mut bytes = Vec::new();
     let partitions = batches.iter().map(|(index, batch)| {
         let records = RecordsRange { at: bytes.len(), len: batch.len() };
@@ -28,7 +35,17 @@ pub fn produce(version: i16, acks: i16, batches: &[(i32, &[u8])]) -> Vec<u8> {
     });
     let partition_data = partitions.collect();
     let topic = TopicProduceData { name: "t".into(), topic_id: [7; 16], partition_data };
-    frame(version, ProduceRequest { acks, topic_data: vec![topic], ..Default::default() }, &bytes)
+    let (transactional_id, topic_data) = (id.map(str::to_owned), vec![topic]);
+    frame(version, ProduceRequest { transactional_id, acks, timeout_ms: 0, topic_data }, &bytes)
+}
+
+/// A transactional batch with one record.
+pub fn transactional_batch(producer_id: i64, epoch: i16, sequence: i32, value: &[u8]) -> Vec<u8> {
+    let mut builder = BatchBuilder::new();
+    builder.producer(producer_id, epoch, sequence);
+    builder.attributes(Attributes(0).with_transactional(true));
+    builder.append(None, Some(value), &[], 1_000);
+    builder.finish(Codec::None, None).unwrap().to_vec()
 }
 
 /// The error number and the base offset for each partition.

@@ -79,6 +79,28 @@ impl Setup {
         self
     }
 
+    pub fn shard_config(&self) -> ShardConfig {
+        ShardConfig {
+            id: ShardId(0),
+            fetch: FetchConfig {
+                forced_path: self.fetch_path,
+                cold_reads: self.cold_reads,
+                ..FetchConfig::default()
+            },
+            depth: Depth::Deep,
+            decompressed_bytes_max: 64 << 20,
+            frame_bytes_max: self.frame_bytes_max,
+            fetch_bytes_max: 8 << 20,
+            in_flight_max: self.in_flight_max,
+            connections_max: 64,
+            stop_timeout: Micros::from_ms(10_000),
+            retention_interval: Micros::from_ms(300_000),
+            syncfs_by: Some(partition_dir(0).join(ringlog::log::METADATA_NAME)),
+            files_max: 1000,
+            hello: hello(),
+        }
+    }
+
     pub fn log(mut self, change: impl FnOnce(&mut LogConfig)) -> Setup {
         change(&mut self.settings.log);
         self
@@ -132,27 +154,8 @@ impl SimShard {
         let waker = io.waker();
         let (mail, inbox) = ShardBox::new(waker.clone());
         let (to_control, from) = sync_channel(1024);
-        let config = ShardConfig {
-            id: ShardId(0),
-            fetch: FetchConfig {
-                forced_path: setup.fetch_path,
-                cold_reads: setup.cold_reads,
-                ..FetchConfig::default()
-            },
-            depth: Depth::Deep,
-            decompressed_bytes_max: 64 << 20,
-            frame_bytes_max: setup.frame_bytes_max,
-            fetch_bytes_max: 8 << 20,
-            in_flight_max: setup.in_flight_max,
-            connections_max: 64,
-            stop_timeout: Micros::from_ms(10_000),
-            retention_interval: Micros::from_ms(300_000),
-            syncfs_by: Some(partition_dir(0).join(ringlog::log::METADATA_NAME)),
-            files_max: 1000,
-            hello: hello(),
-        };
         let (pool, control) = (Pool::new(setup.memory_bytes), ControlBox::new(to_control));
-        let mut shard = Shard::new(io, pool, config, listener, inbox, control);
+        let mut shard = Shard::new(io, pool, setup.shard_config(), listener, inbox, control);
         if let Some((listener, at)) = kafka {
             let (id, host, ports) = ("test".into(), at.ip().to_string(), vec![at.port()]);
             let cluster = Cluster { id, first_node: 1, host, ports, creates_topics: false };
@@ -257,7 +260,7 @@ impl SimShard {
     pub fn connect(&mut self) -> Wire {
         let socket = self.world.connect(self.address);
         self.turns(2);
-        Wire { socket, received: Vec::new(), correlation: 0 }
+        Wire::new(socket)
     }
 
     /// Sends a request, then lets time pass until its response has arrived.
@@ -309,6 +312,10 @@ impl Response {
 }
 
 impl Wire {
+    pub fn new(socket: SimSocket) -> Wire {
+        Wire { socket, received: Vec::new(), correlation: 0 }
+    }
+
     pub fn send<'a, R: Request<'a>>(&mut self, request: &R) -> u32 {
         self.correlation += 1;
         let mut frame = Vec::new();

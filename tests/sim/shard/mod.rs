@@ -13,6 +13,7 @@ mod remote;
 mod sessions;
 mod storage;
 mod stored;
+mod transactions;
 
 use crate::support::log_capture;
 use harness::{Response, Setup, SimShard, Wire, batch};
