@@ -9,7 +9,7 @@ pub(super) mod check;
 mod rejected;
 pub(super) mod transactions;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::mem::{replace, take};
 use std::ops::Bound::{Excluded, Unbounded};
 
@@ -461,6 +461,17 @@ impl Producers {
         self.push(header.producer_id, header.producer_epoch, batch, ms(now));
         if header.is_transactional() {
             self.begin_transaction(header.producer_id, batch.first_offset());
+        }
+    }
+
+    /// Ends the transactions that a snapshot of the same offset does not have as open.
+    pub fn end_transactions_except(&mut self, entries: &[ProducerEntry]) {
+        let open = entries.iter().filter(|entry| entry.current_txn_first_offset >= 0);
+        let open: BTreeSet<i64> = open.map(|entry| entry.producer_id).collect();
+        let ended = self.transactions.open().filter(|txn| !open.contains(&txn.producer_id));
+        for txn in ended.collect::<Vec<_>>() {
+            self.transactions.remove(txn);
+            self.known.entry(txn.producer_id).and_modify(|known| known.txn_first_offset = -1);
         }
     }
 

@@ -385,6 +385,9 @@ impl<I: Io> Recovery<'_, '_, I> {
         let (offsets, found) = (log.base..scanned.end.end, &mut scanned.aborted);
         let restored = aborted::restore(self.b, self.dir, offsets, found, is_damaged, read_only);
         self.unless_full(restored)?;
+        if let Some(next) = self.next_base.filter(|_| !is_damaged && scanned.torn.is_none()) {
+            self.producers.end_compacted_transactions(self.b, self.dir, next)?;
+        }
         self.push_scanned(log, file, &path, scanned);
         Ok(!ends_log)
     }

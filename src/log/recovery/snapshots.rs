@@ -99,6 +99,26 @@ impl Replay {
         self.end = self.end.max(to.get());
     }
 
+    /// Corrects the state after the scan of a segment that ends at `at`. An older snapshot may name
+    /// a transaction whose marker compaction has removed since, and which would never end.
+    pub fn end_compacted_transactions<I: Io>(
+        &mut self,
+        b: &mut BlockingFs<'_, I>,
+        dir: &Path,
+        at: Offset,
+    ) -> Result<(), OpenError> {
+        if self.state.open_transactions().next().is_none() {
+            return Ok(());
+        }
+        let path = path_of(dir, at, FileKind::Snapshot);
+        let bytes =
+            b.read_file(&path, SNAPSHOT_BYTES_MAX).map_err(OpenError::io("reading", &path))?;
+        if let Some(Ok(entries)) = bytes.map(|bytes| snapshot::parse(&bytes)) {
+            self.state.end_transactions_except(&entries);
+        }
+        Ok(())
+    }
+
     /// Loads the newest valid snapshot up to `to`, if it is ahead of the state. Corrupt snapshots
     /// are removed, as in Kafka.
     fn load<I: Io>(
