@@ -37,7 +37,7 @@ impl Partition {
     }
 
     /// Sends a staged append through the journal, or to the writer for a flush in place.
-    #[inline]
+    #[inline(always)]
     pub(super) fn route(&mut self, append: StagedAppend, now: Micros) {
         let waiting = || self.tail.waiting_bytes() + append.bytes.len() as u64;
         if self.usable_journal().is_some_and(|(mode, _)| waiting() <= mode.entry_bytes_max()) {

@@ -15,6 +15,10 @@ use crate::log::segments::segment::Phase;
 use crate::policy::roll::ABORTED_MAX;
 use crate::types::{AckLevel, Micros, WallMs};
 
+/// Markers may exceed the buffer pool's limit by this much, because the requests that fill the pool
+/// may be waiting for them. Each marker takes the smallest buffer until it is written.
+const POOL_RESERVE_BYTES: usize = 4 << 20;
+
 impl Partition {
     /// Lets a producer begin a transaction at this epoch, until its next marker.
     #[doc(hidden)]
@@ -48,10 +52,12 @@ impl Partition {
         let offset = self.last_offset_of(1)?;
         // A Kafka broker refuses a marker whose coordinator epoch is lower than the previous one.
         let coordinator_epoch = self.producers.coordinator_epoch(marker.producer_id).max(0);
-        let Some(bytes) = self.common.pool.copied(&marker.encode(coordinator_epoch, wall)) else {
+        let pool = &self.common.pool;
+        if pool.in_use() >= pool.bytes_max().saturating_add(POOL_RESERVE_BYTES) {
             self.write_deferred();
             return Err(AppendError::Backpressure);
-        };
+        }
+        let bytes = pool.copied_past_bound(&marker.encode(coordinator_epoch, wall));
         let batch = AppendBatches::from_headers(bytes).expect("a marker is a valid batch");
         let aborted = self.producers.aborted_by(marker, offset.get());
         if aborted.is_some() && self.segments.active().aborted() >= ABORTED_MAX {
@@ -65,6 +71,14 @@ impl Partition {
         self.stage_batches(batch, offset, now, |_, _, _| {});
         self.wait(AckLevel::Durable, waiter, offset, now);
         Ok(Staged { base_offset: offset, last_offset: offset, repeats: None })
+    }
+
+    /// Ends a transaction without writing its marker, if the log does not know the producer, and
+    /// returns whether it did. The marker would only add the producer to the log's memory.
+    #[doc(hidden)]
+    pub fn skip_marker(&mut self, marker: Marker) -> bool {
+        self.producers.transactions_mut().revoke(marker.producer_id, marker.epoch);
+        !self.producers.knows(marker.producer_id)
     }
 
     /// Appends batches that the server has made, and acks them once they are durable. They need no

@@ -75,6 +75,11 @@ impl Partitions {
         Err(RequestError::new(ErrorCode::PolicyViolation, why))
     }
 
+    /// Returns true if the producer table is full, so that no marker may add to it.
+    pub fn is_full_of_producers(&self) -> bool {
+        self.memory.is_full_of_producers
+    }
+
     /// True while a check needs more iterations.
     pub(super) fn is_checking_memory(&self) -> bool {
         self.memory.refresh.is_some()

@@ -38,7 +38,7 @@ struct MarkerMail {
 }
 
 impl PendingMarkers {
-    /// Stages markers. Returns true if the reply was sent already, because all have failed.
+    /// Stages markers. Returns true if the reply was sent already, because none was staged.
     pub fn append<I: Io>(
         &mut self,
         refs: &mut ShardRefs<'_, I>,
@@ -51,11 +51,11 @@ impl PendingMarkers {
             let waiter = marker_waiter(self.next_number);
             self.next_number += 1;
             let result = stage(refs, *marker, waiter);
-            if result.is_ok() {
+            if matches!(result, Ok(true)) {
                 self.staged.insert(waiter, (number, at));
                 mail.unacked += 1;
             }
-            mail.results.push(result.map_err(InternalError::from));
+            mail.results.push(result.map(drop).map_err(InternalError::from));
         }
         if mail.unacked == 0 {
             mail.reply.send(Ok(InternalReply::Markers(mail.results)));
@@ -83,15 +83,21 @@ impl PendingMarkers {
     }
 }
 
+/// Returns true if the marker is staged, and false if the transaction has ended without it.
 fn stage<I: Io>(
     refs: &mut ShardRefs<'_, I>,
     PartitionMarker { handle, producer_id, epoch, commit }: PartitionMarker,
     waiter: Waiter,
-) -> Result<(), RequestError> {
+) -> Result<bool, RequestError> {
     let (marker, events) = (Marker { producer_id, epoch, commit }, &refs.cx.events);
     let (now, wall) = (events.now(), events.wall());
+    if refs.partitions.is_full_of_producers()
+        && refs.partitions.with(handle, |open| open.log().skip_marker(marker)) == Some(true)
+    {
+        return Ok(false);
+    }
     match refs.partitions.with(handle, |open| open.log().append_marker(marker, waiter, now, wall)) {
-        Some(staged) => staged.map(drop).map_err(|refusal| error_of_refusal(&refusal)),
+        Some(staged) => staged.map(|_| true).map_err(|refusal| error_of_refusal(&refusal)),
         None => Err(refs.partitions.not_open_error(&refs.cx, handle)),
     }
 }
