@@ -6,16 +6,17 @@ use ringlog::format::batch::{Codec, scan};
 use ringlog::format::builder::BatchBuilder;
 use ringlog::format::codec::{Workspace, decompress};
 use ringlog::format::record::records;
+use ringlog::format::txn_index::AbortedTxn;
 use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::{DIRECT_BLOCK, Pool};
 use ringlog::io::sim::{SimIo, World};
 use ringlog::io::{Completion, Errno, FileId, Io, Op, Outcome, Tag, Wait};
 use ringlog::log::datadir::{Checkpoint, DataDir};
 use ringlog::log::{
-    AbortedList, AbortedLookup, AppendBatches, AppendError, FileRange, LocalTag, Located, LogAck,
-    LogConfig, LookupStep, LostIndex, OffsetLookup, OpSink, OpenError, OpenParams, OpenReport,
-    Partition, PartitionState, Staged, TimeLookup, TimeMatch, TimeQuery, View, Waiter, create,
-    open,
+    AbortedList, AbortedLookup, AppendBatches, AppendError, CommittedLookup, FileRange, LocalTag,
+    Located, LogAck, LogConfig, LookupStep, LostIndex, Marker, OffsetLookup, OpSink, OpenError,
+    OpenParams, OpenReport, Partition, PartitionState, Staged, TimeLookup, TimeMatch, TimeQuery,
+    View, Waiter, create, open,
 };
 use ringlog::types::{AckLevel, Micros, Offset, WallMs};
 use uuid::Uuid;
@@ -157,6 +158,11 @@ impl Driver {
         let waiter = self.waiter();
         let (now, wall) = (self.io.now(), self.io.wall_ms());
         self.log.append(batches, level, waiter, now, wall).map(|staged| (waiter, staged))
+    }
+
+    pub fn append_marker(&mut self, marker: Marker) -> Result<(Waiter, Staged), AppendError> {
+        let (waiter, now, wall) = (self.waiter(), self.io.now(), self.io.wall_ms());
+        self.log.append_marker(marker, waiter, now, wall).map(|staged| (waiter, staged))
     }
 
     pub fn flush(&mut self) -> Waiter {
@@ -481,7 +487,35 @@ impl Driver {
 
     /// The bytes that a consumer gets at an offset. Empty at the end of the log.
     pub fn fetch(&mut self, at: Offset, bytes_max: u32) -> Result<Vec<u8>, Stopped> {
-        let Located::Range(range) = self.locate(at, bytes_max)? else { return Ok(Vec::new()) };
+        let located = self.locate(at, bytes_max)?;
+        self.read_located(located)
+    }
+
+    /// As `fetch` for a `read_committed` consumer, with the aborted transactions.
+    pub fn fetch_committed(
+        &mut self,
+        at: Offset,
+        bytes_max: u32,
+    ) -> Result<(Vec<u8>, Vec<AbortedTxn>), Stopped> {
+        let mut lookup = CommittedLookup::new(at, bytes_max, true);
+        let mut bytes: Option<Vec<u8>> = None;
+        loop {
+            match lookup.step(&mut self.log, bytes.take().as_deref()) {
+                LookupStep::Ready(located) => {
+                    return Ok((self.read_located(located.unwrap())?, lookup.aborted().to_vec()));
+                }
+                LookupStep::Read { file, pos, max } => bytes = Some(self.read(file, pos, max)?),
+                LookupStep::Open { path, how } => {
+                    let result = self.open_file(&path, how)?;
+                    lookup.opened(&mut self.log, result);
+                }
+                LookupStep::Failed { path, errno } => panic!("{}: {errno}", path.display()),
+            }
+        }
+    }
+
+    fn read_located(&mut self, located: Located) -> Result<Vec<u8>, Stopped> {
+        let Located::Range(range) = located else { return Ok(Vec::new()) };
         if range.file.is_direct() {
             return self.fetch_direct(&range);
         }

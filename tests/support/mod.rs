@@ -9,6 +9,7 @@ mod driver;
 pub mod engines;
 pub mod fake;
 pub mod golden;
+pub mod history;
 pub mod kafka;
 pub mod limits;
 pub mod log_capture;
@@ -17,6 +18,7 @@ pub mod one_shard;
 pub mod process;
 pub mod proxy;
 pub mod s3;
+pub mod txn_load;
 pub mod written;
 
 pub use driver::*;

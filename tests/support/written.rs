@@ -1,4 +1,4 @@
-//! Makes logs with transactions, as a Kafka broker writes them: ringlog itself begins none.
+//! Makes logs with transactions as files, which a Kafka broker might have left.
 
 use ringlog::format::batch::{self, Attributes, Codec};
 use ringlog::format::builder::BatchBuilder;

@@ -7,6 +7,7 @@
 
 mod cases;
 mod server;
+mod transactions;
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};

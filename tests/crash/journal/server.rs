@@ -11,6 +11,7 @@ use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
 use ringlog::io::op::Waker;
 use ringlog::io::sim::{SimIo, SimSocket, World};
+use ringlog::log::Partition;
 use ringlog::protocol::api::{Message, Request, ResponseHeader, encode_request};
 use ringlog::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
 use ringlog::protocol::frame::{Frame, PREFIX, Scan, scan_response};
@@ -195,6 +196,23 @@ impl Server {
         self.response()
     }
 
+    /// Sends a request, which must succeed, to the shard of a partition.
+    pub fn call_shard<'a, R: Request<'a>>(
+        &mut self,
+        partition: usize,
+        request: &R,
+    ) -> Result<Vec<u8>, Crashed> {
+        let mut frame = Vec::new();
+        encode_request(request, 0, &mut frame).unwrap();
+        self.shards[self.partitions[partition].1].socket.send(&frame);
+        Ok(self.response()?.expect("the request succeeds"))
+    }
+
+    pub fn on_log<R>(&mut self, partition: usize, work: impl FnOnce(&mut Partition) -> R) -> R {
+        let (handle, shard) = self.partitions[partition];
+        self.shards[shard].shard.simulate_on_log(handle, work).expect("the partition is open")
+    }
+
     fn describe(&mut self) -> Result<(), Crashed> {
         self.partitions.clear();
         if let Some(body) = self.call_control(&DescribeRequest { name: "t" })? {
@@ -235,7 +253,7 @@ impl Server {
     /// Reads a partition up to its high watermark. Returns `None` if it is offline.
     pub fn read(&mut self, partition: usize, max_bytes: u32) -> Result<Option<Contents>, Crashed> {
         self.drain()?;
-        let ((handle, shard), mut contents) = (self.partitions[partition], Contents::default());
+        let (handle, mut contents) = (self.partitions[partition].0, Contents::default());
         let mut unpacker = Unpacker::new(1 << 20);
         loop {
             let offset = contents.start + contents.ids.len() as i64;
@@ -243,10 +261,7 @@ impl Server {
             let (isolation, parts) = (Isolation::ReadUncommitted, Parts::List(&parts));
             let request =
                 FetchRequest { max_bytes, min_bytes: 0, max_wait_ms: 0, isolation, parts };
-            let mut frame = Vec::new();
-            encode_request(&request, 0, &mut frame).unwrap();
-            self.shards[shard].socket.send(&frame);
-            let body = self.response()?.expect("a fetch is answered");
+            let body = self.call_shard(partition, &request)?;
             let part = FetchResponse::parse(&body).unwrap().parts[0];
             if offset < part.head.start {
                 contents = Contents { start: part.head.start, ids: Vec::new() };

@@ -415,7 +415,7 @@ fn transactional(id: i64, first: i32) -> Vec<u8> {
 }
 
 #[test]
-fn transactions_of_a_foreign_log_are_kept_and_clients_begin_none() {
+fn transactions_of_a_foreign_log_are_kept_and_none_begins_without_a_grant() {
     let (world, driver) = fresh(&config("group"));
     drop(driver);
     world.kill();

@@ -14,3 +14,4 @@ mod operations;
 mod process_bounds;
 mod retention;
 mod tiering;
+mod transactions;
