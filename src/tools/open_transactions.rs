@@ -28,7 +28,7 @@ pub(crate) fn open_transactions(
     log_end: i64,
     bytes_max: u64,
 ) -> io::Result<Option<Vec<OpenTransactionSummary>>> {
-    let (from, producers) = newest_snapshot(listing, log_end)?;
+    let (from, producers) = newest_snapshot(listing, log_end);
     let open = producers.iter().filter(|one| one.current_txn_first_offset >= 0).map(|one| {
         let ProducerEntry { producer_id, producer_epoch, timestamp, .. } = *one;
         let (first_offset, last_timestamp) = (one.current_txn_first_offset, timestamp);
@@ -43,18 +43,20 @@ pub(crate) fn open_transactions(
         let mut left_bytes = bytes_max;
         for base in listing.log_bases().into_iter().filter(|base| *base >= hit.segment) {
             let pos = if base == hit.segment { hit.position } else { 0 };
-            let mut walk =
-                Walk::part(source::open(listing.path(base, FileKind::Log))?, pos, u64::MAX)?;
+            let log = source::open(listing.path(base, FileKind::Log))?;
+            let mut walk = Walk::part(log, pos, pos.saturating_add(left_bytes))?;
+            let mut is_preallocated = false;
             while let Some(item) = walk.next_item()? {
-                let Item::Batch(batch) = item else { continue };
-                let Some(left) = left_bytes.checked_sub(batch.bytes.len() as u64) else {
-                    return Ok(None);
-                };
-                left_bytes = left;
-                if batch.fault.is_none() {
-                    apply(&mut open, &batch.header);
+                match item {
+                    Item::Batch(batch) if batch.fault.is_none() => apply(&mut open, &batch.header),
+                    Item::Batch(_) => {}
+                    Item::Bad(range) => is_preallocated = range.zeros,
                 }
             }
+            if walk.is_at_limit() && !is_preallocated {
+                return Ok(None);
+            }
+            left_bytes = left_bytes.saturating_sub(walk.pos() - pos);
         }
     }
     let mut open: Vec<_> = open.into_values().collect();
@@ -63,14 +65,12 @@ pub(crate) fn open_transactions(
 }
 
 /// Returns the snapshot's offset and its producers; without one, the log is read from its start.
-fn newest_snapshot(listing: &Listing, log_end: i64) -> io::Result<(i64, Vec<ProducerEntry>)> {
-    for (&offset, _) in listing.snapshots.range(..=log_end).rev() {
-        let bytes = read_small(&listing.path(offset, FileKind::Snapshot))?;
-        if let Some(producers) = bytes.and_then(|bytes| snapshot::parse(&bytes).ok()) {
-            return Ok((offset, producers));
-        }
-    }
-    Ok((0, Vec::new()))
+fn newest_snapshot(listing: &Listing, log_end: i64) -> (i64, Vec<ProducerEntry>) {
+    let valid = listing.snapshots.range(..=log_end).rev().find_map(|(&offset, _)| {
+        let bytes = read_small(&listing.path(offset, FileKind::Snapshot)).ok()??;
+        Some((offset, snapshot::parse(&bytes).ok()?))
+    });
+    valid.unwrap_or_default()
 }
 
 fn apply(open: &mut BTreeMap<i64, OpenTransactionSummary>, header: &BatchHeader) {
