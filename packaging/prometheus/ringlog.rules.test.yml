@@ -240,3 +240,28 @@ tests:
           - exp_labels: {severity: warning, instance: old}
             exp_annotations:
               summary: The TLS certificate expires within a week. If it was renewed, see the server's log.
+  - name: a long transaction is told from one that the coordinator does not know
+    interval: 1m
+    input_series:
+      - series: ringlog_oldest_transaction_age_seconds{instance="slow"}
+        values: 0+60x20
+      - series: ringlog_last_stable_offset_stall_seconds{instance="slow"}
+        values: 0+60x20
+      - series: ringlog_oldest_transaction_age_seconds{instance="copied"}
+        values: 1x20
+      - series: ringlog_last_stable_offset_stall_seconds{instance="copied"}
+        values: 0+60x20
+    alert_rule_test:
+      - {eval_time: 14m, alertname: RinglogTransactionOpenLong, exp_alerts: []}
+      - eval_time: 16m
+        alertname: RinglogTransactionOpenLong
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: slow}
+            exp_annotations:
+              summary: A transaction has been open for 16m 0s. See ringlog groups --transactions.
+      - eval_time: 16m
+        alertname: RinglogTransactionHanging
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: copied}
+            exp_annotations:
+              summary: A transaction that nobody will end blocks read_committed consumers. Run kafka-transactions.sh find-hanging.

@@ -96,6 +96,28 @@ groups:
         annotations:
           summary: Some consumer groups are not served, and their lag is unknown.
 
+      # Flink keeps a transaction open for a whole checkpoint interval.
+      - alert: RinglogTransactionOpenLong
+        expr: ringlog_oldest_transaction_age_seconds > 900
+        labels: {severity: warning}
+        annotations:
+          summary: "A transaction has been open for {{ $value | humanizeDuration }}. See ringlog groups --transactions."
+
+      # A stall that is older than every transaction of the coordinator has no timeout.
+      - alert: RinglogTransactionHanging
+        expr: ringlog_last_stable_offset_stall_seconds > ringlog_oldest_transaction_age_seconds + 60
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: A transaction that nobody will end blocks read_committed consumers. Run kafka-transactions.sh find-hanging.
+
+      - alert: RinglogTransactionsUnavailable
+        expr: ringlog_transactions_available == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Some transactional ids are not served, and their transactions cannot end.
+
       - alert: RinglogSeriesOmitted
         expr: ringlog_topics_omitted + ringlog_group_lags_omitted > 0
         for: 15m

@@ -28,7 +28,11 @@ macro_rules! marks {
         /// A partition's offsets and gauges as its shard last published them. Each is at most one
         /// event-loop iteration old; they are not read atomically together.
         #[derive(Debug, Default)]
-        pub struct Marks { $($(#[doc = $doc])* pub $name: AtomicI64,)+ }
+        pub struct Marks {
+            $($(#[doc = $doc])* pub $name: AtomicI64,)+
+            /// The last stable offset as of the last scrape, so that appends do not pay for it.
+            pub(crate) scraped_last_stable: AtomicI64,
+        }
 
         /// A snapshot of [`Marks`].
         #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]

@@ -16,6 +16,7 @@ use tokio::time::{sleep, timeout};
 use super::guard::{PageGuard, Scraper};
 use super::http::{self, HttpSocket, Resource};
 use super::prometheus;
+use super::transactions::StableOffsetStalls;
 use crate::io::process::affinity;
 use crate::server::error::RunError;
 use crate::server::remote::RemoteMonitor;
@@ -217,6 +218,7 @@ struct Pages {
     last: Option<(Instant, Arc<str>)>,
     /// While a slow client still reads this page no third one is rendered, which bounds memory.
     previous: Option<Arc<str>>,
+    stalls: StableOffsetStalls,
 }
 
 impl PageCache {
@@ -230,13 +232,13 @@ impl PageCache {
             return Some(Arc::clone(page));
         }
         let begun = Instant::now();
-        let page = self.render().await?;
+        let page = self.render(&mut pages.stalls).await?;
         let replaced = pages.last.replace((begun, Arc::clone(&page)));
         pages.previous = replaced.map(|(_, page)| page).filter(|page| Arc::strong_count(page) > 1);
         Some(page)
     }
 
-    async fn render(&self) -> Option<Arc<str>> {
+    async fn render(&self, stalls: &mut StableOffsetStalls) -> Option<Arc<str>> {
         let ((to_lag, lag), (to_metrics, metrics)) = (oneshot::channel(), oneshot::channel());
         // Blocking on a full mailbox would stall all connections.
         self.control
@@ -244,13 +246,14 @@ impl PageCache {
             .ok()?;
         self.control.try_send(FromShard::FiguresAsked(to_metrics)).ok()?;
         let metrics = timeout(COLLECT_TIMEOUT, metrics).await.ok()?.ok()?;
+        let stall = stalls.update(&metrics.catalogue, Instant::now());
         let lag = timeout(LAG_TIMEOUT, lag).await.ok().and_then(Result::ok);
         let (remote, expiry, started) = (self.remote.clone(), self.guard.expiry(), self.started);
         // On another thread, a hanging `statvfs` cannot fail the health checks, and the work can
         // yield its core to a shard.
         let rendered = spawn_blocking(move || {
             affinity::lower_priority();
-            prometheus::text(metrics, lag, remote, expiry, started).into()
+            prometheus::text(metrics, lag, stall, remote, expiry, started).into()
         });
         rendered.await.ok()
     }

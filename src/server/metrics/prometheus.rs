@@ -1,6 +1,6 @@
 //! Renders metrics in the Prometheus text format. The shard defines the counters.
 
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric, NoLabelSet};
@@ -31,6 +31,7 @@ const LABELLED: [(&str, &str, &str, &str); 4] = [
 pub(super) fn text(
     metrics: MetricsSnapshot,
     lag: Option<LagReport>,
+    stall: Duration,
     remote: Option<RemoteMonitor>,
     tls_expiry: Option<i64>,
     started: SystemTime,
@@ -39,6 +40,7 @@ pub(super) fn text(
     registry.sub_registry_with_prefix("ringlog").register_collector(Box::new(Page {
         metrics,
         lag,
+        stall,
         remote,
         tls_expiry,
     }));
@@ -54,6 +56,8 @@ pub(super) fn text(
 struct Page {
     metrics: MetricsSnapshot,
     lag: Option<LagReport>,
+    /// The longest stall of a last stable offset.
+    stall: Duration,
     remote: Option<RemoteMonitor>,
     tls_expiry: Option<i64>,
 }
@@ -71,7 +75,8 @@ impl Collector for Page {
         self.latencies(&mut encoder)?;
         topics::encode(&mut encoder, &self.metrics.catalogue)?;
         self.remote.iter().try_for_each(|monitor| remote::encode(&mut encoder, monitor))?;
-        transactions::encode(&mut encoder, self.lag.as_ref().map(|lag| &lag.transactions))?;
+        let report = self.lag.as_ref().map(|lag| &lag.transactions);
+        transactions::encode(&mut encoder, report, self.stall)?;
         groups::encode(&mut encoder, self.lag.as_ref())
     }
 }

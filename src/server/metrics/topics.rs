@@ -80,7 +80,7 @@ pub(super) fn encode(encoder: &mut DescriptorEncoder<'_>, all: &Catalogue) -> st
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
-    use std::time::SystemTime;
+    use std::time::{Duration, SystemTime};
 
     use super::*;
     use crate::server::metrics::prometheus;
@@ -99,7 +99,7 @@ mod tests {
         };
         let catalogue = Arc::new(Catalogue::new((0..1007).map(topic).collect()));
         let metrics = MetricsSnapshot { catalogue, ..MetricsSnapshot::default() };
-        let page = prometheus::text(metrics, None, None, None, SystemTime::now());
+        let page = prometheus::text(metrics, None, Duration::ZERO, None, None, SystemTime::now());
         assert_eq!(page.matches("{topic=").count(), 7000);
         assert!(page.contains("\nringlog_topics_omitted 7\n"));
         assert!(page.contains(r#"{topic="t7"}"#) && !page.contains(r#"{topic="t6"}"#));

@@ -3,6 +3,7 @@
 //! counters in the totals, but not its gauges.
 
 use std::collections::VecDeque;
+use std::sync::atomic::Ordering::Relaxed;
 
 use super::Partitions;
 use crate::log::{LogCounters, Partition};
@@ -130,6 +131,7 @@ impl Partitions {
             self.totals.visited += 1;
             let Some(partition) = self.get(slot) else { continue };
             partition.is_changed = false;
+            partition.marks.scraped_last_stable.store(partition.log.last_stable().get(), Relaxed);
             let new = PartitionTotals::of(&partition.log);
             let old = std::mem::replace(&mut partition.share, new);
             self.totals.replace(&old, &new);
