@@ -207,13 +207,11 @@ fn overview(groups: &[GroupJson]) -> String {
         table.add_row([shown(&one.group), one.state.clone(), members, lag, topics.join(", ")]);
     }
     let partitions = groups.iter().flat_map(|one| &one.partitions);
-    match partitions.filter(|place| place.pending).count() {
-        0 => render::lines(&table),
-        count => format!(
-            "{}\n\npending offsets: {count}; `ringlog groups --transactions` shows the open transactions",
-            render::lines(&table)
-        ),
+    let mut text = render::lines(&table);
+    if let count @ 1.. = partitions.filter(|place| place.pending).count() {
+        text += &format!("\n\npending offsets: {count}; see `ringlog groups --transactions`");
     }
+    text
 }
 
 /// Member ids are long, so the partition table refers to members by number.
