@@ -28,6 +28,7 @@ mod topic_config;
 pub(crate) mod topic_file;
 #[doc(hidden)]
 pub mod topics;
+mod transactions;
 pub(crate) mod tuning;
 
 #[doc(hidden)]

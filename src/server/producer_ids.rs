@@ -2,7 +2,8 @@
 //! could be taken for a duplicate, and acked without being stored.
 //!
 //! Ids are reserved in blocks. A durable file holds an upper bound of all allocated ids. After a
-//! crash, allocation resumes at that bound, or above the highest id in any partition.
+//! crash, allocation resumes at that bound, or above the highest id in any partition or
+//! stored transaction.
 //!
 //! A Kafka cluster counts its ids from 0 and ignores those in its logs. To keep a directory usable
 //! by both, ringlog's ids start at [`FIRST`]. Brokers accept any id that they find in a log.
@@ -87,18 +88,13 @@ impl ProducerIds {
         })
     }
 
-    /// Handles the native InitProducer. A client without an id gets a new one with epoch 0, and
-    /// one with an id gets its next epoch. A retried request gets the same epoch.
+    /// Handles the native InitProducer without a transactional id. A client without a producer id
+    /// gets a new one with epoch 0, and one with an id gets its next epoch, also on a retry.
     pub fn init_producer<I: Io>(
         &mut self,
         b: &mut BlockingFs<'_, I>,
         request: InitProducerRequest<'_>,
     ) -> AdminResult<InitProducerResponse> {
-        if request.transactional_id.is_some() {
-            return Err(invalid_request(
-                "transactions are not supported: omit the transactional id",
-            ));
-        }
         let (producer_id, epoch) = match (request.producer_id, request.epoch) {
             (-1, -1) => (self.allocate(b)?, 0),
             (id, epoch) if id < 0 || epoch < 0 => {

@@ -147,6 +147,10 @@ pub struct ControlCall(pub(crate) ControlRequest);
 pub(crate) enum ControlRequest {
     /// Creates the topic, or adds the settings that it lacks.
     PrepareTopic { topic: InternalTopic, reply: SyncSender<PreparedTopic> },
+    /// The transaction coordinator asks for a producer id.
+    NewProducerId(SyncSender<Result<i64, InternalError>>),
+    /// The transaction coordinator has read its topic. This is the highest producer id in it.
+    ProducerIdsLoaded(Option<i64>),
     /// The tombstones for all offsets in the deleted topics with these ids are durable.
     OffsetsDeleted(Vec<[u8; 16]>),
     /// A request that a shard forwards for a client that does not have all rights.

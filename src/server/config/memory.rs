@@ -8,7 +8,7 @@
 //! | connections (`--connections-max`), socket buffers    | one for 128 KiB    | 26 MiB     |
 //! | partitions (`--partitions-max`)                      | one for 128 KiB    | 10 MiB     |
 //! | indexes and producer state                           | 1/32 each          | 8 MiB      |
-//! | consumer groups                                      | 1/8                | 16 MiB     |
+//! | consumer groups and transactions                     | 1/8                | 16 MiB     |
 //! | compaction (`--compaction-memory` is half of it)     | 1/16               | 8 MiB      |
 //! | with `--remote`: downloads, and indexes of chunks    | 1/32 and 1/128     | 5 MiB      |
 //! | the program, its threads and rings                   | fixed              | 9 MiB      |
@@ -37,6 +37,7 @@ const POOL_BYTES_MIN: u64 = 6 * MIB;
 const POOL_BYTES_MAX: u64 = 256 * MIB;
 /// Half of this holds offsets and members, enough for all that version 0.2.0 could store.
 const GROUPS_BYTES_MAX: u64 = GIB;
+const TRANSACTIONS_BYTES_MAX: u64 = 256 * MIB;
 const COMPACTION_KEYS_BYTES_MAX: u64 = 128 * MIB;
 const CONNECTIONS_MAX: u64 = 8192;
 const DOWNLOADS_MAX: u64 = 32;
@@ -67,6 +68,9 @@ pub(crate) struct MemoryBudget {
     limit_bytes: u64,
     /// All memory of the group coordinator.
     pub groups_bytes: usize,
+    /// The state of all transactional ids. The groups leave a sixteenth of their share to it, which
+    /// covers it until that share is capped.
+    pub transactions_bytes: usize,
     /// All memory of the cleaner: its buffers, and `compaction_keys_bytes`.
     pub compaction_bytes: usize,
     /// Per-shard limits that have no flag.
@@ -139,6 +143,8 @@ impl MemoryBudget {
         let per_shard = limit_bytes / shards;
         let buffers = Buffers::new(flags, per_shard / 8)?;
         let groups = (limit_bytes / 8).min(GROUPS_BYTES_MAX);
+        let transactions = (limit_bytes / 128).min(TRANSACTIONS_BYTES_MAX);
+        let coordinator = groups - groups / 16 + transactions;
         let usual_keys = (limit_bytes / 32 / MIB * MIB).clamp(MIB, COMPACTION_KEYS_BYTES_MAX);
         let range = (MIB, 1024 * GIB);
         let keys = size_within("compaction-memory", flags.compaction_memory, usual_keys, range)?;
@@ -158,7 +164,7 @@ impl MemoryBudget {
         let shard_total = shard_peak_bytes(&shard, buffers.pool_bytes, decompressed)
             + u64::from(connections) * connection_bytes;
         let shared_total =
-            PROCESS_BYTES + groups + compaction + u64::from(partitions) * PARTITION_BYTES;
+            PROCESS_BYTES + coordinator + compaction + u64::from(partitions) * PARTITION_BYTES;
         let downloads = (limit_bytes / 32 / CHUNK_BYTES).clamp(1, DOWNLOADS_MAX);
         let chunk_index_bytes = per_shard / 128;
         let remote_total = uploads + downloads * CHUNK_BYTES + shards * chunk_index_bytes;
@@ -166,6 +172,7 @@ impl MemoryBudget {
         Ok(MemoryBudget {
             limit_bytes: whole_bytes,
             groups_bytes: groups as usize,
+            transactions_bytes: transactions as usize,
             compaction_bytes: compaction as usize,
             shard,
             decompressed_bytes_max: decompressed,

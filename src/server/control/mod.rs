@@ -15,6 +15,8 @@ mod tests;
 use std::path::Path;
 use std::sync::mpsc::{SyncSender, sync_channel};
 
+use ringlog_kafka::ApiKey;
+
 use super::access::AccessService;
 use super::cleaner::Rounds;
 use super::config::ServerConfig;
@@ -27,9 +29,11 @@ use super::producer_ids::ProducerIds;
 use super::remote::RemoteMonitor;
 use super::topics::{FinishedChange, ReplyTo, TopicFile, Topics};
 use crate::access::SharedRules;
+use crate::errors::ErrorCode;
 use crate::io::Io;
 use crate::io::probe::ProbeResults;
 use crate::io::sim::World;
+use crate::protocol::api::Api;
 use crate::shard::guard::Rights;
 use crate::shard::internal::InternalError;
 use crate::shard::mailbox::{CalibrationUpdate, Closed, ControlRequest, FromShard, Recovered};
@@ -51,6 +55,8 @@ pub struct Control<I: Io> {
     lifecycle: Lifecycle,
     topics: Topics,
     producer_ids: ProducerIds,
+    /// Requests for producer ids wait here while the coordinator looks for the ids in its topic.
+    id_requests: Option<Vec<FromShard>>,
     stats: StatsCollector,
     kafka_jobs: TopicJobs,
     access: AccessService,
@@ -81,6 +87,7 @@ impl<I: Io> Control<I> {
             lifecycle,
             topics,
             producer_ids,
+            id_requests: None,
             stats,
             kafka_jobs,
             access,
@@ -177,6 +184,7 @@ impl<I: Io> Control<I> {
 
     /// `rights` are those of the client whose request the message is.
     fn handle_for(&mut self, message: FromShard, rights: Rights) {
+        let Some(message) = self.hold_id_request(message) else { return };
         let Control { cx, topics, stats, .. } = self;
         match message {
             FromShard::Request { shard, waiter, api, body } => {
@@ -234,6 +242,31 @@ impl<I: Io> Control<I> {
         self.stop_if_all_dirs_failed();
     }
 
+    /// Returns the message, unless it asks for a producer id before all stored ones are known. Such
+    /// a request needs no rights beyond those that its shard has checked.
+    fn hold_id_request(&mut self, message: FromShard) -> Option<FromShard> {
+        let Some(held) = &mut self.id_requests else { return Some(message) };
+        let from = match &message {
+            &FromShard::Request { shard, waiter, api, .. } if api == Api::InitProducer as u8 => {
+                Requester { shard, waiter }
+            }
+            FromShard::Kafka(call)
+                if call.caller.head.api == ApiKey::InitProducerId
+                    && !call.request.is_for_coordinator() =>
+            {
+                Requester { shard: call.caller.shard, waiter: call.caller.waiter }
+            }
+            _ => return Some(message),
+        };
+        if held.len() < MAILBOX_MESSAGES_MAX {
+            held.push(message);
+        } else {
+            let why = "the server is loading its transactions: try again".to_owned();
+            self.cx.respond(from, Err((ErrorCode::Overloaded, why)));
+        }
+        None
+    }
+
     /// Responds to a request that was waiting for shards to open or close partitions.
     fn finish_change(&mut self, finished: Option<FinishedChange>) {
         let Some(FinishedChange { reply_to, result }) = finished else { return };
@@ -255,6 +288,15 @@ impl<I: Io> Control<I> {
                 };
                 // The send fails only if the requesting thread has exited.
                 let _ = reply.try_send(prepared);
+            }
+            ControlRequest::NewProducerId(reply) => {
+                let id = self.producer_ids.allocate(&mut self.cx.disk.blocking());
+                // The send fails only if the coordinator has exited.
+                let _ = reply.try_send(id.map_err(|(code, why)| InternalError { code, why }));
+            }
+            ControlRequest::ProducerIdsLoaded(highest) => {
+                highest.into_iter().for_each(|id| self.producer_ids.found(id));
+                self.id_requests.take().into_iter().flatten().for_each(|held| self.handle(held));
             }
             ControlRequest::Limited { request, rights } => self.handle_for(*request, rights),
             ControlRequest::OffsetsDeleted(ids) => self.topics.on_offsets_deleted(ids),
@@ -279,6 +321,7 @@ impl<I: Io> Control<I> {
     fn on_shard_recovered(&mut self, recovered: &Recovered) {
         if self.lifecycle.on_shard_recovered(recovered) {
             self.topics.on_recovered(&mut self.cx);
+            self.id_requests = self.topics.resume_transactions(&self.cx).then(Vec::new);
             self.cx.broadcast(|| ToShard::Serve);
             self.refill_reserves();
         }

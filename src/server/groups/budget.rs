@@ -5,7 +5,8 @@
 //! | 8/16  | offsets and members                                                       |
 //! | 1/16  | headroom for rebalances of existing members                               |
 //! | 2/16  | requests in the mailbox                                                   |
-//! | 5/16  | the round's records and responses, and the work on one request or a load  |
+//! | 1/16  | transactional ids, which have a limit of their own                        |
+//! | 4/16  | the round's records and responses, and the work on one request or a load  |
 //!
 //! A request may also use the free part of the share for offsets and members.
 
@@ -59,7 +60,8 @@ impl Budget {
 
     /// The memory left for one request when offsets and members use `state_bytes`.
     pub fn work_bytes(self, state_bytes: usize) -> usize {
-        self.total_bytes.saturating_sub(state_bytes + self.queue_bytes() + ROUND_RESERVE_BYTES)
+        let reserved = self.queue_bytes() + self.sixteenths(1) + ROUND_RESERVE_BYTES;
+        self.total_bytes.saturating_sub(state_bytes + reserved)
     }
 }
 

@@ -1,5 +1,6 @@
-//! The group coordinator, for Kafka's classic protocol. One thread serves all consumer groups. It
-//! starts with the first group request, or when a topic that may have offsets is deleted.
+//! The group coordinator, for Kafka's classic protocol. One thread serves all consumer groups, and
+//! the transactions too. It starts with the first request for either, with the server if
+//! transactions are stored, or when a topic that may have offsets is deleted.
 //!
 //! The thread uses group commit: each round takes the queued requests, appends their records to
 //! `__consumer_offsets`, and responds once those are durable. No client ever sees an offset that a

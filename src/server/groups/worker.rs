@@ -1,26 +1,30 @@
-//! The coordinator thread's loop: takes requests from the mailbox, runs rounds, and sends the
-//! responses.
+//! The coordinator thread's loop: takes requests from the mailbox, runs rounds of the groups and
+//! the transactions together, and sends the responses.
 
 use std::rc::Rc;
 use std::sync::mpsc::RecvTimeoutError;
 use std::time::Duration;
 
-use ringlog_kafka::stored::OFFSETS_TOPIC;
+use ringlog_kafka::stored::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 
 use super::SharedUpdates;
-use super::budget::Budget;
+use super::budget::{Budget, ROUND_BYTES};
 use super::coordinator::Coordinator;
-use super::round::{Reply, Round, RoundResult, not_stored};
+use super::round::{Round, RoundResult, not_stored};
 use crate::errors::ErrorCode;
 use crate::protocol::produce::BATCHES_AT;
 use crate::server::config::ServerConfig;
 use crate::server::state_store::{Mailboxes, ServerLink, Simulation};
 use crate::server::state_store::{StateStore, StoreLimits, StoreTransport};
+use crate::server::transactions::{HeldCall, OffsetsDecision, TransactionCoordinator};
 use crate::shard::catalogue::Catalogue;
 use crate::shard::groups_mailbox::{GroupsInbox, QueuedCall};
 use crate::shard::guard::Rights;
-use crate::shard::internal::InternalRequest;
-use crate::shard::mailbox::{ControlRequest, InternalTopic, MAILBOX_MESSAGES_MAX, ToShard};
+use crate::shard::internal::{InternalError, InternalRequest};
+use crate::shard::kafka::Caller;
+use crate::shard::mailbox::{
+    ControlRequest, InternalTopic, LagReport, MAILBOX_MESSAGES_MAX, ToShard,
+};
 
 /// These settings override the server's defaults. Segments are small because the active one is
 /// never compacted, and every startup reads it.
@@ -34,6 +38,7 @@ pub(super) const TOPIC: InternalTopic = InternalTopic {
         ("segment.bytes", "16777216"),
     ],
 };
+const STATE_TOPIC: InternalTopic = InternalTopic { name: TRANSACTIONS_TOPIC, ..TOPIC };
 const BATCH_BYTES_MAX: usize = 1 << 20;
 /// For larger responses the thread waits until the shard has taken them, as backpressure.
 const SMALL_RESPONSE_BYTES: usize = 4 << 10;
@@ -64,6 +69,7 @@ pub(crate) struct Worker {
     link: Rc<ServerLink>,
     groups: Coordinator,
     offsets_store: StateStore,
+    transactions: TransactionCoordinator,
     /// A request that was received but not served yet.
     next: Option<QueuedCall>,
 }
@@ -86,6 +92,25 @@ fn new_groups(config: &ServerConfig, store: &StateStore) -> Coordinator {
     Coordinator::new(&config.kafka, Budget::new(config.memory.groups_bytes), store.partitions())
 }
 
+fn serve_transactional(
+    call: HeldCall,
+    transactions: &mut TransactionCoordinator,
+    groups: &mut Coordinator,
+    catalogue: &Catalogue,
+    round: &mut Round<'_>,
+) {
+    if let Some(commit) = transactions.serve(call, catalogue, |name| groups.offsets_partition(name))
+    {
+        groups.take(commit, catalogue, round);
+    }
+}
+
+fn end_transactions(groups: &mut Coordinator, all: impl IntoIterator<Item = OffsetsDecision>) {
+    for OffsetsDecision { producer_id, partition, commit } in all {
+        groups.end_transaction(producer_id, partition, commit);
+    }
+}
+
 impl Worker {
     pub fn new(parts: WorkerParts, simulation: Option<Rc<dyn Simulation>>) -> Worker {
         let WorkerParts { config, inbox, updates, mailboxes } = parts;
@@ -93,7 +118,9 @@ impl Worker {
         let catalogue = updates.catalogue();
         let offsets_store = open_store(&config, &link, TOPIC, &catalogue);
         let groups = new_groups(&config, &offsets_store);
-        Worker { config, inbox, updates, link, groups, offsets_store, next: None }
+        let state_store = open_store(&config, &link, STATE_TOPIC, &catalogue);
+        let transactions = TransactionCoordinator::new(&config, Rc::clone(&link), state_store);
+        Worker { config, inbox, updates, link, groups, offsets_store, transactions, next: None }
     }
 
     /// Serves until shutdown.
@@ -113,14 +140,20 @@ impl Worker {
     pub fn step(&mut self) -> i64 {
         let catalogue = self.updates.catalogue();
         self.follow_replaced_topics(&catalogue);
-        self.groups.load(&self.offsets_store, &catalogue, &|| self.link.clocks());
+        let has_prepared = self.transactions.load();
+        let has_groups = self.groups.load(&self.offsets_store, &catalogue, &|| self.link.clocks());
+        if has_prepared || has_groups {
+            end_transactions(&mut self.groups, self.transactions.open_decisions());
+        }
         self.run_round();
         self.report_lag();
         let updates = self.updates.lock();
         if self.next.is_some() || !updates.deleted.is_empty() || !updates.lag_requests.is_empty() {
             return 0;
         }
-        (self.groups.next_deadline() - self.link.clocks().now).max(0)
+        let (now, groups_at) = (self.link.clocks().now, self.groups.next_deadline());
+        let due_at = self.transactions.next_deadline(now).map_or(groups_at, |at| at.min(groups_at));
+        (due_at - now).max(0)
     }
 
     /// Starts over with a topic that a client has deleted or created.
@@ -136,28 +169,47 @@ impl Worker {
             }
             self.updates.lock().deleted.extend(old.into_deleted_topics());
         }
+        if !self.transactions.is_current(catalogue) {
+            tracing::warn!(
+                "a client has created or deleted topic {TRANSACTIONS_TOPIC}: all transactional ids \
+                 are forgotten, and their open transactions are for an operator to abort"
+            );
+            let store = open_store(&self.config, &self.link, STATE_TOPIC, catalogue);
+            self.transactions.replace_store(store);
+        }
     }
 
     fn run_round(&mut self) {
-        let groups = &mut self.groups;
-        let mut round = Round::new(self.link.clocks(), &mut self.offsets_store);
+        let (groups, transactions) = (&mut self.groups, &mut self.transactions);
+        let clocks = self.link.clocks();
+        let mut round = Round::new(clocks, &mut self.offsets_store);
+        let mut held = transactions.begin_round(clocks);
         for _ in 0..MAILBOX_MESSAGES_MAX {
             // Reading the catalogue after the request makes it at least as new as the client's
             // view.
             self.next = self.next.take().or_else(|| self.inbox.try_recv());
             let (catalogue, deleted) = self.updates.take();
             groups.delete_topics(deleted, &mut round);
-            if !round.store().is_current(&catalogue) {
+            for call in held.drain(..) {
+                serve_transactional(call, transactions, groups, &catalogue, &mut round);
+            }
+            if !round.store().is_current(&catalogue) || !transactions.is_current(&catalogue) {
                 break;
             }
-            let Some(call) = self.next.take() else { break };
-            groups.take(call, &catalogue, &mut round);
-            if round.is_full() {
+            let Some(queued) = self.next.take() else { break };
+            if queued.call.caller.head.api.is_about_groups() {
+                groups.take(queued, &catalogue, &mut round);
+            } else {
+                let call = transactions.admit(queued);
+                serve_transactional(call, transactions, groups, &catalogue, &mut round);
+            }
+            if round.is_full() || transactions.round_bytes() >= ROUND_BYTES {
                 break;
             }
         }
         // Expiry comes second, so that heartbeats queued during a slow flush still count.
         groups.expire(&mut round);
+        transactions.start_sync();
         let RoundResult { replies, failures } = round.finish();
         for (partition, failure) in failures {
             let error = not_stored(&failure);
@@ -165,7 +217,9 @@ impl Worker {
                 caller.fail(self.link.shards(), error.code, &error.why);
             }
         }
-        self.send(replies);
+        let ended = transactions.finish_round(&self.updates.catalogue());
+        end_transactions(groups, ended.decisions);
+        self.send(replies.into_iter().map(|one| (one.caller, one.result)).chain(ended.replies));
         let purged = self.groups.take_purged_topics();
         if !purged.is_empty() {
             self.link.tell_control(ControlRequest::OffsetsDeleted(purged));
@@ -182,16 +236,19 @@ impl Worker {
             match recipient.limits().map(report) {
                 Some(limited) => recipient.respond(shards, &limited),
                 None => {
-                    let all = || groups.lag(&self.updates.catalogue(), &Rights::All);
+                    let all = || LagReport {
+                        transactions: self.transactions.report(self.link.clocks()),
+                        ..groups.lag(&self.updates.catalogue(), &Rights::All)
+                    };
                     recipient.respond(shards, whole.get_or_insert_with(all));
                 }
             }
         }
     }
 
-    fn send(&self, replies: Vec<Reply>) {
+    fn send(&self, replies: impl Iterator<Item = (Caller, Result<Vec<u8>, InternalError>)>) {
         let (shards, mut large) = (self.link.shards(), Vec::new());
-        for Reply { caller, result, .. } in replies {
+        for (caller, result) in replies {
             let to = caller.waiter;
             match result {
                 Ok(frame) if frame.len() > SMALL_RESPONSE_BYTES => {

@@ -113,23 +113,19 @@ pub(super) fn handle<I: Io>(
         }
         Request::AlterConfigs(request) => configs::replace(admin, request).into(),
         Request::IncrementalAlterConfigs(request) => configs::update(admin, request).into(),
-        Request::InitProducerId(request) => init_producer_id(cx, producer_ids, &request).into(),
+        Request::InitProducerId(_) => init_producer_id(cx, producer_ids).into(),
         Request::DescribeLogDirs(request) => describe_log_dirs(admin, &request).into(),
         _ => unreachable!("shards answer {:?}", caller.head.api),
     };
     caller.respond(&cx.shards, &response);
 }
 
-/// Without transactions, a broker allocates a new id even to a producer that has one.
+/// Without a transactional id, a broker allocates a new id even to a producer that has one.
 fn init_producer_id<I: Io>(
     cx: &mut Context<I>,
     producer_ids: &mut ProducerIds,
-    request: &InitProducerIdRequest,
 ) -> InitProducerIdResponse {
-    let id = match request.transactional_id {
-        Some(_) => Err(Code::UNSUPPORTED_VERSION),
-        None => producer_ids.allocate(&mut cx.disk.blocking()).map_err(|(error, _)| code(error)),
-    };
+    let id = producer_ids.allocate(&mut cx.disk.blocking()).map_err(|(error, _)| code(error));
     InitProducerIdResponse {
         throttle_time_ms: 0,
         error_code: Code::of(id),

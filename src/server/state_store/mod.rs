@@ -152,6 +152,12 @@ impl StateStore {
         HEADER_LEN + len_max(record) <= self.limits.append_bytes_max
     }
 
+    /// The bytes of key and value that fit into an append, for a record without headers.
+    pub fn record_bytes_max(&self) -> usize {
+        let empty = NewRecord { key: &[], value: None, headers: &[], timestamp: 0 };
+        self.limits.append_bytes_max - HEADER_LEN - len_max(empty)
+    }
+
     /// Buffers a record. May block on I/O, but only [`StateStore::sync`] reports errors.
     pub fn put(&mut self, partition: usize, record: NewRecord<'_>) {
         self.buffer(partition, None, record);

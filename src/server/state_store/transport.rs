@@ -82,6 +82,13 @@ impl ServerLink {
         &self.mailboxes.shards
     }
 
+    /// Sends a request without waiting for its reply.
+    pub fn post(&self, shard: ShardId, request: InternalRequest) -> Receiver<InternalResult> {
+        let (call, reply) = InternalCall::new(request);
+        self.shards()[usize::from(shard.0)].send(ToShard::Internal(call));
+        reply
+    }
+
     pub fn tell_control(&self, request: ControlRequest) {
         // This fails only if the control thread has already exited.
         let _ = self.mailboxes.control.send(FromShard::Internal(ControlCall(request)));
@@ -120,12 +127,8 @@ impl StoreTransport for ServerLink {
     }
 
     fn submit(&self, requests: Vec<(ShardId, InternalRequest)>) -> PendingResults {
-        let mut replies = Vec::with_capacity(requests.len());
-        for (shard, request) in requests {
-            let (call, reply) = InternalCall::new(request);
-            self.shards()[usize::from(shard.0)].send(ToShard::Internal(call));
-            replies.push(reply);
-        }
+        let post = |(shard, request)| self.post(shard, request);
+        let replies: Vec<_> = requests.into_iter().map(post).collect();
         let simulation = self.simulation.clone();
         Box::new(replies.into_iter().map(move |reply| receive(&reply, simulation.as_deref())))
     }

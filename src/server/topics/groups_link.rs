@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::mpsc::SyncSender;
 
 use ringlog_kafka::TopicId;
-use ringlog_kafka::stored::OFFSETS_TOPIC;
+use ringlog_kafka::stored::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 
 use crate::errors::ErrorCode;
 use crate::server::context::Context;
@@ -110,6 +110,16 @@ impl GroupsLink {
             self.deletions.insert(topic_id(&deleted.id).into_bytes(), deletion);
         }
         self.start_for_deletions(cx);
+    }
+
+    /// At startup, starts the coordinator if transactions are stored: some may lack their markers,
+    /// and others must time out. Returns true if it is loading them.
+    pub fn resume_transactions<I>(&mut self, cx: &Context<I>) -> bool {
+        self.catalogue.topic(TRANSACTIONS_TOPIC).is_some()
+            && self
+                .coordinator(cx)
+                .inspect_err(|why| tracing::error!("{why}; open transactions end when it starts"))
+                .is_ok()
     }
 
     fn start_for_deletions<I>(&mut self, cx: &Context<I>) {

@@ -114,6 +114,11 @@ impl Topics {
         self.groups.resume_deletions(cx, self.store.file());
     }
 
+    /// Returns true if the coordinator is now loading stored transactions.
+    pub fn resume_transactions<I>(&mut self, cx: &Context<I>) -> bool {
+        self.groups.resume_transactions(cx)
+    }
+
     /// Replaces the catalogue on all threads, then has the shards open new partitions.
     fn publish<I>(&mut self, cx: &Context<I>, catalogue: Catalogue, orders: OpenOrders) {
         self.table.set_catalogue(catalogue);
