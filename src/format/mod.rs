@@ -7,8 +7,6 @@
 
 #![cfg_attr(not(test), deny(clippy::indexing_slicing, clippy::unwrap_used))]
 
-#[doc(hidden)]
-pub use ringlog_wire::format::marker;
 pub use ringlog_wire::format::{
     batch, builder, checksum, codec, record, reencode, sequence, stored, unpack, validate, varint,
 };
@@ -20,6 +18,8 @@ pub mod dump;
 pub mod identity;
 pub mod index;
 pub(crate) mod journal;
+#[doc(hidden)]
+pub mod marker;
 pub mod name;
 pub mod node_file;
 #[doc(hidden)]

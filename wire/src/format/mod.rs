@@ -11,8 +11,6 @@ pub mod builder;
 pub mod checksum;
 pub mod codec;
 mod legacy;
-#[doc(hidden)]
-pub mod marker;
 pub mod record;
 #[doc(hidden)]
 pub mod reencode;
