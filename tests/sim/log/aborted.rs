@@ -136,6 +136,8 @@ fn a_lost_index_is_named_and_nothing_is_invented() {
     for (number, harm) in harm.iter().enumerate() {
         world.write_file_durably(&path, sound.clone());
         let mut driver = open(&world);
+        // Only a sealed segment's entries are read from its file.
+        driver.settle().unwrap();
         let from = offset(bases[1]);
         assert!(driver.aborted(from).unwrap().is_ok());
         harm();

@@ -92,6 +92,9 @@ impl Simulation<'_> {
         }
         if self.below(2) == 0 {
             self.world.faults(|faults| faults.forget_plans());
+            // An index write that has failed is only noticed when a full disk's pause has ended.
+            driver.rest()?;
+            self.world.advance(Micros::from_ms(2000));
             driver.rest()?;
             let end = driver.log.staged_end().get();
             driver.stop()?;
