@@ -15,7 +15,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::errors::ErrorCode;
-use crate::format::batch::{Attributes, Codec, HEADER_LEN, NO_SEQUENCE};
+use crate::format::batch::{Attributes, Codec, HEADER_LEN};
 use crate::format::builder::{BatchBuilder, NewHeader};
 use crate::shard::catalogue::{Catalogue, TopicEntry};
 use crate::shard::internal::{InternalError, InternalRequest};
@@ -68,7 +68,8 @@ impl BufferedRecords {
             self.finish_batch();
             self.producer = producer;
             if let Some((id, epoch)) = producer {
-                self.last.producer(id, epoch, NO_SEQUENCE);
+                // A valid batch with a producer id has a sequence, though the log ignores this one.
+                self.last.producer(id, epoch, 0);
                 self.last.attributes(Attributes(0).with_transactional(true));
             }
         }
