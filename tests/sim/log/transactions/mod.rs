@@ -9,7 +9,7 @@ use ringlog::format::txn_index::{self, AbortedTxn};
 use ringlog::io::Errno;
 use ringlog::io::sim::World;
 use ringlog::log::{
-    AppendError, Located, LogAck, LogConfig, LookupStep, Marker, OffsetLookup, View,
+    AppendError, Located, LogAck, LogConfig, LookupStep, Marker, OffsetLookup, PartitionState, View,
 };
 use ringlog::types::{AckLevel, Micros};
 
@@ -47,6 +47,11 @@ fn committed(driver: &mut Driver, bytes_max: u32) -> Result<Vec<Entry>, Stopped>
     while at < driver.log.last_stable().get() {
         let (bytes, aborted) = driver.fetch_committed(offset(at), bytes_max)?;
         let fetched = Entry::decode_all(&bytes);
+        // A failed flush may lose records that were visible before they were durable.
+        let is_poisoned = matches!(driver.log.state(), PartitionState::Poisoned { .. });
+        if is_poisoned && at >= driver.log.durable_end().get() {
+            return Err(Stopped);
+        }
         assert!(!fetched.is_empty(), "a consumer is stuck at offset {at}");
         at = History(&fetched).end();
         assert!(at <= driver.log.last_stable().get(), "a consumer has read unstable records");
