@@ -18,3 +18,4 @@ mod security;
 mod signals;
 #[path = "../support/mod.rs"]
 mod support;
+mod transactions;
