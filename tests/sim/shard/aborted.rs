@@ -4,6 +4,7 @@ use ringlog::errors::ErrorCode;
 use ringlog::format::name::{FileKind, file_name};
 use ringlog::protocol::aborted::{AbortedRequest, AbortedResponse, AbortedTransaction};
 use ringlog::protocol::api::Message;
+use ringlog::protocol::offsets::RollRequest;
 use ringlog::types::{Handle, Offset};
 
 use super::SEED;
@@ -31,6 +32,9 @@ fn a_shard_tells_which_transactions_were_aborted() {
     let response = server.call(&mut wire, &stale);
     assert_eq!(response.header.error, ErrorCode::StaleHandle.code());
 
+    // Only a sealed segment's entries are read from its file.
+    assert!(server.call(&mut wire, &RollRequest { handle }).header.is_ok());
+    server.run_us(20_000);
     server.world.write_file_durably(path(FileKind::TxnIndex), vec![9; 34]);
     let response = server.call(&mut wire, &AbortedRequest { handle, from: at(0) });
     assert_eq!(response.header.error, ErrorCode::KafkaStorageError.code());
