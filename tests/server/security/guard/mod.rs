@@ -1,8 +1,9 @@
 //! Authorization. `tables` sends every request of both protocols; `changes` grants and revokes
-//! rights under open connections.
+//! rights under open connections; `transactions` has the rights that depend on a running one.
 
 mod changes;
 mod tables;
+mod transactions;
 
 use std::net::{SocketAddr, TcpStream};
 

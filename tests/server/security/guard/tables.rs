@@ -324,10 +324,13 @@ fn ask_native(peer: &mut Peer, api: Api, request: &[u8]) -> bool {
     is_refusal(&[error], request, &response)
 }
 
-/// All rights on the resources of `needs`, except the one in `lacking`.
+/// All rights on the resources of `needs`, except the one in `lacking`. With Alter on the cluster,
+/// ClusterAction is denied too, which may stand for it.
 fn all_but(needs: &[AclCreation], lacking: &AclCreation) -> Vec<AclCreation> {
     let all = needs.iter().map(|need| AclCreation { operation: ALL, ..need.clone() });
-    all.chain([AclCreation { permission_type: DENY, ..lacking.clone() }]).collect()
+    let substitute = (*lacking == on_cluster(ALTER)).then(|| on_cluster(CLUSTER_ACTION));
+    let denied = [lacking.clone()].into_iter().chain(substitute);
+    all.chain(denied.map(|right| AclCreation { permission_type: DENY, ..right })).collect()
 }
 
 /// Creates a topic with a record and a committed offset.
