@@ -286,8 +286,8 @@ fn shortened(files: &[(String, Vec<u8>)]) -> Vec<(String, Vec<u8>)> {
     kept
 }
 
-/// The oldest and the newest version of each request, and some for the partition that the target
-/// has.
+/// The oldest and the newest version of each request, and some for the partition and the
+/// transaction that the target has.
 fn kafka_frames() -> Seeds {
     use fuzz::kafka_frames::{fetch, frame, produce};
     let mut seeds = Seeds("kafka", BTreeSet::new());
@@ -302,5 +302,6 @@ fn kafka_frames() -> Seeds {
         seeds.add(&[&produce(version, 1, &[(0, &fuzz::shard::batch(&[b"c"]))])[4..]]);
         seeds.add(&[&frame(version, fetch(&[(0, 1)]), &[])[4..]]);
     }
+    fuzz::transactions::seeds().iter().for_each(|frame| seeds.add(&[&frame[4..]]));
     seeds
 }

@@ -1,8 +1,9 @@
 //! Requests of the Kafka protocol. The input is a frame without its length. Whatever the codec can
 //! read, it must write so that it reads the same again. A shard on the simulated machine then gets
-//! the frame, and whatever it answers must be a response to that request.
+//! the frame, and whatever it answers must be a response to that request. Requests
+//! about transactions also reach a coordinator: see `transactions.rs`.
 
-use ringlog_kafka::{ApiKey, ParsedRequest};
+use ringlog_kafka::{ApiKey, ParsedRequest, Request};
 
 use super::kafka_frames::produce;
 use super::shard::{Setup, SimShard, batch};
@@ -10,6 +11,7 @@ use super::shard::{Setup, SimShard, batch};
 pub fn run(bytes: &[u8]) {
     let frame = [&(bytes.len() as u32).to_be_bytes(), bytes].concat();
     let _ = ringlog_kafka::stored::GroupRecord::parse(bytes, Some(&bytes[bytes.len() / 2..]));
+    let _ = ringlog_kafka::stored::TransactionRecord::parse(bytes, Some(&bytes[bytes.len() / 2..]));
     let Ok(ParsedRequest { head, client_id, request }) = ParsedRequest::read(&frame) else {
         return;
     };
@@ -19,6 +21,10 @@ pub fn run(bytes: &[u8]) {
     // Batches may lie elsewhere in the second frame.
     assert!(again == request || head.api == ApiKey::Produce);
 
+    let has_id = matches!(&request, Request::Produce(one) if one.transactional_id.is_some());
+    if has_id || request.is_for_coordinator() && !head.api.is_about_groups() {
+        return super::transactions::run(head, &frame);
+    }
     let mut served = SimShard::create(0, &Setup { kafka: true, ..Setup::default() }.flush("os"));
     let mut wire = served.connect();
     wire.raw(&produce(9, 0, &[(0, &batch(&[b"a", b"b"]))]));

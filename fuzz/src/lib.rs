@@ -12,6 +12,7 @@ pub mod kafka;
 pub mod record;
 pub mod recovery;
 pub mod sasl;
+pub mod transactions;
 
 #[path = "../../tests/support/kafka.rs"]
 #[allow(dead_code, reason = "the fuzz tests use their part of it")]
