@@ -264,7 +264,8 @@ fn partitions_of<I>(admin: &Admin<'_, I>, asked: &CreatableTopic) -> ItemResult<
         ([], _, factor) => {
             let why = format!(
                 "replication factor {factor}: ringlog has no replication, and the brokers that it \
-                 reports are the shards of one server; give 1, or start it with --kafka-any-replication"
+                 reports are the shards of one server; give 1, or start it with \
+                 --kafka-any-replication"
             );
             Err(ItemError(Code::INVALID_REPLICATION_FACTOR, why))
         }

@@ -1,5 +1,4 @@
 //! "Aborted transactions" (api 16), which tells a read-committed consumer which records to drop.
-//! ringlog has no transactions, but logs written by a Kafka broker may contain some.
 
 use super::api::{Api, Message, Request};
 use super::cursor::{Reader, WireError, Writer};

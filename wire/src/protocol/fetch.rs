@@ -25,7 +25,6 @@ const PART: usize = 4 + 8 + 4 + 4;
 const _: () = assert!(16 + u16::MAX as usize * PART <= CONTROL_BYTES_MAX as usize);
 
 /// Kafka's `isolation.level`: whether a consumer gets records of open or aborted transactions.
-/// ringlog has no transactions, but logs written by a Kafka broker may contain some.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub enum Isolation {
     /// The consumer gets all records.
