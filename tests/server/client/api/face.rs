@@ -44,6 +44,14 @@ macro_rules! face {
             producer.flush()$($wait)*
         }
 
+        pub async fn commit_transaction(producer: &mut Producer) -> Result<()> {
+            producer.commit()$($wait)*
+        }
+
+        pub async fn abort(producer: &mut Producer) -> Result<()> {
+            producer.abort()$($wait)*
+        }
+
         pub async fn recv(consumer: &mut Consumer) -> Result<Option<ConsumerRecord>> {
             consumer.recv()$($wait)*
         }

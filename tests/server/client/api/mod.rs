@@ -7,6 +7,7 @@
 #[macro_use]
 mod face;
 mod blocking;
+mod concurrent_transactions;
 mod on_tokio;
 
 use std::net::SocketAddr;
@@ -31,6 +32,29 @@ fn server() -> SocketAddr {
 fn topic() -> String {
     static NEXT: AtomicU32 = AtomicU32::new(0);
     format!("t{}", NEXT.fetch_add(1, Ordering::Relaxed))
+}
+
+/// The sorted values that a reader of committed records gets, once no transaction is open.
+fn committed(address: SocketAddr, topic: &str) -> Vec<String> {
+    use ringlog_client::{Isolation, Record, blocking};
+    let client = blocking::Client::connect(&address.to_string()).unwrap();
+    // A record behind an open transaction is not read before that has ended.
+    let mut producer = client.producer(topic).open().unwrap();
+    let partitions = client.describe_topic(topic).unwrap().partitions.len() as u32;
+    let mut ends: Vec<_> = (0..partitions)
+        .map(|partition| producer.send(Record::new("").partition(partition)).unwrap())
+        .map(|end| (end.partition, end.offset.unwrap()))
+        .collect();
+    let mut consumer = client.consumer(topic).isolation(Isolation::ReadCommitted).open().unwrap();
+    let mut values = Vec::new();
+    while !ends.is_empty() {
+        let record = consumer.recv_within(Duration::from_secs(30)).unwrap();
+        let record = record.expect("a transaction is still open");
+        ends.retain(|end| *end != (record.partition, record.offset));
+        values.extend(Some(record.text().into_owned()).filter(|value| !value.is_empty()));
+    }
+    values.sort();
+    values
 }
 
 /// A cancelled recv loses no record.
@@ -74,6 +98,8 @@ fn everything_can_be_spawned() {
         is_send(producer.queue("x"));
         is_send(producer.send(("key", vec![1u8])));
         is_send(producer.flush());
+        is_send(producer.commit());
+        is_send(producer.abort());
     }
     fn in_group(mut consumer: ringlog_client::Consumer) {
         is_send(consumer.recv());

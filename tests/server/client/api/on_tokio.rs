@@ -20,3 +20,5 @@ pub async fn recv_within(
 mod groups;
 #[path = "scenarios.rs"]
 mod scenarios;
+#[path = "transactions.rs"]
+mod transactions;
