@@ -1,5 +1,6 @@
 //! The binary as people run it: arguments, exit codes, and what it prints.
 
+mod aborted;
 mod away;
 mod backup;
 mod compact;

@@ -9,5 +9,6 @@ mod outages;
 mod reads;
 mod restore;
 mod round_trip;
-mod site;
+pub mod site;
+mod transactions;
 mod upload;

@@ -38,7 +38,7 @@ fn status(server: &Server) -> Value {
 }
 
 /// Waits until the bucket has all that the server had at the call.
-fn wait_for_copy(site: &Site, server: &Server) {
+pub fn wait_for_copy(site: &Site, server: &Server) {
     let commits = site.s3.commits();
     wait_until(server, "all is copied", || {
         let is_copied = |one: &Value| one["copied_end"] == one["end"];
@@ -88,7 +88,7 @@ fn contents(server: &Server) -> Vec<String> {
     all
 }
 
-fn restore(site: &Site, name: &str, flags: &[&str]) -> (i32, String, String) {
+pub fn restore(site: &Site, name: &str, flags: &[&str]) -> (i32, String, String) {
     let dir = site.path(name);
     site.run(&[&["remote", "restore", "--data-dir", dir.to_str().unwrap()], flags].concat())
 }

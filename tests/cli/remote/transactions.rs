@@ -1,0 +1,116 @@
+//! Transactions in a tiered topic: eviction, an outage and a restore.
+
+use ringlog_client::Isolation;
+
+use super::restore::{restore, wait_for_copy};
+use super::site::{Site, wait_until};
+use crate::aborted::{assert_committed, producer, read, roll, send};
+use crate::support::process::Server;
+use crate::support::s3::Fault;
+
+/// With this default, `__transaction_state` may be copied too.
+const COPY_ALL: [&str; 2] = ["--topic-default", "remote.storage.enable=true"];
+const EVICTED: [(&str, &str); 2] = [("local.retention.bytes", "0"), ("file.delete.delay.ms", "0")];
+
+fn roll_and_evict(site: &Site, server: &Server) {
+    roll(server);
+    wait_until(server, "only the active segment is local", || {
+        site.local_segments("old/t-0").len() == 1
+    });
+}
+
+#[test]
+fn evicted_records_are_hidden_while_their_transaction_is_open_and_after_its_abort() {
+    let site = Site::new();
+    let server = site.serve("old", &COPY_ALL);
+    server.client().create_topic("t", 1, &EVICTED).unwrap();
+    let (mut one, mut two) = (producer(&server, "one"), producer(&server, "two"));
+    send(&mut two, "a1");
+    send(&mut one, "b1");
+    two.commit().unwrap();
+    send(&mut two, "a2");
+    two.commit().unwrap();
+    assert_committed(&server, "a1");
+    roll_and_evict(&site, &server);
+    assert_committed(&server, "a1");
+    one.abort().unwrap();
+    // The abort entry is in memory, then found by recovery, then in an evicted segment's index.
+    assert_committed(&server, "a1 a2");
+    drop((one, two));
+    server.kill();
+    let server = site.serve("old", &COPY_ALL);
+    assert_committed(&server, "a1 a2");
+    roll_and_evict(&site, &server);
+    assert_committed(&server, "a1 a2");
+    assert_eq!(read(&server, Isolation::ReadUncommitted), "a1 b1 a2");
+}
+
+#[test]
+fn a_transaction_ends_while_the_lag_bound_refuses_records() {
+    let site = Site::new();
+    let server = site.serve("old", &[&COPY_ALL[..], &["--remote-lag-max", "500ms"]].concat());
+    server.client().create_topic("t", 1, &[]).unwrap();
+    let mut producer = producer(&server, "one");
+    send(&mut producer, "a1");
+    site.s3.inject(|request| request.is_write().then_some(Fault::Pause));
+    let input = site.path("input");
+    std::fs::write(&input, "plain\n").unwrap();
+    wait_until(&server, "records are refused", || {
+        let file = input.to_str().unwrap();
+        let args = ["produce", "t", "--file", file, "--server", &server.addresses[0]];
+        crate::run(&args).2.contains("--remote-lag-max")
+    });
+    producer.commit().unwrap();
+    wait_until(&server, "it is visible", || {
+        read(&server, Isolation::ReadCommitted).starts_with("a1")
+    });
+}
+
+/// The bucket has the coordinator's commit of a later transaction, but of the partition only the
+/// records of one that was then aborted.
+#[test]
+fn a_restore_aborts_what_is_open_whatever_the_coordinator_did_later() {
+    let compacted = [("cleanup.policy", "compact")];
+    for (configs, has_tail) in [(&EVICTED[..], true), (&EVICTED[..], false), (&compacted[..], true)]
+    {
+        let site = Site::new();
+        let server = site.serve("old", &COPY_ALL);
+        server.client().create_topic("t", 1, configs).unwrap();
+        let (mut one, mut two) = (producer(&server, "one"), producer(&server, "two"));
+        send(&mut one, "a1");
+        send(&mut two, "b1");
+        roll(&server);
+        if has_tail {
+            two.commit().unwrap();
+            send(&mut two, "c1");
+        }
+        wait_for_copy(&site, &server);
+        site.s3.inject(|request| {
+            let is_records = request.key.contains("/t-") && request.key.ends_with(".log");
+            (request.is_write() && is_records).then_some(Fault::Status(400))
+        });
+        one.abort().unwrap();
+        send(&mut one, "d1");
+        one.commit().unwrap();
+        let commits = site.s3.commits();
+        wait_until(&server, "the state is copied", || site.s3.commits() > commits + 2);
+        drop((one, two));
+        server.kill();
+        site.s3.heal();
+
+        let (code, _, told) = restore(&site, "new", &["--force"]);
+        assert!(code == 0 && told.contains("aborted (markers: 2)"), "{told}");
+        let wanted = if has_tail { "b1 e1" } else { "e1" };
+        let server = site.serve("new", &COPY_ALL);
+        let mut one = producer(&server, "one");
+        send(&mut one, "e1");
+        one.commit().unwrap();
+        assert_committed(&server, wanted);
+        wait_for_copy(&site, &server);
+        assert_eq!(server.lines("ERROR"), [""; 0]);
+        drop(one);
+        server.kill();
+        assert_eq!(restore(&site, "newer", &["--force"]).0, 0);
+        assert_committed(&site.serve("newer", &[]), wanted);
+    }
+}
