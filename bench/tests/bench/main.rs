@@ -11,3 +11,4 @@ mod remote;
 mod security;
 mod shapes;
 mod smoke;
+mod transactions;

@@ -12,13 +12,13 @@ use super::kafka::Server;
 
 const BENCH: &str = env!("CARGO_BIN_EXE_ringlog-bench");
 
-fn bench(dir: &Path, words: &str) -> Output {
+pub fn bench(dir: &Path, words: &str) -> Output {
     let words = format!("{words} --smoke --rounds 1 --seconds 0.1 --json --dir .");
     Command::new(BENCH).current_dir(dir).args(words.split(' ')).output().unwrap()
 }
 
 /// The answer of a run in which every trial has moved records.
-fn answer(output: &Output) -> Value {
+pub fn answer(output: &Output) -> Value {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let answer: Value = serde_json::from_slice(&output.stdout).unwrap();
     let rows = answer["rows"].as_array().unwrap();
