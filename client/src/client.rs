@@ -233,8 +233,8 @@ impl Producer {
     /// Commits the [transaction](crate#transactions) and begins the next one. It waits for the acks
     /// of all queued records, and then until the decision is durable.
     ///
-    /// After an error with [`Fate::Unknown`] the transaction may be committed: call this again.
-    /// After any other it is not: call [`Self::abort`].
+    /// After an error with [`Fate::Unknown`] the transaction may be committed: call this again,
+    /// unless the producer is [fenced](crate::ErrorKind::Fenced). Otherwise call [`Self::abort`].
     ///
     /// If this future is dropped, the commit may still happen. Records are then refused until
     /// another call of `commit` or `abort` has reported the outcome.

@@ -278,7 +278,8 @@ impl State {
 }
 
 fn aborted() -> Error {
-    Error::new(ErrorKind::TransactionFailed, None, "the transaction was aborted".to_owned())
+    let text = "the transaction is aborted; the next one begins when `abort` has succeeded";
+    Error::new(ErrorKind::TransactionFailed, None, text.to_owned())
 }
 
 /// Unlocks, then wakes the records and calls that wait.
