@@ -1,6 +1,8 @@
 //! Transactions in a tiered topic: eviction, an outage and a restore.
 
+use ringlog::protocol::offsets::special::{EARLIEST, LATEST};
 use ringlog_client::Isolation;
+use ringlog_kafka::stored::TRANSACTIONS_TOPIC;
 
 use super::restore::{restore, wait_for_copy};
 use super::site::{Site, wait_until};
@@ -102,6 +104,8 @@ fn a_restore_aborts_what_is_open_whatever_the_coordinator_did_later() {
         assert!(code == 0 && told.contains("aborted (markers: 2)"), "{told}");
         let wanted = if has_tail { "b1 e1" } else { "e1" };
         let server = site.serve("new", &COPY_ALL);
+        let offset = |at| server.client().list_offsets(TRANSACTIONS_TOPIC, 0, at).unwrap().0;
+        assert!(offset(EARLIEST) > 0 && offset(EARLIEST) == offset(LATEST), "no id may resume");
         let mut one = producer(&server, "one");
         send(&mut one, "e1");
         one.commit().unwrap();

@@ -2,6 +2,7 @@
 
 mod administration;
 mod endings;
+mod storage;
 mod stored;
 
 use ringlog::format::batch::{Attributes, Codec};

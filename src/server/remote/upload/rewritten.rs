@@ -67,7 +67,7 @@ pub(super) async fn first_lost(
     Ok(None)
 }
 
-/// Returns true if a sealed segment starts at `base`, and has all its batches as they were appended.
+/// Returns true if a sealed segment starts at `base`, and has its batches as they were appended.
 pub(super) async fn is_uncompacted(
     cx: &UploadContext,
     id: &Identity,
