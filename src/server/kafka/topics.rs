@@ -244,8 +244,7 @@ fn not_found(code: Code) -> ItemError {
 }
 
 fn not_internal(name: &str) -> ItemResult {
-    let why =
-        "this internal topic holds consumer groups or transactions, and the server manages it";
+    let why = "this internal topic holds groups or transactions and is managed by the server";
     if is_internal_topic(name) { Err(invalid(why)) } else { Ok(()) }
 }
 

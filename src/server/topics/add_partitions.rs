@@ -24,7 +24,8 @@ impl Topics {
         total: u32,
     ) -> AdminResult<(Arc<TopicEntry>, Vec<usize>)> {
         if is_internal_topic(name) {
-            let why = "this internal topic holds consumer groups or transactions, and the server manages it";
+            let why =
+                "this internal topic holds groups or transactions and is managed by the server";
             return Err(invalid_request(why));
         }
         let entry = self.get(name)?;
