@@ -68,6 +68,7 @@ class Mix:
             "offsets_by_time": Client(4, self.offsets_by_time),
             "groups": Client(4, self.commits, COMMITTED),
             "members": Client(20, self.joins),
+            "transactional_ids": Client(20, self.transactional_ids),
             "long_lists": Client(4, self.long_lists),
             "topics": Client(1, lambda: (create_topic(f"t{n}", 50, {}) for n in range(100))),
         }
@@ -108,6 +109,10 @@ class Mix:
         rest = struct.pack(">i", 60000) + string("") + string("load")
         rest += array([string("range") + blob(bytes(MIB // 2))])
         return (request(kafka.JOIN_GROUP, 0, string(f"app-{n}") + rest) for n in range(400))
+
+    def transactional_ids(self) -> Iterator[bytes]:
+        ids = (string(f"{n:030000}") for n in range(10_000))
+        return (request(kafka.INIT_PRODUCER_ID, 0, one + struct.pack(">i", 60000)) for one in ids)
 
     def long_lists(self) -> list[bytes]:
         lists = [array(string(str(n)) for n in range(count)) for count in (16_000, 190_000)]
