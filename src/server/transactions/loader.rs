@@ -112,9 +112,11 @@ impl<'a> StateLoader<'a> {
         let loaded = self.parse(record);
         // Only a change of the topic's partition count puts an id into two partitions.
         let elsewhere = self.table.get(&id).filter(|one| one.state_partition != self.partition);
-        if elsewhere
-            .is_some_and(|old| !matches!(&loaded, Ok(Some(new)) if new.updated_at > old.updated_at))
-        {
+        let new = loaded.as_ref().ok().and_then(Option::as_ref);
+        let stays = |old: &Transaction| {
+            old.markers_left > 0 || new.is_none_or(|new| new.updated_at <= old.updated_at)
+        };
+        if elsewhere.is_some_and(stays) {
             return;
         }
         match loaded {
