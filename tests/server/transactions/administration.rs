@@ -38,7 +38,7 @@ fn each_id_is_listed_by_one_shard_if_it_passes_all_filters() {
     assert_eq!(found.topics, [TopicPartitions { topic: "t".into(), partitions: vec![2] }]);
 }
 
-fn write_marker(served: &Served, producer: &Transactor, topic: &str, commit: bool) -> Code {
+pub fn write_marker(served: &Served, producer: &Transactor, topic: &str, commit: bool) -> Code {
     let marker = WritableTxnMarker {
         producer_id: producer.producer_id,
         producer_epoch: producer.epoch,

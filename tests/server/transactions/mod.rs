@@ -2,6 +2,8 @@
 
 mod administration;
 mod endings;
+mod monitoring;
+mod offsets;
 mod storage;
 mod stored;
 
