@@ -52,6 +52,7 @@ use requests::{Dependency, DueGrant, ProducerRequest, Served};
 /// A request waits this long for the end of its id's last transaction. The error that it gets
 /// instead makes clients back off.
 const HOLD_MS: i64 = 1000;
+const OPERATOR_ABORT_POLL_MS: i64 = 10;
 
 /// The end of a producer's transaction in one partition of `__consumer_offsets`.
 #[derive(Copy, Clone, Debug)]
@@ -185,6 +186,11 @@ impl TransactionCoordinator {
             Request::AddPartitionsToTxn(add) => request.add_partitions(add),
             Request::AddOffsetsToTxn(add) => {
                 request.add_offsets(add, offsets_partition(&add.group_id))
+            }
+            // The abort would drop these offsets from memory, though they follow it in the log.
+            Request::TxnOffsetCommit(commit) if self.aborts.is_aborting(commit.producer_id) => {
+                self.hold(now + OPERATOR_ABORT_POLL_MS, held);
+                return None;
             }
             Request::TxnOffsetCommit(commit) => {
                 request.commit_offsets(commit, offsets_partition(&commit.group_id))

@@ -106,6 +106,12 @@ impl OperatorAborts {
         None
     }
 
+    /// True while a marker for this producer may be on its way.
+    pub fn is_aborting(&self, producer_id: i64) -> bool {
+        let mut markers = self.pending.values().flat_map(|one| &one.response.markers);
+        markers.any(|marker| marker.producer_id == producer_id)
+    }
+
     pub fn has_results(&mut self) -> bool {
         self.sent.poll()
     }
