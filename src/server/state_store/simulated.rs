@@ -116,7 +116,11 @@ impl SimulatedServer {
         self.mailbox.send(ToShard::Stop);
     }
 
-    fn tick(&self) {
+    pub fn mailbox(&self) -> ShardBox {
+        self.mailbox.clone()
+    }
+
+    pub fn tick(&self) {
         self.waker.wake();
         let ticked = self.shard.borrow_mut().tick();
         assert!(ticked.is_ok() || self.world.stopped(), "{ticked:?}");

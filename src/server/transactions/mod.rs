@@ -29,6 +29,8 @@ mod placement;
 mod queries;
 mod requests;
 mod table;
+#[cfg(test)]
+mod tests;
 mod transaction;
 
 use std::collections::BTreeMap;
