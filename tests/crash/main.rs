@@ -7,3 +7,4 @@ mod log;
 mod settings;
 #[path = "../support/mod.rs"]
 mod support;
+mod transactions;

@@ -8,8 +8,8 @@
 
 mod model;
 pub mod process;
-mod tiering;
-mod values;
+pub mod tiering;
+pub mod values;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;

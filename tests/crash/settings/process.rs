@@ -40,7 +40,7 @@ const TEST: Waiter = Waiter(u64::MAX);
 /// Simulated time of one step.
 const STEP: Micros = Micros(100);
 /// The errors with which settings refuse an append.
-const REFUSALS: [ErrorCode; 4] = [
+pub const REFUSALS: [ErrorCode; 4] = [
     ErrorCode::InvalidRecord,
     ErrorCode::InvalidTimestamp,
     ErrorCode::MessageTooLarge,

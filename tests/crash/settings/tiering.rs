@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use ringlog::io::sim::World;
+use ringlog::log::Partition;
 use ringlog::types::Micros;
 
 use super::model::Model;
@@ -40,17 +41,28 @@ impl Uploader {
     ) -> Result<(), Crashed> {
         // The uploader's requests follow earlier alterations in the shard's mailbox.
         process.sleep(model, Micros(0))?;
-        let (store, dir) = (&mut self.store, Path::new(LOG_DIR));
+        process.with_log(|log| self.advance(world, Path::new(LOG_DIR), log))?;
+        model.copied(self.store.committed.as_ref().and_then(|it| it.segments_end()));
+        process.sleep(model, Micros(0))
+    }
+
+    /// Takes the next step of a commit for the log in `dir`.
+    pub fn advance(
+        &mut self,
+        world: &World,
+        dir: &Path,
+        log: &mut Partition,
+    ) -> Result<(), Crashed> {
+        let store = &mut self.store;
         self.next = match self.next {
             Step::Commit => {
-                store.commit(world, dir, &process.with_log(|log| log.to_copy()));
-                model.copied(store.committed.as_ref().and_then(|it| it.segments_end()));
+                store.commit(world, dir, &log.to_copy());
                 Step::Save
             }
             Step::Save => store.save(world, dir).map(|()| Step::TellShard).map_err(|_| Crashed)?,
             Step::TellShard => {
                 if let Some(manifest) = store.committed.clone() {
-                    process.with_log(|log| log.set_remote(manifest, world.wall_ms()));
+                    log.set_remote(manifest, world.wall_ms());
                 }
                 Step::DeleteDropped
             }
@@ -59,7 +71,7 @@ impl Uploader {
                 Step::Commit
             }
         };
-        process.sleep(model, Micros(0))
+        Ok(())
     }
 }
 

@@ -1,0 +1,223 @@
+//! The clients' side of the simulated network. A client is a future, so that it reads like a
+//! blocking program and still survives the server.
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
+use std::future::poll_fn;
+use std::net::SocketAddr;
+use std::pin::Pin;
+use std::rc::Rc;
+use std::task::{Context, Poll, Waker};
+
+use ringlog::io::sim::{SimSocket, World};
+use ringlog::types::Micros;
+use ringlog_kafka::messages::*;
+use ringlog_kafka::{ApiRequest, Code};
+
+use super::SHARDS;
+use super::history::History;
+use crate::settings::values::Change;
+use crate::support::kafka::{frame, response};
+
+const BACKOFF: Micros = Micros(1000);
+const RETRIABLE: [Code; 9] = [
+    Code::UNKNOWN_TOPIC_OR_PARTITION,
+    Code::LEADER_NOT_AVAILABLE,
+    Code::NOT_LEADER_OR_FOLLOWER,
+    Code::REQUEST_TIMED_OUT,
+    Code::COORDINATOR_LOAD_IN_PROGRESS,
+    Code::COORDINATOR_NOT_AVAILABLE,
+    Code::CONCURRENT_TRANSACTIONS,
+    Code::KAFKA_STORAGE_ERROR,
+    Code::UNSTABLE_OFFSET_COMMIT,
+];
+
+pub fn is_retriable(code: Code) -> bool {
+    RETRIABLE.contains(&code)
+}
+
+pub fn result(code: Code) -> Result<(), Code> {
+    if code == Code::NONE { Ok(()) } else { Err(code) }
+}
+
+pub fn first_error(mut codes: impl Iterator<Item = Code>) -> Code {
+    codes.find(|code| *code != Code::NONE).unwrap_or(Code::NONE)
+}
+
+/// A request that changes a topic's settings. Of two changes of a setting, the later counts.
+pub fn alteration(topic: &str, changes: &[Change]) -> IncrementalAlterConfigsRequest {
+    let changes = BTreeMap::from_iter(changes.iter().copied());
+    let configs = changes.into_iter().map(|(name, value)| ConfigChange {
+        name: name.into(),
+        config_operation: value.is_none().into(),
+        value: value.map(String::from),
+    });
+    let (resource_name, configs) = (topic.into(), configs.collect());
+    let resources = vec![ResourceChanges { resource_type: 2, resource_name, configs }];
+    IncrementalAlterConfigsRequest { resources, validate_only: false }
+}
+
+/// State shared by all clients of one machine.
+pub struct Network {
+    pub world: World,
+    /// The Kafka listener of each shard; `None` while no server runs.
+    pub listeners: Cell<Option<[SocketAddr; SHARDS]>>,
+    /// The moments at which clients have got responses, and the last of them.
+    responses: Cell<(u64, Micros)>,
+    cut_at_response: Cell<Option<u64>>,
+    pub history: RefCell<History>,
+}
+
+impl Network {
+    pub fn new(seed: u64, history: History) -> Rc<Network> {
+        let (listeners, responses, cut_at_response) = Default::default();
+        let (world, history) = (World::new(seed), RefCell::new(history));
+        Rc::new(Network { world, listeners, responses, cut_at_response, history })
+    }
+
+    /// Stops the machine at the `nth` response from now. Simultaneous ones count once.
+    pub fn cut_after_response(&self, nth: u64) {
+        self.cut_at_response.set(Some(self.responses.get().0 + nth));
+    }
+
+    fn count_response(&self) {
+        let ((count, last), now) = (self.responses.get(), self.world.now());
+        if now > last {
+            self.responses.set((count + 1, now));
+            if self.cut_at_response.get() == Some(count + 1) {
+                self.world.cut_after(0);
+            }
+        }
+    }
+
+    pub async fn sleep(&self, time: Micros) {
+        let deadline = self.world.now().plus(time);
+        until(|| (self.world.now() >= deadline).then_some(())).await;
+    }
+
+    pub async fn back_off(&self) {
+        self.sleep(BACKOFF).await;
+    }
+}
+
+pub async fn until<T>(mut ready: impl FnMut() -> Option<T>) -> T {
+    poll_fn(|_| ready().map_or(Poll::Pending, Poll::Ready)).await
+}
+
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum Role {
+    Producer,
+    Consumer,
+    Admin,
+}
+
+type Task = (Role, Pin<Box<dyn Future<Output = ()>>>);
+
+/// The running clients.
+#[derive(Clone, Default)]
+pub struct Tasks(Rc<RefCell<Vec<Task>>>);
+
+impl Tasks {
+    pub fn spawn(&self, role: Role, task: impl Future<Output = ()> + 'static) {
+        self.0.borrow_mut().push((role, Box::pin(task)));
+    }
+
+    pub fn poll(&self) {
+        let cx = &mut Context::from_waker(Waker::noop());
+        self.0.borrow_mut().retain_mut(|(_, task)| task.as_mut().poll(cx).is_pending());
+    }
+
+    pub fn count(&self, role: Role) -> usize {
+        self.0.borrow().iter().filter(|task| task.0 == role).count()
+    }
+
+    /// Ends these clients wherever they are, as `kill -9` does.
+    pub fn kill(&self, role: Role) {
+        self.0.borrow_mut().retain(|task| task.0 != role);
+    }
+}
+
+struct Connection {
+    socket: SimSocket,
+    received: Vec<u8>,
+}
+
+pub struct Client {
+    pub network: Rc<Network>,
+    connections: [Option<Connection>; SHARDS],
+}
+
+impl Client {
+    pub fn new(network: &Rc<Network>) -> Client {
+        Client { network: Rc::clone(network), connections: Default::default() }
+    }
+
+    pub async fn send(&mut self, shard: usize, frame: &[u8]) {
+        if self.connections[shard].is_none() {
+            let listeners = until(|| self.network.listeners.get()).await;
+            let socket = self.network.world.connect(listeners[shard]);
+            self.connections[shard] = Some(Connection { socket, received: Vec::new() });
+        }
+        self.connections[shard].as_ref().unwrap().socket.send(frame);
+    }
+
+    /// Returns the next response, or `None` if the connection is lost.
+    pub async fn receive(&mut self, shard: usize) -> Option<Vec<u8>> {
+        let Connection { socket, received } = self.connections[shard].as_mut()?;
+        let frame = until(|| {
+            if socket.is_readable() {
+                received.extend(socket.recv());
+            }
+            let len = received.first_chunk().map(|len| 4 + u32::from_be_bytes(*len) as usize);
+            match len.filter(|len| *len <= received.len()) {
+                Some(len) => Some(Some(received.drain(..len).collect())),
+                None => socket.at_end().then_some(None),
+            }
+        })
+        .await;
+        if frame.is_none() {
+            self.connections[shard] = None;
+            return None;
+        }
+        self.network.count_response();
+        frame
+    }
+
+    /// Repeats a request until its response has no retriable error. `error_of` finds the error.
+    pub async fn call<R: ApiRequest>(
+        &mut self,
+        shard: usize,
+        version: i16,
+        request: R,
+        error_of: impl Fn(&R::Response) -> Code,
+    ) -> Result<R::Response, Code> {
+        let request = frame(version, request, &[]);
+        loop {
+            self.send(shard, &request).await;
+            if let Some(frame) = self.receive(shard).await {
+                let response = response::<R>(version, &frame);
+                let error = error_of(&response);
+                if !is_retriable(error) {
+                    return result(error).map(|()| response);
+                }
+            }
+            self.network.back_off().await;
+        }
+    }
+
+    pub async fn create_topic(&mut self, name: &str, partitions: i32, configs: &[(&str, &str)]) {
+        let configs = configs.iter().map(|(name, value)| CreatableTopicConfig {
+            name: (*name).into(),
+            value: Some((*value).into()),
+        });
+        let topic = CreatableTopic {
+            name: name.into(),
+            num_partitions: partitions,
+            replication_factor: 1,
+            assignments: Vec::new(),
+            configs: configs.collect(),
+        };
+        let request = CreateTopicsRequest { topics: vec![topic], ..Default::default() };
+        self.call(0, 7, request, |response| response.topics[0].error_code).await.unwrap();
+    }
+}
