@@ -91,6 +91,18 @@ kill_trees() { # [PID...]
   done
 }
 
+# Starts a Java program that replies with one line to each line on its standard input.
+driver_start() { # CLASS [ARGUMENTS]
+  coproc driver { kafka_exec "$@"; }
+  exec {driver_in}>&"${driver[1]}" {driver_out}<&"${driver[0]}"
+}
+
+# Sends a command to that program, and sets `reply`.
+ask() { # WORD...
+  echo "$*" >&"$driver_in"
+  read -r -t 300 reply <&"$driver_out" || { echo "Kafka's client has failed at: $*" >&2; return 1; }
+}
+
 # Starts a broker on 127.0.0.1, waits until it serves, and sets `server_pid`. Its data go to
 # FOLDER/data and its messages to FOLDER/server.log. A second call starts it again on the same data.
 kafka_start() { # FOLDER PORT [SETTING=VALUE...]
@@ -120,4 +132,32 @@ ringlog_start() { # FOLDER PORT SHARDS [FLAGS of ringlog serve]
   server_pid=$!
   await_line "$server_pid" "$folder/server.out" "^kafka on .*:$((port + shards - 1))" ||
     { tail -n 20 "$folder/server.log" >&2; return 1; }
+}
+
+# ---- Comparisons of speed
+
+# Gets the jars, sets `ringlog`, and changes to a temporary directory. At the script's end, that and
+# all servers go. From here on, a JVM has the collector and the heap of kafka-server-start.sh, and
+# both compilers: the first alone lacks the AES intrinsics, for example.
+prepare_comparison() {
+  [ -z "$(kafka_missing)" ] || { kafka_missing >&2; exit 1; }
+  kafka_jars "$PWD/target/kafka"
+  ringlog=$(realpath "${RINGLOG_BIN_DIR:-target/release}/ringlog")
+  scratch=$(mktemp -d "$(realpath "${SCRATCH:-target}")/kafka-perf-XXXXXX")
+  trap 'kill_trees $(jobs -p); rm -rf "$scratch"' EXIT
+  cd "$scratch"
+  mapfile -t cores < <(taskset -cp $$ | sed 's/.*: //' | tr , '\n' |
+    while IFS=- read -r first last; do seq "$first" "${last:-$first}"; done)
+  [ ${#cores[@]} -gt 1 ] || { echo "this needs two cores" >&2; exit 1; }
+  jvm=(java -XX:+UseG1GC -Xms1g -Xmx1g -Duser.language=en -cp "$classpath"
+    "-Dlog4j2.configurationFile=$kafka_tests/log4j2.yaml")
+  kafka_exec() { exec "${jvm[@]}" "$@"; }
+}
+
+# Confines the server that was started last to the first core.
+pin_server() { taskset -acp "${cores[0]}" "$server_pid" >/dev/null; }
+
+# Runs a Java program on the other cores.
+run_client() { # SECONDS SOURCE_FILE [ARGUMENTS]
+  timeout "$1" taskset -c "$(IFS=,; echo "${cores[*]:1}")" "${jvm[@]}" "${@:2}"
 }

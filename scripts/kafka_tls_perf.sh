@@ -11,29 +11,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . scripts/kafka.sh
-
-missing=$(kafka_missing)
-[ -z "$missing" ] || { echo "$missing" >&2; exit 1; }
-kafka_jars "$PWD/target/kafka"
-ringlog=$(realpath "${RINGLOG_BIN_DIR:-target/release}/ringlog")
-scratch=$(mktemp -d "$(realpath "${SCRATCH:-target}")/tls-perf-XXXXXX")
-finish() {
-  local started
-  mapfile -t started < <(jobs -p)
-  kill_trees "${started[@]}"
-  rm -rf "$scratch"
-}
-trap finish EXIT
-cd "$scratch"
-
-mapfile -t cores < <(taskset -cp $$ | sed 's/.*: //' | tr , '\n' |
-  while IFS=- read -r first last; do seq "$first" "${last:-$first}"; done)
-[ ${#cores[@]} -gt 1 ] || { echo "this needs two cores" >&2; exit 1; }
-# The tests' JVM stops at the first compiler, which lacks the AES intrinsics. This one has the
-# collector and the heap of kafka-server-start.sh.
-jvm=(java -XX:+UseG1GC -Xms1g -Xmx1g -Duser.language=en -cp "$classpath"
-  "-Dlog4j2.configurationFile=$kafka_tests/log4j2.yaml")
-kafka_exec() { exec "${jvm[@]}" "$@"; }
+prepare_comparison
 
 make_certificates
 cat server.key server.pem >keystore.pem
@@ -50,11 +28,11 @@ kafka_start broker "$port" "listeners=SSL://$broker,CONTROLLER://127.0.0.1:$((po
   inter.broker.listener.name=SSL ssl.keystore.type=PEM "ssl.keystore.location=$PWD/keystore.pem" \
   "${tls[@]}"
 broker_pid=$server_pid
+pin_server
 ringlog_start ringlog $((port + 2)) 1 --flush os --tls-cert server.pem --tls-key server.key
 "$ringlog" topic create perf --partitions 1 --tls-ca ca.pem \
   --server "$(sed -n 's/^listening on //p' ringlog/server.out)" >/dev/null
-for pid in "$broker_pid" "$server_pid"; do taskset -acp "${cores[0]}" "$pid" >/dev/null; done
+pin_server
 
-timeout 75 taskset -c "$(IFS=,; echo "${cores[*]:1}")" "${jvm[@]}" \
-  "$kafka_tests/TlsPerf.java" 55 "${RECORDS:-150000}" \
+run_client 75 "$kafka_tests/TlsPerf.java" 55 "${RECORDS:-150000}" \
   "$broker" "$broker_pid" "127.0.0.1:$((port + 2))" "$server_pid"
