@@ -11,6 +11,8 @@
 #      must find the same records and append to them, and then the broker must read that.
 #   4. Both take turns at a compacted topic. Each must find what the other's compaction has left,
 #      and go on writing and compacting.
+#   5. Each finishes the other's transactions: scripts/kafka_interop_transactions.sh, which also runs
+#      alone.
 #
 # Each step prints a line with the seconds since the start. The first failure ends the script. It
 # does nothing if Java or Maven is missing. Maven downloads the broker's jars into target/kafka.
@@ -450,4 +452,6 @@ theirs "$work/theirs-last-cleaned"
 only_newest "$work/theirs-last-cleaned"
 broker_stop
 ok "$(wc -l <"$work/theirs-last-cleaned/found") of $(wc -l <"$sent") records are left"
+
+RINGLOG_BIN_DIR=$bin scripts/kafka_interop_transactions.sh ${keep:+"$work/transactions"}
 echo "kafka interop: all steps passed"

@@ -1,5 +1,6 @@
 // Kafka's own clients and its dump tool, for scripts/kafka_interop.sh. The program reads commands
-// from standard input, one a line, so that a single JVM carries out many of them.
+// from standard input, one a line, so that a single JVM carries out many of them. It replies to
+// each with a line.
 //
 //   create TOPIC PARTITIONS [KEY=VALUE ...]   creates a topic
 //   consume TOPIC FILE [committed]            writes every record as `ringlog consume --json` does
@@ -12,6 +13,13 @@
 //                                             key. The last one is half an hour ahead, so that
 //                                             segment.ms puts it into a new segment
 //   transactions TOPIC PARTITION ROUND        commits two transactions and aborts one
+//   write ID TOPIC PARTITION ...              begins a transaction, sends the value ID twice to
+//                                             each partition, and the offset 7 for the group ID
+//   commit ID, abort ID                       end that transaction
+//   fence ID                                  starts a new producer with this transactional id
+//   offset GROUP                              replies with the group's offset, or "none"
+//   open TOPIC                                replies with the number of transactions that are
+//                                             open in the topic or unfinished at the coordinator
 //   delete TOPIC PARTITION OFFSET             deletes the records before this offset
 //   dump OUT [FLAG ...] -- FILE ...           runs DumpLogSegments, and writes both of its outputs
 //                                             to OUT
@@ -35,13 +43,16 @@ import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.concurrent.Future;
+import java.util.function.Consumer;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.ListOffsetsResult.ListOffsetsResultInfo;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.admin.OffsetSpec;
 import org.apache.kafka.clients.admin.RecordsToDelete;
+import org.apache.kafka.clients.consumer.ConsumerGroupMetadata;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.clients.producer.RecordMetadata;
@@ -56,6 +67,7 @@ public final class Interop {
     private static final long HALF_HOUR_MS = 30 * 60 * 1000;
 
     private final String bootstrap;
+    private final Map<String, KafkaProducer<byte[], byte[]>> transactional = new HashMap<>();
     private Admin admin;
 
     private Interop(String bootstrap) {
@@ -68,12 +80,23 @@ public final class Interop {
             new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         for (String line = in.readLine(); line != null; line = in.readLine()) {
             if (!line.isBlank()) {
-                interop.run(line.trim().split(" +"));
+                System.out.println(interop.reply(line.trim().split(" +")));
             }
         }
         if (interop.admin != null) {
             interop.admin.close(Duration.ZERO);
         }
+    }
+
+    private Object reply(String[] words) throws Exception {
+        return switch (words[0]) {
+            case "offset" -> offset(words[1]);
+            case "open" -> open(words[1]);
+            default -> {
+                run(words);
+                yield "done";
+            }
+        };
     }
 
     private void run(String[] words) throws Exception {
@@ -84,6 +107,10 @@ public final class Interop {
             case "produce" -> produce(partition(words), Integer.parseInt(words[3]));
             case "keyed" -> keyed(partition(words), Path.of(words[3]));
             case "transactions" -> transactions(partition(words), Integer.parseInt(words[3]));
+            case "write" -> write(words);
+            case "commit" -> end(words[1], KafkaProducer::commitTransaction);
+            case "abort" -> end(words[1], KafkaProducer::abortTransaction);
+            case "fence" -> end(words[1], old -> initialised(words[1]).close());
             case "delete" -> delete(partition(words), Long.parseLong(words[3]));
             case "dump" -> dump(words);
             default -> throw new IllegalArgumentException("no command " + words[0]);
@@ -314,6 +341,51 @@ public final class Interop {
                 }
             }
         }
+    }
+
+    private KafkaProducer<byte[], byte[]> initialised(String id) {
+        KafkaProducer<byte[], byte[]> producer =
+            producer(Map.of("transactional.id", id, "transaction.timeout.ms", "600000"));
+        producer.initTransactions();
+        return producer;
+    }
+
+    // The constructor is the only way to name a group without joining it.
+    @SuppressWarnings("removal")
+    private void write(String[] words) throws Exception {
+        String id = words[1];
+        KafkaProducer<byte[], byte[]> producer = transactional.computeIfAbsent(id, this::initialised);
+        producer.beginTransaction();
+        for (String index : Arrays.copyOfRange(words, 3, words.length)) {
+            TopicPartition to = new TopicPartition(words[2], Integer.parseInt(index));
+            for (int i = 0; i < 2; i++) {
+                producer.send(record(to, System.currentTimeMillis(), null, id)).get();
+            }
+        }
+        producer.sendOffsetsToTransaction(
+            Map.of(new TopicPartition(words[2], 0), new OffsetAndMetadata(7)),
+            new ConsumerGroupMetadata(id));
+    }
+
+    private void end(String id, Consumer<KafkaProducer<byte[], byte[]>> how) {
+        how.accept(transactional.get(id));
+        transactional.remove(id).close(Duration.ZERO);
+    }
+
+    private String offset(String group) throws Exception {
+        return admin().listConsumerGroupOffsets(group).partitionsToOffsetAndMetadata().get()
+            .values().stream().map(found -> "" + found.offset()).findAny().orElse("none");
+    }
+
+    private long open(String topic) throws Exception {
+        List<TopicPartition> partitions =
+            admin().describeTopics(List.of(topic)).allTopicNames().get().get(topic).partitions()
+                .stream().map(one -> new TopicPartition(topic, one.partition())).toList();
+        long inLogs = admin().describeProducers(partitions).all().get().values().stream()
+            .flatMap(partition -> partition.activeProducers().stream())
+            .filter(producer -> producer.currentTransactionStartOffset().isPresent()).count();
+        return inLogs + admin().listTransactions().all().get().stream()
+            .filter(id -> !id.state().toString().matches("Empty|Complete.*")).count();
     }
 
     private static void dump(String[] words) throws Exception {
