@@ -24,6 +24,26 @@ install_jars() {
   kafka_jars "$root/target/kafka"
 }
 
+# Downloads Maven artifacts and what they depend on, if the folder does not have them yet.
+install_maven() { # FOLDER GROUP:ARTIFACT:VERSION...
+  [ "$(cat "$1/installed" 2>/dev/null)" != "${*:2}" ] || return 0
+  rm -rf "$1"
+  mkdir -p "$1"
+  { echo '<project><modelVersion>4.0.0</modelVersion><groupId>ringlog</groupId>'
+    echo '<artifactId>suite</artifactId><version>1</version><dependencies>'
+    printf '<dependency><groupId>%s</groupId><artifactId>%s</artifactId><version>%s</version></dependency>\n' \
+      $(tr : ' ' <<<"${*:2}")
+    echo '</dependencies></project>'; } >"$1/pom.xml"
+  mvn -q -B -f "$1/pom.xml" dependency:copy-dependencies -DoutputDirectory="$1"
+  echo "${*:2}" >"$1/installed"
+}
+
+# Compiles programs of tests/kafka into $cache/classes.
+compile() { # CLASS...
+  local names=("${@/%/.java}")
+  javac -J-XX:TieredStopAtLevel=1 -proc:none -cp "$classpath" -d "$cache/classes" "${names[@]/#/$kafka_tests/}"
+}
+
 install_debian() { # PACKAGE...
   dpkg -s "$@" >/dev/null 2>&1 && return
   apt-get update -qq

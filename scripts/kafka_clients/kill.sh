@@ -5,7 +5,7 @@ at_once=2 limit_s=240
 
 install_tools() {
   install_jars
-  javac -proc:none -cp "$classpath" -d "$cache/classes" "$kafka_tests/Kill.java"
+  compile Kill
 }
 start_suite() { :; }
 

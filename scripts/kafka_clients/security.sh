@@ -17,7 +17,7 @@ installed() ( # SUITE
 
 install_tools() {
   install_jars
-  javac -J-XX:TieredStopAtLevel=1 -proc:none -cp "$classpath" -d "$cache/classes" "$kafka_tests/Logins.java"
+  compile Logins
   shopt -s inherit_errexit
   installed kcat
   local tree

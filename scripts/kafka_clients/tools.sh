@@ -3,6 +3,11 @@
 
 at_once=2 limit_s=240
 
+install_tools() {
+  install_jars
+  compile Interop
+}
+
 start_suite() {
   start_server "$work/server" 2
   # An archive of the classes that one run has loaded makes the later runs start sooner.
@@ -134,4 +139,54 @@ test_get_offsets() {
   offsets timed --time latest | expect 1 '^timed:0:11$'
   offsets timed --time "$between" | expect 1 '^timed:0:10$'
   offsets timed --time max-timestamp | expect 1 '^timed:0:10$'
+}
+
+transactions() { tool TransactionsCommand "$@"; }
+hanging() { transactions find-hanging --topic "$1" --max-transaction-timeout 0; }
+
+# Commits a transaction of the id `ended` at offsets 0 to 2, and leaves one of `held` open.
+hold_transaction() { # TOPIC
+  classpath=$cache/classes:$classpath driver_start Interop "$bootstrap"
+  ask create "$1" 1
+  ask write ended "$1" 0
+  ask commit ended
+  ask write held "$1" 0
+}
+
+test_transactions() {
+  hold_transaction ledger
+  transactions list | expect 1 '^ended\s+[12]\s+[0-9]+\s+CompleteCommit' 1 '^held\s+[12]\s+[0-9]+\s+Ongoing'
+  transactions list --duration-filter 3600000 | expect 0 '^held'
+  transactions list --transactional-id-pattern 'h.*d' | expect 1 '^held' 0 '^ended'
+  transactions describe --transactional-id held |
+    expect 1 '^[12]\s+held\s+[0-9]+\s+0\s+Ongoing\s+600000\s+[0-9]{13}\s+[0-9]+\s+.*ledger-0'
+  transactions describe-producers --topic ledger --partition 0 |
+    expect 1 '^[0-9]+\s+1\s.*\sNone\s*$' 1 '^[0-9]+\s+0\s+-1\s+1\s+[0-9]{13}\s+3\s*$'
+  hanging ledger | expect 1 '^Topic' 0 '^ledger'
+  # A broker would abort it, and so tear a transaction that its coordinator may still commit.
+  [ "$SERVER" = kafka ] || { transactions abort --topic ledger --partition 0 --start-offset 3 2>&1 || true; } |
+    expect 1 '^Failed to abort'
+  transactions forceTerminateTransaction --transactionalId held
+  ask open ledger
+  expect 1 '^0$' <<<"$reply"
+  ask consume ledger records committed
+  expect 2 '"value":"ended"' 0 held <records
+}
+
+# A partition is copied to a server whose coordinator does not know its open transaction.
+test_hanging_transaction() {
+  [ "$SERVER" = ringlog ] || exit "$SKIPPED"
+  start_server "$PWD/first" 2
+  hold_transaction copied
+  kill "$server_pid"
+  wait "$server_pid"
+  mkdir -p second/data
+  cp -a first/data/copied-0 second/data
+  start_server "$PWD/second" 2
+  hanging copied | expect 1 '^copied\s+0\s+[0-9]+\s+0\s+-1\s+3\s'
+  transactions abort --topic copied --partition 0 --start-offset 3
+  hanging copied | expect 0 '^copied'
+  echo later | produce copied
+  consume copied --partition 0 --isolation-level read_committed --max-messages 3 |
+    expect 2 '^ended$' 1 '^later$'
 }
