@@ -3,7 +3,7 @@
 
 use std::io;
 use std::task::{Context, Poll, ready};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use super::channel::Channel;
 use super::options::Options;
@@ -12,7 +12,7 @@ use super::server_info::ServerInfo;
 use super::{Net, Stream};
 use crate::core::error::{AuthenticationFailure, Error, ServerError};
 use crate::core::machine::{Answer, Machine, MachineError, SendError, Ticket};
-use crate::core::sending::SendQueues;
+use crate::core::sending::{NextRequest, SendQueues};
 use ringlog_wire::protocol::hello::HelloRequest;
 use ringlog_wire::protocol::{Api, Message, Request};
 use ringlog_wire::types::{AckLevel, Handle, ShardId};
@@ -218,6 +218,31 @@ impl<S: Stream> Link<S> {
     /// Decodes the last response.
     pub fn response<'s, M: Message<'s>>(&'s self) -> Result<M, Error> {
         M::parse(self.machine.body()).map_err(|error| self.protocol_error(error))
+    }
+
+    /// Sends a producer's requests for this shard, as far as the connection accepts them.
+    pub fn send_queued(
+        &mut self,
+        sending: &mut SendQueues,
+        ack: AckLevel,
+        now: Instant,
+        cx: &mut Context<'_>,
+    ) -> Result<(), Error> {
+        let shard = self.shard();
+        while let Poll::Ready(sent) = self.poll_send(cx, sending.last_sent(shard)) {
+            sent?;
+            let next = if self.is_full() { None } else { sending.next(shard, now) };
+            match next {
+                Some(NextRequest::Batch { handle, bytes }) => {
+                    self.queue_batch(handle, ack, bytes.len())?
+                }
+                Some(NextRequest::Flush(request)) => self.queue(&request)?,
+                Some(NextRequest::Renew(request)) => self.queue(&request)?,
+                None => break,
+            };
+            sending.sent(shard, now);
+        }
+        Ok(())
     }
 
     /// Passes the response to one of a producer's requests to its state machine.

@@ -17,13 +17,13 @@ use crate::core::error::Error as Cause;
 use crate::core::growth::{METADATA_MAX_AGE, PartitionCount};
 use crate::core::identity::{IDEMPOTENT_IN_FLIGHT_MAX, ProducerIdentity};
 use crate::core::machine::Answer;
-use crate::core::sending::{GapPolicy, NextRequest, SendQueues};
+use crate::core::sending::{GapPolicy, SendQueues};
 use crate::error::{About, Error, ErrorKind, Fate};
 use crate::net::link::Link;
 use crate::net::metadata::Topic;
 use crate::net::reconnect::{ReconnectState, is_retriable};
 use crate::net::session::Session;
-use crate::net::{Net, Stream, Timer};
+use crate::net::{Net, Timer};
 use crate::record::Appended;
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::protocol::frame;
@@ -210,7 +210,7 @@ impl<N: Net> SendTask<N> {
         }
         for link in &mut self.links {
             let shard = link.shard();
-            send_over(link, &mut self.sending, self.config.ack, now, cx)
+            link.send_queued(&mut self.sending, self.config.ack, now, cx)
                 .map_err(|cause| Lost(shard, cause))?;
         }
         Ok(None)
@@ -567,28 +567,4 @@ impl<N: Net> Drop for SendTask<N> {
 pub(super) fn request_bytes_max<N: Net>(session: &Session<N>) -> usize {
     let max = session.info().limits.frame_bytes_max as usize;
     max.saturating_sub(produce::BATCHES_AT - frame::PREFIX)
-}
-
-fn send_over<S: Stream>(
-    link: &mut Link<S>,
-    sending: &mut SendQueues,
-    ack: AckLevel,
-    now: Instant,
-    cx: &mut Context<'_>,
-) -> Result<(), Cause> {
-    let shard = link.shard();
-    while let Poll::Ready(sent) = link.poll_send(cx, sending.last_sent(shard)) {
-        sent?;
-        let next = if link.is_full() { None } else { sending.next(shard, now) };
-        match next {
-            Some(NextRequest::Batch { handle, bytes }) => {
-                link.queue_batch(handle, ack, bytes.len())?
-            }
-            Some(NextRequest::Flush(request)) => link.queue(&request)?,
-            Some(NextRequest::Renew(request)) => link.queue(&request)?,
-            None => break,
-        };
-        sending.sent(shard, now);
-    }
-    Ok(())
 }
