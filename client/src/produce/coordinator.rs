@@ -1,5 +1,6 @@
 //! A transactional producer's requests to the transaction coordinator, with their retries.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::config::ProducerConfig;
@@ -10,7 +11,10 @@ use crate::error::{About, Error, ErrorKind, Fate, Result, is_rejected_before_app
 use crate::net::Net;
 use crate::net::reconnect::{ReconnectState, is_retriable};
 use crate::net::session::Session;
+use ringlog_kafka::messages::{AddPartitionsToTxnRequest, AddPartitionsToTxnTopic};
+use ringlog_kafka::{ApiKey, RequestHead};
 use ringlog_wire::protocol::Request;
+use ringlog_wire::protocol::groups::GroupsFrame;
 use ringlog_wire::protocol::hello::features;
 use ringlog_wire::protocol::offsets::{InitProducerRequest, InitProducerResponse};
 use ringlog_wire::protocol::transactions::EndTransactionRequest;
@@ -24,6 +28,10 @@ pub(super) struct TransactionClient {
     /// A request to commit the current transaction may have been carried out. A refusal of a later
     /// request does not show otherwise: a newer producer may have taken the id in between.
     may_be_committed: bool,
+    /// The partitions to which the current transaction may send.
+    added: BTreeSet<u32>,
+    /// The partitions whose batches wait for [`Self::add_waiting`].
+    waiting: BTreeSet<u32>,
 }
 
 impl TransactionClient {
@@ -46,7 +54,8 @@ impl TransactionClient {
         let request = InitProducerRequest { transactional_id: Some(id), timeout_ms, ..new_id() };
         let current = call_with_retries(session, &request, |_| {}).await;
         let current = current.map_err(|cause| failure(id, cause, Fate::NotAppended))?;
-        Ok(TransactionClient { shared, id: id.to_owned(), current, may_be_committed: false })
+        let (id, (added, waiting)) = (id.to_owned(), Default::default());
+        Ok(TransactionClient { shared, id, current, may_be_committed: false, added, waiting })
     }
 
     pub(super) fn shared(&self) -> &Arc<SharedTransaction> {
@@ -58,8 +67,46 @@ impl TransactionClient {
         ProducerIdentity::transactional(self.current)
     }
 
+    /// True if a partition's batch may be sent. Otherwise the partition waits to be added.
+    ///
+    /// A batch adds its partition itself, but holds up its connection for a flush meanwhile. So
+    /// only the first does that, and the other partitions share a request.
+    pub(super) fn admit(&mut self, partition: u32) -> bool {
+        if self.added.is_empty() {
+            self.added.insert(partition);
+        }
+        let is_added = self.added.contains(&partition);
+        if !is_added {
+            self.waiting.insert(partition);
+        }
+        is_added
+    }
+
+    pub(super) fn has_waiting(&self) -> bool {
+        !self.waiting.is_empty()
+    }
+
+    /// Adds the waiting partitions to the transaction. If that fails, their batches add them, or
+    /// get the error.
+    pub(super) async fn add_waiting<N: Net>(&mut self, session: &mut Session<N>, topic: &str) {
+        let partitions = self.waiting.iter().map(|index| index.cast_signed()).collect();
+        let request = AddPartitionsToTxnRequest {
+            v3_and_below_transactional_id: self.id.clone(),
+            v3_and_below_producer_id: self.current.producer_id,
+            v3_and_below_producer_epoch: self.current.epoch,
+            v3_and_below_topics: vec![AddPartitionsToTxnTopic { name: topic.into(), partitions }],
+            ..Default::default()
+        };
+        // Later versions are for brokers.
+        let head = RequestHead { api: ApiKey::AddPartitionsToTxn, version: 3, correlation: 0 };
+        let frame = head.request("", &request.into()).bytes;
+        let _ = session.query(&GroupsFrame(&frame)).await;
+        self.added.append(&mut self.waiting);
+    }
+
     /// Commits or aborts. No batch may be in flight.
     pub(super) async fn end<N: Net>(&mut self, session: &mut Session<N>, call: EndCall) {
+        self.added.clear();
         let mut may_be_committed = self.may_be_committed;
         let answer = call_with_retries(session, &self.request(call), |cause| {
             let had_no_effect = matches!(cause, Cause::Server(it) if is_rejected_before_append(it));

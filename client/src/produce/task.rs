@@ -37,6 +37,7 @@ enum Action {
     Connect(ShardId),
     /// A metadata request is due, and there is no connection for it.
     Refresh,
+    AddToTransaction,
     EndTransaction(EndCall),
     End,
 }
@@ -107,6 +108,7 @@ impl<N: Net> SendTask<N> {
         loop {
             match poll_fn(|cx| self.poll_io(cx)).await {
                 Ok(Action::End) => break,
+                Ok(Action::AddToTransaction) => self.add_to_transaction().await,
                 Ok(Action::EndTransaction(call)) => self.end_transaction(call).await,
                 Ok(Action::Connect(shard)) => self.connect(shard).await,
                 Ok(Action::Refresh) => self.refresh().await,
@@ -116,6 +118,11 @@ impl<N: Net> SendTask<N> {
         if let Some(transaction) = &self.transaction {
             transaction.close(&mut self.session).await;
         }
+    }
+
+    async fn add_to_transaction(&mut self) {
+        let Some(transaction) = &mut self.transaction else { return };
+        transaction.add_waiting(&mut self.session, &self.topic).await;
     }
 
     async fn end_transaction(&mut self, call: EndCall) {
@@ -213,7 +220,8 @@ impl<N: Net> SendTask<N> {
             link.send_queued(&mut self.sending, self.config.ack, now, cx)
                 .map_err(|cause| Lost(shard, cause))?;
         }
-        Ok(None)
+        let has_waiting = self.transaction.as_ref().is_some_and(TransactionClient::has_waiting);
+        Ok(has_waiting.then_some(Action::AddToTransaction))
     }
 
     /// Handles all received responses. Returns true if there were any.
@@ -256,7 +264,8 @@ impl<N: Net> SendTask<N> {
             let can_send = |partition: u32| {
                 let Some(part) = self.sending.position(partition) else { return false };
                 let load = self.sending.load(self.sending.shard_of(part));
-                load < self.session.settings().options.in_flight_max
+                self.transaction.as_mut().is_none_or(|it| it.admit(partition))
+                    && load < self.session.settings().options.in_flight_max
                     && self.sending.can_push(part, unacked_max, now)
             };
             match self.buffer.next(cx, can_send) {

@@ -230,6 +230,30 @@ fn a_transaction_survives_cut_connections_and_server_restarts() {
     });
 }
 
+/// Each record of `__transaction_state` that adds partitions costs the producer a flush.
+#[test]
+fn the_partitions_of_a_transaction_are_added_together() {
+    run(async {
+        let dir = tempfile::tempdir().unwrap();
+        let running = serve(dir.path());
+        let address = running.addresses[0].to_string();
+        let client = connect(Client::builder(), &address).await.unwrap();
+        ensure_topic(&client, "t", 16, &[]).await.unwrap();
+        let mut producer = open(&client, "t").await;
+        for _ in 0..2 {
+            for partition in 0..16 {
+                drop(queue(&mut producer, Record::new("x").partition(partition)).await.unwrap());
+            }
+            commit_transaction(&mut producer).await.unwrap();
+        }
+        assert_eq!(committed(running.addresses[0], "t").len(), 32);
+        let admin = ringlog_client::blocking::Client::connect(&address).unwrap();
+        let records = admin.describe_topic("__transaction_state").unwrap().partitions[0].staged;
+        assert!(records < 20, "{records} records");
+        running.stop().unwrap();
+    });
+}
+
 #[test]
 fn mistakes_about_transactions_are_named_at_once() {
     run(async {
