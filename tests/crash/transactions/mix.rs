@@ -381,6 +381,11 @@ impl Simulation<'_> {
             world.list(log_dir(topic, index)).iter().any(|name| name.ends_with(".log.cleaned"))
         };
         let mut others = |pause: Duration| {
+            if world.stopped() {
+                // The cleaner waits for a shard's answer until its mailbox is gone.
+                server.threads().shards.clear();
+                return true;
+            }
             world.advance(Micros(pause.as_micros() as u64));
             if self.prng.below(30) == 0 {
                 self.act(server);
