@@ -16,12 +16,11 @@ use crate::protocol::produce::BATCHES_AT;
 use crate::server::config::ServerConfig;
 use crate::server::state_store::{Mailboxes, ServerLink, Simulation};
 use crate::server::state_store::{StateStore, StoreLimits, StoreTransport};
-use crate::server::transactions::{HeldCall, OffsetsDecision, TransactionCoordinator};
+use crate::server::transactions::{CallResult, HeldCall, OffsetsDecision, TransactionCoordinator};
 use crate::shard::catalogue::Catalogue;
 use crate::shard::groups_mailbox::{GroupsInbox, QueuedCall};
 use crate::shard::guard::Rights;
-use crate::shard::internal::{InternalError, InternalRequest};
-use crate::shard::kafka::Caller;
+use crate::shard::internal::InternalRequest;
 use crate::shard::mailbox::{
     ControlRequest, InternalTopic, LagReport, MAILBOX_MESSAGES_MAX, ToShard,
 };
@@ -246,7 +245,7 @@ impl Worker {
         }
     }
 
-    fn send(&self, replies: impl Iterator<Item = (Caller, Result<Vec<u8>, InternalError>)>) {
+    fn send(&self, replies: impl Iterator<Item = CallResult>) {
         let (shards, mut large) = (self.link.shards(), Vec::new());
         for (caller, result) in replies {
             let to = caller.waiter;

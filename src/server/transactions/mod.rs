@@ -70,11 +70,14 @@ pub(super) struct HeldCall {
     until: MonotonicMs,
 }
 
+/// A request's response frame, or the error that stands in for it.
+pub(super) type CallResult = (Caller, Result<Vec<u8>, InternalError>);
+
 /// What a round has made durable. The decisions are to be applied before the replies are sent.
 #[derive(Default)]
 pub(super) struct TransactionRound {
     pub decisions: Vec<OffsetsDecision>,
-    pub replies: Vec<(Caller, Result<Vec<u8>, InternalError>)>,
+    pub replies: Vec<CallResult>,
 }
 
 pub(super) struct TransactionCoordinator {

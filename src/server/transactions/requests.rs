@@ -188,10 +188,10 @@ impl ProducerRequest<'_> {
     /// Finds the transactional id of a native batch, which has only a producer id.
     fn id_of(&self, producer_id: i64) -> Result<String, Code> {
         let Some(id) = self.ledger.table().id_of(producer_id) else {
-            return Err(match self.ledger.placement().is_reloading() {
-                true => Code::COORDINATOR_NOT_AVAILABLE,
-                false => Code::INVALID_PRODUCER_ID_MAPPING,
-            });
+            if self.ledger.placement().is_reloading() {
+                return Err(Code::COORDINATOR_NOT_AVAILABLE);
+            }
+            return Err(Code::INVALID_PRODUCER_ID_MAPPING);
         };
         self.rights.check(Operation::Write, Resource::TransactionalId(id))?;
         Ok(id.to_string())

@@ -84,7 +84,7 @@ impl StoreTransport for Machine {
 struct Fixture {
     machine: Rc<Machine>,
     coordinator: RefCell<TransactionCoordinator>,
-    replies: RefCell<Vec<(Caller, Result<Vec<u8>, InternalError>)>>,
+    replies: RefCell<Vec<super::CallResult>>,
 }
 
 impl Fixture {
