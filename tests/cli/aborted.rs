@@ -13,7 +13,8 @@ use ringlog_client::blocking::{Client, Producer};
 use crate::remote::site::{Site, wait_until};
 use crate::support::process::Server;
 
-const EAGER_CLEANER: [&str; 2] = ["--compaction-interval", "10ms"];
+/// The journal would keep the cleaner from new segments for a while.
+const EAGER_CLEANER: [&str; 2] = ["--compaction-interval=10ms", "--flush-method=fdatasync"];
 const COMPACTED: [(&str, &str); 3] = [
     ("cleanup.policy", "compact"),
     ("min.cleanable.dirty.ratio", "0"),
@@ -81,9 +82,7 @@ fn await_cleaner(server: &Server) {
 #[test]
 fn an_abort_in_the_active_segment_costs_no_committed_value_of_a_compacted_topic() {
     let site = Site::new();
-    let server =
-        site.serve_local("d", &[&EAGER_CLEANER[..], &["--flush-method", "fdatasync"]].concat());
-    server.client().create_topic("t", 1, &COMPACTED).unwrap();
+    let server = serve(&site, &COMPACTED);
     let mut producer = producer(&server, "one");
     send(&mut producer, "a1 b1");
     producer.commit().unwrap();
@@ -135,7 +134,7 @@ fn compaction_during_transactions_keeps_the_last_committed_values_through_a_kill
         );
     }
     drop(producers);
-    assert!(!server.lines("t-0 compacted").is_empty());
+    wait_until(&server, "a pass ends", || !server.lines("t-0 compacted").is_empty());
     server.kill();
     let mut server = site.serve_local("d", &EAGER_CLEANER);
     roll(&server);
