@@ -26,6 +26,8 @@ list_tests() {
 run_test() {
   # This test expects the records of six partitions from one poll, so they must be on one node.
   [ "$1" != test_delete_records ] || start_server "$PWD/server" 1
+  # These tests have the same transactional id, so on one server they would fence each other.
+  [[ $1 != test_transactional_* ]] || start_server "$PWD/server" 2
   [[ $1 != *_acls ]] || start_for_anonymous "$PWD/server" --cluster
   KAFKA_URI=kafka://$bootstrap KAFKA_VERSION=4.3.0 KAFKA_ROOT=$PWD PYTHONPATH=$tree:$suites \
     PYTHONPYCACHEPREFIX=$tree/compiled "$tree/venv/bin/pytest" -p bootstrap_first \

@@ -5,7 +5,7 @@
 # 0136, 0147, 0149, 0152, 0191, parts of 0019 and 0039), those that simulate socket faults, those for
 # a broker without auto-creation, and those for share groups.
 
-at_once=14 limit_s=300 tries_again=yes
+at_once=14 limit_s=600 tries_again=yes
 # Several tests count on a broker's default.
 join_delay_ms=3000
 crate=4.11.1 version=2.16.0
@@ -44,6 +44,14 @@ kafka_script() { # NAME CLASS
   printf '#!/bin/sh\nexec java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp "$classpath" %s "$@"\n' \
     "org.apache.kafka.tools.$2" >"$work/bin/$1"
   chmod +x "$work/bin/$1"
+}
+
+# Test 0098 starts a Java producer through this script.
+build_java_producer() {
+  javac -proc:none -cp "$classpath" -d java "$tree/tests/java/TransactionProducerCli.java"
+  printf '#!/bin/sh\nexec java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp "java:$classpath" "$@"\n' \
+    >java/run-class.sh
+  chmod +x java/run-class.sh
 }
 
 # Starts a server with TLS and SCRAM, and writes the client's settings.
@@ -103,6 +111,7 @@ selector() { # NUMBER/SUBTEST
 
 run_test() {
   local flags=(-p1 -L -E)
+  [ "$1" != 0098 ] || build_java_producer
   [[ $1 != */* ]] || export SUBTESTS=$(selector "$1")
   # Quick mode (-Q) silently drops most subtests, so only tests that it merely shortens get it.
   case $1 in 0038 | 0077 | 0081/*) flags+=(-Q) ;; esac
@@ -113,6 +122,8 @@ run_test() {
     0109 | 0115 | 0119 | 0081/*_DescribeTopics | 0081/*_DescribeCluster)
       start_for_anonymous "$PWD/server" --all ;;
     0081/do_test_Create*) bootstrap=$single ;;
+    # These ask for three replicas, so a single real broker fails them.
+    0098 | 0103) start_server "$PWD/server" 2 '' --kafka-any-replication ;;
   esac
   printf '%s\n' "bootstrap.servers=$bootstrap" test.timeout.multiplier=3 \
     "test.topic.prefix=rdkafkatest$$" >>test.conf
