@@ -5,7 +5,7 @@
 # KILLS says how often the server is killed, and how often the job (default: 20; 6 for MirrorMaker
 # and Flink, which start slowly). Half of these kills hit both at once.
 
-at_once=2 limit_s=900
+at_once=3 limit_s=1200
 jars=$cache/exactly-once
 
 install_tools() {
