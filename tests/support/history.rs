@@ -166,7 +166,8 @@ pub fn without_aborted(fetched: &[Entry], aborted: &[(i64, i64)]) -> Vec<Entry> 
         if entry.content == Content::Abort {
             aborting.remove(&entry.producer);
         }
-        !entry.is_marker() && !(entry.is_transactional() && aborting.contains(&entry.producer))
+        let is_aborted = entry.is_transactional() && aborting.contains(&entry.producer);
+        !entry.is_marker() && !is_aborted
     };
     fetched.iter().filter(is_kept).copied().collect()
 }

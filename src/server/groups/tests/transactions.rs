@@ -85,10 +85,13 @@ impl Fixture {
     }
 }
 
-/// Each key's records in log order, without aborted ones: the producer while its transaction is
-/// open, and the offset or -1 for a tombstone. Compaction keeps the last one that has no producer.
+/// The producer while its transaction is open, and the offset or -1 for a tombstone.
+type ModelRecord = (Option<i64>, i64);
+
+/// Each key's records in log order, without aborted ones. Compaction keeps the last one that has no
+/// producer.
 #[derive(Default)]
-struct Model(BTreeMap<(&'static str, i32), Vec<(Option<i64>, i64)>>);
+struct Model(BTreeMap<(&'static str, i32), Vec<ModelRecord>>);
 
 impl Model {
     fn write(&mut self, key: (&'static str, i32), producer_id: Option<i64>, offset: i64) {
