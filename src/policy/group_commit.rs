@@ -12,6 +12,8 @@ pub use crate::compat::policy::Company;
 
 /// The delay is at most the mean flush latency divided by this.
 const DELAY_DIVISOR: u64 = 2;
+/// The cap on the first flush latency, which has no mean to be capped by.
+const FIRST_SAMPLE_MAX: Micros = Micros(50_000);
 /// A delay has succeeded if this percentage of the acked producers has appended again.
 const SUCCESS_PERCENT: u64 = 75;
 /// Number of undelayed flushes after a failed delay. A failure doubles it; a success only halves
@@ -73,7 +75,7 @@ impl GroupCommitDelay {
             let took = now.since(began).0;
             // The sample is capped, so that one stalled flush does not cause long delays.
             self.flush_time = Micros(match self.flush_time.0 {
-                0 => took,
+                0 => took.min(FIRST_SAMPLE_MAX.0),
                 mean => (3 * mean + took.min(2 * mean)).div_ceil(4),
             });
         }
@@ -144,6 +146,15 @@ mod tests {
             }
         }
         (acks as f64 / 2000.0, waited as f64 / acks as f64)
+    }
+
+    #[test]
+    fn a_stalled_first_flush_does_not_hold_the_next_one_back() {
+        let (mut delay, stall) = (GroupCommitDelay::default(), Micros(60_000_000));
+        delay.flush_begins(Micros(0));
+        delay.answered(2, stall);
+        delay.appended();
+        assert!(delay.wait_until(true, stall).unwrap() <= stall.plus(FIRST_SAMPLE_MAX));
     }
 
     #[test]
