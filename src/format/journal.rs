@@ -37,9 +37,10 @@ const HEADER_BYTES: usize = 24;
 /// topic id of its original.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(crate) struct PartitionKey {
-    pub topic_id: [u8; 16],
     pub name_crc: u32,
     pub index: u32,
+    /// Ids are random. This one sorts last, so that a simulated replay is repeatable.
+    pub topic_id: [u8; 16],
 }
 
 impl PartitionKey {
