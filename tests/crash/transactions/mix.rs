@@ -2,7 +2,8 @@
 //! settings change at random, the cleaner and retention run, segments are tiered, writes fail, and
 //! the server is stopped, killed or loses the power. Only the topic "kept" never loses a record.
 //!
-//! `RINGLOG_SEED=n` replays one seed, and `RINGLOG_SEEDS=n` runs n of them.
+//! `RINGLOG_SEED=n` runs one seed, and `RINGLOG_SEEDS=n` runs n of them. Journal files have random
+//! names and are replayed in their order, so a seed may take a few runs to fail again.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
