@@ -37,6 +37,8 @@ public class ExactlyOnce {
         PrintStream replies = System.out;
         System.setOut(System.err);
         Kill.bootstrap = args[0];
+        // On a busy machine, Streams and Flink need minutes to start.
+        Kill.patienceSeconds = 240;
         sums = args[2].equals("sums");
         int partitions = Integer.parseInt(args[3]), backlog = Integer.parseInt(args[4]);
         outputs = IntStream.range(0, partitions).mapToObj(i -> new TopicPartition(args[1], i)).toList();

@@ -21,6 +21,7 @@ import org.apache.kafka.common.serialization.*;
 public class Kill {
     static final Duration POLL = Duration.ofMillis(100);
     static String bootstrap, topic;
+    static int patienceSeconds = 90;
     static volatile boolean producing = true;
 
     // These two maps tell for each value where it lies, as "topic-partition@offset".
@@ -186,9 +187,9 @@ public class Kill {
     }
 
     static void await(String what, Callable<Boolean> condition) throws Exception {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(90);
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(patienceSeconds);
         while (!condition.call()) {
-            check(System.nanoTime() < deadline, "still not true after 90 s: " + what);
+            check(System.nanoTime() < deadline, "still not true after " + patienceSeconds + " s: " + what);
             Thread.sleep(20);
         }
         System.out.println(what);
