@@ -5,7 +5,8 @@
 // it can see it, so a lost, repeated or aborted record ends the program with status 1.
 //
 // Usage: ExactlyOnce BOOTSTRAP OUTPUT_TOPIC copies|sums PARTITIONS BACKLOG
-// BACKLOG records are sent at once, then 200 a second. Each line on standard input gets one in reply:
+// BACKLOG records are sent at once, then 200 a second, unless the job is 1000 more behind. Each line
+// on standard input gets one in reply:
 //   progress PID   waits until this process has written and committed new records, and a little more
 //   open           prints 1 if the output has an open transaction, or else 0
 //   stop           ends the input
@@ -15,6 +16,7 @@ import java.io.*;
 import java.util.*;
 import java.util.concurrent.*;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.IntStream;
 import org.apache.kafka.clients.admin.*;
 import org.apache.kafka.clients.consumer.*;
@@ -47,10 +49,10 @@ public class ExactlyOnce {
         admin.createTopics(List.of(new NewTopic("input", partitions, (short) 1),
             new NewTopic(args[1], partitions, (short) 1).configs(Map.of("segment.ms", "2000")))).all().get();
         ends(IsolationLevel.READ_UNCOMMITTED);
-        Thread feeder = new Thread(() -> feed(backlog));
+        Checker live = new Checker();
+        Thread feeder = new Thread(() -> feed(backlog, live));
         feeder.start();
         Kill.await("the backlog is there", () -> acked.get() >= backlog);
-        Checker live = new Checker();
         live.start();
 
         var commands = new BufferedReader(new InputStreamReader(System.in));
@@ -71,7 +73,7 @@ public class ExactlyOnce {
         System.exit(0);
     }
 
-    static void feed(int backlog) {
+    static void feed(int backlog, Checker live) {
         try (var producer = Kill.producer()) {
             for (int i = 0; feeding; i++) {
                 int key = i % KEYS;
@@ -80,7 +82,9 @@ public class ExactlyOnce {
                     Kill.check(error == null, "the input was not acked: " + error);
                     acked.incrementAndGet();
                 });
-                if (i >= backlog && key == 0) java.util.concurrent.locks.LockSupport.parkNanos(KEYS * 5_000_000);
+                if (i < backlog || key != 0) continue;
+                do LockSupport.parkNanos(KEYS * 5_000_000);
+                while (feeding && i - live.records.get() > backlog + 1000);
             }
         }
     }
