@@ -126,7 +126,7 @@ impl ProducerState {
 #[derive(Debug)]
 struct UndoRecord {
     producer_id: i64,
-    last_offset: i64,
+    first_offset: i64,
     epoch: i16,
     timestamp: WallMs,
     previous: Previous,
@@ -294,7 +294,7 @@ impl Producers {
         &mut self,
         Marker { producer_id, epoch, .. }: Marker,
         coordinator_epoch: i32,
-        last_offset: i64,
+        offset: i64,
         timestamp: WallMs,
         now: Micros,
     ) -> UndoRecord {
@@ -309,7 +309,7 @@ impl Producers {
         };
         UndoRecord {
             producer_id,
-            last_offset,
+            first_offset: offset,
             epoch: replace(&mut known.epoch, epoch),
             timestamp: replace(&mut known.timestamp, timestamp),
             previous: Previous::BeforeMarker { state: was_known.then(|| Box::new(undo)) },
@@ -343,8 +343,8 @@ impl Producers {
         if goes_deep {
             self.note_deep(producer_id);
         }
-        let last_offset = batch.last_offset;
-        UndoRecord { producer_id, last_offset, epoch: before.0, timestamp: before.1, previous }
+        let first_offset = batch.first_offset();
+        UndoRecord { producer_id, first_offset, epoch: before.0, timestamp: before.1, previous }
     }
 
     /// Registers a producer with a large window. If there are too many, shrinks the window of one
@@ -366,7 +366,7 @@ impl Producers {
 
     /// Drops the undo records before `written`, which can no longer be rolled back.
     pub fn written(&mut self, written: Offset) {
-        let is_written = |change: &mut UndoRecord| change.last_offset < written.get();
+        let is_written = |change: &mut UndoRecord| change.first_offset < written.get();
         while let Some(change) = self.staged.pop_front_if(is_written) {
             if matches!(change.previous, Previous::Unknown) {
                 self.rejected.remove(change.producer_id);
@@ -410,10 +410,12 @@ impl Producers {
         // A producer that has expired meanwhile stays expired.
         let Some(known) = self.known.get_mut(&producer_id) else { return };
         (known.epoch, known.timestamp) = (change.epoch, change.timestamp);
-        if !matches!(previous, Previous::BeforeMarker { .. })
-            && let Some(batch) = known.window.pop_back()
-            && let Some(txn) = known.transaction(producer_id)
-            && txn.first_offset == batch.first_offset()
+        if !matches!(previous, Previous::BeforeMarker { .. }) {
+            known.window.pop_back();
+        }
+        // The window cannot tell where the batch began, because it may have shrunk since.
+        if let Some(txn) = known.transaction(producer_id)
+            && txn.first_offset == change.first_offset
         {
             known.txn_first_offset = -1;
             self.transactions.remove(txn);

@@ -110,6 +110,26 @@ fn a_marker_that_is_rolled_back_leaves_its_transaction_open() {
     assert_eq!(stored_aborts(&world), []);
 }
 
+/// With so many deep pipelines, some producers' windows forget the first of their staged batches.
+#[test]
+fn a_rollback_leaves_no_transaction_open_however_many_batches_were_in_flight() {
+    let (world, mut driver) = fresh(config("group"));
+    world.faults(|faults| faults.fail_write(".log", 1, Errno::ENOSPC));
+    for producer in 0..40 {
+        driver.log.grant(producer, 0);
+        for sequence in 0..8 {
+            driver.append(&record(producer, 0, sequence), AckLevel::Policy).unwrap();
+        }
+    }
+    driver.rest().unwrap();
+    assert_eq!(driver.log.staged_end(), offset(0));
+    world.advance(Micros::from_ms(1000));
+    driver.rest().unwrap();
+    (0..40).for_each(|producer| end(&mut driver, producer, 1, false));
+    driver.rest().unwrap();
+    assert_eq!((driver.log.last_stable(), driver.log.high_watermark()), (offset(40), offset(40)));
+}
+
 #[test]
 fn a_late_batch_cannot_begin_a_transaction_after_its_marker() {
     let (_, mut driver) = fresh(config("group"));
