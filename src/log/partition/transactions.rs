@@ -74,11 +74,12 @@ impl Partition {
     }
 
     /// Ends a transaction without writing its marker, if the log does not know the producer, and
-    /// returns whether it did. The marker would only add the producer to the log's memory.
+    /// returns whether it did. The marker would only add the producer to the log's memory. After a
+    /// failed write, the file may hold batches of a producer that the log has forgotten.
     #[doc(hidden)]
     pub fn skip_marker(&mut self, marker: Marker) -> bool {
         self.producers.transactions_mut().revoke(marker.producer_id, marker.epoch);
-        !self.producers.knows(marker.producer_id)
+        !self.producers.knows(marker.producer_id) && self.check_accepts_appends().is_ok()
     }
 
     /// Appends batches that the server has made, and acks them once they are durable. They need no

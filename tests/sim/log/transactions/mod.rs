@@ -177,6 +177,17 @@ fn only_the_marker_of_an_unknown_producer_can_be_skipped() {
     assert_eq!(driver.log.producers_known(), 1);
 }
 
+/// The batch of a failed write may be on the disk, and then the next start finds its transaction.
+#[test]
+fn a_poisoned_log_skips_no_marker() {
+    let (world, mut driver) = fresh(config("group"));
+    world.faults(|faults| faults.fail_write(".log", 1, Errno::EIO));
+    begin(&mut driver, 7, 0);
+    driver.rest().unwrap();
+    assert!(matches!(driver.log.state(), PartitionState::Poisoned { .. }));
+    assert!(!driver.log.skip_marker(Marker { producer_id: 7, epoch: 1, commit: false }));
+}
+
 #[test]
 fn markers_exceed_the_limit_of_a_full_buffer_pool_by_a_bounded_amount() {
     let (_, mut driver) = fresh(config("group"));
