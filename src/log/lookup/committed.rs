@@ -1,7 +1,9 @@
 //! The lookup of a `read_committed` fetch: the records, and the aborted transactions among them.
 //!
 //! The list of transactions is bounded. If there are more, the range ends where the list stops
-//! being complete, and the reader gets the rest with its next fetch.
+//! being complete, and the reader gets the rest with its next fetch. Within a long transaction, the
+//! list is complete only after all entries up to its marker. It then keeps just those that begin
+//! before a limit, and the range ends there.
 
 use super::aborted::{AbortedLookup, LostIndex};
 use super::by_offset::{FileRange, Located, OffsetLookup};
@@ -12,12 +14,23 @@ use crate::io::{Errno, FileId};
 use crate::log::partition::Partition;
 use crate::types::Offset;
 
+/// The limit is one offset ahead for this many bytes of the range, and at least the minimum. So the
+/// list is smaller than the records.
+const BYTES_PER_OFFSET: u64 = 32;
+const LIMIT_OFFSETS_MIN: u64 = 1024;
+
 #[derive(Debug)]
 enum Stage {
     Records(OffsetLookup),
     Transactions(AbortedLookup),
     /// Finds the position up to which the list is complete. The next list starts at the offset.
     End(OffsetLookup, Offset),
+    /// Finds the position of `limit`. The next list starts at `next`.
+    Limit {
+        lookup: OffsetLookup,
+        limit: Offset,
+        next: Offset,
+    },
 }
 
 #[derive(Debug)]
@@ -28,14 +41,16 @@ pub struct CommittedLookup {
     /// The records, with the generation and first number of the segments when they were found.
     found: Option<(FileRange, (u32, u32))>,
     aborted: Vec<AbortedTxn>,
+    /// The range ends before this offset, so later transactions do not matter.
+    limit: Option<Offset>,
 }
 
 impl CommittedLookup {
     /// The arguments are those of [`OffsetLookup::new`].
     pub fn new(offset: Offset, bytes_max: u32, min_one: bool) -> CommittedLookup {
         let records = OffsetLookup::new(offset, bytes_max, min_one).with_view(View::Committed);
-        let asked = (offset, bytes_max, min_one);
-        CommittedLookup { asked, stage: Stage::Records(records), found: None, aborted: Vec::new() }
+        let (asked, stage) = ((offset, bytes_max, min_one), Stage::Records(records));
+        CommittedLookup { asked, stage, found: None, aborted: Vec::new(), limit: None }
     }
 
     /// All aborted transactions with records in the range that was found, and perhaps later ones.
@@ -46,7 +61,9 @@ impl CommittedLookup {
     /// Passes in the result of the open that the last step requested.
     pub fn opened(&mut self, partition: &mut Partition, result: Result<FileId, Errno>) {
         match &mut self.stage {
-            Stage::Records(lookup) | Stage::End(lookup, _) => lookup.opened(partition, result),
+            Stage::Records(lookup) | Stage::End(lookup, _) | Stage::Limit { lookup, .. } => {
+                lookup.opened(partition, result)
+            }
             Stage::Transactions(lookup) => lookup.opened(partition, result),
         }
     }
@@ -94,24 +111,63 @@ impl CommittedLookup {
             },
             Stage::Transactions(lookup) => {
                 let list = lookup.step(partition, bytes).ready()?;
-                let mut list = list.map_err(|lost| LookupStep::Ready(Err(lost)))?;
-                self.aborted.append(&mut list.transactions);
+                let list = list.map_err(|lost| LookupStep::Ready(Err(lost)))?;
+                let limit = self.limit.map_or(i64::MAX, Offset::get);
+                self.aborted
+                    .extend(list.transactions.iter().filter(|one| one.first_offset < limit));
                 let has_more = list.known_to < partition.last_stable();
                 Ok(has_more
                     .then(|| Stage::End(OffsetLookup::new(list.known_to, 1, true), list.next)))
             }
-            Stage::End(lookup, next) => {
+            &mut Stage::End(ref mut lookup, next) => {
+                let end = lookup.step(partition, bytes).ready()?;
                 let (range, _) = self.found.as_mut().expect("the records were found first");
-                match lookup.step(partition, bytes).ready()? {
-                    Located::Range(end) if (end.segment, end.pos) > (range.segment, range.pos) => {
-                        if end.segment == range.segment && end.pos < range.pos + range.len {
-                            (range.len, range.at_end) = (end.pos - range.pos, false);
-                        }
-                        Ok(None)
-                    }
-                    _ => Ok(list_from(*next)),
+                if end_range_at(range, &end) {
+                    Ok(None)
+                } else if self.limit.is_some() {
+                    Ok(list_from(next))
+                } else {
+                    let offsets = (range.len / BYTES_PER_OFFSET).max(LIMIT_OFFSETS_MIN);
+                    Ok(Some(self.limit_stage(offsets as i64, next, partition)))
                 }
+            }
+            &mut Stage::Limit { ref mut lookup, limit, next } => {
+                let end = lookup.step(partition, bytes).ready()?;
+                let (range, _) = self.found.as_mut().expect("the records were found first");
+                Ok(Some(if end_range_at(range, &end) {
+                    self.set_limit(limit, next)
+                } else {
+                    // The limit is in the first batch, or in damage.
+                    self.limit_stage(limit.since(self.asked.0).saturating_mul(2), next, partition)
+                }))
             }
         }
     }
+
+    /// Tries a limit that is this many offsets after the one that was asked for.
+    fn limit_stage(&mut self, offsets: i64, next: Offset, partition: &Partition) -> Stage {
+        let high = partition.high_watermark();
+        match self.asked.0.checked_add(offsets).filter(|limit| *limit < high) {
+            Some(limit) => Stage::Limit { lookup: OffsetLookup::new(limit, 1, true), limit, next },
+            None => self.set_limit(high, next),
+        }
+    }
+
+    fn set_limit(&mut self, limit: Offset, next: Offset) -> Stage {
+        self.limit = Some(limit);
+        self.aborted.retain(|one| one.first_offset < limit.get());
+        Stage::Transactions(AbortedLookup::new(next))
+    }
+}
+
+/// Makes `range` end at `end` or before it. Returns false unless `end` follows its first batch.
+fn end_range_at(range: &mut FileRange, end: &Located) -> bool {
+    let Located::Range(end) = end else { return false };
+    if (end.segment, end.pos) <= (range.segment, range.pos) {
+        return false;
+    }
+    if end.segment == range.segment && end.pos < range.pos + range.len {
+        (range.len, range.at_end) = (end.pos - range.pos, false);
+    }
+    true
 }

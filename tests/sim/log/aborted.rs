@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use crate::support::written::Written;
 use crate::support::{Driver, log_dir, offset, params, world};
+use ringlog::format::batch::scan;
 use ringlog::format::name::{FileKind, file_name};
 use ringlog::format::txn_index::{self, AbortedTxn};
 use ringlog::io::Io;
@@ -109,6 +110,41 @@ fn every_aborted_transaction_is_listed_from_any_offset() {
             next = list.next;
         }
         assert_eq!(found, wanted, "from {from}");
+    }
+}
+
+/// The entry of a long transaction follows those of all that were aborted while it was open.
+#[test]
+fn a_fetch_inside_a_long_transaction_gets_a_bounded_and_complete_list() {
+    let world = world(4);
+    let bases = plant(&world, 5);
+    let mut driver = open(&world);
+    let all = listed(&world, &bases);
+    for (from, bytes_max) in [(0, 1), (0, 8_000), (3_000, 8_000), (9_000, 8_000)] {
+        let (bytes, found) = driver.fetch_committed(offset(from), bytes_max).unwrap();
+        let end = scan(&bytes).last().unwrap().header.next_offset();
+        let mut among = all.iter().filter(|one| one.last_offset >= from && one.first_offset < end);
+        assert!(among.all(|one| found.contains(one)), "from {from}");
+        assert!(found.len() <= LISTED_MAX, "from {from}: {}", found.len());
+    }
+}
+
+/// The first batch has more offsets than a list is meant to cover, and the later ones are so dense
+/// that the range must end early.
+#[test]
+fn a_fetch_inside_a_long_transaction_ends_where_its_list_does() {
+    let (world, mut log) = (world(5), Written::default());
+    log.data(Some((LONG, 0)), 3_000);
+    for _ in 0..1_100 {
+        log.data(Some((1, 0)), 20);
+        log.marker(1, false);
+    }
+    log.marker(LONG, false);
+    world.write_file_durably(log_dir().join(file_name(0, FileKind::Log)), log.bytes);
+    let (bytes, found) = open(&world).fetch_committed(Offset::ZERO, 70_000).unwrap();
+    assert!(scan(&bytes).count() > 1 && bytes.len() < 70_000, "{}", bytes.len());
+    for header in scan(&bytes).map(|batch| batch.header).filter(|header| !header.is_control()) {
+        assert!(found.iter().any(|one| one.first_offset == header.base_offset), "{header:?}");
     }
 }
 

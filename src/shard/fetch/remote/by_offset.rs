@@ -97,11 +97,16 @@ impl RemoteLookup {
                     let list = ready!(poll_lookup(access.cx, task, lookup, log, done.take()));
                     let list = list.and_then(|list| list.map_err(lost_index_error));
                     let mut list = list.map_err(Unavailable::Failed)?;
-                    self.aborted.append(&mut list.transactions);
                     let covers_first = list.known_to.get() > first.header.last_offset();
                     if covers_first || list.known_to >= log.last_stable() {
+                        self.aborted.append(&mut list.transactions);
                         Stage::Limit(first.clone(), list.known_to, None)
                     } else {
+                        // Any number of lists may follow, up to the marker of a long transaction.
+                        let end_pos = first.pos + u64::from(self.query.max_bytes.max(1));
+                        let end = first.chunk.index.offset_after(end_pos);
+                        list.transactions.retain(|one| one.first_offset < end);
+                        self.aborted.append(&mut list.transactions);
                         Stage::Transactions(first.clone(), AbortedLookup::new(list.next))
                     }
                 }

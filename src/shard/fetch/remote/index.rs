@@ -55,6 +55,12 @@ impl ChunkIndex {
         self.spans.last().map_or(0, |last| last.end_pos)
     }
 
+    /// An offset that follows all batches which start before `pos`.
+    pub(super) fn offset_after(&self, pos: u64) -> i64 {
+        let at = self.spans.partition_point(|span| span.end_pos < pos);
+        self.spans.get(at).or(self.spans.last()).map_or(0, |span| span.end_offset)
+    }
+
     /// The bytes and the end offset of the first span that ends after the offset `from` and
     /// reaches `timestamp`.
     pub(super) fn find(&self, from: i64, timestamp: i64) -> Option<(Range<u64>, i64)> {

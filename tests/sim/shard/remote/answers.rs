@@ -176,6 +176,34 @@ fn aborted_transactions_are_listed_without_a_download() {
 }
 
 #[test]
+fn a_committed_read_inside_a_long_transaction_gets_a_bounded_and_complete_list() {
+    let mut log = Written::default();
+    log.data(Some((9, 0)), 1);
+    for _ in 0..2100 {
+        log.data(Some((1, 0)), 1);
+        log.marker(1, false);
+    }
+    log.marker(9, false);
+    let mut segments = vec![std::mem::take(&mut log.bytes)];
+    log.data(None, 1);
+    segments.push(log.bytes);
+    let setup = Setup { kafka: true, ..Setup::default() };
+    let layout = Layout { setup, batches_per_chunk: 500, ..Layout::of(segments, 1) };
+    let mut tiered = Tiered::start(&layout);
+    tiered.wire.raw(&frame(
+        12,
+        kafka::FetchRequest { isolation_level: 1, ..fetch(&[(0, 0)]) },
+        &[],
+    ));
+    let (bytes, found) = fetched(12, &tiered.served(Wire::poll_frame)).remove(0);
+    let listed = found.aborted_transactions.unwrap();
+    assert!(listed.len() < 1024 && scan(&bytes).count() == 500, "{}", listed.len());
+    for header in scan(&bytes).map(|batch| batch.header).filter(|header| !header.is_control()) {
+        assert!(listed.iter().any(|one| one.first_offset == header.base_offset), "{header:?}");
+    }
+}
+
+#[test]
 fn committed_reads_list_aborts_and_stop_at_an_open_transaction() {
     let mut tiered = Tiered::start(&with_transactions(Setup { kafka: true, ..Setup::default() }));
     for (offset, batches, aborts) in [(0, 3, 2), (4, 1, 1), (6, 3, 1), (9, 1, 0), (10, 0, 0)] {
