@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use ringlog::format::batch::TimestampType::CreateTime;
 use ringlog::format::batch::{Codec, scan};
 use ringlog::format::builder::BatchBuilder;
 use ringlog::format::codec::{Workspace, decompress};
@@ -162,7 +163,7 @@ impl Driver {
 
     pub fn append_marker(&mut self, marker: Marker) -> Result<(Waiter, Staged), AppendError> {
         let (waiter, now, wall) = (self.waiter(), self.io.now(), self.io.wall_ms());
-        self.log.append_marker(marker, waiter, now, wall).map(|staged| (waiter, staged))
+        self.log.append_marker(marker, CreateTime, waiter, now, wall).map(|staged| (waiter, staged))
     }
 
     pub fn flush(&mut self) -> Waiter {

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use ringlog::format::batch::TimestampType::CreateTime;
 use ringlog::io::buffers::Pool;
 use ringlog::io::sim::{Prng, World};
 use ringlog::log::{AppendBatches, AppendError, Marker, Partition, Staged, Waiter};
@@ -154,7 +155,7 @@ impl TxnLoad {
             self.grants.retain(|id, granted| *id != producer || *granted > epoch);
             let marker =
                 Marker { producer_id: producer, epoch, commit: content == Content::Commit };
-            return log.append_marker(marker, waiter, now, wall);
+            return log.append_marker(marker, CreateTime, waiter, now, wall);
         }
         let bytes = entry.bytes();
         let batches = AppendBatches::from_headers(self.pool.copied(&bytes).unwrap()).unwrap();

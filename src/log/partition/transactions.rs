@@ -4,7 +4,7 @@
 //! the grant, so a late batch cannot begin one that nobody will end.
 
 use super::{Partition, Staged};
-use crate::format::batch::scan;
+use crate::format::batch::{TimestampType, scan, set_max_timestamp};
 use crate::format::marker::Marker;
 use crate::format::snapshot::ProducerEntry;
 use crate::format::txn_index::{self, AbortedTxn};
@@ -42,6 +42,7 @@ impl Partition {
     pub fn append_marker(
         &mut self,
         marker: Marker,
+        timestamp_type: TimestampType,
         waiter: Waiter,
         now: Micros,
         wall: WallMs,
@@ -57,7 +58,9 @@ impl Partition {
             self.write_deferred();
             return Err(AppendError::Backpressure);
         }
-        let bytes = pool.copied_past_bound(&marker.encode(coordinator_epoch, wall));
+        let mut bytes = marker.encode(coordinator_epoch, wall);
+        set_max_timestamp(&mut bytes, timestamp_type, wall).expect("a marker has a header");
+        let bytes = pool.copied_past_bound(&bytes);
         let batch = AppendBatches::from_headers(bytes).expect("a marker is a valid batch");
         let aborted = self.producers.aborted_by(marker, offset.get());
         if aborted.is_some() && self.segments.active().aborted() >= ABORTED_MAX {

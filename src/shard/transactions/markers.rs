@@ -3,6 +3,7 @@
 
 use std::collections::HashMap;
 
+use crate::format::batch::TimestampType::{CreateTime, LogAppendTime};
 use crate::io::Io;
 use crate::log::{LogAck, Marker, Waiter};
 use crate::shard::ShardRefs;
@@ -96,7 +97,12 @@ fn stage<I: Io>(
     {
         return Ok(false);
     }
-    match refs.partitions.with(handle, |open| open.log().append_marker(marker, waiter, now, wall)) {
+    let staged = refs.partitions.with(handle, |open| {
+        let timestamp_type =
+            if open.settings().log_append_time { LogAppendTime } else { CreateTime };
+        open.log().append_marker(marker, timestamp_type, waiter, now, wall)
+    });
+    match staged {
         Some(staged) => staged.map(|_| true).map_err(|refusal| error_of_refusal(&refusal)),
         None => Err(refs.partitions.not_open_error(&refs.cx, handle)),
     }

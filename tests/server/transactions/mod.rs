@@ -171,14 +171,20 @@ pub fn now_ms() -> i64 {
     std::time::UNIX_EPOCH.elapsed().unwrap().as_millis() as i64
 }
 
-/// What a `read_committed` consumer sees in a partition of `t`, and whether a transaction is open.
-pub fn read_committed(served: &Served, index: i32) -> (Vec<String>, bool) {
+/// The batches of a partition of `t` up to its last stable offset, and the rest of the response.
+pub fn fetch_committed(served: &Served, index: i32) -> (Vec<u8>, FetchedPartition) {
     let request = frame(12, FetchRequest { isolation_level: 1, ..fetch(&[(index, 0)]) }, &[]);
-    let (code, (bytes, partition)) = at_leader(served, |peer| {
+    let (code, found) = at_leader(served, |peer| {
         let found = fetched(12, &peer.call(&request).expect("a response")).remove(0);
         (found.1.error_code, found)
     });
     assert_eq!(code, Code::NONE);
+    found
+}
+
+/// What a `read_committed` consumer sees in a partition of `t`, and whether a transaction is open.
+pub fn read_committed(served: &Served, index: i32) -> (Vec<String>, bool) {
+    let (bytes, partition) = fetch_committed(served, index);
     let (mut aborted, mut values) =
         (partition.aborted_transactions.unwrap_or_default(), Vec::new());
     let mut unpacker = Unpacker::new(1 << 20);

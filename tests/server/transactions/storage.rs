@@ -1,13 +1,15 @@
-//! Transactions while the internal topics are compacted, and while a data directory is offline.
+//! What transactions store, also while the internal topics are compacted or a directory is offline.
 
 use std::fs;
 use std::path::Path;
 
+use ringlog::format::batch::TimestampType::{CreateTime, LogAppendTime};
+use ringlog::format::batch::scan;
 use ringlog_kafka::Code;
 use ringlog_kafka::stored::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 
 use super::Protocol::New;
-use super::{Transactor, describe, init_request, settled, stable_offset};
+use super::{Transactor, describe, fetch_committed, init_request, settled, stable_offset};
 use crate::kafka::{Served, eventually};
 
 /// Rolls an internal topic, and waits for a pass over it.
@@ -48,6 +50,23 @@ fn compacting_the_internal_topics_keeps_committed_offsets_and_open_transactions(
     assert_eq!(stable_offset(&served, "g"), Ok(1));
     assert_eq!(settled(&served, 0), ["committed"; 3]);
     assert_eq!(settled(&served, 1), [""; 0]);
+}
+
+#[test]
+fn a_marker_has_the_timestamp_type_of_its_topic() {
+    let served = Served::new(&[]);
+    let (mut producer, mut client) = (Transactor::new(&served, "p", New), served.server.client());
+    for name in ["CreateTime", "LogAppendTime"] {
+        client.alter_topic("t", &[("message.timestamp.type", Some(name))]).unwrap();
+        producer.write(&served, 0, "record");
+        assert_eq!(producer.end(&served, true), Code::NONE);
+        settled(&served, 0);
+    }
+    let (bytes, _) = fetch_committed(&served, 0);
+    assert!(scan(&bytes).all(|batch| batch.crc_ok()));
+    let markers = scan(&bytes).map(|batch| batch.header).filter(|header| header.is_control());
+    let types: Vec<_> = markers.map(|header| header.timestamp_type()).collect();
+    assert_eq!(types, [CreateTime, LogAppendTime]);
 }
 
 /// Kills the server, and restarts it with its second data directory moved away or back.

@@ -2,6 +2,7 @@
 //! grant and marker arrives.
 
 use ringlog::errors::ErrorCode;
+use ringlog::format::batch::TimestampType::CreateTime;
 use ringlog::format::batch::scan;
 use ringlog::log::{Marker, Waiter};
 use ringlog::protocol::api::Message;
@@ -116,7 +117,7 @@ impl Scene {
         let (handle, world) = (self.served.handles[0], self.served.world.clone());
         let marker = Marker { producer_id: PRODUCER, epoch: 0, commit: false };
         let append = |log: &mut ringlog::log::Partition| {
-            log.append_marker(marker, Waiter(u64::MAX), world.now(), world.wall_ms())
+            log.append_marker(marker, CreateTime, Waiter(u64::MAX), world.now(), world.wall_ms())
         };
         self.served.shard.simulate_on_log(handle, append).unwrap().unwrap();
     }
