@@ -218,6 +218,70 @@ fn a_topic_that_is_created_again_inside_a_transaction_gets_its_marker() {
     assert_committed(&server, "b1");
 }
 
+/// Runs a command of the server that succeeds. Returns its standard output and standard error.
+fn succeeds(server: &Server, command: &str) -> (String, String) {
+    let args: Vec<&str> = command.split(' ').chain(["--server", &server.addresses[0]]).collect();
+    let (code, out, error) = crate::run(&args);
+    assert_eq!(code, 0, "{command}: {error}");
+    (out, error)
+}
+
+/// The log has a record at offset 0, an open transaction at 1 and 2, and a record at 3.
+fn with_open_transaction(site: &Site, id: &str) -> (Server, Producer) {
+    let server = serve(site, &[]);
+    let client = Client::connect(&server.addresses[0]).unwrap();
+    let (mut plain, mut open) = (client.producer("t").open().unwrap(), producer(&server, id));
+    send(&mut plain, "p1");
+    send(&mut open, "a1 a2");
+    send(&mut plain, "p2");
+    (server, open)
+}
+
+#[test]
+fn consume_says_when_an_open_transaction_holds_records_back() {
+    let site = Site::new();
+    let (server, mut open) = with_open_transaction(&site, "one");
+    let consume =
+        |flags| succeeds(&server, &format!("consume t --isolation=read_committed{flags}"));
+    for (flags, offsets) in [("", "1 to 3"), (" --until=3", "1 to 2"), (" --until=9", "1 to 3")] {
+        let (out, error) = consume(flags);
+        assert_eq!(out, "p1\n");
+        assert!(error.contains(&format!("holds back offsets {offsets};")), "{flags}: {error}");
+    }
+    for flags in [" --until=1", " --count=1"] {
+        assert_eq!(consume(flags), ("p1\n".to_owned(), String::new()), "{flags}");
+    }
+    open.abort().unwrap();
+    assert_committed(&server, "p1 p2");
+    assert_eq!(consume(""), ("p1\np2\n".to_owned(), String::new()));
+}
+
+#[test]
+fn consume_may_start_between_the_last_stable_offset_and_the_end() {
+    let site = Site::new();
+    let (server, mut open) = with_open_transaction(&site, "one");
+    let consume = |flag| succeeds(&server, &format!("consume t --isolation=read_committed {flag}"));
+    assert_eq!(succeeds(&server, "consume t --group=g --count=2").0, "p1\na1\n");
+    for flag in ["--offset=2", "--offset=4", "--group=g"] {
+        assert_eq!(consume(flag).0, "", "{flag}");
+    }
+    let address = &server.addresses[0];
+    let (code, _, error) =
+        crate::run(&["consume", "t", "--isolation=read_committed", "-o5", "--server", address]);
+    assert!(code == 1 && error.contains("the end of the log, which is 4"), "{error}");
+    open.commit().unwrap();
+    assert_committed(&server, "p1 a1 a2 p2");
+    assert_eq!(consume("--group=g").0, "a2\np2\n");
+}
+
+#[test]
+fn a_transactional_id_cannot_reverse_its_row() {
+    let site = Site::new();
+    let (server, _open) = with_open_transaction(&site, "job\u{202e}");
+    let (out, _) = succeeds(&server, "groups --transactions");
+    assert!(out.contains(r"job\u{202e} "), "{out}");
+}
+
 /// Leaves a stopped server with an aborted transaction in two segments, and then a committed one.
 fn stopped_with_abort(site: &Site) {
     let mut server = serve(site, &[]);

@@ -109,9 +109,8 @@ pub struct ConsumeArgs {
     /// Skip records that are corrupt on disk, and print their offsets to standard error.
     #[arg(long)]
     skip_damage: bool,
-    /// Isolation level for transactions that a Kafka broker left in the log. read_uncommitted
-    /// prints all records. read_committed omits aborted ones and stops at the first open
-    /// transaction.
+    /// read_uncommitted prints the records of all transactions. read_committed omits aborted ones,
+    /// and the log then ends before its oldest open transaction, at the last stable offset.
     #[arg(long, default_value = "read_uncommitted", value_name = "LEVEL",
           value_parser = isolation)]
     isolation: Isolation,

@@ -97,9 +97,45 @@ impl TopicReader<'_> {
     }
 
     fn scan(&mut self, partitions: &[u32]) -> Result<(), ReadError> {
+        // These are looked up before the scan's ends, so that no new record counts as held back.
+        let wanted = self.uncommitted_ends(partitions);
         let Some(mut consumer) = self.open_with_retries(partitions, true)? else { return Ok(()) };
         while !self.must_stop() && self.print(&mut consumer)? {}
+        if !self.must_stop() {
+            self.note_open_transactions(&wanted);
+        }
         Ok(())
+    }
+
+    /// The offsets at which a `read_committed` scan would end if no transaction were open. Errors
+    /// are left to the scan.
+    fn uncommitted_ends(&self, partitions: &[u32]) -> BTreeMap<u32, i64> {
+        if self.args.isolation != Isolation::ReadCommitted || self.args.follow {
+            return BTreeMap::new();
+        }
+        let end = |partition| {
+            let until = self.offset_of(partition, self.until.of(partition)).ok()?;
+            Some((partition, until.min(self.high_watermark(partition).ok()?)))
+        };
+        partitions.iter().copied().filter_map(end).collect()
+    }
+
+    /// Says where a finished scan has stopped before the `wanted` end.
+    fn note_open_transactions(&self, wanted: &BTreeMap<u32, i64>) {
+        let topic = &self.args.topic;
+        for (partition, (offset, _)) in self.progress.positions() {
+            if let Some(end) = wanted.get(&partition).filter(|end| offset < **end) {
+                eprint_line(&format!(
+                    "note: {topic}-{partition}: an open transaction holds back offsets {offset} to \
+                     {}; --follow waits for it",
+                    end - 1
+                ));
+            }
+        }
+    }
+
+    fn high_watermark(&self, partition: u32) -> Result<i64, Error> {
+        self.client.offset_at(&self.args.topic, partition, &Start::Latest)
     }
 
     /// Prints new records until the set of online partitions grows.
@@ -171,9 +207,13 @@ impl TopicReader<'_> {
             let (offset, last_epoch) = known.get(&partition).copied().unwrap_or((end, -1));
             // With --epoch, the first fetch gives the better error: where the log was truncated.
             if offset > end && epoch.is_none() {
-                let what = format!("this is after the end of the log, which is {end}");
-                let topic = topic.clone();
-                return Err(fatal(client::Error::Records { topic, partition, offset, what }));
+                // Under `read_committed`, `end` is the last stable offset, and the log continues.
+                let end = self.high_watermark(partition)?;
+                if offset > end {
+                    let what = format!("this is after the end of the log, which is {end}");
+                    let topic = topic.clone();
+                    return Err(fatal(client::Error::Records { topic, partition, offset, what }));
+                }
             }
             self.progress.start_at(partition, (offset, last_epoch));
             // The partition's next reader would count back from a later end, and skip records.

@@ -192,9 +192,12 @@ fn describe(coordinator: &mut CoordinatorClient, name: &str) -> Result<Option<Gr
     Ok(Some(GroupJson { group, state, lag, members: members.collect(), partitions }))
 }
 
-/// Escapes control characters: clients choose these names, and could inject terminal commands.
+/// Escapes control characters and bidirectional overrides: clients choose these names, and could
+/// inject terminal commands or reverse the rest of a row.
 fn shown(name: &str) -> String {
-    let show = |c: char| if c.is_control() { c.escape_debug().to_string() } else { c.to_string() };
+    let is_control =
+        |c: char| c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+    let show = |c: char| if is_control(c) { c.escape_debug().to_string() } else { c.to_string() };
     name.chars().map(show).collect()
 }
 
