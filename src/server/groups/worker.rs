@@ -171,7 +171,8 @@ impl Worker {
         if !self.transactions.is_current(catalogue) {
             tracing::warn!(
                 "a client has created or deleted topic {TRANSACTIONS_TOPIC}: all transactional ids \
-                 are forgotten, and their open transactions are for an operator to abort"
+                 are forgotten, and their open transactions hang. `ringlog explore` shows them, \
+                 and `kafka-transactions.sh abort` ends them"
             );
             let store = open_store(&self.config, &self.link, STATE_TOPIC, catalogue);
             self.transactions.replace_store(store);

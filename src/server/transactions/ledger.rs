@@ -449,7 +449,7 @@ impl Ledger {
             if is_timeout {
                 self.counts.timeouts += 1;
                 let (id, timeout_ms) = (logged(&id), transaction.timeout_ms);
-                log_seldom!(warn, "{id}: its transaction is aborted: open for {timeout_ms} ms");
+                log_seldom!(warn, "{id}: aborted after transaction.timeout.ms={timeout_ms}");
             }
             decided.push(id);
         }
