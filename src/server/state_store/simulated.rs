@@ -14,7 +14,7 @@ use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
 use crate::io::op::Waker;
 use crate::io::sim::{SimIo, World};
-use crate::log::{LogConfig, Visibility};
+use crate::log::{LogConfig, Partition, Visibility};
 use crate::shard::catalogue::{self, Catalogue, PartitionEntry, TopicEntry};
 use crate::shard::internal::{InternalCall, InternalError, InternalRequest, InternalResult};
 use crate::shard::mailbox::{ControlBox, FromShard, InternalTopic, PartitionSpec, TopicSettings};
@@ -104,6 +104,15 @@ impl SimulatedServer {
         let (handle, batch) = (self.partition(topic, index).handle, batch.to_vec());
         let request = InternalRequest::Append { handle, batch };
         self.exchange(vec![(ShardId(0), request)]).remove(0).unwrap();
+    }
+
+    pub fn on_log<R>(
+        &self,
+        topic: &str,
+        index: usize,
+        work: impl FnOnce(&mut Partition) -> R,
+    ) -> R {
+        self.shard.borrow_mut().simulate_on_log(self.partition(topic, index).handle, work).unwrap()
     }
 
     pub fn take_offline(&self, topic: &str, index: usize) {

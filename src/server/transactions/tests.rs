@@ -1,24 +1,29 @@
 //! Tests of the coordinator that need their own clocks, failing appends or little memory. A real
 //! shard on the simulated machine stores its records and takes its markers.
 
+#[path = "../../../tests/support/log_capture.rs"]
+mod log_capture;
+
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, sync_channel};
 
 use ringlog_kafka::messages::*;
-use ringlog_kafka::stored::TRANSACTIONS_TOPIC;
+use ringlog_kafka::stored::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use ringlog_kafka::{ApiRequest, Code, RequestHead};
 
 use super::TransactionCoordinator;
 use super::transaction::ProducerEpoch;
+use crate::format::batch::{Attributes, Codec};
+use crate::format::builder::BatchBuilder;
 use crate::io::sim::World;
 use crate::log::LogConfig;
 use crate::server::config::{Flags, ServerConfig};
 use crate::server::state_store::simulated::SimulatedServer;
 use crate::server::state_store::{Clocks, Mailboxes, ServerLink, Simulation};
 use crate::server::state_store::{StateStore, StoreLimits, StoreTransport};
-use crate::shard::catalogue::TopicEntry;
+use crate::shard::catalogue::{Catalogue, TopicEntry};
 use crate::shard::groups_mailbox::GroupsMailbox;
 use crate::shard::guard::Rights;
 use crate::shard::internal::{InternalError, InternalRequest, InternalResult};
@@ -80,16 +85,27 @@ impl StoreTransport for Machine {
     }
 }
 
+/// What the group coordinator is told to do with a transaction's offsets.
+#[derive(Debug, PartialEq)]
+enum OffsetsStep {
+    Write,
+    Commit,
+    Drop,
+}
+
 /// The coordinator of a server with the topic `t` of two partitions.
 struct Fixture {
+    world: World,
     machine: Rc<Machine>,
+    catalogue: RefCell<Arc<Catalogue>>,
     coordinator: RefCell<TransactionCoordinator>,
     replies: RefCell<Vec<super::CallResult>>,
+    offsets: RefCell<Vec<OffsetsStep>>,
 }
 
 impl Fixture {
     fn new(memory_bytes: usize) -> Fixture {
-        let topics = [(TRANSACTIONS_TOPIC, 1), ("t", 2)];
+        let topics = [(TRANSACTIONS_TOPIC, 1), (OFFSETS_TOPIC, 1), ("t", 2)];
         let world = World::new(1);
         // The shard refuses records from the future, so its clock is ahead of every test's.
         world.set_wall_ms(1 << 41);
@@ -109,21 +125,28 @@ impl Fixture {
             StateStore::new(Rc::clone(&machine) as _, topic, limits, &machine.server.catalogue);
         let link = Rc::new(ServerLink::new(mailboxes, Some(Rc::clone(&machine) as _)));
         let coordinator = TransactionCoordinator::new(&config, link, store).into();
-        Fixture { machine, coordinator, replies: RefCell::default() }
+        let catalogue = Arc::clone(&machine.server.catalogue).into();
+        let (replies, offsets) = Default::default();
+        Fixture { world, machine, catalogue, coordinator, replies, offsets }
     }
 
     /// Runs one round. The shard runs only while the coordinator waits for it.
     fn round(&self, call: Option<Call>) {
         let (mut coordinator, catalogue) =
-            (self.coordinator.borrow_mut(), &self.machine.server.catalogue);
+            (self.coordinator.borrow_mut(), &self.catalogue.borrow());
         coordinator.load();
         let mut calls = coordinator.begin_round(self.machine.clocks());
         let (mailbox, inbox) = GroupsMailbox::new(1 << 20);
         call.into_iter().for_each(|call| mailbox.try_send(call.into(), Rights::All).unwrap());
         calls.extend(inbox.try_recv().map(|queued| coordinator.admit(queued)));
-        calls.into_iter().for_each(|call| drop(coordinator.serve(call, catalogue, |_| Ok(0))));
+        let verified =
+            calls.into_iter().filter_map(|call| coordinator.serve(call, catalogue, |_| Ok(0)));
+        self.offsets.borrow_mut().extend(verified.map(|_| OffsetsStep::Write));
         coordinator.start_sync();
-        self.replies.borrow_mut().extend(coordinator.finish_round(catalogue).replies);
+        let round = coordinator.finish_round(catalogue);
+        let step = |commit| if commit { OffsetsStep::Commit } else { OffsetsStep::Drop };
+        self.offsets.borrow_mut().extend(round.decisions.iter().map(|one| step(one.commit)));
+        self.replies.borrow_mut().extend(round.replies);
     }
 
     /// Lets the shard and the coordinator do all that they can at the current time.
@@ -141,7 +164,11 @@ impl Fixture {
     }
 
     fn send<R: ApiRequest>(&self, request: R) {
-        let head = RequestHead { api: R::API, version: 5, correlation: 0 };
+        self.send_as(5, request);
+    }
+
+    fn send_as<R: ApiRequest>(&self, version: i16, request: R) {
+        let head = RequestHead { api: R::API, version, correlation: 0 };
         let caller = Caller { shard: ShardId(0), waiter: Waiter(0), head };
         let (request, client_id, peer) = (request.into(), String::new(), String::new());
         self.round(Some(Call { caller, request, client_id, peer, cluster: None, counted: None }));
@@ -167,8 +194,8 @@ impl Fixture {
         if response.error_code == Code::NONE { Ok(producer) } else { Err(response.error_code) }
     }
 
-    /// Adds a partition as a shard does for a batch. Returns `None` if the request is held.
-    fn add(&self, producer: ProducerEpoch, index: i32) -> Option<Code> {
+    /// Asks for a partition as a shard does for a batch.
+    fn send_add(&self, producer: ProducerEpoch, index: i32) {
         let transaction = AddPartitionsToTxnTransaction {
             producer_id: producer.id,
             producer_epoch: producer.epoch,
@@ -179,6 +206,11 @@ impl Fixture {
             transactions: vec![transaction],
             ..Default::default()
         });
+    }
+
+    /// Returns `None` if the request is held.
+    fn add(&self, producer: ProducerEpoch, index: i32) -> Option<Code> {
+        self.send_add(producer, index);
         self.added()
     }
 
@@ -208,6 +240,19 @@ impl Fixture {
             committed,
         });
         self.receive::<EndTxnRequest>().unwrap().map(|response| response.error_code)
+    }
+
+    /// Sends a TxnOffsetCommit for the id `p`.
+    fn send_offsets(&self, version: i16, producer: ProducerEpoch) {
+        let partitions = vec![Default::default()];
+        let request = TxnOffsetCommitRequest {
+            transactional_id: "p".into(),
+            producer_id: producer.id,
+            producer_epoch: producer.epoch,
+            topics: vec![TxnOffsetCommitRequestTopic { partitions, ..Default::default() }],
+            ..Default::default()
+        };
+        self.send_as(version, request);
     }
 
     fn state(&self, id: &str) -> Option<&'static str> {
@@ -302,10 +347,13 @@ fn without_memory_the_oldest_finished_ids_expire_and_open_ones_never() {
     let fixture = Fixture::new(8 << 10);
     let open = fixture.begin("open", 0);
     let ids: Vec<String> = (0..20).rev().map(|number| format!("id-{number:02}")).collect();
-    for id in &ids {
-        fixture.machine.clocks.update(|clocks| Clocks { now: clocks.now + 1, ..clocks });
-        fixture.init(id).unwrap();
-    }
+    let ((), warnings) = log_capture::warnings(|| {
+        for id in &ids {
+            fixture.machine.clocks.update(|clocks| Clocks { now: clocks.now + 1, ..clocks });
+            fixture.init(id).unwrap();
+        }
+    });
+    assert!(!log_capture::with(&warnings, "oldest finished").is_empty(), "{warnings:?}");
     let are_kept: Vec<bool> = ids.iter().map(|id| fixture.state(id).is_some()).collect();
     let expired = are_kept.iter().filter(|is_kept| !**is_kept).count() as u64;
     assert!(are_kept.is_sorted() && (1..19).contains(&expired), "{are_kept:?}");
@@ -319,4 +367,119 @@ fn without_memory_the_oldest_finished_ids_expire_and_open_ones_never() {
     });
     assert_eq!(refusal, Some(Code::COORDINATOR_NOT_AVAILABLE));
     assert_eq!(fixture.end("open", open, true), Ok(Code::NONE));
+}
+
+/// KAFKA-18464.
+#[test]
+fn an_empty_abort_waits_for_the_markers_of_the_commit_before_it() {
+    let fixture = Fixture::new(1 << 20);
+    let producer = fixture.begin("p", 0);
+    assert_eq!(fixture.end("p", producer, true), Ok(Code::NONE));
+    fixture.send(EndTxnRequest {
+        transactional_id: "p".into(),
+        producer_id: producer.id,
+        producer_epoch: 1,
+        committed: false,
+    });
+    assert!(fixture.receive::<EndTxnRequest>().is_none());
+    assert_eq!(fixture.state("p"), Some("PrepareCommit"));
+    fixture.settle();
+    let response = fixture.receive::<EndTxnRequest>().unwrap().unwrap();
+    assert_eq!((response.error_code, response.producer_epoch), (Code::NONE, 2));
+}
+
+/// KAFKA-5202.
+#[test]
+fn a_marker_that_is_being_retried_ends_with_its_topic() {
+    let fixture = Fixture::new(1 << 20);
+    let producer = fixture.begin("p", 0);
+    fixture.machine.server.take_offline("t", 0);
+    assert_eq!(fixture.end("p", producer, true), Ok(Code::NONE));
+    fixture.settle();
+    assert_eq!(fixture.state("p"), Some("PrepareCommit"));
+    let others = fixture.machine.server.catalogue.topics().iter().filter(|one| one.name != "t");
+    fixture.catalogue.replace(Arc::new(Catalogue::new(others.cloned().collect())));
+    fixture.advance(1000, 1000);
+    assert_eq!(fixture.state("p"), Some("CompleteCommit"));
+}
+
+#[test]
+fn a_partition_gets_no_grant_if_the_append_that_adds_it_has_failed() {
+    let fixture = Fixture::new(1 << 20);
+    let producer = fixture.begin("p", 0);
+    fixture.machine.failure.set(Some(Failure::NotStored));
+    fixture.send_add(producer, 1);
+    fixture.settle();
+    let mut batch = BatchBuilder::new();
+    batch.producer(producer.id, producer.epoch, 0);
+    batch.attributes(Attributes(0).with_transactional(true));
+    batch.append(None, None, &[], 0);
+    let batch = batch.finish(Codec::None, None).unwrap();
+    let is_granted =
+        |index| fixture.machine.server.on_log("t", index, |log| log.needs_grant(batch).is_none());
+    assert_eq!([0, 1].map(is_granted), [true, false]);
+}
+
+#[test]
+fn a_marker_from_before_a_reload_does_not_count_for_those_after_it() {
+    let fixture = Fixture::new(1 << 20);
+    let (stuck, other) = (fixture.begin("stuck", 0), fixture.begin("other", 1));
+    assert_eq!(fixture.add(stuck, 1), Some(Code::NONE));
+    fixture.machine.server.take_offline("t", 0);
+    assert_eq!(fixture.end("stuck", stuck, true), Ok(Code::NONE));
+    fixture.machine.failure.set(Some(Failure::NotStored));
+    assert!(fixture.end("other", other, true).is_err());
+    fixture.settle();
+    assert_eq!((fixture.markers(1), fixture.state("stuck")), (2, Some("PrepareCommit")));
+}
+
+#[test]
+fn offsets_are_written_only_after_their_partition_is_durably_in_the_transaction() {
+    let fixture = Fixture::new(1 << 20);
+    let producer = fixture.begin("p", 0);
+    // The old protocol needs AddOffsetsToTxn.
+    for (version, code) in [(3, Code::INVALID_TXN_STATE), (4, Code::TRANSACTION_ABORTABLE)] {
+        fixture.send_offsets(version, producer);
+        let response = fixture.receive::<TxnOffsetCommitRequest>().unwrap().unwrap();
+        assert_eq!(response.topics[0].partitions[0].error_code, code);
+    }
+    fixture.machine.failure.set(Some(Failure::NotStored));
+    fixture.send_offsets(5, producer);
+    assert_eq!(fixture.offsets.take(), []);
+    fixture.settle();
+    assert_eq!(fixture.offsets.take(), [OffsetsStep::Write]);
+}
+
+/// KAFKA-17507.
+#[test]
+fn offsets_are_committed_in_the_round_of_the_answer_and_not_again_with_the_marker() {
+    let fixture = Fixture::new(1 << 20);
+    let producer = fixture.init("p").unwrap();
+    fixture.send_offsets(5, producer);
+    fixture.settle();
+    assert_eq!(fixture.end("p", producer, true), Ok(Code::NONE));
+    assert_eq!(fixture.offsets.take(), [OffsetsStep::Write, OffsetsStep::Commit]);
+    fixture.send_offsets(5, producer.raised());
+    fixture.settle();
+    assert_eq!(fixture.offsets.take(), [OffsetsStep::Write]);
+}
+
+#[test]
+fn an_operators_abort_does_not_drop_offsets_that_come_while_its_marker_is_flushed() {
+    let fixture = Fixture::new(1 << 20);
+    let producer = fixture.init("p").unwrap();
+    fixture.world.faults(|faults| faults.stall_fdatasync("__consumer_offsets-0/0", 1, 60_000));
+    let topic = WritableTxnMarkerTopic { name: OFFSETS_TOPIC.into(), partition_indexes: vec![0] };
+    let marker = WritableTxnMarker {
+        producer_id: producer.id,
+        producer_epoch: producer.epoch,
+        topics: vec![topic],
+        ..Default::default()
+    };
+    fixture.send_as(1, WriteTxnMarkersRequest { markers: vec![marker] });
+    fixture.send_offsets(5, producer);
+    fixture.advance(10, 10);
+    assert_eq!(fixture.offsets.take(), []);
+    (0..4).for_each(|_| fixture.advance(10, 10));
+    assert_eq!(fixture.offsets.take(), [OffsetsStep::Drop, OffsetsStep::Write]);
 }

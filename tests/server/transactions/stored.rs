@@ -1,6 +1,6 @@
 //! Starts on a `__transaction_state` that a broker, a crash or a bad disk has left.
 
-use ringlog::format::batch::{Codec, assign};
+use ringlog::format::batch::{Codec, assign, scan};
 use ringlog::format::builder::BatchBuilder;
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
@@ -11,7 +11,8 @@ use ringlog_kafka::stored::{
 
 use super::Protocol::{New, Old};
 use super::{
-    Transactor, await_state, describe, init_request, now_ms, read_committed, settled, stable_offset,
+    Transactor, await_state, describe, fetch_committed, init_request, now_ms, read_committed,
+    settled, stable_offset,
 };
 use crate::kafka::Served;
 
@@ -144,6 +145,12 @@ fn the_last_epoch_leads_to_a_new_producer_id_by_commit_repeat_timeout_and_fencin
     assert_eq!(commits.end(&served, true), Code::NONE);
     assert_eq!(settled(&served, 0), ["last epoch", "new id"]);
     (1..3).for_each(|index| assert_eq!(settled(&served, index), [""; 0]));
+    for index in 0..3 {
+        let marker = scan(&fetch_committed(&served, index).0)
+            .find(|one| one.header.is_control())
+            .map(|one| one.header.producer_epoch);
+        assert_eq!(marker, Some(i16::MAX), "the first marker of partition {index}");
+    }
 }
 
 #[test]
