@@ -5,6 +5,7 @@ use ringlog::protocol::metadata;
 
 use super::*;
 use crate::support::kafka::{frame, produce_as, produced, transactional_batch};
+use crate::transactions::init_request;
 
 fn on_id(operation: i8, id: &str) -> AclCreation {
     right(operation, TRANSACTIONAL_ID, id)
@@ -12,12 +13,22 @@ fn on_id(operation: i8, id: &str) -> AclCreation {
 
 /// Returns the producer id. The epoch is 0.
 fn init(peer: &mut Peer, id: &str) -> i64 {
-    let (transactional_id, transaction_timeout_ms) = (Some(id.into()), 60_000);
-    let request =
-        InitProducerIdRequest { transactional_id, transaction_timeout_ms, ..Default::default() };
-    let response = peer.ask(5, request);
+    let response = peer.ask(5, init_request(id, 60_000));
     assert_eq!(response.error_code, Code::NONE);
     response.producer_id
+}
+
+/// Adds partition 0 of each topic, as a producer of the old protocol does. Returns the errors.
+fn add(peer: &mut Peer, id: &str, producer_id: i64, names: &[&str]) -> Vec<i16> {
+    let topic = |name: &&str| AddPartitionsToTxnTopic { name: (*name).into(), partitions: vec![0] };
+    let request = AddPartitionsToTxnRequest {
+        v3_and_below_transactional_id: id.into(),
+        v3_and_below_producer_id: producer_id,
+        v3_and_below_topics: names.iter().map(topic).collect(),
+        ..Default::default()
+    };
+    let topics = peer.ask(3, request).results_by_topic_v3_and_below;
+    topics.iter().map(|one| one.results_by_partition[0].partition_error_code.0).collect()
 }
 
 fn append_native(peer: &mut Peer, handle: Handle, batches: &[u8]) -> i16 {
@@ -60,23 +71,8 @@ fn partitions_and_offsets_join_a_transaction_only_with_the_right_on_their_topic(
     let [written, read] = [right(WRITE, TOPIC, names[0]), right(READ, TOPIC, names[1])];
     guarded.set_rights(&[written, read, on_id(WRITE, "id"), right(READ, GROUP, "g")]);
     let producer_id = init(&mut alice, "id");
-    let mut add = |names: &[&str]| {
-        let topic =
-            |name: &&str| AddPartitionsToTxnTopic { name: (*name).into(), partitions: vec![0] };
-        let request = AddPartitionsToTxnRequest {
-            v3_and_below_transactional_id: "id".into(),
-            v3_and_below_producer_id: producer_id,
-            v3_and_below_topics: names.iter().map(topic).collect(),
-            ..Default::default()
-        };
-        let topics = alice.ask(3, request).results_by_topic_v3_and_below;
-        topics
-            .iter()
-            .map(|one| one.results_by_partition[0].partition_error_code.0)
-            .collect::<Vec<_>>()
-    };
-    assert_eq!(add(&names), [55, 29]);
-    assert_eq!(add(&names[..1]), [0]);
+    assert_eq!(add(&mut alice, "id", producer_id, &names), [55, 29]);
+    assert_eq!(add(&mut alice, "id", producer_id, &names[..1]), [0]);
     let topics = names.map(|name| TxnOffsetCommitRequestTopic {
         name: name.into(),
         partitions: vec![Default::default()],
@@ -130,4 +126,63 @@ fn not_even_an_administrator_appends_to_the_state_of_transactions() {
     guarded.set_rights(&[right(ALL, TOPIC, "*")]);
     let delete = native(&ringlog::protocol::topics::DeleteRequest { name });
     assert_eq!(native_error(&guarded.native("alice").call(&delete).unwrap()), 29);
+}
+
+/// A connection remembers a few producer ids that it may use, and these ids compete for that.
+#[test]
+fn a_transaction_of_ones_own_gives_no_way_into_those_of_others() {
+    let mut guarded = Guarded::start(LoginFlag::Required);
+    let (topic, mut admin) = (guarded.create("t"), guarded.native("admin"));
+    guarded.set_rights(&[right(WRITE, TOPIC, "t"), on_id(WRITE, "hers")]);
+    let mut alice = guarded.native("alice");
+    let hers = transactional_batch(init(&mut guarded.admin, "hers"), 0, 0, b"value");
+    assert_eq!(append_native(&mut alice, topic.handle, &hers), 0);
+    for number in 0..8 {
+        let other = init(&mut guarded.admin, &format!("other-{number}"));
+        let record = |sequence| transactional_batch(other, 0, sequence, b"value");
+        assert_eq!(append_native(&mut admin, topic.handle, &record(0)), 0);
+        assert_eq!(append_native(&mut alice, topic.handle, &record(1)), 53);
+    }
+}
+
+#[test]
+fn the_right_on_a_topic_finds_fences_and_extends_no_transaction() {
+    let mut guarded = Guarded::start(LoginFlag::Required);
+    guarded.create("t");
+    guarded.set_rights(&[right(ALL, TOPIC, "t"), on_id(ALL, "hers")]);
+    let (mut alice, producer_id) = (guarded.kafka("alice"), init(&mut guarded.admin, "his"));
+    let denied = Code::TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+    let find = FindCoordinatorRequest { key: "his".into(), key_type: 1, ..Default::default() };
+    assert_eq!(alice.ask(3, find).error_code, denied);
+    assert_eq!(alice.ask(5, init_request("his", 60_000)).error_code, denied);
+    assert_eq!(add(&mut alice, "his", producer_id, &["t"]), [denied.0]);
+}
+
+/// A marker in `__transaction_state` would be an append by a client.
+#[test]
+fn no_right_adds_an_internal_topic_to_a_transaction() {
+    let mut guarded = Guarded::start(LoginFlag::Required);
+    let (name, producer_id) = ("__transaction_state", init(&mut guarded.admin, "id"));
+    assert_eq!(add(&mut guarded.admin, "id", producer_id, &[name]), [29]);
+    let transaction = AddPartitionsToTxnTransaction {
+        transactional_id: "id".into(),
+        producer_id,
+        topics: vec![AddPartitionsToTxnTopic { name: name.into(), partitions: vec![0] }],
+        ..Default::default()
+    };
+    let request =
+        AddPartitionsToTxnRequest { transactions: vec![transaction], ..Default::default() };
+    let topic = guarded.admin.ask(5, request).results_by_transaction.remove(0).topic_results;
+    assert_eq!(topic[0].results_by_partition[0].partition_error_code.0, 17);
+}
+
+#[test]
+fn create_on_the_cluster_does_not_cover_the_state_of_transactions() {
+    let mut guarded = Guarded::start(LoginFlag::Required);
+    guarded.set_rights(&[on_cluster(CREATE)]);
+    let mut alice = guarded.native("alice");
+    for (name, error) in [("t", 0), ("__transaction_state", 29)] {
+        let request = native(&CreateRequest { name, partitions: 1, configs: Vec::new() });
+        assert_eq!(native_error(&alice.call(&request).unwrap()), error);
+    }
 }
