@@ -325,3 +325,27 @@ fn a_native_commit_is_kafkas_of_the_newer_protocol() {
     let request = EndTransactionRequest { transactional_id: &long, ..commit };
     assert!(scene.served.call(&mut scene.wire, &request).message().contains("1 to 32767"));
 }
+
+#[test]
+fn a_batch_that_never_finds_its_grant_is_not_held_for_ever() {
+    let mut scene = Scene::new(true);
+    scene.produce(12, &[(0, &record(0))]);
+    let is_closed = (0..20).any(|_| {
+        scene.grant_all();
+        scene.abort();
+        scene.next().is_none() && scene.wire.socket.at_end()
+    });
+    assert!(is_closed);
+}
+
+#[test]
+fn the_response_to_an_earlier_request_does_not_release_a_held_batch() {
+    let mut scene = Scene::new(true);
+    scene.produce(12, &[(0, &batch(&[b"plain"]))]);
+    scene.produce(12, &[(0, &record(0))]);
+    let question = scene.question();
+    assert_eq!(scene.produced(12), [(0, 0)]);
+    assert!(scene.forwarded().is_none());
+    scene.answer(question, |_| Code::NONE);
+    assert_eq!(scene.produced(12), [(0, 1)]);
+}

@@ -43,7 +43,7 @@ fn end(driver: &mut Driver, producer_id: i64, epoch: i16, commit: bool) {
 
 /// All that a `read_committed` consumer gets.
 fn committed(driver: &mut Driver, bytes_max: u32) -> Result<Vec<Entry>, Stopped> {
-    let (mut got, mut at) = (Vec::new(), 0);
+    let (mut got, mut at) = (Vec::new(), driver.log.log_start().get());
     while at < driver.log.last_stable().get() {
         let (bytes, aborted) = driver.fetch_committed(offset(at), bytes_max)?;
         let fetched = Entry::decode_all(&bytes);
@@ -339,4 +339,46 @@ fn damage_in_an_unsealed_segment_does_not_turn_aborted_records_into_committed_on
     assert_eq!(driver.log.damage().0, 1);
     let listed = driver.aborted(offset(0)).unwrap().unwrap().transactions;
     assert_eq!(listed.iter().map(|txn| txn.first_offset).collect::<Vec<_>>(), [1, 3]);
+}
+
+#[test]
+fn a_repeated_marker_leaves_the_grant_of_a_later_epoch() {
+    let (_, mut driver) = fresh(config("group"));
+    driver.log.grant(7, 1);
+    end(&mut driver, 7, 0, true);
+    assert_eq!(driver.log.needs_grant(&record(7, 1, 0)), None);
+}
+
+#[test]
+fn retention_takes_the_start_of_an_open_transaction_and_the_rest_awaits_its_marker() {
+    let unlimited = LogConfig { retention_ms: -1, ..config("group") };
+    let by_age = LogConfig { retention_ms: 60_000, ..unlimited.clone() };
+    let retention_bytes = 2 * record(7, 0, 0).len() as i64;
+    let by_size = LogConfig { retention_bytes, ..unlimited.clone() };
+    let outcomes = [(true, false), (true, true), (false, false), (false, true)];
+    for limited in [by_age, by_size] {
+        for (commit, restarts) in outcomes {
+            let (world, mut driver) = fresh(unlimited.clone());
+            begin(&mut driver, 7, 0);
+            driver.log.roll(world.wall_ms()).unwrap();
+            driver.rest().unwrap();
+            world.advance(Micros::from_ms(120_000));
+            for batch in [record(7, 0, 1), record(-1, -1, -1)] {
+                driver.append_acked(&batch, AckLevel::Durable).unwrap();
+            }
+            driver.log.set_config(limited.clone());
+            driver.log.retain(world.wall_ms());
+            driver.rest().unwrap();
+            if restarts {
+                drop(driver);
+                world.kill();
+                driver = Driver::start(&world, unlimited.clone()).unwrap();
+            }
+            assert_eq!((driver.log.log_start(), driver.log.last_stable()), (offset(1), offset(1)));
+            assert!(driver.fetch_committed(offset(1), 1000).unwrap().0.is_empty());
+            end(&mut driver, 7, 1, commit);
+            driver.rest().unwrap();
+            assert_eq!(committed_offsets(&mut driver), if commit { &[1, 2][..] } else { &[2] });
+        }
+    }
 }
