@@ -34,9 +34,9 @@ fn assert_fails<T>(result: Result<T>, kind: ErrorKind, fate: Fate) {
     assert_eq!((error.kind(), error.fate()), (kind, fate), "{error}");
 }
 
-/// Relays requests to the shared server. In place of each of the next `losses` answers to "end
-/// transaction", it closes the connection.
-fn relay(losses: &Arc<AtomicUsize>) -> String {
+/// Relays requests to the shared server. In place of each of the next `losses` answers to `api`, it
+/// closes the connection.
+fn relay(api: Api, losses: &Arc<AtomicUsize>) -> String {
     let losses = Arc::clone(losses);
     fake::start(move |_, mut peer| {
         let mut upstream = TcpStream::connect(server()).unwrap();
@@ -49,7 +49,7 @@ fn relay(losses: &Arc<AtomicUsize>) -> String {
             let mut answer = vec![0; u32::from_be_bytes(length) as usize];
             upstream.read_exact(&mut answer).unwrap();
             let take = |left: usize| left.checked_sub(1);
-            if header.api == Api::EndTransaction.to_wire()
+            if header.api == api.to_wire()
                 && losses.fetch_update(Ordering::SeqCst, Ordering::SeqCst, take).is_ok()
             {
                 return;
@@ -115,6 +115,22 @@ fn no_commit_succeeds_after_a_failed_send_until_an_abort() {
 }
 
 #[test]
+fn no_commit_succeeds_after_a_send_whose_answers_are_lost() {
+    run(async {
+        let (direct, topic) = begin(1, &[]).await;
+        let losses = Arc::new(AtomicUsize::new(usize::MAX));
+        let builder = Client::builder().reconnect(Duration::from_millis(50));
+        let client = connect(builder, &relay(Api::Produce, &losses)).await.unwrap();
+        let mut producer = open(&client, &topic).await;
+        assert_fails(send(&mut producer, "lost").await, ErrorKind::Disconnected, Fate::Unknown);
+        let commit = commit_transaction(&mut producer).await;
+        assert_fails(commit, ErrorKind::TransactionFailed, Fate::NotAppended);
+        let _successor = open(&direct, &topic).await;
+        assert!(committed(server(), &topic).is_empty());
+    });
+}
+
+#[test]
 fn a_fenced_producer_says_so_and_cannot_harm_its_successor() {
     run(async {
         let (client, topic) = begin(1, &[]).await;
@@ -175,13 +191,14 @@ fn a_commit_whose_answer_is_lost_is_never_reported_as_aborted() {
     run(async {
         let (direct, topic) = begin(1, &[]).await;
         let losses = Arc::new(AtomicUsize::new(1));
-        let patient = connect(Client::builder(), &relay(&losses)).await.unwrap();
+        let address = relay(Api::EndTransaction, &losses);
+        let patient = connect(Client::builder(), &address).await.unwrap();
         let mut producer = open(&patient, &topic).await;
         send(&mut producer, "a").await.unwrap();
         commit_transaction(&mut producer).await.expect("the library repeats the request");
 
         let builder = Client::builder().reconnect(Duration::from_millis(50));
-        let mut producer = open(&connect(builder, &relay(&losses)).await.unwrap(), &topic).await;
+        let mut producer = open(&connect(builder, &address).await.unwrap(), &topic).await;
         let lose_commit = async |producer: &mut Producer, value: &str| {
             send(producer, value).await.unwrap();
             losses.store(usize::MAX, Ordering::SeqCst);
