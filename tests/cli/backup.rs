@@ -3,7 +3,11 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
+use std::time::Duration;
 
+use ringlog_client::blocking::Client;
+
+use crate::aborted::{assert_committed, producer, send};
 use crate::support::process::{Server, ringlog};
 
 const MANUAL: &str = include_str!("../../docs/operating.md");
@@ -77,7 +81,7 @@ fn filled(root: &Path) -> (Server, [PathBuf; 3]) {
     ask(&server, "produce prices --key-separator :", Some(&input));
     server.client().roll("prices", 0).unwrap();
     let is_compacted = |_| {
-        std::thread::sleep(std::time::Duration::from_millis(20));
+        std::thread::sleep(Duration::from_millis(20));
         ask(&server, "consume prices", None).lines().count() == 10
     };
     assert!((0..1000).any(is_compacted));
@@ -108,6 +112,37 @@ fn a_stopped_copy_restores_records_settings_and_offsets_and_nothing_newer() {
 
     follow("### Restore", &data, &backup);
     assert_eq!(contents(&serve(&data)), saved);
+}
+
+#[test]
+fn a_transaction_that_is_open_in_a_copy_is_hidden_after_the_restore_until_it_is_aborted() {
+    let root = tempfile::tempdir().unwrap();
+    let [data, backup] = ["data", "backup"].map(|name| root.path().join(name));
+    [&data, &backup].into_iter().for_each(|dir| fs::create_dir(dir).unwrap());
+    let mut server = serve(&data);
+    ask(&server, "topic create t", None);
+    let commit = |server: &Server, id, records| {
+        let mut producer = producer(server, id);
+        send(&mut producer, records);
+        producer.commit().unwrap();
+    };
+    commit(&server, "earlier", "a1");
+    assert_committed(&server, "a1");
+    // Dropping this producer must not wait for the stopped server.
+    let client = Client::builder().reconnect(Duration::ZERO).connect(&server.addresses[0]).unwrap();
+    let mut open = client.producer("t").transactional_id("loader").open().unwrap();
+    send(&mut open, "b1");
+    assert!(server.stop().success());
+    drop(open);
+    follow("### A copy of a stopped server", &data, &backup);
+    follow("### Restore", &data, &backup);
+
+    let server = serve(&data);
+    assert_eq!(ask(&server, "consume t", None), "a1\nb1\n");
+    assert_eq!(ask(&server, "consume t --isolation read_committed", None), "a1\n");
+    assert!(ask(&server, "groups --transactions", None).contains("loader"));
+    commit(&server, "loader", "c1");
+    assert_committed(&server, "a1 c1");
 }
 
 #[test]
