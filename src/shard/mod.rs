@@ -254,7 +254,8 @@ impl<I: Io> Shard<I> {
         self.partitions.recover_in_parallel(self.pool.bytes_max(), self.config.files_max);
     }
 
-    /// Borrows all parts separately.
+    /// Borrows all parts separately. The result is built in memory if any function that is not
+    /// inlined gets it, so the hot path calls this again in each branch that needs it.
     fn split(&mut self) -> (ShardRefs<'_, I>, Parts<'_>) {
         let cx = Context {
             events: &mut self.events,

@@ -57,11 +57,12 @@ impl<I: Io> Shard<I> {
     fn handle_requests_of(&mut self, id: ConnId) {
         let is_kafka = self.connections.kafka(id).is_some();
         for taken in 0.. {
-            let (refs, parts) = &mut self.split();
+            let (refs, _) = &mut self.split();
             let Some(frame) = refs.connections.next_request(&mut refs.cx, id, taken) else {
                 return;
             };
             let may_continue = if is_kafka {
+                let (refs, parts) = &mut self.split();
                 kafka::handle(refs, parts, id, frame)
             } else {
                 self.handle_native(id, frame)
@@ -74,26 +75,29 @@ impl<I: Io> Shard<I> {
 
     /// Handles one native frame. Returns false if its connection is paused or closed.
     fn handle_native(&mut self, id: ConnId, frame: Slice) -> bool {
-        let (refs, parts) = &mut self.split();
         let split = RequestHeader::split(&Frame { content: &frame[PREFIX..] });
         let Ok((header, body)) = split else {
+            let (refs, _) = &mut self.split();
             refs.connections.close(&mut refs.cx, id);
             return false;
         };
-        let (admitted, rights) = (header.admit(body.len()), refs.rights(id));
+        let (admitted, rights) = (header.admit(body.len()), self.split().0.rights(id));
         if let Ok(api) = admitted
             && !rights.is_unrestricted()
-            && let Err(error) = guard::native::check(&rights, refs.cx.catalogue, api, body)
+            && let Err(error) = guard::native::check(&rights, &self.catalogue, api, body)
         {
             if api == Api::Produce {
-                count_refused(&mut refs.cx, RefusedFor::Invalid);
+                count_refused(&mut self.split().0.cx, RefusedFor::Invalid);
             }
             self.respond(id, header, error.into());
             return true;
         }
         match admitted {
             Ok(Api::Produce) => return self.produce(id, header, frame),
-            Ok(Api::Groups) => return parts.forwarder.forward_wrapped(refs, id, header, frame),
+            Ok(Api::Groups) => {
+                let (refs, parts) = &mut self.split();
+                return parts.forwarder.forward_wrapped(refs, id, header, frame);
+            }
             Ok(api @ (Api::InitProducer | Api::EndTransaction)) => {
                 return self.handle_producer(id, header, api, frame, rights);
             }
@@ -118,13 +122,14 @@ impl<I: Io> Shard<I> {
 
     fn produce(&mut self, id: ConnId, header: RequestHeader, frame: Slice) -> bool {
         let waiter = self.connections.next_waiter(id);
-        let (refs, parts) = &mut self.split();
         let verification = match frame.get(BATCHES_AT..) {
             Some(batches) if is_transactional(batches) => {
+                let (refs, parts) = &mut self.split();
                 verify_native(refs, parts.forwarder, id, &frame[BODY_AT..])
             }
             _ => Verification::Passed,
         };
+        let (refs, parts) = &mut self.split();
         let outcome = match verification {
             Verification::Passed => {
                 parts.produce.append_native(&mut refs.cx, refs.partitions, waiter, frame)

@@ -2,8 +2,9 @@
 
 use super::{Common, Partition};
 use crate::format::batch;
+use crate::io::buffers::Slice;
 use crate::log::acks::{AckTimes, LogPoint, PendingAck, Waiter};
-use crate::log::batches::{AppendBatches, BatchSummary};
+use crate::log::batches::{AppendBatches, BatchSummary, Summaries};
 use crate::log::context::CloseState;
 use crate::log::durable::marks::Mark;
 use crate::log::error::AppendError;
@@ -59,23 +60,24 @@ impl Partition {
                 return Err(error);
             }
         }
-        Ok(self.append_new(batches, last, level, waiter, now, wall))
+        self.roll_if_due(&batches, last, wall);
+        Ok(self.append_new(batches.bytes, &batches.checked, last, level, waiter, now))
     }
 
-    /// Appends batches that have passed all checks, and will end at the offset `last`.
+    /// Appends batches that have passed all checks, and will end at the offset `last`. They come
+    /// apart, because moving a whole [`AppendBatches`] costs a `memcpy`.
     #[inline(always)]
     pub(super) fn append_new(
         &mut self,
-        batches: AppendBatches,
+        bytes: Slice,
+        summaries: &Summaries,
         last: Offset,
         mut level: AckLevel,
         waiter: Waiter,
         now: Micros,
-        wall: WallMs,
     ) -> Staged {
-        self.roll_if_due(&batches, last, wall);
         let base = self.durable.staged();
-        self.stage_batches(batches, last, now, |producers, summary, batch| {
+        self.stage_batches(bytes, summaries, last, now, |producers, summary, batch| {
             producers.stage(summary, batch.last, now);
             if summary.transactional {
                 let (first_offset, producer_id) = (batch.base.get(), summary.producer_id);
@@ -98,7 +100,8 @@ impl Partition {
     #[inline(always)]
     pub(super) fn stage_batches(
         &mut self,
-        mut batches: AppendBatches,
+        mut bytes: Slice,
+        summaries: &Summaries,
         last: Offset,
         now: Micros,
         mut record: impl FnMut(&mut Producers, &BatchSummary, RecentBatch),
@@ -106,10 +109,10 @@ impl Partition {
         let (number, base) = (self.segments.active_number(), self.durable.staged());
         let mut at = Mark { end: base, pos: self.segments.active().progress().staged().pos };
         let start = at.pos;
-        let mut rest = &mut batches.bytes[..];
-        for summary in batches.checked.iter() {
-            let (bytes, remaining) = rest.split_at_mut(summary.len as usize);
-            batch::assign(bytes, at.end.get(), self.leader_epoch).expect("a whole header");
+        let mut rest = &mut bytes[..];
+        for summary in summaries.iter() {
+            let (one, remaining) = rest.split_at_mut(summary.len as usize);
+            batch::assign(one, at.end.get(), self.leader_epoch).expect("a whole header");
             let last = at.end.checked_add(i64::from(summary.last_offset_delta)).expect("admitted");
             self.segments.active_mut().place(at.pos, last, summary.max_timestamp);
             let (base, pos, len) = (at.end, at.pos, summary.len);
@@ -122,10 +125,10 @@ impl Partition {
         }
         assert!(rest.is_empty() && at.end == last.next(), "summaries cover the append");
         self.counters.appends += 1;
-        self.counters.batches += batches.checked.len() as u64;
-        self.counters.bytes += batches.bytes.len() as u64;
-        self.prealloc.appended(batches.bytes.len() as u64, now);
-        let (bytes, index) = (batches.bytes.into(), self.segments.active().index().point());
+        self.counters.batches += summaries.len() as u64;
+        self.counters.bytes += bytes.len() as u64;
+        self.prealloc.appended(bytes.len() as u64, now);
+        let (bytes, index) = (bytes.into(), self.segments.active().index().point());
         self.stage(StagedAppend { bytes, segment: number, pos: start, end: at, index }, now);
     }
 
@@ -257,6 +260,7 @@ impl Partition {
     }
 
     /// Queues a waiter for everything staged so far.
+    #[inline]
     pub(super) fn wait(&mut self, level: AckLevel, waiter: Waiter, base: Offset, now: Micros) {
         let answer = answer(level, self.policy());
         if answer == AckCondition::Staged {

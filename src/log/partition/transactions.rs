@@ -71,7 +71,7 @@ impl Partition {
             self.segments.active_mut().add_aborted(aborted);
         }
         self.producers.stage_marker(marker, coordinator_epoch, offset, wall, now);
-        self.stage_batches(batch, offset, now, |_, _, _| {});
+        self.stage_batches(batch.bytes, &batch.checked, offset, now, |_, _, _| {});
         self.wait(AckLevel::Durable, waiter, offset, now);
         Ok(Staged { base_offset: offset, last_offset: offset, repeats: None })
     }
@@ -99,7 +99,8 @@ impl Partition {
         for summary in batches.summaries().iter() {
             self.producers.check_epoch(summary.producer_id, summary.producer_epoch)?;
         }
-        Ok(self.append_new(batches, last, AckLevel::Durable, waiter, now, wall))
+        self.roll_if_due(&batches, last, wall);
+        Ok(self.append_new(batches.bytes, &batches.checked, last, AckLevel::Durable, waiter, now))
     }
 
     /// The state of each producer with an open transaction, oldest transaction first.

@@ -30,6 +30,7 @@ enum BatchCheck {
 impl Producers {
     /// Returns the batches that the append duplicates, or `None` if it is new. `base` is the offset
     /// that it would get. The state is left unchanged.
+    #[inline]
     pub fn check(
         &mut self,
         batches: &AppendBatches,
@@ -104,6 +105,7 @@ fn check_all<'a>(
 }
 
 /// Checks one batch, which would get the offset `base`.
+#[inline(always)]
 fn check_one(
     producers: &Producers,
     summary: &BatchSummary,

@@ -9,6 +9,7 @@ pub(super) mod check;
 mod rejected;
 pub(super) mod transactions;
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::mem::{replace, take};
 use std::ops::Bound::{Excluded, Unbounded};
@@ -324,8 +325,9 @@ impl Producers {
         active_ms: i64,
     ) -> UndoRecord {
         self.greatest = self.greatest.max(producer_id);
-        let is_new = !self.known.contains_key(&producer_id);
-        let known = self.known.entry(producer_id).or_insert_with(|| ProducerState::new(active_ms));
+        let entry = self.known.entry(producer_id);
+        let is_new = matches!(entry, Entry::Vacant(_));
+        let known = entry.or_insert_with(|| ProducerState::new(active_ms));
         let before = (known.epoch, known.timestamp);
         (known.epoch, known.timestamp) = (epoch, batch.timestamp);
         (known.active_ms, known.wrote) = (active_ms, true);
@@ -365,6 +367,7 @@ impl Producers {
     }
 
     /// Drops the undo records before `written`, which can no longer be rolled back.
+    #[inline]
     pub fn written(&mut self, written: Offset) {
         let is_written = |change: &mut UndoRecord| change.first_offset < written.get();
         while let Some(change) = self.staged.pop_front_if(is_written) {
