@@ -78,8 +78,8 @@ impl TopicOffsets {
         Some(removed)
     }
 
-    /// What OffsetFetch returns for one of these offsets. `current_id` is the id of the topic that
-    /// now has this name.
+    /// OffsetFetch's result for one of these offsets. `current_id` is the id of the topic that now
+    /// has this name.
     fn visible<'a>(
         &self,
         offset: &'a Offset,

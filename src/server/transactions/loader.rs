@@ -28,7 +28,7 @@ fn decode_predecessor(bytes: &[u8]) -> Option<ProducerEpoch> {
     Some(ProducerEpoch { id: i64::from_be_bytes(*id), epoch })
 }
 
-/// What loads have found, besides the ids.
+/// The results of loads, besides the ids.
 #[derive(Default)]
 pub(super) struct LoadFindings {
     pub highest_producer_id: Option<i64>,

@@ -87,7 +87,7 @@ impl<T> MarkerMails<T> {
     }
 }
 
-/// What the markers of one transaction share.
+/// The decision that all markers of one transaction carry.
 struct Outcome {
     id: Rc<str>,
     state_partition: usize,

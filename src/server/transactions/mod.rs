@@ -73,7 +73,7 @@ pub(super) struct HeldCall {
 /// A request's response frame, or the error that stands in for it.
 pub(super) type CallResult = (Caller, Result<Vec<u8>, InternalError>);
 
-/// What a round has made durable. The decisions are to be applied before the replies are sent.
+/// The durable results of a round. The decisions are to be applied before the replies are sent.
 #[derive(Default)]
 pub(super) struct TransactionRound {
     pub decisions: Vec<OffsetsDecision>,

@@ -85,7 +85,7 @@ impl StoreTransport for Machine {
     }
 }
 
-/// What the group coordinator is told to do with a transaction's offsets.
+/// The group coordinator's instruction about a transaction's offsets.
 #[derive(Debug, PartialEq)]
 enum OffsetsStep {
     Write,

@@ -48,7 +48,7 @@ impl ProducerEpoch {
     }
 }
 
-/// What the end of a transaction does to the producer's epoch.
+/// The effect of a transaction's end on the producer's epoch.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) enum EpochChange {
     /// The old protocol keeps it.
@@ -59,7 +59,7 @@ pub(super) enum EpochChange {
     Fence,
 }
 
-/// Whose producer id and epoch a request has.
+/// The owner of a request's producer id and epoch.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) enum Claim {
     Current,
@@ -73,7 +73,7 @@ pub(super) struct Transaction {
     pub state_partition: usize,
     /// While the transaction is prepared, this is what its markers carry.
     pub producer: ProducerEpoch,
-    /// What the same producer had before, until it begins its next transaction.
+    /// The same producer's previous id and epoch, until it begins its next transaction.
     pub predecessor: Option<ProducerEpoch>,
     /// The producer ids before and after an epoch overflow.
     previous_id: Option<i64>,

@@ -39,7 +39,7 @@ pub(in crate::shard) fn is_transactional(batches: &[u8]) -> bool {
         Some(&[high, low]) if Attributes(i16::from_be_bytes([high, low])).is_transactional())
 }
 
-/// What a Produce request says about the transaction of its batches.
+/// The transaction that a Produce request names for its batches.
 #[derive(Debug)]
 pub(in crate::shard) struct TransactionClaim {
     /// Empty for a native request, whose transaction the coordinator finds by the producer id.

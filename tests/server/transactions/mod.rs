@@ -182,7 +182,7 @@ pub fn fetch_committed(served: &Served, index: i32) -> (Vec<u8>, FetchedPartitio
     found
 }
 
-/// What a `read_committed` consumer sees in a partition of `t`, and whether a transaction is open.
+/// The committed values in a partition of `t`, and whether a transaction is open there.
 pub fn read_committed(served: &Served, index: i32) -> (Vec<String>, bool) {
     let (bytes, partition) = fetch_committed(served, index);
     let (mut aborted, mut values) =

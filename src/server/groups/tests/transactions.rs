@@ -9,7 +9,7 @@ use crate::format::batch::{Attributes, Codec};
 use crate::format::builder::BatchBuilder;
 use crate::io::sim::Prng;
 
-/// What OffsetFetch returns for a partition.
+/// OffsetFetch's result for a partition.
 type Fetched = Result<i64, Code>;
 const UNSTABLE: Fetched = Err(Code::UNSTABLE_OFFSET_COMMIT);
 
