@@ -8,8 +8,10 @@
 # The processor counts the instructions (perf) if this machine allows it. Otherwise valgrind does.
 # It does not support io_uring, so the server then uses plain system calls.
 #
-# IN_FLIGHT=1 sends one request at a time. Use it to compare two builds: with more, the count depends
-# on how many requests happen to share an event-loop iteration.
+# The count depends on how many requests happen to share an event-loop iteration. To compare two
+# builds, run the script under `chrt -f 1 taskset -c 0` (as root), which makes that repeatable.
+#
+# IN_FLIGHT=n changes the number of requests in flight.
 # SHARDS=n gives the server n shards, each with a partition and a producer of its own.
 # LOGIN=1 starts it with --login required. The producers then log in as a user who may write to
 # topics with one prefix.

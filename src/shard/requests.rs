@@ -73,7 +73,9 @@ impl<I: Io> Shard<I> {
         }
     }
 
-    /// Handles one native frame. Returns false if its connection is paused or closed.
+    /// Handles one native frame. Returns false if its connection is paused or closed. Inlined, the
+    /// setup of all its branches would be hoisted out of the caller's loop, and always be paid.
+    #[inline(never)]
     fn handle_native(&mut self, id: ConnId, frame: Slice) -> bool {
         let split = RequestHeader::split(&Frame { content: &frame[PREFIX..] });
         let Ok((header, body)) = split else {

@@ -204,8 +204,11 @@ impl Connections {
         !self.blocked.is_empty()
     }
 
+    #[inline]
     pub fn retry_blocked(&mut self) {
-        self.to_read.extend(self.blocked.drain(..));
+        if self.has_blocked() {
+            self.to_read.extend(self.blocked.drain(..));
+        }
     }
 
     /// Closes a connection for a protocol error, with a rate-limited warning.

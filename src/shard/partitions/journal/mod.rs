@@ -232,7 +232,9 @@ impl Journals {
     pub fn plan<I: Io>(&mut self, cx: &mut Context<'_, I>, slots: &mut Slots, is_urgent: bool) {
         for journal in &mut self.journals {
             journal.plan_commit(cx, slots, &mut self.changed);
-            journal.plan_deferred(slots, &mut self.changed, cx.events.now());
+            if !journal.deferred.is_empty() {
+                journal.plan_deferred(slots, &mut self.changed, cx.events.now());
+            }
             journal.plan_checkpoint(cx, slots, &mut self.changed, is_urgent);
             journal.plan_files(cx);
         }
