@@ -11,6 +11,8 @@ import org.apache.kafka.clients.admin.*;
 import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
+import org.apache.logging.log4j.Level;
+import org.apache.logging.log4j.core.config.Configurator;
 
 public class TransactionPerf {
     static final ProducerRecord<byte[], byte[]> RECORD = new ProducerRecord<>("perf", new byte[100]);
@@ -62,7 +64,10 @@ public class TransactionPerf {
         Server ringlog = Server.of("ringlog", args[1]), flushing = Server.of("broker, flushing", args[2]);
         var servers = List.of(ringlog, flushing, Server.of("broker, not flushing", args[3]));
         checkFlushes(flushing);
+        // A cold broker makes producers retry, and each retry would be logged.
+        Configurator.setRootLevel(Level.ERROR);
         for (Server server : servers) warmUp(server, seconds * (server == ringlog ? 0.08 : 0.28));
+        Configurator.setRootLevel(Level.WARN);
         for (int round = 0; round < ROUNDS; round++) {
             // The order rotates, so that a drift of the machine favours none.
             for (int i = 0; i < servers.size(); i++) {
