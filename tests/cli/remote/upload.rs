@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
+use std::net::TcpStream;
 use std::os::unix::fs::FileExt;
 use std::time::{Duration, Instant};
 
@@ -363,16 +364,16 @@ fn a_hung_upload_shows_as_lag_and_the_bound_refuses_appends_until_it_ends() {
     let refusal = try_put(&server, "b", Some(b"")).unwrap_err().to_string();
     assert!(refusal.contains("--remote-lag-max"), "{refusal}");
 
-    let (mut socket, mut page) = (std::net::TcpStream::connect(&metrics).unwrap(), String::new());
-    socket.write_all(b"GET /metrics HTTP/1.1\r\nHost: here\r\n\r\n").unwrap();
-    socket.read_to_string(&mut page).unwrap();
     let value = |name: &str| -> f64 {
+        let (mut socket, mut page) = (TcpStream::connect(&metrics).unwrap(), String::new());
+        socket.write_all(b"GET /metrics HTTP/1.1\r\nHost: here\r\n\r\n").unwrap();
+        socket.read_to_string(&mut page).unwrap();
         let line = page.lines().find_map(|line| line.strip_prefix(name));
         line.unwrap_or_else(|| panic!("no {name} in {page}")).trim().parse().unwrap()
     };
     assert!(value("ringlog_remote_lag_seconds") > 0.2);
     assert!(value("ringlog_remote_pending_bytes") > 0.0);
-    assert!(value("ringlog_remote_commits_total") > 0.0);
+    wait_until(&server, "a commit is counted", || value("ringlog_remote_commits_total") > 0.0);
     assert_eq!(value("ringlog_remote_state{state=\"ok\"}"), 1.0);
 
     site.s3.heal();
