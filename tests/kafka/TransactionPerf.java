@@ -30,9 +30,9 @@ public class TransactionPerf {
 
         void once() throws Exception {
             if (isTransactional) producer.beginTransaction();
-            var ack = producer.send(RECORD);
+            // Without this wait, the client's EndTxn sometimes overtakes the record on a busy core.
+            producer.send(RECORD).get();
             if (isTransactional) producer.commitTransaction();
-            ack.get();
         }
 
         int repeatFor(double seconds) throws Exception {

@@ -276,8 +276,11 @@ impl Ledger {
                 _ => Err(Code::PRODUCER_FENCED),
             };
         }
+        // Under version 2 a request with the current epoch is never a repeat: its transaction has
+        // not reached the server, and to answer its commit with success would lose its records.
+        let is_repeat = is_repeat && !raises_epoch;
         let has_kept_epoch = known.predecessor.is_none();
-        if is_repeat && has_kept_epoch && (commit || !raises_epoch) {
+        if is_repeat && has_kept_epoch {
             return Ok(current);
         } else if known.is_prepared() && (raises_epoch || !has_kept_epoch) {
             return Err(ENDING);

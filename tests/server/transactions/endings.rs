@@ -128,6 +128,19 @@ fn an_empty_abort_right_after_a_commit_does_not_fence_its_own_producer() {
     assert_eq!(settled(&served, 0), ["kept"]);
 }
 
+/// Kafka's Java producer can send EndTxn before the transaction's only batch.
+#[test]
+fn a_commit_that_overtakes_its_records_is_not_answered_with_success() {
+    let mut served = Served::new(&[]);
+    let mut producer = Transactor::new(&served, "p", New);
+    producer.write(&served, 0, "first");
+    assert_eq!(producer.end(&served, true), Code::NONE);
+    for _ in 0..2 {
+        assert_eq!(producer.clone().end(&served, true), Code::INVALID_TXN_STATE);
+        served = served.killed_and_restarted();
+    }
+}
+
 #[test]
 fn a_commit_needs_only_the_id_and_epoch_and_may_be_repeated_after_restarts() {
     let served = Served::new(&[]);
