@@ -211,9 +211,12 @@ impl<I: Io> Recovery<'_, '_, I> {
 
     /// Takes the segments below the log start offset out of the list. They need not be valid or
     /// contiguous, because a power failure may have undone only some of their deletions.
-    fn take_below_start(&self, listing: &mut DirListing) -> Vec<LogFiles> {
+    fn take_below_start(&mut self, listing: &mut DirListing) -> Vec<LogFiles> {
         let start = self.params.log_start.unwrap_or(Offset::ZERO);
         let ended = listing.logs.iter().skip(1).take_while(|next| next.base <= start).count();
+        if let Some(first) = listing.logs.get(ended).filter(|first| first.base <= start) {
+            self.producers.note_deleted(first.base);
+        }
         listing.logs.drain(..ended).collect()
     }
 

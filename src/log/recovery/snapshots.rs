@@ -33,6 +33,8 @@ pub(super) struct Replay {
     written: Vec<(i64, WallMs)>,
     /// The offset of the last snapshot that was loaded, or 0.
     loaded: i64,
+    /// The batches before this offset are deleted, and cannot be replayed.
+    deleted_to: i64,
     wall: WallMs,
     now: Micros,
     expiration_ms: i64,
@@ -48,7 +50,24 @@ impl Replay {
         }
         let written = listing.logs.iter().map(|log| (log.base.get(), log.modified_ms)).collect();
         let state = Producers::new();
-        Replay { state, end: 0, snapshots, bases, written, loaded: 0, wall, now, expiration_ms }
+        let (end, loaded, deleted_to) = (0, 0, 0);
+        Replay {
+            state,
+            end,
+            snapshots,
+            bases,
+            written,
+            loaded,
+            deleted_to,
+            wall,
+            now,
+            expiration_ms,
+        }
+    }
+
+    /// Notes that the log's records and segments before `offset` are deleted.
+    pub fn note_deleted(&mut self, offset: Offset) {
+        self.deleted_to = offset.get();
     }
 
     pub fn has_snapshots(&self) -> bool {
@@ -143,6 +162,11 @@ impl Replay {
                     let (wall, now, expiration_ms) = (self.wall, self.now, self.expiration_ms);
                     self.state =
                         Producers::from_snapshot(&entries, written_ms, wall, now, expiration_ms);
+                    if from < self.deleted_to {
+                        // Their markers may be deleted. One that continues is opened again by its
+                        // next batch.
+                        self.state.end_transactions_except(&[]);
+                    }
                     (self.end, self.loaded) = (from, from);
                     return Ok(());
                 }

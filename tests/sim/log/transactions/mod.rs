@@ -7,14 +7,17 @@ use ringlog::format::batch::{RECORDS, assign, scan};
 use ringlog::format::name::{FileKind, file_name};
 use ringlog::format::txn_index::{self, AbortedTxn};
 use ringlog::io::Errno;
+use ringlog::io::blocking::BlockingFs;
+use ringlog::io::buffers::Pool;
 use ringlog::io::sim::World;
 use ringlog::log::{
-    AppendError, Located, LogAck, LogConfig, LookupStep, Marker, OffsetLookup, PartitionState, View,
+    AppendError, Located, LogAck, LogConfig, LookupStep, Marker, OffsetLookup, OpenParams,
+    PartitionState, View,
 };
 use ringlog::types::{AckLevel, Micros};
 
 use crate::support::history::{Content, Entry, History, without_aborted};
-use crate::support::{Driver, Stopped, log_dir, offset, world};
+use crate::support::{Driver, Stopped, log_dir, offset, params, world};
 
 fn config(policy: &str) -> LogConfig {
     LogConfig { flush: policy.parse().unwrap(), ..LogConfig::default() }
@@ -381,4 +384,30 @@ fn retention_takes_the_start_of_an_open_transaction_and_the_rest_awaits_its_mark
             assert_eq!(committed_offsets(&mut driver), if commit { &[1, 2][..] } else { &[2] });
         }
     }
+}
+
+#[test]
+fn a_transaction_whose_marker_was_deleted_does_not_hang_after_a_crash() {
+    let (world, mut driver) = fresh(config("group"));
+    begin(&mut driver, 7, 0);
+    begin(&mut driver, 8, 0);
+    driver.log.roll(world.wall_ms()).unwrap();
+    end(&mut driver, 7, 1, true);
+    driver.log.roll(world.wall_ms()).unwrap();
+    for batch in [record(-1, -1, -1), record(8, 0, 1)] {
+        driver.append_acked(&batch, AckLevel::Durable).unwrap();
+    }
+    driver.rest().unwrap();
+    drop(driver);
+    world.kill();
+    // DeleteRecords has moved the log start before the second roll's snapshot was written.
+    let mut io = world.engine();
+    let newest = log_dir().join(file_name(3, FileKind::Snapshot));
+    BlockingFs::new(&mut io, Pool::new(1 << 20)).unlink(&newest).unwrap();
+    let params = OpenParams { log_start: Some(offset(3)), ..params(config("group")) };
+    let mut driver = Driver::open_with(&world, io, params).unwrap();
+    assert_eq!(committed_offsets(&mut driver), [3], "only producer 8's transaction is open");
+    end(&mut driver, 8, 1, false);
+    driver.rest().unwrap();
+    assert_eq!((driver.log.last_stable(), committed_offsets(&mut driver)), (offset(6), vec![3]));
 }
