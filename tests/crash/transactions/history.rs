@@ -51,6 +51,8 @@ pub struct History {
     pub inits: BTreeMap<usize, Inits>,
     /// Compaction and retention may remove records of the topic "t".
     pub may_remove: bool,
+    /// The greatest offset that DeleteRecords has named for each partition.
+    pub deleted_to: [i64; PARTITIONS.len()],
     /// How often a reader found a committed record compacted away.
     pub compacted: u64,
     pub fenced: u64,
