@@ -51,7 +51,7 @@ pub struct History {
     pub inits: BTreeMap<usize, Inits>,
     /// Compaction and retention may remove records of the topic "t".
     pub may_remove: bool,
-    /// The greatest offset that DeleteRecords has named for each partition.
+    /// The log start offset of each partition at the server's last start.
     pub deleted_to: [i64; PARTITIONS.len()],
     /// How often a reader found a committed record compacted away.
     pub compacted: u64,

@@ -200,6 +200,10 @@ impl Simulation<'_> {
             tier.uploader.restart();
         }
         server.run_until(|server| server.threads().control.phase() == Phase::Serving)?;
+        for index in 0..2 {
+            let start = with_log(&server, index, |log| log.log_start().get());
+            self.network.history.borrow_mut().deleted_to[index] = start.unwrap_or(0);
+        }
         Ok(server)
     }
 
@@ -353,8 +357,6 @@ impl Simulation<'_> {
     fn delete_records(&mut self, index: usize) {
         let end = self.network.history.borrow().acked_end(index);
         let (partition_index, offset) = (index as i32, self.prng.below(1 + end as u64) as i64);
-        let deleted_to = self.network.history.borrow().deleted_to[index].max(offset);
-        self.network.history.borrow_mut().deleted_to[index] = deleted_to;
         let partitions = vec![DeleteRecordsPartition { partition_index, offset }];
         let topics = vec![DeleteRecordsTopic { name: "t".into(), partitions }];
         let request = frame(2, DeleteRecordsRequest { topics, timeout_ms: 1000 }, &[]);

@@ -400,7 +400,7 @@ fn a_transaction_whose_marker_was_deleted_does_not_hang_after_a_crash() {
     driver.rest().unwrap();
     drop(driver);
     world.kill();
-    // DeleteRecords has moved the log start before the second roll's snapshot was written.
+    // The log start was moved before the second roll's snapshot was written.
     let mut io = world.engine();
     let newest = log_dir().join(file_name(3, FileKind::Snapshot));
     BlockingFs::new(&mut io, Pool::new(1 << 20)).unlink(&newest).unwrap();
