@@ -45,7 +45,7 @@ const CHECKPOINT_RETRY: Duration = Duration::from_secs(1);
 /// The native and the Kafka address of each shard.
 type Listeners = (Vec<SocketAddr>, Vec<SocketAddr>);
 
-/// What the control thread shares with other threads, and where it reports its state.
+/// The state that the control thread shares with other threads, and its channels for reports.
 struct Reports {
     ready: SyncSender<Listeners>,
     readiness: Readiness,

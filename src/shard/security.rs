@@ -1,4 +1,4 @@
-//! What a shard knows of TLS and logins: the rules of its listeners, and its way to a login thread.
+//! A shard's settings for TLS and logins: its listeners' rules, and its link to a login thread.
 //! Handshakes and password hashing take milliseconds, so they never run on a shard.
 
 use std::sync::Arc;

@@ -1,5 +1,5 @@
-//! What the decoders of `ringlog dump` share: a record of an internal topic as the JSON that
-//! `kafka-dump-log` prints, and that tool's words for a record that it skips.
+//! The shared output of `ringlog dump`'s decoders: a record of an internal topic as the JSON that
+//! `kafka-dump-log` prints, and that tool's message for a record that it skips.
 
 use ringlog_kafka::Malformed;
 use serde::{Serialize, Serializer};

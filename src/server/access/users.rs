@@ -8,7 +8,7 @@ use ringlog_kafka::messages::*;
 use crate::access::{AccessData, ScramHash, ScramVerifier, check_user_name};
 use crate::server::kafka::{ItemError, ItemResult, distinct, error_fields};
 
-/// What one request does to one user.
+/// The changes that one request makes to one user.
 #[derive(Default)]
 struct UserChanges<'r> {
     deletions: Vec<&'r ScramCredentialDeletion>,

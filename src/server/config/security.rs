@@ -115,7 +115,7 @@ impl SecurityConfig {
         ListenerSecurity { has_tls: self.tls.is_some(), login: self.login() }
     }
 
-    /// What the network can do to a listener, and the remedy.
+    /// Describes a listener's exposure to the network, and the remedy.
     fn exposure(&self, service: Service) -> Option<&'static str> {
         let ListenerSecurity { has_tls, login } = self.of(service);
         let has_client_ca = self.tls.as_ref().is_some_and(|tls| tls.client_ca.is_some());

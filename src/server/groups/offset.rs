@@ -1,4 +1,4 @@
-//! What a group has for one partition: its committed offset, and the *pending* offsets that open
+//! A group's state for one partition: its committed offset, and the *pending* offsets that open
 //! transactions have written after it.
 //!
 //! All of them have one key in `__consumer_offsets`. As in compaction, the record that stands later

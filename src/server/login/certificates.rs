@@ -33,7 +33,7 @@ pub(crate) struct Certificates {
     _keeps_reloading: Sender<()>,
 }
 
-/// What the TLS files yield.
+/// The TLS configurations that are built from the certificate files.
 #[derive(Debug)]
 struct TlsConfigs {
     for_shards: Arc<rustls::ServerConfig>,

@@ -16,7 +16,7 @@ use crate::server::login::Certificates;
 use crate::shard::security::{ListenerSecurity, LoginMode, certificate_name};
 use crate::throttle::log_seldom;
 
-/// What is known of a client before its request.
+/// A client of the metrics page, as far as it is known before its request.
 pub(super) struct Scraper {
     host: IpAddr,
     has_certificate: bool,

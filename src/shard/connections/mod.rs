@@ -219,7 +219,7 @@ impl Connections {
         self.get(id).map(|connection| connection.peer().to_owned()).unwrap_or_default()
     }
 
-    /// Who the peer is. `None` if the connection is gone, or has not logged in yet.
+    /// The peer's identity, or `None` if the connection is gone or has not logged in yet.
     #[inline]
     pub fn identity(&self, id: ConnId) -> Option<&Identity> {
         self.slots.get(id.slot as usize)?.as_ref().filter(|one| one.id() == id)?.identity()

@@ -1,4 +1,4 @@
-//! Of two servers on one prefix, exactly one writes.
+//! Tests of fencing: if two servers use one bucket prefix, exactly one may write to it.
 
 use super::history::{History, LOCAL_BYTES, remote_state, wait_for_state};
 use super::site::{Site, wait_until};

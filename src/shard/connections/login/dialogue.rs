@@ -20,7 +20,7 @@ const FRAME_BYTES_MAX: usize = 16 << 10;
 
 const LOGIN_REQUIRED: &str = "this server requires a login: give a user name and a password";
 
-/// What the received bytes begin with.
+/// The frame at the start of the received bytes.
 pub(super) enum LoginFrame {
     /// This many bytes are missing.
     Incomplete(usize),

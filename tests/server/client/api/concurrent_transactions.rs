@@ -1,4 +1,4 @@
-//! What only the async API can do to a transaction: cancel a call, and send while it ends.
+//! Tests of transactions that need the async API: cancelled calls, and sends during a commit.
 
 use std::pin::{Pin, pin};
 use std::task::{Context, Waker};
