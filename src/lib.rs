@@ -19,6 +19,9 @@ pub use ringlog_client::raw as client;
 pub mod cli;
 #[doc(hidden)]
 pub mod compaction;
+#[cfg(feature = "unstable-internals")]
+#[doc(hidden)]
+pub mod internals;
 #[doc(hidden)]
 pub mod io;
 #[doc(hidden)]
