@@ -6,7 +6,7 @@
 //! log. A mixture is rejected like a sequence gap, because a retry resends exactly the same
 //! batches.
 
-use super::{BatchEntry, ProducerState, Producers};
+use super::{BatchEntry, Previous, ProducerState, Producers};
 use crate::log::batches::{AppendBatches, BatchSummary};
 use crate::log::error::AppendError;
 use crate::types::{Micros, Offset, WallMs};
@@ -120,7 +120,7 @@ fn check_one(
         // A batch that continues the sequence is no duplicate: the sequence cannot wrap around
         // within the window.
         if first != known.next_sequence()
-            && let Some(repeats) = find(known, summary)
+            && let Some(repeats) = find(producers, known, summary)
         {
             return Ok(repeats);
         }
@@ -183,13 +183,26 @@ fn out_of_order(summary: &BatchSummary, next: i32, is_current: bool) -> AppendEr
     AppendError::OutOfOrder { producer_id, producer_epoch, first, next, is_current }
 }
 
-/// Finds the batch in the producer's window that has exactly the same sequences.
-fn find(known: &ProducerState, summary: &BatchSummary) -> Option<BatchCheck> {
+/// Finds the producer's batch that has exactly the same sequences.
+///
+/// A client takes a duplicate that the log has forgotten for stored. So a batch that can still be
+/// rolled back is always found: if the window has lost it, its successor's undo record has it.
+#[inline(never)]
+fn find(
+    producers: &Producers,
+    known: &ProducerState,
+    summary: &BatchSummary,
+) -> Option<BatchCheck> {
     let delta = i32::try_from(summary.last_offset_delta).ok()?;
     let is_it = |batch: &&BatchEntry| {
         batch.offset_delta == delta && batch.first_sequence() == summary.base_sequence
     };
-    let batch = known.window.iter().rev().find(is_it)?;
+    let own = producers.staged.iter().rev().filter(|one| one.producer_id == summary.producer_id);
+    let unwritten = own.take_while(|one| one.epoch == known.epoch).filter_map(|one| {
+        let Previous::SameEpoch { last } = &one.previous else { return None };
+        last.as_ref()
+    });
+    let batch = known.window.iter().rev().chain(unwritten).find(is_it)?;
     Some(BatchCheck::Duplicate {
         base: Offset::new(batch.first_offset())?,
         last: Offset::new(batch.last_offset)?,

@@ -3,7 +3,8 @@
 //!
 //! As in Kafka, a window holds five batches. A limited number of producers with deeper pipelines
 //! get up to [`PRODUCER_WINDOW_MAX`]; a second-chance queue picks the one that shrinks back to
-//! five. Changes made by staged batches can be rolled back until they are written.
+//! five. Changes made by staged batches can be rolled back until they are written. Their undo
+//! records remember each such batch, whatever its producer's window holds.
 
 pub(super) mod check;
 mod rejected;
@@ -97,6 +98,11 @@ impl ProducerState {
         (first_offset >= 0).then_some(TxnStart { first_offset, producer_id })
     }
 
+    /// Returns true if the last batch is at or after this offset.
+    fn has_batch_from(&self, offset: i64) -> bool {
+        self.window.back().is_some_and(|batch| batch.last_offset >= offset)
+    }
+
     fn is_idle(&self, now_ms: i64, expiration_ms: i64) -> bool {
         self.txn_first_offset < 0 && now_ms.saturating_sub(self.active_ms) >= expiration_ms
     }
@@ -136,9 +142,9 @@ struct UndoRecord {
 #[derive(Debug)]
 enum Previous {
     Unknown,
-    /// The producer had the same epoch, and the batch may have evicted an entry from its window.
+    /// The producer had the same epoch. The window may lose its last batch before the rollback.
     SameEpoch {
-        evicted: Option<BatchEntry>,
+        last: Option<BatchEntry>,
     },
     /// The producer had an older epoch, with this window.
     OlderEpoch {
@@ -336,8 +342,10 @@ impl Producers {
         } else if before.0 != epoch {
             Previous::OlderEpoch { window: take(&mut known.window) }
         } else {
-            let is_full = known.window.len() >= PRODUCER_WINDOW_MAX;
-            Previous::SameEpoch { evicted: is_full.then(|| known.window.pop_front()).flatten() }
+            if known.window.len() >= PRODUCER_WINDOW_MAX {
+                known.window.pop_front();
+            }
+            Previous::SameEpoch { last: known.window.back().copied() }
         };
         let goes_deep = !known.deep && known.window.len() >= WINDOW_MIN;
         known.deep |= goes_deep;
@@ -416,7 +424,6 @@ impl Producers {
         if !matches!(previous, Previous::BeforeMarker { .. }) {
             known.window.pop_back();
         }
-        // The window cannot tell where the batch began, because it may have shrunk since.
         if let Some(txn) = known.transaction(producer_id)
             && txn.first_offset == change.first_offset
         {
@@ -428,8 +435,8 @@ impl Producers {
                 self.known.remove(&producer_id);
                 return;
             }
-            Previous::SameEpoch { evicted: None } => {}
-            Previous::SameEpoch { evicted: Some(batch) } => known.window.push_front(batch),
+            Previous::SameEpoch { last } if known.window.is_empty() => known.window.extend(last),
+            Previous::SameEpoch { .. } => {}
             Previous::OlderEpoch { window } => known.window = window,
             Previous::BeforeMarker { state: Some(before) } => {
                 known.coordinator_epoch = before.coordinator_epoch;
@@ -508,13 +515,18 @@ impl Producers {
     }
 
     /// Runs one step of an expiry round: removes producers that have been idle for `expiration_ms`
-    /// and have no open transaction. Returns true at the end of the round.
+    /// and have neither an open transaction nor an unwritten batch. Returns true at the end of the
+    /// round.
     fn expire_some(&mut self, now: Micros, expiration_ms: i64) -> bool {
         let from = self.expiring.map_or(Unbounded, Excluded);
         let mut silent = [0; EXPIRY_STEP];
         let (mut count, mut last, mut seen) = (0, None, 0);
+        let unwritten = self.staged.front().map_or(i64::MAX, |change| change.first_offset);
         for (id, known) in self.known.range((from, Unbounded)).take(EXPIRY_STEP) {
-            if known.is_idle(ms(now), expiration_ms) && !self.transactions.is_ending(*id) {
+            if known.is_idle(ms(now), expiration_ms)
+                && !known.has_batch_from(unwritten)
+                && !self.transactions.is_ending(*id)
+            {
                 silent[count] = *id;
                 count += 1;
             }

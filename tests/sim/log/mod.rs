@@ -13,5 +13,6 @@ mod list_offsets;
 mod operations;
 mod process_bounds;
 mod retention;
+mod retries;
 mod tiering;
 mod transactions;

@@ -1,0 +1,91 @@
+//! A producer's retry is judged rightly where features meet: many producers, a slow or full disk,
+//! producer expiry, DeleteRecords and a crash.
+
+use std::ops::Range;
+
+use crate::support::{Driver, offset, sequenced, world};
+use ringlog::io::sim::World;
+use ringlog::log::{AckError, AppendError, LogConfig, Staged, Waiter};
+use ringlog::types::{AckLevel, Micros};
+
+/// More producers than a log keeps large windows for.
+const OTHERS: Range<i64> = 100..170;
+
+fn fresh(config: LogConfig) -> (World, Driver) {
+    let world = world(1);
+    let driver = Driver::fresh(&world, config);
+    (world, driver)
+}
+
+fn stage(driver: &mut Driver, id: i64, sequence: i32) -> Result<(Waiter, Staged), AppendError> {
+    let batch = sequenced(id, 0, sequence, &[b"x"], driver.world.wall_ms());
+    driver.append(&batch, AckLevel::Durable)
+}
+
+/// Appends a new batch for each sequence, and waits until all are durable.
+fn store(driver: &mut Driver, id: i64, sequences: Range<i32>) {
+    for sequence in sequences {
+        let (waiter, staged) = stage(driver, id, sequence).expect("the next batch is accepted");
+        assert_eq!(staged.repeats, None);
+        driver.tick_until(|driver| driver.ack_of(waiter).is_some()).unwrap();
+        assert_eq!(driver.ack_of(waiter).unwrap().result, Ok(()));
+    }
+}
+
+/// Stages batches of producer 7, and then so many of others that its window shrinks.
+fn stage_among_others(driver: &mut Driver, sequences: Range<i32>) {
+    sequences.for_each(|sequence| drop(stage(driver, 7, sequence).unwrap()));
+    for id in OTHERS {
+        (0..6).for_each(|sequence| drop(stage(driver, id, sequence).unwrap()));
+    }
+}
+
+/// Lets the write of all staged batches fail, and then frees space.
+fn fail_write(world: &World, driver: &mut Driver) {
+    world.faults(|faults| faults.space_bytes = Some(0));
+    driver.rest().unwrap();
+    world.faults(|faults| faults.space_bytes = None);
+    world.advance(Micros(1_500_000));
+    driver.rest().unwrap();
+}
+
+/// Clients take a forgotten duplicate for stored.
+#[test]
+fn a_retry_of_an_unwritten_batch_fails_with_its_original() {
+    // The second pipeline is deeper than any window.
+    for end in [16, 100] {
+        let (world, mut driver) = fresh(LogConfig::default());
+        store(&mut driver, 7, 0..1);
+        stage_among_others(&mut driver, 1..end);
+        let retry = |sequence| stage(&mut driver, 7, sequence).expect("a known duplicate").0;
+        let retries: Vec<Waiter> = (1..end).map(retry).collect();
+        fail_write(&world, &mut driver);
+        for waiter in retries {
+            assert_eq!(driver.ack_of(waiter).unwrap().result, Err(AckError::NoSpace));
+        }
+        store(&mut driver, 7, 1..end);
+    }
+}
+
+#[test]
+fn a_retry_after_a_full_disk_is_stored_however_many_producers_there_are() {
+    for (written, unwritten) in [(5, 5), (1, 15), (70, 64), (70, 3)] {
+        let (world, mut driver) = fresh(LogConfig::default());
+        store(&mut driver, 7, 0..written);
+        stage_among_others(&mut driver, written..written + unwritten);
+        fail_write(&world, &mut driver);
+        let (_, last) = stage(&mut driver, 7, written - 1).expect("a known duplicate");
+        assert_eq!(last.base_offset, offset(i64::from(written) - 1));
+        store(&mut driver, 7, written..written + unwritten);
+    }
+}
+
+#[test]
+fn a_producer_does_not_expire_while_its_batch_waits_for_the_disk() {
+    let (world, mut driver) =
+        fresh(LogConfig { producer_expiration_ms: 1000, ..LogConfig::default() });
+    stage(&mut driver, 7, 0).unwrap();
+    world.advance(Micros::from_ms(700_000));
+    driver.submit();
+    assert!(stage(&mut driver, 7, 0).unwrap().1.repeats.is_some(), "the batch is stored twice");
+}
