@@ -476,6 +476,11 @@ impl Producers {
         }
     }
 
+    /// Forgets every producer, but not which ids are taken.
+    pub fn forget_all(&mut self) {
+        *self = Producers { greatest: self.greatest, ..Producers::new() };
+    }
+
     /// Ends the transactions that a snapshot of the same offset does not have as open.
     pub fn end_transactions_except(&mut self, entries: &[ProducerEntry]) {
         let open = entries.iter().filter(|entry| entry.current_txn_first_offset >= 0);

@@ -125,7 +125,7 @@ struct Recovery<'b, 'a, I: Io> {
     keep_closed: bool,
     gaps: GapEvidence,
     producers: Replay,
-    /// The segments that end at or before the log start offset. They are deleted without a scan.
+    /// The segments that end at or before the log start offset. They are deleted unchecked.
     below: Vec<LogFiles>,
     /// The total size of the side files.
     side_file_bytes: u64,
@@ -179,8 +179,8 @@ impl<I: Io> Recovery<'_, '_, I> {
         self.remote.check_end(self.dir, self.end())?;
         self.ensure_active_segment()?;
         self.cut_empty_front(&listing.logs)?;
-        self.drop_below_start()?;
         self.restore_producers()?;
+        self.drop_below_start()?;
         self.finish(stored, active_file)
     }
 
@@ -215,7 +215,7 @@ impl<I: Io> Recovery<'_, '_, I> {
         let start = self.params.log_start.unwrap_or(Offset::ZERO);
         let ended = listing.logs.iter().skip(1).take_while(|next| next.base <= start).count();
         if let Some(first) = listing.logs.get(ended).filter(|first| first.base <= start) {
-            self.producers.note_deleted(first.base);
+            self.producers.note_deleted(first.base, &listing.logs[..ended]);
         }
         listing.logs.drain(..ended).collect()
     }

@@ -3,10 +3,11 @@
 //! Snapshots can always be rebuilt from the log, so a full disk is not an error here.
 
 use std::collections::VecDeque;
+use std::ops::Range;
 use std::path::Path;
 
 use super::cursor::FileCursor;
-use super::listing::DirListing;
+use super::listing::{DirListing, LogFiles};
 use super::resync::next_batch;
 use super::{Fault, MARKER_BYTES_MAX, OpenError, path_of, remove_file, with_file};
 use crate::format::batch::{BatchError, BatchHeader, RECORDS};
@@ -33,8 +34,10 @@ pub(super) struct Replay {
     written: Vec<(i64, WallMs)>,
     /// The offset of the last snapshot that was loaded, or 0.
     loaded: i64,
-    /// The batches before this offset are deleted, and cannot be replayed.
-    deleted_to: i64,
+    /// The base offset of the first segment that stays, if all records before it are deleted.
+    deleted_to: Offset,
+    /// The base offset and size of each segment before that one whose file is still there.
+    deleted: Vec<(Offset, u64)>,
     wall: WallMs,
     now: Micros,
     expiration_ms: i64,
@@ -49,25 +52,26 @@ impl Replay {
             *mark = log.base.get();
         }
         let written = listing.logs.iter().map(|log| (log.base.get(), log.modified_ms)).collect();
-        let state = Producers::new();
-        let (end, loaded, deleted_to) = (0, 0, 0);
         Replay {
-            state,
-            end,
+            state: Producers::new(),
+            end: 0,
             snapshots,
             bases,
             written,
-            loaded,
-            deleted_to,
+            loaded: 0,
+            deleted_to: Offset::ZERO,
+            deleted: Vec::new(),
             wall,
             now,
             expiration_ms,
         }
     }
 
-    /// Notes that the log's records and segments before `offset` are deleted.
-    pub fn note_deleted(&mut self, offset: Offset) {
-        self.deleted_to = offset.get();
+    /// Notes that the log's records before `offset` are deleted, and the segments that are left of
+    /// them.
+    pub fn note_deleted(&mut self, offset: Offset, segments: &[LogFiles]) {
+        self.deleted_to = offset;
+        self.deleted = segments.iter().map(|log| (log.base, log.len)).collect();
     }
 
     pub fn has_snapshots(&self) -> bool {
@@ -98,12 +102,14 @@ impl Replay {
             return Ok(());
         }
         self.load(b, dir, to)?;
+        if self.end < self.deleted_to.get() {
+            self.replay_deleted(b, dir)?;
+        }
         for segment in segments {
             if self.end >= segment.end.end.get() {
                 continue;
             }
-            let path = path_of(dir, segment.base, FileKind::Log);
-            self.replay(b, &path, segment).map_err(OpenError::io("reading", &path))?;
+            self.replay(b, dir, segment.base..segment.end.end, segment.end.pos)?;
             self.skip_to(segment.end.end);
             if self.bases.contains(&self.end) {
                 self.write(b, dir, segment.end.end)?;
@@ -111,6 +117,38 @@ impl Replay {
         }
         self.skip_to(to);
         Ok(())
+    }
+
+    /// Replays the segments below the log start offset. That offset can pass a segment before it is
+    /// sealed, and so before a snapshot has its producers' sequences.
+    fn replay_deleted<I: Io>(
+        &mut self,
+        b: &mut BlockingFs<'_, I>,
+        dir: &Path,
+    ) -> Result<(), OpenError> {
+        let deleted = std::mem::take(&mut self.deleted);
+        for (at, &(base, len)) in deleted.iter().enumerate() {
+            let next = deleted.get(at + 1).map_or(self.deleted_to, |(next, _)| *next);
+            if self.end < next.get() {
+                self.skip_missing(base);
+                let end = self.replay(b, dir, base..next, len)?;
+                self.skip_to(end.min(next));
+            }
+        }
+        self.skip_missing(self.deleted_to);
+        // A transaction's marker may be damaged. One that continues is opened again by its next
+        // batch.
+        self.state.end_transactions_except(&[]);
+        Ok(())
+    }
+
+    /// Forgets all producers if batches before `to` are missing. An unknown producer may continue
+    /// with any sequence, but one with an outdated sequence would be refused for ever.
+    fn skip_missing(&mut self, to: Offset) {
+        if self.end < to.get() {
+            self.state.forget_all();
+            self.end = to.get();
+        }
     }
 
     /// Notes that the state includes everything before `to`.
@@ -162,11 +200,6 @@ impl Replay {
                     let (wall, now, expiration_ms) = (self.wall, self.now, self.expiration_ms);
                     self.state =
                         Producers::from_snapshot(&entries, written_ms, wall, now, expiration_ms);
-                    if from < self.deleted_to {
-                        // Their markers may be deleted. One that continues is opened again by its
-                        // next batch.
-                        self.state.end_transactions_except(&[]);
-                    }
                     (self.end, self.loaded) = (from, from);
                     return Ok(());
                 }
@@ -191,33 +224,38 @@ impl Replay {
     }
 
     /// Replays a trusted segment. Only headers and transaction markers are parsed; damage is
-    /// skipped.
+    /// skipped. Returns the offset after the last batch.
     fn replay<I: Io>(
         &mut self,
         b: &mut BlockingFs<'_, I>,
-        path: &Path,
-        segment: &SegmentInit,
-    ) -> Result<(), Errno> {
-        with_file(b, path, |b, file| {
-            let (mut cursor, mut pos) = (FileCursor::new(file, segment.end.pos), 0);
-            while pos < cursor.len {
+        dir: &Path,
+        offsets: Range<Offset>,
+        len: u64,
+    ) -> Result<Offset, OpenError> {
+        let path = path_of(dir, offsets.start, FileKind::Log);
+        let replayed = with_file(b, &path, |b, file| {
+            let (mut cursor, mut pos, mut end) = (FileCursor::new(file, len), 0, offsets.start);
+            // Preallocated zeros may follow the last batch.
+            while pos < cursor.len && end != offsets.end {
                 match cursor.header(b, pos)? {
                     Ok(header) => {
                         self.take(b, &mut cursor, pos, &header)?;
                         pos += header.total_len() as u64;
+                        end = Offset::new(header.last_offset().saturating_add(1)).unwrap_or(end);
                     }
                     // Legacy formats have no producer ids.
                     Err(Fault::Batch(BatchError::Legacy { .. })) => break,
                     Err(fault) => {
                         let path = path.display();
                         tracing::warn!(%path, pos, %fault, "producer replay skips a bad batch");
-                        let next = next_batch(b, &mut cursor, pos, segment.base)?;
+                        let next = next_batch(b, &mut cursor, pos, offsets.start)?;
                         pos = next.map_or(cursor.len, |(at, _)| at);
                     }
                 }
             }
-            Ok(())
-        })
+            Ok(end)
+        });
+        replayed.map_err(OpenError::io("reading", &path))
     }
 
     /// Applies the valid batch at `pos`.

@@ -3,9 +3,12 @@
 
 use std::ops::Range;
 
-use crate::support::{Driver, offset, sequenced, world};
+use crate::support::{Driver, log_dir, offset, params, sequenced, world};
+use ringlog::format::name::{FileKind, file_name};
+use ringlog::io::blocking::BlockingFs;
+use ringlog::io::buffers::Pool;
 use ringlog::io::sim::World;
-use ringlog::log::{AckError, AppendError, LogConfig, Staged, Waiter};
+use ringlog::log::{AckError, AppendError, LogConfig, OpenParams, Staged, Waiter};
 use ringlog::types::{AckLevel, Micros};
 
 /// More producers than a log keeps large windows for.
@@ -88,4 +91,46 @@ fn a_producer_does_not_expire_while_its_batch_waits_for_the_disk() {
     world.advance(Micros::from_ms(700_000));
     driver.submit();
     assert!(stage(&mut driver, 7, 0).unwrap().1.repeats.is_some(), "the batch is stored twice");
+}
+
+/// Producer 7 writes offsets 0 to 2, each into a segment of its own, and all three are deleted. The
+/// server crashes before these `files` are durable, or after their deletion.
+fn crash_after_delete_records(files: &[(i64, FileKind)]) -> Driver {
+    let (world, mut driver) = fresh(LogConfig::default());
+    for sequence in 0..3 {
+        store(&mut driver, 7, sequence..sequence + 1);
+        driver.log.roll(world.wall_ms()).unwrap();
+    }
+    store(&mut driver, 8, 0..1);
+    driver.rest().unwrap();
+    drop(driver);
+    world.kill();
+    let mut io = world.engine();
+    for (base, kind) in files {
+        let path = log_dir().join(file_name(*base, *kind));
+        BlockingFs::new(&mut io, Pool::new(1 << 20)).unlink(&path).unwrap();
+    }
+    let params = OpenParams { log_start: Some(offset(3)), ..params(LogConfig::default()) };
+    Driver::open_with(&world, io, params).unwrap()
+}
+
+#[test]
+fn a_producer_continues_after_delete_records_and_a_crash() {
+    for first_missing in 1..=3 {
+        let missing: Vec<_> = (first_missing..=3).map(|at| (at, FileKind::Snapshot)).collect();
+        let mut driver = crash_after_delete_records(&missing);
+        let (_, retry) = stage(&mut driver, 7, 2).expect("a known duplicate");
+        assert_eq!(retry.base_offset, offset(2), "snapshots from {first_missing} are missing");
+        store(&mut driver, 7, 3..4);
+    }
+}
+
+#[test]
+fn a_producer_continues_if_neither_a_snapshot_nor_a_segment_has_its_last_batch() {
+    let snapshots = [(2, FileKind::Snapshot), (3, FileKind::Snapshot)];
+    for segments in [&[2][..], &[1, 2], &[0, 1, 2]] {
+        let logs = segments.iter().map(|base| (*base, FileKind::Log));
+        let mut driver = crash_after_delete_records(&logs.chain(snapshots).collect::<Vec<_>>());
+        store(&mut driver, 7, 3..4);
+    }
 }
