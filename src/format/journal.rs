@@ -113,7 +113,7 @@ fn concat<const N: usize>(fields: &[&[u8]]) -> [u8; N] {
 
 /// Returns a random salt. It is never 0, the content of unwritten blocks.
 pub(crate) fn new_salt() -> u64 {
-    let (high, low) = uuid::Uuid::new_v4().as_u64_pair();
+    let (high, low) = super::random::uuid().as_u64_pair();
     (high ^ low).max(1)
 }
 

@@ -22,6 +22,7 @@ pub(crate) mod journal;
 pub mod marker;
 pub mod name;
 pub mod node_file;
+pub(crate) mod random;
 #[doc(hidden)]
 pub mod remote;
 pub mod snapshot;

@@ -1,3 +1,5 @@
 //! Entry points for this repository's tests and fuzzers, behind the feature `unstable-internals`.
 //!
 //! Everything else that is public stays compatible for ever, so what only they need goes here.
+
+pub mod simulation;

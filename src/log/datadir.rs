@@ -4,8 +4,6 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use uuid::Uuid;
-
 use super::create::{CreateError, METADATA_NAME};
 use crate::format::checkpoint::{OffsetRow, TextError, parse_offsets, render_offsets};
 use crate::format::identity::{MetaProperties, render_clean_shutdown};
@@ -13,6 +11,7 @@ use crate::format::journal;
 use crate::format::name::{
     DirError, DirState, PartitionDir, SegmentFile, is_of_system, marked_dir_name,
 };
+use crate::format::random;
 use crate::io::blocking::BlockingFs;
 use crate::io::op::OpenHow;
 use crate::io::{Errno, Io};
@@ -233,7 +232,7 @@ impl DataDir {
         partition: i32,
         from: &Path,
     ) -> Result<PathBuf, DataDirError> {
-        let name = marked_dir_name(topic, partition, Uuid::new_v4().as_u128(), DirState::Delete);
+        let name = marked_dir_name(topic, partition, random::uuid().as_u128(), DirState::Delete);
         let to = self.path.join(name);
         b.rename(from, &to).map_err(io("renaming", from))?;
         Ok(to)

@@ -9,6 +9,7 @@ use crate::format::identity::{parse_uuid, render_uuid};
 use crate::format::name::{
     FileKind, FileState, SegmentFile, check_topic, file_name, parse_decimal,
 };
+use crate::format::random;
 
 pub const ROOT_KEY: &str = "root";
 const MANIFEST_NAME: &str = "manifest";
@@ -26,7 +27,7 @@ pub struct UploadId(pub u128);
 
 impl UploadId {
     pub fn random() -> UploadId {
-        UploadId(Uuid::new_v4().as_u128())
+        UploadId(random::uuid().as_u128())
     }
 
     pub fn parse(text: &str) -> Option<UploadId> {

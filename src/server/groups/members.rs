@@ -16,11 +16,11 @@ use ringlog_kafka::Code;
 use ringlog_kafka::consumer::{PROTOCOL_TYPE, Subscription};
 use ringlog_kafka::messages::*;
 use ringlog_kafka::stored::{StoredGroup, StoredMember};
-use uuid::Uuid;
 
 use super::budget::btree_bytes;
 use super::member::{Member, join_refused};
 use super::round::{MonotonicMs, Round};
+use crate::format::random;
 use crate::shard::groups_mailbox::{allocated, string_bytes};
 use crate::shard::kafka::Caller;
 use crate::types::WallMs;
@@ -153,7 +153,7 @@ impl Members {
         if id.is_empty() {
             let name = instance.unwrap_or(client_id);
             id =
-                format!("{}-{}", &name[..name.floor_char_boundary(NAME_BYTES_MAX)], Uuid::new_v4());
+                format!("{}-{}", &name[..name.floor_char_boundary(NAME_BYTES_MAX)], random::uuid());
             // The client rejoins with this id, so that its retries cannot add a second member.
             if instance.is_none() && caller.head.version >= 4 {
                 round.respond(*caller, join_refused(Code::MEMBER_ID_REQUIRED, &id));

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::format::identity::{parse_uuid, render_uuid};
+use crate::format::random;
 
 /// The entry in [`StoredTopic::dirs`] for a partition whose directory is unknown.
 pub const NOWHERE: u16 = u16::MAX;
@@ -91,7 +92,7 @@ pub struct StoredTopic {
 /// Returns a random id whose text, as in Kafka, does not begin with a dash.
 pub(crate) fn random_id() -> Uuid {
     loop {
-        let id = Uuid::new_v4();
+        let id = random::uuid();
         if !render_uuid(id).starts_with('-') {
             return id;
         }

@@ -1,7 +1,7 @@
 //! The control thread's link to the group coordinator: starts it on demand, sends it topic changes,
 //! and tracks deleted topics until their committed offsets are gone.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::mpsc::SyncSender;
 
@@ -24,7 +24,7 @@ pub(super) struct GroupsLink {
     /// A test that runs the coordinator in place of a thread.
     simulator: Option<SyncSender<WorkerParts>>,
     /// Deleted topics that may still have committed offsets.
-    deletions: HashMap<TopicId, Deletion>,
+    deletions: BTreeMap<TopicId, Deletion>,
 }
 
 struct Deletion {

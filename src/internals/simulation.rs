@@ -1,0 +1,10 @@
+//! What a whole server needs to run on the simulated machine.
+
+use crate::format::random;
+use crate::io::sim::Prng;
+
+/// Makes the ids, salts and file names that this thread draws from now on a function of `seed`.
+pub fn seed_ids(seed: u64) {
+    let mut prng = Prng::new(seed);
+    random::inject(move || u128::from(prng.draw()) << 64 | u128::from(prng.draw()));
+}
