@@ -18,6 +18,7 @@ pub mod one_shard;
 pub mod process;
 pub mod proxy;
 pub mod s3;
+pub mod simulated;
 pub mod txn_load;
 pub mod written;
 

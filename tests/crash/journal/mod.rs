@@ -18,9 +18,8 @@ use ringlog::protocol::topics::{AlterRequest, DeleteRequest};
 use ringlog::shard::JournalConfig;
 use ringlog::types::{AckLevel, Micros};
 
-use crate::settings::process::Crashed;
-pub use server::tiny_journal;
-use server::{Answer, JOURNAL_DIR, Server};
+use crate::support::simulated::Crashed;
+use server::{Answer, JOURNAL_DIR, Server, tiny_journal};
 
 /// Processes that one seed starts.
 const PROCESSES: usize = 20;

@@ -1,47 +1,24 @@
-//! A server on the simulated machine whose shards keep journals, and a client of its topic "t".
+//! A client of the topic "t", on a simulated server whose shards keep journals.
 
 use std::collections::VecDeque;
-use std::sync::mpsc::{Receiver, sync_channel};
+use std::ops::{Deref, DerefMut};
 
 use ringlog::format::batch::{Codec, scan};
 use ringlog::format::builder::BatchBuilder;
 use ringlog::format::unpack::Unpacker;
-use ringlog::io::Io;
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::Pool;
-use ringlog::io::op::Waker;
-use ringlog::io::sim::{SimIo, SimSocket, World};
+use ringlog::io::sim::World;
 use ringlog::log::Partition;
-use ringlog::protocol::api::{Message, Request, ResponseHeader, encode_request};
+use ringlog::protocol::api::{Message, Request};
 use ringlog::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
-use ringlog::protocol::frame::{Frame, PREFIX, Scan, scan_response};
 use ringlog::protocol::produce::{ProduceResponse, request_head};
-use ringlog::protocol::topics::{CreateRequest, DescribeRequest, DescribeResponse};
-use ringlog::server::config::{Flags, ServerConfig};
-use ringlog::server::control::{Control, Phase};
-use ringlog::server::dirs::DataDirs;
-use ringlog::shard::mailbox::{ControlBox, FromShard, ShardBox, ToShard, Waiter};
-use ringlog::shard::{JournalConfig, Shard, ShardConfig};
-use ringlog::types::{AckLevel, Handle, Micros, ShardId};
+use ringlog::protocol::topics::CreateRequest;
+use ringlog::shard::JournalConfig;
+use ringlog::types::{AckLevel, Handle};
 
-use crate::settings::process::{Crashed, DATA_DIR, shard_config};
+pub use crate::support::simulated::tiny_journal;
+use crate::support::simulated::{self, Connection, Crashed, Options, Patience, Response, Threads};
 
 pub const JOURNAL_DIR: &str = "/data/ringlog-journal";
-/// Marks the requests that the test gives to the control thread directly.
-const TEST: Waiter = Waiter(u64::MAX);
-
-/// A journal that wraps after a few commits.
-pub fn tiny_journal(write_behind_logs: usize) -> JournalConfig {
-    JournalConfig {
-        file_bytes: 20 << 10,
-        files_max: 4,
-        direct: true,
-        in_place_bytes: 2 << 10,
-        write_behind_logs,
-        checkpoint_interval: Micros::from_ms(100),
-        sole_writer_after: None,
-    }
-}
 
 /// The answer to an append: its offset and the level that was met, or `None` for an error.
 #[derive(Copy, Clone, Debug)]
@@ -58,142 +35,88 @@ pub struct Contents {
     pub ids: Vec<u64>,
 }
 
-struct SimShard {
-    shard: Shard<SimIo>,
-    waker: Waker,
-    from_control: Receiver<ToShard>,
-    mailbox: ShardBox,
-    socket: SimSocket,
-    received: Vec<u8>,
+/// The connection to a shard.
+struct Link {
+    connection: Connection,
     /// The partitions and ids of the appends without an answer.
     appends: VecDeque<(usize, u64)>,
 }
 
 pub struct Server {
-    world: World,
-    pub control: Control<SimIo>,
-    for_control: Receiver<FromShard>,
-    shards: Vec<SimShard>,
+    process: simulated::Server,
+    links: Vec<Link>,
+    /// The handle and the shard of each partition.
     pub partitions: Vec<(Handle, usize)>,
     pub answers: Vec<Answer>,
-    /// The last response other than to an append; `None` inside for an error.
-    response: Option<Option<Vec<u8>>>,
+    /// A shard's last response other than to an append.
+    response: Option<Response>,
+}
+
+impl Deref for Server {
+    type Target = Threads;
+
+    fn deref(&self) -> &Threads {
+        &self.process
+    }
+}
+
+impl DerefMut for Server {
+    fn deref_mut(&mut self) -> &mut Threads {
+        &mut self.process
+    }
 }
 
 impl Server {
     pub fn start(world: &World, shards: u16, journal: JournalConfig) -> Result<Server, Crashed> {
-        let crashed = |error| {
-            assert!(world.stopped(), "{error}");
-            Crashed
-        };
-        let mut io = world.engine();
-        let mut b = BlockingFs::new(&mut io, Pool::new(16 << 20));
-        let (homes, topics) =
-            DataDirs::open(&mut b, &[DATA_DIR.into()], &mut |_| Ok(None)).map_err(crashed)?;
-        let (to_control, for_control) = sync_channel(1024);
-        let start_shard = |id| {
-            let mut io = world.engine();
-            let (listener, address) = io.listen("127.0.0.1:0".parse().unwrap()).unwrap();
-            let waker = io.waker();
-            let (intercepted, from_control) = ShardBox::new(waker.clone());
-            let (mailbox, inbox) = ShardBox::new(waker.clone());
-            let config = ShardConfig { id: ShardId(id), ..shard_config() };
-            let control = ControlBox::new(to_control.clone());
-            let mut shard = Shard::new(io, Pool::new(64 << 20), config, listener, inbox, control);
-            shard.use_journal(journal);
-            let (socket, received, appends) = (world.connect(address), Vec::new(), VecDeque::new());
-            (
-                SimShard { shard, waker, from_control, mailbox, socket, received, appends },
-                intercepted,
-            )
-        };
-        let (shards, boxes) = (0..shards).map(start_shard).unzip();
-        let flags = Flags { data_dir: Some(vec![DATA_DIR.into()]), ..Flags::default() };
-        let config = ServerConfig::resolve(flags, &[0]).unwrap();
-        let control = Control::new(io, config, homes, topics, boxes).map_err(crashed)?;
-        let (world, partitions, answers) = (world.clone(), Vec::new(), Vec::new());
-        let mut server =
-            Server { world, control, for_control, shards, partitions, answers, response: None };
-        server.control.open_all();
-        server.run_until(|server| server.control.phase() == Phase::Serving)?;
-        server.describe()?;
+        let options = Options { shards, journal: Some(journal), ..Options::default() };
+        let process = simulated::Server::start(world, &options)?;
+        let connections = process.listeners.iter().map(|at| Connection::open(world, at.native));
+        let links = connections.map(|connection| Link { connection, appends: VecDeque::new() });
+        let (links, partitions, answers) = (links.collect(), Vec::new(), Vec::new());
+        let mut server = Server { process, links, partitions, answers, response: None };
+        server.find_partitions();
         Ok(server)
     }
 
-    pub fn stop(&mut self) -> Result<(), Crashed> {
-        self.control.handle(FromShard::StopAsked);
-        self.run_until(|server| server.control.phase() == Phase::Ended)
+    /// Runs the server in some way, and takes the responses that have arrived even if it crashes.
+    fn run<T>(&mut self, work: impl FnOnce(&mut simulated::Server) -> T) -> T {
+        let done = work(&mut self.process);
+        for Link { connection, appends } in &mut self.links {
+            while let Some(response) = connection.next_response() {
+                let Some((partition, id)) = appends.pop_front() else {
+                    self.response = Some(response);
+                    continue;
+                };
+                let response = response.ok().map(|body| ProduceResponse::parse(&body).unwrap());
+                let ack = response.map(|response| (response.base.get(), response.level_met));
+                self.answers.push(Answer { partition, id, ack });
+            }
+        }
+        done
     }
 
-    /// Lets each thread run once.
+    pub fn stop(&mut self) -> Result<(), Crashed> {
+        self.run(simulated::Server::stop)
+    }
+
     pub fn step(&mut self) -> Result<(), Crashed> {
-        for one in &mut self.shards {
-            for message in one.from_control.try_iter() {
-                match message {
-                    ToShard::Reply { to: TEST, error, body } => {
-                        self.response = Some((error.code() == 0).then_some(body));
-                    }
-                    message => one.mailbox.send(message),
-                }
-            }
-            one.waker.wake();
-            if !one.shard.is_ended() && !self.world.stopped() {
-                assert!(one.shard.tick().is_ok() || self.world.stopped());
-            }
-        }
-        if let Some(first) = self.for_control.try_recv().ok().filter(|_| !self.world.stopped()) {
-            self.control.handle_all(first, self.for_control.try_iter());
-        }
-        self.world.advance(Micros(200));
-        (0..self.shards.len()).for_each(|shard| self.receive(shard));
-        if self.world.stopped() { Err(Crashed) } else { Ok(()) }
+        self.run(simulated::Server::step)
     }
 
     pub fn run_until(&mut self, is_done: impl Fn(&Server) -> bool) -> Result<(), Crashed> {
-        for steps in 0..5000 {
-            if is_done(self) {
-                return Ok(());
-            }
-            // Some errors are retried only after a second.
-            self.world.advance(Micros(if steps < 1000 { 0 } else { 10_000 }));
+        let mut patience = Patience::default();
+        while !is_done(self) {
+            patience.wait(&self.world);
             self.step()?;
         }
-        panic!("the server hangs");
-    }
-
-    fn receive(&mut self, shard: usize) {
-        let SimShard { socket, received, appends, .. } = &mut self.shards[shard];
-        received.extend(socket.recv());
-        while let Scan::Frame(frame) = scan_response(received, u32::MAX).unwrap() {
-            let len = frame.wire_len();
-            let frame: Vec<u8> = received.drain(..len).collect();
-            let (header, body) =
-                ResponseHeader::split(&Frame { content: &frame[PREFIX..] }).unwrap();
-            let body = header.is_ok().then_some(body);
-            match appends.pop_front() {
-                Some((partition, id)) => {
-                    let response = body.map(|body| ProduceResponse::parse(body).unwrap());
-                    let ack = response.map(|response| (response.base.get(), response.level_met));
-                    self.answers.push(Answer { partition, id, ack });
-                }
-                None => self.response = Some(body.map(<[u8]>::to_vec)),
-            }
-        }
-    }
-
-    fn response(&mut self) -> Result<Option<Vec<u8>>, Crashed> {
-        self.run_until(|server| server.response.is_some())?;
-        Ok(self.response.take().unwrap())
+        Ok(())
     }
 
     pub fn call_control<'a, R: Request<'a>>(
         &mut self,
         request: &R,
     ) -> Result<Option<Vec<u8>>, Crashed> {
-        let (mut body, api) = (Vec::new(), R::API.to_wire());
-        request.encode(&mut body).unwrap();
-        self.control.handle(FromShard::Request { shard: ShardId(0), waiter: TEST, api, body });
-        self.response()
+        self.run(|process| process.call_control(request)).map(Response::ok)
     }
 
     /// Sends a request, which must succeed, to the shard of a partition.
@@ -202,30 +125,25 @@ impl Server {
         partition: usize,
         request: &R,
     ) -> Result<Vec<u8>, Crashed> {
-        let mut frame = Vec::new();
-        encode_request(request, 0, &mut frame).unwrap();
-        self.shards[self.partitions[partition].1].socket.send(&frame);
-        Ok(self.response()?.expect("the request succeeds"))
+        self.links[self.partitions[partition].1].connection.send_request(request);
+        self.run_until(|server| server.response.is_some())?;
+        Ok(self.response.take().and_then(Response::ok).expect("the request succeeds"))
     }
 
     pub fn on_log<R>(&mut self, partition: usize, work: impl FnOnce(&mut Partition) -> R) -> R {
-        let (handle, shard) = self.partitions[partition];
-        self.shards[shard].shard.simulate_on_log(handle, work).expect("the partition is open")
+        self.process.on_log("t", partition, work).expect("the partition is open")
     }
 
-    fn describe(&mut self) -> Result<(), Crashed> {
-        self.partitions.clear();
-        if let Some(body) = self.call_control(&DescribeRequest { name: "t" })? {
-            let rows = DescribeResponse::parse(&body).unwrap().partitions;
-            self.partitions.extend(rows.iter().map(|row| (row.handle, usize::from(row.shard.0))));
-        }
-        Ok(())
+    fn find_partitions(&mut self) {
+        let all = self.catalogue.topic("t").into_iter().flat_map(|topic| &topic.partitions);
+        self.partitions = all.map(|one| (one.handle, usize::from(one.shard.0))).collect();
     }
 
     pub fn create(&mut self, partitions: u32, segment_bytes: &str) -> Result<(), Crashed> {
         let configs = vec![("segment.bytes", segment_bytes), ("retention.ms", "-1")];
         self.call_control(&CreateRequest { name: "t", partitions, configs })?;
-        self.describe()
+        self.find_partitions();
+        Ok(())
     }
 
     /// Sends one record of `len` bytes whose key is `id`, and does not wait for the answer.
@@ -239,15 +157,14 @@ impl Server {
         );
         let batch = builder.finish(Codec::None, None).unwrap();
         let (handle, shard) = self.partitions[partition];
-        self.shards[shard]
-            .socket
-            .send(&[&request_head(handle, level, 0, batch.len()), batch].concat());
-        self.shards[shard].appends.push_back((partition, id));
+        let Link { connection, appends } = &mut self.links[shard];
+        connection.send(&[&request_head(handle, level, 0, batch.len()), batch].concat());
+        appends.push_back((partition, id));
     }
 
     /// Waits for the answers to all appends.
     pub fn drain(&mut self) -> Result<(), Crashed> {
-        self.run_until(|server| server.shards.iter().all(|shard| shard.appends.is_empty()))
+        self.run_until(|server| server.links.iter().all(|link| link.appends.is_empty()))
     }
 
     /// Reads a partition up to its high watermark. Returns `None` if it is offline.

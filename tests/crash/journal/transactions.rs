@@ -14,9 +14,9 @@ use ringlog::types::Micros;
 
 use super::POLICIES;
 use super::server::{Server, tiny_journal};
-use crate::settings::process::Crashed;
 use crate::support::history::{Entry, History, without_aborted};
 use crate::support::offset;
+use crate::support::simulated::Crashed;
 use crate::support::txn_load::TxnLoad;
 
 const PARTITIONS: usize = 2;

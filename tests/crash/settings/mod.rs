@@ -17,14 +17,14 @@ use std::time::Duration;
 
 use ringlog::format::batch::Codec;
 use ringlog::format::builder::{BatchBuilder, NewHeader};
-use ringlog::io::Io;
 use ringlog::io::sim::{Prng, World};
 use ringlog::tools::findings::{Finding, FindingKind, Reporter};
 use ringlog::types::{AckLevel, Micros};
 
 use crate::support::log_capture::warnings;
+use crate::support::simulated::{Crashed, DATA_DIR};
 use model::{Model, Record};
-use process::{Crashed, DATA_DIR, Process};
+use process::Process;
 use tiering::Uploader;
 
 /// Processes that one seed starts and stops.
@@ -186,9 +186,8 @@ impl Simulation<'_> {
     /// Runs one round of the cleaner. Whenever it waits or has copied a batch, the other threads
     /// run, and occasionally a client acts.
     fn run_cleaner(&mut self, process: &mut Process) -> Result<(), Crashed> {
-        let (mut cleaner, mut io) =
-            (process.control.simulated_cleaner(process.to_control(), 8 << 20), self.world.engine());
-        self.model.begin_round(io.wall_ms());
+        let cleaner = process.server.cleaner();
+        self.model.begin_round(self.now_ms());
         let mut was_copying = false;
         let mut others = |pause: Duration| {
             let is_copying = process.has_new_segments();
@@ -202,7 +201,7 @@ impl Simulation<'_> {
             was_copying = is_copying;
             done.is_err()
         };
-        let (_, lines) = warnings(|| cleaner.run_one(&mut io, &mut others));
+        let (_, lines) = warnings(|| cleaner(&mut others));
         if self.world.stopped() {
             self.coverage.crashes_in_a_pass += u32::from(was_copying);
             return Err(Crashed);

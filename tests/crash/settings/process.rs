@@ -1,42 +1,30 @@
-//! A server process on the simulated machine: the control thread and one shard, with one client
-//! connection. The test carries the messages between the threads, and tells the model of them.
+//! A client of the topic "t", on a simulated server with one shard. It tells the model what it
+//! sends and gets, and which swaps the cleaner asks for.
 
 use std::collections::VecDeque;
 use std::path::Path;
-use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
 use ringlog::errors::ErrorCode;
 use ringlog::format::batch::scan;
 use ringlog::format::name::{FileKind, FileState, SegmentFile};
 use ringlog::format::unpack::Unpacker;
-use ringlog::format::validate::Depth;
-use ringlog::io::Io;
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::Pool;
-use ringlog::io::op::Waker;
-use ringlog::io::sim::{SimIo, SimSocket, World};
+use ringlog::io::sim::World;
 use ringlog::log::Partition;
-use ringlog::protocol::api::{Api, Message, Request, ResponseHeader, encode_request};
+use ringlog::protocol::api::{Api, Message, Request};
 use ringlog::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
-use ringlog::protocol::frame::{Frame, PREFIX, Scan, scan_response};
 use ringlog::protocol::offsets::{DeleteRecordsRequest, RollRequest};
 use ringlog::protocol::produce::{ProduceResponse, request_head};
 use ringlog::protocol::topics::{AlterRequest, CreateRequest, DescribeRequest, DescribeResponse};
-use ringlog::server::config::{Flags, ServerConfig};
-use ringlog::server::control::{Control, Phase};
-use ringlog::server::dirs::DataDirs;
-use ringlog::shard::mailbox::{CompactionOrder, ControlBox, FromShard, ShardBox, ToShard, Waiter};
-use ringlog::shard::{FetchConfig, Hello, Shard, ShardConfig};
-use ringlog::types::{AckLevel, Handle, Micros, ShardId};
+use ringlog::types::{AckLevel, Handle, Micros};
 
 use super::model::{Contents, Model, Record, Settings};
 use super::values::Change;
-use crate::support::model_store::{ModelStore, STORE_URL};
+use crate::support::model_store::ModelStore;
+use crate::support::simulated::{
+    Connection, Crashed, Options, Patience, Response, Server, tiny_journal,
+};
 
-pub const DATA_DIR: &str = "/data";
 pub const LOG_DIR: &str = "/data/t-0";
-/// Marks the requests that the test gives to the control thread directly.
-const TEST: Waiter = Waiter(u64::MAX);
 /// Simulated time of one step.
 const STEP: Micros = Micros(100);
 /// The errors with which settings refuse an append.
@@ -47,73 +35,13 @@ pub const REFUSALS: [ErrorCode; 4] = [
     ErrorCode::RecordListTooLarge,
 ];
 
-/// The simulated machine has stopped, as the test had planned.
-#[derive(Debug)]
-pub struct Crashed;
-
-struct Response {
-    error: i16,
-    body: Vec<u8>,
-}
-
 pub struct Process {
     world: World,
-    pub control: Control<SimIo>,
-    to_control: SyncSender<FromShard>,
-    for_control: Receiver<FromShard>,
-    /// `None` after a crash, so that nobody waits for its answers.
-    shard: Option<Shard<SimIo>>,
-    waker: Waker,
-    to_shard: ShardBox,
-    for_shard: Receiver<ToShard>,
-    /// The control thread's last answer to the test.
-    reply: Option<Response>,
+    pub server: Server,
     handle: Handle,
-    socket: SimSocket,
-    received: Vec<u8>,
+    connection: Connection,
     /// Responses other than to appends.
     responses: VecDeque<Response>,
-}
-
-pub fn shard_config() -> ShardConfig {
-    ShardConfig {
-        id: ShardId(0),
-        fetch: FetchConfig::default(),
-        depth: Depth::Deep,
-        decompressed_bytes_max: 1 << 20,
-        frame_bytes_max: 1 << 20,
-        fetch_bytes_max: 1 << 20,
-        in_flight_max: 256,
-        connections_max: 4,
-        stop_timeout: Micros::from_ms(10_000),
-        retention_interval: Micros::from_ms(100),
-        syncfs_by: None,
-        files_max: 1000,
-        hello: Hello {
-            server: "test".into(),
-            cluster_id: "test".into(),
-            node_id: 1,
-            engine: "sim".into(),
-            flush_policy: "group".into(),
-            policy_level: AckLevel::Durable,
-            promise: "nothing".into(),
-            shards: vec![(String::new(), 7440)],
-        },
-    }
-}
-
-/// Recovers the control thread's state. No thread is started, so nothing contacts a store.
-fn control(mut io: SimIo, has_store: bool, shard: ShardBox) -> Result<Control<SimIo>, String> {
-    let mut b = BlockingFs::new(&mut io, Pool::new(16 << 20));
-    let (homes, topics) = DataDirs::open(&mut b, &[DATA_DIR.into()], &mut |_| Ok(None)).unwrap();
-    let flags = Flags {
-        data_dir: Some(vec![DATA_DIR.into()]),
-        remote: has_store.then(|| STORE_URL.into()),
-        remote_endpoint: has_store.then(|| "http://127.0.0.1:1".into()),
-        ..Flags::default()
-    };
-    let config = ServerConfig::resolve(flags, &[0]).unwrap();
-    Control::new(io, config, homes, topics, vec![shard]).map_err(|error| error.to_string())
 }
 
 impl Process {
@@ -126,8 +54,7 @@ impl Process {
             ("retention.ms", "-1"),
             ("segment.bytes", "1024"),
         ];
-        process.ask_control(&CreateRequest { name: "t", partitions: 1, configs });
-        process.run_until(model, |process, _| process.reply.is_some()).unwrap();
+        process.server.call_control(&CreateRequest { name: "t", partitions: 1, configs }).unwrap();
         assert!(changes.is_empty() || process.try_alter(changes));
         process.stop(model);
         world.kill();
@@ -137,59 +64,24 @@ impl Process {
         Process::start_with(world, false)
     }
 
-    /// The reason why a server without `--remote` does not start, if there is one.
-    pub fn refusal_without_store(world: &World) -> Option<String> {
-        let (to_shard, _inbox) = ShardBox::new(world.engine().waker());
-        control(world.engine(), false, to_shard).err()
-    }
-
     pub fn start_with(world: &World, has_store: bool) -> Result<Process, Crashed> {
-        let (io, mut shard_io) = (world.engine(), world.engine());
-        let (listener, address) = shard_io.listen("127.0.0.1:0".parse().unwrap()).unwrap();
-        let waker = shard_io.waker();
-        let (intercepted, for_shard) = ShardBox::new(waker.clone());
-        let (to_shard, inbox) = ShardBox::new(waker.clone());
-        let (to_control, for_control) = sync_channel(1024);
-        let control = control(io, has_store, intercepted).unwrap();
-        let (pool, control_box) = (Pool::new(64 << 20), ControlBox::new(to_control.clone()));
-        let mut shard = Shard::new(shard_io, pool, shard_config(), listener, inbox, control_box);
         // The processes of a seed differ: with write-behind, with write-through, without a journal.
-        if let Some(logs) = [Some(0), Some(0), Some(usize::MAX), None][(world.ops() % 4) as usize] {
-            shard.use_journal(crate::journal::tiny_journal(logs));
-        }
-        let mut process = Process {
-            world: world.clone(),
-            control,
-            to_control,
-            for_control,
-            shard: Some(shard),
-            waker,
-            to_shard,
-            for_shard,
-            reply: None,
-            handle: Handle(0),
-            socket: world.connect(address),
-            received: Vec::new(),
-            responses: VecDeque::new(),
-        };
-        process.control.open_all();
-        let is_serving = |process: &Process, _: &Model| process.control.phase() == Phase::Serving;
-        process.run_until(&mut Model::default(), is_serving)?;
-        Ok(process)
+        let logs = [Some(0), Some(0), Some(usize::MAX), None][(world.ops() % 4) as usize];
+        let journal = logs.map(tiny_journal);
+        let options = Options { journal, has_store, step: STEP, ..Options::default() };
+        let server = Server::start(world, &options)?;
+        let connection = Connection::open(world, server.listeners[0].native);
+        let (world, responses) = (world.clone(), VecDeque::new());
+        Ok(Process { world, server, handle: Handle(0), connection, responses })
     }
 
     pub fn stop(&mut self, model: &mut Model) {
         self.drain(model).unwrap();
-        self.control.handle(FromShard::StopAsked);
-        self.run_until(model, |process, _| process.control.phase() == Phase::Ended).unwrap();
+        self.server.stop().unwrap();
     }
 
     pub fn with_log<R>(&mut self, work: impl FnOnce(&mut Partition) -> R) -> R {
-        self.shard.as_mut().unwrap().simulate_on_log(self.handle, work).expect("the log is open")
-    }
-
-    pub fn to_control(&self) -> SyncSender<FromShard> {
-        self.to_control.clone()
+        self.server.on_log("t", 0, work).expect("the log is open")
     }
 
     /// Returns true while the cleaner has files that have not replaced the old ones yet.
@@ -201,21 +93,9 @@ impl Process {
     /// Lets each thread run once.
     fn step(&mut self, model: &mut Model) -> Result<(), Crashed> {
         self.forward(model);
-        self.waker.wake();
-        if let Some(shard) = self.shard.as_mut().filter(|shard| !shard.is_ended()) {
-            let ticked = shard.tick();
-            assert!(ticked.is_ok() || self.world.stopped(), "{ticked:?}");
-        }
-        if let Ok(first) = self.for_control.try_recv() {
-            self.control.handle_all(first, self.for_control.try_iter());
-        }
-        self.world.advance(STEP);
+        let stepped = self.server.step();
         self.receive(model);
-        if self.world.stopped() {
-            self.shard = None;
-            return Err(Crashed);
-        }
-        Ok(())
+        stepped
     }
 
     fn run_until(
@@ -223,32 +103,21 @@ impl Process {
         model: &mut Model,
         is_done: impl Fn(&Process, &Model) -> bool,
     ) -> Result<(), Crashed> {
-        for _ in 0..100_000 {
-            if is_done(self, model) {
-                return Ok(());
-            }
+        let mut patience = Patience::default();
+        while !is_done(self, model) {
+            patience.wait(&self.world);
             self.step(model)?;
         }
-        panic!("the server hangs");
+        Ok(())
     }
 
     /// Moves messages into the shard's mailbox.
     fn forward(&mut self, model: &mut Model) {
-        while let Ok(message) = self.for_shard.try_recv() {
-            if let ToShard::Compact(_, order) = &message
-                && let CompactionOrder::Hold { old, .. } = &**order
-            {
-                let bases = self.segment_bases();
-                let (first, last) = (old[0].base, old[old.len() - 1].base);
-                let end = *bases.iter().find(|base| **base > last).expect("an active segment");
-                model.exchange_asked(first..end, bases[bases.len() - 1], self.world.wall_ms());
-            }
-            match message {
-                ToShard::Reply { to: TEST, error, body } => {
-                    self.reply = Some(Response { error: error.code(), body });
-                }
-                message => self.to_shard.send(message),
-            }
+        self.server.deliver();
+        for old in std::mem::take(&mut self.server.swaps) {
+            let bases = self.segment_bases();
+            let end = *bases.iter().find(|base| *base > old.end()).expect("an active segment");
+            model.exchange_asked(*old.start()..end, bases[bases.len() - 1], self.world.wall_ms());
         }
     }
 
@@ -260,19 +129,14 @@ impl Process {
     }
 
     fn receive(&mut self, model: &mut Model) {
-        self.received.extend(self.socket.recv());
-        while let Scan::Frame(frame) = scan_response(&self.received, u32::MAX).unwrap() {
-            let len = frame.wire_len();
-            let frame: Vec<u8> = self.received.drain(..len).collect();
-            let (header, body) =
-                ResponseHeader::split(&Frame { content: &frame[PREFIX..] }).unwrap();
-            if header.api != Api::Produce.to_wire() {
-                self.responses.push_back(Response { error: header.error, body: body.to_vec() });
-            } else if header.is_ok() {
-                model.answered(Some(ProduceResponse::parse(body).unwrap()));
+        while let Some(response) = self.connection.next_response() {
+            if response.api != Api::Produce.to_wire() {
+                self.responses.push_back(response);
+            } else if response.error == 0 {
+                model.answered(Some(ProduceResponse::parse(&response.body).unwrap()));
             } else {
-                let is_refusal = REFUSALS.iter().any(|code| code.code() == header.error);
-                assert!(is_refusal, "{}", String::from_utf8_lossy(body));
+                let is_refusal = REFUSALS.iter().any(|code| code.code() == response.error);
+                assert!(is_refusal, "{}", String::from_utf8_lossy(&response.body));
                 model.answered(None);
             }
         }
@@ -292,18 +156,11 @@ impl Process {
         self.run_until(model, |_, model| !model.has_appends_in_flight())
     }
 
-    fn ask_control<'a, R: Request<'a>>(&mut self, request: &R) {
-        let (mut body, api) = (Vec::new(), R::API.to_wire());
-        request.encode(&mut body).unwrap();
-        self.control.handle(FromShard::Request { shard: ShardId(0), waiter: TEST, api, body });
-    }
-
-    /// Makes a request that the control thread answers at once. The cleaner's earlier orders must
-    /// have been forwarded.
+    /// Makes a request that the control thread answers at once.
     fn call_control<'a, R: Request<'a>>(&mut self, request: &R) -> Response {
-        self.ask_control(request);
-        self.forward(&mut Model::default());
-        self.reply.take().expect("an answer")
+        self.server.ask_control(request);
+        self.server.deliver();
+        self.server.reply.take().expect("an answer")
     }
 
     fn call<'a>(
@@ -311,9 +168,7 @@ impl Process {
         model: &mut Model,
         request: &impl Request<'a>,
     ) -> Result<Response, Crashed> {
-        let mut frame = Vec::new();
-        encode_request(request, 0, &mut frame).unwrap();
-        self.socket.send(&frame);
+        self.connection.send_request(request);
         self.run_until(model, |process, _| !process.responses.is_empty())?;
         Ok(self.responses.pop_front().unwrap())
     }
@@ -339,7 +194,7 @@ impl Process {
     }
 
     pub fn checkpoint(&mut self, model: &mut Model) -> Result<(), Crashed> {
-        self.control.checkpoint();
+        self.server.control.checkpoint();
         self.step(model)
     }
 
@@ -351,7 +206,7 @@ impl Process {
         level: AckLevel,
         records: Vec<Record>,
     ) -> Result<(), Crashed> {
-        self.socket.send(&[&request_head(self.handle, level, 0, batch.len()), batch].concat());
+        self.connection.send(&[&request_head(self.handle, level, 0, batch.len()), batch].concat());
         model.sent(records, level);
         self.step(model)
     }

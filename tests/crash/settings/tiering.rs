@@ -7,10 +7,11 @@ use ringlog::log::Partition;
 use ringlog::types::Micros;
 
 use super::model::Model;
-use super::process::{Crashed, LOG_DIR, Process};
+use super::process::{LOG_DIR, Process};
 use super::values::Change;
 use super::{Coverage, Simulation, Stop, sweep, verify};
 use crate::support::model_store::{ModelStore, STORE_URL};
+use crate::support::simulated::{Crashed, Options, Server};
 
 #[derive(Copy, Clone, Default)]
 enum Step {
@@ -95,6 +96,11 @@ fn with_evicted(coverage: &mut Coverage) -> (Simulation<'_>, Process) {
     (simulation, process)
 }
 
+/// The reason why a server without `--remote` does not start, if there is one.
+fn refusal_without_store(world: &World) -> Option<String> {
+    Server::spawn(world, &Options::default()).err()
+}
+
 #[test]
 fn a_server_without_its_store_refuses_to_start_with_evicted_segments() {
     let coverage = &mut Coverage::default();
@@ -102,7 +108,7 @@ fn a_server_without_its_store_refuses_to_start_with_evicted_segments() {
     process.stop(&mut simulation.model);
     simulation.world.kill();
     verify(&simulation.world, Stop::Clean);
-    let why = Process::refusal_without_store(&simulation.world).unwrap();
+    let why = refusal_without_store(&simulation.world).unwrap();
     assert!(why.contains("t-0") && why.contains(&format!("--remote {STORE_URL}")), "{why}");
     simulation.world.kill();
     let mut process = simulation.start(Stop::Clean);
@@ -110,7 +116,7 @@ fn a_server_without_its_store_refuses_to_start_with_evicted_segments() {
     process.delete_records(&mut simulation.model, local_start).unwrap();
     process.stop(&mut simulation.model);
     simulation.world.kill();
-    assert_eq!(Process::refusal_without_store(&simulation.world), None, "they are deleted");
+    assert_eq!(refusal_without_store(&simulation.world), None, "they are deleted");
 }
 
 #[test]

@@ -4,12 +4,11 @@
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::future::poll_fn;
-use std::net::SocketAddr;
 use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
-use ringlog::io::sim::{SimSocket, World};
+use ringlog::io::sim::World;
 use ringlog::types::Micros;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{ApiRequest, Code};
@@ -18,6 +17,7 @@ use super::SHARDS;
 use super::history::History;
 use crate::settings::values::Change;
 use crate::support::kafka::{frame, response};
+use crate::support::simulated::{Connection, Crashed, Listeners, Options, Server};
 
 const BACKOFF: Micros = Micros(1000);
 const RETRIABLE: [Code; 9] = [
@@ -60,8 +60,8 @@ pub fn alteration(topic: &str, changes: &[Change]) -> IncrementalAlterConfigsReq
 /// State shared by all clients of one machine.
 pub struct Network {
     pub world: World,
-    /// The Kafka listener of each shard; `None` while no server runs.
-    pub listeners: Cell<Option<[SocketAddr; SHARDS]>>,
+    /// The listeners of each shard; `None` while no server runs.
+    listeners: Cell<Option<[Listeners; SHARDS]>>,
     /// The moments at which clients have got responses, and the last of them.
     responses: Cell<(u64, Micros)>,
     cut_at_response: Cell<Option<u64>>,
@@ -100,6 +100,13 @@ impl Network {
     }
 }
 
+/// Lets this much time pass after the coordinator has loaded its transactions.
+pub async fn outwait(network: Rc<Network>, time: Micros) {
+    let request = ListTransactionsRequest::default();
+    Client::new(&network).call(0, 0, request, |response| response.error_code).await.unwrap();
+    network.world.advance(time);
+}
+
 pub async fn until<T>(mut ready: impl FnMut() -> Option<T>) -> T {
     poll_fn(|_| ready().map_or(Poll::Pending, Poll::Ready)).await
 }
@@ -122,7 +129,7 @@ impl Tasks {
         self.0.borrow_mut().push((role, Box::pin(task)));
     }
 
-    pub fn poll(&self) {
+    fn poll(&self) {
         let cx = &mut Context::from_waker(Waker::noop());
         self.0.borrow_mut().retain_mut(|(_, task)| task.as_mut().poll(cx).is_pending());
     }
@@ -135,11 +142,22 @@ impl Tasks {
     pub fn kill(&self, role: Role) {
         self.0.borrow_mut().retain(|task| task.0 != role);
     }
-}
 
-struct Connection {
-    socket: SimSocket,
-    received: Vec<u8>,
+    /// The options of a server that runs these clients.
+    pub fn options(&self, network: &Rc<Network>) -> Options {
+        let (tasks, network) = (self.clone(), Rc::clone(network));
+        let clients = Rc::new(move |listeners: &[Listeners]| {
+            network.listeners.set(listeners.try_into().ok());
+            tasks.poll();
+        });
+        Options { shards: SHARDS as u16, clients: Some(clients), ..Options::default() }
+    }
+
+    /// Runs the server until these clients have ended. That must take less than the longer of the
+    /// transaction timeouts.
+    pub fn finish(&self, server: &mut Server, role: Role) -> Result<(), Crashed> {
+        server.run_until(|_| self.count(role) == 0)
+    }
 }
 
 pub struct Client {
@@ -155,24 +173,18 @@ impl Client {
     pub async fn send(&mut self, shard: usize, frame: &[u8]) {
         if self.connections[shard].is_none() {
             let listeners = until(|| self.network.listeners.get()).await;
-            let socket = self.network.world.connect(listeners[shard]);
-            self.connections[shard] = Some(Connection { socket, received: Vec::new() });
+            let listener = listeners[shard].kafka.unwrap();
+            self.connections[shard] = Some(Connection::open(&self.network.world, listener));
         }
-        self.connections[shard].as_ref().unwrap().socket.send(frame);
+        self.connections[shard].as_ref().unwrap().send(frame);
     }
 
     /// Returns the next response, or `None` if the connection is lost.
     pub async fn receive(&mut self, shard: usize) -> Option<Vec<u8>> {
-        let Connection { socket, received } = self.connections[shard].as_mut()?;
-        let frame = until(|| {
-            if socket.is_readable() {
-                received.extend(socket.recv());
-            }
-            let len = received.first_chunk().map(|len| 4 + u32::from_be_bytes(*len) as usize);
-            match len.filter(|len| *len <= received.len()) {
-                Some(len) => Some(Some(received.drain(..len).collect())),
-                None => socket.at_end().then_some(None),
-            }
+        let connection = self.connections[shard].as_mut()?;
+        let frame = until(|| match connection.next_frame() {
+            None => connection.is_lost().then_some(None),
+            frame => Some(frame),
         })
         .await;
         if frame.is_none() {

@@ -2,8 +2,7 @@
 //! settings change at random, the cleaner and retention run, segments are tiered, writes fail, and
 //! the server is stopped, killed or loses the power. Only the topic "kept" never loses a record.
 //!
-//! `RINGLOG_SEED=n` runs one seed, and `RINGLOG_SEEDS=n` runs n of them. Journal files have random
-//! names and are replayed in their order, so a seed may take a few runs to fail again.
+//! `RINGLOG_SEED=n` runs one seed, and `RINGLOG_SEEDS=n` runs n of them.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
@@ -15,8 +14,6 @@ use ringlog::format::builder::BatchBuilder;
 use ringlog::format::remote::{ChunkRow, ChunkTable};
 use ringlog::io::Errno;
 use ringlog::io::sim::{Prng, World};
-use ringlog::log::Partition;
-use ringlog::server::control::Phase;
 use ringlog::shard::downloads::{ChunkIndex, Download, DownloadLink, DownloadOrder, Downloaded};
 use ringlog::types::Micros;
 use ringlog_kafka::Code;
@@ -24,18 +21,16 @@ use ringlog_kafka::messages::*;
 use ringlog_kafka::stored::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
-use super::client::{Client, Network, Role, Tasks, alteration};
+use super::client::{Client, Network, Role, Tasks, alteration, outwait};
 use super::consumer::{Consumer, read_everything};
 use super::history::{History, Outcome};
 use super::producer::{LONG_TIMEOUT, NewBatch, Producer, Protocol, SHORT_TIMEOUT};
-use super::server::{Options, Server};
 use super::{PARTITIONS, seeds, shard_of};
-use crate::journal::tiny_journal;
-use crate::settings::process::{Crashed, DATA_DIR};
 use crate::settings::tiering::Uploader;
 use crate::settings::values::{Change, TIERED, random_changes, random_tiering_changes};
 use crate::support::kafka::{frame, produce};
 use crate::support::log_capture::warnings;
+use crate::support::simulated::{Crashed, DATA_DIR, Options, Server, files, tiny_journal};
 
 /// Processes that one seed starts and stops.
 const PROCESSES: usize = 5;
@@ -140,12 +135,6 @@ fn log_dir(topic: &str, index: usize) -> PathBuf {
     Path::new(DATA_DIR).join(format!("{topic}-{index}"))
 }
 
-/// Runs `work` on a partition of "t", if it is open.
-fn with_log<R>(server: &Server, index: usize, work: impl FnOnce(&mut Partition) -> R) -> Option<R> {
-    let thread = &mut server.threads().shards[shard_of("t", index as i32)];
-    thread.shard.as_mut()?.simulate_on_log(thread.handle?, work)
-}
-
 impl Tier {
     /// Takes the download thread's place, with one chunk for each segment. Returns the number of
     /// markers in the chunks.
@@ -185,8 +174,9 @@ impl Simulation<'_> {
             journal: logs.map(tiny_journal),
             has_store: !self.tiers.is_empty(),
             stalls_per_mille: self.prng.below(30) as u32,
+            ..self.tasks.options(&self.network)
         };
-        let mut server = Server::start(&self.network, &self.tasks, options)?;
+        let mut server = Server::spawn_or_crash(&self.world, &options)?;
         for (index, tier) in (0..).zip(&mut self.tiers) {
             let dir = PathBuf::from(format!("/cache/{}", self.prng.draw()));
             self.world.make_dir_durably(&dir);
@@ -194,14 +184,13 @@ impl Simulation<'_> {
             let (disk_bytes_max, memory_bytes_max) = (1 << 30, 1 << 20);
             let link =
                 DownloadLink { orders, dir, disk_bytes_max, memory_bytes_max, prefetches_max: 4 };
-            let thread = &mut server.threads().shards[shard_of("t", index)];
-            thread.shard.as_mut().unwrap().use_downloads(link);
+            server.shard(shard_of("t", index)).unwrap().use_downloads(link);
             tier.orders = Some(receiver);
             tier.uploader.restart();
         }
-        server.run_until(|server| server.threads().control.phase() == Phase::Serving)?;
+        server.recover()?;
         for index in 0..2 {
-            let start = with_log(&server, index, |log| log.log_start().get());
+            let start = server.on_log("t", index, |log| log.log_start().get());
             self.network.history.borrow_mut().deleted_to[index] = start.unwrap_or(0);
         }
         Ok(server)
@@ -222,7 +211,7 @@ impl Simulation<'_> {
             let kept = [("flush.policy", "os"), ("retention.ms", "-1"), ("segment.bytes", "4000")];
             admin.create_topic("kept", 1, &kept).await;
         });
-        server.finish(Role::Admin).unwrap();
+        self.tasks.finish(&mut server, Role::Admin).unwrap();
         self.world.kill();
     }
 
@@ -269,7 +258,8 @@ impl Simulation<'_> {
             if self.prng.below(8) == 0 {
                 self.coverage.downloaded_markers += tier.download(&self.world);
                 let dir = log_dir("t", index);
-                with_log(server, index, |log| tier.uploader.advance(&self.world, &dir, log))
+                server
+                    .on_log("t", index, |log| tier.uploader.advance(&self.world, &dir, log))
                     .transpose()?;
             }
         }
@@ -288,7 +278,7 @@ impl Simulation<'_> {
     }
 
     /// Starts one random action of a client, or advances the clock.
-    fn act(&mut self, server: &Server) {
+    fn act(&mut self, server: &mut Server) {
         if self.tasks.count(Role::Producer) < PRODUCERS {
             let id = self.first_id + self.prng.below(PRODUCERS as u64 + 2) as usize;
             let prng = Prng::new(self.prng.draw());
@@ -310,7 +300,7 @@ impl Simulation<'_> {
                 self.alter([OFFSETS_TOPIC, TRANSACTIONS_TOPIC][index], &changes);
             }
             5..=10 => self.world.advance(Micros::from_ms(self.prng.below(1200))),
-            11 => drop(server.threads().control.checkpoint()),
+            11 => drop(server.control.checkpoint()),
             12 if self.prng.below(3) == 0 => self.delete_records(index),
             13 if self.prng.below(3) == 0 => {
                 self.tasks.kill(Role::Producer);
@@ -329,8 +319,8 @@ impl Simulation<'_> {
     }
 
     /// Returns true if a partition of "t" has an open transaction, and notes what that meets.
-    fn count_open_transaction(&mut self, server: &Server, index: usize) -> bool {
-        let offsets = with_log(server, index, |log| {
+    fn count_open_transaction(&mut self, server: &mut Server, index: usize) -> bool {
+        let offsets = server.on_log("t", index, |log| {
             [log.log_start(), log.local_start(), log.last_stable(), log.high_watermark()]
         });
         let [start, local_start, stable, high] = offsets.unwrap_or_default();
@@ -379,17 +369,14 @@ impl Simulation<'_> {
 
     /// Runs one round of the cleaner. Whenever it waits or has copied a batch, all others run.
     fn run_cleaner(&mut self, server: &mut Server) -> Result<(), Crashed> {
-        let to_control = server.threads().to_control.clone();
-        let mut cleaner = server.threads().control.simulated_cleaner(to_control, 8 << 20);
+        let cleaner = server.cleaner();
         let (world, mut has_copied_internal) = (self.world.clone(), false);
         let is_copying = |topic, index| {
             world.list(log_dir(topic, index)).iter().any(|name| name.ends_with(".log.cleaned"))
         };
         let mut others = |pause: Duration| {
             if world.stopped() {
-                // The cleaner waits for a shard's answer until its mailbox is gone.
-                server.threads().shards.clear();
-                return true;
+                return server.step().is_err();
             }
             world.advance(Micros(pause.as_micros() as u64));
             if self.prng.below(30) == 0 {
@@ -403,7 +390,7 @@ impl Simulation<'_> {
                 || [OFFSETS_TOPIC, TRANSACTIONS_TOPIC].iter().any(|topic| is_copying(topic, 0));
             has_crashed
         };
-        let (_, lines) = warnings(|| cleaner.run_one(&mut world.engine(), &mut others));
+        let (_, lines) = warnings(|| cleaner(&mut others));
         self.coverage.passes_of_internal_topics += u64::from(has_copied_internal);
         if world.stopped() {
             return Err(Crashed);
@@ -418,7 +405,8 @@ impl Simulation<'_> {
         self.tasks.kill(Role::Producer);
         self.tasks.kill(Role::Admin);
         let mut server = self.start().unwrap();
-        server.outwait(LONG_TIMEOUT).unwrap();
+        self.tasks.spawn(Role::Admin, outwait(Rc::clone(&self.network), LONG_TIMEOUT));
+        self.tasks.finish(&mut server, Role::Admin).unwrap();
         self.tasks.spawn(Role::Admin, read_everything(Rc::clone(&self.network)));
         let is_done = (0..20_000).any(|_| {
             self.step(&mut server).unwrap();
@@ -434,7 +422,7 @@ impl Simulation<'_> {
     }
 }
 
-fn simulate(seed: u64, has_store: bool, coverage: &mut Coverage) {
+fn simulate(seed: u64, has_store: bool, coverage: &mut Coverage) -> World {
     let network = Network::new(seed, History::with_removals());
     let mut simulation = Simulation {
         world: network.world.clone(),
@@ -450,6 +438,7 @@ fn simulate(seed: u64, has_store: bool, coverage: &mut Coverage) {
     simulation.restart_consumers();
     (0..PROCESSES).for_each(|_| simulation.run());
     simulation.check();
+    simulation.world
 }
 
 /// Simulates `count` seeds, or those that the environment names. `rarest` picks the count of the
@@ -481,4 +470,14 @@ fn transactions_stay_atomic_under_compaction_retention_and_changing_settings() {
 #[test]
 fn transactions_stay_atomic_in_a_tiered_topic() {
     sweep(true, 10, |it| it.evictions_in_a_transaction.min(it.downloaded_markers));
+}
+
+#[test]
+fn two_runs_of_a_seed_leave_identical_disks() {
+    for (seed, has_store) in [(1, false), (2, true)] {
+        let run = || files(&simulate(seed, has_store, &mut Coverage::default()), Path::new("/"));
+        let (first, second) = (run(), run());
+        assert!(first.keys().eq(second.keys()), "{:#?} {:#?}", first.keys(), second.keys());
+        first.iter().for_each(|(path, bytes)| assert!(second[path] == *bytes, "{path:?} differs"));
+    }
 }

@@ -10,14 +10,12 @@
 //! | `producer.rs` | a transactional producer, for both protocols                           |
 //! | `consumer.rs` | read_committed fetches, stable offsets, and the final check            |
 //! | `client.rs`   | connections and retries; clients are futures that each step polls once |
-//! | `server.rs`   | the server's threads                                                   |
 
 mod client;
 mod consumer;
 mod history;
 mod mix;
 mod producer;
-mod server;
 mod sweep;
 
 /// The partitions that transactions write to. Those of "t" are on different shards.

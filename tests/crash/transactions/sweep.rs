@@ -11,13 +11,12 @@ use std::rc::Rc;
 use ringlog::types::Micros;
 use ringlog_kafka::stored::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 
-use super::client::{Client, Network, Role, Tasks, alteration, until};
+use super::client::{Client, Network, Role, Tasks, alteration, outwait, until};
 use super::consumer::{Consumer, read_everything};
 use super::history::{History, Outcome};
 use super::producer::{LONG_TIMEOUT, NewBatch, Producer, Protocol, SHORT_TIMEOUT};
-use super::server::{Options, Server};
 use super::{PARTITIONS, seeds};
-use crate::journal::tiny_journal;
+use crate::support::simulated::{Options, Server, tiny_journal};
 
 #[derive(Copy, Clone, Debug)]
 struct Case {
@@ -101,10 +100,10 @@ fn run(case: Case, cut: Cut) -> bool {
     let (network, tasks) = (Network::new(seed, History::default()), Tasks::default());
     // The journal's logs use write-behind or write-through.
     let journal = has_journal.then(|| tiny_journal([0, usize::MAX][(seed % 2) as usize]));
-    let options = Options { journal, has_store: false, stalls_per_mille: 0 };
-    let mut server = Server::start(&network, &tasks, options).unwrap();
+    let options = Options { journal, ..tasks.options(&network) };
+    let mut server = Server::spawn(&network.world, &options).unwrap();
     tasks.spawn(Role::Admin, create_topics(Rc::clone(&network), case));
-    server.finish(Role::Admin).unwrap();
+    tasks.finish(&mut server, Role::Admin).unwrap();
 
     match cut {
         Cut::AfterOp(nth) => network.world.cut_after(nth),
@@ -117,9 +116,9 @@ fn run(case: Case, cut: Cut) -> bool {
     tasks.spawn(Role::Producer, fence_then_commit(Rc::clone(&network), protocol));
     tasks.spawn(Role::Producer, time_out(Rc::clone(&network), protocol));
     let settle = |server: &mut Server| {
-        server.finish(Role::Producer)?;
+        tasks.finish(server, Role::Producer)?;
         tasks.spawn(Role::Admin, read_everything(Rc::clone(&network)));
-        server.finish(Role::Admin)
+        tasks.finish(server, Role::Admin)
     };
     if settle(&mut server).is_ok() {
         return false;
@@ -131,9 +130,10 @@ fn run(case: Case, cut: Cut) -> bool {
     if !do_producers_survive {
         tasks.kill(Role::Producer);
     }
-    let mut server = Server::start(&network, &tasks, options).unwrap();
+    let mut server = Server::spawn(&network.world, &options).unwrap();
     if !do_producers_survive {
-        server.outwait(LONG_TIMEOUT).unwrap();
+        tasks.spawn(Role::Admin, outwait(Rc::clone(&network), LONG_TIMEOUT));
+        tasks.finish(&mut server, Role::Admin).unwrap();
     }
     settle(&mut server).unwrap();
     let history = network.history.borrow();

@@ -316,8 +316,8 @@ fn a_topic_that_grows_during_a_crash_has_only_sound_partitions_and_all_that_were
         assert!(server.grow("t", 4), "seed {seed}");
         drop(server);
         world.power_cut();
-        let server = Server::start(&world, &DIRS).unwrap();
-        assert_eq!(server.logs.len(), 4, "seed {seed}: {:?}", server.offline);
+        let mut server = Server::start(&world, &DIRS).unwrap();
+        assert_eq!(server.open_logs(), 4, "seed {seed}: {:?}", server.offline);
         if !was_cut {
             assert!(was_acked && seed > 60, "the cuts hit nothing");
             break;

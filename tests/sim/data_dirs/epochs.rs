@@ -5,8 +5,8 @@ use ringlog::io::sim::World;
 
 use super::harness::Server;
 
-fn epoch(server: &Server) -> i32 {
-    server.logs[&server.handle("t", 0).0].leader_epoch()
+fn epoch(server: &mut Server) -> i32 {
+    server.on_log("t", 0, |log| log.leader_epoch()).expect("it is open")
 }
 
 /// The power is cut while the server runs, and the server starts again.
@@ -22,14 +22,14 @@ fn an_unclean_stop_raises_the_epoch_only_where_readers_were_ahead_of_the_disk() 
         let world = World::new(1);
         let mut server = Server::start(&world, &["/a"]).unwrap();
         server.create("t", 1, &[("flush.policy", flush)]).unwrap();
-        let first = epoch(&server);
+        let first = epoch(&mut server);
         for crashes in 1..4 {
             server = crash(&world, server);
-            assert_eq!(epoch(&server), first + ahead * crashes, "{flush}");
+            assert_eq!(epoch(&mut server), first + ahead * crashes, "{flush}");
         }
         server.stop(&[]);
-        let server = Server::start(&world, &["/a"]).unwrap();
-        assert_eq!(epoch(&server), first + ahead * 3, "{flush}: a clean stop takes nothing");
+        let mut server = Server::start(&world, &["/a"]).unwrap();
+        assert_eq!(epoch(&mut server), first + ahead * 3, "{flush}: a clean stop takes nothing");
     }
 }
 
@@ -39,13 +39,13 @@ fn a_policy_that_let_readers_ahead_counts_until_the_next_start() {
     let world = World::new(2);
     let mut server = Server::start(&world, &["/a"]).unwrap();
     server.create("t", 1, &[("flush.policy", "os")]).unwrap();
-    let first = epoch(&server);
+    let first = epoch(&mut server);
     server.alter("t", "flush.policy", "group").unwrap();
     let mut server = crash(&world, server);
-    assert_eq!(epoch(&server), first + 1);
+    assert_eq!(epoch(&mut server), first + 1);
     server = crash(&world, server);
-    assert_eq!(epoch(&server), first + 1, "since then they saw durable records only");
+    assert_eq!(epoch(&mut server), first + 1, "since then they saw durable records only");
     server.alter("t", "flush.policy", "os").unwrap();
     server = crash(&world, server);
-    assert_eq!(epoch(&server), first + 2);
+    assert_eq!(epoch(&mut server), first + 2);
 }

@@ -110,7 +110,7 @@ fn a_garbled_checkpoint_takes_its_directory_offline_and_the_remedy_is_told() {
     let world = two_dirs(4);
     let path = format!("/a/{}", Checkpoint::LogStart.file_name());
     world.write_file_durably(&path, b"1\n".to_vec());
-    let why = Server::start(&world, &AB).err().expect("no start without the topics").to_string();
+    let why = Server::start(&world, &AB).err().expect("no start without the topics");
     assert!(why.contains(&path), "{why}");
 }
 
@@ -218,10 +218,10 @@ fn creating_and_deleting_wait_a_while_for_descriptors() {
 fn a_start_without_descriptors_takes_no_directory_offline() {
     let world = two_dirs(13);
     take_descriptors(&world, "/b/", 1);
-    let why = Server::start(&world, &AB).err().expect("half a server is none").to_string();
+    let why = Server::start(&world, &AB).err().expect("half a server is none");
     assert!(why.contains("/b") && why.contains("ulimit -n"), "{why}");
-    let server = Server::start(&world, &AB).unwrap();
-    assert_eq!((server.logs.len(), server.offline.len()), (4, 0));
+    let mut server = Server::start(&world, &AB).unwrap();
+    assert_eq!((server.open_logs(), server.offline.len()), (4, 0));
 }
 
 #[test]
@@ -246,7 +246,6 @@ fn with_every_directory_failed_the_server_ends_and_says_why() {
     server.mark(1);
     world.faults(|faults| faults.fail_write("/a/re", 1, Errno::EIO));
     server.control.checkpoint();
-    server.pump();
     assert!(matches!(server.control.phase(), Phase::Stopping { .. }));
     let why = server.control.failure().expect("it failed");
     assert!(why.contains("no data directory is left") && why.contains("/a"), "{why}");

@@ -1,52 +1,46 @@
-//! A server without sockets: the real control thread on the simulated machine, and a simple shard
-//! that only opens, closes and counts partitions.
+//! An administrator of a simulated server with one shard and several data directories.
 
-use std::collections::BTreeMap;
+use std::ops::{Deref, DerefMut};
 use std::path::PathBuf;
-use std::sync::Arc;
-use std::sync::mpsc::Receiver;
+use std::sync::{Arc, LazyLock};
 
 use ringlog::errors::ErrorCode;
-use ringlog::io::Io;
 use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
 use ringlog::io::host::kernel::Version;
 use ringlog::io::probe::DirFacts;
 use ringlog::io::sim::{SimIo, World};
-use ringlog::log::{OpenParams, Partition, open_with_visibility};
 use ringlog::protocol::Request;
 use ringlog::protocol::topics::{AlterRequest, CreateRequest, DeleteRequest};
 use ringlog::server::config::Storage;
-use ringlog::server::config::{Flags, ServerConfig};
-use ringlog::server::control::{Control, ControlError, Phase};
-use ringlog::server::dirs::DataDirs;
 use ringlog::server::measured::Figures;
-use ringlog::shard::catalogue::{Catalogue, STATE_NOT_OPEN, TopicEntry};
+use ringlog::shard::catalogue::{STATE_NOT_OPEN, TopicEntry};
 use ringlog::shard::kafka::cluster::Cluster;
 use ringlog::shard::kafka::{Call, Caller};
-use ringlog::shard::mailbox::{
-    Closed, FromShard, PartitionSpec, Recovered, ShardBox, ToShard, Waiter,
-};
+use ringlog::shard::mailbox::{FromShard, ToShard};
 use ringlog::types::{Handle, Micros, ShardId};
 use ringlog_kafka::messages::{CreatePartitionsRequest, CreatePartitionsTopic};
 use ringlog_kafka::{ApiKey, Code, RequestHead, Response};
 
+use crate::support::simulated::{self, Crashed, Options, Threads};
+
 /// The answer to a request: the response's body, or an error with its text.
 pub type Answer = Result<Vec<u8>, (ErrorCode, String)>;
 
-pub struct Server {
-    pub world: World,
-    pub control: Control<SimIo>,
-    inbox: Receiver<ToShard>,
-    io: SimIo,
-    pool: Pool,
-    pub specs: BTreeMap<u32, PartitionSpec>,
-    pub logs: BTreeMap<u32, Partition>,
-    /// The reasons why partitions are offline, by handle.
-    pub offline: BTreeMap<u32, String>,
-    pub catalogue: Arc<Catalogue>,
-    answers: Vec<Answer>,
-    stop_asked: bool,
+pub struct Server(simulated::Server);
+
+impl Deref for Server {
+    type Target = Threads;
+
+    fn deref(&self) -> &Threads {
+        &self.0
+    }
+}
+
+impl DerefMut for Server {
+    fn deref_mut(&mut self) -> &mut Threads {
+        &mut self.0
+    }
 }
 
 pub fn paths(dirs: &[&str]) -> Vec<PathBuf> {
@@ -60,129 +54,65 @@ pub fn with<T>(world: &World, work: impl FnOnce(&mut BlockingFs<'_, SimIo>) -> T
 }
 
 /// Settings as on an ext4 with a journal, where one syncfs(2) may flush many files.
-fn storage(config: &ServerConfig) -> Storage {
+static STORAGE: LazyLock<Storage> = LazyLock::new(|| {
     let mut facts = DirFacts::probe(&std::env::temp_dir()).expect("there is a temporary folder");
     (facts.fs, facts.durable.holds) = ("ext4".to_string(), true);
     facts.has_journal = Some(true);
-    let storage = Storage::choose(config, &[facts], Version::new(6, 18), &Figures::default());
+    let config = Options::default().config();
+    let storage = Storage::choose(&config, &[facts], Version::new(6, 18), &Figures::default());
     assert!(storage.flushes_together());
     storage
-}
+});
 
 impl Server {
     /// Starts a server, up to the point where clients may connect.
-    pub fn start(world: &World, dirs: &[&str]) -> Result<Server, ControlError> {
-        let mut io = world.engine();
-        let mut b = BlockingFs::new(&mut io, Pool::new(16 << 20));
-        let (homes, topics) = DataDirs::open(&mut b, &paths(dirs), &mut |_| Ok(None))?;
-        let flags = Flags { data_dir: Some(paths(dirs)), ..Flags::default() };
-        let mut config = ServerConfig::resolve(flags, &[0]).expect("settings within bounds");
-        config.storage = storage(&config);
-        let shard = world.engine();
-        let (mailbox, inbox) = ShardBox::new(shard.waker());
-        let control = Control::new(io, config, homes, topics, vec![mailbox])?;
-        let mut server = Server {
-            world: world.clone(),
-            control,
-            inbox,
-            io: shard,
-            pool: Pool::new(64 << 20),
-            specs: BTreeMap::new(),
-            logs: BTreeMap::new(),
-            offline: BTreeMap::new(),
-            catalogue: Arc::default(),
-            answers: Vec::new(),
-            stop_asked: false,
-        };
-        server.control.open_all();
-        server.pump();
+    pub fn start(world: &World, dirs: &[&str]) -> Result<Server, String> {
+        let mut server = Server::spawn(world, dirs)?;
+        server.0.recover().map_err(|Crashed| "the machine has stopped")?;
         Ok(server)
     }
 
-    /// Delivers messages to the shard until none is left.
+    /// Starts a server whose shard has yet to recover its logs.
+    pub fn spawn(world: &World, dirs: &[&str]) -> Result<Server, String> {
+        let options = Options { dirs: paths(dirs), storage: *STORAGE, ..Options::default() };
+        simulated::Server::spawn(world, &options).map(Server)
+    }
+
+    /// Runs the server until the control thread has nothing more to tell the shard.
     pub fn pump(&mut self) {
-        while let Ok(message) = self.inbox.try_recv() {
-            self.take(message);
-        }
+        while self.deliver() && self.0.step().is_ok() {}
     }
 
-    fn take(&mut self, message: ToShard) {
-        let shard = ShardId(0);
-        match message {
-            ToShard::Open(spec) => {
-                let handle = spec.handle;
-                let result = self.open(*spec).map(|()| -1);
-                self.control.handle(FromShard::Opened { shard, handle, result });
-            }
-            ToShard::Offline { handle, why } => {
-                self.logs.remove(&handle.0);
-                self.offline.insert(handle.0, why.to_string());
-            }
-            ToShard::OpenedAll => {
-                let recovered = Recovered::default();
-                self.control.handle(FromShard::OpenedAll { shard, recovered });
-            }
-            ToShard::Drop(handle) => {
-                self.logs.remove(&handle.0);
-                self.specs.remove(&handle.0);
-                self.offline.remove(&handle.0);
-                self.control.handle(FromShard::Dropped { shard, handle });
-            }
-            ToShard::Catalogue(catalogue) => self.catalogue = catalogue,
-            ToShard::Reply { error: ErrorCode::None, body, .. } => self.answers.push(Ok(body)),
-            ToShard::Reply { error, body, .. } => {
-                self.answers.push(Err((error, String::from_utf8_lossy(&body).into_owned())));
-            }
-            ToShard::Stop => self.stop_asked = true,
-            _ => {}
-        }
-    }
-
-    fn open(&mut self, spec: PartitionSpec) -> Result<(), String> {
-        let params = OpenParams {
-            config: spec.settings.log.clone(),
-            clean: spec.clean,
-            recovery_point: spec.recovery_point,
-            log_start: spec.log_start,
-            unflushed_max: None,
-        };
-        let mut b = BlockingFs::new(&mut self.io, self.pool.clone());
-        let opened = open_with_visibility(&mut b, &spec.dir, &params, spec.shown, &self.pool);
-        let handle = spec.handle;
-        self.specs.insert(handle.0, spec);
-        match opened {
-            Ok((log, _)) => {
-                self.logs.insert(handle.0, log);
-                Ok(())
-            }
-            Err(error) => {
-                self.offline.insert(handle.0, error.to_string());
-                Err(error.to_string())
-            }
-        }
+    /// Returns `None` if the machine stops first.
+    fn answer(&mut self) -> Option<Answer> {
+        let response = self.0.control_response().ok();
+        // The control thread may have answered in the moment before a crash.
+        self.deliver();
+        let response = response.or_else(|| self.reply.take())?;
+        Some(match ErrorCode::from_code(response.error).expect("a known error") {
+            ErrorCode::None => Ok(response.body),
+            error => Err((error, String::from_utf8_lossy(&response.body).into_owned())),
+        })
     }
 
     pub fn request<'a, R: Request<'a>>(&mut self, request: &R) -> Option<Answer> {
-        let mut body = Vec::new();
-        request.encode(&mut body).expect("a request that fits");
-        self.control.handle(FromShard::Request {
-            shard: ShardId(0),
-            waiter: Waiter(1),
-            api: R::API.to_wire(),
-            body,
-        });
-        self.pump();
-        self.answers.pop()
+        self.ask_control(request);
+        self.answer()
+    }
+
+    fn call<'a, R: Request<'a>>(&mut self, request: &R) -> Answer {
+        let stopped = || Err((ErrorCode::KafkaStorageError, "the machine has stopped".into()));
+        self.request(request).unwrap_or_else(stopped)
     }
 
     pub fn create(&mut self, name: &str, partitions: u32, configs: &[(&str, &str)]) -> Answer {
         let request = CreateRequest { name, partitions, configs: configs.to_vec() };
-        self.request(&request).expect("an answer")
+        self.call(&request)
     }
 
     pub fn alter(&mut self, name: &str, key: &str, value: &str) -> Answer {
         let request = AlterRequest { name, changes: vec![(key, Some(value))] };
-        self.request(&request).expect("an answer")
+        self.call(&request)
     }
 
     /// Asks for more partitions, as only Kafka's clients can. True if that was acked.
@@ -192,21 +122,20 @@ impl Server {
         let (id, host, ports) = Default::default();
         let cluster = Cluster { id, first_node: 1, host, ports, creates_topics: false };
         self.control.handle(FromShard::Kafka(Box::new(Call {
-            caller: Caller { shard: ShardId(0), waiter: Waiter(1), head },
+            caller: Caller { shard: ShardId(0), waiter: Threads::TEST, head },
             request: CreatePartitionsRequest { topics, ..Default::default() }.into(),
             client_id: String::new(),
             peer: String::new(),
             cluster: Some(Arc::new(cluster)),
             counted: None,
         })));
-        self.pump();
-        let response = self.answers.pop().map(|frame| head.read_response(&frame.unwrap()).unwrap());
+        let response = self.answer().map(|frame| head.read_response(&frame.unwrap()).unwrap());
         let Some(Response::CreatePartitions(all)) = response else { return false };
         all.results[0].error_code == Code::NONE
     }
 
     pub fn delete(&mut self, name: &str) -> Answer {
-        self.request(&DeleteRequest { name }).expect("an answer")
+        self.call(&DeleteRequest { name })
     }
 
     pub fn topic(&self, name: &str) -> Option<Arc<TopicEntry>> {
@@ -225,6 +154,13 @@ impl Server {
 
     pub fn why_offline(&self, topic: &str, index: u32) -> Option<&str> {
         self.offline.get(&self.handle(topic, index).0).map(String::as_str)
+    }
+
+    /// The number of partitions that are open.
+    pub fn open_logs(&mut self) -> usize {
+        let handles: Vec<Handle> = self.specs.values().map(|spec| spec.handle).collect();
+        let shard = self.shard(0).expect("it runs");
+        handles.into_iter().filter_map(|handle| shard.simulate_on_log(handle, |_| ())).count()
     }
 
     /// Sets the high watermark that every open partition shows.
@@ -250,15 +186,13 @@ impl Server {
 
     /// Stops the server. Partitions whose path begins with one of `unclean` do not close cleanly.
     pub fn stop(mut self, unclean: &[&str]) {
-        self.control.handle(FromShard::StopAsked);
-        self.pump();
-        assert!(self.stop_asked);
-        let closed = self.logs.keys().map(|handle| Closed {
-            handle: Handle(*handle),
-            clean: !unclean.iter().any(|dir| self.specs[handle].dir.starts_with(dir)),
-        });
-        let closed = closed.collect();
-        self.control.handle(FromShard::Stopped { shard: ShardId(0), closed });
-        assert_eq!(self.control.phase(), Phase::Ended);
+        for spec in self.specs.values() {
+            if unclean.iter().any(|dir| spec.dir.starts_with(dir)) {
+                let (handle, why) = (spec.handle, "its disk has failed".into());
+                self.tell_shard(ShardId(0), ToShard::Offline { handle, why });
+            }
+        }
+        // The caller learns of a crash from the machine.
+        let _ = self.0.stop();
     }
 }

@@ -25,7 +25,7 @@ fn meta(world: &World, dir: &str) -> MetaProperties {
 
 fn refusal(world: &World, dirs: &[&str]) -> String {
     match Server::start(world, dirs) {
-        Err(error) => error.to_string(),
+        Err(why) => why,
         Ok(_) => panic!("it started"),
     }
 }

@@ -86,7 +86,7 @@ fn a_lost_change_log_stops_the_start_instead_of_reverting_settings() {
     started(&world).create("t", 1, &[("retention.ms", "-1")]).unwrap();
     world.kill();
     harness::with(&world, |b| b.unlink(CHANGES.as_ref())).unwrap();
-    let error = Server::start(&world, &["/a"]).err().unwrap().to_string();
+    let error = Server::start(&world, &["/a"]).err().unwrap();
     assert!(error.contains(CHANGES) && error.contains("missing"), "{error}");
 }
 
@@ -103,7 +103,7 @@ fn a_damaged_change_is_reported_and_a_torn_last_one_is_not() {
     let mut damaged = whole.clone();
     damaged[20] ^= 1;
     world.write_file_durably(CHANGES, damaged);
-    let error = Server::start(&world, &["/a"]).err().unwrap().to_string();
+    let error = Server::start(&world, &["/a"]).err().unwrap();
     assert!(error.contains(CHANGES) && error.contains("line 1 is damaged"), "{error}");
 
     world.write_file_durably(CHANGES, &whole[..whole.len() - 9]);

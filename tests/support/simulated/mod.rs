@@ -1,0 +1,228 @@
+//! A whole server on the simulated machine. Its threads are the real ones, and take turns on the
+//! test's thread, so a seed always gives the same run.
+//!
+//! | File            | Job                                                             |
+//! |-----------------|-----------------------------------------------------------------|
+//! | `mod.rs`        | the options, and what a test does with a [`Server`]             |
+//! | `threads.rs`    | one step of the shards, the control thread and the clients      |
+//! | `connection.rs` | a client's socket, which receives whole frames                  |
+
+mod connection;
+mod threads;
+
+use std::cell::Cell;
+use std::collections::BTreeMap;
+use std::ops::{Deref, DerefMut};
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+use std::time::Duration;
+
+use ringlog::internals::simulation::seed_ids;
+use ringlog::io::sim::World;
+use ringlog::protocol::api::Request;
+use ringlog::server::config::{Flags, ServerConfig, Storage};
+use ringlog::server::control::{Phase, SimulatedCoordinator};
+use ringlog::shard::JournalConfig;
+use ringlog::shard::mailbox::FromShard;
+use ringlog::types::Micros;
+
+use super::model_store::STORE_URL;
+pub use connection::{Connection, Response};
+pub use threads::{Clients, Listeners, Threads};
+
+pub const DATA_DIR: &str = "/data";
+
+/// The simulated machine has stopped, as the test had planned.
+#[derive(Debug)]
+pub struct Crashed;
+
+#[derive(Clone)]
+pub struct Options {
+    pub dirs: Vec<PathBuf>,
+    pub shards: u16,
+    pub journal: Option<JournalConfig>,
+    pub storage: Storage,
+    pub has_store: bool,
+    /// Without it, the control thread has no timers: the test checkpoints and removes files.
+    pub checkpoint_interval: Option<Micros>,
+    /// The probability that a shard is descheduled for a few flushes' time, in each step.
+    pub stalls_per_mille: u32,
+    /// The simulated time of one step.
+    pub step: Micros,
+    /// They run after each step. Only a server with clients listens for Kafka's protocol.
+    pub clients: Option<Clients>,
+}
+
+impl Default for Options {
+    fn default() -> Options {
+        Options {
+            dirs: vec![DATA_DIR.into()],
+            shards: 1,
+            journal: None,
+            storage: Storage::default(),
+            has_store: false,
+            checkpoint_interval: None,
+            stalls_per_mille: 0,
+            step: Micros(200),
+            clients: None,
+        }
+    }
+}
+
+impl Options {
+    pub fn config(&self) -> ServerConfig {
+        // No thread is started, so nothing contacts this endpoint.
+        let flags = Flags {
+            data_dir: Some(self.dirs.clone()),
+            remote: self.has_store.then(|| STORE_URL.into()),
+            remote_endpoint: self.has_store.then(|| "http://127.0.0.1:1".into()),
+            group_join_delay: Some("0s".parse().unwrap()),
+            ..Flags::default()
+        };
+        let mut config = ServerConfig::resolve(flags, &[0]).unwrap();
+        config.storage = self.storage;
+        config
+    }
+}
+
+/// A journal that wraps after a few commits.
+pub fn tiny_journal(write_behind_logs: usize) -> JournalConfig {
+    JournalConfig {
+        file_bytes: 20 << 10,
+        files_max: 4,
+        direct: true,
+        in_place_bytes: 2 << 10,
+        write_behind_logs,
+        checkpoint_interval: Micros::from_ms(100),
+        sole_writer_after: None,
+    }
+}
+
+/// The contents of all files below a directory.
+pub fn files(world: &World, dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+    let paths = world.list(dir).into_iter().map(|name| dir.join(name));
+    let below = paths.flat_map(|path| match world.read_file(&path) {
+        Some(bytes) => BTreeMap::from([(path, bytes)]),
+        None => files(world, &path),
+    });
+    below.collect()
+}
+
+/// Counts the steps of a wait, and fails the test after about 20 simulated seconds.
+#[derive(Default)]
+pub struct Patience(u32);
+
+impl Patience {
+    pub fn wait(&mut self, world: &World) {
+        self.0 += 1;
+        assert!(self.0 < 6000, "the server or a client hangs");
+        // Some errors are retried only after a second.
+        world.advance(Micros(if self.0 < 4000 { 0 } else { 10_000 }));
+    }
+}
+
+/// One process. It dereferences to all threads but the coordinator's.
+pub struct Server {
+    /// `None` while the threads are in `lent`.
+    threads: Option<Box<Threads>>,
+    /// The coordinator runs the other threads whenever it waits, and finds them here.
+    lent: Rc<Cell<Option<Box<Threads>>>>,
+    coordinator: SimulatedCoordinator,
+}
+
+impl Server {
+    /// Starts the threads. The shards have yet to recover their logs, but clients may connect. An
+    /// error says why the server refuses to start, or is the effect of a crash.
+    pub fn spawn(world: &World, options: &Options) -> Result<Server, String> {
+        // A process draws no id before it has taken time, so no two share a seed.
+        seed_ids(world.now().0);
+        let mut threads = Box::new(Threads::spawn(world, options)?);
+        let lent: Rc<Cell<Option<Box<Threads>>>> = Rc::default();
+        let (others, to_control) = (Rc::clone(&lent), threads.to_control());
+        let run_others = Box::new(move || {
+            let mut threads = others.take().expect("the threads are lent");
+            let is_running = threads.step();
+            others.set(Some(threads));
+            is_running
+        });
+        let coordinator = threads.control.simulated_coordinator(to_control, world, run_others);
+        threads.control.open_all();
+        Ok(Server { threads: Some(threads), lent, coordinator })
+    }
+
+    /// Like [`Server::spawn`], but only a crash may prevent the start.
+    pub fn spawn_or_crash(world: &World, options: &Options) -> Result<Server, Crashed> {
+        Server::spawn(world, options).map_err(|why| {
+            assert!(world.stopped(), "{why}");
+            Crashed
+        })
+    }
+
+    /// Returns a server that has recovered its logs.
+    pub fn start(world: &World, options: &Options) -> Result<Server, Crashed> {
+        let mut server = Server::spawn_or_crash(world, options)?;
+        server.recover().map(|()| server)
+    }
+
+    pub fn recover(&mut self) -> Result<(), Crashed> {
+        self.run_until(|server| !matches!(server.control.phase(), Phase::Opening { .. }))
+    }
+
+    /// Lets each thread and client run once.
+    pub fn step(&mut self) -> Result<(), Crashed> {
+        if self.begin_round() {
+            self.lent.set(self.threads.take());
+            self.coordinator.step();
+            self.threads = self.lent.take();
+        }
+        if self.world.stopped() { Err(Crashed) } else { Ok(()) }
+    }
+
+    pub fn run_until(&mut self, is_done: impl Fn(&Server) -> bool) -> Result<(), Crashed> {
+        let mut patience = Patience::default();
+        while !is_done(self) {
+            patience.wait(&self.world);
+            self.step()?;
+        }
+        Ok(())
+    }
+
+    /// Gives a request to the control thread, and waits for its response.
+    pub fn call_control<'a>(&mut self, request: &impl Request<'a>) -> Result<Response, Crashed> {
+        self.ask_control(request);
+        self.control_response()
+    }
+
+    pub fn control_response(&mut self) -> Result<Response, Crashed> {
+        self.run_until(|server| server.reply.is_some())?;
+        Ok(self.reply.take().unwrap())
+    }
+
+    pub fn stop(&mut self) -> Result<(), Crashed> {
+        self.control.handle(FromShard::StopAsked);
+        self.run_until(|server| server.control.phase() == Phase::Ended)
+    }
+
+    /// Returns a cleaner, as a function that runs one round. Whenever the cleaner waits or has
+    /// copied a batch, it calls its argument, which lets the others run and returns true after a
+    /// crash.
+    pub fn cleaner(&self) -> impl FnOnce(&mut dyn FnMut(Duration) -> bool) + use<> {
+        let mut cleaner = self.control.simulated_cleaner(self.to_control(), 8 << 20);
+        let mut io = self.world.engine();
+        move |others| _ = cleaner.run_one(&mut io, others)
+    }
+}
+
+impl Deref for Server {
+    type Target = Threads;
+
+    fn deref(&self) -> &Threads {
+        self.threads.as_ref().expect("the threads are not lent")
+    }
+}
+
+impl DerefMut for Server {
+    fn deref_mut(&mut self) -> &mut Threads {
+        self.threads.as_mut().expect("the threads are not lent")
+    }
+}

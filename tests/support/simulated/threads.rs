@@ -1,0 +1,306 @@
+//! The shards and the control thread of a simulated server. The messages between them pass through
+//! this file, which notes what tests want to know of them.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::ops::RangeInclusive;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+
+use ringlog::format::validate::Depth;
+use ringlog::io::Io;
+use ringlog::io::blocking::BlockingFs;
+use ringlog::io::buffers::Pool;
+use ringlog::io::op::Waker;
+use ringlog::io::sim::{Prng, SimIo, World};
+use ringlog::log::Partition;
+use ringlog::protocol::api::Request;
+use ringlog::server::control::{Control, Phase};
+use ringlog::server::dirs::DataDirs;
+use ringlog::shard::catalogue::{Catalogue, PartitionEntry};
+use ringlog::shard::kafka::cluster::Cluster;
+use ringlog::shard::mailbox::{
+    CompactionOrder, ControlBox, FromShard, PartitionSpec, ShardBox, ToShard, Waiter,
+};
+use ringlog::shard::{FetchConfig, Hello, Shard, ShardConfig};
+use ringlog::types::{AckLevel, Micros, ShardId};
+
+use super::{Options, Response};
+
+/// Runs the clients once. They get the listeners of each shard, or none while the server stops.
+pub type Clients = Rc<dyn Fn(&[Listeners])>;
+
+#[derive(Copy, Clone, Debug)]
+pub struct Listeners {
+    pub native: SocketAddr,
+    pub kafka: Option<SocketAddr>,
+}
+
+struct ShardThread {
+    /// `None` once it has ended or crashed, so that nobody waits for its answers.
+    shard: Option<Shard<SimIo>>,
+    waker: Waker,
+    sent: Receiver<ToShard>,
+    mailbox: ShardBox,
+    stalled_steps: u64,
+}
+
+pub struct Threads {
+    pub world: World,
+    pub control: Control<SimIo>,
+    pub listeners: Vec<Listeners>,
+    pub catalogue: Arc<Catalogue>,
+    /// The partitions that the shards were told to open, by handle.
+    pub specs: BTreeMap<u32, PartitionSpec>,
+    /// The reasons why partitions are offline, by handle.
+    pub offline: BTreeMap<u32, String>,
+    /// For each swap that the cleaner has asked for, the first and the last base offset.
+    pub swaps: Vec<RangeInclusive<i64>>,
+    /// The control thread's last response to the test.
+    pub reply: Option<Response>,
+    pub checkpoints_in_recovery: u64,
+    options: Options,
+    shards: Vec<ShardThread>,
+    to_control: SyncSender<FromShard>,
+    for_control: Receiver<FromShard>,
+    next_checkpoint: Micros,
+    prng: Prng,
+    /// Steps since the coordinator's last round began.
+    round_steps: u32,
+}
+
+fn shard_config(id: u16) -> ShardConfig {
+    ShardConfig {
+        id: ShardId(id),
+        fetch: FetchConfig::default(),
+        depth: Depth::Deep,
+        decompressed_bytes_max: 1 << 20,
+        frame_bytes_max: 1 << 20,
+        fetch_bytes_max: 1 << 20,
+        in_flight_max: 256,
+        connections_max: 256,
+        stop_timeout: Micros::from_ms(10_000),
+        retention_interval: Micros::from_ms(100),
+        syncfs_by: None,
+        files_max: 1000,
+        hello: Hello {
+            server: "test".into(),
+            cluster_id: "test".into(),
+            node_id: 1,
+            engine: "sim".into(),
+            flush_policy: "group".into(),
+            policy_level: AckLevel::Durable,
+            promise: "nothing".into(),
+            shards: vec![(String::new(), 7440)],
+        },
+    }
+}
+
+impl ShardThread {
+    fn spawn(
+        world: &World,
+        id: u16,
+        options: &Options,
+        control: ControlBox,
+    ) -> (ShardThread, ShardBox, Listeners) {
+        let mut io = world.engine();
+        let mut listen = || io.listen("127.0.0.1:0".parse().unwrap()).unwrap();
+        let (native, kafka) = (listen(), options.clients.is_some().then(listen));
+        let waker = io.waker();
+        let (intercepted, sent) = ShardBox::new(waker.clone());
+        let (mailbox, inbox) = ShardBox::new(waker.clone());
+        let (pool, config) = (Pool::new(64 << 20), shard_config(id));
+        let mut shard = Shard::new(io, pool, config, native.0, inbox, control);
+        if let Some((listener, _)) = kafka {
+            let (id, host) = ("test".into(), "localhost".into());
+            let ports = vec![9092; options.shards.into()];
+            let cluster = Cluster { id, first_node: 1, host, ports, creates_topics: false };
+            shard.listen_for_kafka(listener, cluster);
+        }
+        options.journal.into_iter().for_each(|journal| shard.use_journal(journal));
+        let thread = ShardThread { shard: Some(shard), waker, sent, mailbox, stalled_steps: 0 };
+        (thread, intercepted, Listeners { native: native.1, kafka: kafka.map(|kafka| kafka.1) })
+    }
+
+    /// Returns false if the engine has failed.
+    fn tick(&mut self) -> bool {
+        self.waker.wake();
+        self.shard.take_if(|shard| shard.is_ended());
+        self.shard.as_mut().is_none_or(|shard| shard.tick().is_ok())
+    }
+}
+
+impl Threads {
+    /// Marks the requests that a test gives to the control thread directly.
+    pub const TEST: Waiter = Waiter(u64::MAX);
+
+    pub(super) fn spawn(world: &World, options: &Options) -> Result<Threads, String> {
+        let mut io = world.engine();
+        let mut b = BlockingFs::new(&mut io, Pool::new(16 << 20));
+        let (dirs, topics) = DataDirs::open(&mut b, &options.dirs, &mut |_| Ok(None))
+            .map_err(|error| error.to_string())?;
+        let (to_control, for_control) = sync_channel(1024);
+        let (mut shards, mailboxes, listeners): (Vec<_>, _, _) = (0..options.shards)
+            .map(|id| ShardThread::spawn(world, id, options, ControlBox::new(to_control.clone())))
+            .collect();
+        let control = Control::new(io, options.config(), dirs, topics, mailboxes)
+            .map_err(|error| error.to_string())?;
+        let mut prng = Prng::new(world.now().0);
+        if options.stalls_per_mille > 0 {
+            shards.iter_mut().for_each(|thread| thread.stalled_steps = prng.below(20));
+        }
+        let interval = options.checkpoint_interval;
+        Ok(Threads {
+            world: world.clone(),
+            control,
+            listeners,
+            catalogue: Arc::default(),
+            specs: BTreeMap::new(),
+            offline: BTreeMap::new(),
+            swaps: Vec::new(),
+            reply: None,
+            checkpoints_in_recovery: 0,
+            options: options.clone(),
+            shards,
+            to_control,
+            for_control,
+            next_checkpoint: interval.map_or(Micros::NEVER, |pause| world.now().plus(pause)),
+            prng,
+            round_steps: 0,
+        })
+    }
+
+    pub fn to_control(&self) -> SyncSender<FromShard> {
+        self.to_control.clone()
+    }
+
+    /// Gives a request to the control thread. Its response goes to [`Threads::reply`].
+    pub fn ask_control<'a, R: Request<'a>>(&mut self, request: &R) {
+        let (mut body, api, waiter) = (Vec::new(), R::API.to_wire(), Threads::TEST);
+        request.encode(&mut body).unwrap();
+        self.control.handle(FromShard::Request { shard: ShardId(0), waiter, api, body });
+    }
+
+    pub fn tell_shard(&self, shard: ShardId, message: ToShard) {
+        self.shards[usize::from(shard.0)].mailbox.send(message);
+    }
+
+    pub fn shard(&mut self, shard: usize) -> Option<&mut Shard<SimIo>> {
+        self.shards[shard].shard.as_mut()
+    }
+
+    pub fn partition(&self, topic: &str, index: usize) -> Option<&PartitionEntry> {
+        self.catalogue.topic(topic)?.partitions.get(index)
+    }
+
+    /// Runs `work` on a log, if it is open.
+    pub fn on_log<R>(
+        &mut self,
+        topic: &str,
+        index: usize,
+        work: impl FnOnce(&mut Partition) -> R,
+    ) -> Option<R> {
+        let &PartitionEntry { shard, handle, .. } = self.partition(topic, index)?;
+        self.shard(shard.0.into())?.simulate_on_log(handle, work)
+    }
+
+    /// Moves the messages for the shards into their mailboxes. Returns false if there were none.
+    pub fn deliver(&mut self) -> bool {
+        let mut has_moved = false;
+        for at in 0..self.shards.len() {
+            while let Ok(message) = self.shards[at].sent.try_recv() {
+                has_moved = true;
+                self.note(&message);
+                if !matches!(message, ToShard::Reply { to: Threads::TEST, .. }) {
+                    self.shards[at].mailbox.send(message);
+                }
+            }
+        }
+        has_moved
+    }
+
+    fn note(&mut self, message: &ToShard) {
+        match message {
+            ToShard::Open(spec) => drop(self.specs.insert(spec.handle.0, (**spec).clone())),
+            ToShard::Offline { handle, why } => {
+                drop(self.offline.insert(handle.0, why.to_string()))
+            }
+            ToShard::Drop(handle) => {
+                self.specs.remove(&handle.0);
+                self.offline.remove(&handle.0);
+            }
+            ToShard::Catalogue(catalogue) => self.catalogue = Arc::clone(catalogue),
+            ToShard::Compact(_, order) => {
+                if let CompactionOrder::Hold { old, .. } = &**order {
+                    self.swaps.push(old[0].base..=old[old.len() - 1].base);
+                }
+            }
+            ToShard::Reply { to: Threads::TEST, error, body } => {
+                self.reply = Some(Response { api: 0, error: error.code(), body: body.clone() });
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn begin_round(&mut self) -> bool {
+        self.round_steps = 0;
+        self.step()
+    }
+
+    /// Lets each thread and client run once. Returns false if the process has ended.
+    pub(super) fn step(&mut self) -> bool {
+        self.round_steps += 1;
+        assert!(self.round_steps < 50_000, "the coordinator waits for ever");
+        self.deliver();
+        for thread in &mut self.shards {
+            if self.prng.per_mille(self.options.stalls_per_mille) {
+                thread.stalled_steps = self.prng.below(20);
+            }
+            if thread.stalled_steps > 0 {
+                thread.stalled_steps -= 1;
+            } else if !self.world.stopped() {
+                assert!(thread.tick() || self.world.stopped());
+            }
+        }
+        if !self.world.stopped() {
+            self.step_control();
+        }
+        self.world.advance(self.options.step);
+        if self.world.stopped() {
+            self.shards.iter_mut().for_each(|thread| thread.shard = None);
+        }
+        let phase = self.control.phase();
+        let is_up =
+            !self.world.stopped() && matches!(phase, Phase::Opening { .. } | Phase::Serving);
+        if let Some(clients) = &self.options.clients {
+            clients(if is_up { &self.listeners } else { &[] });
+        }
+        !self.world.stopped() && phase != Phase::Ended
+    }
+
+    /// Handles the waiting messages or else a timer, as the control thread's loop does.
+    fn step_control(&mut self) {
+        let Threads { control, offline, world, .. } = self;
+        let mut messages = self.for_control.try_iter().inspect(|message| {
+            if let FromShard::Opened { handle, result: Err(why), .. } = message {
+                offline.insert(handle.0, why.clone());
+            }
+        });
+        if let Some(first) = messages.next() {
+            return control.handle_all(first, messages);
+        }
+        let has_timers = control.phase() != Phase::Ended;
+        let Some(interval) = self.options.checkpoint_interval.filter(|_| has_timers) else {
+            return;
+        };
+        if world.now() >= self.next_checkpoint {
+            let is_recovering = matches!(control.phase(), Phase::Opening { .. });
+            self.checkpoints_in_recovery += u64::from(is_recovering);
+            control.checkpoint();
+            self.next_checkpoint = world.now().plus(interval);
+        } else if control.removal_due().is_some_and(|due| due.is_zero()) {
+            control.remove_some();
+        }
+    }
+}
