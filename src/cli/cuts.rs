@@ -7,6 +7,7 @@ use serde_json::json;
 
 use super::Failure;
 use super::args::{directory, time};
+use super::index_rebuild::enter;
 use super::output::print_line;
 use super::output::render::bytes;
 use crate::tools::cuts::{self, SideFile};
@@ -68,6 +69,7 @@ pub fn run(args: &CutsArgs) -> Result<(), Failure> {
             Ok(())
         }
         Command::Remove(remove) => {
+            enter(&remove.dir)?;
             let mut files = cuts::list(&remove.dir)?;
             if let Some(other) =
                 remove.file.iter().find(|path| !files.iter().any(|file| file.path == **path))

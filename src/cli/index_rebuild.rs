@@ -13,6 +13,7 @@ use super::{Failure, interrupt};
 use crate::format::index::IndexLimits;
 use crate::format::name::PartitionDir;
 use crate::io::process::lock::{DirLock, WithoutLocks};
+use crate::io::process::owner::switch_to_owner;
 use crate::server::topic_file::change_log;
 use crate::server::topics::{self, TopicFile};
 use crate::tools::findings::{Finding, Reporter};
@@ -58,7 +59,8 @@ pub struct IndexRebuildArgs {
 
 pub fn run(args: &IndexRebuildArgs) -> Result<(), Failure> {
     let dir = std::fs::canonicalize(&args.dir)?;
-    let _lock = if args.dry_run { None } else { lock(&dir)? };
+    let root = if args.dry_run { None } else { enter(&args.dir)? };
+    let _lock = root.as_deref().map(lock).transpose()?;
     let known = settings(&dir)?;
     let own = |name: &str| known.get(name).and_then(|value| value.parse().ok());
     let interval = args.index_interval_bytes.or_else(|| own("index.interval.bytes"));
@@ -99,13 +101,18 @@ fn settings(dir: &Path) -> Result<BTreeMap<String, String>, Failure> {
     Ok(file.find(&topic).map(|topic| topic.configs.clone()).unwrap_or_default())
 }
 
-/// Locks the data directory that contains the partition, if there is one.
-fn lock(dir: &Path) -> Result<Option<DirLock>, Failure> {
-    let Some(root) = dir.parent().filter(|root| is_data_dir(root)) else { return Ok(None) };
-    match DirLock::acquire(root, WithoutLocks::Refuse) {
-        Ok(lock) => Ok(Some(lock)),
-        Err(error) => Err(Failure(format!("{error}; stop the server first"))),
-    }
+/// Continues as the user of the data directory that contains `dir`, or else as that of `dir`.
+/// Returns that data directory.
+pub(super) fn enter(dir: &Path) -> Result<Option<PathBuf>, Failure> {
+    let real = std::fs::canonicalize(dir)?;
+    let root = real.parent().filter(|root| is_data_dir(root));
+    switch_to_owner(root.unwrap_or(dir), &[dir])?;
+    Ok(root.map(Path::to_path_buf))
+}
+
+fn lock(root: &Path) -> Result<DirLock, Failure> {
+    DirLock::acquire(root, WithoutLocks::Refuse)
+        .map_err(|error| Failure(format!("{error}; stop the server first")))
 }
 
 fn tell(change: &Change) -> String {

@@ -33,7 +33,7 @@ use crate::io::engine::{self, EngineChoice, EngineKind};
 use crate::io::host::kernel;
 use crate::io::probe::dir::remove_leftovers;
 use crate::io::probe::{DirFacts, Features};
-use crate::io::process::{affinity, heap, signal};
+use crate::io::process::{affinity, heap, owner, signal};
 use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::shard::Hello;
 use crate::shard::mailbox::{FromShard, MAILBOX_MESSAGES_MAX, ShardBox};
@@ -181,6 +181,15 @@ fn raise_limits(config: &ServerConfig) {
     }
 }
 
+/// Gives up root's rights. This thread starts all others that write to the data directories.
+fn switch_user(config: &ServerConfig) -> Result<(), RunError> {
+    let (first, others) = config.data_dirs.split_first().expect("the settings have a directory");
+    let remote = config.remote();
+    let keys = remote.as_ref().and_then(|remote| remote.location.credentials.file());
+    let inputs: Vec<_> = others.iter().map(|dir| dir.as_path()).chain(keys).collect();
+    owner::switch_to_owner(first, &inputs).map_err(RunError::Failed)
+}
+
 /// The body of the control thread.
 fn serve(
     mut config: ServerConfig,
@@ -189,6 +198,7 @@ fn serve(
     Reports { ready, readiness, remote, rules, certificates }: &Reports,
     before_listening: impl FnOnce(SyncSender<FromShard>) -> Result<(), RunError>,
 ) -> Result<(), RunError> {
+    switch_user(&config)?;
     let mut chosen = choose_engine(&config)?;
     let descriptors = descriptors(&config)?;
     let mut io = SyscallIo::new(SyscallOptions::inline())

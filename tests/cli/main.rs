@@ -19,6 +19,7 @@ mod many;
 mod memory;
 mod notify;
 mod offsets_decoder;
+mod owner;
 mod page;
 mod pipes;
 mod produce;

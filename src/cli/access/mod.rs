@@ -5,7 +5,6 @@ pub mod acl;
 pub mod user;
 
 use std::fs;
-use std::os::unix::fs::{MetadataExt, fchown};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
@@ -16,6 +15,7 @@ use super::connection::ServerArgs;
 use super::connection::coordinator::CoordinatorClient;
 use super::output::render::escaped;
 use crate::io::process::lock::{DirLock, WithoutLocks};
+use crate::io::process::owner::switch_to_owner;
 use crate::server::access::AccessStore;
 
 /// Where the users and ACLs are.
@@ -38,20 +38,18 @@ impl AccessTarget {
         let Some(dir) = &self.data_dir else {
             return Ok(AccessAdmin::Online(Box::new(CoordinatorClient::connect(&self.server)?)));
         };
-        let owner = fs::metadata(dir).map_err(|error| failed(dir, &error))?;
+        switch_to_owner(dir, &[])?;
+        fs::metadata(dir).map_err(|error| failed(dir, &error))?;
         let lock = DirLock::acquire(dir, WithoutLocks::Proceed).map_err(|error| {
             Failure(format!("{error}\nFor a running server, leave out --data-dir."))
         })?;
-        // A lock file that `sudo` has created would keep the server's own account out.
-        if owner.uid() != 0 && lock.file().metadata()?.uid() == 0 {
-            let _needs_root = fchown(lock.file(), Some(owner.uid()), Some(owner.gid()));
-        }
         Ok(AccessAdmin::Offline { store: AccessStore::open(dir)?, _lock: lock })
     }
 
     /// Like [`Self::open`], but creates the data directory, since users precede the first start.
     fn create(&self) -> Result<AccessAdmin, Failure> {
         if let Some(dir) = self.data_dir.as_ref().filter(|dir| !dir.exists()) {
+            switch_to_owner(dir, &[])?;
             fs::create_dir_all(dir).map_err(|error| failed(dir, &error))?;
             rustix::fs::syncfs(fs::File::open(dir)?).map_err(|error| failed(dir, &error.into()))?;
         }

@@ -10,6 +10,7 @@ use super::with_store;
 use crate::cli::output::render::{bytes, escaped, lines, table};
 use crate::cli::output::{eprint_line, print_line};
 use crate::cli::{Failure, interrupt};
+use crate::io::process::owner::switch_to_owner;
 use crate::server::access::ACCESS_FILE_NAME;
 use crate::server::config::remote::StoreArgs;
 use crate::server::remote::restore::{RestoreOptions, RestoreReport, restore};
@@ -47,6 +48,7 @@ pub fn run(args: &RemoteRestoreArgs) -> Result<(), Failure> {
     interrupt::abort_with(|| "the restore is unfinished: run it again".into());
     let RemoteRestoreArgs { data_dir, force, accept_damage, .. } = args;
     let options = RestoreOptions { data_dir, force: *force, accept_damage: *accept_damage };
+    switch_to_owner(data_dir, args.store.location()?.credentials.file().as_slice())?;
     let report = with_store(&args.store, async |store| restore(store, &options).await)??;
     for damage in &report.damage {
         eprint_line(&format!("ringlog: accepted: {}", escaped(damage)));

@@ -1,7 +1,8 @@
-//! Process set-up: CPU affinity, malloc tuning, signals and the data directory's lock.
+//! Process set-up: CPU affinity, malloc tuning, signals, and the data directory's lock and owner.
 
 pub mod affinity;
 pub mod hangup;
 pub mod heap;
 pub mod lock;
+pub(crate) mod owner;
 pub mod signal;

@@ -4,7 +4,7 @@
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind, Read, Write};
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::Path;
 
 use base64::Engine;
@@ -84,7 +84,7 @@ pub(super) fn save(dir: &Path, data: &AccessData) -> Result<(), ControlError> {
         return Err(path_error(&path, why));
     }
     let temporary = path.with_added_extension("tmp");
-    let replaced = write_private(dir, &temporary, &text)
+    let replaced = write_private(&temporary, &text)
         .and_then(|()| fs::rename(&temporary, &path))
         .and_then(|()| File::open(dir)?.sync_all());
     replaced.map_err(|error| {
@@ -93,15 +93,10 @@ pub(super) fn save(dir: &Path, data: &AccessData) -> Result<(), ControlError> {
     })
 }
 
-fn write_private(dir: &Path, path: &Path, text: &str) -> io::Result<()> {
+fn write_private(path: &Path, text: &str) -> io::Result<()> {
     // A leftover would keep its mode and its owner.
     let _may_be_absent = fs::remove_file(path);
     let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
-    // After `sudo ringlog user add`, the server's own account must be able to read the file.
-    let owner = fs::metadata(dir)?;
-    if file.metadata()?.uid() == 0 && owner.uid() != 0 {
-        fchown(&file, Some(owner.uid()), Some(owner.gid()))?;
-    }
     file.write_all(text.as_bytes())?;
     file.sync_all()
 }

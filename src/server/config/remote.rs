@@ -1,7 +1,7 @@
 //! The settings of tiered storage.
 
 use std::net::{Ipv4Addr, SocketAddrV6};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde::{Serialize, Serializer};
@@ -120,6 +120,12 @@ impl StoreLocation {
     pub(crate) fn bucket_and_prefix(&self) -> (&str, &str) {
         let path = self.url.trim_start_matches("s3://");
         path.split_once('/').unwrap_or((path, ""))
+    }
+}
+
+impl CredentialSource {
+    pub(crate) fn file(&self) -> Option<&Path> {
+        if let CredentialSource::File(path) = self { Some(path) } else { None }
     }
 }
 

@@ -7,7 +7,7 @@ mod kills;
 mod log;
 mod outages;
 mod reads;
-mod restore;
+pub mod restore;
 mod round_trip;
 pub mod site;
 mod transactions;
