@@ -29,7 +29,7 @@ pub enum AppendError {
     Closing,
     #[error("backpressure: too many bytes are waiting to be written or flushed")]
     Backpressure,
-    #[error("a batch of {len} bytes, at most {len_max} are allowed")]
+    #[error("a batch of {len} bytes, at most {len_max} are allowed (max.message.bytes)")]
     TooLarge { len: usize, len_max: usize },
     #[error("an append of {len} bytes exceeds the segment size of {len_max} (segment.bytes)")]
     PastSegment { len: u64, len_max: u64 },

@@ -103,13 +103,15 @@ fn keys_null_and_binary_values_stay_apart_in_json() {
 fn a_line_that_no_batch_can_hold_is_named() {
     let server = Server::start();
     server.ok(&["topic", "create", "t", "--config", "max.message.bytes=2000"]);
-    let long = format!("first\n{}\nthird\n", "x".repeat(2000));
-    for codec in ["none", "zstd"] {
+    let mut random = ringlog::io::sim::Prng::new(1);
+    let noise: String = (0..400).map(|_| format!("{:x}", random.draw())).collect();
+    let long = format!("first\n{noise}\nthird\n");
+    for (codec, reason) in [("none", "line 2 is longer than "), ("zstd", "line 2 needs a batch")] {
         let (code, told, error) =
             server.fed(&["produce", "t", "--compression", codec], long.as_bytes());
         assert_eq!(code, 1);
         assert!(told.contains("records acked: 1, "), "{told}");
-        assert!(error.contains("line 2 is longer than "), "{error}");
+        assert!(error.contains(reason), "{error}");
         assert!(error.contains("--from-line 3"), "{error}");
     }
     let (code, told, _) = server.fed(&["produce", "t", "--from-line", "3"], long.as_bytes());

@@ -9,6 +9,7 @@ mod cut;
 mod dirs;
 mod dump;
 mod explore;
+mod input;
 mod interrupted;
 mod journal;
 mod keys;

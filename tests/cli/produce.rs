@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use super::output_of;
 use super::server::Server;
 
-fn server_with(topics: &[&str], partitions: &str) -> Server {
+pub fn server_with(topics: &[&str], partitions: &str) -> Server {
     let server = Server::start();
     for topic in topics {
         let create = ["topic", "create", topic, "--partitions", partitions];
@@ -21,7 +21,7 @@ fn server_with(topics: &[&str], partitions: &str) -> Server {
 }
 
 /// These fields of each record, as a JSON array of arrays.
-fn stored(server: &Server, topic: &str, fields: &[&str]) -> Value {
+pub fn stored(server: &Server, topic: &str, fields: &[&str]) -> Value {
     let lines = server.ok(&["consume", topic, "--json"]);
     let records = lines.lines().map(|line| serde_json::from_str::<Value>(line).expect("JSON"));
     records.map(|record| fields.iter().map(|f| record[*f].clone()).collect::<Value>()).collect()
@@ -108,7 +108,8 @@ fn a_bad_json_line_is_named_with_its_reason_and_where_to_resume() {
         let lines = format!("{{\"value\":\"1\"}}\n{bad}\n{{\"value\":\"3\"}}\n");
         std::fs::write(&path, lines).expect("written");
         let file = path.to_str().expect("UTF-8");
-        let (code, _, error) = server.run(&["produce", topic, "--input", "json", "--file", file]);
+        let command = ["produce", topic, "--input", "json", "-z", "none", "--file", file];
+        let (code, _, error) = server.run(&command);
         assert_eq!(code, 1, "{error}");
         assert!(
             error.contains(reason) && error.contains(&format!("--from-line {next}`")),
@@ -133,7 +134,7 @@ fn kcats_flags_set_keys_headers_tombstones_and_the_delimiter() {
     let expected = json!([
         ["a", "two\nlines", []],
         ["b", null, []],
-        ["", "c", []],
+        ["default", "c", []],
         ["default", "d", []],
         [null, "", [header("h", Some("1=2")), header("h", Some("")), header("null", None)]],
         [null, "j", [header("a", None), header("b", Some("2"))]],

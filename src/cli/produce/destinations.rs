@@ -5,6 +5,7 @@ use std::time::Instant;
 use crate::cli::Failure;
 use crate::cli::connection::partitions::{self, OfflinePartitions};
 use crate::cli::output::{eprint_line, render};
+use crate::client::admin::Config;
 use crate::client::{Client, Error, METADATA_MAX_AGE};
 use crate::protocol::offsets::special;
 
@@ -75,6 +76,11 @@ impl TopicWatch {
             }
         }
         Ok(Destinations { partitions, by_key: None })
+    }
+
+    /// The topic's settings. They are empty for a user who may not read them.
+    pub(super) fn configs(&mut self) -> Result<Vec<Config>, Error> {
+        Ok(self.client.describe_topic(&self.topic)?.configs)
     }
 
     /// The log end offset of the only destination; `None` if there are several.

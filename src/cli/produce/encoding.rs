@@ -161,10 +161,12 @@ fn warn_of_line_endings(first: &[u8], tell: fn(&str)) {
              the input)",
         );
     }
-    if newline.is_some_and(|at| at > 0 && first[at - 1] == b'\r') {
+    // In text, later lines count too: `cat` may have joined files from Unix and Windows.
+    let text = first.utf8_chunks().next().map_or("", |chunk| chunk.valid());
+    if newline.is_some_and(|at| at > 0 && first[at - 1] == b'\r') || text.contains("\r\n") {
         tell(
-            "lines end in CR LF: the CR is stored at the end of each value (`tr -d '\\r'` removes \
-             it from the input)",
+            "lines end in CR LF: the CR is stored at the end of their values (`tr -d '\\r'` \
+             removes it from the input)",
         );
     }
 }

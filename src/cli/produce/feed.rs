@@ -5,21 +5,25 @@ use std::fs::File;
 use std::io::Read;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use indicatif::ProgressBar;
 use ringlog_client::Record;
 use ringlog_client::blocking::{BulkLoad, Client, Producer};
 
 use super::destinations::{Destinations, TopicWatch};
+use super::expiry::ExpiryCheck;
 use super::json_line::JsonLineParser;
 use super::lines::{CHUNK_BYTES, LineError, LineReader, NextLine};
 use super::records::{BadLine, RecordFactory};
+use super::size_limit::SizeLimit;
 use super::tally::SharedTally;
 use super::{InputFormat, ProduceArgs};
 use crate::cli::connection::failed;
 use crate::cli::output::eprint_line;
 use crate::cli::{Failure, interrupt};
+use crate::client::admin::Config;
+use crate::format::batch::Codec;
 
 /// Polling interval for acks, signals and added partitions.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -40,13 +44,9 @@ enum Stop {
 }
 
 impl Stop {
-    #[cold]
-    fn at(number: u64, bad: BadLine) -> Stop {
-        let (reason, next, when) = match bad {
-            BadLine::Invalid(reason) => (reason, number + 1, ""),
-            BadLine::Unroutable { reason, when } => (reason, number, when),
-        };
-        Stop::Input { message: format!("line {number} {reason}"), next, when }
+    /// A stop at a line that another run can only skip, unless `message` says more.
+    fn skipping(number: u64, message: String) -> Stop {
+        Stop::Input { message, next: number + 1, when: " without it" }
     }
 }
 
@@ -60,7 +60,10 @@ pub(super) struct Feed<'a> {
     args: &'a ProduceArgs,
     client: Client,
     producer: Producer,
+    codec: Codec,
     topic: TopicWatch,
+    configs: Vec<Config>,
+    expiry: ExpiryCheck,
     destinations: Destinations,
     tally: SharedTally,
     bar: ProgressBar,
@@ -79,15 +82,19 @@ impl<'a> Feed<'a> {
         let mut topic = TopicWatch::new(admin, &args.topic, args.partition, args.routing());
         let destinations = topic.choose()?;
         let log_end = topic.log_end(&destinations)?;
+        let (configs, codec) = (topic.configs()?, args.compression.unwrap_or(Codec::None));
         let client = args.server.connect()?;
         let producer =
-            open_producer(args, &client, &destinations, log_end, tally).map_err(failed)?;
+            open_producer(args, codec, &client, &destinations, log_end, tally).map_err(failed)?;
         tally.lock().start_producer(args.from_line, &destinations.partitions, log_end);
         Ok(Feed {
             args,
             client,
             producer,
+            codec,
             topic,
+            expiry: ExpiryCheck::new(&configs),
+            configs,
             destinations,
             tally: tally.clone(),
             bar: bar.clone(),
@@ -96,8 +103,8 @@ impl<'a> Feed<'a> {
         })
     }
 
-    pub(super) fn batch_bytes_max(&self) -> usize {
-        self.producer.batch_bytes_max()
+    pub(super) fn size_limit(&self) -> SizeLimit<'a> {
+        SizeLimit::new(&self.args.topic, &self.configs, self.producer.batch_bytes_max(), self.codec)
     }
 
     /// Sends all lines and waits for their acks. The lines before an invalid one are still sent.
@@ -112,6 +119,16 @@ impl<'a> Feed<'a> {
             FeedSource::Files(paths) => self.pump_files(paths, factory, line_bytes_max).err(),
         };
         let _ = self.producer.flush(); // the tally has seen every error
+        if let Some(warning) = self.expiry.summary(&self.args.topic) {
+            self.warn(&warning);
+        }
+        if factory.empty_keys() > 0 && self.destinations.by_key.is_some() {
+            self.warn(&format!(
+                "note: lines with an empty key, which all go to one partition: {}. With -Z they \
+                 have no key",
+                factory.empty_keys()
+            ));
+        }
         let tally = self.tally.lock();
         Err(Failure(match (stop, tally.failure()) {
             (None, None) => return Ok(()),
@@ -159,9 +176,11 @@ impl<'a> Feed<'a> {
                     poll_at = Instant::now() + POLL_INTERVAL;
                 }
                 Ok(NextLine::End) => return Ok(()),
-                Err(error) => {
-                    let (LineError::TooLong { number, .. } | LineError::Read { number, .. }) =
-                        error;
+                Err(error @ LineError::TooLong { number, .. }) => {
+                    let advice = factory.limit().advice_for_unread(number);
+                    return Err(Stop::skipping(number, format!("{error}. {advice}")));
+                }
+                Err(error @ LineError::Read { number, .. }) => {
                     let message = error.to_string();
                     return Err(Stop::Input { message, next: number + 1, when: "" });
                 }
@@ -189,9 +208,10 @@ impl<'a> Feed<'a> {
                 Ok(_) => {
                     let message = format!(
                         "file {number}, {path:?}, is longer than {bytes_max} bytes, the maximum \
-                         for a batch"
+                         for a batch. {}",
+                        factory.limit().advice_for_unread(number)
                     );
-                    return Err(Stop::Input { message, next: number + 1, when: "" });
+                    return Err(Stop::skipping(number, message));
                 }
                 Err(error) => {
                     let message = format!("file {number}, {path:?}: {error}");
@@ -213,7 +233,9 @@ impl<'a> Feed<'a> {
         lines: impl Iterator<Item = &'l [u8]>,
         factory: &'l RecordFactory<'_>,
     ) -> Result<(), Stop> {
-        self.queue(lines.map(|line| (line.len(), line)), |line, to| factory.of_text(line, to))
+        let lines = lines.map(|line| (line.len(), line));
+        let bad = self.queue(lines, |line, to| factory.of_text(line, to))?;
+        bad.map_or(Ok(()), |bad| Err(self.stop_at(bad, factory)))
     }
 
     /// Parses all `lines`, which have at most `bytes_max` bytes together, and then queues them.
@@ -227,38 +249,111 @@ impl<'a> Feed<'a> {
     ) -> Result<(), Stop> {
         let mut parser = JsonLineParser::new(decoded, bytes_max, factory.headers());
         let parsed: Vec<_> = lines.map(|line| (line.len(), parser.parse(line))).collect();
-        self.queue(parsed.iter().map(|(len, line)| (*len, line)), |line, to| match line {
-            Ok(line) => factory.of_json(line, parser.headers(), to),
-            Err(error) => Err(BadLine::Invalid(format!("is not a JSON record: {error}"))),
-        })
+        let mut rest = parsed.as_slice();
+        loop {
+            let first = self.line + 1;
+            let lines = rest.iter().map(|(len, line)| (*len, line));
+            let bad = self.queue(lines, |line, to| match line {
+                Ok(Some(line)) => factory.of_json(line, parser.headers(), to),
+                Ok(None) => Err(BadLine::Blank),
+                Err(error) => Err(BadLine::Invalid(format!("is not a JSON record: {error}"))),
+            });
+            let queued;
+            (queued, rest) = rest.split_at((self.line + 1 - first) as usize);
+            let now_ms = wall_ms();
+            for (number, (_, line)) in (first..).zip(queued) {
+                if let Ok(Some(line)) = line
+                    && let Some(timestamp) = factory.timestamp_of(line)
+                    && let Some(warning) = self.expiry.observe(number, timestamp, now_ms)
+                {
+                    self.warn(&warning);
+                }
+            }
+            match bad? {
+                None => return Ok(()),
+                Some(BadLine::TooLarge(size))
+                    if size.fits_with_zstd && self.args.compresses_on_demand() =>
+                {
+                    self.compress(factory.limit()).map_err(Stop::Producer)?;
+                }
+                Some(bad) => return Err(self.stop_at(bad, factory)),
+            }
+        }
     }
 
-    /// Queues lines, which come with their lengths, up to the first one that makes no record.
+    /// Queues lines, which come with their lengths, up to the first one that is neither blank nor a
+    /// record. Returns what is wrong with that one.
     fn queue<'l, L>(
         &mut self,
-        lines: impl Iterator<Item = (usize, L)>,
+        mut lines: impl Iterator<Item = (usize, L)>,
         to_record: impl Fn(L, &Destinations) -> Result<Record<'l>, BadLine>,
-    ) -> Result<(), Stop> {
-        let (mut stop, delimiter_len) = (None, self.args.delimiter.0.len());
-        let records = lines.map_while(|(len, line)| {
-            if interrupt::is_requested() {
-                stop = Some(Stop::Interrupted);
-                return None;
-            }
-            match to_record(line, &self.destinations) {
-                Ok(record) => {
-                    self.line += 1;
-                    self.bytes_queued += (len + delimiter_len) as u64;
-                    Some(record)
+    ) -> Result<Option<BadLine>, Stop> {
+        let (mut outcome, delimiter_len) = (Ok(None), self.args.delimiter.0.len());
+        let records = std::iter::from_fn(|| {
+            loop {
+                let (len, line) = lines.next()?;
+                if interrupt::is_requested() {
+                    outcome = Err(Stop::Interrupted);
+                    return None;
                 }
-                Err(bad) => {
-                    stop = Some(Stop::at(self.line + 1, bad));
-                    None
+                let record = match to_record(line, &self.destinations) {
+                    Ok(record) => Some(record),
+                    Err(BadLine::Blank) => None,
+                    Err(bad) => {
+                        outcome = Ok(Some(bad));
+                        return None;
+                    }
+                };
+                self.line += 1;
+                self.bytes_queued += (len + delimiter_len) as u64;
+                if record.is_some() {
+                    return record;
                 }
+                self.tally.lock().skip_blank(self.line);
             }
         });
         self.producer.queue_all(records).map_err(Stop::Producer)?;
-        stop.map_or(Ok(()), Err)
+        outcome
+    }
+
+    /// The stop at the line after the last queued one.
+    #[cold]
+    fn stop_at(&self, bad: BadLine, factory: &RecordFactory<'_>) -> Stop {
+        let number = self.line + 1;
+        let noun = if self.args.files.is_empty() { "line" } else { "file" };
+        let reason = match bad {
+            BadLine::Blank => unreachable!("`queue` skips blank lines"),
+            BadLine::TooLarge(size) => factory.limit().explain(number, size),
+            BadLine::Invalid(reason) => reason,
+            BadLine::Unroutable { reason, when } => {
+                let message = format!("{noun} {number} {reason}");
+                return Stop::Input { message, next: number, when };
+            }
+        };
+        Stop::skipping(number, format!("{noun} {number} {reason}"))
+    }
+
+    fn warn(&self, message: &str) {
+        self.bar.suspend(|| eprint_line(message));
+    }
+
+    /// Switches to a producer that compresses with zstd, once all earlier lines are acked.
+    fn compress(&mut self, limit: &SizeLimit<'_>) -> Result<(), ringlog_client::Error> {
+        self.producer.flush()?;
+        self.codec = Codec::Zstd;
+        limit.set_codec(self.codec);
+        self.producer = self.open_producer(&self.destinations)?;
+        self.tally.lock().start_producer(self.line + 1, &self.destinations.partitions, None);
+        self.warn(&format!(
+            "line {} fits into max.message.bytes only if compressed: using zstd from there on",
+            self.line + 1
+        ));
+        Ok(())
+    }
+
+    /// Opens a producer that takes over from the current one.
+    fn open_producer(&self, to: &Destinations) -> Result<Producer, ringlog_client::Error> {
+        open_producer(self.args, self.codec, &self.client, to, None, &self.tally)
     }
 
     /// Switches to a producer that uses the added partitions. All earlier lines are acked first, so
@@ -269,14 +364,13 @@ impl<'a> Feed<'a> {
             self.topic.forget_choice();
             return Ok(());
         };
-        match open_producer(self.args, &self.client, &destinations, None, &self.tally) {
+        match self.open_producer(&destinations) {
             Ok(producer) => {
                 self.tally.lock().start_producer(self.line + 1, &destinations.partitions, None);
                 (self.producer, self.destinations) = (producer, destinations);
             }
             Err(error) if error.is_retriable() => {
-                let message = format!("added partitions are not used yet: {}", failed(error).0);
-                self.bar.suspend(|| eprint_line(&message));
+                self.warn(&format!("added partitions are not used yet: {}", failed(error).0));
                 self.tally.lock().clear_fatal();
                 self.topic.forget_choice();
             }
@@ -286,9 +380,14 @@ impl<'a> Feed<'a> {
     }
 }
 
+fn wall_ms() -> i64 {
+    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as i64)
+}
+
 /// Opens a producer and waits until it is connected.
 fn open_producer(
     args: &ProduceArgs,
+    codec: Codec,
     client: &Client,
     destinations: &Destinations,
     log_end: Option<i64>,
@@ -307,7 +406,7 @@ fn open_producer(
     let mut producer = client
         .producer(&args.topic)
         .acks(args.acks)
-        .compression(args.compression)
+        .compression(codec)
         .batch_bytes(args.batch_bytes.min(OPEN_BYTES_MAX / open_batches))
         .buffer_bytes(usize::MAX) // `queue_all` blocks on the in-flight limits instead
         .linger(args.linger)

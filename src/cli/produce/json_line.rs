@@ -1,4 +1,4 @@
-//! Parses the lines that `ringlog consume --json` prints.
+//! Parses the lines that `ringlog consume --json` and `kcat -J` print.
 //!
 //! The parser knows this one flat schema, so it needs no recursion. Strings without escapes are
 //! borrowed from the line, and all others are decoded into a reused buffer.
@@ -11,7 +11,8 @@ use base64::engine::general_purpose::STANDARD as BASE64;
 use crate::cli::output::json::unescaped_len;
 use crate::format::builder::NewHeader;
 
-/// The fields of a line. Its `offset` is dropped, because the server assigns offsets.
+/// The fields of a line. Its `offset` is dropped, because the server assigns offsets, and so are
+/// kcat's `topic`, `tstype` and `broker`.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct JsonLine<'a> {
     pub(super) partition: Option<u32>,
@@ -23,12 +24,21 @@ pub(super) struct JsonLine<'a> {
 }
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-#[error("at byte {column}, expected {expected}")]
+#[error("at byte {column}, expected {expected}{found}")]
 pub(super) struct JsonLineError {
     /// The position in the line, counted from 1.
     column: usize,
     expected: &'static str,
+    /// Names the unknown field, if that is the error.
+    found: String,
 }
+
+const FIELD: &str = "a field: value, key, headers, partition, timestamp or offset";
+const HEADER_FIELD: &str = "a field of a header: key or value";
+/// An error shows this many bytes of an unknown field's name.
+const NAME_BYTES_MAX: usize = 64;
+/// `cat` of files from Windows leaves this in front of a line.
+const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
 /// An error is what was expected at the parser's position.
 type Parsed<T> = Result<T, &'static str>;
@@ -61,18 +71,32 @@ impl<'a> JsonLineParser<'a> {
         &self.headers
     }
 
+    /// Returns `None` for a blank line.
     #[inline]
-    pub(super) fn parse(&mut self, line: &'a [u8]) -> Result<JsonLine<'a>, JsonLineError> {
-        self.rest = line;
-        self.record().map_err(|expected| JsonLineError {
-            column: line.len() - self.rest.len() + 1,
-            expected,
-        })
+    pub(super) fn parse(&mut self, line: &'a [u8]) -> Result<Option<JsonLine<'a>>, JsonLineError> {
+        self.rest = line.strip_prefix(BYTE_ORDER_MARK).unwrap_or(line);
+        self.skip_whitespace();
+        if self.rest.is_empty() {
+            return Ok(None);
+        }
+        self.record().map(Some).map_err(|expected| self.error(line, expected))
+    }
+
+    #[cold]
+    fn error(&self, line: &[u8], expected: &'static str) -> JsonLineError {
+        let found = match (expected, self.rest) {
+            (FIELD | HEADER_FIELD, [b'"', name @ ..]) => {
+                let name = &name[..unescaped_len(name).min(NAME_BYTES_MAX)];
+                format!("; found {:?}", String::from_utf8_lossy(name))
+            }
+            _ => String::new(),
+        };
+        JsonLineError { column: line.len() - self.rest.len() + 1, expected, found }
     }
 
     #[inline(always)]
     fn record(&mut self) -> Parsed<JsonLine<'a>> {
-        let (mut line, mut value) = (JsonLine::default(), None);
+        let (mut line, mut value, mut payload) = (JsonLine::default(), None, None);
         let first_header = self.headers.len();
         self.expect(b"{", "a JSON object")?;
         loop {
@@ -91,16 +115,27 @@ impl<'a> JsonLineParser<'a> {
             } else if self.field(b"\"headers\"")? {
                 self.headers.truncate(first_header); // of repeated fields, the last counts
                 self.header_list()?;
+            } else if self.field(b"\"payload\"")? {
+                payload = Some(self.bytes()?);
+            } else if self.field(b"\"ts\"")? {
+                line.timestamp = self.integer()?;
+            } else if self.field(b"\"topic\"")? || self.field(b"\"tstype\"")? {
+                self.bytes()?;
+            } else if self.field(b"\"broker\"")? {
+                self.integer()?;
             } else {
-                return Err("a field: value, key, headers, partition, timestamp or offset");
+                return Err(FIELD);
             }
             if !self.token(b",") {
                 break;
             }
         }
         self.expect(b"}", "',' or '}'")?;
+        if value.is_some() && payload.is_some() {
+            return Err("either value or payload, but found both");
+        }
         // A forgotten value must not delete a key.
-        line.value = value.ok_or("the field value, which is null for a tombstone")?;
+        line.value = value.or(payload).ok_or("the field value, which is null for a tombstone")?;
         self.skip_whitespace();
         if !self.rest.is_empty() {
             return Err("the end of the line");
@@ -120,12 +155,21 @@ impl<'a> JsonLineParser<'a> {
             return Ok(());
         }
         loop {
-            let header = self.header()?;
+            // kcat lists names and values in turn.
+            let header = if self.token(b"\"") { self.header_pair()? } else { self.header()? };
             self.headers.push(header);
             if !self.token(b",") {
                 return self.expect(b"]", "',' or ']'");
             }
         }
+    }
+
+    /// Parses a header's name and its value, which are two elements of the list.
+    fn header_pair(&mut self) -> Parsed<NewHeader<'a>> {
+        let name = self.string()?;
+        self.expect(b",", "',' and the value of the header")?;
+        self.skip_whitespace();
+        Ok((name, self.bytes()?))
     }
 
     fn header(&mut self) -> Parsed<NewHeader<'a>> {
@@ -138,7 +182,7 @@ impl<'a> JsonLineParser<'a> {
             } else if self.field(b"\"value\"")? {
                 value = self.bytes()?;
             } else {
-                return Err("a field of a header: key or value");
+                return Err(HEADER_FIELD);
             }
             if !self.token(b",") {
                 self.expect(b"}", "',' or '}'")?;
@@ -319,7 +363,7 @@ mod tests {
     fn value_of(line: &[u8]) -> Result<Option<Vec<u8>>, JsonLineError> {
         let mut buffer = Vec::new();
         let parsed = JsonLineParser::new(&mut buffer, line.len(), &[]).parse(line)?;
-        Ok(parsed.value.map(<[u8]>::to_vec))
+        Ok(parsed.and_then(|line| line.value).map(<[u8]>::to_vec))
     }
 
     #[test]
@@ -336,14 +380,14 @@ mod tests {
             value: Some(b"\xff\xff"),
             headers: 0..2,
         };
-        assert_eq!(parser.parse(line), Ok(expected));
+        assert_eq!(parser.parse(line), Ok(Some(expected)));
         assert_eq!(parser.headers(), [(&b"h"[..], None), (b"added", None)]);
     }
 
     #[test]
     fn an_error_names_the_byte_and_what_belongs_there() {
         for (line, message) in [
-            ("", "at byte 1, expected a JSON object"),
+            ("[", "at byte 1, expected a JSON object"),
             (r#"{"vaule":"x"}"#, "at byte 2, expected a field: value"),
             (r#"{"key":"x"}"#, "at byte 12, expected the field value"),
             (r#"{"value":{"a":1}}"#, "at byte 10, expected a string, null or"),
@@ -373,7 +417,7 @@ mod tests {
         }
 
         #[test]
-        fn a_damaged_line_never_panics(at in 0usize..90, byte in any::<u8>()) {
+        fn a_damaged_line_never_panics(at in 1usize..90, byte in any::<u8>()) {
             let mut line = br#"{"timestamp":-1,"key":"\ud83d\ude00\n","value":{"base64":"\/w=="},
                 "headers":[{"key":"k"}]}"#.to_vec();
             prop_assert!(value_of(&line[..at]).is_err());

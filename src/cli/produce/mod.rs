@@ -5,10 +5,14 @@
 
 mod destinations;
 mod encoding;
+mod expiry;
 mod feed;
 mod json_line;
 mod lines;
+mod numbering;
 mod records;
+mod separator;
+mod size_limit;
 mod summary;
 mod tally;
 
@@ -28,6 +32,7 @@ use self::encoding::{Encoding, Transcoder};
 use self::feed::{Feed, FeedSource};
 use self::lines::{CHUNK_BYTES, LineReader};
 use self::records::RecordFactory;
+use self::separator::{KeySeparator, Separator};
 use self::summary::LoadSummary;
 use self::tally::SharedTally;
 use super::connection::ServerArgs;
@@ -53,9 +58,11 @@ none. Keyed records are partitioned as by Kafka's producers; without keys, whole
 batches go to the partitions round-robin. Added partitions are used within
 seconds.
 
-With --input json, each line is an object as `consume --json` prints it. Only
-its value is required. The record keeps the line's key, headers, partition and
-timestamp, and gets a new offset. Retention counts from the kept timestamp.
+With --input json, each line is an object as `consume --json` or `kcat -J`
+prints it. Only its value is required. The record keeps the line's key, headers,
+partition and timestamp (in milliseconds), and gets a new offset. Retention
+counts from the kept timestamp; an expired record gets a warning. Blank lines
+are skipped with --input json, and with -K unless -k gives them a key.
 
 After a lost connection or a server restart, the command reconnects and resends
 all unacked batches. It is an idempotent producer, so none is stored twice. If
@@ -82,31 +89,34 @@ pub struct ProduceArgs {
     #[arg(long, value_name = "FIELD", value_delimiter = ',', requires = "input")]
     ignore: Vec<IgnoredField>,
     /// End lines at S instead of at a newline. It may contain '\n', '\r', '\t', '\0' and '\x1e'.
-    #[arg(short = 'D', long, default_value = r"\n", value_name = "S", value_parser = delimiter)]
+    #[arg(short = 'D', long, default_value = r"\n", value_name = "S",
+          value_parser = Separator::parse)]
     delimiter: Separator,
     /// Send to this partition only.
     #[arg(short, long, value_name = "N")]
     partition: Option<u32>,
-    /// Use the text before the first S in a line as the record's key. '\t' is a tab, '\x1f' a byte
-    /// in hex.
-    #[arg(short = 'K', long, value_name = "S", value_parser = separator)]
-    key_separator: Option<Separator>,
+    /// Use the text before the first S in a line as the record's key. S has the escapes of -D, and
+    /// '\\' for a backslash.
+    #[arg(short = 'K', long, value_name = "S", value_parser = KeySeparator::parse)]
+    key_separator: Option<KeySeparator>,
     /// The key of every record that has none of its own.
     #[arg(short, long)]
     key: Option<OsString>,
     /// Add this header to every record. Without '=' its value is null. May be repeated.
     #[arg(short = 'H', long, value_name = "NAME=VALUE", value_parser = header)]
     header: Vec<HeaderArg>,
-    /// Send empty values as null. In a compacted topic, that deletes the key.
+    /// Send empty values as null, which deletes their keys in a compacted topic. With -K, an empty
+    /// key is no key.
     #[arg(short = 'Z', long)]
     tombstone: bool,
     /// Input encoding: auto, bytes, utf-16le or utf-16be. UTF-16 is converted to UTF-8. With auto,
     /// a byte-order mark selects the encoding; without one, bytes are sent unchanged.
     #[arg(long, default_value = "auto", value_name = "E", value_parser = Encoding::parse)]
     encoding: Encoding,
-    #[arg(short = 'z', long, default_value = "none", value_name = "CODEC", value_parser = codec,
-          help = "none, gzip, snappy, lz4 or zstd")]
-    compression: Codec,
+    #[arg(short = 'z', long, value_name = "CODEC", value_parser = codec,
+          help = "none, gzip, snappy, lz4 or zstd. The default is none, but JSON input changes to \
+                  zstd at a record that fits into max.message.bytes only so")]
+    compression: Option<Codec>,
     #[arg(long, default_value = "policy", value_name = "LEVEL", value_parser = ack_level,
           help = "The level that each ack waits for: none, written, durable, or policy (the \
                   topic's flush policy)")]
@@ -143,6 +153,11 @@ impl ProduceArgs {
     /// True if a record goes to the partition that its JSON line names.
     fn keeps_partitions(&self) -> bool {
         self.partition.is_none() && !self.ignore.contains(&IgnoredField::Partition)
+    }
+
+    /// True if the command chooses a codec once a record needs one, so that a topic can be copied.
+    fn compresses_on_demand(&self) -> bool {
+        self.input == InputFormat::Json && self.compression.is_none()
     }
 
     fn routing(&self) -> Routing {
@@ -183,48 +198,6 @@ fn header(text: &str) -> Result<HeaderArg, String> {
     }
 }
 
-/// The bytes between a key and its value, or between two lines.
-#[derive(Clone, Debug, PartialEq, Eq)]
-struct Separator(Vec<u8>);
-
-/// Replaces the escapes that shells pass on verbatim: `\x1f`, and a backslash before one of
-/// `letters`, which maps each letter to its byte.
-fn unescape(text: &str, letters: &[(u8, u8)]) -> Result<Separator, String> {
-    let mut bytes = Vec::new();
-    let mut rest = text.as_bytes();
-    while let [first, behind @ ..] = rest {
-        let escaped = match rest {
-            [b'\\', b'x', high, low, ..] => {
-                let digit = |byte: &u8| char::from(*byte).to_digit(16);
-                digit(high).zip(digit(low)).map(|(high, low)| ((high << 4 | low) as u8, 4))
-            }
-            [b'\\', letter, ..] => {
-                letters.iter().find(|known| known.0 == *letter).map(|known| (known.1, 2))
-            }
-            _ => None,
-        };
-        bytes.push(escaped.map_or(*first, |(byte, _)| byte));
-        rest = escaped.map_or(behind, |(_, len)| &rest[len..]);
-    }
-    match bytes.len() {
-        0 => Err("a separator has at least one character".to_owned()),
-        CHUNK_BYTES.. => Err(format!("a separator is shorter than {CHUNK_BYTES} bytes")),
-        _ => Ok(Separator(bytes)),
-    }
-}
-
-fn separator(text: &str) -> Result<Separator, String> {
-    let separator = unescape(text, &[(b't', b'\t')])?;
-    if separator.0.contains(&b'\n') || text == r"\n" {
-        return Err("it can't contain a newline, because that ends a line".to_owned());
-    }
-    Ok(separator)
-}
-
-fn delimiter(text: &str) -> Result<Separator, String> {
-    unescape(text, &[(b't', b'\t'), (b'n', b'\n'), (b'r', b'\r'), (b'0', 0)])
-}
-
 fn codec(name: &str) -> Result<Codec, String> {
     Codec::from_name(name).ok_or_else(|| "one of none, gzip, snappy, lz4, zstd".to_owned())
 }
@@ -247,9 +220,14 @@ fn time(text: &str) -> Result<Duration, String> {
 }
 
 pub fn run(args: &ProduceArgs) -> Result<(), Failure> {
-    if args.input == InputFormat::Json && args.key_separator.is_some() {
-        let message =
-            "--key-separator can't be used with --input json, whose lines have a key field\n";
+    if let Some(separator) = &args.key_separator
+        && (args.input == InputFormat::Json || separator.contains(&args.delimiter))
+    {
+        let message = if args.input == InputFormat::Json {
+            "--key-separator can't be used with --input json, whose lines have a key field\n"
+        } else {
+            "--key-separator can't contain a newline or other --delimiter, which ends a line\n"
+        };
         clap::Error::raw(clap::error::ErrorKind::ArgumentConflict, message).exit();
     }
     let input = args.files.is_empty().then(|| Input::open(args)).transpose()?;
@@ -257,7 +235,7 @@ pub fn run(args: &ProduceArgs) -> Result<(), Failure> {
     let is_piped = args.file.is_none() && args.files.is_empty();
     let tally = SharedTally::new(args.from_line, is_piped, &bar);
     let feed = Feed::open(args, &tally, &bar)?;
-    let factory = RecordFactory::new(args, feed.batch_bytes_max());
+    let factory = RecordFactory::new(args, feed.size_limit());
     let line_bytes_max = factory.line_bytes_max(args)?;
     interrupt::defer_signals({
         let tally = tally.clone();
@@ -324,32 +302,5 @@ fn progress(len: Option<u64>) -> ProgressBar {
     match ProgressStyle::with_template(factory) {
         Ok(style) => bar.with_style(style),
         Err(_) => bar,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn separators_may_be_bytes_that_no_shell_gives() {
-        for (typed, bytes) in [
-            (":", &b":"[..]),
-            ("=>", b"=>"),
-            (r"\t", b"\t"),
-            ("\t", b"\t"),
-            (r"\x1f", b"\x1f"),
-            (r"\x00|\xff", b"\x00|\xff"),
-            (r"\", br"\"),
-            (r"\x5ct", br"\t"),
-            (r"\x+1", br"\x+1"),
-            (r"\xg0", br"\xg0"),
-            ("\u{e9}", "\u{e9}".as_bytes()),
-        ] {
-            assert_eq!(separator(typed), Ok(Separator(bytes.to_vec())), "{typed}");
-        }
-        for wrong in ["", "\n", r"\n", r"\x0a"] {
-            assert!(separator(wrong).is_err(), "{wrong:?}");
-        }
     }
 }

@@ -1,16 +1,19 @@
 //! Makes records of the input of `ringlog produce`: applies the flags for keys, headers and
 //! tombstones, and chooses partitions.
 
-use memchr::memmem::Finder;
+use std::cell::Cell;
+
 use ringlog_client::Record;
 
 use super::destinations::Destinations;
 use super::json_line::JsonLine;
+use super::separator::KeySeparator;
+use super::size_limit::{DECOMPRESSED_BYTES_MAX, Oversize, SizeLimit};
 use super::{IgnoredField, InputFormat, ProduceArgs};
 use crate::cli::Failure;
 use crate::client::partition_for_key;
-use crate::format::batch::HEADER_LEN;
-use crate::format::builder::{BatchBuilder, NewHeader};
+use crate::format::batch::Codec;
+use crate::format::builder::NewHeader;
 
 /// JSON needs up to six bytes for one: `\u0000`.
 const JSON_EXPANSION_MAX: usize = 6;
@@ -19,34 +22,42 @@ const JSON_OVERHEAD_BYTES: usize = 1 << 10;
 
 /// The reason why a line is not sent. Its text continues the words "line 7".
 pub(super) enum BadLine {
+    /// The line is skipped, and the run continues.
+    Blank,
+    TooLarge(Oversize),
     /// Another run can only skip the line.
     Invalid(String),
     /// Another run can send the line once `when` holds.
-    Unroutable { reason: String, when: &'static str },
+    Unroutable {
+        reason: String,
+        when: &'static str,
+    },
 }
 
 /// Combines lines with the parts of a record that the flags determine.
 pub(super) struct RecordFactory<'a> {
-    separator: Option<Finder<'a>>,
+    separator: Option<&'a KeySeparator>,
     key: Option<&'a [u8]>,
     headers: Vec<NewHeader<'a>>,
     is_empty_null: bool,
     keeps_partition: bool,
     keeps_timestamp: bool,
-    batch_bytes_max: usize,
+    limit: SizeLimit<'a>,
+    empty_keys: Cell<u64>,
 }
 
 impl<'a> RecordFactory<'a> {
-    pub(super) fn new(args: &'a ProduceArgs, batch_bytes_max: usize) -> RecordFactory<'a> {
+    pub(super) fn new(args: &'a ProduceArgs, limit: SizeLimit<'a>) -> RecordFactory<'a> {
         let headers = args.header.iter().map(|one| (one.name.as_slice(), one.value.as_deref()));
         RecordFactory {
-            separator: args.key_separator.as_ref().map(|separator| Finder::new(&separator.0)),
+            separator: args.key_separator.as_ref(),
             key: args.key.as_ref().map(|key| key.as_encoded_bytes()),
             headers: headers.collect(),
             is_empty_null: args.tombstone,
             keeps_partition: args.keeps_partitions(),
             keeps_timestamp: !args.ignore.contains(&IgnoredField::Timestamp),
-            batch_bytes_max,
+            limit,
+            empty_keys: Cell::new(0),
         }
     }
 
@@ -55,17 +66,28 @@ impl<'a> RecordFactory<'a> {
         &self.headers
     }
 
+    pub(super) fn limit(&self) -> &SizeLimit<'a> {
+        &self.limit
+    }
+
+    /// The number of lines that were sent with an empty key because nothing precedes the separator.
+    pub(super) fn empty_keys(&self) -> u64 {
+        self.empty_keys.get()
+    }
+
     /// The length of the longest line or file that may fit into a batch.
     pub(super) fn line_bytes_max(&self, args: &ProduceArgs) -> Result<usize, Failure> {
-        let (limit, topic) = (self.batch_bytes_max, &args.topic);
-        let overhead = HEADER_LEN + BatchBuilder::record_len_max(self.key, None, &self.headers);
-        let max = limit.checked_sub(overhead).filter(|max| *max > 0).ok_or_else(|| {
-            Failure(format!("topic {topic}: max.message.bytes {limit} is too small for any record"))
-        })?;
-        Ok(match args.input {
-            InputFormat::Lines => max,
-            InputFormat::Json => max * JSON_EXPANSION_MAX + JSON_OVERHEAD_BYTES,
-        })
+        let (limit, topic) = (self.limit.batch_bytes_max(), &args.topic);
+        if self.limit.check(self.key, None, &self.headers).is_err() {
+            let why = format!("max.message.bytes {limit} is too small for any record");
+            return Err(Failure(format!("topic {topic}: {why}")));
+        }
+        let uncompressed = match args.input {
+            InputFormat::Lines => limit,
+            InputFormat::Json => limit * JSON_EXPANSION_MAX + JSON_OVERHEAD_BYTES,
+        };
+        let compresses = self.limit.codec() != Codec::None || args.compresses_on_demand();
+        Ok(if compresses { uncompressed.max(DECOMPRESSED_BYTES_MAX) } else { uncompressed })
     }
 
     /// The record for a plain line or a whole file.
@@ -76,16 +98,23 @@ impl<'a> RecordFactory<'a> {
         destinations: &Destinations,
     ) -> Result<Record<'l>, BadLine> {
         let (mut key, mut value) = (self.key, line);
-        if let Some(separator) = &self.separator {
-            if let Some(at) = separator.find(line) {
-                (key, value) = (Some(&line[..at]), &line[at + separator.needle().len()..]);
-            } else if key.is_none() {
-                let separator = String::from_utf8_lossy(separator.needle());
-                let reason = format!("has no key: the separator {separator:?} is not in it");
-                return Err(BadLine::Invalid(reason));
+        if let Some(separator) = self.separator {
+            match separator.split(line) {
+                Some(([], rest)) if self.is_empty_null => value = rest,
+                Some((own, rest)) => {
+                    self.empty_keys.update(|count| count + u64::from(own.is_empty()));
+                    (key, value) = (Some(own), rest);
+                }
+                None if key.is_some() => {}
+                None if line.trim_ascii().is_empty() => return Err(BadLine::Blank),
+                None => {
+                    let separator = String::from_utf8_lossy(separator.bytes());
+                    let reason = format!("has no key: the separator {separator:?} is not in it");
+                    return Err(BadLine::Invalid(reason));
+                }
             }
         }
-        route(self.record(key, Some(value), &self.headers), key, destinations)
+        route(self.record(key, Some(value), &self.headers)?, key, destinations)
     }
 
     /// The record for a JSON line. `headers` is the list that the line's range refers to.
@@ -97,14 +126,8 @@ impl<'a> RecordFactory<'a> {
         destinations: &Destinations,
     ) -> Result<Record<'l>, BadLine> {
         let (key, headers) = (line.key.or(self.key), &headers[line.headers.clone()]);
-        let len = HEADER_LEN + BatchBuilder::record_len_max(key, line.value, headers);
-        let max = self.batch_bytes_max;
-        if len > max {
-            let reason = format!("needs a batch of {len} bytes, but the maximum is {max}");
-            return Err(BadLine::Invalid(reason));
-        }
-        let mut record = self.record(key, line.value, headers);
-        if let Some(timestamp) = line.timestamp.filter(|_| self.keeps_timestamp) {
+        let mut record = self.record(key, line.value, headers)?;
+        if let Some(timestamp) = self.timestamp_of(line) {
             record = record.timestamp_ms(timestamp);
         }
         match line.partition.filter(|_| self.keeps_partition) {
@@ -113,19 +136,26 @@ impl<'a> RecordFactory<'a> {
         }
     }
 
+    /// The timestamp of a JSON line's record, unless that is the current time.
+    #[inline(always)]
+    pub(super) fn timestamp_of(&self, line: &JsonLine<'_>) -> Option<i64> {
+        line.timestamp.filter(|_| self.keeps_timestamp)
+    }
+
     #[inline(always)]
     fn record<'l>(
         &self,
         key: Option<&'l [u8]>,
         value: Option<&'l [u8]>,
         headers: &'l [NewHeader<'l>],
-    ) -> Record<'l> {
+    ) -> Result<Record<'l>, BadLine> {
         let value = value.filter(|value| !(self.is_empty_null && value.is_empty()));
+        self.limit.check(key, value, headers).map_err(BadLine::TooLarge)?;
         let record = value.map_or_else(Record::default, Record::new).headers(headers);
-        match key {
+        Ok(match key {
             Some(key) => record.key(key),
             None => record,
-        }
+        })
     }
 }
 

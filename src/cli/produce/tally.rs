@@ -1,5 +1,4 @@
-//! Tracks which lines `ringlog produce` has stored, for its summary and its resume hints. Each line
-//! is one record, so the producer's record numbers map to line numbers.
+//! Tracks which lines `ringlog produce` has stored, for its summary and its resume hints.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -8,6 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use indicatif::ProgressBar;
 use ringlog_client::blocking::{LoadEvent, LoadedBatch};
 
+use super::numbering::LineNumbers;
 use super::summary::{LastOffset, LoadSummary};
 use crate::cli::connection::failed;
 use crate::cli::output::{eprint_line, resume_hint};
@@ -23,8 +23,11 @@ pub(super) struct Tally {
     /// The input is standard input, which a resume command can't name.
     is_piped: bool,
     bar: Option<ProgressBar>,
-    /// The line of the current producer's record 0.
-    base_line: u64,
+    lines: LineNumbers,
+    /// The number of blank lines that were skipped.
+    blanks: u64,
+    /// The number of records of earlier producers.
+    base_records: u64,
     /// The first line without a response.
     first_pending: u64,
     records: u64,
@@ -34,13 +37,20 @@ pub(super) struct Tally {
     last_offsets: BTreeMap<u32, Option<i64>>,
     /// The initial log end offset, while this command is the sole writer of a single partition.
     initial_end: Option<i64>,
-    /// The earliest rejected batch, and its error.
-    rejected: Option<(LoadedBatch, String)>,
+    /// The earliest rejected batch.
+    rejected: Option<Rejection>,
     rejected_batches: u64,
     /// The error for which the producer gave up.
     fatal: Option<String>,
     /// The complete message for a log end that does not match the batches sent.
     mismatch: Option<String>,
+}
+
+struct Rejection {
+    batch: LoadedBatch,
+    first_line: u64,
+    last_line: u64,
+    error: String,
 }
 
 impl SharedTally {
@@ -57,10 +67,16 @@ impl SharedTally {
 impl Tally {
     /// Notes a new producer whose first record is `line`. All earlier lines are acked.
     pub(super) fn start_producer(&mut self, line: u64, partitions: &[u32], log_end: Option<i64>) {
-        (self.base_line, self.first_pending, self.initial_end) = (line, line, log_end);
+        self.lines.start_at(line);
+        (self.base_records, self.first_pending, self.initial_end) = (self.records, line, log_end);
         for partition in partitions {
             self.last_offsets.entry(*partition).or_default();
         }
+    }
+
+    pub(super) fn skip_blank(&mut self, line: u64) {
+        self.lines.skip(line);
+        self.blanks += 1;
     }
 
     pub(super) fn clear_fatal(&mut self) {
@@ -76,15 +92,19 @@ impl Tally {
                 // If the server has forgotten a duplicate's offset, it is where it was expected.
                 *last = at.offset.or(expected).map(|base| base + i64::from(batch.records) - 1);
                 self.initial_end.take_if(|_| at.offset != expected);
-                self.first_pending = self.base_line + first_pending;
+                self.first_pending = self.lines.line_of(first_pending);
+                self.lines.forget_before(first_pending);
                 self.records += u64::from(batch.records);
                 self.bytes += batch.payload_bytes;
                 self.level = Some(self.level.map_or(at.level, |level| level.min(at.level)));
             }
             LoadEvent::Rejected { batch, error } => {
                 self.rejected_batches += 1;
-                if self.rejected.as_ref().is_none_or(|(known, _)| batch.first < known.first) {
-                    self.rejected = Some((batch, message(error)));
+                if self.rejected.as_ref().is_none_or(|known| batch.first < known.batch.first) {
+                    let [first_line, last_line] =
+                        [batch.first, batch.last].map(|record| self.lines.line_of(record));
+                    let error = message(error);
+                    self.rejected = Some(Rejection { batch, first_line, last_line, error });
                 }
             }
             LoadEvent::FailedOver { batch, error } => self.warn(&format!(
@@ -92,7 +112,7 @@ impl Tally {
                  line {} on. Any that its disk did store will be duplicates once it is back.",
                 error.partition().unwrap_or_default(),
                 message(error),
-                self.base_line + batch.first
+                self.lines.line_of(batch.first)
             )),
             LoadEvent::Reconnected { log_end: None } => {
                 self.warn("connected again: what was unacked is sent again");
@@ -114,18 +134,18 @@ impl Tally {
 
     /// The first line that may not be in the log.
     fn first_uncertain(&self) -> u64 {
-        let rejected = self.rejected.as_ref().map(|(batch, _)| self.base_line + batch.first);
+        let rejected = self.rejected.as_ref().map(|rejected| rejected.first_line);
         self.first_pending.min(rejected.unwrap_or(u64::MAX))
     }
 
     /// The message for a producer that has stopped; `None` if it has not.
     pub(super) fn failure(&self) -> Option<String> {
-        let Some((batch, error)) = &self.rejected else {
+        let Some(Rejection { batch, first_line: first, last_line: last, error }) = &self.rejected
+        else {
             let fatal = self.fatal.as_ref().map(|error| self.with_resume_hint(error));
             return self.mismatch.clone().or(fatal);
         };
-        let (first, last) = (self.base_line + batch.first, self.base_line + batch.last);
-        let mut text = if last - first + 1 == u64::from(batch.records) {
+        let mut text = if batch.last - batch.first + 1 == u64::from(batch.records) {
             format!("lines {first} to {last} were refused: {error}")
         } else {
             let records = batch.records;
@@ -141,7 +161,7 @@ impl Tally {
             return Some(self.with_resume_hint(&format!("{text}; then {fatal}")));
         }
         text += "\nEvery line before them is in the log";
-        let later = self.records.saturating_sub(first - self.from_line);
+        let later = self.records.saturating_sub(self.base_records + batch.first);
         if later > 0 {
             text +=
                 &format!(", and so are {later} later ones, which the next run will store again");
@@ -155,8 +175,9 @@ impl Tally {
             return format!(
                 "the partition ends at offset {end}, but all records before {expected} were acked. \
                  Either a crash lost records that were not durable yet, or this is a different \
-                 log. The first missing line is {}",
-                line.saturating_sub(expected.abs_diff(end))
+                 log. The first missing line is {}{}",
+                line.saturating_sub(expected.abs_diff(end) + self.blanks).max(1),
+                if self.blanks > 0 { " or a later one" } else { "" }
             );
         }
         format!(
@@ -172,8 +193,9 @@ impl Tally {
         let text = format!(
             "{message}\nEvery line before {line} is in the log, and perhaps some later ones"
         );
-        // After a rejected batch, the log's end no longer tells the line.
-        let Some(initial_end) = self.initial_end.filter(|_| self.rejected.is_none()) else {
+        // After a rejected batch or a blank line, the log's end no longer tells the line.
+        let is_in_step = self.rejected.is_none() && self.blanks == 0;
+        let Some(initial_end) = self.initial_end.filter(|_| is_in_step) else {
             let command = self.resume_command(line);
             return format!("{text}, which the next run will store again. To go on: {command}");
         };
