@@ -9,6 +9,8 @@ Run it once with the programs of each new release. OUT_DIR is tests/compat/relea
     scripts/record_release.py outputs RINGLOG OUT_DIR   names of metrics and of JSON fields
     scripts/record_release.py bench   BENCH   OUT_FILE  names of ringlog-bench's JSON fields
     scripts/record_release.py flags   PROGRAM OUT_FILE  every flag, with values that it accepts
+
+scripts/record_features.py records the journal, transactions, users and a bucket.
 """
 
 import json
@@ -220,6 +222,7 @@ offsets readings --partition 0 --epoch 0 --json
 topic describe readings
 topic describe readings --dirs --json
 topic alter readings --config segment.ms=3600000
+topic alter readings --partitions 3
 topic roll readings --partition 0
 topic delete-records readings --partition 0 --before 1
 topic list
@@ -282,6 +285,11 @@ def flush(proxy):
         # Commands ask for aborted transactions only in logs that have transactions.
         client.sendall(bytes.fromhex("00000014 10000000 0000000a") + handle + bytes(8))
         read_frame(client)
+        # No command uses transactions. This one has no records, and is aborted.
+        client.sendall(bytes.fromhex("0000001a 09000000 0000000b 01000174 0000ea60") + b"\xff" * 10)
+        producer = read_frame(client)[12:]
+        client.sendall(bytes.fromhex("00000016 13000000 0000000c 000174") + producer + bytes(1))
+        read_frame(client)
 
 
 def frames(program, out):
@@ -318,6 +326,8 @@ KINDS = {
     "OFFSET": "5", "BYTES": "64KiB", "RATE": "1000", "FLAGS": "--flush=each", "TEXT": "append",
     "NAME=VALUE": "segment.ms=1000", "NAME=FLAGS": "a=--flush=each", "WARM_UP": "100ms",
     "HOST[:PORT]": "db1", "GROUP": "billing", "PATH": "send", "NAME": "append", "COMPRESSIBLE": "50",
+    "PREFIX": "orders", "FORMAT": "%o:%k{hex}", "TOPIC[:N,..]": "events:0,1", "REGION": "eu-west-1",
+    "s3://BUCKET/PREFIX": "s3://logs/prod", "SOURCE": "env", "URL": "http://127.0.0.1:9000",
 }
 MORE = {
     "--flush": ["os", "bytes:1MiB", "records:1000", "each", "group", "group:50us", "dsync"],
@@ -330,6 +340,8 @@ MORE = {
     "--rates": ["1000,2000"], "--rate": ["1000,2000", "max"], "--seconds": ["0.5", "1min"],
     "--isolation": ["read_committed", "read_uncommitted"], "--encoding": ["auto", "bytes", "utf-16le", "utf-16be"],
     "--kafka-advertise": ["db1:9092"], "--rows": ["produce"], "--works": ["append,fetch"], "--segment-index-bytes": ["65536"],
+    "--payload-file": ["/etc/passwd"], "--remote-credentials": ["role", "file:f"],
+    "--reset": ["earliest", "7"],
 }
 # Flags that the help texts do not show. They are tried with every command.
 HIDDEN = ["--files=f,g", "--print-data-log", "--deep-iteration", "--smoke"]
@@ -401,6 +413,7 @@ offsets events --json
 offsets events --epoch 0 --json
 groups --json
 groups billing --json
+groups audit --reset earliest --topic events --dry-run --json
 compact {segments} --dry-run --offset 20 --json
 stats --json
 top --once --json

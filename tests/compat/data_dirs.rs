@@ -18,7 +18,7 @@ use crate::{RELEASES, released, released_text};
 
 const BLOCK: usize = 512;
 
-/// Takes a tar file apart: regular files and directories with short names are all it holds.
+/// Takes a tar file apart: regular files and directories are all it holds.
 pub fn unpack(archive: &[u8], home: &Path) {
     let mut bytes = Vec::new();
     GzDecoder::new(archive).read_to_end(&mut bytes).expect("a gzip file");
@@ -29,7 +29,7 @@ pub fn unpack(archive: &[u8], home: &Path) {
             let field = head[from..to].split(|byte| *byte == 0).next().expect("a field");
             std::str::from_utf8(field).expect("ASCII").trim()
         };
-        let path = home.join(text(0, 100));
+        let path = home.join(text(345, 500)).join(text(0, 100));
         let len = usize::from_str_radix(text(124, 136), 8).expect("a size in octal digits");
         if head[156] == b'5' {
             fs::create_dir_all(&path).expect("a directory");
@@ -56,7 +56,7 @@ fn holds(new: &Value, old: &Value) -> bool {
 
 /// Asks all that was asked of the released server. After new records were appended the ends differ,
 /// and the old records are the first of those read.
-fn compare(server: &Server, wanted: &str, appended: bool) {
+pub fn compare(server: &Server, wanted: &str, appended: bool) {
     for asked in wanted.split("$ ").skip(1) {
         let (command, old) = asked.split_once('\n').expect("a command and its output");
         if appended && (command.contains("--time latest") || command.contains("--epoch")) {

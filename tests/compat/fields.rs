@@ -49,3 +49,16 @@ pub fn check_fields<'a>(command: &str, output: &str, wanted: impl IntoIterator<I
         );
     }
 }
+
+/// The fields of JSON lines, in the form that [`check_fields`] takes.
+#[allow(dead_code, reason = "the benchmark's tests include this file too")]
+pub fn fields_of(output: &str) -> Vec<String> {
+    let mut found = BTreeMap::new();
+    for one in output.lines() {
+        fields(&serde_json::from_str(one).expect("JSON"), "", &mut found);
+    }
+    let with_types = |(path, kinds): (String, BTreeSet<&'static str>)| {
+        kinds.into_iter().map(move |kind| format!("{path} {kind}"))
+    };
+    found.into_iter().flat_map(with_types).collect()
+}

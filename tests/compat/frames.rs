@@ -15,6 +15,9 @@ const HEAD: usize = 12;
 const HELLO: u8 = 0;
 const CREATE_TOPIC: u8 = 2;
 const FETCH: u8 = 7;
+const INIT_PRODUCER: u8 = 9;
+const ADD_PARTITIONS: u8 = 18;
+const END_TRANSACTION: u8 = 19;
 /// The features of the released server. Released clients ignore other bits.
 const FEATURES: u64 = 3;
 
@@ -45,7 +48,7 @@ const ANSWERS: &[(u8, &str)] = &[
     (6, "base:64 append_time:64 level_met:8 log_start:64"),
     (FETCH, "16[ ~handle:32 error:16 start:64 high_watermark:64 batches:bytes ]"),
     (8, "offset:64 timestamp:64 leader_epoch:32"),
-    (9, "~producer_id:64 epoch:16"),
+    (INIT_PRODUCER, "~producer_id:64 epoch:16"),
     (10, "durable:64"),
     (11, "start:64"),
     (
@@ -62,11 +65,16 @@ const ANSWERS: &[(u8, &str)] = &[
     (15, "base:64"),
     (16, "next:64 known_to:64 32[ producer_id:64 first:64 last:64 ]"),
     (17, "kafka_frame:bytes"),
+    (ADD_PARTITIONS, "~id:uuid 32[ ~handle:32 shard:16 ] 32[ ~notice:string ]"),
+    (END_TRANSACTION, "~producer_id:64 epoch:16"),
 ];
 
 /// The answer of api 12 when only the busiest partitions were asked for.
 const BUSIEST: &str = "~uptime:64 shards:16 32[ ] 32[ ] partitions:32 32[ topic:string \
     partition:32 shard:16 staged:64 written:64 durable:64 ~bytes_in:64 ~bytes_out:64 ]";
+
+/// The answer of api 12 when the lag of consumer groups was asked for.
+const LAG: &str = "complete:8 groups:32 total:64 32[ group:string topic:string members:32 lag:64 ]";
 
 struct Exchange {
     request: Vec<u8>,
@@ -172,6 +180,7 @@ fn read(request: &[u8], answer: &[u8]) -> Result<Vec<(String, String)>, String> 
     }
     let shape = match (api, request[HEAD..].first_chunk()) {
         (12, Some([0, 0, 0, 8])) => BUSIEST,
+        (12, Some([0, 0, 0, 16])) => LAG,
         _ => ANSWERS.iter().find(|(known, _)| *known == api).expect("a shape for each api").1,
     };
     let words: Vec<&str> = shape.split_whitespace().collect();
@@ -202,7 +211,7 @@ fn handle_at(api: u8) -> Option<usize> {
     }
 }
 
-/// The handles in the answer to the request that creates a topic.
+/// The handles in the answer to a request that creates partitions.
 fn handles(answer: &[u8]) -> Vec<[u8; 4]> {
     let list = answer[HEAD + 16 + 4..answer.len() - 4].chunks(6);
     list.map(|one| one[..4].try_into().expect("four bytes")).collect()
@@ -212,6 +221,7 @@ fn handles(answer: &[u8]) -> Vec<[u8; 4]> {
 fn old_clients_understand_todays_answers() {
     replay_requests("0.1.0", 16);
     replay_requests("0.2.0", 18);
+    replay_requests("0.3.0", 20);
 }
 
 fn replay_requests(version: &str, api_count: u8) {
@@ -219,7 +229,7 @@ fn replay_requests(version: &str, api_count: u8) {
     let server = Server::over(home.path(), &[]);
     let mut stream = TcpStream::connect(server.address()).expect("connects");
     let mut here: HashMap<[u8; 4], [u8; 4]> = HashMap::new();
-    let mut apis = Vec::new();
+    let (mut apis, mut producer) = (Vec::new(), Vec::new());
     for command in recorded(version) {
         for Exchange { mut request, answer: old } in command.exchanges {
             let api = request[4];
@@ -227,9 +237,16 @@ fn replay_requests(version: &str, api_count: u8) {
                 let known: [u8; 4] = request[at..at + 4].try_into().expect("four bytes");
                 request[at..at + 4].copy_from_slice(&here[&known]);
             }
+            if api == END_TRANSACTION {
+                let at = request.len() - 1 - producer.len();
+                request[at..][..producer.len()].copy_from_slice(&producer);
+            }
             stream.write_all(&request).expect("sent");
             let new = frame(&mut stream).expect("an answer");
-            if api == CREATE_TOPIC {
+            if api == INIT_PRODUCER {
+                producer = new[HEAD..].to_vec();
+            }
+            if api == CREATE_TOPIC || api == ADD_PARTITIONS {
                 here.extend(handles(&old).into_iter().zip(handles(&new)));
             }
             let wanted = read(&request, &old).expect("the recording is as it was specified");

@@ -1,21 +1,25 @@
 //! Everything that released versions of ringlog wrote, accepted and printed still works.
 //!
-//! `released/` has what `scripts/record_release.py` recorded of each version. When one of these
+//! `released/` has what `scripts/record_*.py` recorded of each version. When one of these
 //! tests fails, a user loses something by an upgrade: fix the code, not the recording.
 
 mod api;
 mod command_lines;
 mod data_dirs;
+mod features;
 mod fields;
 mod frames;
 mod outputs;
+#[path = "../support/s3/mod.rs"]
+#[allow(dead_code, reason = "these tests inject no faults")]
+mod s3;
 mod server;
 mod settings;
 
 use std::collections::BTreeSet;
 use std::path::Path;
 
-const RELEASES: [&str; 2] = ["0.1.0", "0.2.0"];
+const RELEASES: [&str; 3] = ["0.1.0", "0.2.0", "0.3.0"];
 
 /// A recorded file of a release.
 fn released(version: &str, name: &str) -> Vec<u8> {

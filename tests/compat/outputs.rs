@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::io::{Read, Write};
-use std::net::TcpStream;
+use std::io::Write;
 use std::path::Path;
 
 use crate::data_dirs::unpack;
@@ -57,19 +56,10 @@ fn json_has_the_fields_of(version: &str) {
 fn the_metrics_page_keeps_its_names() {
     let home = tempfile::tempdir().expect("a directory");
     let mut server = Server::over(home.path(), &["--metrics", "127.0.0.1:0"]);
-    let line = server.next_line();
-    let page = line
-        .strip_prefix("metrics on http://")
-        .expect("scripts wait for `metrics on http://HOST:PORT/metrics`");
     server.ok(&["topic", "create", "events"]);
     server.fed(&["produce", "events"], "one\n");
-    server.ok(&["consume", "events"]);
-    let (address, path) = page.split_once('/').expect("an address and a path");
-    let mut stream = TcpStream::connect(address).expect("connects");
-    let request = format!("GET /{path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
-    stream.write_all(request.as_bytes()).expect("sent");
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).expect("a page");
+    server.ok(&["consume", "events", "--group", "billing"]);
+    let answer = server.metrics_page();
     let samples = answer.lines().map(|line| match line.rsplit_once(' ') {
         Some((sample, _)) if !line.starts_with('#') => labels(sample),
         _ => line.to_string(),
@@ -92,7 +82,10 @@ fn labels(sample: &str) -> String {
     let mut labels: Vec<&str> = labels
         .split(',')
         .filter(|label| !label.is_empty() && !label.starts_with("le=") && !label.starts_with("ver"))
-        .map(|label| if label.starts_with("dir=") { "dir" } else { label })
+        .map(|label| match label.split_once('=') {
+            Some((name @ ("dir" | "topic" | "group"), _)) => name,
+            _ => label,
+        })
         .collect();
     labels.sort_unstable();
     format!("{name}{labels:?}")

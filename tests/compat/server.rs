@@ -1,6 +1,7 @@
 //! The server and the commands of today, over directories that a test names.
 
-use std::io::{BufRead, BufReader};
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::sync::mpsc;
@@ -14,6 +15,9 @@ pub fn ringlog() -> Command {
             command.env_remove(name);
         }
     }
+    // Only a mock on loopback ever gets these keys.
+    command.env("AWS_ACCESS_KEY_ID", "dummykey").env("AWS_SECRET_ACCESS_KEY", "dummysecret");
+    command.env_remove("AWS_SESSION_TOKEN").env("NO_PROXY", "127.0.0.1");
     command
 }
 
@@ -36,7 +40,7 @@ impl Server {
             .args(["serve", "--data-dir", &dirs, "--listen", "127.0.0.1:0", "--shards", "1"])
             .args(["--fetch-path", "send", "--prealloc", "none"])
             .args(["--topic-default", "retention.ms=-1", "--producer-expiration", "30000days"])
-            .args(["--group-retention", "30000days"])
+            .args(["--group-retention", "30000days", "--transactional-id-retention", "30000days"])
             .args(args);
         Server::start(command, home)
     }
@@ -68,6 +72,19 @@ impl Server {
             let log = std::fs::read_to_string(&self.log).unwrap_or_default();
             panic!("the server prints nothing more; its log: {log}")
         })
+    }
+
+    /// The page of a server that was started with `--metrics`. This works once.
+    pub fn metrics_page(&mut self) -> String {
+        let line = self.next_line();
+        let page = line
+            .strip_prefix("metrics on http://")
+            .expect("scripts wait for `metrics on http://HOST:PORT/metrics`");
+        let (address, path) = page.split_once('/').expect("an address and a path");
+        let mut stream = TcpStream::connect(address).expect("connects");
+        write!(stream, "GET /{path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n")
+            .expect("sent");
+        std::io::read_to_string(stream).expect("a page")
     }
 
     pub fn address(&self) -> &str {

@@ -52,7 +52,29 @@ const SETTINGS: &[(&str, &str)] = &[
     ("compaction-interval", "1s"),
     ("compaction-memory", "4MiB"),
     ("compaction-rate", "9MiB"),
+    ("autotune", "off"),
+    ("kafka-any-replication", "true"),
+    ("transaction-timeout-max", "1min"),
+    ("transactional-id-retention", "1day"),
 ];
+
+/// Settings that need files, users or a bucket, or that have no effect without one. Their values
+/// only pass `serve --check`.
+const CHECKED: &[(&str, &str)] = &[
+    ("login", "optional"),
+    ("unsecured", "metrics"),
+    ("remote", "s3://logs/prod"),
+    ("remote-endpoint", "http://127.0.0.1:1"),
+    ("remote-region", "eu-west-1"),
+    ("remote-interval", "7s"),
+    ("remote-lag-max", "1m"),
+    ("remote-rate", "9MiB"),
+    ("remote-cache", "9GiB"),
+];
+
+/// Settings that name a file, and what stands before its path.
+const FILES: &[(&str, &str)] =
+    &[("tls-cert", ""), ("tls-key", ""), ("tls-client-ca", ""), ("remote-credentials", "file:")];
 
 /// Settings whose value is free text or a list that depends on the machine, and flags that are no
 /// settings.
@@ -137,10 +159,40 @@ fn every_key_of_the_settings_file_is_still_taken() {
 }
 
 #[test]
+fn the_settings_of_security_and_tiering_are_taken_from_variables_and_from_the_file() {
+    let home = tempfile::tempdir().expect("a directory");
+    let issued = rcgen::generate_simple_self_signed(["localhost".to_owned()]).expect("generated");
+    let (certificate, key) = (issued.cert.pem(), issued.signing_key.serialize_pem());
+    let keys = "AWS_ACCESS_KEY_ID=dummykey\nAWS_SECRET_ACCESS_KEY=dummysecret\n";
+    let files = FILES.iter().zip([&certificate, &key, &certificate, keys]).map(|(file, text)| {
+        let path = home.path().join(file.0);
+        fs::write(&path, text).expect("written");
+        (file.0, format!("{}{}", file.1, path.display()))
+    });
+    let checked = CHECKED.iter().map(|(name, value)| (*name, value.to_string()));
+    let settings: Vec<(&str, String)> = checked.chain(files).collect();
+    let path = home.path().join("ringlog.toml");
+    let lines = settings.iter().map(|(name, value)| format!("{name} = {value:?}\n"));
+    fs::write(&path, lines.collect::<String>()).expect("written");
+    let (mut by_variables, mut by_file) = (ringlog(), ringlog());
+    by_variables.envs(settings.iter().map(|(name, value)| (variable(name), value)));
+    by_file.env("RINGLOG_CONFIG", &path);
+    for mut command in [by_variables, by_file] {
+        command.args(["serve", "--check", "--metrics", "127.0.0.1:0", "--data-dir"]);
+        let output = command.arg(home.path().join("data")).output().expect("runs");
+        let printed = String::from_utf8_lossy(&output.stdout);
+        for (name, value) in &settings {
+            assert!(printed.contains(&format!("{name} = {value:?}")), "{name}: {output:?}");
+        }
+    }
+}
+
+#[test]
 fn the_list_above_has_every_setting_that_was_released() {
     let flags = released_lines("flags.txt");
     let names = flags.iter().filter_map(|line| line.strip_prefix("ringlog serve --"));
     let released: BTreeSet<&str> = names.filter_map(|flag| flag.split('=').next()).collect();
-    let tested = SETTINGS.iter().map(|(name, _)| *name).chain(ELSEWHERE.iter().copied());
+    let tested = [SETTINGS, CHECKED, FILES].into_iter().flatten().map(|(name, _)| *name);
+    let tested = tested.chain(ELSEWHERE.iter().copied());
     assert_eq!(tested.collect::<BTreeSet<&str>>(), released);
 }
