@@ -339,10 +339,11 @@ fn files(dirs: &[&str], extension: &str) -> Vec<Source> {
         .collect()
 }
 
+/// All Rust files but the generated ones.
 fn rust() -> Vec<Source> {
     files(&["src", "wire", "kafka", "client", "bench", "tests", "fuzz", "examples"], "rs")
         .into_iter()
-        .filter(|s| !s.path.contains("/target/"))
+        .filter(|s| !s.path.contains("/target/") && !s.path.contains("/released/"))
         .collect()
 }
 
