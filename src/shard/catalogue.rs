@@ -5,7 +5,7 @@
 
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 
 use hashbrown::HashTable;
 
@@ -32,6 +32,8 @@ macro_rules! marks {
             $($(#[doc = $doc])* pub $name: AtomicI64,)+
             /// The last stable offset as of the last scrape, so that appends do not pay for it.
             pub(crate) scraped_last_stable: AtomicI64,
+            /// The fields hold an open log's values. Otherwise they are placeholders or stale.
+            is_open: AtomicBool,
         }
 
         /// A snapshot of [`Marks`].
@@ -39,12 +41,14 @@ macro_rules! marks {
         pub struct MarksNow { $($(#[doc = $doc])* pub $name: i64,)+ }
 
         impl Marks {
+            /// Returns the values for display. They are zeros until the log is recovered.
             pub fn now(&self) -> MarksNow {
                 MarksNow { $($name: self.$name.load(Ordering::Relaxed),)+ }
             }
 
             pub fn publish(&self, now: MarksNow) {
                 $(self.$name.store(now.$name, Ordering::Relaxed);)+
+                self.is_open.store(now.state != STATE_NOT_OPEN, Ordering::Release);
             }
         }
     };
@@ -84,6 +88,19 @@ marks! {
     heated_at,
     /// 0 open, 1 read-only, 2 no space, 3 poisoned, 4 closed, 5 not open.
     state,
+}
+
+impl Marks {
+    /// Returns `None` while the partition awaits its recovery, and once it is offline. Whatever is
+    /// persisted must come from here.
+    pub(crate) fn if_open(&self) -> Option<MarksNow> {
+        self.is_open.load(Ordering::Acquire).then(|| self.now())
+    }
+
+    /// Marks the partition as offline. Its offsets stay, so a concurrent reader sees no zeros.
+    pub(crate) fn set_offline(&self) {
+        self.publish(MarksNow { state: STATE_NOT_OPEN, ..self.now() });
+    }
 }
 
 /// The `state` in the [`Marks`] of a partition whose write or flush failed.

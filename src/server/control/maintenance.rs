@@ -6,7 +6,6 @@ use std::time::Duration;
 use super::{Control, Phase};
 use crate::io::Io;
 use crate::server::dirs::{CheckpointRow, DirFailure, LogStart};
-use crate::shard::catalogue::STATE_NOT_OPEN;
 use crate::shard::mailbox::ToShard;
 use crate::types::{Handle, Micros, Offset};
 
@@ -14,17 +13,16 @@ impl<I: Io> Control<I> {
     /// Checkpoints the recovery points, from which crash recovery scans each log. Returns false if
     /// the process lacked file descriptors or memory, and the caller should retry soon.
     pub fn checkpoint(&mut self) -> bool {
-        let offset = |raw| Offset::new(raw).unwrap_or(Offset::ZERO);
         let rows = self.topics.partitions().filter_map(|(topic, partition)| {
-            let marks = partition.marks.now();
-            // A partition that is not open keeps its old rows.
-            (marks.state != STATE_NOT_OPEN).then(|| CheckpointRow {
+            // A partition that is offline or still recovering keeps its old rows.
+            let marks = partition.marks.if_open()?;
+            Some(CheckpointRow {
                 topic: topic.to_owned(),
                 index: partition.index,
-                recovery_point: offset(marks.recovery_point),
-                log_start: offset(marks.start),
-                first_base: offset(marks.first_base),
-                high_watermark: offset(marks.high_watermark),
+                recovery_point: Offset::new(marks.recovery_point)?,
+                log_start: Offset::new(marks.start)?,
+                first_base: Offset::new(marks.first_base)?,
+                high_watermark: Offset::new(marks.high_watermark)?,
             })
         });
         let errors = self.cx.dirs.write_checkpoints(&mut self.cx.disk.blocking(), rows.collect());
@@ -45,7 +43,8 @@ impl<I: Io> Control<I> {
         let wanted: HashSet<Handle> = requests.iter().map(|(_, handle)| *handle).collect();
         let mut starts = HashMap::new();
         for (topic, one) in self.topics.partitions().filter(|(_, p)| wanted.contains(&p.handle)) {
-            let offset = Offset::new(one.marks.now().start).unwrap_or(Offset::ZERO);
+            let start = one.marks.if_open().and_then(|marks| Offset::new(marks.start));
+            let Some(offset) = start else { continue };
             starts.insert(one.handle, LogStart { topic: topic.into(), index: one.index, offset });
         }
         let rows: Vec<LogStart> = starts.values().cloned().collect();

@@ -11,8 +11,7 @@ use crate::server::context::Context;
 use crate::server::dirs::Unservable;
 use crate::server::topic_config::TopicDefaults;
 use crate::server::topic_file::{StoredTopic, TopicFile, topic_id};
-use crate::shard::catalogue::{self, Catalogue, MarksNow, PartitionEntry, TopicEntry};
-use crate::shard::catalogue::{STATE_NAMES, STATE_NOT_OPEN};
+use crate::shard::catalogue::{self, Catalogue, PartitionEntry, STATE_NAMES, TopicEntry};
 use crate::shard::mailbox::{PartitionSpec, ToShard, TopicSettings};
 use crate::types::{Handle, ShardId};
 
@@ -79,7 +78,7 @@ impl PartitionTable {
                 })),
                 Err(why) => {
                     tracing::error!("{name}-{index} stays offline: {why}");
-                    entry.marks.publish(MarksNow { state: STATE_NOT_OPEN, ..MarksNow::default() });
+                    entry.marks.set_offline();
                     self.set_offline(handle, why.clone());
                     ToShard::Offline { handle, why: why.into() }
                 }

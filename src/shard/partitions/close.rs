@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use super::{Closing, LogEvents, Partitions, handle_index};
 use crate::io::Io;
-use crate::shard::catalogue::{MarksNow, STATE_NOT_OPEN};
 use crate::shard::context::Context;
 use crate::shard::mailbox::{Closed, FromShard};
 use crate::types::{Handle, Micros};
@@ -119,8 +118,7 @@ impl Partitions {
 
     fn finish_offline(&mut self, slot: u32, handle: Handle, log_events: &mut LogEvents) {
         let Some(partition) = self.get(slot) else { return };
-        let marks = &partition.marks;
-        marks.publish(MarksNow { state: STATE_NOT_OPEN, ..marks.now() });
+        partition.marks.set_offline();
         partition.watchers.notify(&mut log_events.woken);
         self.remove(slot, handle);
         let why = self.offline.get(&handle).map_or("offline".into(), Arc::clone);

@@ -9,7 +9,6 @@ use super::reopen::Reopen;
 use super::{Partitions, handle_index};
 use crate::io::Io;
 use crate::log::{OpenError, OpenReport, Partition, PartitionState};
-use crate::shard::catalogue::{MarksNow, STATE_NOT_OPEN};
 use crate::shard::context::Context;
 use crate::shard::mailbox::{FromShard, PartitionSpec, Recovered};
 use crate::types::{Handle, Micros};
@@ -143,7 +142,7 @@ impl Partitions {
             })
             .map_err(|error| {
                 tracing::error!("{}-{} stays offline: {error}", spec.topic, spec.index);
-                spec.marks.publish(MarksNow { state: STATE_NOT_OPEN, ..MarksNow::default() });
+                spec.marks.set_offline();
                 error.to_string()
             })
     }

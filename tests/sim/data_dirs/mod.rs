@@ -3,6 +3,7 @@
 //! checkpoints.
 
 mod adoption;
+mod checkpoints;
 mod crash;
 mod epochs;
 mod failing;
