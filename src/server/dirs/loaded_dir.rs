@@ -34,6 +34,16 @@ pub struct FoundPartition {
     is_unfinished: bool,
 }
 
+impl FoundPartition {
+    /// Returns true if startup removes the partition. `deleted` are the ids of deleted topics.
+    pub(super) fn is_removable(&self, deleted: &HashSet<Uuid>) -> bool {
+        match &self.topic_id {
+            Ok(Some(id)) => deleted.contains(id),
+            _ => self.is_unfinished,
+        }
+    }
+}
+
 /// A partition's offsets for the checkpoint files.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CheckpointRow {
@@ -164,10 +174,7 @@ impl LoadedDir {
         b: &mut BlockingFs<'_, I>,
         deleted: &HashSet<Uuid>,
     ) -> DirResult {
-        let is_removable = |found: &FoundPartition| match &found.topic_id {
-            Ok(Some(id)) => deleted.contains(id),
-            _ => found.is_unfinished,
-        };
+        let is_removable = |found: &FoundPartition| found.is_removable(deleted);
         let (gone, stay): (Vec<_>, Vec<_>) =
             std::mem::take(&mut self.partitions).into_iter().partition(is_removable);
         self.partitions = stay;

@@ -86,8 +86,9 @@ impl DataDirs {
             let dir = data_dirs.read(b, candidate, &mut file)?;
             data_dirs.dirs.push(dir);
         }
-        data_dirs.index_partitions()?;
-        data_dirs.prepare(b, &file)?;
+        let deleted = file.deleted.iter().filter_map(|one| parse_uuid(&one.id)).collect();
+        data_dirs.index_partitions(&deleted)?;
+        data_dirs.prepare(b, &deleted)?;
         Ok((data_dirs, file))
     }
 
@@ -151,12 +152,13 @@ impl DataDirs {
         Err(path_error(path, why))
     }
 
-    /// Builds the placement map. A partition in two directories aborts startup.
-    fn index_partitions(&mut self) -> OpenResult {
-        self.placement.clear();
+    /// Builds the placement map. A partition in two directories aborts startup. Those of `deleted`
+    /// topics do not count: a new topic may have taken the name while their directory was offline.
+    fn index_partitions(&mut self, deleted: &HashSet<Uuid>) -> OpenResult {
         for at in 0..self.dirs.len() {
             let Some(loaded) = &self.dirs[at].loaded else { continue };
-            for FoundPartition { topic, index, .. } in loaded.partitions() {
+            let kept = loaded.partitions().iter().filter(|found| !found.is_removable(deleted));
+            for FoundPartition { topic, index, .. } in kept.clone() {
                 let previous = self.placement.entry(topic.clone()).or_default().insert(*index, at);
                 if let Some(other) = previous.and_then(|at| self.dirs[at].loaded.as_ref()) {
                     let (path, other) =
@@ -164,24 +166,21 @@ impl DataDirs {
                     return Err(path_error(loaded.path(), DataDirError::Twice { path, other }));
                 }
             }
-            self.dirs[at].partition_count = loaded.partitions().len();
+            self.dirs[at].partition_count = kept.count();
         }
         Ok(())
     }
 
-    fn prepare<I: Io>(&mut self, b: &mut BlockingFs<'_, I>, file: &TopicFile) -> OpenResult {
-        let deleted: HashSet<Uuid> =
-            file.deleted.iter().filter_map(|one| parse_uuid(&one.id)).collect();
+    fn prepare<I: Io>(&mut self, b: &mut BlockingFs<'_, I>, deleted: &HashSet<Uuid>) -> OpenResult {
         for at in 0..self.dirs.len() {
             let Some(loaded) = self.dirs[at].online_mut() else { continue };
-            match loaded.prepare(b, &deleted) {
+            match loaded.prepare(b, deleted) {
                 Ok(()) => {}
                 Err(error) if at > 0 && !error.is_of_process() => self.fail(at, error.to_string()),
                 Err(error) => return Err(path_error(&self.dirs[at].path, error)),
             }
         }
-        // `prepare` has renamed the directories of deleted partitions.
-        self.index_partitions()
+        Ok(())
     }
 }
 

@@ -9,4 +9,5 @@ mod epochs;
 mod failing;
 mod harness;
 mod places;
+mod returning;
 mod topic_file;
