@@ -207,12 +207,23 @@ impl Connection {
         use RequestState::{Deferred, Flush, Produce, Translated};
         let has_partial = self.transport.input().awaits_rest()
             && !self.is_blocked()
+            && !self.is_paused()
             && !self
                 .requests
                 .states()
                 .any(|one| matches!(one, Produce { .. } | Flush | Deferred | Translated(_)));
         self.transport.unsent_bytes() > 0
             || has_partial && (self.transport.is_receiving() || is_stuck)
+    }
+
+    /// Returns true if the oldest request has waited for the disk since `before`, or if a full
+    /// partition holds the next one back.
+    pub fn waits_for_disk(&self, before: Micros) -> bool {
+        let is_late = |oldest: &PendingRequest| {
+            matches!(oldest.state, RequestState::Produce { .. }) && oldest.received < before
+        };
+        self.requests.oldest_unanswered().is_some_and(is_late)
+            || self.is_blocked() && !self.is_held()
     }
 
     /// Encodes the responses at the front of the queue, and passes them to the transport. Small
@@ -226,6 +237,9 @@ impl Connection {
         now: Micros,
     ) -> Result<bool, String> {
         let mut result = Ok(false);
+        if self.transport.unsent_bytes() == 0 && self.requests.has_ready() {
+            self.transport.begin_wait(now);
+        }
         // One large response is in flight and one waits, never more.
         while self.transport.unsent_bytes() < UNSENT_BYTES_MAX
             && let Some(PendingRequest { header, received, state }) = self.requests.pop_ready()

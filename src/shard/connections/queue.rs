@@ -82,6 +82,11 @@ impl RequestQueue {
         self.entries.iter().map(|request| &request.state)
     }
 
+    /// The first entry that does not have its response yet.
+    pub fn oldest_unanswered(&self) -> Option<&PendingRequest> {
+        self.entries.iter().find(|request| !matches!(request.state, RequestState::Ready(_)))
+    }
+
     /// Stores the response of an entry, and returns the increase of `ready_bytes`.
     pub fn respond(&mut self, sequence: u32, response: Response) -> usize {
         let Some(state) = self.state_mut(sequence) else { return 0 };

@@ -119,7 +119,7 @@ impl Connections {
                 connection.transport_mut().input_mut().free_if_empty();
             }
             self.past_bound = None;
-            self.shortage.frame_completed = cx.events.now();
+            self.shortage.unstuck_at = cx.events.now();
         }
         cx.metrics.count(|sum| sum.requests += 1);
         frame
@@ -140,10 +140,10 @@ impl Connections {
         let Some(transport) = transport.filter(|one| !one.is_receiving()) else { return false };
         // One connection at a time may exceed the limit, to the end of its frame. Otherwise
         // partial frames could deadlock on each other's memory.
-        let has_partial = transport.input().has_bytes();
-        let mut intake = transport.next_intake(cx.pool, missing, false);
+        let (has_partial, now) = (transport.input().has_bytes(), cx.events.now());
+        let mut intake = transport.next_intake(cx.pool, missing, false, now);
         if intake.is_none() && has_partial && may_exceed {
-            intake = transport.next_intake(cx.pool, missing, true);
+            intake = transport.next_intake(cx.pool, missing, true, now);
             self.past_bound = Some(id);
         } else if !has_partial && self.past_bound == Some(id) {
             // The bytes that needed the overdraft were fields of a streamed request.

@@ -1,5 +1,7 @@
 //! Closes stalled connections that hold buffers while the pool is exhausted. Otherwise partial
 //! frames and unread responses could lock out all other clients for ever.
+//!
+//! Only time spent waiting for the peer counts: a long poll, a slow disk and backpressure do not.
 
 use super::Connections;
 use super::connection::Connection;
@@ -7,7 +9,7 @@ use crate::io::Io;
 use crate::shard::context::Context;
 use crate::types::Micros;
 
-/// A connection that transfers no byte for this long is stalled.
+/// A connection whose peer has been awaited for this long without a byte is stalled.
 const STALLED_AFTER: Micros = Micros(5_000_000);
 /// A shortage must last this long before a connection is closed, and again before the next one.
 const CLOSE_EVERY: Micros = Micros(250_000);
@@ -20,13 +22,14 @@ pub(super) struct Shortage {
     last: Micros,
     /// The start of the current shortage.
     since: Micros,
-    /// The last time that a frame beyond the pool's limit was completed.
-    pub(super) frame_completed: Micros,
+    /// The last time that partial frames were seen not to block each other: one beyond the pool's
+    /// limit was completed, or all were waiting for the disk.
+    pub(super) unstuck_at: Micros,
 }
 
 impl Default for Shortage {
     fn default() -> Shortage {
-        Shortage { last: Micros(0), since: Micros::NEVER, frame_completed: Micros(0) }
+        Shortage { last: Micros(0), since: Micros::NEVER, unstuck_at: Micros(0) }
     }
 }
 
@@ -47,6 +50,9 @@ impl Connections {
         if now.since(shortage.since) < CLOSE_EVERY || now <= STALLED_AFTER {
             return;
         }
+        if self.is_short_because_of_disk(Micros(now.0 - CLOSE_EVERY.0)) {
+            self.shortage.unstuck_at = now;
+        }
         let Some(connection) = self.stalled(Micros(now.0 - STALLED_AFTER.0)) else { return };
         let (id, peer, shard) = (connection.id(), connection.peer(), cx.config.id);
         tracing::warn!(%shard, "{peer} closed: it has stalled and holds buffers that others need");
@@ -55,10 +61,18 @@ impl Connections {
         self.close(cx, id);
     }
 
+    /// Returns true if appends have held their memory since `before`, and no peer holds up the one
+    /// frame that may exceed the pool's limit.
+    fn is_short_because_of_disk(&self, before: Micros) -> bool {
+        let all = || self.slots.iter().flatten();
+        !all().any(|one| self.past_bound == Some(one.id()) && one.transport().is_receiving())
+            && all().any(|one| one.waits_for_disk(before))
+    }
+
     /// The longest-idle connection that holds buffer memory, if it has been idle since `before`.
     fn stalled(&self, before: Micros) -> Option<&Connection> {
         // While large frames complete one after the other, those that wait will get their memory.
-        let is_stuck = self.shortage.frame_completed < before;
+        let is_stuck = self.shortage.unstuck_at < before;
         let is_stalled = |one: &&Connection| {
             !one.is_closing()
                 && one.transport().active_at() < before

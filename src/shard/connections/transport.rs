@@ -36,7 +36,7 @@ pub(in crate::shard) struct Transport {
     socket: FileId,
     is_local: bool,
     tls: Option<Box<TlsSession>>,
-    /// The time of the last transfer in either direction.
+    /// The time of the last transfer in either direction, or of the start of a wait for the peer.
     active_at: Micros,
     input: ReceiveBuffer,
     is_receiving: bool,
@@ -112,6 +112,11 @@ impl Transport {
         self.active_at
     }
 
+    /// Notes that a wait for the peer starts. The time before it was the server's own.
+    pub(super) fn begin_wait(&mut self, now: Micros) {
+        self.active_at = now;
+    }
+
     /// Returns true if the peer has never sent a byte.
     pub(super) fn is_silent(&self) -> bool {
         self.is_silent
@@ -143,6 +148,7 @@ impl Transport {
         pool: &Pool,
         missing: usize,
         past_bound: bool,
+        now: Micros,
     ) -> Option<Intake> {
         assert!(!self.is_receiving, "a connection has one receive at a time");
         let into = match &mut self.tls {
@@ -165,6 +171,7 @@ impl Transport {
             }
         };
         self.is_receiving = true;
+        self.begin_wait(now);
         Some(Intake::Receive(Op::Recv { socket: self.socket, into }))
     }
 

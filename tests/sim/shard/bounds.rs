@@ -1,9 +1,10 @@
 //! A shard's buffer memory stays within its bound, and clients that hold some without using it
 //! cannot keep it from others for long.
 
+use ringlog::io::sim::{FaultEffect, On};
 use ringlog::protocol::api::encode_request;
 use ringlog::protocol::metadata::MetadataRequest;
-use ringlog::types::AckLevel;
+use ringlog::types::{AckLevel, Micros};
 
 use super::fetching::PATHS;
 use super::harness::{Setup, SimShard, Wire, batch};
@@ -139,4 +140,47 @@ fn who_never_said_a_word_gives_way_when_all_connections_are_taken() {
     newcomer = server.connect();
     assert!(server.call(&mut newcomer, &MetadataRequest::All).header.is_ok());
     assert!(server.call(&mut known, &MetadataRequest::All).header.is_ok(), "who spoke stays");
+}
+
+/// Starts producers that exhaust the memory, because the disk holds a write for `stall_us`.
+fn exhaust_memory_behind_a_stalled_write(server: &mut SimShard, stall_us: u64) -> Vec<Wire> {
+    server.world.faults(|faults| faults.plan(On::Write, ".log", 1, FaultEffect::DelayUs(stall_us)));
+    let (handle, large) = (server.handles[0], large());
+    let mut producers: Vec<_> = (0..12).map(|_| server.connect()).collect();
+    for wire in &mut producers {
+        wire.produce(handle, AckLevel::Policy, &large);
+    }
+    producers
+}
+
+fn run_seconds(server: &mut SimShard, seconds: u32) {
+    for _ in 0..seconds * 200 {
+        server.world.advance(Micros(5_000));
+        server.turns(4);
+    }
+}
+
+#[test]
+fn a_long_poll_that_ends_during_a_shortage_is_answered() {
+    let mut server = SimShard::create(SEED, &Setup { partitions: 2, ..small() });
+    let (mut consumer, quiet) = (server.connect(), server.handles[1]);
+    consumer.send(&ask(&[part(quiet, 0, 1 << 20)], 1 << 20, 1, 5_500));
+    run_seconds(&mut server, 4);
+    let _producers = exhaust_memory_behind_a_stalled_write(&mut server, 3_000_000);
+    run_seconds(&mut server, 2);
+    let counters = server.counters();
+    assert!(counters.backpressure > 0);
+    assert_eq!(counters.stalled_closed, 0);
+    assert!(consumer.poll().expect("the wait is over").header.is_ok());
+}
+
+#[test]
+fn producers_that_wait_for_a_stalled_disk_are_not_closed_as_stalled() {
+    let mut server = SimShard::create(SEED, &small());
+    let mut producers = exhaust_memory_behind_a_stalled_write(&mut server, 7_000_000);
+    run_seconds(&mut server, 8);
+    assert_eq!(server.counters().stalled_closed, 0);
+    for wire in &mut producers {
+        assert!(server.response(wire).header.is_ok());
+    }
 }
