@@ -90,8 +90,9 @@ const WIRE_LAYERS: &[(&str, &[&str])] = &[
 const CLIENT_LAYERS: &[(&str, &[&str])] = &[
     ("core", &[]),
     ("error", &["core"]),
+    ("files", &[]),
     ("record", &[]),
-    ("net", &["core", "record"]),
+    ("net", &["core", "files", "record"]),
     ("raw", &["core", "net"]),
     ("produce", &["core", "error", "record", "net"]),
     ("consume", &["core", "error", "record", "net", "produce"]),

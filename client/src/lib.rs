@@ -158,6 +158,8 @@ mod compat;
 mod consume;
 mod core;
 mod error;
+#[doc(hidden)]
+pub mod files;
 mod group;
 mod net;
 mod produce;

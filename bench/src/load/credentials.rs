@@ -5,10 +5,10 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use ringlog_client::files::pem::{certificates, private_key};
 use ringlog_client::{Security, Tls};
 use rustls::client::Resumption;
-use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, ClientConnection, RootCertStore};
 
 /// Has no `Debug`, because it holds a password.
@@ -82,12 +82,9 @@ fn library_tls(pem: &ClientPem) -> io::Result<Tls> {
 }
 
 fn client_config(pem: &ClientPem) -> io::Result<ClientConfig> {
-    let certificates = |pem: &[u8]| {
-        CertificateDer::pem_slice_iter(pem).collect::<Result<Vec<_>, _>>().map_err(io::Error::other)
-    };
     let mut roots = RootCertStore::empty();
     roots.add_parsable_certificates(match &pem.ca {
-        Some(ca) => certificates(ca)?,
+        Some(ca) => certificates(ca).map_err(io::Error::other)?,
         None => rustls_native_certs::load_native_certs().certs,
     });
     let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
@@ -97,11 +94,9 @@ fn client_config(pem: &ClientPem) -> io::Result<ClientConfig> {
         .with_root_certificates(roots);
     let mut config = match &pem.certificate_and_key {
         Some((certificate, key)) => {
-            // The parser's error may quote a line of the key.
-            let key = PrivateKeyDer::from_pem_slice(key)
-                .map_err(|_| io::Error::other("--client-key has no private key in PEM"))?;
-            let config = builder.with_client_auth_cert(certificates(certificate)?, key);
-            config.map_err(io::Error::other)?
+            let chain = certificates(certificate).map_err(io::Error::other)?;
+            let key = private_key(key).map_err(io::Error::other)?;
+            builder.with_client_auth_cert(chain, key).map_err(io::Error::other)?
         }
         None => builder.with_no_client_auth(),
     };

@@ -7,6 +7,7 @@ use std::sync::LazyLock;
 
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
 use clap::Args;
+use ringlog_client::files;
 use serde::{Deserialize, Serialize};
 
 use super::program::run_ringlog;
@@ -99,9 +100,7 @@ impl SecuritySpec {
                 format!("--user needs a password: set {PASSWORD_VARIABLE} or --password-file");
             return std::env::var(PASSWORD_VARIABLE).map_err(|_| io::Error::other(why));
         };
-        let text = String::from_utf8(read(path)?)
-            .map_err(|_| io::Error::other(format!("{}: it is not UTF-8", path.display())))?;
-        Ok(text.trim_start_matches('\u{feff}').lines().next().unwrap_or_default().to_string())
+        files::password(&read(path)?).map_err(|why| in_file(path, why))
     }
 
     /// Creates the certificate and the user of a server that is about to start in `data_dir`.
@@ -128,7 +127,11 @@ impl SecuritySpec {
 }
 
 fn read(path: &Path) -> io::Result<Vec<u8>> {
-    std::fs::read(path).map_err(|error| io::Error::other(format!("{}: {error}", path.display())))
+    files::read(path).map_err(|error| in_file(path, error))
+}
+
+fn in_file(path: &Path, why: impl std::fmt::Display) -> io::Error {
+    io::Error::other(format!("{}: {why}", path.display()))
 }
 
 /// Writes a self-signed ECDSA P-256 certificate for loopback and its key. Returns the certificate.

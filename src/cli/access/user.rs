@@ -3,6 +3,7 @@
 use std::io::Read;
 
 use clap::{Args, Subcommand};
+use ringlog_client::files;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{Code, SecretBytes};
 use serde_json::json;
@@ -125,19 +126,19 @@ fn set_password(admin: &mut AccessAdmin, new: &NewPassword) -> Result<(), Failur
     if new.password_stdin { Ok(()) } else { print_line(&password) }
 }
 
+/// Reads a password as `--password-file` does, but refuses further lines.
 fn read_password() -> Result<String, Failure> {
-    let mut text = String::new();
-    let read = std::io::stdin().take(PASSWORD_BYTES_MAX as u64 + 3).read_to_string(&mut text);
-    read.map_err(|error| Failure(format!("the password on standard input: {error}")))?;
-    let line = text.strip_suffix('\n').unwrap_or(&text);
-    let password = line.strip_suffix('\r').unwrap_or(line);
-    if !(1..=PASSWORD_BYTES_MAX).contains(&password.len()) || password.contains(['\0', '\r', '\n'])
-    {
-        return Err(Failure(format!(
-            "the password on standard input must be one line of 1 to {PASSWORD_BYTES_MAX} bytes"
-        )));
-    }
-    Ok(password.to_owned())
+    let failed = |why: String| Failure(format!("the password on standard input: {why}"));
+    let mut bytes = Vec::new();
+    // UTF-16 needs at most twice the bytes of UTF-8, so a longer input is too long either way.
+    let read = std::io::stdin().take(4 * PASSWORD_BYTES_MAX as u64).read_to_end(&mut bytes);
+    read.map_err(|error| failed(error.to_string()))?;
+    let text = files::text(&bytes).map_err(|error| failed(error.to_string()))?;
+    let is_all = |line: &String| text.trim_end_matches(['\r', '\n']) == line;
+    let password = files::password(&bytes).ok().filter(is_all);
+    password
+        .filter(|password| password.len() <= PASSWORD_BYTES_MAX)
+        .ok_or_else(|| failed(format!("it must be one line of 1 to {PASSWORD_BYTES_MAX} bytes")))
 }
 
 /// The ACLs go too, so that a later user of this name does not inherit them.

@@ -1,20 +1,16 @@
 //! The flags for TLS and the login, which every command that connects has.
 
 use std::env::{self, VarError};
-use std::fs::File;
-use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
 use clap::builder::BoolishValueParser;
-use ringlog_client::{Security, Tls};
+use ringlog_client::{Security, Tls, files};
 
 use crate::cli::Failure;
 
 /// The password has no flag, because the process list shows arguments to everybody.
 pub(crate) const PASSWORD_VARIABLE: &str = "RINGLOG_PASSWORD";
-/// The largest PEM or password file. A system's CA bundle has about 200 KiB.
-const FILE_BYTES_MAX: u64 = 4 << 20;
 const HEADING: &str = "TLS and login";
 
 // The flags of a client for TLS and the login. A doc comment would become the commands' help text.
@@ -84,26 +80,11 @@ impl SecurityArgs {
                 )),
             });
         };
-        let text = String::from_utf8(read("--password-file", path)?).unwrap_or_default();
-        match text.lines().next() {
-            None | Some("") => Err(Failure(format!(
-                "--password-file {path:?}: its first line must be the password, in UTF-8"
-            ))),
-            Some(password) => Ok(password.to_owned()),
-        }
+        files::password(&read("--password-file", path)?)
+            .map_err(|why| Failure(format!("--password-file {path:?}: {why}")))
     }
 }
 
 fn read(flag: &str, path: &Path) -> Result<Vec<u8>, Failure> {
-    let mut bytes = Vec::new();
-    let len = File::open(path)
-        .and_then(|file| file.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes))
-        .map_err(|error| format!("{flag} {path:?}: {error}"))?;
-    if len as u64 > FILE_BYTES_MAX {
-        let mib = FILE_BYTES_MAX >> 20;
-        return Err(Failure(format!(
-            "{flag} {path:?}: it has over {mib} MiB. Is it the right file?"
-        )));
-    }
-    Ok(bytes)
+    files::read(path).map_err(|error| Failure(format!("{flag} {path:?}: {error}")))
 }

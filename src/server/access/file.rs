@@ -67,9 +67,9 @@ pub(super) fn load(dir: &Path) -> Result<Option<AccessData>, ControlError> {
     if file.metadata().is_ok_and(|found| found.mode() & 0o007 != 0) {
         tracing::warn!("{} is open to all users of this machine: chmod 600 it", path.display());
     }
-    let mut text = String::new();
-    let read = file.take(FILE_BYTES_MAX as u64 + 1).read_to_string(&mut text);
-    let parsed = read.map_err(|error| error.to_string()).and_then(|_| parse(&text));
+    let mut bytes = Vec::new();
+    let read = file.take(FILE_BYTES_MAX as u64 + 1).read_to_end(&mut bytes);
+    let parsed = read.map_err(|error| error.to_string()).and_then(|_| parse(&bytes));
     parsed.map(Some).map_err(|why| {
         let remedy = "restore the file from a backup, or move it away and add the users again";
         path_error(&path, format!("{why}; {remedy}"))
@@ -126,12 +126,13 @@ fn render(data: &AccessData) -> String {
     HEADER.to_owned() + &toml::to_string(&file).expect("strings and numbers always render")
 }
 
-fn parse(text: &str) -> Result<AccessData, String> {
-    if text.len() > FILE_BYTES_MAX {
+fn parse(bytes: &[u8]) -> Result<AccessData, String> {
+    if bytes.len() > FILE_BYTES_MAX {
         return Err(format!("it has more than {FILE_BYTES_MAX} bytes"));
     }
+    let text = ringlog_client::files::text(bytes).map_err(|error| error.to_string())?;
     // The parser's own message quotes the line, which may hold a key.
-    let file: AccessFile = toml::from_str(text).map_err(|error| {
+    let file: AccessFile = toml::from_str(&text).map_err(|error| {
         let before = text.bytes().take(error.span().map_or(0, |span| span.start));
         let line = 1 + before.filter(|byte| *byte == b'\n').count();
         format!("line {line}: {}", error.message().escape_debug())

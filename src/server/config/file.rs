@@ -89,31 +89,8 @@ pub(super) fn parse(text: &str) -> Result<(Flags, BTreeMap<String, usize>), Vec<
     if reader.errors.is_empty() { Ok((reader.flags, reader.lines)) } else { Err(reader.errors) }
 }
 
-/// Decodes UTF-8, with or without a byte-order mark, or UTF-16 with one.
 fn decode(bytes: &[u8]) -> Result<String, LineError> {
-    let utf16 = |number: fn([u8; 2]) -> u16| {
-        let pairs = bytes.chunks(2).skip(1).map(|pair| match pair {
-            [first, second] => number([*first, *second]),
-            _ => 0xD800, // an odd last byte: no character is encoded like this
-        });
-        let text: Result<String, _> = char::decode_utf16(pairs).collect();
-        text.map_err(|_| (1, "its UTF-16 text is damaged: save it as UTF-8".to_string()))
-    };
-    match bytes {
-        [0xFF, 0xFE, ..] => return utf16(u16::from_le_bytes),
-        [0xFE, 0xFF, ..] => return utf16(u16::from_be_bytes),
-        _ => {}
-    }
-    match std::str::from_utf8(bytes) {
-        Ok(text) if text.contains('\0') => {
-            Err((1, "it contains NUL bytes, as UTF-16 does: save it as UTF-8".to_string()))
-        }
-        Ok(text) => Ok(text.trim_start_matches('\u{feff}').to_string()),
-        Err(error) => {
-            let line = 1 + bytes[..error.valid_up_to()].iter().filter(|b| **b == b'\n').count();
-            Err((line, "a character is not UTF-8: save the file as UTF-8".to_string()))
-        }
-    }
+    ringlog_client::files::text(bytes).map_err(|error| (error.line, error.why.to_owned()))
 }
 
 #[derive(Default)]

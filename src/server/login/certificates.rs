@@ -1,16 +1,15 @@
 //! Loads the TLS files, and reloads them when their contents change. They are opened by path each
 //! time, because Kubernetes and certbot renew a certificate by replacing a symbolic link.
 
-use std::io::Read;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use ringlog_client::files::pem::{certificates, private_key};
 use rustls::client::verify_server_name;
 use rustls::crypto::CryptoProvider;
-use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::server::danger::ClientCertVerifier;
 use rustls::server::{NoServerSessionStorage, ParsedCertificate, WebPkiClientVerifier};
 use tokio::sync::watch;
@@ -23,7 +22,6 @@ use crate::server::error::RunError;
 use crate::shard::security::CurrentTls;
 
 const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
-const FILE_BYTES_MAX: u64 = 4 << 20;
 
 /// The TLS configuration for new connections. It is reloaded until the last clone is dropped.
 #[derive(Clone, Debug)]
@@ -104,15 +102,7 @@ fn fault(flag: &str, path: &Path, why: impl std::fmt::Display) -> String {
 impl PemFiles {
     fn read(files: &TlsFiles) -> Result<PemFiles, String> {
         let read = |flag, path: &Path| {
-            let mut bytes = Vec::new();
-            let file = std::fs::File::open(path);
-            match file.and_then(|file| file.take(FILE_BYTES_MAX).read_to_end(&mut bytes)) {
-                Ok(len) if len as u64 == FILE_BYTES_MAX => {
-                    Err(fault(flag, path, "it is too large"))
-                }
-                Ok(_) => Ok(bytes),
-                Err(error) => Err(fault(flag, path, error)),
-            }
+            ringlog_client::files::read(path).map_err(|error| fault(flag, path, error))
         };
         let (cert, key) = (read("tls-cert", &files.cert)?, read("tls-key", &files.key)?);
         let client_ca = files.client_ca.as_ref().map(|path| read("tls-client-ca", path));
@@ -163,26 +153,6 @@ fn explain_pair(error: rustls::Error, files: &TlsFiles) -> String {
         other => format!("{other}; use RSA of 2048 bits or more, ECDSA or Ed25519"),
     };
     fault("tls-key", &files.key, why)
-}
-
-/// Returns at least one certificate. The parser's errors may quote the file, so they are dropped.
-fn certificates(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, String> {
-    match CertificateDer::pem_slice_iter(pem).collect::<Result<Vec<_>, _>>() {
-        Ok(all) if all.is_empty() => Err("it has no PEM certificate (BEGIN CERTIFICATE); \
-             `openssl x509 -inform der` or `openssl pkcs12` converts other formats"
-            .into()),
-        Ok(all) => Ok(all),
-        Err(_) => Err("its PEM text is damaged or incomplete".into()),
-    }
-}
-
-fn private_key(pem: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
-    let has = |text: &str| memchr::memmem::find(pem, text.as_bytes()).is_some();
-    if has("ENCRYPTED PRIVATE KEY") || has("Proc-Type: 4,ENCRYPTED") {
-        return Err("the key is encrypted: decrypt it with `openssl pkey`".into());
-    }
-    let why = "it has no complete PEM private key (BEGIN PRIVATE KEY)";
-    PrivateKeyDer::from_pem_slice(pem).map_err(|_| why.into())
 }
 
 fn client_verifier(

@@ -191,7 +191,7 @@ fn unusable_pem_is_named_and_no_secret_is_shown() {
     assert_names(load(&alice.cert_pem, &alice.cert_pem), "not an unencrypted private key");
 
     let security = Security::default().login("alice", PASSWORD).tls(presenting(ca.tls(), &alice));
-    let cut = load(&alice.cert_pem, &alice.key_pem.replace('\n', "")).unwrap_err();
+    let cut = load(&alice.cert_pem, &alice.key_pem[..150]).unwrap_err();
     let shown = format!("{security:?} {cut:?}");
     assert!(shown.contains("alice") && !shown.contains(PASSWORD), "{shown}");
     assert!(shown.len() < 600 && !shown.contains(alice.key_pem.lines().nth(1).unwrap()), "{shown}");

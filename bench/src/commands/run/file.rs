@@ -6,7 +6,6 @@ use std::path::Path;
 use serde::Deserialize;
 use toml::{Spanned, Table, Value};
 
-use super::encoding::decode;
 use super::rows::Descriptions;
 use crate::harness::workload::{Case, Workload};
 
@@ -78,7 +77,7 @@ impl ExperimentFile {
             let known = format!("hotcold, shapes, tls, {known}");
             format!("{name}: {error}; name a file or one of these questions: {known}")
         })?;
-        let text = decode(&bytes).map_err(|why| format!("{name}: {why}"))?;
+        let text = ringlog_client::files::text(&bytes).map_err(|why| format!("{name}: {why}"))?;
         let stem = Path::new(name).file_stem().unwrap_or_default().to_string_lossy();
         Self::parse(&stem, &text)
     }

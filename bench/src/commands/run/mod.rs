@@ -1,7 +1,6 @@
 //! The command `run` runs a built-in experiment or one from a file. Single loads also run here, as
 //! experiments with one row.
 
-mod encoding;
 pub mod file;
 mod rows;
 mod sentences;

@@ -8,11 +8,11 @@ use std::io;
 use std::sync::Arc;
 
 use rustls::client::{Resumption, WantsClientCert};
-use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, ClientConnection, ConfigBuilder, RootCertStore};
 
 use crate::core::error::AuthenticationFailure;
+use crate::files::pem;
 pub(super) use connection::TlsConnection;
 use explain::explain;
 
@@ -62,9 +62,10 @@ impl Tls {
     /// chain, which starts with the client's own certificate, and its unencrypted private key.
     pub fn client_certificate(self, chain: &[u8], key: &[u8]) -> io::Result<Tls> {
         let chain = certificates(chain, "the client certificate")?;
-        // The parser's error is dropped, because it may quote a line of the key.
-        let key = PrivateKeyDer::from_pem_slice(key).map_err(|_| {
-            unusable("the client key is not an unencrypted private key in PEM format".into())
+        let key = pem::private_key(key).map_err(|why| {
+            unusable(format!(
+                "the client key is not an unencrypted private key in PEM format: {why}"
+            ))
         })?;
         let config = builder(&self.roots)?.with_client_auth_cert(chain, key).map_err(|error| {
             unusable(format!("the client certificate cannot be used: {}", explain(&error)))
@@ -112,11 +113,8 @@ fn builder(roots: &Arc<RootCertStore>) -> io::Result<ConfigBuilder<ClientConfig,
     Ok(builder.with_root_certificates(Arc::clone(roots)))
 }
 
-fn certificates(pem: &[u8], what: &str) -> io::Result<Vec<CertificateDer<'static>>> {
-    match CertificateDer::pem_slice_iter(pem).collect::<Result<Vec<_>, _>>() {
-        Ok(all) if !all.is_empty() => Ok(all),
-        _ => Err(unusable(format!("{what} is not in PEM format (-----BEGIN CERTIFICATE-----)"))),
-    }
+fn certificates(text: &[u8], what: &str) -> io::Result<Vec<CertificateDer<'static>>> {
+    pem::certificates(text).map_err(|why| unusable(format!("{what} is not in PEM format: {why}")))
 }
 
 fn unusable(text: String) -> io::Error {
