@@ -11,9 +11,9 @@ use super::connection::ServerArgs;
 use super::connection::security::PASSWORD_VARIABLE;
 use super::output::{eprint_line, print_line};
 use crate::io::process::affinity;
-use crate::server::RunError;
 use crate::server::config::{ConfigError, Flags, ServerConfig, Sources, sample};
 use crate::server::remote::store::Store;
+use crate::server::{RunError, preflight};
 
 /// The common flags, in help order. The rest appear by subject, and only with `--help`.
 const FIRST: [&str; 10] = [
@@ -49,7 +49,8 @@ pub struct ServeArgs {
     /// Read settings from this TOML file; --print-config generates one
     #[arg(long, env = "RINGLOG_CONFIG", hide_env = true, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Validate the settings and exit: print the non-default ones, or all errors
+    /// Validate the settings, TLS files and ACLs, and exit: print the non-default settings, or the
+    /// errors
     #[arg(long)]
     check: bool,
     /// Print a commented settings file that includes the given flags, and exit
@@ -124,8 +125,9 @@ fn report(
     if let Some(Err(error)) = config.remote().map(|it| Store::open(&it.location, Arc::default())) {
         refuse(&error.to_string());
     }
-    for contradiction in config.contradictions() {
-        eprint_line(&format!("warning: {contradiction}"));
+    let warnings = preflight::check_security(config).unwrap_or_else(|why| refuse(&why));
+    for warning in config.contradictions().into_iter().chain(warnings) {
+        eprint_line(&format!("warning: {warning}"));
     }
     let defaults = defaults.settings();
     let mut lines = vec!["the settings are valid".to_owned()];

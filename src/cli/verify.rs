@@ -11,9 +11,9 @@ use super::output::StdoutWriter;
 use super::output::progress::ScanProgress;
 use super::output::render::bytes;
 use super::{Failure, interrupt};
-use crate::server::producer_ids;
 use crate::server::topic_file::change_log;
 use crate::server::topics::{self, TopicFile};
+use crate::server::{preflight, producer_ids};
 use crate::text::wrap;
 use crate::tools::findings::{Finding, FindingKind, Reporter};
 use crate::tools::verify::{self, Totals};
@@ -80,6 +80,7 @@ fn own_files(dir: &Path, watch: &mut dyn Reporter) {
     verify::text(&dir.join(producer_ids::FILE_NAME), FindingKind::OwnFile, watch, |bytes| {
         producer_ids::parse(bytes).map(drop)
     });
+    preflight::verify_files(dir, watch);
 }
 
 struct FindingPrinter {

@@ -18,6 +18,7 @@ mod kafka;
 mod login;
 mod metrics;
 mod notify;
+pub(crate) mod preflight;
 #[doc(hidden)]
 pub mod producer_ids;
 pub(crate) mod remote;

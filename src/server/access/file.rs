@@ -76,6 +76,11 @@ pub(super) fn load(dir: &Path) -> Result<Option<AccessData>, ControlError> {
     })
 }
 
+/// Checks the contents of the file.
+pub(crate) fn check_file(bytes: &[u8]) -> Result<(), String> {
+    parse(bytes).map(drop)
+}
+
 /// Replaces the file atomically and durably.
 pub(super) fn save(dir: &Path, data: &AccessData) -> Result<(), ControlError> {
     let (path, text) = (dir.join(ACCESS_FILE_NAME), render(data));

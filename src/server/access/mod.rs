@@ -21,7 +21,7 @@ use crate::shard::kafka::access::access_failure;
 use crate::shard::mailbox::{ShardBox, ToShard};
 use crate::shard::security::LoginMode;
 
-pub(crate) use file::ACCESS_FILE_NAME;
+pub(crate) use file::{ACCESS_FILE_NAME, check_file};
 
 /// The users and ACLs of a data directory, whose lock the owner holds. The command line uses it on
 /// a stopped server.
@@ -73,6 +73,46 @@ impl AccessStore {
     }
 }
 
+/// The users and ACLs with which a server starts.
+pub(super) struct AccessAtStart {
+    /// `None` with `--login off`.
+    store: Option<AccessStore>,
+    pub warnings: Vec<String>,
+}
+
+/// Reads the file from the first of the data directories, which are at least one.
+pub(super) fn open_for_start(
+    login: LoginMode,
+    dirs: &[&Path],
+) -> Result<AccessAtStart, ControlError> {
+    let paths = dirs.iter().map(|dir| dir.join(ACCESS_FILE_NAME));
+    let mut found = paths.enumerate().filter(|(_, path)| path.exists());
+    if login == LoginMode::Off {
+        let ignored = found.next().map(|(_, path)| {
+            format!(
+                "the users and ACLs in {} are ignored, and every client has all rights: add \
+                 --login required",
+                path.display()
+            )
+        });
+        return Ok(AccessAtStart { store: None, warnings: Vec::from_iter(ignored) });
+    }
+    let first = dirs[0].display();
+    if let Some((_, path)) = found.find(|(at, _)| *at > 0) {
+        let why = format!("users and ACLs belong in the first --data-dir: move it to {first}");
+        return Err(path_error(&path, why));
+    }
+    let (store, mut warnings) = (AccessStore::open(dirs[0])?, Vec::new());
+    let acls = &store.rules.data().acls;
+    if acls.is_empty() {
+        warnings.push(format!(
+            "there are no ACLs, so no client has any rights. For a first administrator, stop the \
+             server and run `ringlog user add NAME --admin --data-dir {first}`"
+        ));
+    }
+    Ok(AccessAtStart { store: Some(store), warnings })
+}
+
 /// The control thread's part. The default is that of `--login off`.
 #[derive(Default)]
 pub(super) struct AccessService {
@@ -88,32 +128,15 @@ impl AccessService {
         shared: SharedRules,
         shards: &[ShardBox],
     ) -> Result<AccessService, ControlError> {
-        let paths = dirs.dirs().iter().map(|dir| dir.path.join(ACCESS_FILE_NAME));
-        let mut found = paths.enumerate().filter(|(_, path)| path.exists());
-        if login == LoginMode::Off {
-            if let Some((_, path)) = found.next() {
-                tracing::warn!(
-                    "the users and ACLs in {} are ignored, and every client has all rights: add \
-                     --login required",
-                    path.display()
-                );
-            }
-            return Ok(AccessService::default());
+        let dirs: Vec<&Path> = dirs.dirs().iter().map(|dir| dir.path.as_path()).collect();
+        let AccessAtStart { store, warnings } = open_for_start(login, &dirs)?;
+        for warning in warnings {
+            tracing::warn!("{warning}");
         }
-        let first = dirs.first().display();
-        if let Some((_, path)) = found.find(|(at, _)| *at > 0) {
-            let why = format!("users and ACLs belong in the first --data-dir: move it to {first}");
-            return Err(path_error(&path, why));
+        if let Some(store) = &store {
+            publish(&store.rules, &shared, shards);
         }
-        let store = AccessStore::open(dirs.first())?;
-        if store.rules.data().acls.is_empty() {
-            tracing::warn!(
-                "there are no ACLs, so a login gives no rights. For a first administrator, stop \
-                 the server and run `ringlog user add NAME --admin --data-dir {first}`"
-            );
-        }
-        publish(&store.rules, &shared, shards);
-        Ok(AccessService { store: Some(store), shared })
+        Ok(AccessService { store, shared })
     }
 
     pub(super) fn handle(&mut self, call: &Call, shards: &[ShardBox]) {

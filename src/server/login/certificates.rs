@@ -73,6 +73,12 @@ impl Certificates {
         Ok(Some(Certificates { for_shards, all, _keeps_reloading: keeps_reloading }))
     }
 
+    /// Loads the TLS files as a start does, and returns the warnings about them.
+    pub fn check(config: &ServerConfig) -> Result<Vec<String>, String> {
+        let Some(files) = &config.security.tls else { return Ok(Vec::new()) };
+        Ok(PemFiles::read(files)?.configure(files, &config.tls_hosts())?.1)
+    }
+
     pub fn for_shards(&self) -> CurrentTls {
         self.for_shards.clone()
     }
@@ -110,6 +116,19 @@ impl PemFiles {
     }
 
     fn load(&self, files: &TlsFiles, hosts: &[String]) -> Result<TlsConfigs, String> {
+        let (configs, warnings) = self.configure(files, hosts)?;
+        for warning in warnings {
+            tracing::warn!("{warning}");
+        }
+        Ok(configs)
+    }
+
+    /// Also returns the reasons why clients may refuse the certificate.
+    fn configure(
+        &self,
+        files: &TlsFiles,
+        hosts: &[String],
+    ) -> Result<(TlsConfigs, Vec<String>), String> {
         let in_cert = |why| fault("tls-cert", &files.cert, why);
         let in_key = |why| fault("tls-key", &files.key, why);
         let chain = certificates(&self.cert).map_err(in_cert)?;
@@ -135,10 +154,8 @@ impl PemFiles {
             Ok::<_, String>(Arc::new(config))
         };
         let (for_shards, for_metrics) = (configure(true)?, configure(false)?);
-        for warning in warnings {
-            tracing::warn!("{}", in_cert(warning));
-        }
-        Ok(TlsConfigs { for_shards, for_metrics, expiry })
+        let warnings = warnings.into_iter().map(in_cert).collect();
+        Ok((TlsConfigs { for_shards, for_metrics, expiry }, warnings))
     }
 }
 

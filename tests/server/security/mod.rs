@@ -4,6 +4,7 @@ mod access;
 mod client;
 mod guard;
 mod login;
+mod operator;
 mod tls;
 
 use std::net::SocketAddr;

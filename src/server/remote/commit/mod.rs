@@ -20,9 +20,10 @@ use super::store::{ETag, Store, StoreError, StoreErrorKind};
 use crate::format::remote::{
     Document, Manifest, PartitionPrefix, ROOT_KEY, Root, UploadId, upload_of_key,
 };
-use ownership::{Ownership, STATE_FILE};
+use ownership::Ownership;
 
 pub(crate) use error::CommitError;
+pub(crate) use ownership::{STATE_FILE, check_state_file};
 pub(crate) use probe::probe;
 
 /// Manifests that are uploaded or downloaded at once.

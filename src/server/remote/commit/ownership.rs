@@ -58,6 +58,11 @@ impl Ownership {
     }
 }
 
+/// Checks the contents of [`STATE_FILE`].
+pub(crate) fn check_state_file(bytes: &[u8]) -> Result<(), String> {
+    Ownership::parse(bytes).map(drop).map_err(|why| why.to_string())
+}
+
 fn with_fs<T>(
     path: &Path,
     work: impl FnOnce(&mut BlockingFs<'_, SyscallIo>) -> Result<T, Errno>,
