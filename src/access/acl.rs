@@ -3,6 +3,8 @@
 use std::fmt;
 use std::sync::Arc;
 
+use super::host::HostPattern;
+
 /// The name that matches every resource, and the host that matches every address.
 pub(crate) const WILDCARD: &str = "*";
 /// The only name of the resource type `Cluster`.
@@ -187,13 +189,25 @@ pub(crate) struct AclBinding {
     pub resource: ResourcePattern,
     /// `User:alice`, or `User:*` for everybody.
     pub principal: String,
-    /// An IP address, or `*`.
+    /// An IP address, a CIDR range, or `*`.
     pub host: String,
     pub operation: Operation,
     pub permission: Permission,
 }
 
 impl AclBinding {
+    /// The reason why no client can match this binding, if there is one.
+    pub(crate) fn never_matches(&self) -> Option<String> {
+        let AclBinding { principal, host, .. } = self;
+        if HostPattern::parse(host).is_none() {
+            Some(format!("the host {host:?} is not an IP address, a CIDR range or {WILDCARD}"))
+        } else if !principal.starts_with(Principal::PREFIX) {
+            Some(format!("the principal {principal:?} is not of the form User:NAME"))
+        } else {
+            None
+        }
+    }
+
     /// Refuses what a Kafka broker refuses, and overlong texts.
     pub(crate) fn check(&self) -> Result<(), String> {
         let ResourcePattern { kind, name, .. } = &self.resource;

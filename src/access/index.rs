@@ -6,13 +6,13 @@ use std::net::IpAddr;
 
 use super::acl::{AclBinding, Operation, PatternType, Permission, Principal};
 use super::acl::{ResourceType, WILDCARD};
+use super::host::HostPattern;
 
 const EVERYBODY: &str = "User:*";
 
 /// A binding without its principal and resource.
 struct Entry {
-    /// `None` matches every address.
-    host: Option<IpAddr>,
+    host: HostPattern,
     permission: Permission,
     /// The operations as bits, implied ones included.
     operations: i32,
@@ -42,12 +42,8 @@ pub(super) struct AclIndex(HashMap<ResourceType, HashMap<String, Patterns>>);
 
 impl AclIndex {
     pub(super) fn insert(&mut self, binding: &AclBinding) {
-        let host = match binding.host.parse::<IpAddr>() {
-            Ok(address) => Some(address.to_canonical()),
-            Err(_) if binding.host == WILDCARD => None,
-            // Kafka stores a host name too, and never matches it.
-            Err(_) => return,
-        };
+        // Kafka stores a host name too, and never matches it.
+        let Some(host) = HostPattern::parse(&binding.host) else { return };
         let AclBinding { resource, principal, permission, .. } = binding;
         let patterns = self.0.entry(resource.kind).or_default();
         let patterns = patterns.entry(principal.clone()).or_default();
@@ -84,7 +80,7 @@ impl ClientBindings<'_> {
     pub(super) fn on(&self, name: &str, pattern: PatternType) -> i32 {
         let (mut allowed, mut denied) = (0, 0);
         let entries = self.patterns.iter().flatten().flat_map(|all| all.covering(name, pattern));
-        for entry in entries.filter(|entry| entry.host.is_none_or(|host| host == self.host)) {
+        for entry in entries.filter(|entry| entry.host.covers(self.host)) {
             match entry.permission {
                 Permission::Allow => allowed |= entry.operations,
                 Permission::Deny => denied |= entry.operations,

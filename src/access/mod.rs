@@ -3,6 +3,7 @@
 //! | File          | Purpose                                                             |
 //! |---------------|---------------------------------------------------------------------|
 //! | `acl.rs`      | Kafka's ACL bindings: principals, operations and resources          |
+//! | `host.rs`     | the addresses that a binding covers                                 |
 //! | `filter.rs`   | selects bindings, as DescribeAcls and DeleteAcls do                 |
 //! | `level.rs`    | `read`, `write` and `admin` as shorthand for bindings               |
 //! | `verifier.rs` | what is stored in place of a password                               |
@@ -15,6 +16,7 @@ pub(crate) mod sasl;
 
 mod acl;
 mod filter;
+mod host;
 mod identity;
 mod index;
 mod level;

@@ -97,7 +97,11 @@ fn binding(from: &AclCreation) -> ItemResult<AclBinding> {
         permission: known("permission type", from.permission_type, Permission::from_wire)?,
     };
     binding.check().map_err(|why| invalid(&why))?;
-    Ok(binding)
+    // A broker stores such a denial, which then protects nothing.
+    match binding.never_matches().filter(|_| binding.permission == Permission::Deny) {
+        Some(why) => Err(invalid(&format!("this Deny would never match: {why}"))),
+        None => Ok(binding),
+    }
 }
 
 fn filter(from: &DescribeAclsRequest) -> ItemResult<AclFilter> {

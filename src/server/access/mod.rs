@@ -15,7 +15,7 @@ use ringlog_kafka::{Code, Request, Response};
 
 use super::dirs::DataDirs;
 use super::error::{ControlError, path_error};
-use crate::access::{AccessData, AccessRules, SharedRules};
+use crate::access::{AccessData, AccessRules, AclBinding, SharedRules};
 use crate::shard::kafka::Call;
 use crate::shard::kafka::access::access_failure;
 use crate::shard::mailbox::{ShardBox, ToShard};
@@ -108,6 +108,14 @@ pub(super) fn open_for_start(
         warnings.push(format!(
             "there are no ACLs, so no client has any rights. For a first administrator, stop the \
              server and run `ringlog user add NAME --admin --data-dir {first}`"
+        ));
+    }
+    let mut idle = acls.iter().filter_map(|acl| Some((acl, acl.never_matches()?)));
+    if let Some((AclBinding { permission, principal, .. }, why)) = idle.next() {
+        warnings.push(format!(
+            "a stored {permission:?} for {principal:?} never matches: {why}. Replace it with \
+             kafka-acls.sh; other such ACLs: {}",
+            idle.count()
         ));
     }
     Ok(AccessAtStart { store: Some(store), warnings })
