@@ -32,5 +32,5 @@ pub(crate) use identity::Identity;
 pub(crate) use level::AccessLevel;
 pub(crate) use rules::{AccessData, AccessRules, SharedRules, check_user_name};
 pub(crate) use verifier::{
-    NEW_SALT_BYTES, SCRAM_ITERATIONS, ScramHash, ScramVerifier, random_bytes,
+    NEW_SALT_BYTES, SCRAM_ITERATIONS, ScramHash, ScramVerifier, WHOLE_USER_CODE, random_bytes,
 };

@@ -14,6 +14,10 @@ const SALT_BYTES: RangeInclusive<usize> = 1..=256;
 /// The salts that ringlog makes. False ones must be as long, or they would reveal an unknown user.
 pub(crate) const NEW_SALT_BYTES: usize = 24;
 
+/// In a deletion of AlterUserScramCredentials, this mechanism stands for the whole user: all its
+/// credentials, and the ACLs that allow it something. It is ringlog's own; Kafka has none below 0.
+pub(crate) const WHOLE_USER_CODE: i8 = -1;
+
 /// Returns bytes from the system's secure generator.
 pub(crate) fn random_bytes<const N: usize>() -> [u8; N] {
     let mut bytes = [0; N];

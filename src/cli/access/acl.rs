@@ -111,10 +111,21 @@ pub(super) fn grant_everything(admin: &mut AccessAdmin, user: &str) -> Result<()
     create(admin, creations(user, AccessLevel::Admin, everything()))
 }
 
-/// Deletes the ACLs that allow the user something, and returns their number.
-pub(super) fn revoke_everything(admin: &mut AccessAdmin, user: &str) -> Result<usize, Failure> {
+/// The number of ACLs that allow the user something.
+pub(super) fn count_allowing(admin: &mut AccessAdmin, user: &str) -> Result<usize, Failure> {
+    let acls = describe(admin, Some(user))?;
+    Ok(acls.iter().filter(|acl| acl.permission_type == Permission::Allow as i8).count())
+}
+
+/// Deletes the ACLs that allow the user something.
+pub(super) fn revoke_everything(admin: &mut AccessAdmin, user: &str) -> Result<(), Failure> {
     let filter = DeleteAclsFilter { permission_type: Permission::Allow as i8, ..any(Some(user)) };
-    Ok(delete(admin, vec![filter])?.len())
+    delete(admin, vec![filter]).map(drop)
+}
+
+/// The number of ACLs that name the user.
+pub(super) fn count(admin: &mut AccessAdmin, user: &str) -> Result<usize, Failure> {
+    Ok(describe(admin, Some(user))?.len())
 }
 
 impl GrantArgs {

@@ -9,7 +9,8 @@ use ringlog_kafka::{Code, SecretBytes};
 use serde_json::json;
 
 use super::{AccessAdmin, AccessTarget, acl, check};
-use crate::access::{NEW_SALT_BYTES, SCRAM_ITERATIONS, ScramHash, check_user_name, random_bytes};
+use crate::access::{NEW_SALT_BYTES, SCRAM_ITERATIONS, ScramHash, WHOLE_USER_CODE};
+use crate::access::{check_user_name, random_bytes};
 use crate::cli::Failure;
 use crate::cli::output::render::{escaped, left_table, lines};
 use crate::cli::output::{eprint_line, print_line};
@@ -95,7 +96,14 @@ fn add(new: &NewPassword, is_admin: bool) -> Result<(), Failure> {
             "the user {name:?} exists. `ringlog user password` replaces its password"
         )));
     }
+    let inherited = acl::count(admin, name)?;
     set_password(admin, new)?;
+    if inherited > 0 {
+        eprint_line(&format!(
+            "warning: the name {name:?} already had ACLs ({inherited}), which apply to the new \
+             user: see `ringlog acl list`"
+        ));
+    }
     if is_admin {
         acl::grant_everything(admin, name)?;
     }
@@ -141,16 +149,40 @@ fn read_password() -> Result<String, Failure> {
         .ok_or_else(|| failed(format!("it must be one line of 1 to {PASSWORD_BYTES_MAX} bytes")))
 }
 
-/// The ACLs go too, so that a later user of this name does not inherit them.
+/// The server removes the user and its ACLs in one step. A second request could be lost, and an
+/// administrator that removes itself could not send one.
 fn remove(admin: &mut AccessAdmin, name: &str) -> Result<(), Failure> {
     let stored = credentials(admin, name)?.ok_or_else(|| unknown(name))?;
-    let deletion = |mechanism| ScramCredentialDeletion { name: name.to_owned(), mechanism };
-    let deletions = stored.iter().map(|info| deletion(info.mechanism)).collect();
-    alter(admin, AlterUserScramCredentialsRequest { deletions, upsertions: Vec::new() })?;
-    let revoked = acl::revoke_everything(admin, name).map_err(|Failure(why)| {
-        Failure(format!("the user {name:?} is removed, but its ACLs are not: {why}"))
-    })?;
+    let revoked = acl::count_allowing(admin, name)?;
+    let results = admin.ask(deletions(name, [WHOLE_USER_CODE]))?.results;
+    match results.first() {
+        Some(one) if one.error_code == Code::UNSUPPORTED_SASL_MECHANISM => {
+            remove_in_two_steps(admin, name, &stored)?;
+        }
+        _ => check_results(&results)?,
+    }
     print_line(&format!("removed the user {name:?}; ACLs removed: {revoked}"))
+}
+
+/// Removes a user from a server of version 0.3.0. The ACLs go first, so that an interruption leaves
+/// a user without rights, and not rights without a user.
+fn remove_in_two_steps(
+    admin: &mut AccessAdmin,
+    name: &str,
+    stored: &[CredentialInfo],
+) -> Result<(), Failure> {
+    acl::revoke_everything(admin, name)?;
+    alter(admin, deletions(name, stored.iter().map(|info| info.mechanism))).map_err(
+        |Failure(why)| {
+            Failure(format!("the ACLs of {name:?} are removed, but the user is not: {why}"))
+        },
+    )
+}
+
+fn deletions(name: &str, codes: impl IntoIterator<Item = i8>) -> AlterUserScramCredentialsRequest {
+    let deletion = |mechanism| ScramCredentialDeletion { name: name.to_owned(), mechanism };
+    let deletions = codes.into_iter().map(deletion).collect();
+    AlterUserScramCredentialsRequest { deletions, upsertions: Vec::new() }
 }
 
 fn list(admin: &mut AccessAdmin, as_json: bool) -> Result<(), Failure> {
@@ -191,7 +223,10 @@ fn alter(
     admin: &mut AccessAdmin,
     request: AlterUserScramCredentialsRequest,
 ) -> Result<(), Failure> {
-    let results = admin.ask(request)?.results;
+    check_results(&admin.ask(request)?.results)
+}
+
+fn check_results(results: &[AlterUserScramCredentialsResult]) -> Result<(), Failure> {
     results.iter().try_for_each(|one| check(one.error_code, one.error_message.as_deref()))
 }
 

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 
-use crate::access::{AccessData, ScramHash, ScramVerifier, check_user_name};
+use crate::access::{AccessData, Permission, Principal, ScramHash, ScramVerifier};
+use crate::access::{WHOLE_USER_CODE, check_user_name};
 use crate::server::kafka::{ItemError, ItemResult, distinct, error_fields};
 
 /// The changes that one request makes to one user.
@@ -24,10 +25,8 @@ pub(super) fn describe(
         Some(users) => users.iter().map(|user| user.name.as_str()).collect(),
     };
     let results = distinct(&names, |name| *name).map(|(name, once)| {
-        let verifiers = once.map_err(|_| twice()).and_then(|()| {
-            let unknown = || ItemError(Code::RESOURCE_NOT_FOUND, "there is no such user".into());
-            data.users.get(*name).ok_or_else(unknown)
-        });
+        let verifiers =
+            once.map_err(|_| twice()).and_then(|()| data.users.get(*name).ok_or_else(unknown));
         let (error_code, error_message) = error_fields(&verifiers);
         let infos =
             verifiers.into_iter().flat_map(BTreeMap::values).map(|verifier| CredentialInfo {
@@ -62,6 +61,13 @@ pub(super) fn alter(
 impl UserChanges<'_> {
     fn apply_to_user(&self, data: &mut AccessData, name: &str) -> ItemResult {
         check_user_name(name).map_err(unacceptable)?;
+        if let ([only], []) = (&self.deletions[..], &self.upsertions[..])
+            && only.mechanism == WHOLE_USER_CODE
+        {
+            return remove_user(data, name);
+        }
+        // As in Kafka, the ACLs outlive even the last credential: tools change a mechanism or a
+        // password by deleting one credential and then adding another.
         let mut verifiers = data.users.get(name).cloned().unwrap_or_default();
         self.apply(&mut verifiers)?;
         if verifiers.is_empty() {
@@ -103,6 +109,16 @@ impl UserChanges<'_> {
     }
 }
 
+/// The ACLs go in the same write, so that a later user or certificate of this name cannot inherit
+/// them. Denials stay, because they grant nothing.
+fn remove_user(data: &mut AccessData, name: &str) -> ItemResult {
+    data.users.remove(name).ok_or_else(unknown)?;
+    let principal = Principal::user(name);
+    data.acls
+        .retain(|acl| acl.permission == Permission::Deny || acl.principal != principal.as_str());
+    Ok(())
+}
+
 fn verifier(hash: ScramHash, from: &ScramCredentialUpsertion) -> Result<ScramVerifier, String> {
     let (salted, bytes) = (&from.salted_password.0, hash.output_bytes());
     if salted.len() != bytes {
@@ -115,6 +131,10 @@ fn verifier(hash: ScramHash, from: &ScramCredentialUpsertion) -> Result<ScramVer
 
 fn unacceptable(why: String) -> ItemError {
     ItemError(Code::UNACCEPTABLE_CREDENTIAL, why)
+}
+
+fn unknown() -> ItemError {
+    ItemError(Code::RESOURCE_NOT_FOUND, "there is no such user".into())
 }
 
 fn twice() -> ItemError {

@@ -43,6 +43,8 @@ pub(super) enum LoginState {
     Admitted(Identity),
     /// The identity is that of a stored user, and ends when that is removed.
     LoggedIn(Identity),
+    /// The user has been removed. The connection has no rights, and ends with its last response.
+    Removed,
 }
 
 #[derive(Debug)]
@@ -93,11 +95,11 @@ impl Connection {
         &self.peer
     }
 
-    /// `None` until the connection has passed the login.
+    /// `None` until the connection has passed the login, and once its user has been removed.
     #[inline]
     pub fn identity(&self) -> Option<&Identity> {
         match &self.login {
-            LoginState::Pending(_) => None,
+            LoginState::Pending(_) | LoginState::Removed => None,
             LoginState::Admitted(identity) | LoginState::LoggedIn(identity) => Some(identity),
         }
     }
@@ -199,6 +201,12 @@ impl Connection {
     /// Returns true if every response that is ready has been sent.
     pub fn has_sent_all(&self) -> bool {
         self.transport.unsent_bytes() == 0 && !self.requests.has_ready()
+    }
+
+    /// Returns true if requests are unanswered, and all of them are with another thread.
+    pub fn awaits_only_other_threads(&self) -> bool {
+        !self.requests.is_empty()
+            && self.requests.states().all(|one| matches!(one, RequestState::Deferred))
     }
 
     /// Returns true if buffers wait here for the peer, not for the disk: unread responses, or a

@@ -32,6 +32,7 @@ pub(super) use pending::PendingLogins;
 
 /// Connections without a login may take one slot in this many.
 const PENDING_PART: usize = 4;
+const USER_REMOVED: &str = "its user has been removed";
 
 impl Connections {
     /// Puts a new connection behind the gate, if its listener is secured.
@@ -79,6 +80,13 @@ impl Connections {
         cx: &mut Context<'_, I>,
         id: ConnId,
     ) -> Option<Slice> {
+        let connection = self.get(id)?;
+        if matches!(connection.login(), LoginState::Removed) {
+            if connection.requests().is_empty() && connection.has_sent_all() {
+                self.close_because(cx, id, USER_REMOVED);
+            }
+            return None;
+        }
         let (connection, login) = self.pending(id)?;
         match login.stage {
             LoginStage::Reading => {}
@@ -237,7 +245,8 @@ impl Connections {
         self.drop_login(cx, id, &format!("no TLS handshake or login within {seconds} seconds"));
     }
 
-    /// Uses these users for new logins, and closes the connections of those that are gone.
+    /// Uses these users for new logins, and closes the connections of those that are gone. One that
+    /// awaits another thread gets its response first, because that may confirm this very removal.
     pub fn set_users<I: Io>(&mut self, cx: &mut Context<'_, I>, rules: &Arc<AccessRules>) {
         let Some(logins) = &mut self.logins else { return };
         logins.set_rules(Arc::clone(rules));
@@ -245,12 +254,15 @@ impl Connections {
             LoginState::LoggedIn(identity) => {
                 identity.peer().is_some_and(|peer| !rules.has_user(peer.principal.name()))
             }
-            LoginState::Pending(_) | LoginState::Admitted(_) => false,
+            LoginState::Pending(_) | LoginState::Admitted(_) | LoginState::Removed => false,
         };
         let ids: Vec<_> =
             self.slots.iter().flatten().filter(is_removed).map(Connection::id).collect();
         for id in ids {
-            self.close_because(cx, id, "its user has been removed");
+            match self.get(id).filter(|one| one.awaits_only_other_threads()) {
+                Some(connection) => connection.set_login(LoginState::Removed),
+                None => self.close_because(cx, id, USER_REMOVED),
+            }
         }
     }
 }
