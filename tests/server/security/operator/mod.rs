@@ -1,6 +1,7 @@
 //! What an operator sees of a secured server: the output of the commands, and the server's log.
 
 mod files;
+mod manual;
 mod users;
 
 use std::io::Write;
