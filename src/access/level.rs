@@ -13,6 +13,18 @@ pub(crate) enum AccessLevel {
 }
 
 impl AccessLevel {
+    /// The name of the lowest level that allows an operation.
+    pub(crate) fn least_for(operation: Operation, kind: ResourceType) -> &'static str {
+        [(Self::Read, "read"), (Self::Write, "write")]
+            .into_iter()
+            .find(|(level, _)| match level.operations(kind) {
+                [] => false,
+                // Read and Write imply Describe.
+                all => operation == Operation::Describe || all.contains(&operation),
+            })
+            .map_or("admin", |(_, name)| name)
+    }
+
     /// The operations that the level stands for. It may have none on a type of resource.
     pub(crate) fn operations(self, kind: ResourceType) -> &'static [Operation] {
         use Operation::*;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread::Thread;
 
+use rustls::CertificateError;
 use tokio::sync::watch;
 
 use crate::io::op::Waker;
@@ -42,14 +43,47 @@ pub(crate) struct ShardSecurity {
 /// The TLS configuration for new connections, which changes when its files do.
 pub(crate) type CurrentTls = watch::Receiver<Arc<rustls::ServerConfig>>;
 
-/// The common name in the client's certificate, after the handshake has verified it. A certificate
-/// with several common names has none.
-pub(crate) fn certificate_name(session: &rustls::ServerConnection) -> Option<String> {
+/// The user that a client certificate names, or the reason why it names none.
+pub(crate) type CertificateName = Result<String, &'static str>;
+
+/// The common name in the client's certificate; `None` until the handshake has verified one.
+/// Several common names are refused, because CAs disagree about which of them is the holder's.
+pub(crate) fn certificate_name(session: &rustls::ServerConnection) -> Option<CertificateName> {
     let der = session.peer_certificates().filter(|_| !session.is_handshaking())?.first()?;
-    let (_, certificate) = x509_parser::parse_x509_certificate(der).ok()?;
-    let mut names = certificate.subject().iter_common_name();
-    let name = names.next()?.as_str().ok()?;
-    (names.next().is_none() && !name.is_empty()).then(|| name.to_owned())
+    let Ok((_, certificate)) = x509_parser::parse_x509_certificate(der) else {
+        return Some(Err("the client certificate's subject cannot be parsed"));
+    };
+    let names: Vec<_> = certificate.subject().iter_common_name().map(|it| it.as_str()).collect();
+    Some(match names[..] {
+        [] | [Ok("")] => Err("the client certificate has no common name (CN) to log in with"),
+        [Ok(name)] => Ok(name.to_owned()),
+        [Err(_)] => Err("the client certificate's common name (CN) is not UTF-8"),
+        _ => Err("the client certificate has several common names (CN), and a login needs one"),
+    })
+}
+
+/// Says why the handshake with a client has failed.
+pub(crate) fn explain_handshake(error: &rustls::Error) -> String {
+    // rustls passes these two on from webpki as opaque values.
+    let is_opaque = |name: &str| format!("{error:?}").contains(name);
+    let text = match error {
+        _ if is_opaque("UnsupportedCertVersion") => {
+            "the client's certificate is X.509 version 1: issue it again with an extension, such \
+             as extendedKeyUsage=clientAuth, which makes it version 3"
+        }
+        _ if is_opaque("CaUsedAsEndEntity") => {
+            "the client presents a CA's certificate as its own: issue it one with \
+             basicConstraints=CA:FALSE"
+        }
+        rustls::Error::InvalidCertificate(
+            CertificateError::UnknownIssuer | CertificateError::BadSignature,
+        ) => "the client's certificate is not from a CA in --tls-client-ca",
+        rustls::Error::NoCertificatesPresented => {
+            "the client has no certificate, which --tls-client-ca requires"
+        }
+        other => return other.to_string(),
+    };
+    text.to_owned()
 }
 
 pub(crate) type LoginJob = Box<dyn FnOnce() + Send>;

@@ -79,7 +79,7 @@ fn check(code: Code, message: Option<&str>) -> Result<(), Failure> {
         Code::NONE => return Ok(()),
         Code::SECURITY_DISABLED => "\nStop it, and repeat this command with --data-dir.",
         Code::CLUSTER_AUTHORIZATION_FAILED => {
-            "\nLog in as an administrator with --user, or stop the server and use --data-dir."
+            "\nOr log in as another user with --user, or stop the server and use --data-dir."
         }
         _ => "",
     };

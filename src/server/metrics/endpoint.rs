@@ -169,7 +169,10 @@ async fn serve_connection(socket: TcpStream, cache: &PageCache, awaits_page: &At
     let Some(acceptor) = cache.guard.acceptor() else {
         return serve_request(socket, &scraper, cache, awaits_page).await;
     };
-    let Ok(socket) = acceptor.accept(socket).await else { return };
+    let accepted = acceptor.accept(socket).await;
+    let Ok(socket) = accepted.inspect_err(|error| scraper.note_failed_handshake(error)) else {
+        return;
+    };
     scraper.note_certificate(socket.get_ref().1);
     serve_request(socket, &scraper, cache, awaits_page).await;
 }

@@ -13,23 +13,32 @@ use crate::access::{Operation, Principal, Resource, SharedRules};
 use crate::io::process::affinity;
 use crate::server::config::security::{SecurityConfig, Service};
 use crate::server::login::Certificates;
-use crate::shard::security::{ListenerSecurity, LoginMode, certificate_name};
+use crate::shard::security::explain_handshake;
+use crate::shard::security::{CertificateName, ListenerSecurity, LoginMode, certificate_name};
 use crate::throttle::log_seldom;
 
 /// A client of the metrics page, as far as it is known before its request.
 pub(super) struct Scraper {
     host: IpAddr,
-    has_certificate: bool,
-    certificate_name: Option<String>,
+    /// `None` without a client certificate.
+    certificate_name: Option<CertificateName>,
 }
 
 impl Scraper {
     pub fn at(host: IpAddr) -> Scraper {
-        Scraper { host: host.to_canonical(), has_certificate: false, certificate_name: None }
+        Scraper { host: host.to_canonical(), certificate_name: None }
+    }
+
+    /// Logs why a handshake has failed, if the cause is the client's certificate.
+    pub fn note_failed_handshake(&self, error: &std::io::Error) {
+        let cause = error.get_ref().and_then(|cause| cause.downcast_ref());
+        if let Some(cause @ rustls::Error::InvalidCertificate(_)) = cause {
+            let why = explain_handshake(cause);
+            log_seldom!(warn, "{} is refused by the metrics page: {why}", self.host);
+        }
     }
 
     pub fn note_certificate(&mut self, session: &rustls::ServerConnection) {
-        self.has_certificate = session.peer_certificates().is_some();
         self.certificate_name = certificate_name(session);
     }
 }
@@ -76,15 +85,20 @@ impl PageGuard {
         scraper: &Scraper,
         login: Option<BasicLogin>,
     ) -> Result<(), Rejection> {
-        if self.needs_certificate && !scraper.has_certificate {
+        if self.needs_certificate && scraper.certificate_name.is_none() {
             return Err(Rejection::Forbidden);
+        }
+        if let (None, Some(Err(why))) = (&login, &scraper.certificate_name)
+            && self.listener.login != LoginMode::Off
+        {
+            log_seldom!(warn, "{} has no login for the metrics page: {why}", scraper.host);
         }
         let (principal, refusal) = match (self.listener.login, login, &scraper.certificate_name) {
             (LoginMode::Off, ..) => return Ok(()),
             (_, Some(login), _) => (self.check(scraper, login).await?, Rejection::Forbidden),
-            (_, None, Some(name)) => (Principal::user(name), Rejection::Forbidden),
-            (LoginMode::Optional, None, None) => (Principal::anonymous(), Rejection::Unauthorized),
-            (LoginMode::Required, None, None) => return Err(Rejection::Unauthorized),
+            (_, None, Some(Ok(name))) => (Principal::user(name), Rejection::Forbidden),
+            (LoginMode::Optional, None, _) => (Principal::anonymous(), Rejection::Unauthorized),
+            (LoginMode::Required, None, _) => return Err(Rejection::Unauthorized),
         };
         let rules = self.rules.current();
         let allows = rules.allows(&principal, scraper.host, Operation::Describe, Resource::Cluster);

@@ -9,12 +9,12 @@ use std::collections::VecDeque;
 use std::io::{ErrorKind, IoSlice, Read, Write};
 use std::sync::Arc;
 
-use rustls::{CertificateError, ServerConfig, ServerConnection};
+use rustls::{ServerConfig, ServerConnection};
 
 use super::receive_buffer::ReceiveBuffer;
 use crate::io::buffers::{CLASS_BYTES, Pool, Slice, Window};
 use crate::shard::response::Piece;
-use crate::shard::security::certificate_name;
+use crate::shard::security::{CertificateName, certificate_name, explain_handshake};
 
 /// The first byte of a ClientHello's record.
 const HANDSHAKE_RECORD: u8 = 22;
@@ -47,7 +47,7 @@ pub(super) struct TlsSession {
     ciphertext: ReceiveBuffer,
     /// Bytes of responses that are encrypted, but not known to be sent.
     encrypted_bytes: u64,
-    certificate_name: Option<String>,
+    certificate_name: Option<CertificateName>,
 }
 
 impl TlsSession {
@@ -59,8 +59,8 @@ impl TlsSession {
         &mut self.ciphertext
     }
 
-    pub fn certificate_name(&self) -> Option<&str> {
-        self.certificate_name.as_deref()
+    pub fn certificate_name(&self) -> Option<&CertificateName> {
+        self.certificate_name.as_ref()
     }
 
     /// The host name that the client asked for (SNI).
@@ -186,28 +186,8 @@ fn encrypt_record(
 /// Passes some of `ciphertext` to rustls, and returns how much.
 fn feed(state: &mut ServerConnection, mut ciphertext: &[u8]) -> Result<usize, String> {
     let taken = state.read_tls(&mut ciphertext).map_err(|error| error.to_string())?;
-    state.process_new_packets().map_err(|error| explain(&error))?;
+    state.process_new_packets().map_err(|error| explain_handshake(&error))?;
     if taken == 0 { Err("the client has ended the session".into()) } else { Ok(taken) }
-}
-
-fn explain(error: &rustls::Error) -> String {
-    match error {
-        // rustls has no variant for this.
-        rustls::Error::InvalidCertificate(CertificateError::Other(other))
-            if format!("{other:?}").contains("UnsupportedCertVersion") =>
-        {
-            "the client's certificate is X.509 version 1: issue it again with an extension, such \
-             as extendedKeyUsage=clientAuth, which makes it version 3"
-                .into()
-        }
-        rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer) => {
-            "the client's certificate is not from a CA in --tls-client-ca".into()
-        }
-        rustls::Error::NoCertificatesPresented => {
-            "the client has no certificate, which --tls-client-ca requires".into()
-        }
-        other => other.to_string(),
-    }
 }
 
 /// The work of a login thread on the bytes that a handshake has received.
@@ -221,7 +201,7 @@ pub(super) struct HandshakeResult {
     state: Option<Box<ServerConnection>>,
     /// The bytes that belonged to the handshake, or why it failed.
     taken_bytes: Result<usize, String>,
-    certificate_name: Option<String>,
+    certificate_name: Option<CertificateName>,
 }
 
 impl HandshakeStep {
@@ -238,7 +218,9 @@ impl HandshakeStep {
             None if self.received.first() != Some(&HANDSHAKE_RECORD) => {
                 return Err("plain client on a TLS port: turn on TLS in the client".into());
             }
-            none => none.insert(Box::new(ServerConnection::new(config).map_err(|e| explain(&e))?)),
+            none => none.insert(Box::new(
+                ServerConnection::new(config).map_err(|e| explain_handshake(&e))?,
+            )),
         };
         let mut taken = 0;
         while taken < self.received.len() && state.is_handshaking() {

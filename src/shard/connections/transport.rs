@@ -13,6 +13,7 @@ use crate::io::buffers::{BufList, Pool, Window};
 use crate::io::{Errno, FileId, Op, Outcome};
 use crate::log::SharedFile;
 use crate::shard::response::Piece;
+use crate::shard::security::CertificateName;
 use crate::types::Micros;
 
 const SEND_SLICES_MAX: usize = 64;
@@ -89,7 +90,7 @@ impl Transport {
     }
 
     /// The common name of the client's verified certificate.
-    pub(super) fn certificate_name(&self) -> Option<&str> {
+    pub(super) fn certificate_name(&self) -> Option<&CertificateName> {
         self.tls.as_ref()?.certificate_name()
     }
 

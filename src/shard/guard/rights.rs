@@ -12,7 +12,7 @@ use ringlog_kafka::stored::is_internal_topic;
 use crate::access::Operation::{
     self, Alter, AlterConfigs, Create, Delete, Describe, IdempotentWrite, Write,
 };
-use crate::access::{AccessRules, Identity, Principal, Resource};
+use crate::access::{AccessLevel, AccessRules, Identity, Principal, Resource, ResourceType};
 use crate::errors::ErrorCode;
 use crate::shard::catalogue::{Catalogue, TopicEntry};
 use crate::shard::error::RequestError;
@@ -24,6 +24,8 @@ const CACHE_BITS: u32 = 6;
 const PRODUCERS_CACHED: usize = 8;
 /// Marks a cache entry as filled. No operation has this bit.
 const FILLED: u64 = 1 << 31;
+/// On an internal topic, these operations also need Alter on the cluster.
+const GUARDED_ON_INTERNAL: i32 = Write.bit() | Create.bit() | Delete.bit() | AlterConfigs.bit();
 /// Names in the log are cut to this length.
 const LOGGED_BYTES_MAX: usize = 256;
 
@@ -58,7 +60,7 @@ impl Grantee {
         if matches!(resource, Resource::Topic(name) if is_internal_topic(name))
             && self.operations(Resource::Cluster) & Alter.bit() == 0
         {
-            return granted & !(Write.bit() | Create.bit() | Delete.bit() | AlterConfigs.bit());
+            return granted & !GUARDED_ON_INTERNAL;
         }
         granted
     }
@@ -183,7 +185,13 @@ impl Rights {
             {
                 Ok(())
             }
-            _ => self.check(IdempotentWrite, Resource::Cluster),
+            _ if self.allows(IdempotentWrite, Resource::Cluster) => Ok(()),
+            // The code is a broker's, but the message names the lesser of the two rights.
+            _ => {
+                self.log_denial(format_args!("a producer id: it has Write on no topic"));
+                let (code, kind) = (ErrorCode::ClusterAuthorizationFailed, ResourceType::Topic);
+                Err(Denied { code, operation: Write, kind, needs_cluster_too: false })
+            }
         }
     }
 
@@ -217,20 +225,36 @@ impl Rights {
 
     #[cold]
     fn deny(&self, operation: Operation, resource: Resource<'_>) -> Denied {
-        let (code, kind) = match resource {
-            Resource::Topic(_) => (ErrorCode::TopicAuthorizationFailed, "topic"),
-            Resource::Group(_) => (ErrorCode::GroupAuthorizationFailed, "group"),
-            Resource::Cluster => (ErrorCode::ClusterAuthorizationFailed, "cluster"),
-            Resource::TransactionalId(_) => {
-                (ErrorCode::TransactionalIdAuthorizationFailed, "transactional id")
-            }
+        let code = match resource {
+            Resource::Topic(_) => ErrorCode::TopicAuthorizationFailed,
+            Resource::Group(_) => ErrorCode::GroupAuthorizationFailed,
+            Resource::Cluster => ErrorCode::ClusterAuthorizationFailed,
+            Resource::TransactionalId(_) => ErrorCode::TransactionalIdAuthorizationFailed,
         };
+        let (kind, name) = (resource.kind(), resource.name());
+        let needs_cluster_too = kind == ResourceType::Topic
+            && is_internal_topic(name)
+            && operation.bit() & GUARDED_ON_INTERNAL != 0;
+        let (noun, name) = (words(kind).0, &name[..name.floor_char_boundary(LOGGED_BYTES_MAX)]);
+        self.log_denial(format_args!("{operation:?} on {noun} {name:?}"));
+        Denied { code, operation, kind, needs_cluster_too }
+    }
+
+    #[cold]
+    fn log_denial(&self, what: fmt::Arguments<'_>) {
         if let Rights::Limited(grantee) = self {
-            let (Grantee { principal, host, .. }, name) = (&**grantee, resource.name());
-            let name = &name[..name.floor_char_boundary(LOGGED_BYTES_MAX)];
-            log_seldom!(info, "{principal} from {host} is denied {operation:?} on {kind} {name:?}");
+            log_seldom!(info, "{} from {} is denied {what}", grantee.principal, grantee.host);
         }
-        Denied { code, operation, kind }
+    }
+}
+
+/// The noun for a type of resource, and its flag of `ringlog acl grant`.
+fn words(kind: ResourceType) -> (&'static str, &'static str) {
+    match kind {
+        ResourceType::Topic => ("topic", "--topic NAME"),
+        ResourceType::Group => ("group", "--group NAME"),
+        ResourceType::TransactionalId => ("transactional id", "--transactional-id NAME"),
+        _ => ("cluster", "--cluster"),
     }
 }
 
@@ -239,7 +263,9 @@ impl Rights {
 pub(crate) struct Denied {
     code: ErrorCode,
     operation: Operation,
-    kind: &'static str,
+    kind: ResourceType,
+    /// The resource is an internal topic, and a right on that alone would not suffice.
+    needs_cluster_too: bool,
 }
 
 impl Denied {
@@ -250,12 +276,14 @@ impl Denied {
 
 impl fmt::Display for Denied {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Denied { operation, kind, .. } = self;
-        write!(
-            f,
-            "not authorized for {operation:?} on the {kind}: an administrator can allow it with \
-             `ringlog acl grant`"
-        )
+        let Denied { operation, kind, needs_cluster_too, .. } = *self;
+        let (noun, flag) = words(kind);
+        write!(f, "not authorized for {operation:?} on the {noun}: ")?;
+        if needs_cluster_too {
+            return f.write_str("it is internal, so that also needs Alter on the cluster");
+        }
+        let level = AccessLevel::least_for(operation, kind);
+        write!(f, "an administrator can allow it with `ringlog acl grant USER {level} {flag}`")
     }
 }
 

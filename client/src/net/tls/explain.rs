@@ -36,7 +36,7 @@ pub(super) fn explain(error: &Error) -> String {
         ) => {
             return format!(
                 "the server refuses the client certificate ({alert:?}). It must be valid now, and \
-                 signed by the server's --tls-client-ca"
+                 signed by the server's --tls-client-ca; the server's log has the cause"
             );
         }
         Error::InvalidMessage(_) => {

@@ -77,6 +77,8 @@ pub(super) struct LoginDialogue {
     has_bare_tokens: bool,
     /// The client has begun a login, so it can no longer do without one.
     has_begun: bool,
+    /// Why the client's certificate is no login, if it has presented such a one.
+    nameless_certificate: Option<&'static str>,
 }
 
 impl LoginDialogue {
@@ -87,7 +89,17 @@ impl LoginDialogue {
             exchange: None,
             has_bare_tokens: false,
             has_begun: false,
+            nameless_certificate: None,
         }
+    }
+
+    pub fn note_nameless_certificate(&mut self, why: &'static str) {
+        self.nameless_certificate = Some(why);
+    }
+
+    /// Adds to the refusal of a client without a password why its certificate did not suffice.
+    fn without_login(&self, refusal: &str) -> String {
+        self.nameless_certificate.map_or(refusal.into(), |why| format!("{refusal}; {why}"))
     }
 
     pub fn has_begun(&self) -> bool {
@@ -135,7 +147,9 @@ impl LoginDialogue {
             Err(error) => return Err(error.to_string()),
         };
         if self.listener == Listener::Kafka && is_ordinary == Some(true) {
-            return Err("a Kafka request before a login: set the client up for SASL".into());
+            return Err(
+                self.without_login("a Kafka request before a login: set the client up for SASL")
+            );
         }
         Ok(match content_len.saturating_sub(content.len()) {
             0 => LoginFrame::Complete(PREFIX + content_len),
@@ -147,7 +161,9 @@ impl LoginDialogue {
     pub fn take(&mut self, rules: &AccessRules, frame: &[u8], may_skip: bool) -> LoginAction {
         self.frames += 1;
         let action = match self.listener {
-            Listener::Native => native(&frame[PREFIX..], may_skip),
+            Listener::Native => {
+                native(&frame[PREFIX..], may_skip, &self.without_login(LOGIN_REQUIRED))
+            }
             Listener::Kafka if self.has_bare_tokens => {
                 self.token(rules, &frame[PREFIX..], LoginReply::BareToken)
             }
@@ -216,7 +232,8 @@ impl LoginDialogue {
     }
 }
 
-fn native(content: &[u8], may_skip: bool) -> LoginAction {
+/// `login_required` is the refusal for a client that needs a password and sends none.
+fn native(content: &[u8], may_skip: bool, login_required: &str) -> LoginAction {
     let (header, body) = match RequestHeader::split(&Frame { content }) {
         Ok(split) => split,
         Err(error) => return silent_refusal(error.to_string()),
@@ -225,7 +242,7 @@ fn native(content: &[u8], may_skip: bool) -> LoginAction {
         LoginAction::Refuse(LoginReply::Hello { header, frame: Vec::new() }.refuse(code, why))
     };
     if header.api != Api::Hello.to_wire() {
-        return refuse(ErrorCode::SaslAuthenticationFailed, LOGIN_REQUIRED);
+        return refuse(ErrorCode::SaslAuthenticationFailed, login_required);
     }
     if header.admit(body.len()).is_err() {
         return LoginAction::Pass;
@@ -235,7 +252,7 @@ fn native(content: &[u8], may_skip: bool) -> LoginAction {
     };
     match token.map(|token| token.split_once(':')) {
         None if may_skip => LoginAction::Skip,
-        None => refuse(ErrorCode::SaslAuthenticationFailed, LOGIN_REQUIRED),
+        None => refuse(ErrorCode::SaslAuthenticationFailed, login_required),
         Some(None) => refuse(ErrorCode::SaslAuthenticationFailed, "the token is not user:password"),
         Some(Some((user, password))) => {
             let mut frame = Vec::new();

@@ -97,6 +97,9 @@ impl Connections {
             LoginStage::Hashing(_) | LoginStage::Delayed(_) | LoginStage::Refused => return None,
         }
         let fallback = identity_without_password(connection, login);
+        if let Some(Err(why)) = connection.transport().certificate_name() {
+            login.dialogue.note_nameless_certificate(why);
+        }
         let scanned = match &fallback {
             Some(identity) if identity.is_unrestricted() => Ok(LoginFrame::Ordinary),
             _ => login.dialogue.scan(connection.received_bytes(), fallback.is_some()),
@@ -155,6 +158,11 @@ impl Connections {
     fn pass_gate(&mut self, id: ConnId, state: LoginState) {
         self.forget_login(id);
         if let Some(connection) = self.get(id) {
+            if matches!(&state, LoginState::Admitted(identity) if !identity.is_unrestricted())
+                && let Some(Err(why)) = connection.transport().certificate_name()
+            {
+                log_seldom!(warn, "{} is ANONYMOUS: {why}", connection.peer());
+            }
             connection.set_login(state);
             self.to_read.push_back(id);
         }
@@ -276,9 +284,9 @@ fn identity_without_password(connection: &Connection, login: &PendingLogin) -> O
     }
     let principal = match (login.mode, transport.certificate_name()) {
         (LoginMode::Off, _) => return Some(Identity::UNRESTRICTED),
-        (_, Some(name)) => Principal::user(name),
-        (LoginMode::Optional, None) => Principal::anonymous(),
-        (LoginMode::Required, None) => return None,
+        (_, Some(Ok(name))) => Principal::user(name),
+        (LoginMode::Optional, _) => Principal::anonymous(),
+        (LoginMode::Required, _) => return None,
     };
     Some(identity_of(connection, principal))
 }
