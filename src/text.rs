@@ -1,4 +1,4 @@
-//! Text helpers for messages: word wrapping and "did you mean" suggestions.
+//! Text helpers for messages: word wrapping, "did you mean" suggestions, and control characters.
 
 /// Minimum Jaro-Winkler similarity for a suggestion.
 const ALIKE: f64 = 0.75;
@@ -28,6 +28,12 @@ pub fn did_you_mean<'a>(typed: &str, words: impl IntoIterator<Item = &'a str>) -
     let alike = words.into_iter().map(|word| (strsim::jaro_winkler(typed, word), word));
     let best = alike.filter(|(alike, _)| *alike >= ALIKE).max_by(|a, b| a.0.total_cmp(&b.0));
     best.map_or(String::new(), |(_, word)| format!("; did you mean {word:?}?"))
+}
+
+/// Returns true for a character with which a text can take over its display: a C0 or C1 control, a
+/// line or paragraph separator, or a bidirectional embedding, override or isolate.
+pub(crate) fn controls_display(c: char) -> bool {
+    c.is_control() || matches!(c, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
 #[cfg(test)]

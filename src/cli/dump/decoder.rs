@@ -5,6 +5,7 @@ use ringlog_kafka::Malformed;
 use serde::{Serialize, Serializer};
 use serde_json::Value;
 
+use crate::cli::output::controls::escape_controls;
 use crate::format::record::Record;
 
 /// The fields of a record's key and value, as one topic's decoder finds them.
@@ -98,7 +99,8 @@ impl DecodedRecord {
     /// The end of the record's line in a text dump.
     pub(super) fn text(&self) -> String {
         // This can't fail: all field names are strings.
-        let json = |node| serde_json::to_string(node).unwrap_or_default();
+        let json =
+            |node| escape_controls(&serde_json::to_string(node).unwrap_or_default()).into_owned();
         match self {
             DecodedRecord::Known { key, value } => {
                 let payload = value.as_ref().map_or("<DELETE>".to_owned(), json);

@@ -221,7 +221,7 @@ impl<'a> LogDump<'a> {
                 (true, None) => dump::record_line(unpacked, &batch.header, data),
                 (false, None) => dump::data_line(&unpacked.record, &batch.header, data),
             };
-            out.line(line.as_bytes());
+            out.text_line(&line);
         });
         if let Err(error) = read {
             tally.broken_batches += u64::from(batch.fault.is_none());

@@ -4,12 +4,14 @@
 //! string. Headers are an ordered list, because names may repeat.
 
 use std::io::{self, Write};
+use std::ops::Range;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use serde::ser::{Serialize, SerializeMap, SerializeSeq, SerializeStruct, Serializer};
 use serde_json::ser::{CompactFormatter, Formatter};
 
+use super::controls::write_fragment;
 use crate::format::dump::control_text;
 use crate::format::record::{Header, Record};
 
@@ -47,17 +49,26 @@ pub fn write_consumed(to: &mut impl Write, partition: u32, record: &Record<'_>) 
 fn write_bytes(to: &mut impl Write, bytes: Option<&[u8]>) -> io::Result<()> {
     match bytes {
         None => to.write_all(b"null"),
-        Some(text) if text.is_ascii() || str::from_utf8(text).is_ok() => write_string(to, text),
-        Some(bytes) => write_base64(to, bytes),
+        Some(text) if text.is_ascii() => write_string(to, text, |to, run| to.write_all(&text[run])),
+        Some(bytes) => match str::from_utf8(bytes) {
+            Ok(text) => write_string(to, bytes, |to, run| write_fragment(to, &text[run])),
+            Err(_) => write_base64(to, bytes),
+        },
     }
 }
 
-fn write_string(to: &mut impl Write, mut text: &[u8]) -> io::Result<()> {
+/// `write_run` writes a range of `text` in which JSON needs no escape.
+fn write_string<W: Write>(
+    to: &mut W,
+    text: &[u8],
+    write_run: impl Fn(&mut W, Range<usize>) -> io::Result<()>,
+) -> io::Result<()> {
     to.write_all(b"\"")?;
+    let mut start = 0;
     loop {
-        let (run, rest) = text.split_at(unescaped_len(text));
-        to.write_all(run)?;
-        let [byte, behind @ ..] = rest else { return to.write_all(b"\"") };
+        let end = start + unescaped_len(&text[start..]);
+        write_run(to, start..end)?;
+        let Some(byte) = text.get(end) else { return to.write_all(b"\"") };
         match byte {
             b'"' | b'\\' => to.write_all(&[b'\\', *byte]),
             b'\x08' => to.write_all(br"\b"),
@@ -70,7 +81,7 @@ fn write_string(to: &mut impl Write, mut text: &[u8]) -> io::Result<()> {
                 to.write_all(&[b'\\', b'u', b'0', b'0', b'0' + (byte >> 4), low])
             }
         }?;
-        text = behind;
+        start = end + 1;
     }
 }
 
@@ -190,6 +201,7 @@ impl Serialize for HeaderJson<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::cli::output::controls::EscapingFormatter;
     use crate::format::batch::Codec;
     use crate::format::builder::{BatchBuilder, NewHeader};
     use crate::format::{batch, record};
@@ -213,7 +225,8 @@ mod tests {
             Just(None),
             Just(Some(Vec::new())),
             "[a-z,\\n\"\\\\]{0,8}".prop_map(|text| Some(text.into_bytes())),
-            "[\\x00-\\x7f\u{e9}\u{a2}\u{71c}]{0,40}".prop_map(|text| Some(text.into_bytes())),
+            "[\\x00-\\x7f\u{9b}\u{202e}\u{e9}\u{a2}\u{71c}]{0,40}"
+                .prop_map(|text| Some(text.into_bytes())),
             prop::collection::vec(any::<u8>(), 0..400).prop_map(Some),
         ]
     }
@@ -238,7 +251,10 @@ mod tests {
             let mut text = Vec::new();
             write_consumed(&mut text, 3, &record).expect("a vector takes all");
             let text = String::from_utf8(text).expect("UTF-8");
-            let by_serde = serde_json::to_string(&Bytes(record.value)).expect("JSON");
+            let mut by_serde = Vec::new();
+            let mut to = serde_json::Serializer::with_formatter(&mut by_serde, EscapingFormatter);
+            Bytes(record.value).serialize(&mut to).expect("JSON");
+            let by_serde = String::from_utf8(by_serde).expect("UTF-8");
             let field = format!(r#","value":{by_serde},"headers":["#);
             prop_assert!(text.contains(&field), "the same text as in a dump");
             prop_assert!(!text.contains('\n'), "one line a record");

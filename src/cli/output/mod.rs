@@ -1,5 +1,6 @@
 //! Standard output and standard error. `EPIPE` is not a failure: the reader (`head`, say) is done.
 
+pub(super) mod controls;
 pub mod json;
 pub mod latency;
 pub mod progress;
@@ -7,9 +8,10 @@ pub mod render;
 pub mod resume_hint;
 
 use std::fs::File;
-use std::io::{self, BufWriter, Write};
+use std::io::{self, BufWriter, IsTerminal, Write};
 use std::os::fd::AsFd;
 
+use self::controls::{EscapingFormatter, escape_controls};
 use super::Failure;
 use crate::format::record::Record;
 use crate::io::process::hangup;
@@ -22,6 +24,7 @@ const BUFFER_BYTES: usize = 256 << 10;
 pub struct StdoutWriter {
     to: BufWriter<File>,
     error: Option<io::Error>,
+    is_terminal: bool,
 }
 
 impl StdoutWriter {
@@ -29,7 +32,12 @@ impl StdoutWriter {
     pub fn stdout() -> Result<StdoutWriter, Failure> {
         let descriptor = io::stdout().as_fd().try_clone_to_owned();
         let file = File::from(descriptor.map_err(|e| Failure(format!("standard output: {e}")))?);
-        Ok(StdoutWriter { to: BufWriter::with_capacity(BUFFER_BYTES, file), error: None })
+        let is_terminal = file.is_terminal();
+        Ok(StdoutWriter {
+            to: BufWriter::with_capacity(BUFFER_BYTES, file),
+            error: None,
+            is_terminal,
+        })
     }
 
     pub fn bytes(&mut self, bytes: &[u8]) {
@@ -43,10 +51,20 @@ impl StdoutWriter {
         self.bytes(b"\n");
     }
 
+    /// Writes a line that may quote records. Only a terminal gets its control characters escaped.
+    pub(super) fn text_line(&mut self, line: &str) {
+        if self.is_terminal {
+            self.line(escape_controls(line).as_bytes());
+        } else {
+            self.line(line.as_bytes());
+        }
+    }
+
     /// Writes a value as single-line JSON, without a trailing newline.
     pub fn json(&mut self, value: &impl serde::Serialize) {
         if self.error.is_none() {
-            self.error = serde_json::to_writer(&mut self.to, value).err().map(io::Error::from);
+            let mut to = serde_json::Serializer::with_formatter(&mut self.to, EscapingFormatter);
+            self.error = value.serialize(&mut to).err().map(io::Error::from);
         }
     }
 
@@ -103,9 +121,9 @@ pub fn print(bytes: &[u8]) -> Result<(), Failure> {
     out.finish()
 }
 
-/// Prints one unbuffered line to standard output.
+/// Prints one unbuffered line of text or JSON to standard output, with control characters escaped.
 pub fn print_line(line: &str) -> Result<(), Failure> {
-    let mut out = io::stdout().lock();
+    let (line, mut out) = (escape_controls(line), io::stdout().lock());
     match writeln!(out, "{line}").and_then(|()| out.flush()) {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => {
             Err(Failure(format!("standard output: {error}")))
@@ -114,7 +132,7 @@ pub fn print_line(line: &str) -> Result<(), Failure> {
     }
 }
 
-/// Prints a line to standard error, ignoring errors.
+/// Prints a line to standard error, with control characters escaped, ignoring errors.
 pub fn eprint_line(line: &str) {
-    let _unread = io::stderr().write_all(format!("{line}\n").as_bytes());
+    let _unread = io::stderr().write_all(format!("{}\n", escape_controls(line)).as_bytes());
 }

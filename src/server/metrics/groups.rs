@@ -6,6 +6,7 @@ use prometheus_client::encoding::DescriptorEncoder;
 
 use super::family::{gauge, gauges};
 use crate::shard::mailbox::{LagReport, TopicLag};
+use crate::text::controls_display;
 
 /// Without a report the lag is unknown. Its series are then absent, because 0 would end an alert.
 pub(super) fn encode(
@@ -27,10 +28,26 @@ pub(super) fn encode(
     let offsets = largest.iter().map(|lag| (labels(lag), lag.committed as f64));
     gauges(encoder, "group_committed_offset", help, offsets)?;
     let members: BTreeMap<_, _> = largest.iter().map(|lag| (&*lag.group, lag.members)).collect();
-    let members = members.into_iter().map(|(group, count)| ([("group", group)], count as u64));
+    let members =
+        members.into_iter().map(|(group, count)| ([("group", label_value(group))], count as u64));
     gauges(encoder, "group_members", "Members of the consumer group.", members)
 }
 
-fn labels(lag: &TopicLag) -> [(&str, &str); 2] {
-    [("group", &lag.group), ("topic", &lag.topic)]
+fn labels(lag: &TopicLag) -> [(&'static str, String); 2] {
+    [("group", label_value(&lag.group)), ("topic", label_value(&lag.topic))]
+}
+
+/// Spells out control characters as `\u{1b}`, because clients choose the names, and the text format
+/// escapes only the line feed. A name that has such a spelling is changed too, or two groups could
+/// share a series.
+fn label_value(name: &str) -> String {
+    let mut value = String::with_capacity(name.len());
+    for (at, c) in name.char_indices() {
+        if controls_display(c) && c != '\n' || name[at..].starts_with("\\u{") {
+            value.extend(c.escape_unicode());
+        } else {
+            value.push(c);
+        }
+    }
+    value
 }

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use ringlog_kafka::Code;
 
-use super::{OFFSETS, commit, fetch, run, run_command};
+use super::{OFFSETS, commit, data_dir, fetch, run, run_command};
 use crate::kafka::Served;
 
 /// Runs `ringlog` in a terminal of its own, and types `keys`.
@@ -13,6 +13,38 @@ fn on_terminal(served: &Served, args: &str, keys: &str) -> (bool, String) {
     let line = format!("{} {args}", env!("CARGO_BIN_EXE_ringlog"));
     script.args(["-qec", &line, "/dev/null"]).env("SHELL", "/bin/sh");
     run_command(served, script, keys.as_bytes())
+}
+
+#[test]
+fn json_and_dumps_escape_the_characters_that_control_a_terminal() {
+    const NAME: &str = "\u{a9}\u{9b}2J\u{202e}\u{20ac}";
+    let served = Served::new(&[]);
+    assert_eq!(commit(&mut served.connect(0), NAME, "t", 1), Code::NONE);
+    let ringlog = |args: &str, input: &str| {
+        run(&served, &args.split(' ').collect::<Vec<_>>(), input.as_bytes())
+    };
+    ringlog("produce t --partition 0", NAME);
+    let log = |topic| format!("{}/{topic}-0/{:020}.log", data_dir(&served).display(), 0);
+    let (records, offsets) = (log("t"), log(OFFSETS));
+    let mut outputs = Vec::from(
+        [
+            "groups --json",
+            "consume t --json",
+            &format!("dump {records} --records --json"),
+            &format!("dump {offsets} --offsets-decoder"),
+            &format!("dump {offsets} --offsets-decoder --json"),
+        ]
+        .map(|args| ringlog(args, "")),
+    );
+    // Outside a terminal, the text of a dump stays that of `kafka-dump-log`.
+    assert!(ringlog(&format!("dump {records} --records"), "").contains(NAME));
+    if Command::new("script").arg("--version").output().is_ok() {
+        outputs.push(on_terminal(&served, &format!("dump {records} --records"), "").1);
+    }
+    for printed in outputs {
+        assert!(!printed.contains(['\u{9b}', '\u{202e}']), "{printed:?}");
+        assert!(printed.contains("\u{a9}\\u009b2J\\u202e\u{20ac}"), "{printed:?}");
+    }
 }
 
 #[test]
