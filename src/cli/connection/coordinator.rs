@@ -5,9 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use ringlog_kafka::messages::OffsetFetchRequest;
-use ringlog_kafka::{ApiKey, ApiRequest, Code, RequestHead};
+use ringlog_kafka::{ApiKey, ApiRequest, Code, RequestHead, Response};
 
 use super::{RESTART_TIMEOUT, ServerArgs};
+use crate::cli::output::eprint_line;
 use crate::cli::{Failure, interrupt};
 use crate::client::{Client, Connection, Error};
 use crate::protocol::api::Request;
@@ -71,6 +72,7 @@ impl CoordinatorClient {
         Ok(())
     }
 
+    /// Fails if a group is forbidden or unavailable, which would otherwise look like its absence.
     pub fn ask<R: ApiRequest>(&mut self, request: R) -> Result<R::Response, Failure> {
         // Later versions of these two identify topics by id and batch several groups.
         let version = match R::API {
@@ -80,14 +82,36 @@ impl CoordinatorClient {
         let head = RequestHead { api: R::API, version, correlation: 0 };
         self.call(&GroupsFrame(&head.request("ringlog", &request.into()).bytes))?;
         let response = head.read_response(self.connection.body())?;
+        require_group_served(&response)?;
         Ok(response.try_into().unwrap_or_else(|_| unreachable!("it was read as this API's")))
     }
 
-    /// The partitions of a topic; empty if it does not exist.
+    /// The partitions of a topic; empty if it does not exist, and after a note if it is forbidden.
     pub fn partitions(&mut self, topic: &str) -> Result<Vec<PartitionMeta>, Failure> {
+        Ok(self.allowed_partitions(topic)?.unwrap_or_else(|| {
+            eprint_line(&format!("note: not authorized to see the offsets in topic {topic:?}"));
+            Vec::new()
+        }))
+    }
+
+    /// The number of a topic's partitions; 0 if it does not exist. Fails if it is forbidden.
+    pub fn partition_count(&mut self, topic: &str) -> Result<u32, Failure> {
+        let partitions = self.allowed_partitions(topic)?.ok_or_else(|| {
+            format!(
+                "not authorized for topic {topic:?}: an administrator can allow it with `ringlog \
+                 acl grant USER read --topic NAME`"
+            )
+        })?;
+        Ok(partitions.len() as u32)
+    }
+
+    /// Returns `None` if the client may not describe the topic.
+    fn allowed_partitions(&mut self, topic: &str) -> Result<Option<Vec<PartitionMeta>>, Failure> {
         self.call(&MetadataRequest::Names(vec![topic]))?;
-        let response: MetadataResponse = self.connection.response()?;
-        Ok(response.topics.into_iter().flat_map(|topic| topic.partitions).collect())
+        let MetadataResponse { topics, .. } = self.connection.response()?;
+        let is_denied =
+            topics.iter().any(|one| Code(one.error) == Code::TOPIC_AUTHORIZATION_FAILED);
+        Ok((!is_denied).then(|| topics.into_iter().flat_map(|one| one.partitions).collect()))
     }
 
     /// The topics and partitions for which an open transaction has offsets of this group.
@@ -115,5 +139,25 @@ impl CoordinatorClient {
             }
         }
         Ok(committed)
+    }
+}
+
+/// Checks the responses about one group in which an error leaves the other fields empty.
+fn require_group_served(response: &Response) -> Result<(), Failure> {
+    let (code, level) = match response {
+        Response::DescribeGroups(it) => (it.groups.first().map(|one| one.error_code), "read"),
+        Response::OffsetFetch(it) => (Some(it.error_code), "read"),
+        Response::DeleteGroups(it) => (it.results.first().map(|one| one.error_code), "admin"),
+        _ => return Ok(()),
+    };
+    match code {
+        Some(code @ Code::GROUP_AUTHORIZATION_FAILED) => Err(Failure(format!(
+            "{code}: not authorized for the group: an administrator can allow it with `ringlog acl \
+             grant USER {level} --group NAME`"
+        ))),
+        Some(code @ Code::COORDINATOR_NOT_AVAILABLE) => {
+            Err(Failure(format!("{code}: the group is not served; the server's log says why")))
+        }
+        _ => Ok(()),
     }
 }

@@ -105,6 +105,13 @@ impl ServerArgs {
         self.wait_for_listener(dial, is_refused).map_err(|error| self.explain(&error))
     }
 
+    /// Explains an empty list to a client that has logged in: ACLs may have emptied it.
+    pub(super) fn note_filtered(&self, items: &str) {
+        if self.security.user.is_some() || self.security.client_cert.is_some() {
+            eprint_line(&format!("note: only the {items} that this login may describe are listed"));
+        }
+    }
+
     /// Adds advice to a connection error.
     fn explain(&self, error: &Error) -> Failure {
         let is_closed = match error {

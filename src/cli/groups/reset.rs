@@ -170,14 +170,14 @@ impl<'a> GroupReset<'a> {
             // A group keeps its offsets in a topic that another disk or broker has.
             let mut counts = BTreeMap::new();
             for topic in known.keys().map(|(topic, _)| *topic).collect::<BTreeSet<_>>() {
-                counts.insert(topic, self.coordinator.partitions(topic)?.len());
+                counts.insert(topic, self.coordinator.partition_count(topic)?);
             }
-            let exists = |topic, partition| (partition as usize) < counts[topic];
+            let exists = |topic, partition| partition < counts[topic];
             return Ok(known.into_iter().filter(|((t, p), _)| exists(*t, *p)).collect());
         }
         let mut selection = Selection::new();
         for TopicSelection { name, partitions } in &self.args.topic {
-            let count = self.coordinator.partitions(name)?.len() as u32;
+            let count = self.coordinator.partition_count(name)?;
             if count == 0 {
                 return Err(Failure(format!(
                     "there is no topic {name:?}. `ringlog topic list` shows all topics"

@@ -44,7 +44,8 @@ pub fn run(args: &RemoteStatusArgs) -> Result<(), Failure> {
     let is_working = ["ok", "starting"].contains(&status.state);
     if status.state == "ok" && status.of == 0 && !topic.is_empty() {
         return Err(Failure(format!(
-            "no topic {topic:?} is copied: check its name, and its remote.storage.enable"
+            "no topic {topic:?} is copied: check its name, its remote.storage.enable, and that you \
+             may describe it"
         )));
     }
     print_line(&if args.json { as_json(&status).to_string() } else { as_text(&status) })?;

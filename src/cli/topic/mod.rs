@@ -250,6 +250,9 @@ struct ListedTopic {
 
 fn list(args: &List) -> Result<(), Failure> {
     let topics = args.server.connect_raw()?.list_topics()?;
+    if topics.is_empty() {
+        args.server.note_filtered("topics");
+    }
     let topics = topics.into_iter().map(|(topic, known)| ListedTopic {
         topic,
         id: render_uuid(uuid::Uuid::from_bytes(known.id)),
@@ -306,6 +309,9 @@ fn describe(args: &Describe) -> Result<(), Failure> {
         return describe_dirs(args);
     };
     let topic = args.server.connect()?.describe_topic(name).map_err(failed)?;
+    if topic.configs.is_empty() {
+        notes(&[retention::WITHHELD.to_owned()]);
+    }
     if args.json {
         return print_line(&serde_json::to_string(&described(&topic))?);
     }
@@ -406,13 +412,10 @@ fn text(topic: &TopicDescription) -> String {
         ]);
     }
     let id = render_uuid(uuid::Uuid::from_bytes(topic.id));
-    format!(
-        "topic {}, id {id}\n\n{}\n\n{}{}",
-        topic.name,
-        settings(&topic.configs),
-        render::lines(&places),
-        reasons.text()
-    )
+    let mut parts = vec![format!("topic {}, id {id}", topic.name)];
+    parts.extend((!topic.configs.is_empty()).then(|| settings(&topic.configs)));
+    parts.push(render::lines(&places) + &reasons.text());
+    parts.join("\n\n")
 }
 
 /// Splits a partition's state into its short name and the reason, if the server gives one.

@@ -11,8 +11,15 @@ const UNITS: [(u64, &str); 5] = [
     (1, "millisecond"),
 ];
 
+/// The server describes a topic without any setting to a client that lacks the right to see them.
+pub(super) const WITHHELD: &str =
+    "the topic's settings, such as its retention, are not shown: that needs DescribeConfigs on it";
+
 /// Describes the effective retention, given all settings of a topic.
 pub(super) fn summary(configs: &[Config]) -> String {
+    if configs.is_empty() {
+        return WITHHELD.to_owned();
+    }
     let value = |key: &str| configs.iter().find(|one| one.key == key).map_or("", |one| &one.value);
     let has_policy = |name| value("cleanup.policy").split(',').any(|one| one.trim() == name);
     // A negative limit means none.
