@@ -369,7 +369,9 @@ fn launch(
     data_dir: &Path,
     cpu: Option<usize>,
 ) -> io::Result<(ServerKind, ServerAddr, Option<ServerProcess>)> {
-    let running = |kind, name| Ok((kind, ServerAddr::named(name, target.security.load()?)?, None));
+    let running = |kind, name| {
+        Ok((kind, ServerAddr::named(name, target.effective_security().load()?)?, None))
+    };
     match target {
         ServerSpec { kafka: Some(name), .. } => running(ServerKind::Kafka, name),
         ServerSpec { server: Some(name), .. } => running(ServerKind::Ringlog, name),

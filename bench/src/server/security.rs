@@ -1,5 +1,5 @@
 //! The flags for TLS and logins. For a running server they name the client's files. For a server
-//! that the run starts, it creates a certificate and the user.
+//! that the run starts, it creates a certificate and the user, and no variable applies.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -14,6 +14,8 @@ use super::program::run_ringlog;
 use crate::load::credentials::{ClientPem, Credentials, UserLogin};
 
 const PASSWORD_VARIABLE: &str = "RINGLOG_PASSWORD";
+/// The values of `RINGLOG_TLS` that mean no to the command line.
+const FALSE_WORDS: [&str; 6] = ["0", "n", "no", "f", "false", "off"];
 const ACCESS_FILE: &str = "ringlog-access.toml";
 
 /// The password on all servers that this process starts. It is drawn once, because a restarted
@@ -33,26 +35,27 @@ pub struct SecuritySpec {
     #[arg(long)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub tls: bool,
-    /// PEM file with the CA of a running server's certificate; implies --tls [default: the system's
-    /// root certificates]
+    /// PEM file with the CA of a running server's certificate; implies --tls [default:
+    /// RINGLOG_TLS_CA, or the system's root certificates]
     #[arg(long, value_name = "FILE")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tls_ca: Option<PathBuf>,
     /// PEM file with the client certificate for a running server; implies --tls
-    #[arg(long, value_name = "FILE", requires = "client_key")]
+    #[arg(long, value_name = "FILE")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub client_cert: Option<PathBuf>,
     /// PEM file with the key of --client-cert
-    #[arg(long, value_name = "FILE", requires = "client_cert")]
+    #[arg(long, value_name = "FILE")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub client_key: Option<PathBuf>,
     /// Log in as this user (SASL PLAIN for Kafka); a server that the benchmark starts gets this
-    /// user, and enforces ACLs
+    /// user, and enforces ACLs [default for a running server: RINGLOG_USER]
     #[arg(long, value_name = "NAME")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
-    /// File with the user's password on a running server [default: the variable RINGLOG_PASSWORD]
-    #[arg(long, value_name = "FILE", requires = "user")]
+    /// File with the user's password on a running server [default: RINGLOG_PASSWORD_FILE, or the
+    /// password in RINGLOG_PASSWORD]
+    #[arg(long, value_name = "FILE")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub password_file: Option<PathBuf>,
 }
@@ -78,8 +81,42 @@ impl SecuritySpec {
         parts.into_iter().filter_map(|(is_on, words)| is_on.then_some(words)).collect()
     }
 
+    /// Fills in the flags that are not given from the variables of the `ringlog` command line.
+    pub(super) fn or_environment(&self) -> SecuritySpec {
+        let variable = |name| std::env::var_os(name).filter(|value| !value.is_empty());
+        let path = |flag: &Option<PathBuf>, name| flag.clone().or(variable(name).map(Into::into));
+        let text = |name| variable(name).map(|value| value.to_string_lossy().into_owned());
+        let is_on = |value: String| !FALSE_WORDS.contains(&value.to_lowercase().as_str());
+        let user = self.user.clone().or(text("RINGLOG_USER"));
+        let password_file = match user {
+            Some(_) => path(&self.password_file, "RINGLOG_PASSWORD_FILE"),
+            None => self.password_file.clone(),
+        };
+        SecuritySpec {
+            tls: self.tls || text("RINGLOG_TLS").is_some_and(is_on),
+            tls_ca: path(&self.tls_ca, "RINGLOG_TLS_CA"),
+            client_cert: path(&self.client_cert, "RINGLOG_CLIENT_CERT"),
+            client_key: path(&self.client_key, "RINGLOG_CLIENT_KEY"),
+            user,
+            password_file,
+        }
+    }
+
+    /// Fails if a file is given without its counterpart. The parser of the flags cannot check that,
+    /// because the counterpart may be a variable.
+    fn check_pairs(&self) -> io::Result<()> {
+        if self.client_cert.is_some() != self.client_key.is_some() {
+            return Err(io::Error::other("--client-cert and --client-key need each other"));
+        }
+        if self.password_file.is_some() && self.user.is_none() {
+            return Err(io::Error::other("--password-file needs --user"));
+        }
+        Ok(())
+    }
+
     /// Reads the credentials for a running server.
     pub(super) fn load(&self) -> io::Result<Option<Credentials>> {
+        self.check_pairs()?;
         if self.is_off() {
             return Ok(None);
         }
@@ -105,6 +142,7 @@ impl SecuritySpec {
 
     /// Creates the certificate and the user of a server that is about to start in `data_dir`.
     pub(super) fn create(&self, data_dir: &Path) -> io::Result<OwnSecurity> {
+        self.check_pairs()?;
         let mut server_args = Vec::new();
         if self.is_off() {
             return Ok(OwnSecurity { server_args, credentials: None });

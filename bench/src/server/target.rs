@@ -68,6 +68,11 @@ impl ServerSpec {
         self.server.is_none() && self.kafka.is_none()
     }
 
+    /// The flags for TLS and the login, and for a running server also their variables.
+    pub(super) fn effective_security(&self) -> SecuritySpec {
+        if self.is_managed() { self.security.clone() } else { self.security.or_environment() }
+    }
+
     pub fn is_direct(&self) -> bool {
         flag_value(&self.flags, "--io") == Some("direct")
     }
@@ -81,7 +86,7 @@ impl ServerSpec {
             (.., Some(binary)) => format!("{} {}", binary.display(), self.flags),
             _ => self.flags.clone(),
         };
-        server + &self.security.suffix()
+        server + &self.effective_security().suffix()
     }
 
     /// The server's flags without the flush policy. That is set for each topic instead, so that

@@ -12,9 +12,15 @@ use super::kafka::Server;
 
 const BENCH: &str = env!("CARGO_BIN_EXE_ringlog-bench");
 
-pub fn bench(dir: &Path, words: &str) -> Output {
+fn command(dir: &Path, words: &str) -> Command {
     let words = format!("{words} --smoke --rounds 1 --seconds 0.1 --json --dir .");
-    Command::new(BENCH).current_dir(dir).args(words.split(' ')).output().unwrap()
+    let mut command = Command::new(BENCH);
+    command.current_dir(dir).args(words.split(' '));
+    command
+}
+
+pub fn bench(dir: &Path, words: &str) -> Output {
+    command(dir, words).output().unwrap()
 }
 
 /// The answer of a run in which every trial has moved records.
@@ -91,4 +97,26 @@ fn a_running_server_is_measured_with_a_login_and_the_password_is_never_shown() {
         assert!(!refused.status.success() && shows(&refused, "password"), "{refused:?}");
         assert!(!shows(&refused, "not-her-password"));
     }
+}
+
+#[test]
+fn the_variables_of_the_command_line_apply_to_a_running_server_and_to_no_other() {
+    let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    let (dir, (_server, [native, _])) = (dir.path(), secured_server(dir.path()));
+    for name in ["cert", "right"] {
+        let text = format!("\u{feff}{}", fs::read_to_string(dir.join(name)).unwrap());
+        let utf_16: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        fs::write(dir.join(format!("{name}-16")), utf_16).unwrap();
+    }
+    let variables = [
+        ("RINGLOG_TLS_CA", "cert-16"),
+        ("RINGLOG_USER", "alice"),
+        ("RINGLOG_PASSWORD_FILE", "right-16"),
+    ];
+    let is_secured = |words: &str| {
+        let answer = answer(&command(dir, words).envs(variables).output().unwrap());
+        answer["rows"][0].to_string().contains(", TLS, login")
+    };
+    assert!(is_secured(&format!("produce --server localhost:{native}")));
+    assert!(!is_secured("produce"));
 }
