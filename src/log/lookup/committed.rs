@@ -4,11 +4,15 @@
 //! being complete, and the reader gets the rest with its next fetch. Within a long transaction, the
 //! list is complete only after all entries up to its marker. It then keeps just those that begin
 //! before a limit, and the range ends there.
+//!
+//! Transactions that begin after the range are dropped from the list. As in a Kafka broker, the
+//! offset index tells where the range ends, so those up to its next entry stay.
 
 use super::aborted::{AbortedLookup, LostIndex};
 use super::by_offset::{FileRange, Located, OffsetLookup};
 use super::isolation::View;
 use super::reader::LookupStep;
+use crate::format::index::{OFFSET_ENTRY_LEN, OffsetEntry};
 use crate::format::txn_index::AbortedTxn;
 use crate::io::{Errno, FileId};
 use crate::log::partition::Partition;
@@ -31,6 +35,8 @@ enum Stage {
         limit: Offset,
         next: Offset,
     },
+    /// Confirms that an offset follows the range. A corrupt index must not shorten the list.
+    Trim(OffsetLookup, Offset),
 }
 
 #[derive(Debug)]
@@ -53,7 +59,7 @@ impl CommittedLookup {
         CommittedLookup { asked, stage, found: None, aborted: Vec::new(), limit: None }
     }
 
-    /// All aborted transactions with records in the range that was found, and perhaps later ones.
+    /// All aborted transactions with records in the range that was found, by their last offsets.
     pub fn aborted(&self) -> &[AbortedTxn] {
         &self.aborted
     }
@@ -61,9 +67,10 @@ impl CommittedLookup {
     /// Passes in the result of the open that the last step requested.
     pub fn opened(&mut self, partition: &mut Partition, result: Result<FileId, Errno>) {
         match &mut self.stage {
-            Stage::Records(lookup) | Stage::End(lookup, _) | Stage::Limit { lookup, .. } => {
-                lookup.opened(partition, result)
-            }
+            Stage::Records(lookup)
+            | Stage::End(lookup, _)
+            | Stage::Limit { lookup, .. }
+            | Stage::Trim(lookup, _) => lookup.opened(partition, result),
             Stage::Transactions(lookup) => lookup.opened(partition, result),
         }
     }
@@ -115,15 +122,17 @@ impl CommittedLookup {
                 let limit = self.limit.map_or(i64::MAX, Offset::get);
                 self.aborted
                     .extend(list.transactions.iter().filter(|one| one.first_offset < limit));
-                let has_more = list.known_to < partition.last_stable();
-                Ok(has_more
-                    .then(|| Stage::End(OffsetLookup::new(list.known_to, 1, true), list.next)))
+                Ok(if list.known_to < partition.last_stable() {
+                    Some(Stage::End(OffsetLookup::new(list.known_to, 1, true), list.next))
+                } else {
+                    self.trim_stage(partition)
+                })
             }
             &mut Stage::End(ref mut lookup, next) => {
                 let end = lookup.step(partition, bytes).ready()?;
                 let (range, _) = self.found.as_mut().expect("the records were found first");
                 if end_range_at(range, &end) {
-                    Ok(None)
+                    Ok(self.trim_stage(partition))
                 } else if self.limit.is_some() {
                     Ok(list_from(next))
                 } else {
@@ -141,7 +150,34 @@ impl CommittedLookup {
                     self.limit_stage(limit.since(self.asked.0).saturating_mul(2), next, partition)
                 }))
             }
+            &mut Stage::Trim(ref mut lookup, after) => {
+                let end = lookup.step(partition, bytes).ready()?;
+                let (range, _) = self.found.as_mut().expect("the records were found first");
+                if end_range_at(range, &end) {
+                    self.keep_before(after);
+                }
+                Ok(None)
+            }
         }
+    }
+
+    /// Drops the transactions that begin after the range's segment or are not stable. Returns a
+    /// stage if the offset index says that more can be dropped.
+    fn trim_stage(&mut self, partition: &mut Partition) -> Option<Stage> {
+        self.aborted.first()?;
+        let (range, _) = self.found.as_ref().expect("the records were found first");
+        let (stable, segments) = (partition.last_stable(), partition.log_ref().segments);
+        let number = segments.floor(range.segment);
+        let entries = segments.get(number).and_then(|segment| segment.index().entries());
+        let after = entries.and_then(|(offset_index, _)| indexed_after(range, offset_index));
+        self.keep_before(segments.next_base(number).map_or(stable, |next| next.min(stable)));
+        let after = after?;
+        let has_later = self.aborted.iter().any(|one| one.first_offset >= after.get());
+        has_later.then(|| Stage::Trim(OffsetLookup::new(after, 1, true), after))
+    }
+
+    fn keep_before(&mut self, end: Offset) {
+        self.aborted.retain(|one| one.first_offset < end.get());
     }
 
     /// Tries a limit that is this many offsets after the one that was asked for.
@@ -155,9 +191,17 @@ impl CommittedLookup {
 
     fn set_limit(&mut self, limit: Offset, next: Offset) -> Stage {
         self.limit = Some(limit);
-        self.aborted.retain(|one| one.first_offset < limit.get());
+        self.keep_before(limit);
         Stage::Transactions(AbortedLookup::new(next))
     }
+}
+
+/// The offset of the first index entry whose batch lies after `range`.
+fn indexed_after(range: &FileRange, offset_index: &[u8]) -> Option<Offset> {
+    let (entries, _) = offset_index.as_chunks::<OFFSET_ENTRY_LEN>();
+    let is_inside = |entry: &_| u64::from(OffsetEntry::decode(*entry).pos) < range.pos + range.len;
+    let entry = OffsetEntry::decode(*entries.get(entries.partition_point(is_inside))?);
+    range.segment.checked_add(entry.relative_offset.into())
 }
 
 /// Makes `range` end at `end` or before it. Returns false unless `end` follows its first batch.

@@ -209,14 +209,17 @@ impl KafkaEnvelope {
         }
     }
 
-    /// Notes the aborted transactions among the records of a part.
+    /// Notes the aborted transactions among the records of a part, in the order of their first
+    /// offsets. Some clients, such as KafkaJS, look only at the front of the list.
     pub fn add_aborted(&mut self, part: usize, aborted: &[AbortedTxn]) {
         let convert = |&AbortedTxn { producer_id, first_offset, .. }| AbortedTransaction {
             producer_id,
             first_offset,
         };
         if !aborted.is_empty() {
-            self.aborted.push((part, aborted.iter().map(convert).collect()));
+            let mut list: Vec<_> = aborted.iter().map(convert).collect();
+            list.sort_unstable_by_key(|one| one.first_offset);
+            self.aborted.push((part, list));
         }
     }
 

@@ -55,7 +55,7 @@ impl RemoteLookup {
         RemoteLookup { query, stage, aborted: Vec::new() }
     }
 
-    /// All aborted transactions with records in the range that was found, and perhaps later ones.
+    /// All aborted transactions with records in the range that was found, by their last offsets.
     pub fn aborted(&self) -> &[AbortedTxn] {
         &self.aborted
     }
@@ -118,7 +118,15 @@ impl RemoteLookup {
                         ready!(read.poll(access, log, done.take()))?;
                         (end, _) = batch_with(access, read, *limit)?;
                     }
-                    return Poll::Ready(Ok(Some(range(access, first, end, self.query))));
+                    let located = range(access, first, end, self.query);
+                    let after = match &located {
+                        Located::Range(range) => {
+                            first.chunk.index.offset_after(range.pos + range.len).min(limit.get())
+                        }
+                        _ => 0,
+                    };
+                    self.aborted.retain(|one| one.first_offset < after);
+                    return Poll::Ready(Ok(Some(located)));
                 }
             };
         }

@@ -221,3 +221,35 @@ fn committed_reads_list_aborts_and_stop_at_an_open_transaction() {
         assert_eq!((counts, found.last_stable_offset), ((batches, aborts), 10), "from {offset}");
     }
 }
+
+/// KafkaJS takes the list in the order given, so a transaction that ends first but begins later
+/// would hide the one before it.
+#[test]
+fn aborted_transactions_are_listed_by_first_offset_and_only_for_the_fetched_records() {
+    let mut log = Written::default();
+    log.data(Some((1, 0)), 2);
+    log.data(Some((2, 0)), 2);
+    log.marker(2, false);
+    (0..300).for_each(|_| log.data(None, 5));
+    let later = log.next;
+    log.data(Some((3, 0)), 1);
+    log.marker(3, false);
+    let mut segments = vec![std::mem::take(&mut log.bytes)];
+    log.data(Some((4, 0)), 1);
+    log.marker(4, false);
+    log.marker(1, false);
+    segments.push(log.bytes);
+    let setup = Setup { kafka: true, ..Setup::default() };
+    let mut tiered = Tiered::start(&Layout { setup, ..Layout::of(segments, 500) });
+    for (max_bytes, wanted) in [(2_000, &[0, 2][..]), (1 << 20, &[0, 2, later])] {
+        for partition in [0, 1] {
+            let mut request = kafka::FetchRequest { isolation_level: 1, ..fetch(&[(partition, 0)]) };
+            request.topics[0].partitions[0].partition_max_bytes = max_bytes;
+            tiered.wire.raw(&frame(12, request, &[]));
+            let (_, found) = fetched(12, &tiered.served(Wire::poll_frame)).remove(0);
+            let listed = found.aborted_transactions.unwrap();
+            let firsts: Vec<i64> = listed.iter().map(|one| one.first_offset).collect();
+            assert_eq!(firsts, wanted, "{max_bytes} bytes of partition {partition}");
+        }
+    }
+}
