@@ -38,24 +38,27 @@ impl Gather {
         Box::new(Gather { head, response, open, is_silent, is_continued, acked_at: None })
     }
 
-    /// Puts this part of a streamed request, which has one partition at most, behind the parts
-    /// before it.
+    /// Puts this part of a streamed request behind the parts before it.
     pub(super) fn behind(mut self: Box<Gather>, earlier: Gather) -> Box<Gather> {
         let (Response::Produce(mut all), Response::Produce(part)) =
             (earlier.response, &mut self.response)
         else {
             unreachable!("only Produce requests are streamed");
         };
-        if let Some(mut topic) = part.responses.pop() {
-            match all.responses.last_mut() {
-                Some(last) if (&last.name, last.topic_id) == (&topic.name, topic.topic_id) => {
-                    last.partition_responses.append(&mut topic.partition_responses);
-                }
-                _ => all.responses.push(topic),
-            }
-            let topic = all.responses.len() - 1;
-            let place = (topic, all.responses[topic].partition_responses.len() - 1);
-            self.open.as_mut_slice().fill(place);
+        let mut topics = part.responses.drain(..).peekable();
+        // The part's first topic may continue the last one before it.
+        let (mut topics_before, mut partitions_before) = (all.responses.len(), 0);
+        if let Some(last) = all.responses.last_mut()
+            && let Some(first) =
+                topics.next_if(|first| (&last.name, last.topic_id) == (&first.name, first.topic_id))
+        {
+            (topics_before, partitions_before) = (topics_before - 1, last.partition_responses.len());
+            last.partition_responses.extend(first.partition_responses);
+        }
+        all.responses.extend(topics);
+        for (topic, at) in self.open.as_mut_slice() {
+            *at += if *topic == 0 { partitions_before } else { 0 };
+            *topic += topics_before;
         }
         part.node_endpoints.retain(|node| !all.node_endpoints.contains(node));
         all.node_endpoints.append(&mut part.node_endpoints);

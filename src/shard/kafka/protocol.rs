@@ -65,7 +65,7 @@ impl KafkaProtocol {
         self.streamed.is_some()
     }
 
-    /// The fields of the last frame, if that was one batch of a streamed request.
+    /// The fields of the last frame, if that was a part of a streamed request.
     pub(super) fn take_produce_step(&mut self) -> Option<ProduceStep> {
         let step = self.streamed.as_mut()?.take_step()?;
         self.streamed.take_if(|_| step.is_last());

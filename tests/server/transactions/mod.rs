@@ -6,6 +6,7 @@ mod monitoring;
 mod offsets;
 mod storage;
 mod stored;
+mod streamed;
 
 use ringlog::format::batch::{Attributes, Codec};
 use ringlog::format::builder::BatchBuilder;

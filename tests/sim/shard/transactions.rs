@@ -225,20 +225,16 @@ fn a_refusal_has_the_code_of_the_requests_version_and_spares_the_other_partition
     }
 }
 
+/// Each question may cost the coordinator a flush.
 #[test]
-fn a_request_that_arrives_in_parts_is_verified_with_its_id() {
+fn the_coordinator_is_asked_once_for_the_partitions_of_a_streamed_request() {
     let mut scene = Scene::new(true);
     let large = transactional_batch(PRODUCER, 0, 0, &vec![5; 600 << 10]);
-    scene.produce(12, &[(0, &large), (1, &large)]);
-    for index in 0..2 {
-        let question = scene.question();
-        assert_eq!(
-            (&*question.asked.transactional_id, question.partitions()),
-            ("id", &[index][..])
-        );
-        scene.answer(question, |_| Code::NONE);
-    }
-    assert_eq!(scene.produced(12), [(0, 0); 2]);
+    scene.produce(12, &[(0, &large), (1, &large), (2, &large)]);
+    let question = scene.question();
+    assert_eq!((&*question.asked.transactional_id, question.partitions()), ("id", &[0, 1, 2][..]));
+    scene.answer(question, |_| Code::NONE);
+    assert_eq!(scene.produced(12), [(0, 0); 3]);
 }
 
 #[test]
