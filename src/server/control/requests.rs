@@ -135,8 +135,12 @@ fn info<'a>(partition: &PartitionEntry, state: &'a str) -> PartitionInfo<'a> {
 }
 
 fn config_entries(settings: &EffectiveSettings) -> (Vec<ConfigEntry<'_>>, Notices<'_>) {
-    let configs = settings.rows.iter().map(|SettingRow { name, value, source, default }| {
-        ConfigEntry { key: name, value, source: *source, default }
-    });
+    let configs =
+        settings.rows.iter().map(|SettingRow { name, value, source, default, .. }| ConfigEntry {
+            key: name,
+            value,
+            source: *source,
+            default,
+        });
     (configs.collect(), settings.notices.iter().map(String::as_str).collect())
 }

@@ -59,8 +59,9 @@ fn described(
     read_only: bool,
 ) -> DescribedConfig {
     let of_broker = broker_name(row.name);
+    let (value, source) = row.as_given();
     let layers = [
-        (row.source == ConfigSource::Topic, name, &*row.value, ConfigSource::Topic),
+        (source == ConfigSource::Topic, name, value, ConfigSource::Topic),
         (server.source == ConfigSource::Server, of_broker, &server.value, ConfigSource::Server),
         (!row.default.is_empty(), of_broker, row.default, ConfigSource::Default),
     ];
@@ -70,9 +71,9 @@ fn described(
     });
     DescribedConfig {
         name: name.to_owned(),
-        value: Some(row.value.clone()),
+        value: Some(value.to_owned()),
         read_only,
-        config_source: source_number(row.source),
+        config_source: source_number(source),
         synonyms: synonyms.collect(),
         config_type: type_number(row.name),
         ..Default::default()
@@ -159,6 +160,7 @@ fn broker_configs<I>(admin: &Admin<'_, I>, id: &str, server: &[SettingRow]) -> I
         value,
         source: ConfigSource::Server,
         default: "",
+        given: None,
     });
     let rows = own.iter().chain(server);
     Ok(rows.map(|row| described(broker_name(row.name), row, row, true)).collect())

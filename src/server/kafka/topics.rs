@@ -202,11 +202,14 @@ fn create_one<I: Io>(
         configs.push((name.as_str(), value.as_deref().ok_or_else(missing)?));
     }
     let plan = admin.topics.plan(admin.cx, &asked.name, partitions, &configs)?;
-    let setting = |row: &SettingRow| CreatableTopicConfigs {
-        name: row.name.to_owned(),
-        value: Some(row.value.clone()),
-        config_source: source_number(row.source),
-        ..Default::default()
+    let setting = |row: &SettingRow| {
+        let (value, source) = row.as_given();
+        CreatableTopicConfigs {
+            name: row.name.to_owned(),
+            value: Some(value.to_owned()),
+            config_source: source_number(source),
+            ..Default::default()
+        }
     };
     let topic_id = reply_to.map_or(NO_ID, |_| topic_id(&plan.topic.id).into_bytes());
     let mut result = CreatableTopicResult { topic_id, ..Default::default() };

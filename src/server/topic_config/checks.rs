@@ -6,6 +6,9 @@ use crate::policy::FlushPolicy;
 use crate::policy::tiering::TieringMode;
 use crate::types::Micros;
 
+/// Kafka's settings that define a flush policy together.
+pub(super) const KAFKAS_FLUSH: [&str; 2] = ["flush.messages", "flush.ms"];
+
 /// Maps Kafka's `flush.messages` and `flush.ms` to a flush policy. `i64::MAX` means "never".
 fn policy_of(messages: i64, ms: i64) -> FlushPolicy {
     let time = Micros((ms as u64).saturating_mul(1000));
@@ -25,6 +28,11 @@ pub(super) fn flush_of(given: &Layer) -> Option<FlushPolicy> {
     if let Some(Value::Policy(policy)) = given.get("flush.policy") {
         return Some(*policy);
     }
+    kafkas_flush_of(given)
+}
+
+/// The flush policy that Kafka's settings in a layer stand for.
+fn kafkas_flush_of(given: &Layer) -> Option<FlushPolicy> {
     let int = |name| match given.get(name) {
         Some(Value::Int(number)) => Some(*number),
         _ => None,
@@ -36,11 +44,17 @@ pub(super) fn flush_of(given: &Layer) -> Option<FlushPolicy> {
     Some(policy_of(messages.unwrap_or(i64::MAX), ms.unwrap_or(i64::MAX)))
 }
 
-/// Rejects a layer that sets both `flush.policy` and one of Kafka's flush settings.
+/// Rejects a layer whose `flush.policy` differs from what Kafka's flush settings stand for. Equal
+/// ones pass, and so do Kafka's defaults, because tools send back all that was described.
 fn one_flush(given: &Layer) -> Result<(), String> {
     let Some(policy) = given.get("flush.policy") else { return Ok(()) };
-    for name in ["flush.messages", "flush.ms"] {
-        if let Some(value) = given.get(name) {
+    if kafkas_flush_of(given).is_none_or(|kafkas| Value::Policy(kafkas) == *policy) {
+        return Ok(());
+    }
+    for name in KAFKAS_FLUSH {
+        if let Some(Value::Int(value)) = given.get(name)
+            && *value != i64::MAX
+        {
             return Err(format!(
                 "flush.policy {policy} and {name} {value} both set the flush policy: use one"
             ));

@@ -74,7 +74,7 @@ impl Values {
         self.text("cleanup.policy").split(',').any(|one| one == name)
     }
 
-    fn flush(&self) -> FlushPolicy {
+    pub fn flush(&self) -> FlushPolicy {
         match self.get("flush.policy") {
             Value::Policy(policy) => *policy,
             other => unreachable!("flush.policy is no policy but {other}"),

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::checks::KAFKAS_FLUSH;
 use super::effective::{Layer, Values};
 use super::table::{SETTINGS, Setting, find};
 use super::value::Value;
@@ -12,6 +13,10 @@ use crate::shard::mailbox::TopicSettings;
 
 /// The settings that define the flush policy together.
 const FLUSH: [&str; 3] = ["flush.messages", "flush.ms", "flush.policy"];
+
+/// The stored form of [`Value::Never`]. Versions up to 0.3 stored the number, which keeps its
+/// meaning: the policy `os`.
+const NEVER_STORED: &str = "default";
 
 fn merge(server: &Layer, topic: &Layer) -> Values {
     let topics_flush = checks::flush_of(topic);
@@ -46,6 +51,20 @@ pub(crate) struct SettingRow {
     pub value: String,
     pub source: ConfigSource,
     pub default: &'static str,
+    /// The topic's override. Other settings of the topic may decide the value instead.
+    pub given: Option<String>,
+}
+
+impl SettingRow {
+    /// The value and the source for Kafka's clients. Their tools compare a topic's own settings
+    /// with the wanted ones, so these are exactly its overrides.
+    pub fn as_given(&self) -> (&str, ConfigSource) {
+        match (&self.given, self.source) {
+            (Some(given), _) => (given, ConfigSource::Topic),
+            (None, ConfigSource::Topic) => (&self.value, ConfigSource::Default),
+            (None, source) => (&self.value, source),
+        }
+    }
 }
 
 /// The effective settings of a topic.
@@ -73,6 +92,17 @@ pub(crate) fn canonical(name: &str, text: &str) -> Result<String, String> {
     parse(name, text).map(|(_, value)| value.to_string())
 }
 
+/// Like [`canonical`], for a topic's override that was stored as `before`.
+pub(crate) fn stored_override(
+    name: &str,
+    text: &str,
+    before: Option<&String>,
+) -> Result<String, String> {
+    let value = canonical(name, text)?;
+    let is_never = KAFKAS_FLUSH.contains(&name) && value == Value::Never.to_string();
+    Ok(if is_never && before != Some(&value) { NEVER_STORED.to_owned() } else { value })
+}
+
 /// Checks that a topic setting exists. The error suggests the closest name.
 pub(crate) fn known_name(name: &str) -> Result<(), String> {
     find(name).map(|_| ())
@@ -84,8 +114,15 @@ fn parse(name: &str, text: &str) -> Result<(&'static str, Value), String> {
     Ok((setting.name, value))
 }
 
+fn parse_stored(name: &str, text: &str) -> Result<(&'static str, Value), String> {
+    match KAFKAS_FLUSH.into_iter().find(|flush| *flush == name && text == NEVER_STORED) {
+        Some(name) => Ok((name, Value::Never)),
+        None => parse(name, text),
+    }
+}
+
 fn parse_all(texts: &BTreeMap<String, String>) -> Result<Layer, String> {
-    texts.iter().map(|(name, text)| parse(name, text)).collect()
+    texts.iter().map(|(name, text)| parse_stored(name, text)).collect()
 }
 
 /// The server's defaults for topic settings.
@@ -114,9 +151,12 @@ impl TopicDefaults {
         merge(&self.given, &Layer::new()).settings(&self.base)
     }
 
-    /// Notices about defaults that have no effect.
+    /// Notices about defaults that have no effect, or an unexpected one.
     pub fn notices(&self) -> Vec<String> {
-        notices::of(&merge(&self.given, &Layer::new()), ConfigSource::Server, self.has_store())
+        let values = merge(&self.given, &Layer::new());
+        let mut notices = notices::of(&values, ConfigSource::Server, self.has_store());
+        notices.extend(notices::of_flush(&self.given, &values));
+        notices
     }
 
     fn has_store(&self) -> bool {
@@ -130,10 +170,9 @@ impl TopicDefaults {
     ) -> Result<EffectiveSettings, String> {
         let topic = parse_all(overrides)?;
         let mut values = merge(&self.given, &topic);
-        let mut notices: Vec<String> = values.cap_batch_size().into_iter().collect();
+        let notices: Vec<String> = values.cap_batch_size().into_iter().collect();
         checks::check_conflicts(&self.given, &topic, &values)?;
-        notices.extend(notices::of(&values, ConfigSource::Topic, self.has_store()));
-        Ok(self.effective(&values, notices))
+        Ok(self.effective(&topic, &values, notices))
     }
 
     /// Checks that a topic's overrides may change from `before` to `after`. `has_evicted` is true
@@ -148,18 +187,26 @@ impl TopicDefaults {
             return Ok(());
         }
         let values = |overrides: &BTreeMap<String, String>| {
-            let valid = overrides.iter().filter_map(|(name, text)| parse(name, text).ok());
+            let valid = overrides.iter().filter_map(|(name, text)| parse_stored(name, text).ok());
             merge(&self.given, &valid.collect())
         };
         checks::check_tiering_change(&values(before), &values(after), has_evicted)
     }
 
-    fn effective(&self, values: &Values, notices: Vec<String>) -> EffectiveSettings {
+    fn effective(
+        &self,
+        topic: &Layer,
+        values: &Values,
+        mut notices: Vec<String>,
+    ) -> EffectiveSettings {
+        notices.extend(notices::of(values, ConfigSource::Topic, self.has_store()));
+        notices.extend(notices::of_flush(topic, values));
         let rows = SETTINGS.iter().map(|&Setting { name, default, .. }| SettingRow {
             name,
             value: values.get(name).to_string(),
             source: values.source(name),
             default,
+            given: topic.get(name).map(Value::to_string),
         });
         EffectiveSettings { settings: values.settings(&self.base), rows: rows.collect(), notices }
     }
@@ -169,7 +216,7 @@ impl TopicDefaults {
     pub fn resolve_lenient(&self, overrides: &BTreeMap<String, String>) -> EffectiveSettings {
         let (mut topic, mut broken) = (Layer::new(), Vec::new());
         for (name, text) in overrides {
-            match parse(name, text) {
+            match parse_stored(name, text) {
                 Ok((name, value)) => _ = topic.insert(name, value),
                 Err(why) => broken.push(format!("{name}={text} is ignored: {why}")),
             }
@@ -179,8 +226,7 @@ impl TopicDefaults {
         if let Err(why) = checks::check_conflicts(&self.given, &topic, &values) {
             broken.push(format!("settings contradict each other: {why}"));
         }
-        broken.extend(notices::of(&values, ConfigSource::Topic, self.has_store()));
-        self.effective(&values, broken)
+        self.effective(&topic, &values, broken)
     }
 }
 

@@ -8,6 +8,8 @@ mod notices;
 mod table;
 mod value;
 
-pub(super) use layers::{EffectiveSettings, SettingRow, TopicDefaults, canonical, known_name};
+pub(super) use layers::{
+    EffectiveSettings, SettingRow, TopicDefaults, canonical, known_name, stored_override,
+};
 pub(super) use table::{broker_name, kind_of, with_effect};
 pub(super) use value::SettingKind;

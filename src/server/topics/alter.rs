@@ -2,9 +2,10 @@
 
 use super::{Topics, adoption, window};
 use crate::io::Io;
+use crate::policy::FlushPolicy;
 use crate::server::context::Context;
 use crate::server::error::{AdminResult, invalid_config, storage_error};
-use crate::server::topic_config::{EffectiveSettings, canonical, known_name};
+use crate::server::topic_config::{EffectiveSettings, known_name, stored_override};
 use crate::server::topic_file::StoredTopic;
 use crate::shard::mailbox::ToShard;
 
@@ -19,9 +20,8 @@ impl Topics {
         let mut topic = before.clone();
         for &(key, value) in changes {
             if let Some(value) = value {
-                topic
-                    .configs
-                    .insert(key.to_owned(), canonical(key, value).map_err(invalid_config)?);
+                let stored = stored_override(key, value, before.configs.get(key));
+                topic.configs.insert(key.to_owned(), stored.map_err(invalid_config)?);
             } else if topic.configs.remove(key).is_none() && !before.configs.contains_key(key) {
                 // There is nothing to remove, but a mistyped name is still an error.
                 known_name(key).map_err(invalid_config)?;
@@ -47,14 +47,34 @@ impl Topics {
     ) -> AdminResult<EffectiveSettings> {
         let (entry, mut topic) = (self.get(name)?, self.plan_alter(name, changes)?);
         let effective = self.defaults.resolve_lenient(&topic.configs);
+        let flush_before = self.settings(name).settings.log.flush;
         // Recovery relies on the window, so it must be durable before a shard uses the new policy.
         window::widen(&mut topic, &effective.settings, cx.config.frame_bytes_max);
         let sets_policy = changes.iter().any(|(key, _)| *key == adoption::CLEANUP_POLICY);
         self.store.alter(&mut cx.disk, &topic, sets_policy).map_err(storage_error)?;
+        log_weaker_acks(&topic, flush_before, effective.settings.log.flush);
         for partition in &entry.partitions {
             let settings = Box::new(effective.settings.clone());
             cx.send(partition.shard, ToShard::Alter(partition.handle, settings));
         }
         Ok(effective)
+    }
+}
+
+/// Logs that a topic's settings have turned durable acks off. Kafka's responses have no field for a
+/// notice, and its flush settings do not look as if they could, so those get a warning.
+pub(super) fn log_weaker_acks(topic: &StoredTopic, before: FlushPolicy, now: FlushPolicy) {
+    if !before.promises_durable() || now.promises_durable() {
+        return;
+    }
+    let weaker = format!(
+        "topic {} has flush.policy={now} instead of {before}, so a power cut can lose acked \
+         records",
+        topic.name
+    );
+    if topic.configs.contains_key("flush.policy") {
+        tracing::info!("{weaker}");
+    } else {
+        tracing::warn!("{weaker}; `ringlog topic describe {}` shows why", topic.name);
     }
 }

@@ -6,13 +6,14 @@ use std::sync::Arc;
 
 use ringlog_kafka::stored::is_internal_topic;
 
+use super::alter::log_weaker_acks;
 use super::{ChangeOutcome, FinishedChange, ReplyTo, Topics, check_name, window};
 use crate::errors::ErrorCode;
 use crate::format::identity::render_uuid;
 use crate::io::Io;
 use crate::server::context::Context;
 use crate::server::error::{AdminResult, invalid_config, storage_error};
-use crate::server::topic_config::{EffectiveSettings, canonical};
+use crate::server::topic_config::{EffectiveSettings, stored_override};
 use crate::server::topic_file::{StoredTopic, random_id, topic_id};
 use crate::shard::catalogue::TopicEntry;
 use crate::shard::internal::InternalError;
@@ -55,7 +56,8 @@ impl Topics {
         let dirs = choose_dirs(cx, partitions)?;
         let mut configs = BTreeMap::new();
         for (key, value) in overrides {
-            configs.insert(key.to_string(), canonical(key, value).map_err(invalid_config)?);
+            let stored = stored_override(key, value, None).map_err(invalid_config)?;
+            configs.insert(key.to_string(), stored);
         }
         let settings = self.defaults.resolve(&configs).map_err(invalid_config)?;
         let topic = StoredTopic {
@@ -107,6 +109,7 @@ impl Topics {
             return Err(storage_error(why));
         }
         self.store.finish_create(&mut cx.disk, name);
+        log_weaker_acks(&topic, self.defaults.settings().log.flush, settings.settings.log.flush);
         self.open_new(cx, reply_to, &topic, None, settings.notices);
         Ok(())
     }

@@ -52,7 +52,8 @@ impl Gather {
             && let Some(first) =
                 topics.next_if(|first| (&last.name, last.topic_id) == (&first.name, first.topic_id))
         {
-            (topics_before, partitions_before) = (topics_before - 1, last.partition_responses.len());
+            (topics_before, partitions_before) =
+                (topics_before - 1, last.partition_responses.len());
             last.partition_responses.extend(first.partition_responses);
         }
         all.responses.extend(topics);

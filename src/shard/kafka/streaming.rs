@@ -45,7 +45,13 @@ impl StreamedRequest {
         (is_large && i16::from_be_bytes([k0, k1]) == ApiKey::Produce as i16).then(|| {
             let stream = ProduceStream::new(PREFIX + len, limits.kafka_items_max);
             let bytes_left = PREFIX + len;
-            Box::new(StreamedRequest { stream, bytes_left, step: None, part_bytes: 0, discard_bytes: 0 })
+            Box::new(StreamedRequest {
+                stream,
+                bytes_left,
+                step: None,
+                part_bytes: 0,
+                discard_bytes: 0,
+            })
         })
     }
 

@@ -243,7 +243,8 @@ fn aborted_transactions_are_listed_by_first_offset_and_only_for_the_fetched_reco
     let mut tiered = Tiered::start(&Layout { setup, ..Layout::of(segments, 500) });
     for (max_bytes, wanted) in [(2_000, &[0, 2][..]), (1 << 20, &[0, 2, later])] {
         for partition in [0, 1] {
-            let mut request = kafka::FetchRequest { isolation_level: 1, ..fetch(&[(partition, 0)]) };
+            let mut request =
+                kafka::FetchRequest { isolation_level: 1, ..fetch(&[(partition, 0)]) };
             request.topics[0].partitions[0].partition_max_bytes = max_bytes;
             tiered.wire.raw(&frame(12, request, &[]));
             let (_, found) = fetched(12, &tiered.served(Wire::poll_frame)).remove(0);
