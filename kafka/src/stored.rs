@@ -22,8 +22,10 @@ pub fn is_internal_topic(name: &str) -> bool {
 /// A key's version prefix gives its kind. Old brokers wrote 0 for offset keys.
 const OFFSET_KEY: u8 = 1;
 const GROUP_KEY: u8 = 2;
-/// Both kinds of values are flexible from this version on, and are written in it.
+/// Both kinds of values are flexible from this version on. Offsets are written in it.
 pub const VALUE_VERSION: i16 = 4;
+/// A broker writes groups in this version, so lag monitors such as Burrow decode no later one.
+const GROUP_VERSION: i16 = 3;
 /// Only this version has an expiry time, so a broker uses it for offsets that have one.
 const EXPIRING_OFFSET_VERSION: i16 = 1;
 /// A transaction's value is flexible from this version on, and is written in it.
@@ -142,7 +144,7 @@ impl GroupRecord {
                 Some(versioned(EXPIRING_OFFSET_VERSION, false, value))
             }
             GroupRecord::Offset(_, value) => Some(versioned(VALUE_VERSION, true, value.as_ref()?)),
-            GroupRecord::Group(_, value) => Some(versioned(VALUE_VERSION, true, value.as_ref()?)),
+            GroupRecord::Group(_, value) => Some(versioned(GROUP_VERSION, false, value.as_ref()?)),
         }
     }
 

@@ -16,6 +16,7 @@ use crate::protocol::produce::BATCHES_AT;
 use crate::server::config::ServerConfig;
 use crate::server::state_store::{Mailboxes, ServerLink, Simulation};
 use crate::server::state_store::{StateStore, StoreLimits, StoreTransport};
+use crate::server::topic_config::INTERNAL_TOPIC_SETTINGS;
 use crate::server::transactions::{CallResult, HeldCall, OffsetsDecision, TransactionCoordinator};
 use crate::shard::catalogue::Catalogue;
 use crate::shard::groups_mailbox::{GroupsInbox, QueuedCall};
@@ -25,18 +26,8 @@ use crate::shard::mailbox::{
     ControlRequest, InternalTopic, LagReport, MAILBOX_MESSAGES_MAX, ToShard,
 };
 
-/// These settings override the server's defaults. Segments are small because the active one is
-/// never compacted, and every startup reads it.
-pub(super) const TOPIC: InternalTopic = InternalTopic {
-    name: OFFSETS_TOPIC,
-    settings: &[
-        ("cleanup.policy", "compact"),
-        ("flush.policy", "group"),
-        ("max.message.bytes", "1048588"),
-        ("message.timestamp.type", "LogAppendTime"),
-        ("segment.bytes", "16777216"),
-    ],
-};
+pub(super) const TOPIC: InternalTopic =
+    InternalTopic { name: OFFSETS_TOPIC, settings: INTERNAL_TOPIC_SETTINGS };
 const STATE_TOPIC: InternalTopic = InternalTopic { name: TRANSACTIONS_TOPIC, ..TOPIC };
 const BATCH_BYTES_MAX: usize = 1 << 20;
 /// For larger responses the thread waits until the shard has taken them, as backpressure.

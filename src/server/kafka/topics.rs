@@ -13,7 +13,7 @@ use crate::access::{Operation, Resource};
 use crate::io::Io;
 use crate::server::context::Context;
 use crate::server::error::AdminError;
-use crate::server::topic_config::SettingRow;
+use crate::server::topic_config::{INTERNAL_TOPIC_SETTINGS, SettingRow};
 use crate::server::topic_file::topic_id;
 use crate::server::topics::{ReplyTo, Topics};
 use crate::shard::guard::Rights;
@@ -111,7 +111,13 @@ impl TopicJobs {
         let (catalogue, mut left) = (Arc::clone(admin.topics.catalogue()), 0);
         let (missing, rights) = (admin.cluster.to_create(&catalogue, &request), admin.rights);
         for name in missing.filter(|name| rights.may_auto_create(name)).take(AUTO_CREATED_MAX) {
-            let plan = admin.topics.plan(admin.cx, name, admin.cx.config.kafka.partitions, &[]);
+            // Lag monitors ask for the internal topics before any group has made them.
+            let (partitions, settings) = if is_internal_topic(name) {
+                (1, INTERNAL_TOPIC_SETTINGS)
+            } else {
+                (admin.cx.config.kafka.partitions, &[][..])
+            };
+            let plan = admin.topics.plan(admin.cx, name, partitions, settings);
             let reply_to = admin.reply_to(0);
             match plan.and_then(|plan| admin.topics.create(admin.cx, reply_to, plan)) {
                 Ok(()) => {

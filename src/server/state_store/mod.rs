@@ -134,7 +134,10 @@ impl StateStore {
     /// Returns false if a client created or deleted the topic, which invalidates the state.
     pub fn is_current(&self, catalogue: &Catalogue) -> bool {
         let identity = |topic: &Arc<TopicEntry>| (topic.id, topic.partitions.len());
-        catalogue.topic(self.spec.name).map(identity) == self.topic.as_ref().map(identity)
+        match (catalogue.topic(self.spec.name), &self.topic) {
+            (Some(created), None) => is_new(created),
+            (found, known) => found.map(identity) == known.as_ref().map(identity),
+        }
     }
 
     /// Replays a partition into `apply`, in log order. Returns the number of corrupt ranges
@@ -239,7 +242,7 @@ impl StateStore {
             let topic = self.transport.prepare(self.spec)?;
             let is_expected = match &self.topic {
                 Some(known) => known.id == topic.id,
-                None => matches!(&topic.partitions[..], [only] if only.marks.now().staged == 0),
+                None => is_new(&topic),
             };
             if !is_expected {
                 return Err(InternalError::storage("a client has created or deleted the topic"));
@@ -249,6 +252,11 @@ impl StateStore {
         }
         Ok(self.topic.clone().expect("a prepared topic exists"))
     }
+}
+
+/// Returns true if a topic is as the store's first append would create it, whoever has.
+fn is_new(topic: &TopicEntry) -> bool {
+    matches!(&topic.partitions[..], [only] if only.marks.now().staged == 0)
 }
 
 fn len_max(record: NewRecord<'_>) -> usize {

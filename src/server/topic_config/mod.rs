@@ -11,5 +11,5 @@ mod value;
 pub(super) use layers::{
     EffectiveSettings, SettingRow, TopicDefaults, canonical, known_name, stored_override,
 };
-pub(super) use table::{broker_name, kind_of, with_effect};
+pub(super) use table::{INTERNAL_TOPIC_SETTINGS, broker_name, kind_of, with_effect};
 pub(super) use value::SettingKind;

@@ -102,6 +102,16 @@ pub(super) const SETTINGS: &[Setting] = &[
     flag("unclean.leader.election.enable", "false").but(REPLICAS),
 ];
 
+/// The overrides of the internal topics. Segments are small because the active one is never
+/// compacted, and every startup reads it.
+pub(crate) const INTERNAL_TOPIC_SETTINGS: &[(&str, &str)] = &[
+    ("cleanup.policy", "compact"),
+    ("flush.policy", "group"),
+    ("max.message.bytes", "1048588"),
+    ("message.timestamp.type", "LogAppendTime"),
+    ("segment.bytes", "16777216"),
+];
+
 /// The names and defaults of the settings that have an effect.
 pub(crate) fn with_effect() -> impl Iterator<Item = (&'static str, &'static str)> {
     let here = SETTINGS.iter().filter(|setting| setting.effect == Effect::Applied);

@@ -163,9 +163,7 @@ impl Cluster {
         let creates = self.creates_topics && request.allow_auto_topic_creation;
         let asked = request.topics.iter().filter(move |_| creates).flatten();
         let names = asked.filter_map(|one| one.name.as_deref().filter(|_| one.topic_id == NO_ID));
-        names.filter(|name| {
-            catalogue.topic(name).is_none() && check_topic(name).is_ok() && !is_internal_topic(name)
-        })
+        names.filter(|name| catalogue.topic(name).is_none() && check_topic(name).is_ok())
     }
 
     /// The response for a client that has all rights.

@@ -1,8 +1,10 @@
 //! Shards as brokers, and the requests of Kafka's admin clients.
 
 use ringlog_kafka::messages::*;
+use ringlog_kafka::stored::{GroupRecord, OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use ringlog_kafka::{ApiKey, Code};
 
+use super::settings::described;
 use super::{Peer, Served};
 use crate::support::kafka::{fetch, frame, response};
 
@@ -217,4 +219,24 @@ fn any_replication_factor_is_accepted_only_on_request_and_one_copy_is_kept() {
         let message = results[0].error_message.clone().unwrap_or_default();
         assert_eq!(message.contains("--kafka-any-replication"), !is_accepted);
     }
+}
+
+/// Lag monitors ask for `__consumer_offsets` before any group exists, and decode its records.
+#[test]
+fn internal_topics_are_created_on_request_and_groups_are_stored_as_a_broker_does() {
+    let served = Served::new(&["--kafka-partitions=3"]);
+    let mut peer = served.connect(0);
+    peer.ask(4, ListGroupsRequest::default());
+    for name in [OFFSETS_TOPIC, TRANSACTIONS_TOPIC] {
+        assert_eq!(peer.topic(name, false), (Code::UNKNOWN_TOPIC_OR_PARTITION, 0));
+        assert_eq!(peer.topic(name, true), (Code::NONE, 1));
+        assert_eq!(described(&mut peer, 2, name).1["cleanup.policy"], "compact");
+    }
+    peer.ask(4, ListGroupsRequest::default());
+    assert_eq!(served.server.lines("a client has created"), [""; 0]);
+
+    let group = GroupRecord::Group("g".into(), Some(Default::default()));
+    let value = group.value().unwrap();
+    assert_eq!(value[..2], [0, 3]);
+    assert_eq!(GroupRecord::parse(&group.key(), Some(&value)), Ok(Some(group)));
 }
