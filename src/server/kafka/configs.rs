@@ -10,10 +10,12 @@ use super::{Admin, ItemError, ItemResult, distinct, error_fields, invalid};
 use crate::access::{Operation, Resource};
 use crate::io::Io;
 use crate::protocol::topics::ConfigSource;
+use crate::server::config::security::Service;
 use crate::server::topic_config::{SettingKind, SettingRow, broker_name, kind_of};
 use crate::server::topics::Topics;
 use crate::shard::guard::Rights;
 use crate::shard::kafka::named::once_each;
+use crate::shard::security::{ListenerSecurity, LoginMode};
 
 /// Kafka's resource types.
 const TOPIC: i8 = 2;
@@ -141,8 +143,10 @@ fn broker_configs<I>(admin: &Admin<'_, I>, id: &str, server: &[SettingRow]) -> I
     let node = node.ok_or_else(|| invalid("no broker has this id"))?;
     let (config, kafka) = (&admin.cx.config, &admin.cx.config.kafka);
     let dirs: Vec<_> = config.data_dirs.iter().map(|dir| dir.to_string_lossy()).collect();
+    let protocol = security_protocol(config.security.of(Service::Kafka));
+    let host = if node.host.contains(':') { format!("[{}]", node.host) } else { node.host };
     let own = [
-        ("advertised.listeners", format!("PLAINTEXT://{}:{}", node.host, node.port)),
+        ("advertised.listeners", format!("{protocol}://{host}:{}", node.port)),
         ("auto.create.topics.enable", kafka.creates_topics.to_string()),
         ("broker.id", id.to_owned()),
         ("default.replication.factor", "1".into()),
@@ -153,7 +157,7 @@ fn broker_configs<I>(admin: &Admin<'_, I>, id: &str, server: &[SettingRow]) -> I
         ("node.id", id.to_owned()),
         ("num.partitions", kafka.partitions.to_string()),
         ("offsets.retention.minutes", (kafka.group_retention.as_secs() / 60).to_string()),
-        ("socket.request.max.bytes", config.frame_bytes_max.to_string()),
+        ("socket.request.max.bytes", config.memory.shard.kafka_request_bytes_max.to_string()),
     ];
     let own = own.map(|(name, value)| SettingRow {
         name,
@@ -164,6 +168,16 @@ fn broker_configs<I>(admin: &Admin<'_, I>, id: &str, server: &[SettingRow]) -> I
     });
     let rows = own.iter().chain(server);
     Ok(rows.map(|row| described(broker_name(row.name), row, row, true)).collect())
+}
+
+/// Kafka's name for the security of a listener.
+fn security_protocol(security: ListenerSecurity) -> &'static str {
+    match (security.login != LoginMode::Off, security.has_tls) {
+        (false, false) => "PLAINTEXT",
+        (false, true) => "SSL",
+        (true, false) => "SASL_PLAINTEXT",
+        (true, true) => "SASL_SSL",
+    }
 }
 
 /// Handles AlterConfigs, which removes all overrides that the request omits.

@@ -10,6 +10,7 @@ use ringlog_kafka::stored::is_internal_topic;
 use uuid::Uuid;
 
 use crate::format::identity::render_uuid;
+use crate::server::topic_config::INTERNAL_TOPIC_SETTINGS;
 use crate::server::topic_file::{NOWHERE, StoredTopic, TopicFile};
 
 pub(super) const CLEANUP_POLICY: &str = "cleanup.policy";
@@ -31,6 +32,8 @@ pub(super) fn adopt(file: &mut TopicFile, name: &str, id: Uuid, looks_compacted:
     let adopting = format!("adopting topic {name:?}, which was found on disk without its settings");
     if is_internal_topic(name) {
         tracing::info!("{adopting}. It holds consumer groups or transactions");
+        let settings = INTERNAL_TOPIC_SETTINGS.iter();
+        topic.configs.extend(settings.map(|&(key, value)| (key.to_owned(), value.to_owned())));
     } else if looks_compacted {
         tracing::info!("{adopting}. It was compacted, so it gets {CLEANUP_POLICY}=compact");
         topic.configs.insert(CLEANUP_POLICY.to_owned(), "compact".to_owned());

@@ -172,7 +172,7 @@ impl Topics {
             let entry = created.and_then(|()| self.get(topic.name));
             return entry.map_err(|(_, why)| InternalError::storage(why));
         };
-        // A topic adopted from a broker has no settings yet.
+        // A client may have created the topic, or an older version adopted it without them.
         let own = self.file().find(topic.name).map(|topic| &topic.configs);
         let missing =
             topic.settings.iter().filter(|(key, _)| own.is_none_or(|own| !own.contains_key(*key)));

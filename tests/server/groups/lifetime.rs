@@ -149,3 +149,13 @@ fn an_offset_is_kept_as_long_as_its_commit_has_asked_also_after_a_restart() {
     eventually("the expiry", || fetch(&served, "usual", "t") == Ok(-1));
     assert_eq!(fetch(&served, "long", "t"), Ok(7));
 }
+
+#[test]
+fn an_adopted_offsets_topic_is_compacted_before_its_first_commit() {
+    let served = Served::new(&[]);
+    assert_eq!(commit(&mut served.connect(0), "g", "t", 0), Code::NONE);
+    let served = restarted(served, |data| remove_own_files(&data));
+    let configs = served.server.client().describe_topic(OFFSETS).unwrap().configs;
+    let policy = configs.iter().find(|one| one.key == "cleanup.policy").unwrap();
+    assert_eq!(policy.value, "compact");
+}

@@ -7,7 +7,7 @@ mod command_line;
 mod golden_frames;
 mod groups;
 mod hostile;
-mod settings;
+pub mod settings;
 
 use std::io::{ErrorKind, Read, Write};
 use std::net::TcpStream;

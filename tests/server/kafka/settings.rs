@@ -132,3 +132,17 @@ fn a_stored_topic_keeps_its_flush_policy_when_its_settings_are_sent_back() {
     }
     assert_eq!(policy(peer, "old"), "os");
 }
+
+#[test]
+fn a_broker_is_described_with_its_real_request_limit_and_address() {
+    const BROKER: i8 = 4;
+    for (flags, request_bytes) in [(&[][..], 100 << 20), (&["--frame-max=4MiB"], 4 << 20)] {
+        let served = Served::new(flags);
+        let (all, _) = described(&mut served.connect(0), BROKER, "1");
+        assert_eq!(all["socket.request.max.bytes"], request_bytes.to_string());
+        assert_eq!(all["advertised.listeners"], format!("PLAINTEXT://{}", served.address(0)));
+    }
+    let served = Served::new(&["--kafka-advertise=[::1]:9092"]);
+    let (all, _) = described(&mut served.connect(0), BROKER, "1");
+    assert_eq!(all["advertised.listeners"], "PLAINTEXT://[::1]:9092");
+}

@@ -20,6 +20,7 @@ use ringlog_kafka::messages::*;
 use ringlog_kafka::{Code, SecretBytes, TopicId};
 
 use super::Secured;
+use crate::kafka::settings::described;
 use crate::kafka::{Peer, TIMEOUT};
 
 const PASSWORD: &str = "correct horse";
@@ -185,4 +186,11 @@ fn kafka_commit(group: &str, topic: Topic) -> OffsetCommitRequest {
 
 fn has(frame: &[u8], text: &str) -> bool {
     frame.windows(text.len()).any(|bytes| bytes == text.as_bytes())
+}
+
+#[test]
+fn a_listener_with_logins_is_described_as_one() {
+    let mut guarded = Guarded::start(LoginFlag::Required);
+    let (all, _) = described(&mut guarded.admin, 4, "1");
+    assert!(all["advertised.listeners"].starts_with("SASL_PLAINTEXT://"), "{all:?}");
 }
