@@ -1,6 +1,7 @@
 //! `ringlog groups`: lists the consumer groups, or shows one with its members, offsets and lag.
 //! [`reset`] moves its offsets, and [`transactions`] lists the open transactions.
 
+mod hanging;
 mod reset;
 mod transactions;
 
@@ -46,7 +47,7 @@ pub struct GroupsArgs {
     delete: bool,
     #[command(flatten)]
     reset: ResetArgs,
-    /// List the open transactions instead, oldest first.
+    /// List the open transactions instead, oldest first, and then the hanging ones.
     #[arg(long, conflicts_with = "group")]
     transactions: bool,
     /// Print one line of JSON for each group or transaction, or for each partition that is reset.
@@ -90,7 +91,7 @@ struct PartitionLag {
 pub fn run(args: &GroupsArgs) -> Result<(), Failure> {
     let mut coordinator = CoordinatorClient::connect(&args.server)?;
     if args.transactions {
-        return transactions::run(&mut coordinator, args.json);
+        return transactions::run(&mut coordinator, &mut args.server.connect_raw()?, args.json);
     }
     if let (Some(name), Some(target)) = (&args.group, args.reset.target()) {
         let (group, client) = (describe(&mut coordinator, name)?, args.server.connect_raw()?);

@@ -1,5 +1,7 @@
-//! `ringlog groups --transactions`: the open transactions that the coordinator knows.
+//! `ringlog groups --transactions`: the open transactions that the coordinator knows, and those
+//! that hang in a partition.
 
+use std::collections::BTreeSet;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use ringlog_kafka::Code;
@@ -9,10 +11,12 @@ use ringlog_kafka::messages::{
 use ringlog_kafka::stored::TransactionStatus;
 use serde::Serialize;
 
+use super::hanging::{PartitionTransaction, open_in_partitions};
 use super::shown;
 use crate::cli::Failure;
 use crate::cli::connection::coordinator::CoordinatorClient;
 use crate::cli::output::{eprint_line, print_line, render};
+use crate::client::Client;
 
 const OPEN: [TransactionStatus; 4] = [
     TransactionStatus::Ongoing,
@@ -32,6 +36,9 @@ struct TransactionJson {
     start_timestamp: i64,
     timeout_ms: i32,
     topics: Vec<TopicJson>,
+    /// The first offset of a hanging transaction, which has one partition.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    start_offset: Option<i64>,
 }
 
 #[derive(Serialize)]
@@ -53,12 +60,69 @@ impl From<DescribedTransaction> for TransactionJson {
             topics: topics
                 .map(|it| TopicJson { topic: it.topic, partitions: it.partitions })
                 .collect(),
+            start_offset: None,
         }
     }
 }
 
-pub(super) fn run(coordinator: &mut CoordinatorClient, json: bool) -> Result<(), Failure> {
+impl From<PartitionTransaction> for TransactionJson {
+    fn from(one: PartitionTransaction) -> TransactionJson {
+        TransactionJson {
+            transactional_id: String::new(),
+            state: "Hanging".to_owned(),
+            producer_id: one.producer_id,
+            producer_epoch: one.producer_epoch,
+            start_timestamp: -1,
+            timeout_ms: -1,
+            topics: vec![TopicJson { topic: one.topic, partitions: vec![one.partition] }],
+            start_offset: Some(one.start_offset),
+        }
+    }
+}
+
+impl TransactionJson {
+    fn includes(&self, part: &PartitionTransaction) -> bool {
+        let has_partition =
+            |one: &TopicJson| one.topic == part.topic && one.partitions.contains(&part.partition);
+        self.producer_id == part.producer_id && self.topics.iter().any(has_partition)
+    }
+}
+
+pub(super) fn run(
+    coordinator: &mut CoordinatorClient,
+    client: &mut Client,
+    json: bool,
+) -> Result<(), Failure> {
     coordinator.require_transactions()?;
+    // A transaction hangs only if it was open both before and after the coordinator's answer.
+    let mut hanging = open_in_partitions(client)?;
+    let open = known(coordinator)?;
+    hanging.retain(|part| !open.iter().any(|one| one.includes(part)));
+    if !hanging.is_empty() {
+        hanging = &hanging & &open_in_partitions(client)?;
+    }
+    if json {
+        let mut all = open.into_iter().chain(hanging.into_iter().map(Into::into));
+        return all.try_for_each(|one| print_line(&serde_json::to_string(&one)?));
+    }
+    if !open.is_empty() {
+        print_line(&overview(&open))?;
+    }
+    if !hanging.is_empty() {
+        print_line(&hanging_overview(&hanging))?;
+        eprint_line(
+            "a hanging transaction stops read_committed readers at its start offset until \
+             `kafka-transactions.sh abort` ends it. One whose id you may not describe looks \
+             the same",
+        );
+    } else if open.is_empty() {
+        eprint_line("no open transactions");
+    }
+    Ok(())
+}
+
+/// The open transactions that the coordinator lists, oldest first.
+fn known(coordinator: &mut CoordinatorClient) -> Result<Vec<TransactionJson>, Failure> {
     let states = OPEN.map(|status| status.name().to_owned());
     let request = ListTransactionsRequest { state_filters: states.to_vec(), ..Default::default() };
     let listed = coordinator.ask(request)?;
@@ -78,14 +142,22 @@ pub(super) fn run(coordinator: &mut CoordinatorClient, json: bool) -> Result<(),
         );
     }
     open.sort_by_key(|one| one.start_timestamp);
-    match &open[..] {
-        all if json => all.iter().try_for_each(|one| print_line(&serde_json::to_string(one)?)),
-        [] => {
-            eprint_line("no open transactions");
-            Ok(())
-        }
-        all => print_line(&overview(all)),
+    Ok(open)
+}
+
+fn hanging_overview(hanging: &BTreeSet<PartitionTransaction>) -> String {
+    let header = ["hanging in topic", "partition", "start offset", "producer", "epoch"];
+    let mut table = render::table(&header);
+    for one in hanging {
+        table.add_row([
+            shown(&one.topic),
+            one.partition.to_string(),
+            one.start_offset.to_string(),
+            one.producer_id.to_string(),
+            one.producer_epoch.to_string(),
+        ]);
     }
+    render::lines(&table)
 }
 
 fn overview(open: &[TransactionJson]) -> String {

@@ -45,6 +45,7 @@ mod worker;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use ringlog_kafka::TopicId;
+use ringlog_kafka::stored::TRANSACTIONS_TOPIC;
 
 use super::config::ServerConfig;
 use super::state_store::Mailboxes;
@@ -72,6 +73,9 @@ struct TopicUpdates {
     deleted: Vec<DeletedTopic>,
     /// Requests for the lag, which the control thread passes on in the same way.
     lag_requests: Vec<LagRecipient>,
+    /// The coordinator's news for the control thread: a transaction is open, or may be in records
+    /// that are not loaded yet.
+    has_open_transactions: bool,
 }
 
 #[derive(Clone)]
@@ -122,7 +126,10 @@ impl CoordinatorHandle {
     ) -> (CoordinatorHandle, WorkerParts) {
         let budget = Budget::new(config.memory.groups_bytes);
         let (mailbox, inbox) = GroupsMailbox::new(budget.queue_bytes());
-        let updates = TopicUpdates { catalogue, deleted, lag_requests: Vec::new() };
+        let stored = catalogue.topic(TRANSACTIONS_TOPIC).map_or(&[][..], |one| &one.partitions);
+        let has_open_transactions = stored.iter().any(|one| one.marks.now().staged > 0);
+        let updates =
+            TopicUpdates { catalogue, deleted, lag_requests: Vec::new(), has_open_transactions };
         let updates = SharedUpdates(Arc::new(Mutex::new(updates)));
         let parts = WorkerParts::new(config, inbox, updates.clone(), mailboxes);
         (CoordinatorHandle { mailbox, updates }, parts)
@@ -134,6 +141,11 @@ impl CoordinatorHandle {
 
     pub fn topics_changed(&self, catalogue: &Arc<Catalogue>) {
         self.updates.lock().catalogue = Arc::clone(catalogue);
+    }
+
+    /// Returns true from before a transaction's first grant until its markers are durable.
+    pub(super) fn has_open_transactions(&self) -> bool {
+        self.updates.lock().has_open_transactions
     }
 
     /// Has the thread report the lag after its round. Gives the request back if too many wait.

@@ -162,8 +162,8 @@ impl Worker {
         if !self.transactions.is_current(catalogue) {
             tracing::warn!(
                 "a client has created or deleted topic {TRANSACTIONS_TOPIC}: all transactional ids \
-                 are forgotten, and their open transactions hang. `ringlog explore` shows them, \
-                 and `kafka-transactions.sh abort` ends them"
+                 are forgotten, and their open transactions hang. `ringlog groups --transactions` \
+                 shows them, and `kafka-transactions.sh abort` ends them"
             );
             let store = open_store(&self.config, &self.link, STATE_TOPIC, catalogue);
             self.transactions.replace_store(store);
@@ -201,6 +201,7 @@ impl Worker {
         // Expiry comes second, so that heartbeats queued during a slow flush still count.
         groups.expire(&mut round);
         transactions.start_sync();
+        self.updates.lock().has_open_transactions = transactions.has_open();
         let RoundResult { replies, failures } = round.finish();
         for (partition, failure) in failures {
             let error = not_stored(&failure);

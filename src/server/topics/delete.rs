@@ -9,11 +9,14 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use ringlog_kafka::TopicId;
+use ringlog_kafka::stored::TRANSACTIONS_TOPIC;
 
 use super::{ChangeOutcome, FinishedChange, ReplyTo, Topics};
+use crate::errors::ErrorCode;
 use crate::io::Io;
 use crate::server::context::Context;
 use crate::server::error::{AdminResult, storage_error};
+use crate::server::groups::CoordinatorHandle;
 use crate::shard::catalogue::{Catalogue, TopicEntry};
 use crate::shard::mailbox::ToShard;
 use crate::types::Handle;
@@ -36,6 +39,16 @@ impl Topics {
         name: &str,
     ) -> AdminResult {
         let entry = self.get(name)?;
+        if name == TRANSACTIONS_TOPIC
+            && self.coordinator(cx).is_ok_and(CoordinatorHandle::has_open_transactions)
+        {
+            let why = format!(
+                "{name} is not deleted, because its open transactions would never end: \
+                 `ringlog groups --transactions` lists them. Stop their producers, and wait until \
+                 they have ended or timed out"
+            );
+            return Err((ErrorCode::PolicyViolation, why));
+        }
         let delay_ms = self.settings(name).settings.log.file_delete_delay_ms;
         self.store.delete(&mut cx.disk, name).map_err(storage_error)?;
         let others = self.catalogue().topics().iter().filter(|topic| topic.name != name);

@@ -114,6 +114,10 @@ impl TransactionCoordinator {
         self.ledger.store().is_current(catalogue)
     }
 
+    pub fn has_open(&self) -> bool {
+        self.ledger.table().open().next().is_some()
+    }
+
     /// Forgets all transactions, and continues with the topic that a client has put in place.
     pub fn replace_store(&mut self, store: StateStore) {
         self.ledger.replace_store(store);

@@ -6,9 +6,9 @@ use std::sync::mpsc::TrySendError;
 
 use ringlog_kafka::{ApiKey, ParsedRequest, Request, RequestHead, Response};
 
-use super::LIGHT_BYTES_MAX;
 use super::call::{Call, Caller};
 use super::groups_mailbox::GroupsMailbox;
+use super::{LIGHT_BYTES_MAX, producers};
 use crate::errors::ErrorCode;
 use crate::io::Io;
 use crate::io::buffers::Slice;
@@ -104,6 +104,11 @@ impl Forwarder {
         let items_max = refs.connections.limits().kafka_items_max;
         let invalid = |why| RequestError::new(ErrorCode::InvalidRequest, why).into();
         let response = match ParsedRequest::read_bounded(&frame[BODY_AT..], items_max) {
+            Ok(ParsedRequest { head, request: Request::DescribeProducers(request), .. }) => {
+                let rights = refs.rights(conn);
+                let response = producers::describe(refs, &rights, request);
+                ShardResponse::Bytes(head.respond(&response.into()).bytes)
+            }
             Ok(received) if may_be_wrapped(received.head.api) => {
                 let Some(refusal) = guard::kafka::refusal(&refs.rights(conn), &received) else {
                     return self.forward(refs, conn, Some(header), received, frame);

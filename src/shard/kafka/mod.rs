@@ -12,6 +12,7 @@
 //! | `session.rs`        | one fetch session: its partitions, and which have changed |
 //! | `session_cache.rs`  | all fetch sessions: ids, epochs and eviction              |
 //! | `offsets.rs`        | ListOffsets, DeleteRecords and other small requests       |
+//! | `producers.rs`      | DescribeProducers                                         |
 //! | `gather.rs`         | makes one response of the results of several partitions   |
 //! | `forward.rs`        | forwards requests to other threads, as a [`Call`]         |
 //! | `access.rs`         | the error responses of requests about users and ACLs      |
@@ -34,6 +35,7 @@ pub(super) mod session_cache;
 mod call;
 mod offsets;
 mod produce;
+mod producers;
 mod session;
 mod streaming;
 
@@ -113,7 +115,10 @@ pub(super) fn handle<I: Io>(
         Request::ListOffsets(request) => offsets::list(refs, parts.fetches, origin, request),
         Request::DeleteRecords(request) => offsets::delete_records(refs, origin, request),
         Request::OffsetForLeaderEpoch(request) => offsets::epoch_ends(refs, origin, request),
-        Request::DescribeProducers(request) => offsets::producers(refs, origin, request),
+        Request::DescribeProducers(request) => {
+            let response = producers::describe(refs, rights, request);
+            respond(refs, conn, origin.head, response.into());
+        }
         _ => match guard::kafka::refusal(rights, &received)
             .or_else(|| cluster.answer(refs.cx.catalogue, refs.cx.config.id, &received, rights))
         {

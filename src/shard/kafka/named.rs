@@ -99,3 +99,12 @@ pub fn once_each<T, K: Hash + Eq>(
     let mut seen = HashSet::new();
     items.into_iter().filter(move |item| seen.insert(key(item)))
 }
+
+/// Refuses a partition that the request has named before, which bounds the work and the response by
+/// the number of existing partitions.
+pub(super) fn only_once(
+    found: Result<Handle, Code>,
+    seen: &mut HashSet<Handle>,
+) -> Result<Handle, Code> {
+    if seen.insert(found?) { found } else { Err(Code::INVALID_REQUEST) }
+}

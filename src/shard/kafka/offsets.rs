@@ -1,5 +1,4 @@
-//! Kafka's small requests about partitions: ListOffsets, DeleteRecords, OffsetForLeaderEpoch and
-//! DescribeProducers.
+//! Kafka's small requests about partitions: ListOffsets, DeleteRecords and OffsetForLeaderEpoch.
 
 use std::collections::HashSet;
 
@@ -7,10 +6,9 @@ use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 
 use super::gather::Gather;
-use super::named::{ANY_EPOCH, NO_ID, Named, code};
+use super::named::{ANY_EPOCH, NO_ID, Named, code, only_once};
 use super::{Origin, isolation, push, respond};
-use crate::access::Operation::{Delete, Describe, Read};
-use crate::format::snapshot::ProducerEntry;
+use crate::access::Operation::{Delete, Describe};
 use crate::io::Io;
 use crate::log::Partition;
 use crate::protocol::offsets as native;
@@ -24,12 +22,6 @@ use crate::types::Handle;
 
 /// Asks for the first offset that is not in remote storage yet. The native protocol lacks this.
 const EARLIEST_PENDING_UPLOAD: i64 = -6;
-
-/// Refuses a partition that the request has named before, which bounds the work and the response by
-/// the number of existing partitions.
-fn only_once(found: Result<Handle, Code>, seen: &mut HashSet<Handle>) -> Result<Handle, Code> {
-    if seen.insert(found?) { found } else { Err(Code::INVALID_REQUEST) }
-}
 
 fn with_log<I: Io, R>(
     refs: &mut ShardRefs<'_, I>,
@@ -137,35 +129,4 @@ pub(super) fn epoch_ends<I: Io>(
         topics.push(OffsetForLeaderTopicResult { topic: asked.topic, partitions: ends.collect() });
     }
     respond(refs, conn, head, OffsetForLeaderEpochResponse { throttle_time_ms: 0, topics }.into());
-}
-
-pub(super) fn producers<I: Io>(
-    refs: &mut ShardRefs<'_, I>,
-    Origin { conn, head, rights, .. }: Origin<'_>,
-    request: DescribeProducersRequest,
-) {
-    let state = |entry: ProducerEntry| ProducerState {
-        producer_id: entry.producer_id,
-        producer_epoch: entry.producer_epoch.into(),
-        last_sequence: entry.last_sequence,
-        last_timestamp: entry.timestamp,
-        coordinator_epoch: entry.coordinator_epoch,
-        current_txn_start_offset: entry.current_txn_first_offset,
-    };
-    let (mut topics, mut seen) = (Vec::new(), HashSet::new());
-    for asked in request.topics {
-        let topic = Named::authorized(rights, Read, refs.cx.catalogue, &asked.name, NO_ID);
-        let partitions = asked.partition_indexes.into_iter().map(|partition_index| {
-            let found = topic.led_by(refs.cx.config.id, partition_index, ANY_EPOCH);
-            let known = with_log(refs, only_once(found, &mut seen), |log| log.producers());
-            PartitionProducers {
-                partition_index,
-                error_code: known.as_ref().err().copied().unwrap_or_default(),
-                error_message: None,
-                active_producers: known.into_iter().flatten().map(state).collect(),
-            }
-        });
-        topics.push(TopicProducers { name: asked.name, partitions: partitions.collect() });
-    }
-    respond(refs, conn, head, DescribeProducersResponse { throttle_time_ms: 0, topics }.into());
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ringlog_kafka::stored::TRANSACTIONS_TOPIC;
+use ringlog_kafka::stored::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 
 use super::Closing;
 use super::journal::JournalLink;
@@ -37,6 +37,8 @@ pub(crate) struct OpenPartition {
     pub(super) settings: TopicSettings,
     /// Only the server appends here.
     is_closed_to_clients: bool,
+    /// Clients may append only the records of groups here.
+    holds_groups: bool,
     /// Kept for reopening.
     pub(super) spec: Box<PartitionSpec>,
     pub(super) marks: Arc<Marks>,
@@ -81,6 +83,7 @@ impl OpenPartition {
             settings: spec.settings.clone(),
             marks: Arc::clone(&spec.marks),
             is_closed_to_clients: spec.topic == TRANSACTIONS_TOPIC,
+            holds_groups: spec.topic == OFFSETS_TOPIC,
             spec,
             link: None,
             traffic: Traffic::default(),
@@ -115,6 +118,11 @@ impl OpenPartition {
 
     pub fn is_closed_to_clients(&self) -> bool {
         self.is_closed_to_clients
+    }
+
+    #[inline]
+    pub fn holds_groups(&self) -> bool {
+        self.holds_groups
     }
 
     /// Topic and index, as messages name a partition.

@@ -139,6 +139,9 @@ impl Produce {
             partition.log().append_unverified(AppendBatches::new(frame, checked), waiter, now, wall)
         } else {
             check_client(partition, &checked)?;
+            if partition.holds_groups() {
+                refusals::check_group_records(&frame, &limits)?;
+            }
             partition.log().append(AppendBatches::new(frame, checked), level, waiter, now, wall)
         };
         let staged = match staged {

@@ -1,7 +1,9 @@
 //! Maps the failures of an append to an error for the client and to a reason for the metrics.
 
+use ringlog_kafka::stored::{GroupRecord, OFFSETS_TOPIC};
+
 use crate::errors::ErrorCode;
-use crate::format::batch::parse_header;
+use crate::format::batch::{parse_header, scan};
 use crate::format::unpack::Unpacker;
 use crate::format::validate::{BatchLimits, InvalidBatch};
 use crate::log::{AckError, AppendError};
@@ -11,6 +13,8 @@ use crate::shard::histograms::RefusedFor;
 
 /// Most records that one error lists.
 const KEYLESS_MAX: usize = 1000;
+/// Most members in a client's record of a group, which bounds the memory of its check.
+const MEMBERS_MAX: usize = 10_000;
 
 /// The error for a batch that fails validation.
 #[cold]
@@ -33,6 +37,37 @@ fn keyless(batch: &[u8], limits: &BatchLimits) -> Option<Box<[i32]>> {
 #[cold]
 pub(super) fn closed_topic() -> RequestError {
     RequestError::new(ErrorCode::InvalidTopicException, "only the server writes to this topic")
+}
+
+/// Refuses valid batches for `__consumer_offsets` whose records no group coordinator could load.
+/// Others pass, so that the topic can be copied from another server.
+#[cold]
+pub(super) fn check_group_records(
+    batches: &[u8],
+    limits: &BatchLimits,
+) -> Result<(), RequestError> {
+    let mut unpacker = Unpacker::new(limits.decompressed_bytes_max / 16);
+    let are_valid = scan(batches).all(|batch| {
+        let Ok(mut records) = unpacker.open(&batch) else { return false };
+        let mut validity = std::iter::from_fn(|| {
+            Some(records.next()?.is_ok_and(|it| is_group_record(it.record.key, it.record.value)))
+        });
+        validity.all(|is_valid| is_valid)
+    });
+    if are_valid {
+        return Ok(());
+    }
+    let why = format!(
+        "{OFFSETS_TOPIC} takes only offsets and groups in Kafka's format: use another \
+             topic"
+    );
+    Err(RequestError::new(ErrorCode::InvalidRecord, why))
+}
+
+/// A key begins with its type, a small 16-bit number. A broker has types that ringlog ignores.
+fn is_group_record(key: Option<&[u8]>, value: Option<&[u8]>) -> bool {
+    let Some(key @ [0, _, ..]) = key else { return false };
+    GroupRecord::parse_within(key, value, MEMBERS_MAX).is_ok()
 }
 
 #[cold]

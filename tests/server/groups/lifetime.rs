@@ -7,8 +7,11 @@ use ringlog_kafka::consumer::Subscription;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::stored::{GroupRecord, OffsetKey, StoredOffset};
 
-use super::{OFFSETS, commit, commit_request, fetch, remove_own_files, restarted, run};
+use super::{
+    OFFSETS, commit, commit_request, fetch, remove_own_files, restarted, run, run_command,
+};
 use crate::kafka::{Served, eventually};
+use crate::support::process::ringlog;
 
 /// Stores offset 60 of group `g` in `t` without a topic id, as brokers before Kafka 4.1 do.
 fn store_brokers_offset(served: &Served) {
@@ -158,4 +161,16 @@ fn an_adopted_offsets_topic_is_compacted_before_its_first_commit() {
     let configs = served.server.client().describe_topic(OFFSETS).unwrap().configs;
     let policy = configs.iter().find(|one| one.key == "cleanup.policy").unwrap();
     assert_eq!(policy.value, "compact");
+}
+
+#[test]
+fn the_offsets_topic_refuses_records_that_no_coordinator_could_load() {
+    let served = Served::new(&[]);
+    store_brokers_offset(&served);
+    for junk in [&b"key:value"[..], b"\0\x01cut short:value"] {
+        let produce = ringlog(&["produce", OFFSETS, "--key-separator", ":", "--encoding", "bytes"]);
+        let (is_ok, printed) = run_command(&served, produce, junk);
+        assert!(!is_ok && printed.contains("only offsets and groups"), "{printed}");
+    }
+    assert_eq!(durable_records(&served), 1);
 }

@@ -57,7 +57,7 @@ fn restarted(served: Served, change: impl FnOnce(PathBuf)) -> Served {
 }
 
 /// Makes a data directory look like a broker's.
-fn remove_own_files(data: &std::path::Path) {
+pub fn remove_own_files(data: &std::path::Path) {
     for entry in std::fs::read_dir(data).unwrap().map(Result::unwrap) {
         if entry.file_name().to_string_lossy().starts_with("ringlog-") {
             std::fs::remove_file(entry.path()).unwrap();

@@ -1,12 +1,14 @@
 //! The requests of `kafka-transactions.sh`.
 
+use ringlog::errors::ErrorCode;
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
+use ringlog_kafka::stored::TRANSACTIONS_TOPIC;
 
 use super::Protocol::New;
 use super::stored::restarted_with;
 use super::{Transactor, describe, read_committed, stable_offset};
-use crate::kafka::Served;
+use crate::kafka::{Served, eventually};
 
 #[test]
 fn each_id_is_listed_by_one_shard_if_it_passes_all_filters() {
@@ -67,4 +69,18 @@ fn an_operator_can_only_abort_and_only_what_the_coordinator_does_not_know() {
     }
     assert_eq!(read_committed(&served, 0), (vec![], false));
     assert_eq!(stable_offset(&served, "g"), Ok(-1));
+}
+
+#[test]
+fn the_state_of_transactions_is_not_deleted_while_one_is_open() {
+    let served = Served::new(&[]);
+    let mut producer = Transactor::new(&served, "p", New);
+    producer.write(&served, 0, "open");
+    let delete = |served: &Served| served.server.client().delete_topic(TRANSACTIONS_TOPIC);
+    assert_eq!(delete(&served).unwrap_err().server_code(), Some(ErrorCode::PolicyViolation));
+    let served = served.killed_and_restarted();
+    assert_eq!(delete(&served).unwrap_err().server_code(), Some(ErrorCode::PolicyViolation));
+    assert_eq!(producer.end(&served, true), Code::NONE);
+    eventually("the topic is deleted", || delete(&served).is_ok());
+    assert_eq!(read_committed(&served, 0), (vec!["open".into()], false));
 }

@@ -94,3 +94,21 @@ fn the_page_counts_outcomes_and_tells_an_open_transaction_from_a_hanging_one() {
     eventually("a later page", || scrape(&served, ["uptime_seconds"]) != [first]);
     assert_eq!(scrape(&served, [STALL]), [0.0]);
 }
+
+#[test]
+fn a_hanging_transaction_is_listed_beside_a_known_one_in_its_partition() {
+    let served = Served::new(&[]);
+    let mut hanging = Transactor::new(&served, "hanging", New);
+    hanging.write(&served, 0, "hangs");
+    let served = restarted_with(served, &[]);
+    Transactor::new(&served, "known", New).write(&served, 0, "open");
+    let lines = printed(&served, &["groups", "--transactions", "--json"]);
+    let all: Vec<Value> = lines.lines().map(|line| line.parse().unwrap()).collect();
+    assert_eq!(all.iter().map(|one| &one["state"]).collect::<Vec<_>>(), ["Ongoing", "Hanging"]);
+    assert_eq!(all[1]["topics"], json!([{"topic": "t", "partitions": [0]}]));
+    assert!(all[1]["producer_id"] == hanging.producer_id && all[1]["start_offset"] == 0);
+    let is_shown = || printed(&served, &["groups", "--transactions"]).contains("hanging in topic");
+    assert!(is_shown());
+    assert_eq!(write_marker(&served, &hanging, "t", false), Code::NONE);
+    assert!(!is_shown());
+}

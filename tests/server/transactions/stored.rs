@@ -14,6 +14,7 @@ use super::{
     Transactor, await_state, describe, fetch_committed, init_request, now_ms, read_committed,
     settled, stable_offset,
 };
+use crate::groups::remove_own_files;
 use crate::kafka::Served;
 
 const LAST_EPOCH: i16 = i16::MAX - 1;
@@ -48,10 +49,16 @@ fn batches(partitions: usize, records: &[TransactionRecord]) -> Vec<Vec<Vec<u8>>
 
 /// Stops the server, replaces its topic, and starts it again. Each batch is a segment.
 pub fn restarted_with(mut served: Served, logs: &[Vec<Vec<u8>>]) -> Served {
-    let _ = served.server.client().delete_topic(TRANSACTIONS_TOPIC);
     assert!(served.server.stop().success());
+    let data = served.dir.path().join("data");
+    remove_own_files(&data);
+    let entries = std::fs::read_dir(&data).unwrap().map(Result::unwrap);
+    for old in entries.filter(|it| it.file_name().to_string_lossy().starts_with(TRANSACTIONS_TOPIC))
+    {
+        std::fs::remove_dir_all(old.path()).unwrap();
+    }
     for (index, log) in logs.iter().enumerate() {
-        let dir = served.dir.path().join(format!("data/{TRANSACTIONS_TOPIC}-{index}"));
+        let dir = data.join(format!("{TRANSACTIONS_TOPIC}-{index}"));
         std::fs::create_dir(&dir).unwrap();
         std::fs::write(dir.join(format!("{:020}.log", 0)), b"").unwrap();
         for (offset, batch) in log.iter().enumerate() {
