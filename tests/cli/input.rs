@@ -69,12 +69,30 @@ fn the_json_copy_takes_every_record_that_a_topic_with_the_same_limit_holds() {
     }
     let lines = server.ok(&["consume", "pages", "--json"]);
     let (code, error) = produce(&server, "copy", &JSON, &lines);
-    assert!(code == 0 && error.contains("line 3 fits"), "{error}");
+    assert!(code == 0 && error.contains("line 3 may fit"), "{error}");
     assert!(server.ok(&["consume", "copy", "--json"]) == lines);
 
     let (code, error) = produce(&server, "copy", &["--input=json", "-z=none"], &lines);
     assert!(code == 1 && error.contains("--compression zstd"), "{error}");
     assert_eq!(produce(&server, "copy", &["-z=lz4"], &large[..50_000]).0, 0);
+}
+
+#[test]
+fn a_user_who_may_not_read_the_settings_gets_what_the_defaults_need() {
+    let mut server = Server::start();
+    server.ok(&["topic", "create", "t"]);
+    server.stop();
+    let data = format!("--data-dir={}", server.path("data").display());
+    assert_eq!(server.fed(&["user", "add", "alice", "--password-stdin", &data], b"sesame\n").0, 0);
+    server.ok(&["acl", "grant", "alice", "write", "--topic", "t", &data]);
+    server.restart_with(&["--login", "required"]);
+    let password = server.path("password").display().to_string();
+    std::fs::write(&password, "sesame").unwrap();
+    let line = format!(r#"{{"timestamp":5,"value":"{}"}}"#, "x".repeat(1_100_000));
+    let flags = ["--input=json", "--user=alice", "--password-file", &password];
+    let (code, error) = produce(&server, "t", &flags, line);
+    assert!(code == 0 && error.contains("using zstd"), "{error}");
+    assert!(error.contains("already expired if retention.ms"), "{error}");
 }
 
 #[test]

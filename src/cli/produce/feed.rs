@@ -104,7 +104,7 @@ impl<'a> Feed<'a> {
     }
 
     pub(super) fn size_limit(&self) -> SizeLimit<'a> {
-        SizeLimit::new(&self.args.topic, &self.configs, self.producer.batch_bytes_max(), self.codec)
+        SizeLimit::new(self.args, &self.configs, self.producer.batch_bytes_max())
     }
 
     /// Sends all lines and waits for their acks. The lines before an invalid one are still sent.
@@ -345,7 +345,7 @@ impl<'a> Feed<'a> {
         self.producer = self.open_producer(&self.destinations)?;
         self.tally.lock().start_producer(self.line + 1, &self.destinations.partitions, None);
         self.warn(&format!(
-            "line {} fits into max.message.bytes only if compressed: using zstd from there on",
+            "line {} may fit into max.message.bytes only if compressed: using zstd from there on",
             self.line + 1
         ));
         Ok(())

@@ -115,7 +115,7 @@ pub struct ProduceArgs {
     encoding: Encoding,
     #[arg(short = 'z', long, value_name = "CODEC", value_parser = codec,
           help = "none, gzip, snappy, lz4 or zstd. The default is none, but JSON input changes to \
-                  zstd at a record that fits into max.message.bytes only so")]
+                  zstd at the first record that is too large without it")]
     compression: Option<Codec>,
     #[arg(long, default_value = "policy", value_name = "LEVEL", value_parser = ack_level,
           help = "The level that each ack waits for: none, written, durable, or policy (the \

@@ -3,16 +3,21 @@
 
 use std::cell::Cell;
 
+use super::ProduceArgs;
 use crate::client::admin::Config;
 use crate::format::batch::{Codec, HEADER_LEN};
 use crate::format::builder::{BatchBuilder, NewHeader};
 
 /// No server accepts a batch that is larger than this after decompression.
 pub(super) const DECOMPRESSED_BYTES_MAX: usize = 256 << 20;
+/// The default of `max.message.bytes`.
+const MESSAGE_BYTES_DEFAULT: usize = 1_048_588;
 
 pub(super) struct SizeLimit<'a> {
     topic: &'a str,
     batch_bytes_max: usize,
+    /// The limit without compression. It is lower if the topic's limit has to be guessed.
+    plain_bytes_max: usize,
     /// The server's `--frame-max` is below the topic's limit.
     is_of_server: bool,
     codec: Cell<Codec>,
@@ -27,14 +32,20 @@ pub(super) struct Oversize {
 
 impl<'a> SizeLimit<'a> {
     pub(super) fn new(
-        topic: &'a str,
+        args: &'a ProduceArgs,
         configs: &[Config],
         batch_bytes_max: usize,
-        codec: Codec,
     ) -> SizeLimit<'a> {
         let own = configs.iter().find(|one| one.key == "max.message.bytes");
-        let is_of_server = own.is_none_or(|own| own.value.parse() != Ok(batch_bytes_max));
-        SizeLimit { topic, batch_bytes_max, is_of_server, codec: Cell::new(codec) }
+        let is_guessed = own.is_none() && args.compresses_on_demand();
+        let guess = if is_guessed { MESSAGE_BYTES_DEFAULT } else { usize::MAX };
+        SizeLimit {
+            topic: &args.topic,
+            batch_bytes_max,
+            plain_bytes_max: batch_bytes_max.min(guess),
+            is_of_server: own.is_none_or(|own| own.value.parse() != Ok(batch_bytes_max)),
+            codec: Cell::new(args.compression.unwrap_or(Codec::None)),
+        }
     }
 
     pub(super) fn batch_bytes_max(&self) -> usize {
@@ -56,7 +67,7 @@ impl<'a> SizeLimit<'a> {
         value: Option<&[u8]>,
         headers: &[NewHeader<'_>],
     ) -> Result<(), Oversize> {
-        if HEADER_LEN + BatchBuilder::record_len_max(key, value, headers) <= self.batch_bytes_max {
+        if HEADER_LEN + BatchBuilder::record_len_max(key, value, headers) <= self.plain_bytes_max {
             return Ok(());
         }
         let mut batch = BatchBuilder::new();
@@ -71,7 +82,7 @@ impl<'a> SizeLimit<'a> {
         let mut len_with = |codec| batch.finish(codec, None).map_or(plain_len, <[u8]>::len);
         let (codec, max) = (self.codec(), self.batch_bytes_max);
         let len = len_with(codec);
-        if len <= max {
+        if len <= if codec == Codec::None { self.plain_bytes_max } else { max } {
             return Ok(());
         }
         Err(Oversize { len, fits_with_zstd: codec != Codec::Zstd && len_with(Codec::Zstd) <= max })
