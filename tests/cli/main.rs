@@ -16,6 +16,7 @@ mod keys;
 mod limits;
 mod live;
 mod loss;
+mod manual;
 mod many;
 mod memory;
 mod notify;
