@@ -81,6 +81,8 @@ impl Summaries {
 pub struct AppendBatches {
     pub(super) bytes: Slice,
     pub(super) checked: Summaries,
+    /// Producers with a lower id may begin an empty log with any sequence.
+    pub(super) first_new_producer: i64,
 }
 
 impl AppendBatches {
@@ -90,7 +92,13 @@ impl AppendBatches {
         let sum: usize = checked.iter().map(|summary| summary.len as usize).sum();
         assert!(!checked.is_empty(), "an append has at least one batch");
         assert_eq!(sum, bytes.len(), "summaries cover the bytes");
-        AppendBatches { bytes, checked }
+        AppendBatches { bytes, checked, first_new_producer: 0 }
+    }
+
+    /// Lets producers with a lower id continue the sequence of a deleted topic in an empty log.
+    #[inline]
+    pub(crate) fn set_first_new_producer(&mut self, producer_id: i64) {
+        self.first_new_producer = producer_id;
     }
 
     /// Summarises already validated batches from their headers.

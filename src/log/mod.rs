@@ -74,6 +74,7 @@ pub use partition::{ClosedSegments, LogCounters, Partition, Staged};
 #[doc(hidden)]
 pub use partition::{CopyState, LocalSegment};
 pub use producers::PRODUCER_WINDOW_MAX;
+pub(crate) use producers::rejected::FirstBatch;
 pub use recovery::{
     DamagedFile, Fault, OpenError, OpenParams, OpenReport, RecoveryCut, Visibility, open,
     open_with_visibility,

@@ -3,6 +3,7 @@
 use super::config::ServerConfig;
 use super::dirs::{DataDirs, Removals};
 use super::error::AdminResult;
+use super::producer_ids::ProducerIds;
 use crate::errors::ErrorCode;
 use crate::io::Io;
 use crate::io::blocking::BlockingFs;
@@ -16,6 +17,7 @@ pub(super) struct Context<I> {
     pub disk: Disk<I>,
     pub dirs: DataDirs,
     pub removals: Removals,
+    pub producer_ids: ProducerIds,
     pub shards: Vec<ShardBox>,
 }
 

@@ -63,7 +63,8 @@ impl InternalRequests {
                 break;
             };
             let waiter = self.free_waiter();
-            let append = Append { handle, level: AckLevel::Durable, waiter, batches_at: 0 };
+            let append =
+                Append { handle, level: AckLevel::Durable, waiter, batches_at: 0, is_kafka: false };
             match produce.append(&mut refs.cx, refs.partitions, append, batch) {
                 ProduceOutcome::Staged { .. } => drop(self.staged.insert(waiter, reply)),
                 ProduceOutcome::Backpressure(batch) => {

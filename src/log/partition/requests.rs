@@ -10,6 +10,7 @@ use crate::log::durable::progress::Progress;
 use crate::log::error::{AckError, AppendError};
 use crate::log::lookup::by_offset::FileRange;
 use crate::log::lookup::{LogOffsets, LogRef};
+use crate::log::producers::rejected::FirstBatch;
 use crate::log::retention::DeleteRecordsError;
 use crate::policy::FlushPolicy;
 use crate::types::{AckLevel, Micros, Offset, WallMs};
@@ -144,6 +145,16 @@ impl Partition {
 
     pub(crate) fn knows_producer(&self, producer_id: i64) -> bool {
         self.producers.knows(producer_id)
+    }
+
+    /// Notes a batch that was refused before it reached the log. Its producer may send it again.
+    pub(crate) fn note_refused(&mut self, batch: FirstBatch) {
+        self.producers.note_rejected_batch(batch);
+    }
+
+    /// Takes over what the same log knew of refused batches before it was reopened.
+    pub(crate) fn inherit_refusals(&mut self, closed: &mut Partition) {
+        self.producers.inherit_rejected(&mut closed.producers);
     }
 
     /// Expires producers early if they have not written for `silence_ms`.

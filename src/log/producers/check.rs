@@ -42,7 +42,7 @@ impl Producers {
             return Ok(None);
         }
         let before = self.staged.len();
-        let found = check_all(self, checked.iter(), base, now, checked.len() > 1);
+        let found = check_all(self, batches, base, now);
         self.unstage(before);
         if let Err(AppendError::Transaction { open: false, .. }) = found {
             checked.iter().for_each(|summary| self.note_rejected(summary));
@@ -52,8 +52,7 @@ impl Producers {
 
     /// Returns true if a batch would be refused for lack of a grant.
     pub fn needs_grant(&self, summary: &BatchSummary) -> bool {
-        // Only the test of the sequence uses the offset, and that comes after the verification.
-        let checked = check_one(self, summary, Offset::ZERO);
+        let checked = check_one(self, summary, false);
         matches!(checked, Err(AppendError::Transaction { open: false, .. }))
     }
 
@@ -68,19 +67,19 @@ impl Producers {
     }
 }
 
-/// Checks the batches in order. If there are `several`, each is staged temporarily, so that the
+/// Checks the batches in order. If there are several, each is staged temporarily, so that the
 /// next one is checked against it.
-fn check_all<'a>(
+fn check_all(
     producers: &mut Producers,
-    summaries: impl Iterator<Item = &'a BatchSummary>,
+    batches: &AppendBatches,
     base: Offset,
     now: Micros,
-    several: bool,
 ) -> Result<Option<Duplicate>, AppendError> {
     let mut original: Option<Duplicate> = None;
-    let mut next = base;
-    for (at, summary) in summaries.enumerate() {
-        match (check_one(producers, summary, next)?, &mut original) {
+    let (mut next, several) = (base, batches.summaries().len() > 1);
+    for (at, summary) in batches.summaries().iter().enumerate() {
+        let starts_at_0 = next == Offset::ZERO && summary.producer_id >= batches.first_new_producer;
+        match (check_one(producers, summary, starts_at_0)?, &mut original) {
             (BatchCheck::New, None) => {
                 let last = next.checked_add(i64::from(summary.last_offset_delta));
                 let last = last.ok_or(AppendError::OffsetsExhausted)?;
@@ -104,12 +103,12 @@ fn check_all<'a>(
     Ok(original)
 }
 
-/// Checks one batch, which would get the offset `base`.
+/// Checks one batch. With `starts_at_0`, its producer cannot have written here before.
 #[inline(always)]
 fn check_one(
     producers: &Producers,
     summary: &BatchSummary,
-    base: Offset,
+    starts_at_0: bool,
 ) -> Result<BatchCheck, AppendError> {
     let BatchSummary { producer_id, producer_epoch, base_sequence: first, .. } = *summary;
     if producer_id < 0 {
@@ -129,7 +128,7 @@ fn check_one(
         verify(producers, summary)?;
     }
     let Some(known) = known.filter(|known| known.epoch >= 0) else {
-        return check_unknown(producers, summary, base);
+        return check_unknown(producers, summary, starts_at_0);
     };
     if producer_epoch < known.epoch {
         return Err(AppendError::StaleEpoch { producer_id, producer_epoch, current: known.epoch });
@@ -164,14 +163,14 @@ fn verify(producers: &Producers, summary: &BatchSummary) -> Result<(), AppendErr
 /// Checks a batch whose producer has no state in the log.
 ///
 /// The state may have expired, so any sequence is accepted, as in Kafka, unless the batch is known
-/// to have overtaken an earlier one: if the log never had a record and the sequence is not 0
-/// (KAFKA-15591), or if the log itself has rejected the earlier batch.
+/// to have overtaken an earlier one: if its producer starts at 0 and the sequence is another
+/// (KAFKA-15591), or if the earlier batch was rejected here.
 fn check_unknown(
     producers: &Producers,
     summary: &BatchSummary,
-    base: Offset,
+    starts_at_0: bool,
 ) -> Result<BatchCheck, AppendError> {
-    let due = if base == Offset::ZERO { Some(0) } else { producers.rejected.overtaken_by(summary) };
+    let due = if starts_at_0 { Some(0) } else { producers.rejected.overtaken_by(summary) };
     match due.filter(|next| *next != summary.base_sequence) {
         Some(next) => Err(out_of_order(summary, next, false)),
         None => Ok(BatchCheck::New),

@@ -7,7 +7,7 @@
 //! records remember each such batch, whatever its producer's window holds.
 
 pub(super) mod check;
-mod rejected;
+pub(super) mod rejected;
 pub(super) mod transactions;
 
 use std::collections::btree_map::Entry;
@@ -388,9 +388,17 @@ impl Producers {
     /// Notes a batch that the log has rejected before its sequences were checked.
     pub fn note_rejected(&mut self, summary: &BatchSummary) {
         let BatchSummary { producer_id, producer_epoch: epoch, base_sequence, .. } = *summary;
-        if producer_id >= 0 && !self.known.contains_key(&producer_id) {
-            self.rejected.insert(FirstBatch { producer_id, epoch, base_sequence });
+        self.note_rejected_batch(FirstBatch { producer_id, epoch, base_sequence });
+    }
+
+    pub fn note_rejected_batch(&mut self, batch: FirstBatch) {
+        if batch.producer_id >= 0 && !self.knows(batch.producer_id) {
+            self.rejected.insert(batch);
         }
+    }
+
+    pub fn inherit_rejected(&mut self, earlier: &mut Producers) {
+        self.rejected = take(&mut earlier.rejected);
     }
 
     /// Rolls back all unwritten batches. Their producers must resend them before any later batch.

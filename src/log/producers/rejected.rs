@@ -7,6 +7,7 @@
 
 use std::collections::VecDeque;
 
+use crate::format::batch::{BatchHeader, parse_header};
 use crate::log::batches::BatchSummary;
 
 /// The maximum number of entries per partition. The oldest one is evicted first.
@@ -14,13 +15,20 @@ const PRODUCERS_MAX: usize = 256;
 
 /// The batch with which a producer has to start.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct FirstBatch {
+pub(crate) struct FirstBatch {
     pub producer_id: i64,
     pub epoch: i16,
     pub base_sequence: i32,
 }
 
 impl FirstBatch {
+    /// Returns `None` unless `bytes` begin with the header of an idempotent producer's batch.
+    pub fn of(bytes: &[u8]) -> Option<FirstBatch> {
+        let header = parse_header(bytes).ok().filter(BatchHeader::has_producer)?;
+        let BatchHeader { producer_id, producer_epoch: epoch, base_sequence, .. } = header;
+        Some(FirstBatch { producer_id, epoch, base_sequence })
+    }
+
     /// Returns true if a batch of the same producer comes later. Sequences wrap around at 2^31.
     fn precedes(&self, epoch: i16, base_sequence: i32) -> bool {
         let ahead = base_sequence.wrapping_sub(self.base_sequence) & i32::MAX;

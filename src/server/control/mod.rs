@@ -54,7 +54,6 @@ pub struct Control<I: Io> {
     cx: Context<I>,
     lifecycle: Lifecycle,
     topics: Topics,
-    producer_ids: ProducerIds,
     /// Requests for producer ids wait here while the coordinator looks for the ids in its topic.
     id_requests: Option<Vec<FromShard>>,
     stats: StatsCollector,
@@ -77,16 +76,15 @@ impl<I: Io> Control<I> {
         shards: Vec<ShardBox>,
     ) -> Result<Control<I>, ControlError> {
         let (lifecycle, stats) = (Lifecycle::new(), StatsCollector::new());
-        let removals = Removals::default();
-        let mut cx = Context { config, disk: Disk::new(io), dirs, removals, shards };
-        let producer_ids = ProducerIds::load(&mut cx.disk.blocking(), cx.dirs.first())?;
+        let (mut disk, removals) = (Disk::new(io), Removals::default());
+        let producer_ids = ProducerIds::load(&mut disk.blocking(), dirs.first())?;
+        let mut cx = Context { config, disk, dirs, removals, producer_ids, shards };
         let topics = Topics::recover(&mut cx, file)?;
         let (kafka_jobs, access, log_start_requests, remote) = Default::default();
         let mut control = Control {
             cx,
             lifecycle,
             topics,
-            producer_ids,
             id_requests: None,
             stats,
             kafka_jobs,
@@ -143,7 +141,7 @@ impl<I: Io> Control<I> {
         let revision = self.topics.revision();
         Inventory {
             cluster_id: self.cx.dirs.cluster_id().to_string(),
-            next_producer_id: self.producer_ids.next(),
+            next_producer_id: self.cx.producer_ids.next(),
             revision,
             topics: (revision != known).then(|| self.topics.inventory(&self.cx.dirs)),
         }
@@ -194,18 +192,11 @@ impl<I: Io> Control<I> {
                 self.access.handle(&call, &cx.shards);
             }
             FromShard::Kafka(call) => {
-                kafka::handle(
-                    call,
-                    rights,
-                    cx,
-                    topics,
-                    &mut self.kafka_jobs,
-                    &mut self.producer_ids,
-                );
+                kafka::handle(call, rights, cx, topics, &mut self.kafka_jobs);
             }
             FromShard::Internal(call) => self.on_internal_request(call.0),
             FromShard::Opened { handle, result, .. } => {
-                result.iter().for_each(|highest_id| self.producer_ids.found(*highest_id));
+                result.iter().for_each(|highest_id| cx.producer_ids.found(*highest_id));
                 let finished = topics.on_opened(handle, result.err());
                 self.finish_change(finished);
             }
@@ -290,12 +281,12 @@ impl<I: Io> Control<I> {
                 let _ = reply.try_send(prepared);
             }
             ControlRequest::NewProducerId(reply) => {
-                let id = self.producer_ids.allocate(&mut self.cx.disk.blocking());
+                let id = self.cx.producer_ids.allocate(&mut self.cx.disk.blocking());
                 // The send fails only if the coordinator has exited.
                 let _ = reply.try_send(id.map_err(|(code, why)| InternalError { code, why }));
             }
             ControlRequest::ProducerIdsLoaded(highest) => {
-                highest.into_iter().for_each(|id| self.producer_ids.found(id));
+                highest.into_iter().for_each(|id| self.cx.producer_ids.found(id));
                 self.id_requests.take().into_iter().flatten().for_each(|held| self.handle(held));
             }
             ControlRequest::Limited { request, rights } => self.handle_for(*request, rights),

@@ -35,7 +35,7 @@ impl<I: Io> Control<I> {
         body: &[u8],
         rights: Rights,
     ) -> AdminResult<Option<Vec<u8>>> {
-        let Control { cx, topics, producer_ids, stats, .. } = self;
+        let Control { cx, topics, stats, .. } = self;
         match Api::from_wire(api) {
             Some(Api::CreateTopic) => {
                 let request: CreateRequest<'_> = parse(body)?;
@@ -59,7 +59,7 @@ impl<I: Io> Control<I> {
                 encode(&AlterResponse { configs, notices }).map(Some)
             }
             Some(Api::InitProducer) => {
-                encode(&producer_ids.init_producer(&mut cx.disk.blocking(), parse(body)?)?)
+                encode(&cx.producer_ids.init_producer(&mut cx.disk.blocking(), parse(body)?)?)
                     .map(Some)
             }
             Some(Api::LogDirs) => {

@@ -13,7 +13,6 @@ use ringlog_kafka::{Code, Request, Response};
 
 use super::context::Context;
 use super::error::AdminError;
-use super::producer_ids::ProducerIds;
 use super::topic_file::absolute;
 use super::topics::{ReplyTo, Topics};
 use crate::errors::ErrorCode;
@@ -89,7 +88,6 @@ pub(super) fn handle<I: Io>(
     cx: &mut Context<I>,
     topics: &mut Topics,
     jobs: &mut TopicJobs,
-    producer_ids: &mut ProducerIds,
 ) {
     let caller = call.caller;
     // The coordinator's requests come here only until the shards know its mailbox.
@@ -113,7 +111,7 @@ pub(super) fn handle<I: Io>(
         }
         Request::AlterConfigs(request) => configs::replace(admin, request).into(),
         Request::IncrementalAlterConfigs(request) => configs::update(admin, request).into(),
-        Request::InitProducerId(_) => init_producer_id(cx, producer_ids).into(),
+        Request::InitProducerId(_) => init_producer_id(cx).into(),
         Request::DescribeLogDirs(request) => describe_log_dirs(admin, &request).into(),
         _ => unreachable!("shards answer {:?}", caller.head.api),
     };
@@ -121,11 +119,8 @@ pub(super) fn handle<I: Io>(
 }
 
 /// Without a transactional id, a broker allocates a new id even to a producer that has one.
-fn init_producer_id<I: Io>(
-    cx: &mut Context<I>,
-    producer_ids: &mut ProducerIds,
-) -> InitProducerIdResponse {
-    let id = producer_ids.allocate(&mut cx.disk.blocking()).map_err(|(error, _)| code(error));
+fn init_producer_id<I: Io>(cx: &mut Context<I>) -> InitProducerIdResponse {
+    let id = cx.producer_ids.allocate(&mut cx.disk.blocking()).map_err(|(error, _)| code(error));
     InitProducerIdResponse {
         throttle_time_ms: 0,
         error_code: Code::of(id),

@@ -3,6 +3,7 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 
 use super::adoption;
 use crate::log::Visibility;
@@ -57,6 +58,7 @@ impl PartitionTable {
             let handle = catalogue::handle(self.allocate_index(), file.generation);
             let shard = shard_of(name, index, cx.shards.len() as u16);
             let entry = PartitionEntry { index, handle, shard, marks: Arc::default() };
+            entry.marks.first_new_producer.store(cx.producer_ids.next(), Relaxed);
             let unservable = self.unservable.get(&(name.clone(), index)).cloned();
             let order = match unservable.map_or_else(|| cx.dirs.locate(file, topic, index), Err) {
                 Ok(dir) => ToShard::Open(Box::new(PartitionSpec {

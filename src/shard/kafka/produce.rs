@@ -82,6 +82,10 @@ impl Staging {
                     }
                     (Err(code), _) => {
                         count_refused(&mut refs.cx, reason(code));
+                        if code != Code::TOPIC_AUTHORIZATION_FAILED {
+                            let name = topic.0.map_or(&*name, |topic| &topic.name);
+                            refs.partitions.early_batches().note(name, index, &batch);
+                        }
                         let nodes = &mut response.node_endpoints;
                         one.current_leader =
                             origin.cluster.leader(topic.partition(index), code, nodes);
@@ -123,7 +127,8 @@ impl Staging {
         while let Some((handle, batch)) = self.left.pop_front() {
             let batch = batch.expect("a batch that waited was given back");
             let waiter = refs.connections.next_waiter(conn);
-            let append = Append { handle, level: self.level, waiter, batches_at: 0 };
+            let append =
+                Append { handle, level: self.level, waiter, batches_at: 0, is_kafka: true };
             let verification = self.claim.as_ref().map_or(Verification::Passed, |claim| {
                 let later = self.left.iter().filter_map(|(handle, batch)| {
                     Some(PartitionBatches { handle: *handle, bytes: batch.as_ref()? })

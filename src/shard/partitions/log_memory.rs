@@ -7,6 +7,7 @@ use super::totals::TotalsRefresh;
 use crate::errors::ErrorCode;
 use crate::format::batch::scan;
 
+use crate::log::FirstBatch;
 use crate::shard::ShardLimits;
 use crate::shard::error::RequestError;
 use crate::types::{Handle, Micros, WallMs};
@@ -65,6 +66,8 @@ impl Partitions {
         if ids.all(|id| id < 0 || partition.log.knows_producer(id)) {
             return Ok(());
         }
+        let refused = scan(batches).filter_map(|found| FirstBatch::of(found.bytes));
+        refused.for_each(|batch| partition.log.note_refused(batch));
         let why = format!(
             "the server's memory holds {} idempotent producers for each shard, counted once for \
              each partition, and all have written in the last {} minutes: reuse producers, or \

@@ -8,6 +8,7 @@ pub(crate) mod watchers;
 
 mod close;
 mod compact;
+mod early_batches;
 mod flush_queue;
 mod flushes;
 mod journal;
@@ -36,6 +37,7 @@ use crate::log::{LogAck, OpSink, Partition, PartitionState, Waiter};
 use crate::protocol::error::Detail;
 use crate::types::{Handle, Micros, Offset};
 use close::Stopping;
+use early_batches::EarlyBatches;
 use flushes::Flushes;
 use journal::Journals;
 use log_memory::LogMemory;
@@ -86,6 +88,7 @@ pub(super) struct Partitions {
     deadlines: BinaryHeap<Reverse<(Micros, u32)>>,
     /// Partitions that cannot be served here, and why.
     offline: HashMap<Handle, Arc<str>>,
+    early_batches: EarlyBatches,
     flushes: Flushes,
     journals: Journals,
     uploads: Uploads,
@@ -170,6 +173,10 @@ impl Partitions {
             }),
             Owner::Stale => RequestError::stale(handle),
         }
+    }
+
+    pub fn early_batches(&mut self) -> &mut EarlyBatches {
+        &mut self.early_batches
     }
 
     /// Schedules a partition for the next [`Partitions::plan`].

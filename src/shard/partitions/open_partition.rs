@@ -1,6 +1,7 @@
 //! One open partition: its log, its settings, and the shard's bookkeeping for it.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 
 use ringlog_kafka::stored::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 
@@ -114,6 +115,11 @@ impl OpenPartition {
 
     pub fn settings(&self) -> &TopicSettings {
         &self.settings
+    }
+
+    /// Producers with this id or a greater one were created after the partition was opened.
+    pub fn first_new_producer(&self) -> i64 {
+        self.marks.first_new_producer.load(Relaxed)
     }
 
     pub fn is_closed_to_clients(&self) -> bool {

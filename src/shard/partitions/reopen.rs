@@ -83,7 +83,7 @@ impl Partitions {
         spec.settings = partition.settings.clone();
         partition.watchers.notify(&mut log_events.woken);
         log_events.replaced.push((handle, "the partition is being reopened: try again".into()));
-        let Ok(log) = self.open_log(cx, &spec) else { return self.remove(slot, handle) };
+        let Ok(mut log) = self.open_log(cx, &spec) else { return self.remove(slot, handle) };
         self.retire_counts(slot);
         let Some(partition) = &mut self.slots[slot as usize] else { return };
         let usable = cx.events.io().usable_bytes(&spec.dir);
@@ -94,6 +94,7 @@ impl Partitions {
         if *log.state() == PartitionState::Open {
             tracing::info!("{} takes appends again", partition.name());
         }
+        log.inherit_refusals(&mut partition.log);
         partition.log = log;
         self.uploads.apply_refusal(partition);
         partition.closing = Closing::No;

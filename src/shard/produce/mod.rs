@@ -49,6 +49,8 @@ pub(super) struct Append {
     pub waiter: Waiter,
     /// The position of the first batch in the frame.
     pub batches_at: usize,
+    /// Kafka's producers don't notice that their topic was re-created, and continue their sequence.
+    pub is_kafka: bool,
 }
 
 pub(super) struct Produce {
@@ -80,7 +82,12 @@ impl Produce {
             }
         };
         let (handle, level) = (request.handle, request.ack);
-        self.append(cx, partitions, Append { handle, level, waiter, batches_at: BATCHES_AT }, frame)
+        self.append(
+            cx,
+            partitions,
+            Append { handle, level, waiter, batches_at: BATCHES_AT, is_kafka: false },
+            frame,
+        )
     }
 
     #[inline]
@@ -108,7 +115,7 @@ impl Produce {
         &mut self,
         cx: &mut Context<'_, I>,
         partition: &mut OpenPartition,
-        Append { level, waiter, batches_at, .. }: Append,
+        Append { level, waiter, batches_at, is_kafka, .. }: Append,
         mut frame: Slice,
     ) -> Result<ProduceOutcome, RequestError> {
         if !partition.log().can_accept(frame.len() - batches_at) {
@@ -142,7 +149,11 @@ impl Produce {
             if partition.holds_groups() {
                 refusals::check_group_records(&frame, &limits)?;
             }
-            partition.log().append(AppendBatches::new(frame, checked), level, waiter, now, wall)
+            let mut batches = AppendBatches::new(frame, checked);
+            if is_kafka {
+                batches.set_first_new_producer(partition.first_new_producer());
+            }
+            partition.log().append(batches, level, waiter, now, wall)
         };
         let staged = match staged {
             Ok(staged) => staged,

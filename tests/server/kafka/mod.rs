@@ -7,6 +7,7 @@ mod command_line;
 mod golden_frames;
 mod groups;
 mod hostile;
+mod new_topics;
 pub mod settings;
 
 use std::io::{ErrorKind, Read, Write};

@@ -1,0 +1,51 @@
+//! Remembers producers' first batches that were refused because their partition was not open yet.
+//!
+//! A producer may have a second batch in flight, which arrives when the partition is open. The log
+//! must refuse that one too, or the retry of the first could never be stored (KAFKA-15591).
+//!
+//! Only sequence 0 counts. aiokafka gives up a batch for a deleted topic and continues with the next
+//! sequence, so a later batch that is awaited would stop it for ever.
+
+use std::collections::VecDeque;
+
+use crate::format::name::TOPIC_NAME_LEN_MAX;
+use crate::log::{FirstBatch, Partition};
+
+/// The maximum number of batches in a shard. The oldest one is evicted first.
+const BATCHES_MAX: usize = 1024;
+
+struct EarlyBatch {
+    topic: Box<str>,
+    index: i32,
+    batch: FirstBatch,
+}
+
+#[derive(Default)]
+pub(in crate::shard) struct EarlyBatches(VecDeque<EarlyBatch>);
+
+impl EarlyBatches {
+    #[cold]
+    pub fn note(&mut self, topic: &str, index: i32, bytes: &[u8]) {
+        let Some(batch) = FirstBatch::of(bytes).filter(|batch| batch.base_sequence == 0) else {
+            return;
+        };
+        if topic.is_empty() || topic.len() > TOPIC_NAME_LEN_MAX {
+            return;
+        }
+        if self.0.len() == BATCHES_MAX {
+            self.0.pop_front();
+        }
+        self.0.push_back(EarlyBatch { topic: topic.into(), index, batch });
+    }
+
+    /// Passes a partition's batches to its log, which has just been opened.
+    pub(super) fn hand_over(&mut self, topic: &str, index: u32, log: &mut Partition) {
+        self.0.retain(|early| {
+            let is_own = early.index == index.cast_signed() && *early.topic == *topic;
+            if is_own {
+                log.note_refused(early.batch);
+            }
+            !is_own
+        });
+    }
+}
