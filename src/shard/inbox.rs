@@ -6,7 +6,7 @@ use super::error::RequestError;
 use super::ids::RequestId;
 use super::internal::{InternalCall, InternalError, InternalReply, InternalRequest};
 use super::internal_requests::{InternalRead, epoch_ends};
-use super::mailbox::{CalibrationUpdate, FromShard, MAILBOX_MESSAGES_MAX, ToShard};
+use super::mailbox::{CalibrationUpdate, ControlRequest, FromShard, MAILBOX_MESSAGES_MAX, ToShard};
 use super::response::Response;
 use super::transactions::{markers, native, verify};
 use super::{Lifecycle, Shard, ShardRefs};
@@ -196,10 +196,11 @@ impl<I: Io> Shard<I> {
         counters.io_by_reference = io.by_reference;
         counters.io_cq_overflows = io.cq_overflows;
         counters.io_refused = io.refused;
+        self.control.send(ControlRequest::Counters(self.config.id, Box::new(counters)).into());
         self.control.send(FromShard::Snapshot {
             shard: self.config.id,
             stages: self.metrics.swap_stages(),
-            counters: Box::new(counters),
+            counters: Box::new(counters.released()),
         });
     }
 

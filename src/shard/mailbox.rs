@@ -3,6 +3,9 @@
 //! Mailboxes are bounded. When one is full, the control thread blocks; a shard keeps its message
 //! and retries in its next iteration. Clients' appends and fetches never cross shards: a client
 //! that asks the wrong shard is redirected. Only those for internal topics do: see `internal`.
+//!
+//! [`ToShard`] and [`FromShard`] are released, and get no more variants. A new message to a shard is
+//! an `InternalRequest`, and one to the control thread a `ControlRequest`.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -22,6 +25,7 @@ use crate::policy::compaction::CompactionConfig;
 use crate::policy::flush::FlushMethod;
 use crate::policy::prealloc::Prealloc;
 use crate::shard::catalogue::{Catalogue, Marks, TopicEntry};
+use crate::shard::counters::ShardCounters;
 use crate::shard::guard::Rights;
 use crate::shard::histograms::{Buckets, Counters, Stages};
 use crate::shard::internal::{InternalCall, InternalError};
@@ -139,7 +143,7 @@ pub(crate) struct InternalTopic {
 
 pub(crate) type PreparedTopic = Result<Arc<TopicEntry>, InternalError>;
 
-/// A request to the control thread from a thread that is not a shard.
+/// A message to the control thread whose kinds are private.
 #[derive(Debug)]
 pub struct ControlCall(pub(crate) ControlRequest);
 
@@ -155,10 +159,28 @@ pub(crate) enum ControlRequest {
     OffsetsDeleted(Vec<[u8; 16]>),
     /// A request that a shard forwards for a client that does not have all rights.
     Limited { request: Box<FromShard>, rights: Rights },
+    /// All counters of a shard. They precede its [`FromShard::Snapshot`].
+    Counters(ShardId, Box<ShardCounters>),
+    /// The metrics thread asks for a snapshot.
+    Scrape(oneshot::Sender<Scrape>),
     /// The metrics thread asks for the consumer lag.
     Lag(oneshot::Sender<LagReport>),
     /// The upload thread asks for the topics, unless it has this revision of them.
     Inventory { known: u64, to: oneshot::Sender<Inventory> },
+}
+
+impl From<ControlRequest> for FromShard {
+    fn from(request: ControlRequest) -> FromShard {
+        FromShard::Internal(ControlCall(request))
+    }
+}
+
+/// What the metrics page shows of the control thread and the shards.
+#[derive(Debug)]
+pub(crate) struct Scrape {
+    pub snapshot: MetricsSnapshot,
+    /// All counters, by shard.
+    pub counters: Vec<ShardCounters>,
 }
 
 /// The lag of all consumer groups, and the state of the transaction coordinator beside them.
@@ -396,9 +418,8 @@ pub enum FromShard {
     Measured(Box<crate::io::probe::ProbeResults>),
     /// The signal thread asks for a shutdown.
     StopAsked,
-    /// The metrics thread asks for a snapshot.
+    /// Asks for a snapshot.
     FiguresAsked(oneshot::Sender<MetricsSnapshot>),
-    /// A request from a thread that is not a shard.
     Internal(ControlCall),
 }
 
@@ -408,8 +429,7 @@ impl FromShard {
         if rights.is_unrestricted() {
             return self;
         }
-        let request = Box::new(self);
-        FromShard::Internal(ControlCall(ControlRequest::Limited { request, rights }))
+        ControlRequest::Limited { request: Box::new(self), rights }.into()
     }
 }
 

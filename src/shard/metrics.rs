@@ -2,13 +2,14 @@
 
 use std::collections::VecDeque;
 
-use super::histograms::{Counters, Stage, Stages};
+use super::counters::ShardCounters;
+use super::histograms::{Stage, Stages};
 use super::partitions::TotalsRefresh;
 use crate::types::Micros;
 
 #[derive(Default)]
 pub(super) struct ShardMetrics {
-    counters: Counters,
+    counters: ShardCounters,
     stages: Stages,
     /// Requested snapshots, oldest first: the refresh that each waits for, and its histograms.
     requested: VecDeque<(TotalsRefresh, Stages)>,
@@ -17,7 +18,7 @@ pub(super) struct ShardMetrics {
 impl ShardMetrics {
     /// Updates the counters: `metrics.count(|sum| sum.requests += 1)`.
     #[inline]
-    pub fn count(&mut self, add: impl FnOnce(&mut Counters)) {
+    pub fn count(&mut self, add: impl FnOnce(&mut ShardCounters)) {
         add(&mut self.counters);
     }
 
@@ -37,7 +38,7 @@ impl ShardMetrics {
         self.counters.bytes_in + self.counters.fetch_bytes
     }
 
-    pub fn counters(&self) -> Counters {
+    pub fn counters(&self) -> ShardCounters {
         self.counters
     }
 

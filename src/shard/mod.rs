@@ -34,6 +34,7 @@ pub mod histograms;
 pub mod kafka;
 pub mod mailbox;
 
+pub(crate) mod counters;
 pub(crate) mod guard;
 pub(crate) mod internal;
 pub(crate) mod security;

@@ -36,7 +36,9 @@ use crate::io::sim::World;
 use crate::protocol::api::Api;
 use crate::shard::guard::Rights;
 use crate::shard::internal::InternalError;
-use crate::shard::mailbox::{CalibrationUpdate, Closed, ControlRequest, FromShard, Recovered};
+use crate::shard::mailbox::{
+    CalibrationUpdate, Closed, ControlRequest, FromShard, Recovered, Scrape,
+};
 use crate::shard::mailbox::{MAILBOX_MESSAGES_MAX, ShardBox, ToShard};
 use crate::shard::upload::Inventory;
 use crate::types::{Handle, ShardId};
@@ -211,15 +213,10 @@ impl<I: Io> Control<I> {
             FromShard::CompactionAsked(to) => drop(to.try_send(topics.compacted_logs(&cx.dirs))),
             FromShard::Compacted { handle, clean_to } => self.on_compacted(handle, clean_to),
             FromShard::Measured(results) => self.on_calibrated(&results),
-            FromShard::Snapshot { shard, stages, counters } => {
-                stats.on_snapshot(cx, topics.catalogue(), shard, stages, *counters);
+            FromShard::Snapshot { shard, stages, .. } => {
+                stats.on_snapshot(cx, topics.catalogue(), shard, stages);
             }
-            FromShard::FiguresAsked(to) => {
-                // During startup and shutdown, dropping the sender yields a 503.
-                if self.lifecycle.phase() == Phase::Serving {
-                    stats.on_scrape(cx, to);
-                }
-            }
+            FromShard::FiguresAsked(to) => self.scrape(|all| drop(to.send(all.snapshot))),
             FromShard::OpenedAll { recovered, .. } => self.on_shard_recovered(&recovered),
             FromShard::StopAsked => self.stop(),
             FromShard::Stopped { closed, .. } => self.on_shard_stopped(&closed),
@@ -270,6 +267,13 @@ impl<I: Io> Control<I> {
         }
     }
 
+    /// During startup and shutdown this drops `reply`, which yields a 503.
+    fn scrape(&mut self, reply: impl FnOnce(Scrape) + Send + 'static) {
+        if self.phase() == Phase::Serving {
+            self.stats.on_scrape(&self.cx, reply);
+        }
+    }
+
     fn on_internal_request(&mut self, request: ControlRequest) {
         match request {
             ControlRequest::PrepareTopic { topic, reply } => {
@@ -291,6 +295,9 @@ impl<I: Io> Control<I> {
             }
             ControlRequest::Limited { request, rights } => self.handle_for(*request, rights),
             ControlRequest::OffsetsDeleted(ids) => self.topics.on_offsets_deleted(ids),
+            ControlRequest::Counters(shard, counters) => self.stats.on_counters(shard, *counters),
+            // The send fails only if the scrape has timed out.
+            ControlRequest::Scrape(to) => self.scrape(|all| drop(to.send(all))),
             ControlRequest::Lag(to) if self.phase() == Phase::Serving => {
                 self.topics.request_lag(&self.cx, LagRecipient::Prometheus(to));
             }

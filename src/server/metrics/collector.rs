@@ -5,8 +5,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
-use tokio::sync::oneshot;
-
 use super::busiest::busiest;
 use crate::io::Io;
 use crate::protocol::stats::{
@@ -14,14 +12,15 @@ use crate::protocol::stats::{
 };
 use crate::server::context::{Context, Requester, encode};
 use crate::shard::catalogue::{Catalogue, STATE_NAMES};
+use crate::shard::counters::ShardCounters;
 use crate::shard::guard::Rights;
-use crate::shard::histograms::{Counters, Stages};
-use crate::shard::mailbox::{MetricsSnapshot, ToShard};
+use crate::shard::histograms::Stages;
+use crate::shard::mailbox::{MetricsSnapshot, Scrape, ToShard};
 use crate::types::ShardId;
 
 enum Recipient {
     Client(Requester, StatsRequest, Rights),
-    Prometheus(oneshot::Sender<MetricsSnapshot>),
+    Prometheus(Box<dyn FnOnce(Scrape) + Send>),
 }
 
 /// A request that waits for a snapshot from each of its shards.
@@ -34,7 +33,7 @@ struct PendingRequest {
 pub(in crate::server) struct StatsCollector {
     started: Instant,
     /// Each shard's totals up to its latest snapshot.
-    totals: Vec<(Stages, Counters)>,
+    totals: Vec<(Stages, ShardCounters)>,
     /// Empty histograms for the next swaps.
     spare: Vec<Stages>,
     pending: Vec<PendingRequest>,
@@ -65,8 +64,9 @@ impl StatsCollector {
         }
     }
 
-    pub fn on_scrape<I>(&mut self, cx: &Context<I>, to: oneshot::Sender<MetricsSnapshot>) {
-        self.request_snapshots(cx, Recipient::Prometheus(to), (0..cx.shards.len()).collect());
+    pub fn on_scrape<I>(&mut self, cx: &Context<I>, reply: impl FnOnce(Scrape) + Send + 'static) {
+        let recipient = Recipient::Prometheus(Box::new(reply));
+        self.request_snapshots(cx, recipient, (0..cx.shards.len()).collect());
     }
 
     fn request_snapshots<I>(&mut self, cx: &Context<I>, recipient: Recipient, shards: Vec<usize>) {
@@ -76,6 +76,18 @@ impl StatsCollector {
         self.pending.push(PendingRequest { recipient, missing: shards.clone(), shards });
     }
 
+    pub fn on_counters(&mut self, shard: ShardId, counters: ShardCounters) {
+        self.totals_of(shard).1 = counters;
+    }
+
+    fn totals_of(&mut self, shard: ShardId) -> &mut (Stages, ShardCounters) {
+        let shard = usize::from(shard.0);
+        if self.totals.len() <= shard {
+            self.totals.resize_with(shard + 1, Default::default);
+        }
+        &mut self.totals[shard]
+    }
+
     /// Snapshots carry no request id: each counts for the oldest request that lacks its shard.
     pub fn on_snapshot<I: Io>(
         &mut self,
@@ -83,14 +95,9 @@ impl StatsCollector {
         catalogue: &Arc<Catalogue>,
         shard: ShardId,
         mut delta: Stages,
-        counters: Counters,
     ) {
+        self.totals_of(shard).0.merge(&delta);
         let shard = usize::from(shard.0);
-        if self.totals.len() <= shard {
-            self.totals.resize_with(shard + 1, Default::default);
-        }
-        self.totals[shard].0.merge(&delta);
-        self.totals[shard].1 = counters;
         if self.spare.len() < self.totals.len() {
             delta.clear();
             self.spare.push(delta);
@@ -105,8 +112,10 @@ impl StatsCollector {
                 Recipient::Client(to, request, rights) => {
                     self.respond(cx, &rights.visible(catalogue), to, &request, &shards)
                 }
-                // The send fails only if the scrape has timed out.
-                Recipient::Prometheus(to) => drop(to.send(self.server_metrics(cx, catalogue))),
+                Recipient::Prometheus(reply) => reply(Scrape {
+                    snapshot: self.server_metrics(cx, catalogue),
+                    counters: self.totals.iter().map(|(_, counters)| *counters).collect(),
+                }),
             }
         }
     }
@@ -122,7 +131,7 @@ impl StatsCollector {
         let totals = || shards.iter().filter_map(|&shard| self.totals.get(shard));
         let (mut counters, mut histograms) = (Vec::new(), Vec::new());
         if request.flags & flags::COUNTERS != 0 {
-            let mut sum = Counters::default();
+            let mut sum = ShardCounters::default();
             totals().for_each(|(_, counters)| sum.add(counters));
             counters = sum.named();
         }
@@ -155,7 +164,9 @@ impl StatsCollector {
             dirs: dirs.map(|dir| (dir.path.clone(), dir.failure().is_none())).collect(),
             uptime: self.started.elapsed(),
             partitions: states.iter().sum(),
-            shards: shards.map(|(stages, counters)| (*counters, stages.buckets())).collect(),
+            shards: shards
+                .map(|(stages, counters)| (counters.released(), stages.buckets()))
+                .collect(),
         }
     }
 }

@@ -20,7 +20,7 @@ use super::transactions::StableOffsetStalls;
 use crate::io::process::affinity;
 use crate::server::error::RunError;
 use crate::server::remote::RemoteMonitor;
-use crate::shard::mailbox::{ControlCall, ControlRequest, FromShard};
+use crate::shard::mailbox::{ControlRequest, FromShard};
 
 /// At this limit, a new connection evicts the oldest one that is waiting for its client.
 const CONNECTIONS_MAX: usize = 32;
@@ -244,12 +244,10 @@ impl PageCache {
     async fn render(&self, stalls: &mut StableOffsetStalls) -> Option<Arc<str>> {
         let ((to_lag, lag), (to_metrics, metrics)) = (oneshot::channel(), oneshot::channel());
         // Blocking on a full mailbox would stall all connections.
-        self.control
-            .try_send(FromShard::Internal(ControlCall(ControlRequest::Lag(to_lag))))
-            .ok()?;
-        self.control.try_send(FromShard::FiguresAsked(to_metrics)).ok()?;
+        self.control.try_send(ControlRequest::Lag(to_lag).into()).ok()?;
+        self.control.try_send(ControlRequest::Scrape(to_metrics).into()).ok()?;
         let metrics = timeout(COLLECT_TIMEOUT, metrics).await.ok()?.ok()?;
-        let stall = stalls.update(&metrics.catalogue, Instant::now());
+        let stall = stalls.update(&metrics.snapshot.catalogue, Instant::now());
         let lag = timeout(LAG_TIMEOUT, lag).await.ok().and_then(Result::ok);
         let (remote, expiry, started) = (self.remote.clone(), self.guard.expiry(), self.started);
         // On another thread, a hanging `statvfs` cannot fail the health checks, and the work can

@@ -15,8 +15,9 @@ use super::{groups, remote, topics, transactions};
 use crate::io::host::volume;
 use crate::server::remote::RemoteMonitor;
 use crate::shard::catalogue::STATE_NAMES;
-use crate::shard::histograms::{BUCKETS_US, Buckets, COUNTERS, CounterKind, STAGES};
-use crate::shard::mailbox::{LagReport, MetricsSnapshot};
+use crate::shard::counters::{CounterKind, SHARD_COUNTERS, ShardCounters};
+use crate::shard::histograms::{BUCKETS_US, Buckets, STAGES};
+use crate::shard::mailbox::{LagReport, MetricsSnapshot, Scrape};
 
 /// Families of counters whose names differ in their last words, each as one metric with a label:
 /// the prefix of the names, the metric, its label, and its help text.
@@ -29,7 +30,7 @@ const LABELLED: [(&str, &str, &str, &str); 4] = [
 
 /// Reads `/proc` and calls `statvfs`, so it may block.
 pub(super) fn text(
-    metrics: MetricsSnapshot,
+    Scrape { snapshot: metrics, counters }: Scrape,
     lag: Option<LagReport>,
     stall: Duration,
     remote: Option<RemoteMonitor>,
@@ -39,6 +40,7 @@ pub(super) fn text(
     let mut registry = Registry::default();
     registry.sub_registry_with_prefix("ringlog").register_collector(Box::new(Page {
         metrics,
+        counters,
         lag,
         stall,
         remote,
@@ -55,6 +57,7 @@ pub(super) fn text(
 #[derive(Debug)]
 struct Page {
     metrics: MetricsSnapshot,
+    counters: Vec<ShardCounters>,
     lag: Option<LagReport>,
     /// The longest stall of a last stable offset.
     stall: Duration,
@@ -123,9 +126,8 @@ impl Page {
     }
 
     fn counters(&self, encoder: &mut DescriptorEncoder<'_>) -> Result<(), std::fmt::Error> {
-        let shards: Vec<_> =
-            self.metrics.shards.iter().map(|(counters, _)| counters.named()).collect();
-        for (at, (name, kind, help)) in COUNTERS.iter().enumerate() {
+        let shards: Vec<_> = self.counters.iter().map(ShardCounters::named).collect();
+        for (at, (name, kind, help)) in SHARD_COUNTERS.iter().enumerate() {
             let metric_type = match kind {
                 CounterKind::Total => MetricType::Counter,
                 CounterKind::Now => MetricType::Gauge,
@@ -151,7 +153,7 @@ impl Page {
         for (prefix, name, label, help) in LABELLED {
             let per_unit = if in_seconds(prefix).1 { 1e6 } else { 1.0 };
             let mut samples = Vec::new();
-            for (shard, (counters, _)) in self.metrics.shards.iter().enumerate() {
+            for (shard, counters) in self.counters.iter().enumerate() {
                 for (counter, value) in counters.named() {
                     // Cold bytes are not a fetch path: each is also counted for its path.
                     let Some(kind) = counter.strip_prefix(prefix).filter(|kind| *kind != "cold")

@@ -12,7 +12,7 @@ use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
 use crate::shard::catalogue::TopicEntry;
 use crate::shard::internal::{InternalCall, InternalError, InternalRequest, InternalResult};
-use crate::shard::mailbox::{ControlCall, ControlRequest, FromShard, InternalTopic};
+use crate::shard::mailbox::{ControlRequest, FromShard, InternalTopic};
 use crate::shard::mailbox::{ShardBox, ToShard};
 use crate::types::{ShardId, WallMs};
 
@@ -91,7 +91,7 @@ impl ServerLink {
 
     pub fn tell_control(&self, request: ControlRequest) {
         // This fails only if the control thread has already exited.
-        let _ = self.mailboxes.control.send(FromShard::Internal(ControlCall(request)));
+        let _ = self.mailboxes.control.send(request.into());
     }
 
     /// Sends the request that `request` makes of a reply channel, and waits for the reply.

@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use super::Partitions;
 use crate::log::{LogCounters, Partition};
-use crate::shard::histograms::Counters;
+use crate::shard::counters::ShardCounters;
 
 /// The most partitions that one step of a refresh visits. Each costs several cache misses.
 const REFRESH_SLICE: usize = 32;
@@ -40,7 +40,7 @@ struct Gauges {
 
 #[derive(Debug, Default)]
 pub(super) struct Totals {
-    counters: Counters,
+    counters: ShardCounters,
     index_bytes: usize,
     /// The slots whose share is stale, oldest first and without duplicates.
     changed: VecDeque<u32>,
@@ -63,9 +63,9 @@ impl PartitionTotals {
         PartitionTotals { log: partition.counters(), now }
     }
 
-    fn counters(&self) -> Counters {
+    fn counters(&self) -> ShardCounters {
         let PartitionTotals { log, now } = self;
-        Counters {
+        ShardCounters {
             batches: log.batches,
             writes: log.writes,
             flushes: log.flushes,
@@ -85,7 +85,7 @@ impl PartitionTotals {
             files_open: now.files_open,
             damaged_ranges: now.damaged_ranges,
             producers_known: now.producers_known,
-            ..Counters::default()
+            ..ShardCounters::default()
         }
     }
 }
@@ -140,7 +140,7 @@ impl Partitions {
     }
 
     /// The totals as of the last refresh.
-    pub fn totals(&self) -> Counters {
+    pub fn totals(&self) -> ShardCounters {
         let mut counters = self.totals.counters;
         self.journals.add_gauges(&mut counters);
         counters

@@ -10,7 +10,7 @@ use futures_util::future::{Either, select};
 use tokio::sync::{Notify, oneshot};
 
 use crate::shard::catalogue::PartitionEntry;
-use crate::shard::mailbox::{ControlCall, ControlRequest, FromShard, ShardBox, ToShard};
+use crate::shard::mailbox::{ControlRequest, FromShard, ShardBox, ToShard};
 use crate::shard::upload::{Inventory, LogOrder, LogView, UploadCall, UploadOrder};
 use crate::types::{Handle, ShardId};
 
@@ -82,8 +82,7 @@ impl UploadLink {
     /// Returns `None` if the control thread's mailbox is full, or it is not serving.
     pub async fn inventory(&self, known: u64) -> Option<Inventory> {
         let (to, answer) = oneshot::channel();
-        let request = ControlCall(ControlRequest::Inventory { known, to });
-        self.mailboxes.control.try_send(FromShard::Internal(request)).ok()?;
+        self.mailboxes.control.try_send(ControlRequest::Inventory { known, to }.into()).ok()?;
         self.while_open(answer).await?.ok()
     }
 

@@ -24,7 +24,7 @@ use crate::io::{Completion, Errno, Io};
 use crate::log::{JournalMode, Partition};
 use crate::shard::catalogue::Catalogue;
 use crate::shard::context::Context;
-use crate::shard::histograms::Counters;
+use crate::shard::counters::ShardCounters;
 use crate::shard::label::Label;
 use crate::shard::mailbox::PartitionSpec;
 use crate::types::{Micros, Offset};
@@ -283,7 +283,7 @@ impl Journals {
         self.journals.iter().map(|journal| journal.files.count()).sum()
     }
 
-    pub fn add_gauges(&self, counters: &mut Counters) {
+    pub fn add_gauges(&self, counters: &mut ShardCounters) {
         let file_bytes = self.config.map_or(0, |config| config.file_bytes);
         counters.journal_file_bytes = self.open_files() as u64 * file_bytes;
         counters.journal_live_bytes = self.journals.iter().map(|one| one.files.live_bytes()).sum();
