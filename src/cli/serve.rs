@@ -11,7 +11,7 @@ use super::connection::ServerArgs;
 use super::connection::security::PASSWORD_VARIABLE;
 use super::output::{eprint_line, print_line};
 use crate::io::process::affinity;
-use crate::server::config::{ConfigError, Flags, ServerConfig, Sources, sample};
+use crate::server::config::{ConfigError, Flags, ServerConfig, ServerFlags, Sources, sample};
 use crate::server::remote::store::Store;
 use crate::server::{RunError, preflight};
 
@@ -57,7 +57,7 @@ pub struct ServeArgs {
     #[arg(long, conflicts_with = "check")]
     print_config: bool,
     #[command(flatten)]
-    flags: Flags,
+    flags: ServerFlags,
 }
 
 /// Lists the flags in [`FIRST`] first, and hides the others from `-h`.
@@ -74,7 +74,7 @@ impl ServeArgs {
         if !self.print_config {
             unknown_variables();
         }
-        let sources = Sources::read(self.flags, self.config.as_deref());
+        let sources = Sources::read_all(self.flags, self.config.as_deref());
         let sources = sources.unwrap_or_else(|error| refuse(&error.to_string()));
         if self.print_config || self.check {
             return match resolve(&sources, self.print_config) {
@@ -83,7 +83,7 @@ impl ServeArgs {
                 Err(error) => refuse(&sources.explain(&error)),
             };
         }
-        match crate::server::run(sources.flags.clone()) {
+        match sources.all.clone().run() {
             Err(RunError::Config(error)) => refuse(&sources.explain(&error)),
             done => Ok(done?),
         }
@@ -103,14 +103,15 @@ fn resolve(
     is_sample: bool,
 ) -> Result<(ServerConfig, ServerConfig), ConfigError> {
     let cores = affinity::allowed_cores().unwrap_or_else(|_| vec![0]);
-    let mut flags = sources.flags.clone();
+    let mut flags = sources.all.clone();
     if is_sample {
-        flags.data_dir.get_or_insert_with(|| vec![SAMPLE_DIR.into()]);
+        flags.base.data_dir.get_or_insert_with(|| vec![SAMPLE_DIR.into()]);
     }
-    let plain = Flags { data_dir: flags.data_dir.clone(), ..Flags::default() };
+    let plain =
+        ServerFlags::from(Flags { data_dir: flags.base.data_dir.clone(), ..Flags::default() });
     // The file may be used elsewhere, so it must not depend on this machine's memory.
     if is_sample {
-        return Ok((ServerConfig::resolve(flags, &cores)?, ServerConfig::resolve(plain, &cores)?));
+        return Ok((flags.resolve(&cores)?, plain.resolve(&cores)?));
     }
     Ok((ServerConfig::fitted(flags, &cores)?, ServerConfig::fitted(plain, &cores)?))
 }

@@ -11,7 +11,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use super::cleaner::Cleaner;
-use super::config::{EngineFlag, Flags, ServerConfig, Storage};
+use super::config::{EngineFlag, Flags, ServerConfig, ServerFlags, Storage};
 use super::control::{Control, Phase};
 use super::dirs::DataDirs;
 use super::error::RunError;
@@ -86,44 +86,56 @@ impl RunningServer {
     }
 }
 
-/// Runs the server until SIGTERM, SIGINT or SIGHUP. Prints its addresses on standard output, and
-/// reports its state to the service manager if `NOTIFY_SOCKET` is set.
+/// The same as [`ServerFlags::run`].
 pub fn run(flags: Flags) -> Result<(), RunError> {
-    let notifier = Arc::new(Notifier::starting());
-    let on_signal = Arc::clone(&notifier);
-    let running = launch(flags, |control| {
-        signal::on_stop(move |stop| {
-            tracing::info!("stopping: {stop}");
-            on_signal.stopping();
-            // This fails only if the control thread has already exited.
-            let _ = control.send(FromShard::StopAsked);
-        })
-        .map_err(|errno| RunError::Failed(format!("watching for SIGTERM: {errno}")))
-    })?;
-    let mut out = std::io::stdout().lock();
-    for address in &running.addresses {
-        let _unread = writeln!(out, "listening on {address}"); // the log has it too
-    }
-    for address in &running.kafka {
-        let _unread = writeln!(out, "kafka on {address}");
-    }
-    if let Some(endpoint) = &running.metrics {
-        let _unread = writeln!(out, "metrics on {}", endpoint.url());
-    }
-    drop(out);
-    notifier.ready();
-    running.wait()
+    ServerFlags::from(flags).run()
 }
 
-/// Starts a server on background threads. Returns when it accepts connections.
+/// The same as [`ServerFlags::start`].
 pub fn start(flags: Flags) -> Result<RunningServer, RunError> {
-    launch(flags, |_| Ok(()))
+    ServerFlags::from(flags).start()
+}
+
+impl ServerFlags {
+    /// Runs the server until SIGTERM, SIGINT or SIGHUP. Prints its addresses on standard output, and
+    /// reports its state to the service manager if `NOTIFY_SOCKET` is set.
+    pub fn run(self) -> Result<(), RunError> {
+        let notifier = Arc::new(Notifier::starting());
+        let on_signal = Arc::clone(&notifier);
+        let running = launch(self, |control| {
+            signal::on_stop(move |stop| {
+                tracing::info!("stopping: {stop}");
+                on_signal.stopping();
+                // This fails only if the control thread has already exited.
+                let _ = control.send(FromShard::StopAsked);
+            })
+            .map_err(|errno| RunError::Failed(format!("watching for SIGTERM: {errno}")))
+        })?;
+        let mut out = std::io::stdout().lock();
+        for address in &running.addresses {
+            let _unread = writeln!(out, "listening on {address}"); // the log has it too
+        }
+        for address in &running.kafka {
+            let _unread = writeln!(out, "kafka on {address}");
+        }
+        if let Some(endpoint) = &running.metrics {
+            let _unread = writeln!(out, "metrics on {}", endpoint.url());
+        }
+        drop(out);
+        notifier.ready();
+        running.wait()
+    }
+
+    /// Starts a server on background threads. Returns when it accepts connections.
+    pub fn start(self) -> Result<RunningServer, RunError> {
+        launch(self, |_| Ok(()))
+    }
 }
 
 /// Calls `before_listening` before the addresses are announced, because a supervisor may send a
 /// signal as soon as it sees them.
 fn launch(
-    flags: Flags,
+    flags: ServerFlags,
     before_listening: impl FnOnce(SyncSender<FromShard>) -> Result<(), RunError> + Send + 'static,
 ) -> Result<RunningServer, RunError> {
     let cores = affinity::allowed_cores().map_err(|e| RunError::Failed(e.to_string()))?;

@@ -10,8 +10,7 @@ use std::sync::mpsc::{Receiver, channel};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use ringlog::server::config::{BusyPollFlag, Flags};
-use ringlog::server::run;
+use ringlog::server::config::{BusyPollFlag, Flags, ServerFlags};
 
 use super::admin::parse_address;
 use super::program::remove_settings;
@@ -30,13 +29,13 @@ const STDERR_LINES: usize = 8;
 #[derive(clap::Args)]
 pub struct ChildServerArgs {
     #[command(flatten)]
-    flags: Flags,
+    flags: ServerFlags,
 }
 
 pub fn serve(ChildServerArgs { mut flags }: ChildServerArgs) -> Result<(), String> {
     sys::end_with_parent().map_err(|error| format!("prctl: {error}"))?;
-    pin(&mut flags).map_err(|error| format!("--cores {:?}: {error}", flags.cores))?;
-    run(flags).map_err(|error| error.to_string())
+    pin(&mut flags.base).map_err(|error| format!("--cores {:?}: {error}", flags.base.cores))?;
+    flags.run().map_err(|error| error.to_string())
 }
 
 /// Confines all threads of the server to its shards' CPUs, so that none takes time from a load

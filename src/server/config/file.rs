@@ -13,7 +13,7 @@ use clap::{Args, Command, FromArgMatches};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use super::{ConfigError, Flags, TopicDefault};
+use super::{ConfigError, Flags, ServerFlags, TopicDefault};
 use crate::server::topic_config::{canonical, known_name};
 use crate::text::did_you_mean;
 
@@ -22,7 +22,9 @@ const TOPICS: &str = "topic-defaults";
 
 /// Settings from the command line and environment, merged with those of a settings file.
 pub struct Sources {
+    /// The part of the settings that version 0.3.0 had.
     pub flags: Flags,
+    pub(crate) all: ServerFlags,
     path: PathBuf,
     /// The line number of each setting whose value comes from the file.
     lines: BTreeMap<String, usize>,
@@ -34,9 +36,20 @@ impl Sources {
     /// # Errors
     /// Reports all errors in the file, with line numbers.
     pub fn read(flags: Flags, file: Option<&Path>) -> Result<Sources, ConfigError> {
-        let Some(path) = file else {
-            return Ok(Sources { flags, path: PathBuf::new(), lines: BTreeMap::new() });
+        Sources::read_all(flags.into(), file)
+    }
+
+    pub(crate) fn read_all(
+        flags: ServerFlags,
+        file: Option<&Path>,
+    ) -> Result<Sources, ConfigError> {
+        let sources = |all: ServerFlags, lines| Sources {
+            flags: all.base.clone(),
+            all,
+            path: file.map(PathBuf::from).unwrap_or_default(),
+            lines,
         };
+        let Some(path) = file else { return Ok(sources(flags, BTreeMap::new())) };
         let fault = |line: Option<usize>, why: String| {
             let line = line.map_or(String::new(), |line| format!(", line {line}"));
             format!("{}{line}: {why}", path.display())
@@ -50,7 +63,7 @@ impl Sources {
             ConfigError::File(all.collect::<Vec<_>>().join("\n"))
         })?;
         lines.retain(|key, _| !flags.has(key));
-        Ok(Sources { flags: flags.or(below), path: path.to_path_buf(), lines })
+        Ok(sources(flags.or(below), lines))
     }
 
     /// The location of a setting that comes from the file, such as `ringlog.toml, line 3`.
@@ -82,7 +95,7 @@ impl Sources {
 type LineError = (usize, String);
 
 /// Returns the settings and their line numbers, or all errors.
-pub(super) fn parse(text: &str) -> Result<(Flags, BTreeMap<String, usize>), Vec<LineError>> {
+pub(super) fn parse(text: &str) -> Result<(ServerFlags, BTreeMap<String, usize>), Vec<LineError>> {
     let mut reader = Reader::default();
     reader.document(text);
     reader.errors.sort();
@@ -95,7 +108,7 @@ fn decode(bytes: &[u8]) -> Result<String, LineError> {
 
 #[derive(Default)]
 struct Reader {
-    flags: Flags,
+    flags: ServerFlags,
     lines: BTreeMap<String, usize>,
     errors: Vec<LineError>,
 }
@@ -157,7 +170,7 @@ impl Reader {
             match read {
                 Ok(value) => {
                     self.lines.insert(name.clone(), at);
-                    let all = self.flags.topic_default.get_or_insert_default();
+                    let all = self.flags.base.topic_default.get_or_insert_default();
                     all.push(TopicDefault(name, value));
                 }
                 Err(why) => self.errors.push((at, why)),
@@ -168,13 +181,13 @@ impl Reader {
 
 /// The top-level keys of a settings file, except [`TOPICS`].
 fn keys() -> Vec<String> {
-    let command = Flags::augment_args(Command::new("settings"));
+    let command = ServerFlags::augment_args(Command::new("settings"));
     let names = command.get_arguments().filter_map(|arg| arg.get_long());
     names.filter(|name| *name != "topic-default").map(str::to_string).collect()
 }
 
 /// Parses one top-level setting.
-fn setting(name: &str, value: &DeValue<'_>) -> Result<Flags, String> {
+fn setting(name: &str, value: &DeValue<'_>) -> Result<ServerFlags, String> {
     if !keys().iter().any(|key| key == name) {
         return Err(unknown(name, value));
     }
@@ -186,14 +199,14 @@ fn setting(name: &str, value: &DeValue<'_>) -> Result<Flags, String> {
             value => value.as_str().map(|one| vec![one.into()]),
         };
         let why = "data-dir takes a path in quotes, or a list of them: [\"/a\", \"/b\"]";
-        return Ok(Flags { data_dir: Some(dirs.ok_or(why)?), ..Flags::default() });
+        return Ok(Flags { data_dir: Some(dirs.ok_or(why)?), ..Flags::default() }.into());
     }
     let text = scalar(value).ok_or_else(|| format!("{name} takes one value"))?;
-    let command = Flags::augment_args(Command::new("settings").no_binary_name(true));
+    let command = ServerFlags::augment_args(Command::new("settings").no_binary_name(true));
     // The parser must not add other settings from the environment.
     let command = command.mut_args(|arg| arg.env(Resettable::Reset));
     let read = command.try_get_matches_from([format!("--{name}={text}")]);
-    read.and_then(|matches| Flags::from_arg_matches(&matches))
+    read.and_then(|matches| ServerFlags::from_arg_matches(&matches))
         .map_err(|error| format!("{name}: {}", explain_rejection(&text, &error)))
 }
 
@@ -292,7 +305,7 @@ mod tests {
     #[test]
     fn a_value_is_read_as_its_flag_reads_it() {
         let text = "connections-max = \"100\"\nframe-max = 1_048_576\nrecalibrate = true\n";
-        let (flags, lines) = parse(text).expect("sound");
+        let (ServerFlags { base: flags, .. }, lines) = parse(text).expect("sound");
         assert_eq!((flags.connections_max, flags.recalibrate), (Some(100), Some(true)));
         assert_eq!(flags.frame_max.map(|size| size.0), Some(1 << 20));
         assert_eq!(lines["frame-max"], 2);

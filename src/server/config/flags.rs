@@ -74,11 +74,15 @@ pub enum LoginFlag {
 }
 
 macro_rules! flags {
-    ($(
-        $subject:literal: $($(#[$meta:meta])+ $name:ident: $kind:ty, $env:literal [$($extra:tt)*];)+
-    )+) => {
-        /// The server's settings as given. Each comes from its flag, else from its `RINGLOG_*`
-        /// variable, else from the TOML file of `--config`.
+    (
+        $($subject:literal:
+            $($(#[$meta:meta])+ $name:ident: $kind:ty, $env:literal [$($extra:tt)*];)+)+
+        @added
+        $($new_subject:literal: $(
+            $(#[$new_meta:meta])+ $new:ident: $new_kind:ty, $new_env:literal [$($new_extra:tt)*];
+        )+)*
+    ) => {
+        /// The settings that the server had in version 0.3.0, as given. [`ServerFlags`] has all.
         #[derive(clap::Args, Clone, Debug, Default)]
         pub struct Flags {
             $($($(#[$meta])+
@@ -86,17 +90,45 @@ macro_rules! flags {
             pub $name: Option<$kind>,)+)+
         }
 
+        /// The server's settings as given. Each comes from its flag, else from its `RINGLOG_*`
+        /// variable, else from the TOML file of `--config`. Make one with `Flags { .. }.into()`.
+        #[derive(clap::Args, Clone, Debug, Default)]
+        #[non_exhaustive]
+        pub struct ServerFlags {
+            #[command(flatten)]
+            pub base: Flags,
+            $($($(#[$new_meta])+
+            #[arg(long, env = $new_env, hide_env = true, help_heading = $new_subject)]
+            #[arg($($new_extra)*)]
+            pub $new: Option<$new_kind>,)+)*
+        }
+
         impl Flags {
             /// Takes each value from `self`, or else from `below`.
             fn or_whole(self, below: Flags) -> Flags {
                 Flags { $($($name: self.$name.or(below.$name),)+)+ }
             }
+        }
+
+        impl From<Flags> for ServerFlags {
+            fn from(base: Flags) -> ServerFlags {
+                ServerFlags { base, $($($new: None,)+)* }
+            }
+        }
+
+        impl ServerFlags {
+            /// Fills in missing settings from `below`.
+            pub(super) fn or(self, below: ServerFlags) -> ServerFlags {
+                let base = self.base.or(below.base);
+                ServerFlags { base, $($($new: self.$new.or(below.$new),)+)* }
+            }
 
             /// Returns true if the setting with this key has a value.
             pub(super) fn has(&self, key: &str) -> bool {
-                let mut topics = self.topic_default.iter().flatten();
+                let mut topics = self.base.topic_default.iter().flatten();
                 match key.replace('-', "_").as_str() {
-                    $($(stringify!($name) => self.$name.is_some(),)+)+
+                    $($(stringify!($name) => self.base.$name.is_some(),)+)+
+                    $($(stringify!($new) => self.$new.is_some(),)+)*
                     _ => topics.any(|one| one.0 == key),
                 }
             }
@@ -278,6 +310,9 @@ flags! {
     shard_memory: ByteSize, "RINGLOG_SHARD_MEMORY" [value_name = "SIZE"];
     /// Maximum partitions in the whole server [default: 65536, less under a low memory limit]
     partitions_max: u32, "RINGLOG_PARTITIONS_MAX" [value_name = "N"];
+
+    // The rows above are the fields of a released struct. New ones go below, each under a subject.
+    @added
 }
 
 impl Flags {

@@ -1,4 +1,4 @@
-//! Server settings, as given ([`Flags`]) and as validated and completed ([`ServerConfig`]).
+//! Server settings, as given ([`ServerFlags`]) and as validated and completed ([`ServerConfig`]).
 //! Precedence: flag, environment variable, settings file, default.
 
 mod advertised;
@@ -40,7 +40,8 @@ pub use crate::compat::server_config::*;
 pub(crate) use advertised::AdvertisedAddress;
 pub use file::Sources;
 pub use flags::{
-    AutotuneFlag, ColdReadsFlag, EngineFlag, Flags, LoginFlag, TopicDefault, ValidateFlag,
+    AutotuneFlag, ColdReadsFlag, EngineFlag, Flags, LoginFlag, ServerFlags, TopicDefault,
+    ValidateFlag,
 };
 pub use kafka::KafkaConfig;
 pub(crate) use memory::MemoryBudget;
@@ -284,15 +285,22 @@ fn topic_defaults(flags: &Flags) -> ConfigResult<BTreeMap<String, String>> {
     Ok(defaults)
 }
 
-impl ServerConfig {
+impl ServerFlags {
     /// Validates the settings and fills in defaults. `allowed` is the process's CPU affinity.
+    pub fn resolve(self, allowed: &[usize]) -> Result<ServerConfig, ConfigError> {
+        ServerConfig::resolve_within(self, allowed, MemoryBudget::NO_LIMIT_BYTES)
+    }
+}
+
+impl ServerConfig {
+    /// The same as [`ServerFlags::resolve`].
     pub fn resolve(flags: Flags, allowed: &[usize]) -> Result<ServerConfig, ConfigError> {
-        ServerConfig::resolve_within(flags, allowed, MemoryBudget::NO_LIMIT_BYTES)
+        ServerFlags::from(flags).resolve(allowed)
     }
 
     /// Like [`ServerConfig::resolve`], with defaults scaled to a memory limit.
     pub(crate) fn resolve_within(
-        flags: Flags,
+        ServerFlags { base: flags }: ServerFlags,
         allowed: &[usize],
         limit_bytes: u64,
     ) -> Result<ServerConfig, ConfigError> {
@@ -409,8 +417,9 @@ mod tests {
     fn defaults_resolve_and_a_flag_wins_over_the_file() {
         let (file, _) = file::parse("shards = 2\nframe-max = \"1MiB\"\nflush = \"each\"")
             .expect("the file parses");
-        let config = ServerConfig::resolve(Flags { shards: Some(1), ..flags() }.or(file), &[0, 1])
-            .expect("in bounds");
+        let config =
+            ServerConfig::resolve(Flags { shards: Some(1), ..flags() }.or(file.base), &[0, 1])
+                .expect("in bounds");
         assert_eq!((config.shards, config.frame_bytes_max), (1, 1 << 20));
         assert_eq!(config.flush.to_string(), "each");
         assert_eq!(config.cores, [0]);
@@ -449,7 +458,7 @@ mod tests {
                     segment.ms = 1000\n\"compression.type\" = \"zstd\"\npreallocate = false\n";
         let (file, _) = file::parse(file).expect("the file parses");
         let given = vec!["retention.ms=1h".parse().expect("a pair")];
-        let both = Flags { topic_default: Some(given), ..flags() }.or(file);
+        let both = Flags { topic_default: Some(given), ..flags() }.or(file.base);
         let config = ServerConfig::resolve(both, &[0]).expect("in bounds");
         let of = |name: &str| config.topic_defaults.get(name).map(String::as_str);
         assert_eq!((of("retention.ms"), of("segment.ms")), (Some("3600000"), Some("1000")));

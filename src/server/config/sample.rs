@@ -1,9 +1,9 @@
 //! Generates the settings file of `ringlog serve --print-config` from the flag definitions.
 
 use clap::builder::PossibleValue;
-use clap::{Args, Command};
+use clap::{Arg, Args, Command};
 
-use super::{Flags, ServerConfig};
+use super::{ServerConfig, ServerFlags};
 use crate::server::topic_config;
 use crate::text::wrap;
 
@@ -24,9 +24,12 @@ pub fn sample(config: &ServerConfig, defaults: &ServerConfig) -> String {
     let (set, defaults) = (config.settings(), defaults.settings());
     let mut text = String::new();
     comment(&mut text, HEAD);
-    let command = Flags::augment_args(Command::new("settings"));
+    let command = ServerFlags::augment_args(Command::new("settings"));
+    let mut flags: Vec<&Arg> = command.get_arguments().collect();
+    let subjects = || command.get_arguments().map(Arg::get_help_heading);
+    flags.sort_by_key(|flag| subjects().position(|subject| subject == flag.get_help_heading()));
     let mut subject = None;
-    for flag in command.get_arguments() {
+    for flag in flags {
         let Some(key) = flag.get_long().filter(|key| *key != "topic-default") else { continue };
         if let Some(next) = flag.get_help_heading().filter(|next| Some(*next) != subject) {
             text.push_str(&format!("\n# {:-<1$}\n", format!("--- {next} "), COLUMNS - 2));
