@@ -1,4 +1,9 @@
 //! The error with which a request fails, in any protocol.
+//!
+//! [`ErrorCode`] is released, and released clients give up at a number that they don't know. So a
+//! new error has the nearest of its codes, a message of its own, and Kafka's code if there is one.
+
+use ringlog_kafka::Code;
 
 use crate::errors::ErrorCode;
 use crate::log::DeleteRecordsError;
@@ -14,14 +19,14 @@ pub(super) struct RequestError {
     pub detail: Detail,
     /// The indexes of the records that lack a key, if a compacted topic has refused them.
     pub keyless_records: Option<Box<[i32]>>,
-    /// The producer can continue after an abort, which newer Kafka clients are told.
-    pub is_abortable: bool,
+    /// A more exact code for Kafka's clients, and the first version of the request that may get it.
+    pub kafka_code: Option<(Code, i16)>,
 }
 
 impl RequestError {
     pub fn new(code: ErrorCode, message: impl Into<String>) -> RequestError {
         let (message, detail) = (message.into(), Detail::None);
-        RequestError { code, message, detail, keyless_records: None, is_abortable: false }
+        RequestError { code, message, detail, keyless_records: None, kafka_code: None }
     }
 
     pub fn storage(message: impl Into<String>) -> RequestError {
@@ -31,6 +36,10 @@ impl RequestError {
     pub fn stale(handle: Handle) -> RequestError {
         let message = format!("handle {:#x} is stale: refresh the metadata", handle.0);
         RequestError::new(ErrorCode::StaleHandle, message)
+    }
+
+    pub fn with_kafka_code(self, code: Code, from_version: i16) -> RequestError {
+        RequestError { kafka_code: Some((code, from_version)), ..self }
     }
 
     pub fn with_detail(self, detail: Detail) -> RequestError {

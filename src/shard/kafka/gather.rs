@@ -96,7 +96,9 @@ impl Gather {
     }
 
     pub(super) fn failed(&mut self, error: RequestError) {
-        let ((topic, at), code) = (self.next_open(), code(error.code));
+        let exact = error.kafka_code.filter(|(_, from_version)| self.head.version >= *from_version);
+        let code = exact.map_or_else(|| code(error.code), |(exact, _)| exact);
+        let (topic, at) = self.next_open();
         match &mut self.response {
             Response::Produce(all) => {
                 let one = &mut all.responses[topic].partition_responses[at];
@@ -110,8 +112,7 @@ impl Gather {
                     one.record_errors = records.iter().map(named).collect();
                     message = "the topic is compacted: every record needs a key".into();
                 }
-                let is_abortable = error.is_abortable && self.head.version >= 11;
-                one.error_code = if is_abortable { Code::TRANSACTION_ABORTABLE } else { code };
+                one.error_code = code;
                 one.error_message = Some(message);
             }
             Response::ListOffsets(all) => all.topics[topic].partitions[at].error_code = code,

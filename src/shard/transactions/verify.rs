@@ -234,5 +234,8 @@ fn is_final(code: Code) -> bool {
 }
 
 fn refused(code: Code) -> RequestError {
-    RequestError { is_abortable: code == Code::TRANSACTION_ABORTABLE, ..native_error(code) }
+    match code {
+        Code::TRANSACTION_ABORTABLE => native_error(code).with_kafka_code(code, 11),
+        _ => native_error(code),
+    }
 }
