@@ -357,8 +357,8 @@ fn module_of<'p>(path: &'p str, below: &str) -> Option<&'p str> {
     let inner = path.strip_prefix(below)?;
     let first = inner.split('/').next()?;
     match first.strip_suffix(".rs").unwrap_or(first) {
-        // `compat.rs` holds aliases for all layers.
-        "lib" | "compat" => None,
+        // These hold aliases and test entry points for all layers.
+        "lib" | "compat" | "internals" => None,
         module => Some(module),
     }
 }
