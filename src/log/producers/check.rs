@@ -6,7 +6,8 @@
 //! log. A mixture is rejected like a sequence gap, because a retry resends exactly the same
 //! batches.
 
-use super::{BatchEntry, Previous, ProducerState, Producers};
+use super::state::{BatchEntry, ProducerState};
+use super::{Previous, Producers};
 use crate::log::batches::{AppendBatches, BatchSummary};
 use crate::log::error::AppendError;
 use crate::types::{Micros, Offset, WallMs};

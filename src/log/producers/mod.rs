@@ -8,6 +8,7 @@
 
 pub(super) mod check;
 pub(super) mod rejected;
+mod state;
 pub(super) mod transactions;
 
 use std::collections::btree_map::Entry;
@@ -18,116 +19,22 @@ use std::ops::Bound::{Excluded, Unbounded};
 use crate::compaction::filter::LastBatch;
 use crate::format::batch::{BatchHeader, NO_SEQUENCE};
 use crate::format::marker::Marker;
-use crate::format::sequence::{sequence_add, sequence_sub};
+use crate::format::sequence::sequence_add;
 use crate::format::snapshot::{ProducerEntry, render};
 use crate::format::txn_index::AbortedTxn;
 use crate::log::batches::BatchSummary;
 use crate::log::context::Context;
 use crate::types::{Micros, Offset, WallMs};
 use rejected::{FirstBatch, RejectedFirstBatches};
+use state::{BatchEntry, ProducerState, WINDOW_MIN};
 use transactions::{TxnStart, UnstableTransactions};
 
-/// The size of every producer's window, as in Kafka.
-const WINDOW_MIN: usize = 5;
 /// The number of recent batches among which duplicates of a deeply pipelined producer are detected.
 pub const PRODUCER_WINDOW_MAX: usize = 64;
 /// The maximum number of producers per partition with a window larger than [`WINDOW_MIN`].
 const DEEP_MAX: usize = 32;
 /// The number of producers that one step of the expiry examines.
 const EXPIRY_STEP: usize = 512;
-
-/// A batch in a producer's window.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-struct BatchEntry {
-    last_sequence: i32,
-    /// The last offset minus the first one. The sequences differ by the same amount.
-    offset_delta: i32,
-    last_offset: i64,
-    timestamp: WallMs,
-}
-
-impl BatchEntry {
-    fn first_sequence(&self) -> i32 {
-        sequence_sub(self.last_sequence, self.offset_delta)
-    }
-
-    fn first_offset(&self) -> i64 {
-        self.last_offset.saturating_sub(i64::from(self.offset_delta))
-    }
-}
-
-#[derive(Clone, Debug)]
-struct ProducerState {
-    epoch: i16,
-    coordinator_epoch: i32,
-    /// The timestamp of the last batch or transaction marker.
-    timestamp: WallMs,
-    /// -1 if no transaction is open.
-    txn_first_offset: i64,
-    /// The recent batches, oldest first.
-    window: VecDeque<BatchEntry>,
-    /// The time of the last append, on the monotonic clock.
-    active_ms: i64,
-    /// The window may exceed [`WINDOW_MIN`], and the producer is listed in `Producers::deep`.
-    deep: bool,
-    /// The second-chance bit: the producer has written since the eviction last examined it.
-    wrote: bool,
-}
-
-impl ProducerState {
-    fn new(active_ms: i64) -> ProducerState {
-        ProducerState {
-            epoch: -1,
-            coordinator_epoch: -1,
-            timestamp: -1,
-            txn_first_offset: -1,
-            window: VecDeque::new(),
-            active_ms,
-            deep: false,
-            wrote: false,
-        }
-    }
-
-    pub fn next_sequence(&self) -> i32 {
-        let last = self.window.back().map_or(NO_SEQUENCE, |batch| batch.last_sequence);
-        sequence_add(last, 1)
-    }
-
-    fn transaction(&self, producer_id: i64) -> Option<TxnStart> {
-        let first_offset = self.txn_first_offset;
-        (first_offset >= 0).then_some(TxnStart { first_offset, producer_id })
-    }
-
-    /// Returns true if the last batch is at or after this offset.
-    fn has_batch_from(&self, offset: i64) -> bool {
-        self.window.back().is_some_and(|batch| batch.last_offset >= offset)
-    }
-
-    fn is_idle(&self, now_ms: i64, expiration_ms: i64) -> bool {
-        self.txn_first_offset < 0 && now_ms.saturating_sub(self.active_ms) >= expiration_ms
-    }
-
-    fn entry(&self, producer_id: i64) -> ProducerEntry {
-        let last = self.window.back();
-        ProducerEntry {
-            producer_id,
-            producer_epoch: self.epoch,
-            last_sequence: last.map_or(NO_SEQUENCE, |batch| batch.last_sequence),
-            last_offset: last.map_or(-1, |batch| batch.last_offset),
-            offset_delta: last.map_or(0, |batch| batch.offset_delta),
-            timestamp: self.timestamp,
-            coordinator_epoch: self.coordinator_epoch,
-            current_txn_first_offset: self.txn_first_offset,
-        }
-    }
-
-    fn shrink_window(&mut self) {
-        self.deep = false;
-        let surplus = self.window.len().saturating_sub(WINDOW_MIN);
-        self.window.drain(..surplus);
-        self.window.shrink_to(WINDOW_MIN);
-    }
-}
 
 /// The undo record of a staged batch. `epoch` and `timestamp` are the previous values.
 #[derive(Debug)]
