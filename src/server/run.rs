@@ -97,8 +97,8 @@ pub fn start(flags: Flags) -> Result<RunningServer, RunError> {
 }
 
 impl ServerFlags {
-    /// Runs the server until SIGTERM, SIGINT or SIGHUP. Prints its addresses on standard output, and
-    /// reports its state to the service manager if `NOTIFY_SOCKET` is set.
+    /// Runs the server until SIGTERM, SIGINT or SIGHUP. Prints its addresses on standard output,
+    /// and reports its state to the service manager if `NOTIFY_SOCKET` is set.
     pub fn run(self) -> Result<(), RunError> {
         let notifier = Arc::new(Notifier::starting());
         let on_signal = Arc::clone(&notifier);

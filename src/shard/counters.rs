@@ -82,7 +82,9 @@ macro_rules! counter_set {
                 let (all, us) = match path {
                     SendPath::Send => (&mut self.trial_bytes_send, &mut self.trial_us_send),
                     SendPath::SendZc => (&mut self.trial_bytes_send_zc, &mut self.trial_us_send_zc),
-                    SendPath::Sendfile => (&mut self.trial_bytes_sendfile, &mut self.trial_us_sendfile),
+                    SendPath::Sendfile => {
+                        (&mut self.trial_bytes_sendfile, &mut self.trial_us_sendfile)
+                    }
                     SendPath::Splice => (&mut self.trial_bytes_splice, &mut self.trial_us_splice),
                 };
                 *all += bytes;

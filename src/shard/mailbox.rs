@@ -4,8 +4,8 @@
 //! and retries in its next iteration. Clients' appends and fetches never cross shards: a client
 //! that asks the wrong shard is redirected. Only those for internal topics do: see `internal`.
 //!
-//! [`ToShard`] and [`FromShard`] are released, and get no more variants. A new message to a shard is
-//! an `InternalRequest`, and one to the control thread a `ControlRequest`.
+//! [`ToShard`] and [`FromShard`] are released, and get no more variants. A new message to a shard
+//! is an `InternalRequest`, and one to the control thread a `ControlRequest`.
 
 use std::path::PathBuf;
 use std::sync::Arc;

@@ -3,8 +3,8 @@
 //! A producer may have a second batch in flight, which arrives when the partition is open. The log
 //! must refuse that one too, or the retry of the first could never be stored (KAFKA-15591).
 //!
-//! Only sequence 0 counts. aiokafka gives up a batch for a deleted topic and continues with the next
-//! sequence, so a later batch that is awaited would stop it for ever.
+//! Only sequence 0 counts. aiokafka gives up a batch for a deleted topic and continues with the
+//! next sequence, so waiting for any other batch could stop it for ever.
 
 use std::collections::VecDeque;
 

@@ -145,10 +145,7 @@ impl Produce {
         let staged = if is_internal(waiter) {
             partition.log().append_unverified(AppendBatches::new(frame, checked), waiter, now, wall)
         } else {
-            check_client(partition, &checked)?;
-            if partition.holds_groups() {
-                refusals::check_group_records(&frame, &limits)?;
-            }
+            check_client(partition, &frame, &checked, &limits)?;
             let mut batches = AppendBatches::new(frame, checked);
             if is_kafka {
                 batches.set_first_new_producer(partition.first_new_producer());
@@ -262,7 +259,12 @@ fn check_all(
 /// Checks the rules that the server's own appends are exempt from. The shard verifies an append's
 /// transaction by its first batch, so the others must agree with that.
 #[inline]
-fn check_client(partition: &OpenPartition, batches: &Summaries) -> Result<(), RequestError> {
+fn check_client(
+    partition: &OpenPartition,
+    bytes: &[u8],
+    batches: &Summaries,
+    limits: &BatchLimits,
+) -> Result<(), RequestError> {
     let transaction = |batch: &BatchSummary| {
         batch.transactional.then_some((batch.producer_id, batch.producer_epoch))
     };
@@ -273,6 +275,7 @@ fn check_client(partition: &OpenPartition, batches: &Summaries) -> Result<(), Re
         [first, rest @ ..] if rest.iter().any(|one| transaction(one) != transaction(first)) => {
             Err(refusals::mixed_transactions())
         }
+        _ if partition.holds_groups() => refusals::check_group_records(bytes, limits),
         _ => Ok(()),
     }
 }
