@@ -37,9 +37,9 @@ fn store(driver: &mut Driver, id: i64, sequences: Range<i32>) {
 
 /// Stages batches of producer 7, and then so many of others that its window shrinks.
 fn stage_among_others(driver: &mut Driver, sequences: Range<i32>) {
-    sequences.for_each(|sequence| drop(stage(driver, 7, sequence).unwrap()));
+    sequences.for_each(|sequence| _ = stage(driver, 7, sequence).unwrap());
     for id in OTHERS {
-        (0..6).for_each(|sequence| drop(stage(driver, id, sequence).unwrap()));
+        (0..6).for_each(|sequence| _ = stage(driver, id, sequence).unwrap());
     }
 }
 
