@@ -1,6 +1,6 @@
 //! A TCP proxy in front of a real server, which can break connections at any byte.
 
-use std::io::{Read, Write};
+use std::io::{self, Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::sync::atomic::{AtomicBool, AtomicU16, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
@@ -16,6 +16,8 @@ pub struct Proxy {
     pub last_shard_port: AtomicU16,
     /// Bytes that were passed on, in both directions.
     pub bytes: AtomicUsize,
+    /// Connections that were accepted.
+    pub connections: AtomicUsize,
     port: u16,
 }
 
@@ -25,12 +27,13 @@ impl Proxy {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let port = listener.local_addr().unwrap().port();
         let (server, mute) = (Mutex::new(server), AtomicBool::new(false));
-        let (last_shard_port, bytes) = Default::default();
-        let proxy = Arc::new(Proxy { server, mute, last_shard_port, bytes, port });
+        let (last_shard_port, bytes, connections) = Default::default();
+        let proxy = Arc::new(Proxy { server, mute, last_shard_port, bytes, connections, port });
         let carrier = Arc::clone(&proxy);
         std::thread::spawn(move || {
             let mut prng = Prng::new(cuts.unwrap_or(0));
             for client in listener.incoming().map_while(Result::ok) {
+                carrier.connections.fetch_add(1, Ordering::SeqCst);
                 let server = *carrier.server.lock().unwrap();
                 let Ok(server) = TcpStream::connect(server) else { continue };
                 let [out, back] = match cuts {
@@ -53,22 +56,24 @@ impl Proxy {
         format!("127.0.0.1:{}", self.port)
     }
 
+    /// A server that stops may close a connection before it has answered the hello. The client must
+    /// see that close too, although the other direction's thread still holds its socket.
     fn answers(&self, mut from: TcpStream, mut to: TcpStream, budget: u64) {
+        let budget = self.hello(&mut from, &mut to).map_or(0, |()| budget);
+        carry(from, to, budget, |bytes| !self.mute.load(Ordering::SeqCst) && self.count(bytes));
+    }
+
+    fn hello(&self, from: &mut TcpStream, to: &mut TcpStream) -> io::Result<()> {
         let mut prefix = [0; 4];
-        if from.read_exact(&mut prefix).is_err() {
-            return;
-        }
+        from.read_exact(&mut prefix)?;
         let mut frame = vec![0; u32::from_be_bytes(prefix) as usize];
-        if from.read_exact(&mut frame).is_err() {
-            return;
-        }
+        from.read_exact(&mut frame)?;
         // The answer ends with the port of the last shard.
         if let port @ 1.. = self.last_shard_port.load(Ordering::SeqCst) {
             let end = frame.len();
             frame[end - 2..].copy_from_slice(&port.to_be_bytes());
         }
-        let _ = to.write_all(&prefix).and_then(|()| to.write_all(&frame));
-        carry(from, to, budget, |bytes| !self.mute.load(Ordering::SeqCst) && self.count(bytes));
+        to.write_all(&[&prefix[..], &frame].concat())
     }
 
     fn count(&self, bytes: &[u8]) -> bool {
@@ -77,6 +82,7 @@ impl Proxy {
     }
 }
 
+/// Passes on up to `budget` bytes, and then shuts both sockets down.
 fn carry(mut from: TcpStream, mut to: TcpStream, budget: u64, passes: impl Fn(&[u8]) -> bool) {
     let mut left = budget;
     let mut bytes = [0; 4096];
