@@ -7,12 +7,14 @@ use std::process::{Child, Command, Stdio};
 use ringlog::format::batch;
 
 use super::{output_of, ringlog};
+use crate::support::ports::ReservedPorts;
 
 pub struct Server {
     child: Child,
     pub address: String,
     dir: tempfile::TempDir,
     args: &'static [&'static str],
+    _ports: ReservedPorts,
 }
 
 impl Server {
@@ -23,8 +25,9 @@ impl Server {
     /// Starts a server with these arguments, which a restart keeps.
     pub fn with(args: &'static [&'static str]) -> Server {
         let dir = tempfile::tempdir().expect("a directory");
-        let (child, address) = spawn(&dir.path().join("data"), "127.0.0.1:0", args);
-        Server { child, address, dir, args }
+        let ports = ReservedPorts::reserve();
+        let (child, address) = spawn(&dir.path().join("data"), &ports.address, args);
+        Server { child, address, dir, args, _ports: ports }
     }
 
     /// Stops the server with SIGTERM, as an operator does.

@@ -254,11 +254,11 @@ fn a_starting_server_is_alive_but_not_ready() {
     stderr.set_nonblocking(true).unwrap();
     while (&stderr).write(&[0; 4096]).is_ok() {}
     stderr.set_nonblocking(false).unwrap();
-    let address = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let address = crate::support::process::free_address();
     let dir = tempfile::tempdir().unwrap();
     let mut server = Command::new(env!("CARGO_BIN_EXE_ringlog"))
         .args(["serve", "--listen", "127.0.0.1:0", "--shards", "1", "--fetch-path", "send"])
-        .args(["--metrics", &address.to_string(), "--data-dir"])
+        .args(["--metrics", &address, "--data-dir"])
         .arg(dir.path())
         .env("RINGLOG_LOG", "off,ringlog::server::run=info")
         .stdout(Stdio::null())
@@ -266,7 +266,7 @@ fn a_starting_server_is_alive_but_not_ready() {
         .spawn()
         .unwrap();
     let status = |path: &str| {
-        let (mut socket, mut line) = (TcpStream::connect(address).ok()?, [0; 12]);
+        let (mut socket, mut line) = (TcpStream::connect(&address).ok()?, [0; 12]);
         socket.set_read_timeout(Some(BLOCKED)).ok()?;
         socket.write_all(format!("GET {path} HTTP/1.1\r\n\r\n").as_bytes()).ok()?;
         socket.read_exact(&mut line).ok()?;

@@ -15,11 +15,13 @@ pub mod limits;
 pub mod log_capture;
 pub mod model_store;
 pub mod one_shard;
+pub mod ports;
 pub mod process;
 pub mod proxy;
 pub mod s3;
 pub mod simulated;
 pub mod txn_load;
+pub mod wait;
 pub mod written;
 
 pub use driver::*;

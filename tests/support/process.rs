@@ -6,6 +6,8 @@ use std::process::{Child, Command, ExitStatus, Output, Stdio};
 
 use ringlog::client::{Backoff, Client, Options, Transport};
 
+use super::ports::ReservedPorts;
+
 pub fn ringlog(args: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_ringlog"));
     command.args(args);
@@ -107,13 +109,8 @@ impl Drop for Server {
     }
 }
 
-/// The first of two neighbouring free ports, so that a restarted server can use the same addresses.
+/// The first of two neighbouring ports that stay reserved until the tests end, so that a restarted
+/// server can use the same addresses.
 pub fn free_address() -> String {
-    loop {
-        let first = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
-        let port = first.local_addr().expect("bound").port();
-        if std::net::TcpListener::bind(("127.0.0.1", port.wrapping_add(1))).is_ok() {
-            return format!("127.0.0.1:{port}");
-        }
-    }
+    Box::leak(Box::new(ReservedPorts::reserve())).address.clone()
 }
