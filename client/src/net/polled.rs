@@ -33,6 +33,8 @@ struct Shared {
     registry: Registry,
     /// Number of `epoll_wait` calls so far.
     sleeps: AtomicU64,
+    /// Number of those calls that have reported a close or an error of any socket.
+    hangups: AtomicU64,
 }
 
 /// A non-blocking socket that skips reads which would return `EAGAIN`.
@@ -41,6 +43,8 @@ pub struct EpollSocket {
     shared: Arc<Shared>,
     /// The value of [`Shared::sleeps`] at the last read, if that read drained the socket.
     drained_at: Option<u64>,
+    /// The value of [`Shared::hangups`] when this socket was last known to be open.
+    open_at: u64,
 }
 
 impl Net for EpollNet {
@@ -54,7 +58,8 @@ impl Net for EpollNet {
         // One token is enough, because the future polls all its sockets after each wake-up.
         let interests = Interest::READABLE | Interest::WRITABLE;
         self.0.registry.register(&mut stream, Token(0), interests)?;
-        Ok(EpollSocket { stream, shared: Arc::clone(&self.0), drained_at: None })
+        let open_at = self.0.hangups.load(Ordering::Relaxed);
+        Ok(EpollSocket { stream, shared: Arc::clone(&self.0), drained_at: None, open_at })
     }
 
     fn timer(&self, time: Duration) -> Timer {
@@ -82,14 +87,21 @@ impl Future for Deadline {
 impl Stream for EpollSocket {
     /// Callers read until `Pending`, so the read after a short read is skipped. That is safe only
     /// before the next `epoll_wait`, which may consume the edge-triggered event for new bytes.
+    ///
+    /// A FIN shares its event with the bytes before it, and only another read reveals it. So after
+    /// a hangup, each socket reads until `EAGAIN` once.
     fn poll_read(&mut self, _: &mut Context<'_>, into: &mut [u8]) -> Poll<io::Result<usize>> {
         let sleeps = self.shared.sleeps.load(Ordering::Relaxed);
         if self.drained_at.take() == Some(sleeps) {
             return Poll::Pending;
         }
         let read = polled(|| self.stream.read(into));
-        let is_drained = matches!(read, Poll::Ready(Ok(len)) if 0 < len && len < into.len());
-        self.drained_at = is_drained.then_some(sleeps);
+        let hangups = self.shared.hangups.load(Ordering::Relaxed);
+        if read.is_pending() {
+            self.open_at = hangups;
+        }
+        let is_short = matches!(read, Poll::Ready(Ok(len)) if 0 < len && len < into.len());
+        self.drained_at = (is_short && self.open_at == hangups).then_some(sleeps);
         read
     }
 
@@ -156,7 +168,8 @@ impl Executor {
         };
         let flag = Arc::new(WakeFlag { is_woken: AtomicBool::new(false), event });
         let waker = Waker::from(Arc::clone(&flag));
-        let shared = Shared { registry: poll.registry().try_clone()?, sleeps: AtomicU64::new(0) };
+        let (sleeps, hangups) = Default::default();
+        let shared = Shared { registry: poll.registry().try_clone()?, sleeps, hangups };
         Ok(Executor {
             poll,
             events: Events::with_capacity(EVENTS_MAX),
@@ -205,6 +218,9 @@ impl Executor {
                     std::thread::sleep(Duration::from_millis(1));
                 }
                 _ => {}
+            }
+            if self.events.iter().any(|event| event.is_read_closed() || event.is_error()) {
+                self.shared.hangups.fetch_add(1, Ordering::Relaxed);
             }
         }
     }

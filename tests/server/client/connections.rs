@@ -1,14 +1,14 @@
 //! Connections of the client, over both transports, to a server that pipelines, stalls, hangs up or
 //! answers nonsense. Producers and consumers are tested in `logs.rs`.
 
-use std::net::TcpListener;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use crate::support::fake::ends::{LONG, SHORT, client, options, quick, transports};
-use crate::support::fake::{Log, Peer, produced, start};
+use crate::support::fake::{Log, Peer, closed_port, produced, start};
+use crate::support::wait::STUCK_AFTER;
 use ringlog::client::machine::MachineError;
 use ringlog::client::{Backoff, Client, Connection, Error, Transport};
 use ringlog::protocol::Message;
@@ -134,6 +134,28 @@ fn trickling_answers_survive_any_number_of_timeouts() {
     }
 }
 
+/// `TCP_CORK` puts the last bytes and the FIN into one segment, so they raise a single edge of
+/// `epoll`. No timeout helps a client that misses the FIN.
+#[test]
+fn a_close_that_arrives_with_the_last_bytes_is_noticed() {
+    let address = start(|_, mut peer| {
+        if peer.next_after_hello().is_some() {
+            socket2::SockRef::from(&peer.stream).set_tcp_cork(true).unwrap();
+            peer.raw(&[0, 0]);
+        }
+    });
+    let (done, errors) = std::sync::mpsc::channel();
+    thread::spawn(move || {
+        let builder = ringlog_client::blocking::Client::builder();
+        let client = builder.request_timeout(STUCK_AFTER * 10).connect(&address).unwrap();
+        (0..20).try_for_each(|_| done.send(client.describe_topic("t").unwrap_err()))
+    });
+    for _ in 0..20 {
+        let error = errors.recv_timeout(STUCK_AFTER).expect("the client waits for its timeout");
+        assert_eq!(error.kind(), ringlog_client::ErrorKind::Disconnected, "{error}");
+    }
+}
+
 /// Non-blocking polls eventually deliver the response.
 #[test]
 fn glances_bring_answers() {
@@ -253,12 +275,12 @@ fn a_frame_past_the_servers_limit_is_never_sent() {
 #[test]
 fn connecting_is_tried_again() {
     // Nobody listens. The error names the address, after as many attempts as the options allow.
-    let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
-    let nobody = format!("127.0.0.1:{port}");
+    let port = closed_port();
+    let nobody = &port.address;
     let twice = Backoff { attempts_max: 2, ..quick() };
-    let error = Client::connect(&nobody, options(Transport::Blocking), twice).err().unwrap();
+    let error = Client::connect(nobody, options(Transport::Blocking), twice).err().unwrap();
     assert!(matches!(&error, Error::Io { action: "connecting", .. }), "{error}");
-    assert!(error.to_string().contains(&nobody), "{error}");
+    assert!(error.to_string().contains(nobody), "{error}");
     // The server drops the first connections, as one that is still starting does.
     for transport in transports() {
         let address = start(|number, mut peer| {
