@@ -1,11 +1,17 @@
 //! An interrupted command reports its progress, and prints the command to resume.
 
+use std::collections::BTreeSet;
+use std::ffi::OsString;
 use std::io::{Read, Write};
+use std::net::TcpListener;
 use std::os::unix::process::ExitStatusExt;
 use std::process::{Child, Command, Stdio};
 
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
+
 use super::server::Server;
 use crate::support::confine::with_default_signal;
+use crate::support::wait::wait_until;
 
 const SIGINT: i32 = 2;
 const SIGTERM: i32 = 15;
@@ -20,6 +26,22 @@ fn spawn(server: &Server, args: &[&str]) -> Child {
 fn signal(child: &Child, number: i32) {
     let args = [format!("-{number}"), child.id().to_string()];
     assert!(Command::new("kill").args(args).status().expect("runs").success());
+}
+
+/// Sends SIGINT, and waits until the command has taken it: it then starts a thread that times its
+/// grace period. A command that has ended already is a zombie.
+fn interrupt(child: &Child) {
+    let process = format!("/proc/{}", child.id());
+    let threads = || -> BTreeSet<OsString> {
+        let entries = std::fs::read_dir(format!("{process}/task")).expect("a process");
+        entries.flatten().map(|entry| entry.file_name()).collect()
+    };
+    let status = || std::fs::read_to_string(format!("{process}/status")).expect("a process");
+    let before = threads();
+    signal(child, SIGINT);
+    wait_until("it takes the signal", || {
+        !threads().is_subset(&before) || status().contains("(zombie)")
+    });
 }
 
 /// Standard output and standard error of a command that ended by this signal. A shell ends its
@@ -65,12 +87,21 @@ fn a_second_signal_ends_a_producer_that_waits_for_its_server() {
     let mut input = producer.stdin.take().expect("piped");
     input.write_all(b"one\ntwo\n").expect("it reads");
     server.wait_for("t", 2);
-    std::thread::sleep(std::time::Duration::from_millis(500)); // time for the ack to arrive
+    // The only shard has sent the ack when it answers a later request.
+    assert_eq!(server.end("t"), 2);
     server.kill();
     input.write_all(b"three\n").expect("it reads");
-    std::thread::sleep(std::time::Duration::from_millis(500));
-    signal(&producer, SIGINT);
-    std::thread::sleep(std::time::Duration::from_millis(200));
+    wait_until("it reads the line", || rustix::io::ioctl_fionread(&input) == Ok(0));
+    let mut listener = None;
+    wait_until("the kernel closes the server's listener", || {
+        listener = TcpListener::bind(&server.address).ok();
+        listener.is_some()
+    });
+    let listener = listener.expect("bound");
+    listener.set_nonblocking(true).expect("a socket");
+    wait_until("it tries to reconnect", || listener.accept().is_ok());
+    drop(listener);
+    interrupt(&producer);
     signal(&producer, SIGINT);
     let (_, error) = ended_by(producer, SIGINT);
     assert!(error.contains("Every line before 3 is in the log"), "{error}");
@@ -91,8 +122,7 @@ fn an_interrupted_consumer_says_where_the_next_run_begins() {
         let mut first = vec![0; 1000];
         let mut output = consumer.stdout.take().expect("piped");
         output.read_exact(&mut first).expect("it prints");
-        signal(&consumer, SIGINT);
-        std::thread::sleep(std::time::Duration::from_millis(300));
+        interrupt(&consumer);
         output.read_to_end(&mut first).expect("it ends");
         let (_, error) = ended_by(consumer, SIGINT);
         let printed = String::from_utf8(first).expect("text");
@@ -110,13 +140,14 @@ fn a_consumer_whose_server_is_gone_says_where_to_go_on() {
     let mut server = Server::start();
     server.ok(&["topic", "create", "t"]);
     server.fed(&["produce", "t"], b"one\ntwo\n");
-    let consumer = spawn(&server, &["consume", "t", "--follow"]);
-    std::thread::sleep(std::time::Duration::from_millis(500));
+    let mut consumer = spawn(&server, &["consume", "t", "--follow"]);
+    let mut printed = [0; 8];
+    consumer.stdout.as_mut().expect("piped").read_exact(&mut printed).expect("it prints");
     server.kill();
     let output = consumer.wait_with_output().expect("ends");
     let error = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(1), "{error}");
-    assert_eq!(output.stdout, b"one\ntwo\n");
+    assert_eq!([&printed[..], &output.stdout].concat(), b"one\ntwo\n");
     assert!(error.contains("consume t --follow --offset 2`"), "{error}");
 }
 
@@ -132,12 +163,14 @@ fn an_interrupted_check_says_how_far_it_got() {
         std::fs::write(partition.join(format!("foreign{number}")), "").expect("a file");
     }
     let mut command = Command::new(env!("CARGO_BIN_EXE_ringlog"));
-    command.arg("verify").arg(dir.path()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let (_unread, pipe) = std::io::pipe().expect("a pipe");
+    command.arg("verify").arg(dir.path()).stderr(Stdio::piped());
+    command.stdout(pipe.try_clone().expect("a descriptor"));
     with_default_signal(&mut command, SIGINT);
-    let mut verify = command.spawn().expect("runs");
-    let mut out = verify.stdout.take().expect("piped");
-    out.read_exact(&mut [0]).expect("a finding");
-    std::thread::sleep(std::time::Duration::from_millis(500));
+    let verify = command.spawn().expect("runs");
+    wait_until("the pipe is full", || {
+        poll(&mut [PollFd::new(&pipe, PollFlags::OUT)], Some(&Timespec::default())) == Ok(0)
+    });
     signal(&verify, SIGINT);
     let (_, error) = ended_by(verify, SIGINT);
     assert!(error.contains("stopped after") && error.contains("ringlog verify"), "{error}");

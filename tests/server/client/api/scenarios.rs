@@ -20,6 +20,18 @@ use crate::support::fake::Log;
 use crate::support::fake::ends::{batch_of, log_server};
 use crate::support::proxy::Proxy;
 
+const HOUR: Duration = Duration::from_secs(3600);
+
+/// Runs a scenario that waits for a timeout to expire, with a short one. If that also ends a
+/// request that should succeed, the machine is slow, and the scenario gets a longer one.
+async fn with_shortest_timeout(scenario: impl AsyncFn(Duration) -> Result<()>) {
+    let mut timeout = Duration::from_millis(300);
+    while let Err(error) = scenario(timeout).await {
+        assert!(error.is_retriable() && timeout < Duration::from_secs(30), "{error}");
+        timeout *= 3;
+    }
+}
+
 /// Connects to the shared server, and creates a topic with this many partitions.
 async fn begin(partitions: u32, configs: &[(&str, &str)]) -> (Client, String) {
     let client = connect(Client::builder(), &server().to_string()).await.unwrap();
@@ -202,16 +214,19 @@ fn an_end_before_the_start_is_an_error() {
     });
 }
 
-/// The socket is bound and does not listen, so the port is closed and belongs to this test.
+/// The socket is bound and does not listen, so the port is closed and belongs to this test. Only a
+/// server that accepts connections can count the attempts.
 #[test]
 fn a_closed_port_is_an_error_at_once() {
     run(async {
         let socket = fake::closed_port();
-        let began = Instant::now();
-        let error = connect(Client::builder(), &socket.address).await.err().unwrap();
+        let patient = || Client::builder().reconnect(HOUR).request_timeout(HOUR);
+        let error = connect(patient(), &socket.address).await.err().unwrap();
         assert_eq!(error.kind(), ErrorKind::Connect);
         assert!(error.to_string().contains(&socket.address), "{error}");
-        assert!(began.elapsed() < Duration::from_secs(2), "{:?}", began.elapsed());
+        let proxy = Proxy::start(socket.address.parse().unwrap(), None);
+        assert!(connect(patient(), &proxy.address()).await.is_err());
+        assert_eq!(proxy.connections.load(Ordering::SeqCst), 1);
     });
 }
 
@@ -269,17 +284,15 @@ fn broken_connections_lose_nothing_and_repeat_nothing() {
 /// whose acks were lost may be. The producer then continues.
 #[test]
 fn the_fate_of_failed_records_is_never_wrong() {
-    run(async {
+    run(with_shortest_timeout(async |timeout| {
         let dir = tempfile::tempdir().unwrap();
         let running = serve(dir.path());
         let proxy = Proxy::start(running.addresses[0], None);
-        let builder = Client::builder()
-            .request_timeout(Duration::from_millis(300))
-            .reconnect(Duration::from_millis(200));
-        let client = connect(builder, &proxy.address()).await.unwrap();
-        ensure_topic(&client, "t", 1, &[]).await.unwrap();
-        let mut producer = produce(client.producer("t")).await.unwrap();
-        send(&mut producer, "stored").await.unwrap();
+        let builder = Client::builder().request_timeout(timeout).reconnect(timeout * 2 / 3);
+        let client = connect(builder, &proxy.address()).await?;
+        ensure_topic(&client, "t", 1, &[]).await?;
+        let mut producer = produce(client.producer("t")).await?;
+        send(&mut producer, "stored").await?;
 
         proxy.mute.store(true, Ordering::SeqCst);
         let error = send(&mut producer, "perhaps").await.unwrap_err();
@@ -292,14 +305,15 @@ fn the_fate_of_failed_records_is_never_wrong() {
         let running = serve(dir.path());
         *proxy.server.lock().unwrap() = running.addresses[0];
         proxy.mute.store(false, Ordering::SeqCst);
-        send(&mut producer, "again").await.unwrap();
+        send(&mut producer, "again").await?;
         let client = connect(Client::builder(), &running.addresses[0].to_string()).await.unwrap();
         let values: Vec<_> =
             read_all(&client, "t").await.iter().map(|r| r.text().into_owned()).collect();
         assert_eq!(values, ["stored", "perhaps", "again"]);
         drop(producer);
         running.stop().unwrap();
-    });
+        Ok(())
+    }));
 }
 
 #[test]
@@ -324,23 +338,26 @@ fn a_lingering_batch_leaves_when_its_time_is_up_or_on_a_flush() {
 
 #[test]
 fn without_idempotence_a_record_is_never_sent_twice() {
-    run(async {
+    run(with_shortest_timeout(async |timeout| {
         let (client, topic) = begin(1, &[]).await;
         let proxy = Proxy::start(server(), None);
-        let builder = Client::builder().request_timeout(Duration::from_secs(1));
-        let through = connect(builder, &proxy.address()).await.unwrap();
-        let mut producer = produce(through.producer(&topic).idempotence(false)).await.unwrap();
-        send(&mut producer, "stored").await.unwrap();
+        let builder = Client::builder().request_timeout(timeout);
+        let through = connect(builder, &proxy.address()).await?;
+        let mut producer = produce(through.producer(&topic).idempotence(false)).await?;
+        send(&mut producer, "stored").await?;
         proxy.mute.store(true, Ordering::SeqCst);
-        let began = Instant::now();
+        let connections = proxy.connections.load(Ordering::SeqCst);
         assert_eq!(send(&mut producer, "once").await.unwrap_err().fate(), Fate::Unknown);
-        assert!(began.elapsed() < Duration::from_secs(20), "it does not try to reconnect");
+        assert_eq!(proxy.connections.load(Ordering::SeqCst), connections, "it does not reconnect");
+        let mut consumer = consume(client.consumer(&topic).from(Start::Offset(1))).await.unwrap();
+        recv(&mut consumer).await.expect("the unanswered record is stored");
         proxy.mute.store(false, Ordering::SeqCst);
-        send(&mut producer, "later").await.unwrap();
+        send(&mut producer, "later").await?;
         let values: Vec<_> =
             read_all(&client, &topic).await.iter().map(|r| r.text().into_owned()).collect();
         assert_eq!(values, ["stored", "once", "later"]);
-    });
+        Ok(())
+    }));
 }
 
 /// A consumer must not continue in a re-created topic as if it were the old one.
