@@ -25,6 +25,8 @@ const FILE_BYTES_MAX: usize = 4096;
 const BLOCK: i64 = 1000;
 /// The lowest id that ringlog allocates, far above any that a Kafka cluster reaches.
 pub const FIRST: i64 = 1 << 40;
+/// No counter gets this far, so a higher id in a log was made up by a client.
+const FOUND_MAX: i64 = 1 << 62;
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -59,9 +61,12 @@ impl ProducerIds {
         Ok(ProducerIds { path, next, reserved: next })
     }
 
-    /// Excludes an id found in a partition, and all lower ones, from allocation.
+    /// Excludes an id found in a partition, and all lower ones, from allocation. A batch may have
+    /// any id, and one that is out of reach must not use up those of all other producers.
     pub fn found(&mut self, id: i64) {
-        self.next = self.next.max(id.saturating_add(1));
+        if id <= FOUND_MAX {
+            self.next = self.next.max(id + 1);
+        }
     }
 
     /// No id at or above this one has been handed out.
@@ -209,7 +214,8 @@ mod tests {
         ids.found(17);
         assert_eq!(ids.take(&mut b), Ok(first + 4002));
         assert!(ids.was_handed_out(first + 4002) && !ids.was_handed_out(first + 4003));
-        ids.found(i64::MAX);
+        ids.next = i64::MAX;
+        ids.reserved = i64::MAX;
         assert!(ids.take(&mut b).is_err(), "none is left");
         world.write_file_durably("/d/ringlog-producer-ids.toml", "next = -3\n");
         let error = ProducerIds::load(&mut b, Path::new("/d")).unwrap_err().to_string();

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use crate::support::process::Server;
 use crate::support::proxy::Proxy;
 
 use ringlog::client::{
@@ -48,6 +49,22 @@ fn init(client: &mut Connection, id: i64, epoch: i16) -> Result<InitProducerResp
 #[test]
 fn the_server_remembers_as_many_batches_as_a_producer_may_have_unacked() {
     assert_eq!(IDEMPOTENT_IN_FLIGHT_MAX, ringlog::log::PRODUCER_WINDOW_MAX);
+}
+
+#[test]
+fn a_made_up_producer_id_does_not_use_up_those_of_all_others() {
+    let dir = tempfile::tempdir().unwrap();
+    let serve = || Server::start(&dir.path().join("data"), 1, &["--fetch-path", "send"], |_| {});
+    let mut server = serve();
+    let mut client = server.client();
+    client.create_topic("t", 1, &[]).unwrap();
+    let handle = client.partition("t", 0).unwrap().handle;
+    let mut connection = Connection::open(&server.addresses[0], &Options::default()).unwrap();
+    produce(&mut connection, handle, &batch(i64::MAX, 0, 0)).unwrap();
+    assert!(server.stop().success());
+    let server = serve();
+    let mut connection = Connection::open(&server.addresses[0], &Options::default()).unwrap();
+    assert!(init(&mut connection, -1, -1).unwrap().producer_id > 0);
 }
 
 #[test]
@@ -136,7 +153,7 @@ fn a_producer_learns_that_batches_from_before_a_restart_are_stored() {
     let server = serve(dir.path());
     let proxy = Proxy::start(server.addresses[0], None);
     let mut direct = connect(server.addresses[0]);
-    direct.create_topic("t", 1, &[]).unwrap();
+    direct.create_topic("t", 1, &[("retention.ms", "-1")]).unwrap();
     let mut client =
         Client::connect(&proxy.address(), Options::default(), Backoff::default()).unwrap();
     let options = ProducerOptions {
@@ -182,7 +199,7 @@ fn broken_connections_lose_nothing_and_repeat_nothing() {
     let dir = tempfile::tempdir().unwrap();
     let server = serve(dir.path());
     let mut client = connect(server.addresses[0]);
-    client.create_topic("t", 1, &[]).unwrap();
+    client.create_topic("t", 1, &[("retention.ms", "-1")]).unwrap();
     let threads: Vec<_> = (0..3)
         .map(|name| {
             let proxy = Proxy::start(server.addresses[0], Some(name));
