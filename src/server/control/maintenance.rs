@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::{Control, Phase};
 use crate::io::Io;
 use crate::server::dirs::{CheckpointRow, DirFailure, LogStart};
+use crate::shard::catalogue::PartitionEntry;
 use crate::shard::mailbox::ToShard;
 use crate::types::{Handle, Micros, Offset};
 
@@ -113,9 +114,15 @@ impl<I: Io> Control<I> {
     pub(super) fn write_clean_markers(&mut self) {
         let dirs = &mut self.cx.dirs;
         let mut unclean = vec![0; dirs.dirs().len()];
-        for (topic, partition) in self.topics.partitions() {
-            if let Some(at) = dirs.place(topic, partition.index) {
-                unclean[at] += usize::from(!self.lifecycle.has_closed_cleanly(partition.handle));
+        let file = self.topics.file();
+        for topic in &file.topics {
+            let Some(entry) = self.topics.catalogue().topic(&topic.name) else { continue };
+            for &PartitionEntry { index, handle, .. } in &entry.partitions {
+                // A missing partition was not recovered, and may be put back.
+                let listed = || dirs.online_by_number(file.place_of(topic, index)?.number);
+                if let Some(at) = dirs.place(&topic.name, index).or_else(listed) {
+                    unclean[at] += usize::from(!self.lifecycle.has_closed_cleanly(handle));
+                }
             }
         }
         for (dir, unclean) in dirs.dirs().iter().zip(&unclean).filter(|(_, count)| **count > 0) {

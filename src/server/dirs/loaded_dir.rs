@@ -64,6 +64,14 @@ pub struct LogStart {
     pub offset: Offset,
 }
 
+/// What a data directory has recorded about one partition. By default, nothing is known.
+#[derive(Default)]
+pub(super) struct PartitionRecord {
+    /// Indexed like [`Checkpoint::ALL`].
+    offsets: [Option<Offset>; 4],
+    was_clean: bool,
+}
+
 /// The rows of one checkpoint file. `is_written` is true if they match the file on disk.
 #[derive(Debug, Default)]
 struct Rows {
@@ -109,14 +117,8 @@ impl LoadedDir {
                 Err(error) => return Err(error),
             }
         }
-        let mut loaded = LoadedDir {
-            dir,
-            id,
-            was_clean: false,
-            partitions: Vec::new(),
-            leftovers: Vec::new(),
-            rows,
-        };
+        let (partitions, leftovers) = Default::default();
+        let mut loaded = LoadedDir { dir, id, was_clean, partitions, leftovers, rows };
         loaded.find(b)?;
         Ok(loaded)
     }
@@ -166,9 +168,40 @@ impl LoadedDir {
         Ok(())
     }
 
-    /// Completes interrupted deletions, drops stale checkpoint rows, creates missing checkpoint
-    /// files, and durably removes the clean-shutdown marker. This must precede the first append: a
-    /// startup that finds the marker skips recovery.
+    /// Drops the checkpoint rows of all partitions but the wanted ones. Returns true if any went.
+    pub(super) fn retain_rows(&mut self, is_wanted: impl Fn(&str, u32) -> bool) -> bool {
+        let mut has_dropped = false;
+        for rows in &mut self.rows {
+            let before = rows.offsets.len();
+            rows.offsets.retain(|(topic, index), _| is_wanted(topic, *index as u32));
+            has_dropped |= rows.offsets.len() < before;
+            rows.is_written &= rows.offsets.len() == before;
+        }
+        has_dropped
+    }
+
+    /// Returns what this directory has recorded about a partition.
+    pub(super) fn record_of(&self, topic: &str, index: u32) -> PartitionRecord {
+        let offsets =
+            self.rows.each_ref().map(|rows| rows.offsets.get(&key(topic, index)).copied());
+        PartitionRecord { offsets, was_clean: self.was_clean }
+    }
+
+    /// Takes over the record of a partition that was moved here. No row is lowered: the partition
+    /// may have been here before, and been served elsewhere without its rows.
+    pub(super) fn take_over(&mut self, topic: &str, index: u32, record: PartitionRecord) {
+        self.was_clean &= record.was_clean;
+        for (rows, offset) in self.rows.iter_mut().zip(record.offsets) {
+            let key = key(topic, index);
+            if let Some(offset) = offset.max(rows.offsets.get(&key).copied()) {
+                rows.set(key, offset);
+            }
+        }
+    }
+
+    /// Completes interrupted deletions, writes the checkpoint files that are missing or changed,
+    /// and durably removes the clean-shutdown marker. This must precede the first append: a startup
+    /// that finds the marker skips recovery.
     pub fn prepare<I: Io>(
         &mut self,
         b: &mut BlockingFs<'_, I>,
@@ -185,17 +218,10 @@ impl LoadedDir {
         if !gone.is_empty() {
             self.dir.sync(b)?;
         }
-        let known: HashSet<(&str, i32)> =
-            self.partitions.iter().map(|one| (one.topic.as_str(), one.index as i32)).collect();
-        for rows in &mut self.rows {
-            let before = rows.offsets.len();
-            rows.offsets.retain(|(topic, index), _| known.contains(&(topic.as_str(), *index)));
-            rows.is_written &= rows.offsets.len() == before;
-        }
         // A full disk must not abort startup: existing records can still be read.
         let made = self.dir.make_checkpoints(b).and_then(|()| self.write_changed(b));
         self.ignore_enospc(made)?;
-        self.was_clean = self.dir.take_clean_marker(b)?;
+        self.was_clean &= self.dir.take_clean_marker(b)?;
         Ok(())
     }
 

@@ -6,6 +6,7 @@
 mod describe;
 mod journal_replay;
 mod loaded_dir;
+mod moves;
 mod open_dirs;
 mod removal;
 mod reserve;
@@ -77,6 +78,8 @@ pub struct DataDirs {
     node_id: i32,
     /// Maps topic and partition index to a directory.
     placement: HashMap<String, BTreeMap<u32, usize>>,
+    /// The partitions that were moved since the last run, each with its old directory's number.
+    moves: HashMap<(String, u32), u16>,
     /// The latest error that took a directory offline after it was opened.
     last_failure: Option<String>,
 }
@@ -265,9 +268,11 @@ impl DataDirs {
             let here = |(index, place): (&u32, &usize)| (*place == at).then_some(*index);
             let indexes: Vec<u32> = places.iter().filter_map(here).collect();
             self.dirs[at].partition_count -= indexes.len();
-            let Some(loaded) = self.dirs[at].online_mut().filter(|_| !indexes.is_empty()) else {
+            let Some(loaded) = self.dirs[at].online_mut() else { continue };
+            // A directory also has rows of partitions that are missing from it.
+            if !loaded.retain_rows(|name, _| name != topic) && indexes.is_empty() {
                 continue;
-            };
+            }
             match loaded.delete(b, topic, &indexes) {
                 Ok(mut paths) => gone.append(&mut paths),
                 Err(error) => failed.push((at, error)),

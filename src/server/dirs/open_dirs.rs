@@ -80,14 +80,16 @@ impl DataDirs {
         }
         check_order(b, &found, read.is_none())?;
         let (cluster_id, node_id) = identity(&found)?;
-        let (dirs, placement, last_failure) = Default::default();
-        let mut data_dirs = DataDirs { dirs, cluster_id, node_id, placement, last_failure };
+        let (dirs, placement, moves, last_failure) = Default::default();
+        let mut data_dirs = DataDirs { dirs, cluster_id, node_id, placement, moves, last_failure };
         for candidate in found {
             let dir = data_dirs.read(b, candidate, &mut file)?;
             data_dirs.dirs.push(dir);
         }
         let deleted = file.deleted.iter().filter_map(|one| parse_uuid(&one.id)).collect();
         data_dirs.index_partitions(&deleted)?;
+        data_dirs.follow_moves(&mut file);
+        data_dirs.drop_stale_rows(&file);
         data_dirs.prepare(b, &deleted)?;
         Ok((data_dirs, file))
     }

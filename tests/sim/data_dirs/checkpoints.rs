@@ -1,6 +1,8 @@
 //! A checkpoint row changes only to what its open log says. Without its log start offset, deleted
 //! records would be served again; without its recovery point, damage would be cut as a torn tail.
 
+use std::path::Path;
+
 use ringlog::io::Io;
 use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
@@ -9,21 +11,20 @@ use ringlog::log::datadir::Checkpoint;
 use ringlog::server::config::{Flags, ServerConfig};
 use ringlog::server::control::Control;
 use ringlog::server::dirs::DataDirs;
-use ringlog::shard::mailbox::{FromShard, ShardBox, ToShard};
+use ringlog::shard::mailbox::{FromShard, PartitionSpec, ShardBox, ToShard};
 use ringlog::types::ShardId;
 
-use super::harness::{Server, paths};
+use super::harness::{Server, paths, with};
+use super::returning::{AB, mv, run_and_stop};
+use crate::support::log_capture::warnings;
+use crate::support::offset;
 
-const AB: [&str; 2] = ["/a", "/b"];
 const ROW: &str = "0\n1\nt 1 7\n";
 
 /// `t-0` is in /a and `t-1` in /b, where every checkpoint has offset 7 for it.
 fn checkpointed() -> World {
     let world = World::new(1);
-    let mut server = Server::start(&world, &AB).unwrap();
-    server.create("t", 2, &[]).unwrap();
-    server.stop(&[]);
-    world.kill();
+    run_and_stop(&world, |server| drop(server.create("t", 2, &[]).unwrap()));
     for which in Checkpoint::ALL {
         world.write_file_durably(format!("/b/{}", which.file_name()), ROW);
     }
@@ -60,4 +61,66 @@ fn a_partition_that_awaits_its_recovery_keeps_its_rows() {
     control.handle(FromShard::StopAsked);
     control.handle(FromShard::Stopped { shard, closed: Vec::new() });
     assert_eq!(rows_in(&world, "/b"), [ROW; 4], "after a stop in the middle of the start");
+}
+
+/// Starts a server, kills it, and returns what it has told the shard about `t-1`.
+fn opened_with(world: &World, dirs: &[&str]) -> PartitionSpec {
+    let server = Server::start(world, dirs).unwrap();
+    let spec = server.specs[&server.handle("t", 1).0].clone();
+    drop(server);
+    world.power_cut();
+    spec
+}
+
+fn has_offsets_7(spec: &PartitionSpec) -> bool {
+    (spec.log_start, spec.recovery_point) == (Some(offset(7)), Some(offset(7)))
+}
+
+#[test]
+fn a_partition_that_is_missing_for_a_while_keeps_its_rows_and_is_recovered() {
+    let world = checkpointed();
+    mv(&world, "/b/t-1", "/t-1");
+    run_and_stop(&world, |server| assert!(server.why_offline("t", 1).is_some()));
+    assert_eq!(rows_in(&world, "/b"), [ROW; 4]);
+    mv(&world, "/t-1", "/b/t-1");
+    let spec = opened_with(&world, &AB);
+    assert!(has_offsets_7(&spec) && !spec.clean, "{spec:?}");
+}
+
+#[test]
+fn the_rows_of_a_missing_partition_go_with_its_topic() {
+    let world = checkpointed();
+    mv(&world, "/b/t-1", "/t-1");
+    run_and_stop(&world, |server| {
+        server.delete("t").unwrap();
+        assert_eq!(rows_in(&world, "/b"), ["0\n0\n"; 4]);
+    });
+}
+
+#[test]
+fn a_moved_partition_takes_its_rows_along() {
+    for was_clean in [true, false] {
+        let world = checkpointed();
+        if !was_clean {
+            with(&world, |b| b.unlink(Path::new("/b/.kafka_cleanshutdown")).unwrap());
+        }
+        mv(&world, "/b/t-1", "/a/t-1");
+        let spec = opened_with(&world, &AB);
+        assert!(has_offsets_7(&spec) && spec.clean == was_clean, "{spec:?}");
+        assert!(has_offsets_7(&opened_with(&world, &AB)), "after a crash");
+        assert_eq!(rows_in(&world, "/b"), ["0\n0\n"; 4]);
+    }
+}
+
+#[test]
+fn a_move_out_of_an_absent_directory_is_reported() {
+    let world = checkpointed();
+    mv(&world, "/b/t-1", "/a/t-1");
+    let (spec, said) = warnings(|| opened_with(&world, &["/a"]));
+    assert!(!spec.clean);
+    assert!(said.iter().any(|line| line.contains("/a/t-1 was moved from /b")), "{said:#?}");
+    Server::start(&world, &["/a"]).unwrap().stop(&[]);
+    world.kill();
+    mv(&world, "/a/t-1", "/b/t-1");
+    assert!(has_offsets_7(&opened_with(&world, &AB)), "the advice works");
 }
