@@ -65,10 +65,11 @@ impl Partition {
     }
 
     /// The offset before which recovery need not scan: the records are flushed in their segments,
-    /// and sealed segments have durable indexes and directory entries.
+    /// and sealed segments have durable indexes and directory entries. An old segment whose indexes
+    /// are being rebuilt does not lower it, or damage behind that segment would count as torn.
     pub fn recovery_point(&self) -> Offset {
         let open = self.segments.live().next().expect("the active segment is live");
-        match open.phase() {
+        let point = match open.phase() {
             Phase::Sealed => self.durable.flushed(),
             // Stay below the segment's end: the next one may start there, and the scan would skip
             // this unsealed one.
@@ -77,7 +78,8 @@ impl Partition {
                     Offset::new(open.progress().staged().end.get() - 1).unwrap_or(open.base());
                 self.durable.flushed().min(last.max(open.base()))
             }
-        }
+        };
+        point.max(self.recovery_point_min)
     }
 
     /// The bytes that are written but not durable, which a power failure could lose.

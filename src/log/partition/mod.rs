@@ -78,6 +78,8 @@ pub struct Partition {
     leader_epoch: i32,
     /// The base offset of the segment that was active when the log was opened.
     active_at_open: Offset,
+    /// The recovery point never falls below this offset, which an earlier run has checkpointed.
+    recovery_point_min: Offset,
     segments: Segments,
     producers: Producers,
     /// `None` if the shard has no journal for this log.
@@ -112,6 +114,8 @@ pub(super) struct Recovered {
     pub config: LogConfig,
     pub segments: Segments,
     pub log_start: Offset,
+    /// The checkpointed recovery point.
+    pub recovery_point: Option<Offset>,
     pub leader_epoch: i32,
     pub epochs: EpochCache,
     pub manifest: Option<Manifest>,
@@ -129,7 +133,10 @@ impl Partition {
         let active = segments.active();
         let end = active.point(active.progress().written());
         assert!(log_start <= end.end, "log start {log_start} past its end {}", end.end);
+        // A log that ends before its recovery point has lost records, and will reuse their offsets.
+        let point = found.recovery_point.filter(|point| *point <= end.end);
         let mut partition = Partition {
+            recovery_point_min: point.min(Offset::new(end.end.get() - 1)).unwrap_or(Offset::ZERO),
             leader_epoch: found.leader_epoch,
             active_at_open: active.base(),
             journal: None,

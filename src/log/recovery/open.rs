@@ -584,6 +584,7 @@ impl<I: Io> Recovery<'_, '_, I> {
             config: self.params.config.clone(),
             segments: Segments::new(std::mem::take(&mut self.segments)),
             log_start,
+            recovery_point: self.params.recovery_point,
             leader_epoch: epoch,
             epochs: cache,
             manifest: self.remote.take(),

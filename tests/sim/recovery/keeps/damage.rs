@@ -422,3 +422,22 @@ fn a_last_base_offset_past_all_indexes_costs_one_batch() {
     let (_, staged) = driver.append(&batch(&[b"new"], Codec::None, 1), AckLevel::Durable).unwrap();
     assert_eq!(staged.base_offset, offset(10));
 }
+
+/// Recovery does not read the second segment, so only the recovery point says that it was flushed.
+#[test]
+fn a_checkpoint_during_the_rebuild_of_an_old_index_does_not_make_damage_a_torn_tail() {
+    let world = world(1);
+    for base in [0, 20, 40] {
+        let batches = (0..10).flat_map(|i| stored(base + i * 2, 0, &[b"one", b"two"]));
+        plant(&world, base, batches.collect());
+    }
+    open(&world, params(config())).stop().unwrap();
+    let mut broken = world.read_file(file(20, "log")).unwrap();
+    broken[70] ^= 4;
+    world.write_file_durably(file(20, "log"), broken);
+    world.write_file_durably(file(0, "index"), b"short".to_vec());
+    Driver::start(&world, config()).unwrap().checkpoint().unwrap();
+    world.power_cut();
+    let driver = Driver::start(&world, config()).unwrap();
+    assert_eq!((&driver.report.cuts[..], driver.log.high_watermark()), (&[][..], offset(60)));
+}
