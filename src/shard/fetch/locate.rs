@@ -206,10 +206,7 @@ fn part_result(
         }
         Ok(Located::AtEnd) => PartResult::Empty { offsets, limited: false },
         Ok(Located::NoRoom) => PartResult::Empty { offsets, limited: true },
-        Ok(Located::OutOfRange { end, .. }) => {
-            let offsets = LogOffsets { high_watermark: end.get(), ..offsets };
-            PartResult::error(out_of_range(part, offsets), offsets)
-        }
+        Ok(Located::OutOfRange { .. }) => PartResult::error(out_of_range(part, offsets), offsets),
         Ok(Located::Corrupt { path, pos, first, next }) => {
             let message = format!(
                 "{}: damaged at byte {pos}: offsets {first} to {next} (exclusive) are lost; \

@@ -1,11 +1,14 @@
 //! Every send path gives the same replies, with a hot or a cold page cache. Slow disks and slow
 //! readers delay no other client.
 
+use ringlog::errors::ErrorCode;
 use ringlog::io::send_path::SendPath;
 use ringlog::io::sim::{FaultEffect, On};
+use ringlog::protocol::api::Message;
+use ringlog::protocol::fetch::FetchResponse;
 use ringlog::protocol::offsets::DeleteRecordsRequest;
 use ringlog::shard::ColdReads;
-use ringlog::types::Micros;
+use ringlog::types::{AckLevel, Micros};
 
 use super::harness::{Setup, SimShard, Wire, batch, partition_dir};
 use super::{SEED, ask, lens, part};
@@ -160,4 +163,23 @@ fn a_reply_outlives_its_segment() {
         assert!(!is_there(&server), "{path:?}: the segment stays");
         assert!(server.response(&mut slow).body == expected, "{path:?}");
     }
+}
+
+/// A consumer that resumed behind the high watermark would skip the records that get those offsets
+/// after a power cut.
+#[test]
+fn an_offset_out_of_range_is_answered_with_the_high_watermark() {
+    let mut server = SimShard::create(SEED, &Setup::default().flush("group"));
+    let (mut producer, mut consumer) = (server.connect(), server.connect());
+    let handle = server.handles[0];
+    server.produce(&mut producer, handle, &batch(&[b"durable"]));
+    server.world.faults(|faults| faults.stall_fdatasync(".log", 1, 5_000_000));
+    producer.produce(handle, AckLevel::Written, &batch(&[b"written", b"written"]));
+    assert!(server.response(&mut producer).header.is_ok());
+    let response = server.call(&mut consumer, &ask(&[part(handle, 1000, 100)], 100, 0, 0));
+    let part = FetchResponse::parse(&response.body).unwrap().parts[0];
+    assert_eq!(
+        (part.head.error, part.head.high_watermark),
+        (ErrorCode::OffsetOutOfRange.code(), 1)
+    );
 }
