@@ -132,18 +132,19 @@ impl<'a, I: Io> BlockingFs<'a, I> {
     /// Reads up to `buf.len()` bytes at `pos`. The read is short only at end of file.
     pub fn read_at(&mut self, file: FileId, pos: u64, buf: &mut [u8]) -> Result<usize, Errno> {
         let op = |pos, max, into| Op::Read { file, pos, max, into };
-        self.read_by(op, pos, buf)
+        self.read_by(op, file, pos, buf)
     }
 
     /// Like [`BlockingFs::read_at`], but does not populate the page cache (see [`Op::ReadOnce`]).
     pub fn read_once_at(&mut self, file: FileId, pos: u64, buf: &mut [u8]) -> Result<usize, Errno> {
         let op = |pos, max, into| Op::ReadOnce { file, pos, max, into };
-        self.read_by(op, pos, buf)
+        self.read_by(op, file, pos, buf)
     }
 
     fn read_by(
         &mut self,
         op: impl Fn(u64, u32, Window) -> Op,
+        file: FileId,
         pos: u64,
         buf: &mut [u8],
     ) -> Result<usize, Errno> {
@@ -157,6 +158,10 @@ impl<'a, I: Io> BlockingFs<'a, I> {
                 }
                 Ok(other) => unreachable!("read gave {other:?}"),
                 Err(errno) if errno.is_transient() => continue,
+                Err(Errno::EIO) => {
+                    read += self.read_lost(file, pos + read as u64, &mut buf[read..])?;
+                    continue;
+                }
                 Err(errno) => return Err(errno),
             };
             if n == 0 {
@@ -166,6 +171,35 @@ impl<'a, I: Io> BlockingFs<'a, I> {
             read += n;
         }
         Ok(read)
+    }
+
+    /// Handles EIO at `pos`. After a failed write-back, ext4 may give it for the blocks that never
+    /// reached the disk. They are read as the zeros that a remount would show. An unreadable block
+    /// that is on the disk stays an error.
+    fn read_lost(&mut self, file: FileId, pos: u64, buf: &mut [u8]) -> Result<usize, Errno> {
+        let lost = self.io.delayed_extent(file, pos).filter(|extent| extent.contains(&pos));
+        let end = lost.ok_or(Errno::EIO)?.end.min(self.len(file)?);
+        let len = end.saturating_sub(pos).min(buf.len() as u64) as usize;
+        buf[..len].fill(0);
+        if len == 0 { Err(Errno::EIO) } else { Ok(len) }
+    }
+
+    /// Rewrites the blocks before `end` that a failed write-back has lost, so that all readers can
+    /// read them. The file must be flushed before and after.
+    pub(crate) fn rewrite_lost(&mut self, file: FileId, end: u64) -> Result<(), Errno> {
+        let mut pos = 0;
+        while let Some(lost) = self.io.delayed_extent(file, pos) {
+            pos = pos.max(lost.start);
+            let len = lost.end.min(end).saturating_sub(pos).min(STEP_BYTES as u64);
+            let mut bytes = vec![0; len as usize];
+            let read = self.read_at(file, pos, &mut bytes)?;
+            if read == 0 {
+                break;
+            }
+            self.write_at(file, pos, &bytes[..read])?;
+            pos += read as u64;
+        }
+        Ok(())
     }
 
     /// Writes all of `bytes` at `pos`, continuing after short writes.

@@ -31,6 +31,7 @@ pub mod syscall;
 pub mod uring;
 
 use std::net::SocketAddr;
+use std::ops::Range;
 use std::path::Path;
 
 use crate::types::{Micros, WallMs};
@@ -90,7 +91,7 @@ pub trait Io {
     /// Opens a listening TCP socket and returns its bound address. Not for the hot path.
     fn listen(&mut self, addr: SocketAddr) -> Result<(FileId, SocketAddr), Errno>;
 
-    /// The descriptor of a socket. `None` in the simulator.
+    /// The descriptor of a socket or file. `None` in the simulator.
     #[doc(hidden)]
     fn socket_fd(&self, _socket: FileId) -> Option<std::os::fd::RawFd> {
         None
@@ -128,6 +129,13 @@ pub trait Io {
     /// Free space that this process may use on the file system of `dir`, if known.
     fn usable_bytes(&self, dir: &Path) -> Option<u64> {
         host::volume::space(dir).ok().map(|space| space.usable_bytes)
+    }
+
+    /// The first extent of a file that ends after `from` and awaits delayed allocation: the disk
+    /// has none of its bytes. Not for the hot path.
+    #[doc(hidden)]
+    fn delayed_extent(&self, file: FileId, from: u64) -> Option<Range<u64>> {
+        sys::delayed_extent(self.socket_fd(file)?, from)
     }
 
     /// The engine's name: `uring`, `syscall` or `sim`.

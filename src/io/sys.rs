@@ -3,6 +3,7 @@
 use std::ffi::CString;
 use std::mem::MaybeUninit;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV4, SocketAddrV6, TcpListener};
+use std::ops::Range;
 use std::os::fd::{AsRawFd, BorrowedFd, FromRawFd, OwnedFd, RawFd};
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
@@ -445,6 +446,48 @@ pub(crate) fn advise(fd: RawFd, pos: u64, len: u64, advice: i32) -> Result<(), E
 /// Drops the file's clean pages from the page cache.
 pub(crate) fn drop_cache(fd: RawFd) -> Result<(), Errno> {
     advise(fd, 0, 0, libc::POSIX_FADV_DONTNEED)
+}
+
+/// Finds the first extent that ends after `from` and awaits delayed allocation, with FIEMAP.
+pub(crate) fn delayed_extent(fd: RawFd, mut from: u64) -> Option<Range<u64>> {
+    const FS_IOC_FIEMAP: u32 = 0xc020_660b;
+    const FIEMAP_EXTENT_DELALLOC: u32 = 4;
+    const EXTENTS: usize = 32;
+    /// The kernel's `struct fiemap_extent`.
+    #[derive(Clone, Copy, Default)]
+    #[repr(C)]
+    struct FiemapExtent {
+        logical: u64,
+        physical: u64,
+        length: u64,
+        reserved64: [u64; 2],
+        flags: u32,
+        reserved: [u32; 3],
+    }
+    /// The kernel's `struct fiemap`.
+    #[derive(Default)]
+    #[repr(C)]
+    struct Fiemap {
+        start: u64,
+        length: u64,
+        flags: u32,
+        mapped_extents: u32,
+        extent_count: u32,
+        reserved: u32,
+        extents: [FiemapExtent; EXTENTS],
+    }
+    loop {
+        let (length, extent_count) = (u64::MAX - from, EXTENTS as u32);
+        let mut map = Fiemap { start: from, length, extent_count, ..Fiemap::default() };
+        // SAFETY: `map` has the kernel's layout and space for `extent_count` extents.
+        check_call(unsafe { libc::ioctl(fd, FS_IOC_FIEMAP as _, &raw mut map) }).ok()?;
+        let range = |one: &FiemapExtent| one.logical..one.logical.saturating_add(one.length);
+        let extents = map.extents.get(..map.mapped_extents as usize)?;
+        if let Some(found) = extents.iter().find(|one| one.flags & FIEMAP_EXTENT_DELALLOC != 0) {
+            return Some(range(found)).filter(|found| found.end > from);
+        }
+        from = Some(range(extents.get(EXTENTS - 1)?).end).filter(|end| *end > from)?;
+    }
 }
 
 /// Disables or restores read-ahead for a descriptor.

@@ -516,3 +516,23 @@ fn what_is_no_regular_file_is_refused_at_once() {
         assert_eq!(blocking.read_file(&file, 99).unwrap().unwrap(), b"content");
     }
 }
+
+/// Recovery reads a delayed extent as zeros after EIO, so no flushed block may pass for one.
+#[test]
+fn only_unflushed_blocks_await_delayed_allocation() {
+    const STRIDE: u64 = 1 << 20;
+    let dir = tempfile::tempdir().unwrap();
+    let mut io = SyscallIo::new(SyscallOptions::inline()).unwrap();
+    let mut b = BlockingFs::new(&mut io, Pool::new(4 << 20));
+    let file = b.open(&dir.path().join("f"), CREATE).unwrap();
+    // There are more extents than one FIEMAP call returns.
+    (0..40).for_each(|at| b.write_at(file, at * STRIDE, &[1; 4096]).unwrap());
+    b.fdatasync(file).unwrap();
+    b.write_at(file, 40 * STRIDE, &[1; 4096]).unwrap();
+    match b.io.delayed_extent(file, 0) {
+        Some(extent) => assert_eq!(extent.start, 40 * STRIDE),
+        None => println!("this file system has allocated the block already"),
+    }
+    b.fdatasync(file).unwrap();
+    assert_eq!(b.io.delayed_extent(file, 0).filter(|extent| extent.start <= 40 * STRIDE), None);
+}

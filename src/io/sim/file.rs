@@ -4,6 +4,12 @@
 //! keeps or loses each sector of each write independently, and applies overlapping writes in any
 //! order. The file length persists independently of the data: length without data reads as zeros,
 //! and data beyond the length is lost.
+//!
+//! As on ext4, a page that a failed sync was the first to write gets no block. Once it has left the
+//! page cache, reading it fails until it is written again or the file system is remounted.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
 
 use super::prng::Prng;
 
@@ -12,6 +18,7 @@ pub const SECTOR_BYTES: u64 = 512;
 
 /// The unit of the page cache.
 pub(super) const PAGE_BYTES: usize = 4096;
+const PAGE: u64 = PAGE_BYTES as u64;
 
 /// Maximum size of a simulated file, which is held in memory twice.
 const FILE_BYTES_MAX: u64 = 1 << 32;
@@ -48,12 +55,14 @@ pub(super) struct FileData {
     disk_len: u64,
     /// Changes that are not durable yet, oldest first.
     pending: Vec<Pending>,
+    /// The numbers of the pages without a block, and whether each is still in the page cache.
+    lost: BTreeMap<u64, bool>,
 }
 
 impl FileData {
     pub fn durable(bytes: Vec<u8>) -> FileData {
         let disk_len = bytes.len() as u64;
-        FileData { cache: bytes.clone(), disk: bytes, disk_len, pending: Vec::new() }
+        FileData { cache: bytes.clone(), disk: bytes, disk_len, ..FileData::default() }
     }
 
     pub fn len(&self) -> u64 {
@@ -75,6 +84,7 @@ impl FileData {
         if bytes.is_empty() {
             return;
         }
+        self.note_rewritten(pos, bytes);
         put(&mut self.cache, pos, bytes);
         self.pending.push(Pending { seq, change: Change::Write { pos, bytes: bytes.to_vec() } });
     }
@@ -98,14 +108,33 @@ impl FileData {
                 }
             }
         }
+        self.note_rewritten(pos, bytes);
         put(&mut self.cache, pos, bytes);
         put(&mut self.disk, pos, bytes);
         self.disk_len = self.disk_len.max(pos + bytes.len() as u64);
     }
 
+    fn note_rewritten(&mut self, pos: u64, bytes: &[u8]) {
+        self.lost.retain(|page, _| !pages(pos, bytes).contains(page));
+    }
+
+    /// The first lost page that ends after `from`.
+    pub fn delayed_extent(&self, from: u64) -> Option<Range<u64>> {
+        let (page, _) = self.lost.range(from / PAGE..).next()?;
+        Some(page * PAGE..(page + 1) * PAGE)
+    }
+
+    /// The number of bytes at `pos` that a buffered read gets before it fails.
+    pub fn readable_len(&self, pos: u64) -> usize {
+        let evicted = self.lost.range(pos / PAGE..).find(|(_, is_cached)| !**is_cached);
+        let end = evicted.map(|(page, _)| page * PAGE).filter(|_| pos < self.len());
+        end.map_or(usize::MAX, |end| end.saturating_sub(pos) as usize)
+    }
+
     pub fn truncate(&mut self, seq: u64, len: u64) {
         assert!(len <= FILE_BYTES_MAX, "a simulated file of {len} bytes");
         self.cache.resize(len as usize, 0);
+        self.lost.retain(|page, _| page * PAGE < len);
         self.pending.push(Pending { seq, change: Change::Truncate { len } });
     }
 
@@ -130,18 +159,30 @@ impl FileData {
     /// them, though some sectors may have reached the disk. The file length stays pending.
     pub fn fail_flush(&mut self, until: u64, prng: &mut Prng) {
         let survival = if prng.coin() { 0 } else { prng.chance() };
-        let mut kept = Vec::new();
+        let (mut kept, mut placed) = (Vec::new(), Vec::new());
+        let new_pages = (self.disk.len() as u64).div_ceil(PAGE)..self.len().div_ceil(PAGE);
         for Pending { seq, change } in self.take_before(until) {
             let change = match change {
                 Change::Write { pos, bytes } => {
-                    let pieces = sectors(pos, &bytes).filter(|_| prng.per_mille(survival));
-                    let pieces: Vec<_> = pieces.collect();
-                    pieces.into_iter().for_each(|(pos, piece)| put(&mut self.disk, pos, piece));
+                    let new = pages(pos, &bytes).filter(|page| new_pages.contains(page));
+                    self.lost.extend(new.map(|page| (page, true)));
+                    for (pos, piece) in sectors(pos, &bytes).filter(|_| prng.per_mille(survival)) {
+                        put(&mut self.disk, pos, piece);
+                        placed.push(pos / PAGE);
+                    }
                     Change::Extend { to: pos + bytes.len() as u64 }
                 }
                 other => other,
             };
             kept.push(Pending { seq, change });
+        }
+        for Pending { change, .. } in &self.pending {
+            if let Change::Write { pos, bytes } = change {
+                placed.extend(pages(*pos, bytes));
+            }
+        }
+        for page in placed {
+            self.lost.remove(&page);
         }
         kept.append(&mut self.pending);
         self.pending = kept;
@@ -174,11 +215,13 @@ impl FileData {
         self.disk.resize(len as usize, 0);
         self.disk_len = len;
         self.cache.clone_from(&self.disk);
+        self.lost.clear();
     }
 
     /// Drops the clean pages, which exposes data that a failed sync did not write.
     pub fn drop_cache(&mut self) {
         self.cache = self.uncached();
+        self.lost.values_mut().for_each(|is_cached| *is_cached = false);
     }
 
     /// The content that an O_DIRECT read sees: dirty pages from the cache, clean ones from disk.
@@ -208,6 +251,11 @@ impl FileData {
         let covered = self.pending.partition_point(|change| change.seq < until);
         self.pending.drain(..covered).collect()
     }
+}
+
+/// The numbers of the pages that a write touches.
+fn pages(pos: u64, bytes: &[u8]) -> Range<u64> {
+    pos / PAGE..(pos + bytes.len() as u64).div_ceil(PAGE)
 }
 
 /// Writes `bytes` at `pos`, zero-filling any gap.

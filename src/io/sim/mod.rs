@@ -272,6 +272,12 @@ impl Io for SimIo {
             && self.machine.borrow().read_cached(self.engine, file, pos, max, into)
     }
 
+    fn delayed_extent(&self, file: FileId, from: u64) -> Option<std::ops::Range<u64>> {
+        let machine = self.machine.borrow();
+        let inode = machine.engines[self.engine].table.get(file).ok()?.file()?.inode;
+        machine.tree.file(inode).delayed_extent(from)
+    }
+
     fn thread_time(&self) -> Micros {
         self.now()
     }

@@ -196,7 +196,7 @@ pub struct OpenReport {
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum OpenError {
-    #[error("{what} {}: {errno}", path.display())]
+    #[error("{what} {}: {errno}{}", path.display(), advice(*errno))]
     Io { what: &'static str, path: PathBuf, errno: Errno },
     #[error(
         "{}, position {pos}: {fault}; this compacted segment was to replace others, which are \
@@ -226,6 +226,16 @@ impl OpenError {
 
     fn is_no_space(&self) -> bool {
         matches!(self, OpenError::Io { errno, .. } if errno.is_no_space())
+    }
+}
+
+fn advice(errno: Errno) -> &'static str {
+    match errno {
+        Errno::EIO => {
+            "; check the disk. If it is healthy again after failed writes, remount its file system \
+             and restart"
+        }
+        _ => "",
     }
 }
 

@@ -382,6 +382,8 @@ impl<I: Io> Recovery<'_, '_, I> {
         if let Some(fault) = scanned.torn {
             self.cut_tail(log.base, &cursor, scanned.end, fault)?;
         }
+        // Blocks that read as zeros may complete a valid batch, which fetches must then read too.
+        self.b.rewrite_lost(file, scanned.end.pos).map_err(OpenError::io("writing", &path))?;
         // Makes the truncation durable, and any scanned bytes that were only in the page cache.
         self.b.fdatasync(file).map_err(OpenError::io("flushing", &path))?;
         let (is_damaged, read_only) = (!scanned.damage.is_empty(), self.report.read_only);

@@ -2,6 +2,7 @@
 
 mod broker_leftovers;
 mod cases;
+mod failed_flush;
 mod false_alarms;
 mod gaps;
 mod golden;

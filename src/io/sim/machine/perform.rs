@@ -171,7 +171,8 @@ impl Machine {
         if !self.faults.is_resident || file.direct {
             return false;
         }
-        let found = part(self.tree.file(file.inode).bytes(), pos, max as usize);
+        let data = self.tree.file(file.inode);
+        let found = part(data.bytes(), pos, data.readable_len(pos).min(max as usize));
         let has_all = found.len() == max as usize;
         if has_all {
             into.extend_from_slice(found);
@@ -188,10 +189,10 @@ impl Machine {
                 let max = (*max as usize).min(into.spare_len()).min(short);
                 check_direct(file, *pos, &[&*into.spare_mut()])?;
                 let data = self.tree.file(file.inode);
-                let bytes = if file.direct {
-                    Cow::Owned(data.uncached())
-                } else {
-                    Cow::Borrowed(data.bytes())
+                let (bytes, max) = match data.readable_len(*pos) {
+                    _ if file.direct => (Cow::Owned(data.uncached()), max),
+                    0 => return Err(Errno::EIO),
+                    len => (Cow::Borrowed(data.bytes()), max.min(len)),
                 };
                 let found = part(&bytes, *pos, max);
                 into.extend_from_slice(found);
