@@ -12,6 +12,8 @@
 //! The salt is random, and a commit counts only if it has the header's. So a new header retires all
 //! commits of a file with one sector write, and no record can pass for a commit. The bytes of an
 //! entry never change in their segment, so entries may be replayed in any order, and twice.
+//!
+//! Each commit repeats the salt, so a damaged header loses none of them.
 
 use super::batch::scan;
 use super::checksum::crc32c;
@@ -179,7 +181,7 @@ fn parse_entry<'a>(rest: &mut &'a [u8]) -> Option<JournalEntry<'a>> {
 /// The reason why none of a file's commits can be read.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum HeaderError {
-    #[error("its header is damaged")]
+    #[error("its header is damaged, and it has no valid commit")]
     Damaged,
     #[error("it has format version {0}, which a later ringlog wrote: start that version")]
     Version(u32),
@@ -191,20 +193,25 @@ pub(crate) struct JournalFile<'a> {
     pub commits: Vec<Commit<'a>>,
     /// The end of the last valid commit.
     pub end: CommitEnd,
-    /// The first position that has no valid commit although one follows. Commits are written one at
-    /// a time, so that is damage, and not a torn write.
+    /// The first position that has no valid commit although one follows, or 0 for a bad header.
+    /// Commits are written one at a time, so that is damage, and not a torn write.
     pub damage: Option<u64>,
 }
 
 impl<'a> JournalFile<'a> {
     pub fn parse(bytes: &'a [u8]) -> Result<JournalFile<'a>, HeaderError> {
         // The header is written last, so a file whose creation was interrupted has only zeros.
-        if bytes.iter().take(2 * BLOCK_BYTES).all(|byte| *byte == 0) {
+        if bytes.chunks(BLOCK_BYTES).all(|block| [0; BLOCK_BYTES].starts_with(block)) {
             return Ok(JournalFile::default());
         }
-        let salt = parse_header(bytes)?;
+        let (salt, damage) = match parse_header(bytes) {
+            Err(HeaderError::Damaged) => {
+                (salvage_salt(bytes).ok_or(HeaderError::Damaged)?, Some(0))
+            }
+            salt => (salt?, None),
+        };
         let end = CommitEnd { salt, pos: BLOCK_BYTES as u64 };
-        let (mut file, mut pos) = (JournalFile { end, ..JournalFile::default() }, BLOCK_BYTES);
+        let (mut file, mut pos) = (JournalFile { commits: Vec::new(), end, damage }, BLOCK_BYTES);
         // Failed checksums may cover the file's length twice, which bounds the work on any input.
         let mut budget = 2 * bytes.len();
         while pos < bytes.len() {
@@ -230,6 +237,12 @@ impl<'a> JournalFile<'a> {
         self.commits.iter().flat_map(|commit| &commit.entries)
     }
 
+    /// The position of the first commit that has an entry which contradicts its batches.
+    pub fn inconsistent_commit(&self) -> Option<u64> {
+        let is_bad = |commit: &&Commit<'_>| !commit.entries.iter().all(JournalEntry::is_consistent);
+        self.commits.iter().find(is_bad).map(|commit| commit.pos)
+    }
+
     /// Returns the end of the commit that precedes this file's first one.
     pub fn previous(&self) -> Option<CommitEnd> {
         self.commits.first().map(|commit| commit.previous)
@@ -253,6 +266,34 @@ fn claimed_len(file: &[u8], pos: usize, salt: u64) -> usize {
         }
         _ => 0,
     }
+}
+
+/// Finds the salt of a file whose header is damaged. That is the header's own if its checksum still
+/// vouches for it, and otherwise that of the first valid commit: a reused file is overwritten from
+/// its front, so retired commits lie behind the live ones.
+fn salvage_salt(bytes: &[u8]) -> Option<u64> {
+    let u64_at = |pos: usize| take(&mut bytes.get(pos..)?).map(u64::from_be_bytes);
+    let crc = HEADER_BYTES - 4..HEADER_BYTES;
+    let own = u64_at(crc.start - 8)?;
+    if bytes.get(crc.clone()) == header_block(own).get(crc) {
+        return Some(own);
+    }
+    let mut budget = 2 * bytes.len();
+    for pos in (BLOCK_BYTES..bytes.len()).step_by(BLOCK_BYTES) {
+        let (salt, previous_end) = (u64_at(pos)?, u64_at(pos + COMMIT_HEAD_BYTES - 8)?);
+        // Records inside a commit rarely pass this test, so they do not use up the budget.
+        let is_plausible = salt != 0
+            && previous_end.is_multiple_of(BLOCK_BYTES as u64)
+            && previous_end <= FILE_BYTES_MAX as u64;
+        if !is_plausible {
+            continue;
+        }
+        if Commit::parse(bytes, pos, salt).is_some() {
+            return Some(salt);
+        }
+        budget = budget.checked_sub(claimed_len(bytes, pos, salt))?;
+    }
+    None
 }
 
 fn parse_header(bytes: &[u8]) -> Result<u64, HeaderError> {
@@ -312,19 +353,6 @@ mod tests {
         let mut bytes = file(3, &[10, 10]);
         bytes[..BLOCK_BYTES].copy_from_slice(&header_block(4));
         assert_eq!(read(&bytes), (vec![], None));
-    }
-
-    #[test]
-    fn a_damaged_header_is_never_taken_for_an_empty_file() {
-        assert_eq!(read(&[0; 3 * BLOCK_BYTES]), (vec![], None));
-        for at in 0..=HEADER_BYTES {
-            let mut bytes = file(3, &[10]);
-            match at {
-                HEADER_BYTES => bytes[..BLOCK_BYTES].fill(0),
-                _ => bytes[at] ^= 4,
-            }
-            assert_eq!(JournalFile::parse(&bytes).unwrap_err(), HeaderError::Damaged);
-        }
     }
 
     #[test]

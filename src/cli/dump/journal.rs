@@ -33,5 +33,9 @@ pub fn print(path: &Path, json: bool, out: &mut StdoutWriter) -> Result<(), Stri
             out.line(line.as_bytes());
         }
     }
-    file.damage.map_or(Ok(()), |pos| Err(format!("the commit at position {pos} is damaged")))
+    match file.damage {
+        None => Ok(()),
+        Some(0) => Err("its header is damaged".to_owned()),
+        Some(pos) => Err(format!("the commit at position {pos} is damaged")),
+    }
 }

@@ -191,10 +191,11 @@ impl<I: Io> Replay<'_, '_, I> {
                     continue;
                 }
                 Ok(file) => {
-                    file.damage.into_iter().for_each(|pos| self.report_damage(path, pos));
+                    let damage = file.damage.or(file.inconsistent_commit());
+                    damage.into_iter().for_each(|pos| self.report_damage(path, pos));
                     ends.push((path, file.end));
                     named.extend(file.previous());
-                    self.apply_file(path, &file);
+                    self.apply_file(&file);
                 }
                 Err(HeaderError::Damaged) => self.report_damage(path, 0),
                 Err(error) => {
@@ -250,15 +251,8 @@ impl<I: Io> Replay<'_, '_, I> {
     }
 
     /// Writes each run of adjacent entries with one system call.
-    fn apply_file(&mut self, source: &Path, file: &JournalFile<'_>) {
-        let mut entries: Vec<&JournalEntry<'_>> = Vec::new();
-        for commit in &file.commits {
-            let whole = entries.len() + commit.entries.len();
-            entries.extend(commit.entries.iter().filter(|entry| entry.is_consistent()));
-            if entries.len() < whole && !self.damaged.contains(source) {
-                self.report_damage(source, commit.pos);
-            }
-        }
+    fn apply_file(&mut self, file: &JournalFile<'_>) {
+        let mut entries: Vec<_> = file.entries().filter(|entry| entry.is_consistent()).collect();
         entries.sort_by_key(|entry| (entry.head.partition, entry.head.segment, entry.head.pos));
         let follows = |a: &&JournalEntry<'_>, b: &&JournalEntry<'_>| {
             (a.head.partition, a.head.segment) == (b.head.partition, b.head.segment)

@@ -38,7 +38,10 @@ pub(super) fn check(
             }
         };
         if let Some(pos) = file.damage {
-            let fault = "a commit is not valid, but later ones are";
+            let fault = match pos {
+                0 => "its header is damaged",
+                _ => "a commit is not valid, but later ones are",
+            };
             reporter.finding(Finding::new(FindingKind::JournalDamage, path, fault).at(pos));
         }
         for entry in file.entries() {

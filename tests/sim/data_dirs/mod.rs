@@ -8,6 +8,7 @@ mod crash;
 mod epochs;
 mod failing;
 mod harness;
+mod journals;
 mod places;
 mod returning;
 mod topic_file;
