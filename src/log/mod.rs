@@ -79,7 +79,9 @@ pub use recovery::{
     DamagedFile, Fault, OpenError, OpenParams, OpenReport, RecoveryCut, Visibility, open,
     open_with_visibility,
 };
-pub(crate) use recovery::{DetachedLog, store_with_evicted};
+pub(crate) use recovery::{
+    DetachedLog, JournaledRange, extend_epoch, overwrites_other_batch, store_with_evicted,
+};
 #[doc(hidden)]
 pub use remote::AppendRefusal;
 pub use retention::DeleteRecordsError;

@@ -27,7 +27,11 @@ pub(super) struct CutPoint {
 }
 
 /// Finds an unused name for a side file. Kafka does not take it for a segment.
-fn side_path<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path, at: CutPoint) -> Result<PathBuf, Errno> {
+pub(super) fn side_path<I: Io>(
+    b: &mut BlockingFs<'_, I>,
+    dir: &Path,
+    at: CutPoint,
+) -> Result<PathBuf, Errno> {
     let CutPoint { base, pos, reason } = at;
     for number in 0..SIDE_FILES_MAX {
         let name = CutFile { base_offset: base.get(), pos, reason, number };

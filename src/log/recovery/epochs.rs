@@ -50,6 +50,26 @@ pub(super) fn write<I: Io>(
     b.replace_file(&path, epochs.render().as_bytes()).map_err(OpenError::io("writing", path))
 }
 
+/// Moves the start of the latest epoch behind batches of the older `epoch` that end at `end`. A log
+/// that was opened without its journal has begun that epoch where the replay has now put them, and
+/// their readers would be told of a truncation.
+pub(crate) fn extend_epoch<I: Io>(
+    b: &mut BlockingFs<'_, I>,
+    dir: &Path,
+    epoch: i32,
+    end: i64,
+) -> Result<(), OpenError> {
+    // Recovery deals with a file that cannot be read.
+    let bytes = b.read_file(&dir.join(FILE_NAME), BYTES_MAX).ok().flatten().unwrap_or_default();
+    let mut epochs = EpochCache::parse(&bytes).unwrap_or_default();
+    let is_early = |one: &EpochStart| (0..one.epoch).contains(&epoch) && one.start_offset < end;
+    let Some(latest) = epochs.latest().filter(is_early) else { return Ok(()) };
+    epochs.truncate_end(latest.start_offset);
+    epochs.assign(epoch, latest.start_offset);
+    epochs.assign(latest.epoch, end);
+    write(b, dir, &epochs)
+}
+
 /// Scans the batch headers for epochs newer than `latest`, and returns their start offsets.
 pub(super) fn find_newer<I: Io>(
     b: &mut BlockingFs<'_, I>,

@@ -6,6 +6,7 @@
 //! | File             | Purpose                                                     |
 //! |------------------|-------------------------------------------------------------|
 //! | `open.rs`        | all steps in their order: start here                        |
+//! | `journaled.rs`   | checks that a journal's replay would destroy no records     |
 //! | `listing.rs`     | lists the directory, and removes leftover files             |
 //! | `swap.rs`        | completes or undoes an interrupted compaction               |
 //! | `load.rs`        | loads the segments that need no scan                        |
@@ -33,6 +34,7 @@ mod detached;
 pub(super) mod epochs;
 mod gaps;
 mod index_check;
+mod journaled;
 mod listing;
 mod load;
 mod missing;
@@ -58,6 +60,8 @@ use crate::io::{Errno, FileId, Io};
 use crate::types::{Micros, Offset};
 
 pub(crate) use detached::DetachedLog;
+pub(crate) use epochs::extend_epoch;
+pub(crate) use journaled::{JournaledRange, overwrites_other_batch};
 pub use open::{open, open_with_visibility};
 pub(crate) use remote::store_with_evicted;
 

@@ -1,8 +1,11 @@
 //! Replays the previous run's journals into the segments, before any log is opened.
 //!
-//! Every entry is written, whatever the segment appears to hold: after a failed `fdatasync` the
-//! page cache has bytes that the disk lacks. Journal files are removed only after the segments are
+//! An entry is written even if the segment appears to hold it: after a failed `fdatasync` the page
+//! cache has bytes that the disk lacks. Journal files are removed only after the segments are
 //! flushed, and replay is idempotent, so a crash during replay is safe.
+//!
+//! A first pass finds the segments that have other records by now, because their partition was
+//! served without this journal. Their entries go to a side file instead.
 //!
 //! Entries that cannot be applied are copied to a new journal file. Their partitions stay offline
 //! until a later startup applies them.
@@ -11,8 +14,9 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 
 use super::{DataDirs, DirResult, FoundPartition, Unservable};
+use crate::format::batch::scan;
 use crate::format::journal::{
-    self, CommitEnd, HeaderError, JournalEntry, JournalFile, PartitionKey,
+    self, CommitEnd, EntryHead, HeaderError, JournalEntry, JournalFile, PartitionKey,
 };
 use crate::format::journal::{BLOCK_BYTES, COMMIT_HEAD_BYTES, ENTRY_HEAD_BYTES, FILE_BYTES_MAX};
 use crate::format::journal::{DIR_NAME, EXTENSION, GUARD_NAME};
@@ -22,7 +26,8 @@ use crate::io::host::kernel;
 use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId, Io, Op};
 use crate::log::datadir::io;
-use crate::server::topic_file::{TopicFile, topic_id};
+use crate::log::{JournaledRange, extend_epoch, overwrites_other_batch};
+use crate::server::topic_file::{StoredTopic, TopicFile, topic_id};
 use crate::types::Offset;
 
 /// With less free space than this, journal files are truncated before the replay.
@@ -33,8 +38,28 @@ struct Target {
     topic: String,
     /// The partition's directory, or the reason why its entries cannot be applied.
     dir: Result<PathBuf, String>,
-    /// The end offset of the last entry.
+    /// The end offset of the last batch that was replayed, and its leader epoch.
     end: i64,
+    epoch: i32,
+}
+
+/// A segment that has journal entries.
+struct TargetSegment {
+    range: JournaledRange,
+    /// The segment has other records where the entries belong.
+    has_moved_on: bool,
+    /// The file that takes the entries then.
+    side_file: Option<PathBuf>,
+}
+
+/// A partition and the base offset of one of its segments.
+type SegmentKey = (PartitionKey, i64);
+
+/// Adjacent entries of one segment, which one system call reads or writes.
+struct EntryRun {
+    first: EntryHead,
+    end: i64,
+    batches: Vec<u8>,
 }
 
 /// Finds the partition for a journal key. Returns `None` if its topic was deleted.
@@ -45,8 +70,9 @@ struct Replay<'r, 'b, I: Io> {
     dir: PathBuf,
     resolve: Resolver<'r>,
     targets: BTreeMap<PartitionKey, Option<Target>>,
-    /// Segments with unflushed writes, by partition and base offset.
-    open: BTreeMap<(PartitionKey, i64), FileId>,
+    segments: BTreeMap<SegmentKey, TargetSegment>,
+    /// Segments or side files with unflushed writes.
+    open: BTreeMap<SegmentKey, FileId>,
     open_max: usize,
     /// Journal files that have commits or damage.
     live: Vec<PathBuf>,
@@ -64,6 +90,35 @@ pub(crate) struct ReplayedJournal {
 }
 
 impl ReplayedJournal {
+    /// Returns the directories in the order of their replay. A journal goes last if one of its
+    /// partitions has been served elsewhere since: that directory's journal has the newer records.
+    pub fn order<I: Io>(
+        b: &mut BlockingFs<'_, I>,
+        dirs: &DataDirs,
+        file: &TopicFile,
+    ) -> Vec<usize> {
+        let topics = topics_by_key(file);
+        let mut is_outdated = |at: usize| {
+            let is_elsewhere = |key: PartitionKey| {
+                let topic = topics.get(&PartitionKey { index: 0, ..key });
+                let place = topic.and_then(|topic| dirs.previous_place(&topic.name, key.index));
+                place.is_some() && place != dirs.number(at)
+            };
+            // The replay reports any error.
+            let paths = list(b, &dirs.online(at)?.path().join(DIR_NAME)).ok()??;
+            Some(paths.iter().filter_map(|path| read(b, path).ok()).any(|bytes| {
+                let file = JournalFile::parse(&bytes).unwrap_or_default();
+                let keys: BTreeSet<_> = file.entries().map(|entry| entry.head.partition).collect();
+                keys.into_iter().any(is_elsewhere)
+            }))
+        };
+        let mut order: Vec<usize> = (0..dirs.dirs.len()).collect();
+        if order.len() > 1 {
+            order.sort_by_cached_key(|at| is_outdated(*at) == Some(true));
+        }
+        order
+    }
+
     /// Replays the journal of directory `at`. Returns `None` if it has none or is offline.
     pub fn apply<I: Io>(
         mut b: BlockingFs<'_, I>,
@@ -75,23 +130,17 @@ impl ReplayedJournal {
         let Some(data_dir) = dirs.online(at) else { return Ok(None) };
         let dir = data_dir.path().join(DIR_NAME);
         let Some(files) = list(&mut b, &dir)? else { return Ok(None) };
-        let key = |name: &str, id: &str| PartitionKey::new(topic_id(id).into_bytes(), name, 0);
-        let by_key: HashMap<_, _> = file.topics.iter().map(|t| (key(&t.name, &t.id), t)).collect();
+        let by_key = topics_by_key(file);
         let resolve = |partition: PartitionKey| {
             let Some(topic) = by_key.get(&PartitionKey { index: 0, ..partition }) else {
                 return unlisted_partition(data_dir.partitions(), unservable, partition);
             };
             let (name, index) = (&topic.name, partition.index);
-            let dir = match (unservable.get(&(name.clone(), index)), dirs.place(name, index)) {
-                (Some(why), _) => Err(why.clone()),
-                (None, Some(place)) if place == at => Ok(data_dir.log_dir(name, index)),
-                // The partition may have taken appends there while this journal was offline.
-                (None, Some(_)) => {
-                    Err("it was moved to another data directory: move it back".into())
-                }
-                (None, None) => Err(dirs.why_missing(file, topic, index)),
+            let dir = match unservable.get(&(name.clone(), index)) {
+                Some(why) => Err(why.clone()),
+                None => dirs.locate(file, topic, index).map(|dir| dir.log_dir(name, index)),
             };
-            Some(Target { topic: name.clone(), dir, end: 0 })
+            Some(Target { topic: name.clone(), dir, end: 0, epoch: -1 })
         };
         let started = b.io.now();
         let mut replay = Replay {
@@ -99,6 +148,7 @@ impl ReplayedJournal {
             dir,
             resolve: &resolve,
             targets: BTreeMap::new(),
+            segments: BTreeMap::new(),
             open: BTreeMap::new(),
             open_max: kernel::nofile().soft.map_or(8192, |limit| (limit / 2).min(8192)) as usize,
             live: Vec::new(),
@@ -134,7 +184,7 @@ impl ReplayedJournal {
         let data_dir = &dirs.dirs[at].path.clone();
         let dir = data_dir.join(DIR_NAME);
         let mut ends = Vec::new();
-        for (index, Target { topic, dir: outcome, end }) in targets {
+        for (index, Target { topic, dir: outcome, end, .. }) in targets {
             match outcome {
                 Ok(_) => ends.extend(Offset::new(end).map(|end| (topic, index, end))),
                 Err(why) => {
@@ -163,6 +213,28 @@ impl ReplayedJournal {
     }
 }
 
+/// Maps the key of each topic's partition 0 to that topic.
+fn topics_by_key(file: &TopicFile) -> HashMap<PartitionKey, &StoredTopic> {
+    let key = |one: &StoredTopic| PartitionKey::new(topic_id(&one.id).into_bytes(), &one.name, 0);
+    file.topics.iter().map(|topic| (key(topic), topic)).collect()
+}
+
+/// Joins the consistent entries of a file into runs.
+fn runs(file: &JournalFile<'_>) -> Vec<EntryRun> {
+    let mut entries: Vec<_> = file.entries().filter(|entry| entry.is_consistent()).collect();
+    entries.sort_by_key(|entry| (entry.head.partition, entry.head.segment, entry.head.pos));
+    let follows = |a: &&JournalEntry<'_>, b: &&JournalEntry<'_>| {
+        (a.head.partition, a.head.segment) == (b.head.partition, b.head.segment)
+            && a.head.pos.checked_add(a.head.len) == Some(b.head.pos)
+    };
+    let join = |run: &[&JournalEntry<'_>]| EntryRun {
+        first: run[0].head,
+        end: run[run.len() - 1].head.next_offset,
+        batches: run.iter().map(|entry| entry.batches).collect::<Vec<_>>().concat(),
+    };
+    entries.chunk_by(follows).map(join).collect()
+}
+
 /// Finds a partition that is on disk although its topic id is not in the topic file. It was not
 /// deleted, so its entries are kept.
 fn unlisted_partition(
@@ -176,7 +248,7 @@ fn unlisted_partition(
     };
     let topic = found.iter().find(is_owner)?.topic.clone();
     let why = unservable.get(&(topic.clone(), key.index))?.clone();
-    Some(Target { topic, dir: Err(why), end: 0 })
+    Some(Target { topic, dir: Err(why), end: 0, epoch: -1 })
 }
 
 impl<I: Io> Replay<'_, '_, I> {
@@ -195,7 +267,7 @@ impl<I: Io> Replay<'_, '_, I> {
                     damage.into_iter().for_each(|pos| self.report_damage(path, pos));
                     ends.push((path, file.end));
                     named.extend(file.previous());
-                    self.apply_file(&file);
+                    runs(&file).iter().for_each(|run| self.check(run));
                 }
                 Err(HeaderError::Damaged) => self.report_damage(path, 0),
                 Err(error) => {
@@ -210,7 +282,20 @@ impl<I: Io> Replay<'_, '_, I> {
                 self.report_damage(path, end.pos);
             }
         }
+        self.divert_superseded();
+        for path in self.live.clone() {
+            let bytes = read(&mut self.b, &path)?;
+            let file = JournalFile::parse(&bytes).unwrap_or_default();
+            runs(&file).iter().for_each(|run| self.write(run));
+        }
         self.flush_segments();
+        for target in self.targets.values_mut().flatten() {
+            if let Ok(dir) = &target.dir
+                && let Err(error) = extend_epoch(&mut self.b, dir, target.epoch, target.end)
+            {
+                target.fail(|| error.to_string());
+            }
+        }
         if let Err(error) = self.save_unapplied() {
             // The old files stay and will be replayed again, so none of their partitions may
             // change.
@@ -250,67 +335,120 @@ impl<I: Io> Replay<'_, '_, I> {
         self.damaged.insert(path.to_path_buf());
     }
 
-    /// Writes each run of adjacent entries with one system call.
-    fn apply_file(&mut self, file: &JournalFile<'_>) {
-        let mut entries: Vec<_> = file.entries().filter(|entry| entry.is_consistent()).collect();
-        entries.sort_by_key(|entry| (entry.head.partition, entry.head.segment, entry.head.pos));
-        let follows = |a: &&JournalEntry<'_>, b: &&JournalEntry<'_>| {
-            (a.head.partition, a.head.segment) == (b.head.partition, b.head.segment)
-                && a.head.pos.checked_add(a.head.len) == Some(b.head.pos)
-        };
-        let mut bytes = Vec::new();
-        for run in entries.chunk_by(follows) {
-            let (first, last) = (run[0].head, run[run.len() - 1].head);
-            let target = self.targets.entry(first.partition);
-            let target = target.or_insert_with(|| (self.resolve)(first.partition));
-            let Some(Target { dir: Ok(dir), end, .. }) = target else { continue };
-            *end = last.next_offset.max(*end);
-            let path = dir.join(file_name(first.segment, FileKind::Log));
-            bytes.clear();
-            run.iter().for_each(|entry| bytes.extend_from_slice(entry.batches));
-            let written = self.segment(first.partition, first.segment, &path).and_then(|file| {
-                file.map_or(Ok(()), |file| self.b.write_at(file, u64::from(first.pos), &bytes))
-            });
-            match written {
-                Ok(()) => self.bytes += bytes.len() as u64,
-                Err(errno) => self.fail(first.partition, first.segment, errno),
+    /// The directory of a partition whose entries are to be applied.
+    fn dir_of(&mut self, partition: PartitionKey) -> Option<PathBuf> {
+        let target = self.targets.entry(partition).or_insert_with(|| (self.resolve)(partition));
+        target.as_ref()?.dir.clone().ok()
+    }
+
+    /// Compares a run with its segment.
+    fn check(&mut self, run: &EntryRun) {
+        let EntryHead { partition, segment: base, pos, .. } = run.first;
+        let Some(dir) = self.dir_of(partition) else { return };
+        let range = JournaledRange { base, pos: u64::from(pos), end: run.end };
+        let new = TargetSegment { range, has_moved_on: false, side_file: None };
+        let segment = self.segments.entry((partition, base)).or_insert(new);
+        segment.range.pos = segment.range.pos.min(range.pos);
+        segment.range.end = segment.range.end.max(range.end);
+        if !segment.has_moved_on {
+            let path = dir.join(file_name(base, FileKind::Log));
+            match overwrites_other_batch(&mut self.b, &path, range.pos, &run.batches) {
+                Ok(overwrites) => segment.has_moved_on = overwrites,
+                Err(errno) => self.fail(partition, base, errno),
             }
         }
     }
 
+    /// Chooses a side file for each segment whose log has moved on.
+    fn divert_superseded(&mut self) {
+        for ((partition, base), mut segment) in std::mem::take(&mut self.segments) {
+            let Some(dir) = self.dir_of(partition) else { continue };
+            let TargetSegment { range, has_moved_on, .. } = segment;
+            let side_file = range.is_displaced(&mut self.b, &dir).and_then(|is_displaced| {
+                let side_path = || range.side_path(&mut self.b, &dir);
+                (has_moved_on || is_displaced).then(side_path).transpose()
+            });
+            match side_file {
+                Ok(side_file) => segment.side_file = side_file,
+                Err(errno) => self.fail(partition, base, errno),
+            }
+            if let Some(side_file) = &segment.side_file {
+                tracing::error!(
+                    "{} has acked records up to offset {} that do not fit {} any more: the \
+                     partition was served without that journal, and has changed. The log stays as \
+                     it is. Those records go to {}; see `ringlog cuts list`",
+                    self.dir.display(),
+                    range.end - 1,
+                    dir.display(),
+                    side_file.display()
+                );
+            }
+            self.segments.insert((partition, base), segment);
+        }
+    }
+
+    /// Writes a run to its segment, or to that segment's side file.
+    fn write(&mut self, run: &EntryRun) {
+        let EntryHead { partition, segment: base, pos, .. } = run.first;
+        let (key, pos) = ((partition, base), u64::from(pos));
+        let Some(dir) = self.dir_of(partition) else { return };
+        let diverted = self.segments.get(&key).and_then(|segment| {
+            Some((segment.side_file.clone()?, pos.checked_sub(segment.range.pos)?))
+        });
+        if self.open.len() >= self.open_max && !self.open.contains_key(&key) {
+            self.flush_segments();
+        }
+        let (file, pos) = match diverted {
+            Some((path, pos)) => (self.side_file(key, &path).map(Some), pos),
+            None => {
+                if let Some(Some(target)) = self.targets.get_mut(&partition) {
+                    let epoch =
+                        scan(&run.batches).last().map_or(-1, |last| last.header.leader_epoch);
+                    (target.end, target.epoch) = (target.end, target.epoch).max((run.end, epoch));
+                }
+                (self.segment(key, &dir.join(file_name(base, FileKind::Log))), pos)
+            }
+        };
+        let write = |file| self.b.write_at(file, pos, &run.batches);
+        match file.and_then(|file| file.map_or(Ok(()), write)) {
+            Ok(()) => self.bytes += run.batches.len() as u64,
+            Err(errno) => self.fail(partition, base, errno),
+        }
+    }
+
+    fn side_file(&mut self, key: SegmentKey, path: &Path) -> Result<FileId, Errno> {
+        self.open.get(&key).copied().map_or_else(|| self.create(key, path), Ok)
+    }
+
+    fn create(&mut self, key: SegmentKey, path: &Path) -> Result<FileId, Errno> {
+        let file =
+            self.b.open(path, OpenHow { write: true, create: true, ..OpenHow::default() })?;
+        self.open.insert(key, file);
+        self.b.sync_dir(path.parent().unwrap_or(path)).map(|()| file)
+    }
+
     /// Opens a segment. Returns `None` if retention has deleted it. A segment that is missing for
     /// another reason is recreated, so that its journaled records are served.
-    fn segment(
-        &mut self,
-        key: PartitionKey,
-        base: i64,
-        path: &Path,
-    ) -> Result<Option<FileId>, Errno> {
-        if let Some(file) = self.open.get(&(key, base)) {
+    fn segment(&mut self, key: SegmentKey, path: &Path) -> Result<Option<FileId>, Errno> {
+        if let Some(file) = self.open.get(&key) {
             return Ok(Some(*file));
-        }
-        if self.open.len() >= self.open_max {
-            self.flush_segments();
         }
         let how = OpenHow { write: true, ..OpenHow::default() };
         let file = match self.b.open(path, how) {
             Err(Errno::ENOENT) => {
-                let dir = path.parent().unwrap_or(path);
-                let names = self.b.list(dir)?;
+                let names = self.b.list(path.parent().unwrap_or(path))?;
                 let files = names.iter().filter_map(|entry| SegmentFile::parse(&entry.name));
                 let mut logs =
                     files.filter(|one| *one == SegmentFile::live(one.offset, FileKind::Log));
-                if logs.next().is_some_and(|first| first.offset > base) {
+                if logs.next().is_some_and(|first| first.offset > key.1) {
                     return Ok(None);
                 }
                 tracing::error!("{} is missing: restoring it from the journal", path.display());
-                let file = self.b.open(path, OpenHow { create: true, ..how })?;
-                self.open.insert((key, base), file);
-                return self.b.sync_dir(dir).map(|()| Some(file));
+                return self.create(key, path).map(Some);
             }
             opened => opened?,
         };
-        self.open.insert((key, base), file);
+        self.open.insert(key, file);
         Ok(Some(file))
     }
 

@@ -47,6 +47,12 @@ impl DataDirs {
         }
     }
 
+    /// The number of the directory that held a partition in the last run.
+    pub(super) fn previous_place(&self, topic: &str, index: u32) -> Option<u16> {
+        let moved_from = self.moves.get(&(topic.to_owned(), index)).copied();
+        moved_from.or_else(|| self.number(self.place(topic, index)?))
+    }
+
     fn find_moves(&self, file: &TopicFile) -> Vec<MovedPartition> {
         let mut moves = Vec::new();
         for topic in &file.topics {
@@ -82,7 +88,7 @@ impl DataDirs {
     }
 }
 
-/// The number of the directory that held a partition in the last run.
+/// The number of the directory that the topic file lists for a partition.
 fn listed_number(file: &TopicFile, topic: &StoredTopic, index: u32) -> Option<u16> {
     let number = match topic.dirs.get(index as usize) {
         Some(number) => *number,

@@ -196,7 +196,7 @@ pub(super) fn replay_journals<I: Io>(
     store: &mut TopicStore,
     unservable: &mut Unservable,
 ) -> Result<(), ControlError> {
-    for at in 0..cx.dirs.dirs().len() {
+    for at in ReplayedJournal::order(&mut cx.disk.blocking(), &cx.dirs, store.file()) {
         match replay_journal(cx, at, store, unservable) {
             Err(error) if at == 0 || error.is_of_process() => {
                 return Err(path_error(&cx.dirs.dirs()[at].path, error));

@@ -1,11 +1,13 @@
 //! A start replays whatever is valid in a journal, and never writes over other records.
 
 use ringlog::format::batch::{Codec, assign, scan};
+use ringlog::format::checkpoint::EpochCache;
 use ringlog::format::checksum::crc32c;
+use ringlog::format::cut_name::CutFile;
 use ringlog::io::sim::World;
 
 use super::harness::Server;
-use super::returning::{AB, run_and_stop};
+use super::returning::{AB, mv, run_and_stop};
 use crate::support::batch;
 use crate::support::log_capture::{warnings, with};
 
@@ -87,6 +89,19 @@ impl Crashed {
         self.world.durable_file(path).unwrap()
     }
 
+    fn side_files(&self, dir: &str) -> Vec<Vec<u8>> {
+        let names = self.world.list(format!("{dir}/t-1")).into_iter();
+        let names = names.filter(|name| CutFile::parse(name).is_some());
+        names.map(|name| self.read(&format!("{dir}/t-1/{name}"))).collect()
+    }
+
+    /// Moves `t-1` to /a, and serves it there without /b.
+    fn serve_elsewhere(&self) {
+        mv(&self.world, "/b/t-1", "/a/t-1");
+        drop(Server::start(&self.world, &["/a"]).unwrap());
+        self.world.power_cut();
+    }
+
     fn keeps_damaged_file(&self) -> bool {
         self.world.list("/b").iter().any(|name| name.ends_with(".journal.damaged"))
     }
@@ -143,4 +158,92 @@ fn a_file_whose_creation_was_interrupted_is_no_damage() {
     let crashed = Crashed::new();
     crashed.put_journal("/b", vec![0; 3 * BLOCK + 512]);
     assert_eq!(crashed.restart(), [""; 0]);
+}
+
+#[test]
+fn the_journal_follows_a_partition_that_was_moved_after_a_crash() {
+    let segment = batches(0..4, 1, 100);
+    for was_served in [false, true] {
+        let crashed = Crashed::new();
+        crashed.put_journal("/b", crashed.journal(SALT, &segment, 1));
+        crashed.put(&log("/b", 0), segment[..2].concat());
+        match was_served {
+            true => crashed.serve_elsewhere(),
+            false => mv(&crashed.world, "/b/t-1", "/a/t-1"),
+        }
+        assert_eq!(crashed.restart(), [""; 0]);
+        assert_eq!(crashed.read(&log("/a", 0)), segment.concat());
+        // The start without /b has begun a new epoch, but the replayed batches have the old one.
+        let epochs = EpochCache::parse(&crashed.read("/a/t-1/leader-epoch-checkpoint")).unwrap();
+        assert_eq!(epochs.end_offset_for(0, 4), Some((0, 4)));
+        assert_eq!(epochs.latest().unwrap().epoch, i32::from(was_served));
+    }
+}
+
+#[test]
+fn a_replay_leaves_a_log_alone_that_has_moved_on_and_saves_its_own_records() {
+    let old = batches(0..6, 1, 100);
+    let continued = |new: Vec<Vec<u8>>| [old[..2].concat(), new.concat()].concat();
+    let later = || batches(6..7, 2, 100).concat();
+    let cases = [
+        ("as many appends", vec![(0, continued(batches(2..6, 2, 100)))]),
+        ("one small append", vec![(0, continued(batches(2..3, 2, 1)))]),
+        ("one large append", vec![(0, continued(batches(2..3, 2, 9000)))]),
+        ("a roll", vec![(0, continued(Vec::new())), (2, batches(2..4, 2, 100).concat())]),
+        ("a roll and retention", vec![(2, batches(2..4, 2, 100).concat())]),
+        ("compacted", vec![(0, batches(5..6, 2, 9000).concat()), (6, later())]),
+        ("compacted to little", vec![(0, batches(5..6, 2, 1).concat()), (6, later())]),
+    ];
+    for ((case, segments), dir) in cases.iter().flat_map(|case| AB.map(|dir| (case, dir))) {
+        let crashed = Crashed::new();
+        crashed.put_journal("/b", crashed.journal(SALT, &old, 1));
+        crashed.serve_elsewhere();
+        mv(&crashed.world, &log("/a", 0), "/deleted");
+        for (base, bytes) in segments {
+            crashed.put(&log("/a", *base), bytes.clone());
+            crashed.put(&log("/a", *base).replace(".log", ".index"), []);
+        }
+        if dir == "/b" {
+            mv(&crashed.world, "/a/t-1", "/b/t-1");
+        }
+        let said = crashed.restart();
+        for (base, bytes) in segments {
+            assert!(crashed.read(&log(dir, *base)) == *bytes, "{case} in {dir}");
+        }
+        assert_eq!(crashed.side_files(dir), [old[1..].concat()], "{case} in {dir}");
+        assert_eq!(with(&said, "acked records up to offset 5").len(), 1, "{said:#?}");
+        assert_eq!(crashed.restart(), [""; 0], "{case} in {dir}");
+    }
+}
+
+#[test]
+fn of_two_journals_the_one_that_was_written_last_wins() {
+    let (old, new) = (batches(0..3, 1, 100), batches(0..3, 2, 100));
+    for dir in AB {
+        // The older journal is in the first directory.
+        let crashed = Crashed::new();
+        crashed.put_journal("/a", crashed.journal(SALT, &old, 0));
+        crashed.put_journal("/b", crashed.journal(SALT + 1, &new, 0));
+        if dir == "/a" {
+            mv(&crashed.world, "/b/t-1", "/a/t-1");
+        }
+        crashed.restart();
+        assert_eq!(crashed.read(&log(dir, 0)), new.concat());
+        assert_eq!(crashed.side_files(dir), [old.concat()]);
+    }
+}
+
+#[test]
+fn a_replay_repairs_corrupt_bytes() {
+    let segment = batches(0..4, 1, 100);
+    // These bytes are in the second batch's base offset, length and record.
+    for at in [7, 11, 100] {
+        let crashed = Crashed::new();
+        crashed.put_journal("/b", crashed.journal(SALT, &segment, 1));
+        let mut bytes = segment.concat();
+        bytes[segment[0].len() + at] ^= 0x10;
+        crashed.put(&log("/b", 0), bytes);
+        assert_eq!(crashed.restart(), [""; 0]);
+        assert_eq!(crashed.read(&log("/b", 0)), segment.concat());
+    }
 }
