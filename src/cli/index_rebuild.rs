@@ -36,7 +36,7 @@ Examples:
 It rebuilds .index, .timeindex, .txnindex and .snapshot files as a broker's
 recovery does: those that `ringlog verify` finds invalid, or every one with
 --all. It never modifies a log. Stop the server first. After an unclean shutdown
-the server does this automatically for the files at risk.")]
+it leaves the files of segments that may be unflushed to the server's recovery.")]
 pub struct IndexRebuildArgs {
     /// The directory of a partition.
     #[arg(value_name = "PARTITION_DIR", value_parser = directory)]
@@ -70,7 +70,7 @@ pub fn run(args: &IndexRebuildArgs) -> Result<(), Failure> {
         index_bytes_max: index_bytes.unwrap_or(INDEX_BYTES) as usize,
     };
     let options = RebuildOptions { limits, all: args.all, dry_run: args.dry_run };
-    let mut bar = Bar(ScanProgress::new(verify::log_bytes(&args.dir)?));
+    let mut bar = Bar(ScanProgress::new(verify::log_bytes(&args.dir)?), Vec::new());
     interrupt::abort_with({
         let bar = bar.0.clone();
         move || format!("{}. No file is incomplete; to go on, run this again", bar.describe())
@@ -80,6 +80,7 @@ pub fn run(args: &IndexRebuildArgs) -> Result<(), Failure> {
     for change in &changes {
         print_line(&tell(change))?;
     }
+    bar.1.iter().try_for_each(|note| print_line(note))?;
     let done = if args.dry_run { "would change" } else { "changed" };
     print_line(&format!("{}: files {done}: {}", args.dir.display(), changes.len()))
 }
@@ -124,12 +125,15 @@ fn tell(change: &Change) -> String {
     }
 }
 
-struct Bar(ScanProgress);
+/// The progress bar, and the notes that are printed after it.
+struct Bar(ScanProgress, Vec<String>);
 
 impl Reporter for Bar {
     fn finding(&mut self, _: Finding) {}
 
-    fn note(&mut self, _: &Path, _: String) {}
+    fn note(&mut self, path: &Path, text: String) {
+        self.1.push(format!("{}: {text}", path.display()));
+    }
 
     fn progress(&mut self, bytes: u64) {
         self.0.add(bytes);

@@ -4,6 +4,7 @@
 pub mod cuts;
 pub mod explore;
 pub mod findings;
+mod flushed;
 pub mod index_check;
 pub mod index_file;
 pub mod lookup;

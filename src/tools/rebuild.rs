@@ -7,6 +7,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use super::findings::{Finding, FindingKind, Reporter};
+use super::flushed::derived_offset_max;
 use super::partition::{Listing, read_small};
 use super::producers::{Producers, is_abort};
 use super::source;
@@ -62,6 +63,7 @@ impl Reporter for InvalidFiles {
 }
 
 /// Rebuilds the derived files of one partition. Returns the changes, in the order of the files.
+/// The files of segments that a crash may have left unflushed are left to recovery, with a note.
 pub fn run(
     dir: &Path,
     options: &RebuildOptions,
@@ -80,6 +82,8 @@ pub fn run(
         listing: &listing,
         options,
         invalid: invalid.0,
+        offset_max: derived_offset_max(&listing)?,
+        has_skipped: false,
         changes: Vec::new(),
     };
     let mut end = None;
@@ -90,6 +94,11 @@ pub fn run(
     if let Some(end) = end {
         rebuild.snapshot(end, true)?;
         rebuild.drop_snapshots(end)?;
+    }
+    if rebuild.has_skipped {
+        let note = "the newest files were left alone, because a crash may have cut their \
+                    segments short. The server's next start recovers the log and rebuilds them";
+        reporter.note(dir, note.to_owned());
     }
     let changes = rebuild.changes;
     if !options.dry_run && !changes.is_empty() {
@@ -111,6 +120,9 @@ struct Rebuild<'a> {
     listing: &'a Listing,
     options: &'a RebuildOptions,
     invalid: BTreeSet<PathBuf>,
+    /// No file whose name has a greater offset is changed.
+    offset_max: i64,
+    has_skipped: bool,
     changes: Vec<Change>,
 }
 
@@ -205,6 +217,10 @@ impl Rebuild<'_> {
         }
         let before = read_small(&path)?;
         if before == bytes {
+            return Ok(());
+        }
+        if offset > self.offset_max {
+            self.has_skipped = true;
             return Ok(());
         }
         if !self.options.dry_run {

@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use ringlog::format::batch::scan;
 use ringlog::format::name::{FileKind, SegmentFile};
 use ringlog::format::snapshot;
 use ringlog::io::process::lock::{DirLock, WithoutLocks};
@@ -10,6 +11,7 @@ use tempfile::TempDir;
 
 use super::{golden, output_of, ringlog};
 use crate::support::golden::{TOPICS, copy_dir};
+use crate::support::process::Server;
 
 fn rebuild(dir: &Path, args: &[&str]) -> (i32, String, String) {
     let mut command = ringlog();
@@ -141,4 +143,43 @@ fn the_topics_settings_are_used() {
     assert_eq!(fs::read(&index).expect("made"), wanted.expect("the broker's"));
     assert_eq!(run(&["--all", "--index-interval-bytes", "1000000"]).0, 0);
     assert_eq!(fs::read(&index).expect("made"), b"");
+}
+
+/// The power failed during a roll, and took the unflushed tail of the segment at offset 80.
+/// Idempotent producers send the lost batches again only if the log ends at that gap.
+#[test]
+fn a_rebuild_after_a_crash_does_not_hide_a_lost_tail() {
+    for (is_moved_out, is_bare) in [(false, false), (false, true), (true, false), (true, true)] {
+        let dir = tempfile::tempdir().expect("a directory");
+        let (data, name) = (dir.path().join("d"), "gold-segments-0");
+        let partition = data.join(name);
+        fs::create_dir(&data).expect("made");
+        fs::copy(golden("clean/meta.properties"), data.join("meta.properties")).expect("copied");
+        copy_dir(&golden("clean").join(name), &partition);
+        for (name, _, _) in derived(&partition) {
+            if is_bare || SegmentFile::parse(&name).expect("it was listed").offset > 0 {
+                fs::remove_file(partition.join(name)).expect("removed");
+            } else {
+                fs::write(partition.join(name), "broken").expect("written");
+            }
+        }
+        let log = partition.join("00000000000000000080.log");
+        let bytes = fs::read(&log).expect("a segment");
+        let kept = scan(&bytes).next().expect("a batch");
+        fs::write(&log, kept.bytes).expect("written");
+
+        let place = if is_moved_out { dir.path().join(name) } else { partition.clone() };
+        fs::rename(&partition, &place).expect("moved");
+        let (code, stdout, stderr) = rebuild(&place, &["--all"]);
+        assert_eq!(code, 0, "{stderr}");
+        assert!(stdout.contains("left alone"), "{stdout}");
+        assert_eq!(stdout.contains("00000000000000000000.index: "), !is_bare, "{stdout}");
+        fs::rename(&place, &partition).expect("moved");
+
+        let server = Server::start(&data, 1, &[], |_| {});
+        let mut consume = ringlog();
+        consume.args(["consume", "gold-segments", "-f", "%o\n", "--server", &server.addresses[0]]);
+        let offsets: String = (0..kept.header.next_offset()).map(|at| format!("{at}\n")).collect();
+        assert_eq!(output_of(&consume.output().expect("runs")).1, offsets);
+    }
 }
