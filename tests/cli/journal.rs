@@ -2,7 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use super::run;
+use super::{golden, run};
+use crate::support::golden::copy_dir;
 use crate::support::process::{Server, ringlog};
 
 fn serve(data: &Path) -> Server {
@@ -35,6 +36,7 @@ fn verify_says_when_only_the_journal_has_a_record_and_a_start_restores_it() {
     std::fs::write(&input, "a record\n").unwrap();
     let server = serve(&data);
     ask(&server, &["topic", "create", "t"]);
+    ask(&server, &["topic", "create", "other"]);
     // The first appends flush in place, until the journal has a file.
     let has_commit = |_: &usize| {
         ask(&server, &["produce", "t", "--file", &text(&input)]);
@@ -52,8 +54,11 @@ fn verify_says_when_only_the_journal_has_a_record_and_a_start_restores_it() {
     let log = data.join("t-0/00000000000000000000.log");
     let bytes = std::fs::read(&log).unwrap();
     std::fs::write(&log, &bytes[..bytes.len() / records * (records - 1)]).unwrap();
-    let (code, said, _) = run(&["verify", &text(&data)]);
-    assert!(code == 1 && said.contains("journal not replayed"), "{said}");
+    for dir in [&data, &data.join("t-0"), &data.join("t-0/.")] {
+        let (code, said, _) = run(&["verify", &text(dir)]);
+        assert!(code == 1 && said.contains("journal not replayed"), "{dir:?}: {said}");
+    }
+    assert_eq!(run(&["verify", &text(&data.join("other-0"))]).0, 0, "it lacks nothing");
 
     let mut server = serve(&data);
     assert_eq!(ask(&server, &["consume", "t"]), "a record\n".repeat(records));
@@ -88,4 +93,18 @@ fn a_committed_offset_that_only_the_journal_has_is_restored() {
     assert_ne!(logs, offset_logs());
     logs.iter().for_each(|(bytes, log)| std::fs::write(log, bytes).unwrap());
     assert_eq!(ask(&serve(&data), &["consume", "t", "--group", "g"]), "");
+}
+
+#[test]
+fn verify_of_one_partition_reads_the_journal_and_checkpoints_of_its_data_directory() {
+    let dir = tempfile::tempdir().unwrap();
+    let data = dir.path().join("data");
+    copy_dir(&golden("clean"), &data);
+    std::fs::create_dir(data.join("ringlog-journal")).unwrap();
+    let zeroed_front = [vec![0; 8192], vec![1; 4096]].concat();
+    std::fs::write(data.join("ringlog-journal/shard0-0.journal"), zeroed_front).unwrap();
+    std::fs::write(data.join("log-start-offset-checkpoint"), "0\n2\n").unwrap();
+    let (code, said, _) = run(&["verify", data.join("gold-gzip-0").to_str().unwrap()]);
+    assert!(code == 1 && said.contains("shard0-0.journal: journal damage"), "{said}");
+    assert!(said.contains("log-start-offset-checkpoint: checkpoint"), "{said}");
 }

@@ -8,10 +8,10 @@ use crate::format::identity::parse_partition_metadata;
 use crate::format::journal::{DIR_NAME, EXTENSION, JournalEntry, JournalFile, PartitionKey};
 use crate::format::name::{FileKind, PartitionDir, file_name};
 use crate::tools::findings::{Finding, FindingKind, Reporter};
-use crate::tools::partition::read_small;
+use crate::tools::partition::{Listing, read_small};
 use crate::tools::source;
 
-/// `partitions` are the directories of the partitions in `data_dir`.
+/// Entries are compared only for `partitions`, which are directories in `data_dir`.
 pub(super) fn check(
     data_dir: &Path,
     partitions: &[PathBuf],
@@ -26,7 +26,7 @@ pub(super) fn check(
     paths.sort();
     let by_key: HashMap<_, _> =
         partitions.iter().filter_map(|dir| Some((key_of(dir)?, dir))).collect();
-    let mut missing_bytes = 0;
+    let (mut missing_bytes, mut ends, mut named) = (0, Vec::new(), Vec::new());
     for path in paths {
         // A running server may have removed the file meanwhile.
         let Some(bytes) = read_small(&path)? else { continue };
@@ -43,12 +43,28 @@ pub(super) fn check(
                 _ => "a commit is not valid, but later ones are",
             };
             reporter.finding(Finding::new(FindingKind::JournalDamage, path, fault).at(pos));
+        } else if let Some(pos) = file.inconsistent_commit() {
+            let fault = "an entry contradicts its batches";
+            reporter.finding(Finding::new(FindingKind::JournalDamage, path, fault).at(pos));
+        } else {
+            ends.push((path, file.end));
         }
+        named.extend(file.previous());
         for entry in file.entries() {
             let dir = by_key.get(&entry.head.partition);
             if dir.is_some_and(|dir| is_missing(dir, entry)) {
                 missing_bytes += entry.batches.len();
             }
+        }
+    }
+    for (path, end) in ends {
+        // A running server may have added the commits since the file was read.
+        if named.iter().any(|named| end.is_short_of(*named))
+            && let Some(bytes) = read_small(&path)?
+            && JournalFile::parse(&bytes).is_ok_and(|file| file.end == end)
+        {
+            let fault = "its last commits are not valid, but those of the next file are";
+            reporter.finding(Finding::new(FindingKind::JournalDamage, path, fault).at(end.pos));
         }
     }
     if missing_bytes > 0 {
@@ -68,10 +84,17 @@ fn key_of(dir: &Path) -> Option<PartitionKey> {
     Some(PartitionKey::new(id.into_bytes(), name.topic, u32::try_from(name.partition).ok()?))
 }
 
-/// A segment that cannot be opened was deleted by retention, or is a finding of its own.
+/// A segment that is unreadable is a finding of its own.
 fn is_missing(dir: &Path, entry: &JournalEntry<'_>) -> bool {
-    let Ok(file) = source::open(dir.join(file_name(entry.head.segment, FileKind::Log))) else {
-        return false;
+    let base = entry.head.segment;
+    let file = match source::open_optional(&dir.join(file_name(base, FileKind::Log))) {
+        Ok(Some(file)) => file,
+        // Retention deletes only the segments in front of the first one.
+        Ok(None) => {
+            let first = Listing::read(dir).map(|listing| listing.log_bases().first().copied());
+            return first.is_ok_and(|first| first < Some(base));
+        }
+        Err(_) => return false,
     };
     let mut stored = vec![0; entry.batches.len()];
     let read = source::read_full(&file, &mut stored, u64::from(entry.head.pos));

@@ -64,12 +64,17 @@ pub fn log_bytes(dir: &Path) -> io::Result<u64> {
 /// Checks a data directory, or the directory of one partition.
 pub fn run(dir: &Path, reporter: &mut dyn Reporter) -> io::Result<Totals> {
     let mut totals = Totals::default();
+    let partitions = kept_dirs(dir)?;
     if is_data_dir(dir) {
         data_dir(dir, reporter)?;
-        journal::check(dir, &kept_dirs(dir)?, reporter)?;
+    }
+    if partitions == [dir] {
+        enclosing_data_dir(dir, reporter)?;
+    } else {
+        journal::check(dir, &partitions, reporter)?;
     }
     let mut checkpoints = Checkpoints::default();
-    for dir in kept_dirs(dir)? {
+    for dir in partitions {
         totals.partitions += 1;
         if let Err(error) = partition::check(&dir, &mut checkpoints, reporter, &mut totals) {
             reporter.finding(Finding::new(FindingKind::Unreadable, dir, error));
@@ -81,8 +86,19 @@ pub fn run(dir: &Path, reporter: &mut dyn Reporter) -> io::Result<Totals> {
 /// Checks the directory of one partition.
 pub fn partition(dir: &Path, reporter: &mut dyn Reporter) -> io::Result<Totals> {
     let mut totals = Totals { partitions: 1, ..Totals::default() };
+    enclosing_data_dir(dir, reporter)?;
     partition::check(dir, &mut Checkpoints::default(), reporter, &mut totals)?;
     Ok(totals)
+}
+
+/// Checks what the data directory above a partition holds of it: checkpoints and journal entries.
+fn enclosing_data_dir(partition: &Path, reporter: &mut dyn Reporter) -> io::Result<()> {
+    let partition = std::fs::canonicalize(partition)?;
+    let Some(root) = partition.parent() else { return Ok(()) };
+    for path in CHECKPOINTS.iter().map(|name| root.join(name)).filter(|path| path.exists()) {
+        parses(&path, FindingKind::Checkpoint, reporter, parse_offsets);
+    }
+    journal::check(root, std::slice::from_ref(&partition), reporter)
 }
 
 /// Checks the names in a data directory, and its text files.
