@@ -31,6 +31,8 @@ const CLOSED: &str = "It accepted the connection and closed it without an answer
                       Other programs do so, too, for example a Kafka broker.";
 const TLS_HINT: &str = "If the server has TLS, give --tls-ca FILE or --tls.";
 const LOGIN_HINT: &str = "Log in with --user, and RINGLOG_PASSWORD or --password-file.";
+const PASSWORD_FILE_HINT: &str =
+    "The password is the first line of --password-file, including any spaces around it.";
 
 #[derive(Args, Clone, Debug)]
 pub struct ServerArgs {
@@ -120,7 +122,9 @@ impl ServerArgs {
         };
         let advice = match error {
             Error::Server(_) if error.is_authentication_failure() => {
-                return Failure(format!("{error}\n{LOGIN_HINT}"));
+                let has_file = self.security.password_file.is_some();
+                let hint = if has_file { PASSWORD_FILE_HINT } else { LOGIN_HINT };
+                return Failure(format!("{error}\n{hint}"));
             }
             // The error of a TLS handshake says why the server may have closed the connection.
             Error::Io { source, .. } if source.kind() == ErrorKind::UnexpectedEof => {

@@ -100,6 +100,8 @@ fn a_password_is_the_same_however_its_file_was_saved() {
         site.write("password", form);
         site.ok("topic list --user u0 --password-file password");
     }
+    site.write("password", format!("{PASSWORD} \n"));
+    assert_says(&site.refused("topic list --user u0 --password-file password"), "spaces");
     site.write("password", b"s\xe9same\n");
     assert_says(&site.refused("topic list --user u0 --password-file password"), "as UTF-8");
 }
