@@ -3,6 +3,7 @@
 mod denials;
 mod files;
 mod manual;
+mod metrics;
 mod users;
 
 use std::io::Write;
