@@ -18,6 +18,7 @@ use super::Failure;
 use super::connection::ServerArgs;
 use super::connection::coordinator::CoordinatorClient;
 use super::output::{eprint_line, print_line, render};
+use crate::text::controls_display;
 
 #[derive(Args, Debug)]
 #[command(after_help = "\
@@ -91,6 +92,7 @@ struct PartitionLag {
 pub fn run(args: &GroupsArgs) -> Result<(), Failure> {
     let mut coordinator = CoordinatorClient::connect(&args.server)?;
     if args.transactions {
+        args.server.note_filtered("transactions");
         return transactions::run(&mut coordinator, &mut args.server.connect_raw()?, args.json);
     }
     if let (Some(name), Some(target)) = (&args.group, args.reset.target()) {
@@ -109,6 +111,9 @@ pub fn run(args: &GroupsArgs) -> Result<(), Failure> {
                 eprint_line(
                     "warning: some groups are not served and not listed; the server's log says why",
                 );
+            }
+            if response.groups.is_empty() {
+                args.server.note_filtered("groups");
             }
             for listed in response.groups {
                 groups.extend(describe(&mut coordinator, &listed.group_id)?);
@@ -196,9 +201,8 @@ fn describe(coordinator: &mut CoordinatorClient, name: &str) -> Result<Option<Gr
 /// Escapes control characters and bidirectional overrides: clients choose these names, and could
 /// inject terminal commands or reverse the rest of a row.
 fn shown(name: &str) -> String {
-    let is_control =
-        |c: char| c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-    let show = |c: char| if is_control(c) { c.escape_debug().to_string() } else { c.to_string() };
+    let show =
+        |c: char| if controls_display(c) { c.escape_debug().to_string() } else { c.to_string() };
     name.chars().map(show).collect()
 }
 

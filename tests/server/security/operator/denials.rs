@@ -31,7 +31,9 @@ fn a_forbidden_group_or_topic_is_not_reported_as_missing() {
     let reset = site.refused("groups g --reset earliest --topic secret --user reader");
     assert_says(&reset, "not authorized");
     assert_says(&site.refused("groups g --user reader"), "there is no group");
-    assert_says(&site.ok("topic list --user stranger"), "may describe");
+    for list in ["topic list", "groups", "groups --transactions"] {
+        assert_says(&site.ok(&format!("{list} --user stranger")), "may describe");
+    }
 }
 
 #[test]
