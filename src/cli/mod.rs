@@ -53,7 +53,7 @@ enum Command {
     /// Create, list, describe, alter and delete topics.
     Topic(topic::TopicArgs),
     /// Send the lines of a file or of standard input as records.
-    Produce(produce::ProduceArgs),
+    Produce(Box<produce::ProduceArgs>),
     /// Print records, up to the end of the log or as they arrive.
     Consume(Box<consume::ConsumeArgs>),
     /// Look up an offset by time, or the start or end of the log.

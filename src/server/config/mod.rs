@@ -429,7 +429,7 @@ mod tests {
     fn data_directories_are_one_or_a_list_and_none_twice() {
         let dirs = |text: &str| {
             let (flags, _) = file::parse(text).expect("the file parses");
-            ServerConfig::resolve(flags, &[0]).map(|config| config.data_dirs)
+            flags.resolve(&[0]).map(|config| config.data_dirs)
         };
         assert_eq!(dirs("data-dir = \"a\""), Ok(vec!["a".into()]));
         assert_eq!(dirs("data-dir = [\"a\", \"b\"]"), Ok(vec!["a".into(), "b".into()]));
@@ -492,7 +492,7 @@ mod tests {
             .collect();
         for text in [text.clone(), whole.join("\n")] {
             let (flags, lines) = file::parse(&text).unwrap_or_else(|why| panic!("{why:?}\n{text}"));
-            let read = ServerConfig::resolve(flags, &[0, 1]).unwrap_or_else(|why| panic!("{why}"));
+            let read = flags.resolve(&[0, 1]).unwrap_or_else(|why| panic!("{why}"));
             let without_topics = |config: &ServerConfig| -> Vec<_> {
                 let settings = config.settings().into_iter();
                 settings.filter(|(key, _)| !key.starts_with("topic-defaults")).collect()

@@ -175,7 +175,7 @@ mod tests {
 
     fn resolve(settings: &str) -> Result<ServerConfig, String> {
         let (flags, _) = file::parse(&format!("data-dir = 'd'\n{settings}")).expect("it parses");
-        ServerConfig::resolve(flags, &[0]).map_err(|error| error.to_string())
+        flags.resolve(&[0]).map_err(|error| error.to_string())
     }
 
     #[test]

@@ -87,7 +87,7 @@ fn key_of(dir: &Path) -> Option<PartitionKey> {
 /// A segment that is unreadable is a finding of its own.
 fn is_missing(dir: &Path, entry: &JournalEntry<'_>) -> bool {
     let base = entry.head.segment;
-    let file = match source::open_optional(&dir.join(file_name(base, FileKind::Log))) {
+    let file = match source::open_optional(dir.join(file_name(base, FileKind::Log))) {
         Ok(Some(file)) => file,
         // Retention deletes only the segments in front of the first one.
         Ok(None) => {
