@@ -46,34 +46,40 @@ tests:
             exp_annotations:
               summary: "The smallest topics or lags have no series, so no alert covers them."
 
-  - name: only a group with members and no commits is stalled
+  - name: one stuck partition is a stall, but a marker, a slow reader and a stopped group are none
     interval: 1m
     input_series:
       - series: ringlog_group_lag_records{group="stuck",topic="t"}
         values: 5x20
       - series: ringlog_group_committed_offset{group="stuck",topic="t"}
-        values: 7x20
+        values: 7+9x20
+      - series: ringlog_group_stall_seconds{group="stuck",topic="t"}
+        values: 0+60x20
       - series: ringlog_group_members{group="stuck"}
         values: 2x20
-      - series: ringlog_group_lag_records{group="moving",topic="t"}
-        values: 5x20
-      - series: ringlog_group_committed_offset{group="moving",topic="t"}
-        values: 7+1x20
-      - series: ringlog_group_members{group="moving"}
-        values: 2x20
-      - series: ringlog_group_lag_records{group="stopped",topic="t"}
-        values: 5x20
-      - series: ringlog_group_committed_offset{group="stopped",topic="t"}
+      - series: ringlog_group_lag_records{group="marker",topic="t"}
+        values: 1x20
+      - series: ringlog_group_committed_offset{group="marker",topic="t"}
         values: 7x20
+      - series: ringlog_group_stall_seconds{group="marker",topic="t"}
+        values: 0x20
+      - series: ringlog_group_members{group="marker"}
+        values: 2x20
+      - series: ringlog_group_stall_seconds{group="slow",topic="t"}
+        values: 0+60x9 0+60x10
+      - series: ringlog_group_members{group="slow"}
+        values: 2x20
+      - series: ringlog_group_stall_seconds{group="stopped",topic="t"}
+        values: 0+60x20
       - series: ringlog_group_members{group="stopped"}
         values: 0x20
     alert_rule_test:
-      - eval_time: 15m
+      - eval_time: 17m
         alertname: RinglogConsumerStalled
         exp_alerts:
           - exp_labels: {severity: warning, group: stuck, topic: t}
             exp_annotations:
-              summary: "Group stuck has members but makes no progress in t."
+              summary: "Group stuck has members but makes no progress in a partition of t."
 
   - name: a restart does not alert, but an outage does
     interval: 1m

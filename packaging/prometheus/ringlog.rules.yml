@@ -79,15 +79,13 @@ groups:
         annotations:
           summary: "Group {{ $labels.group }} is {{ $value }} records behind in {{ $labels.topic }}."
 
+      # The lag would not do: it counts transaction markers, and its sum hides a stuck partition.
       - alert: RinglogConsumerStalled
-        expr: >-
-          ringlog_group_lag_records > 0
-          and changes(ringlog_group_committed_offset[5m]) == 0
-          and ignoring (topic) ringlog_group_members > 0
+        expr: ringlog_group_stall_seconds > 300 and ignoring (topic) ringlog_group_members > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Group {{ $labels.group }} has members but makes no progress in {{ $labels.topic }}."
+          summary: "Group {{ $labels.group }} has members but makes no progress in a partition of {{ $labels.topic }}."
 
       - alert: RinglogGroupsUnavailable
         expr: ringlog_groups_available == 0

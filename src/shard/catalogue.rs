@@ -32,6 +32,8 @@ macro_rules! marks {
             $($(#[doc = $doc])* pub $name: AtomicI64,)+
             /// The last stable offset as of the last scrape, so that appends do not pay for it.
             pub(crate) scraped_last_stable: AtomicI64,
+            /// Likewise, the offset after the last committed record.
+            pub(crate) scraped_committed_end: AtomicI64,
             /// The next producer id at the time when the partition was assigned to its shard.
             pub(crate) first_new_producer: AtomicI64,
             /// The fields hold an open log's values. Otherwise they are placeholders or stale.

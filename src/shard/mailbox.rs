@@ -249,6 +249,8 @@ pub(crate) struct TopicLag {
     pub records: u64,
     /// The sum of the committed offsets.
     pub committed: u64,
+    /// The longest time for which a partition's offset has stood still before a committed record.
+    pub stall_seconds: u32,
 }
 
 /// A request from the log cleaner. The shard replies on the channel in it.

@@ -85,7 +85,10 @@ impl Partition {
                 producers
                     .transactions_mut()
                     .place(TxnStart { first_offset, producer_id }, position);
+                producers.transactions_mut().note_batch(producer_id, batch.last.get());
                 level = transactional(level);
+            } else {
+                producers.transactions_mut().note_plain(Some(batch.last.get()));
             }
         });
         if level == AckLevel::Written {

@@ -70,10 +70,19 @@ impl Partition {
         if let Some(aborted) = aborted {
             self.segments.active_mut().add_aborted(aborted);
         }
+        let committed = self.producers.transaction_of(marker.producer_id).filter(|_| marker.commit);
+        self.producers.transactions_mut().note_commit(committed);
         self.producers.stage_marker(marker, coordinator_epoch, offset, wall, now);
         self.stage_batches(batch.bytes, &batch.checked, offset, now, |_, _, _| {});
         self.wait(AckLevel::Durable, waiter, offset, now);
         Ok(Staged { base_offset: offset, last_offset: offset, repeats: None })
+    }
+
+    /// The offset after the last record that a reader of committed records is sure to get. Markers
+    /// and aborted records may follow, and so may records of transactions that are not tracked:
+    /// those before the last producer snapshot at the start, and some of interleaved ones.
+    pub(crate) fn committed_end(&self) -> i64 {
+        self.producers.transactions().committed_end().min(self.last_stable().get())
     }
 
     /// Ends a transaction without writing its marker, if the log does not know the producer, and

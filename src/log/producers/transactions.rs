@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use crate::format::batch::BatchHeader;
 use crate::types::Offset;
 
 /// A transaction in one log. The order is that of the first offsets.
@@ -36,6 +37,16 @@ pub(in crate::log) struct UnstableTransactions {
     /// The epoch at which each producer may begin a transaction. The coordinator has a durable
     /// record of each grant and will send a marker for it, so its memory limit bounds their number.
     grants: BTreeMap<i64, i16>,
+    /// The last offset that is known to be committed or outside of transactions. Only monitoring
+    /// reads it, so a rollback leaves it as it is.
+    last_committed: Option<i64>,
+    /// The producer and the last offset of the newest transactional batch.
+    newest_batch: Option<(i64, i64)>,
+}
+
+/// The last offset of a batch whose records are outside of any transaction.
+pub(in crate::log) fn last_plain_offset(header: &BatchHeader) -> Option<i64> {
+    (!header.is_transactional() && !header.is_control()).then(|| header.last_offset())
 }
 
 impl Default for UnstableTransactions {
@@ -46,6 +57,8 @@ impl Default for UnstableTransactions {
             markers: VecDeque::new(),
             first_unstable: Offset::ZERO,
             grants: BTreeMap::new(),
+            last_committed: None,
+            newest_batch: None,
         };
         none.refresh();
         none
@@ -57,6 +70,31 @@ impl UnstableTransactions {
     #[inline]
     pub fn last_stable(&self, start: Offset, high: Offset) -> Offset {
         self.first_unstable.max(start).min(high)
+    }
+
+    /// The offset after the last record that is known to be committed or outside of transactions.
+    pub fn committed_end(&self) -> i64 {
+        self.last_committed.map_or(0, |last| last.saturating_add(1))
+    }
+
+    /// Notes the offset of a record outside of transactions.
+    #[inline]
+    pub fn note_plain(&mut self, offset: Option<i64>) {
+        self.last_committed = self.last_committed.max(offset);
+    }
+
+    /// Notes the last offset of a transactional batch.
+    pub fn note_batch(&mut self, producer_id: i64, last: i64) {
+        self.newest_batch = Some((producer_id, last));
+    }
+
+    /// Notes a commit marker, which ends `txn` if it has records here. If another producer has
+    /// written since, only the transaction's first record is known.
+    pub fn note_commit(&mut self, txn: Option<TxnStart>) {
+        let Some(TxnStart { first_offset, producer_id }) = txn else { return };
+        let own = self.newest_batch.filter(|(id, _)| *id == producer_id);
+        let last = own.map_or(first_offset, |(_, last)| last);
+        self.last_committed = self.last_committed.max(Some(last));
     }
 
     /// The position of the oldest unstable transaction's first batch, if it is known.

@@ -12,6 +12,7 @@ use crate::format::damage::DamageRow;
 use crate::format::index::{self, COLUMN_MAX, IndexBuilder, IndexLimits, OffsetEntry, TimeEntry};
 use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, Io};
+use crate::log::producers::transactions::last_plain_offset;
 use crate::types::{Offset, WallMs};
 
 /// If the newest record is this close to the segment's end, all headers after it are read.
@@ -84,6 +85,8 @@ pub(super) struct IndexCheck {
     pub epoch: i32,
     /// One of those batches is from an idempotent producer.
     pub has_producer: bool,
+    /// The last offset of those batches that is outside of transactions.
+    pub last_plain: Option<i64>,
 }
 
 /// The index entries that no header has confirmed yet, and a summary of the headers so far.
@@ -100,6 +103,7 @@ struct Unconfirmed {
     greatest: WallMs,
     epoch: i32,
     has_producer: bool,
+    last_plain: Option<i64>,
 }
 
 impl HeaderReader<'_> {
@@ -123,8 +127,9 @@ impl HeaderReader<'_> {
         }
         let from = if is_near { newest_pos } else { last_pos };
         let walked = self.walk(b, from, None, &mut pending, builder)?;
-        let Unconfirmed { epoch, has_producer, .. } = pending;
-        let check = IndexCheck { is_max_timestamp_verified: is_near, epoch, has_producer };
+        let Unconfirmed { epoch, has_producer, last_plain, .. } = pending;
+        let check =
+            IndexCheck { is_max_timestamp_verified: is_near, epoch, has_producer, last_plain };
         Ok(walked.and_then(|()| pending.finish(ends, is_near)).map(|()| check))
     }
 
@@ -192,6 +197,7 @@ impl Unconfirmed {
             greatest: -1,
             epoch: -1,
             has_producer: false,
+            last_plain: None,
         }
     }
 
@@ -223,6 +229,7 @@ impl Unconfirmed {
         self.greatest = self.greatest.max(header.max_timestamp);
         self.epoch = self.epoch.max(header.leader_epoch);
         self.has_producer |= header.has_producer();
+        self.last_plain = last_plain_offset(header).or(self.last_plain);
         Ok(())
     }
 

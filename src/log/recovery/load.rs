@@ -114,10 +114,16 @@ pub(super) fn sealed<I: Io>(
         Err(errno) => {
             let path = path_of(dir, log.base, FileKind::Log);
             tracing::warn!(path = %path.display(), %errno, "the end of this segment is unreadable");
-            IndexCheck { is_max_timestamp_verified: false, epoch: -1, has_producer: false }
+            IndexCheck {
+                is_max_timestamp_verified: false,
+                epoch: -1,
+                has_producer: false,
+                last_plain: None,
+            }
         }
     };
     let end = Mark { end: next_base, pos: log.len };
+    let index = index.with_last_plain(check.last_plain);
     let mut segment = SegmentInit::sealed(log.base, end, index, now);
     segment.is_max_timestamp_verified = check.is_max_timestamp_verified;
     Ok(Ok((segment, check)))
@@ -222,6 +228,6 @@ pub(super) fn active<I: Io>(
         0 => None,
         _ => cursor.header(b, 0)?.ok().map(|header| header.max_timestamp),
     };
-    let index = SegmentIndex::held(builder, offset, time);
+    let index = SegmentIndex::held(builder, offset, time).with_last_plain(check.last_plain);
     Ok(Ok(ActiveSegment { end, index, first_timestamp: first.filter(|time| *time >= 0), check }))
 }

@@ -11,11 +11,13 @@ use super::listing::{DirListing, LogFiles};
 use super::resync::next_batch;
 use super::{Fault, MARKER_BYTES_MAX, OpenError, path_of, remove_file, with_file};
 use crate::format::batch::{BatchError, BatchHeader, RECORDS};
+use crate::format::marker::Marker;
 use crate::format::name::FileKind;
 use crate::format::snapshot;
 use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, Io};
 use crate::log::producers::Producers;
+use crate::log::producers::transactions::last_plain_offset;
 use crate::log::segments::segment::SegmentInit;
 use crate::types::{Micros, Offset, WallMs};
 
@@ -98,9 +100,22 @@ impl Replay {
         segments: &VecDeque<SegmentInit>,
         to: Offset,
     ) -> Result<(), OpenError> {
-        if self.end >= to.get() {
-            return Ok(());
+        if self.end < to.get() {
+            self.advance(b, dir, segments, to)?;
         }
+        // A snapshot does not tell where the records end that are outside of transactions.
+        let checked = segments.iter().rev().find_map(|segment| segment.index.last_plain());
+        self.state.transactions_mut().note_plain(checked);
+        Ok(())
+    }
+
+    fn advance<I: Io>(
+        &mut self,
+        b: &mut BlockingFs<'_, I>,
+        dir: &Path,
+        segments: &VecDeque<SegmentInit>,
+        to: Offset,
+    ) -> Result<(), OpenError> {
         self.load(b, dir, to)?;
         if self.end < self.deleted_to.get() {
             self.replay_deleted(b, dir)?;
@@ -266,16 +281,25 @@ impl Replay {
         pos: u64,
         header: &BatchHeader,
     ) -> Result<(), Errno> {
+        self.state.transactions_mut().note_plain(last_plain_offset(header));
         if header.base_offset < self.end || !header.has_producer() {
             return Ok(());
         }
         let len = header.total_len();
         if !header.is_control() || len > MARKER_BYTES_MAX {
+            if header.is_transactional() && !header.is_control() {
+                self.state.transactions_mut().note_batch(header.producer_id, header.last_offset());
+            }
             self.state.replay(header, &[], self.now);
             return Ok(());
         }
         let bytes = cursor.bytes(b, pos, len)?;
-        self.state.replay(header, bytes.get(RECORDS..len).unwrap_or_default(), self.now);
+        let payload = bytes.get(RECORDS..len).unwrap_or_default();
+        if Marker::decode(header, payload).is_some_and(|(marker, _)| marker.commit) {
+            let txn = self.state.transaction_of(header.producer_id);
+            self.state.transactions_mut().note_commit(txn);
+        }
+        self.state.replay(header, payload, self.now);
         Ok(())
     }
 

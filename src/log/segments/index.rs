@@ -27,6 +27,8 @@ enum IndexBytes {
 pub(in crate::log) struct SegmentIndex {
     bytes: IndexBytes,
     builder: IndexBuilder,
+    /// The last offset outside of transactions among the batches that recovery checked it against.
+    last_plain: Option<i64>,
 }
 
 impl SegmentIndex {
@@ -34,12 +36,13 @@ impl SegmentIndex {
         SegmentIndex {
             bytes: IndexBytes::Held { offset: Vec::new(), time: Vec::new() },
             builder: IndexBuilder::new(base.get(), config.index_limits()),
+            last_plain: None,
         }
     }
 
     /// Wraps validated entries. `builder` must have seen all batches.
     pub fn held(builder: IndexBuilder, offset: Vec<u8>, time: Vec<u8>) -> SegmentIndex {
-        SegmentIndex { bytes: IndexBytes::Held { offset, time }, builder }
+        SegmentIndex { bytes: IndexBytes::Held { offset, time }, builder, last_plain: None }
     }
 
     /// Creates the uncached index of a sealed segment whose last time entry is `last`.
@@ -47,7 +50,15 @@ impl SegmentIndex {
         let time = last.map(TimeEntry::encode).unwrap_or_default();
         let time = if last.is_some() { &time[..] } else { &[] };
         let builder = IndexBuilder::resume(base.get(), config.index_limits(), &[], time);
-        SegmentIndex { bytes: IndexBytes::OnDisk, builder }
+        SegmentIndex { bytes: IndexBytes::OnDisk, builder, last_plain: None }
+    }
+
+    pub fn with_last_plain(self, last_plain: Option<i64>) -> SegmentIndex {
+        SegmentIndex { last_plain, ..self }
+    }
+
+    pub fn last_plain(&self) -> Option<i64> {
+        self.last_plain
     }
 
     /// Lets recovery report the timestamps of batches that are already indexed.

@@ -158,8 +158,13 @@ impl Coordinator {
     }
 
     /// Call this between rounds, when all offsets in memory are durable.
-    pub(super) fn lag(&self, catalogue: &Catalogue, rights: &Rights) -> LagReport {
-        lag::report(&self.table, catalogue, rights, self.placement.is_complete())
+    pub(super) fn lag(
+        &self,
+        catalogue: &Catalogue,
+        rights: &Rights,
+        now: MonotonicMs,
+    ) -> LagReport {
+        lag::report(&self.table, catalogue, rights, self.placement.is_complete(), now)
     }
 
     pub(super) fn next_deadline(&self) -> MonotonicMs {

@@ -7,6 +7,8 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use tokio::sync::oneshot;
 
+use super::offset::Offset;
+use super::round::MonotonicMs;
 use super::table::GroupTable;
 use crate::access::{Operation::Describe, Resource};
 use crate::errors::ErrorCode;
@@ -68,6 +70,7 @@ pub(super) fn report(
     catalogue: &Catalogue,
     rights: &Rights,
     is_complete: bool,
+    now: MonotonicMs,
 ) -> LagReport {
     let mut report = LagReport { is_complete, ..LagReport::NO_GROUPS };
     let mut largest = BinaryHeap::new();
@@ -79,7 +82,11 @@ pub(super) fn report(
             if !rights.allows(Describe, Resource::Topic(&topic.name)) {
                 continue;
             }
-            let Some(Progress { records, committed }) = progress(topic, offsets) else { continue };
+            let Some(Progress { records, committed, stall_seconds }) =
+                progress(topic, offsets, now)
+            else {
+                continue;
+            };
             report.records = report.records.saturating_add(records);
             largest.push((
                 Reverse(records),
@@ -87,6 +94,7 @@ pub(super) fn report(
                 &topic.name,
                 committed,
                 group.members.count(),
+                stall_seconds,
             ));
             if largest.len() > LAGS_MAX {
                 largest.pop();
@@ -94,9 +102,11 @@ pub(super) fn report(
             }
         }
     }
-    for (Reverse(records), group, topic, committed, members) in largest.into_sorted_vec() {
+    for (Reverse(records), group, topic, committed, members, stall_seconds) in
+        largest.into_sorted_vec()
+    {
         let (group, topic) = (group.to_owned(), topic.clone());
-        report.largest.push(TopicLag { group, topic, members, records, committed });
+        report.largest.push(TopicLag { group, topic, members, records, committed, stall_seconds });
     }
     report
 }
@@ -105,20 +115,30 @@ pub(super) fn report(
 struct Progress {
     records: u64,
     committed: u64,
+    stall_seconds: u32,
 }
 
 /// Returns `None` if no open partition has an offset: the lag is then unknown, not 0. Clients may
 /// commit any number, so the sums saturate.
-fn progress(topic: &TopicEntry, offsets: impl Iterator<Item = (i32, i64)>) -> Option<Progress> {
+fn progress<'a>(
+    topic: &TopicEntry,
+    offsets: impl Iterator<Item = &'a Offset>,
+    now: MonotonicMs,
+) -> Option<Progress> {
     let mut found = None;
-    for (index, offset) in offsets {
-        let partition = usize::try_from(index).ok().and_then(|at| topic.partitions.get(at));
+    for entry in offsets {
+        let partition =
+            usize::try_from(entry.partition).ok().and_then(|at| topic.partitions.get(at));
         let Some(partition) = partition.filter(|one| is_open(one)) else { continue };
-        let Ok(offset) = u64::try_from(offset) else { continue };
+        let Ok(offset) = u64::try_from(entry.offset) else { continue };
         let end = partition.marks.high_watermark.load(Relaxed) as u64;
         let sum: &mut Progress = found.get_or_insert_default();
         sum.records = sum.records.saturating_add(end.saturating_sub(offset));
         sum.committed = sum.committed.saturating_add(offset);
+        // Unlike the lag, this leaves out markers, and aborted and deleted records.
+        let next = entry.offset.max(partition.marks.start.load(Relaxed));
+        let has_records = next < partition.marks.scraped_committed_end.load(Relaxed);
+        sum.stall_seconds = sum.stall_seconds.max(entry.stall_seconds(has_records, now));
     }
     found
 }

@@ -5,12 +5,14 @@
 //! in the log wins, whenever its transaction ends. So a plain commit or a tombstone drops all
 //! pending offsets, and a transaction's commit drops those before its own.
 
+use std::cell::Cell;
 use std::rc::Rc;
 
 use ringlog_kafka::TopicId;
 use ringlog_kafka::stored::StoredOffset;
 
 use super::budget::btree_entry_bytes;
+use super::round::MonotonicMs;
 use crate::shard::catalogue::PartitionEntry;
 use crate::shard::groups_mailbox::allocated;
 use crate::shard::kafka::named::{ANY_EPOCH, NO_ID, epoch};
@@ -28,10 +30,18 @@ pub(super) struct Offset {
     log_epoch: i32,
     /// False if there are only pending offsets.
     pub is_committed: bool,
+    stall: StallStart,
     pub offset: i64,
     committed_at: WallMs,
     extra: Option<Box<Extra>>,
 }
+
+/// The second of the first lag report that saw records waiting at an offset, or 0. It takes only
+/// the padding of an [`Offset`], so it wraps after 194 days.
+#[derive(Clone, Default)]
+struct StallStart(Cell<[u8; 3]>);
+
+const _: () = assert!(size_of::<Offset>() <= 40);
 
 #[derive(Default)]
 struct Extra {
@@ -75,6 +85,7 @@ impl Offset {
             leader_epoch: stored.leader_epoch,
             log_epoch: log_epoch.unwrap_or(ANY_EPOCH),
             is_committed: true,
+            stall: StallStart::default(),
             offset: stored.offset,
             committed_at: stored.commit_timestamp,
             extra,
@@ -84,6 +95,29 @@ impl Offset {
     /// The entry of a partition that is about to get its first offset, in a transaction.
     pub fn uncommitted(partition: i32) -> Offset {
         Offset { is_committed: false, ..Offset::new(partition, &StoredOffset::default(), None) }
+    }
+
+    /// Notes whether records wait at this offset. Returns for how many seconds they have.
+    pub fn stall_seconds(&self, has_records: bool, now: MonotonicMs) -> u32 {
+        const PERIOD: u32 = (1 << 24) - 1;
+        let now = 1 + (now / 1000).rem_euclid(PERIOD.into()) as u32;
+        let [low, middle, high] = self.stall.0.take();
+        if !has_records {
+            return 0;
+        }
+        let known = u32::from_le_bytes([low, middle, high, 0]);
+        let start = if known == 0 { now } else { known };
+        let [low, middle, high, _] = start.to_le_bytes();
+        self.stall.0.set([low, middle, high]);
+        (now + PERIOD - start) % PERIOD
+    }
+
+    /// Continues the stall of the offset that this one replaces: a stuck consumer may keep
+    /// committing the same offset.
+    pub fn inherit_stall(&mut self, replaced: &Offset) {
+        if self.offset == replaced.offset {
+            self.stall = replaced.stall.clone();
+        }
     }
 
     pub fn metadata(&self) -> &str {

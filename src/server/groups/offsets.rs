@@ -56,6 +56,7 @@ impl TopicOffsets {
         match self.find(offset.partition) {
             Ok(at) => {
                 let replaced = std::mem::replace(&mut self.offsets[at], offset);
+                self.offsets[at].inherit_stall(&replaced);
                 self.extra_bytes -= replaced.heap_bytes();
                 Some(replaced)
             }
@@ -351,12 +352,12 @@ impl Offsets {
     pub fn committed<'a>(
         &'a self,
         catalogue: &'a Catalogue,
-    ) -> impl Iterator<Item = (&'a TopicEntry, impl Iterator<Item = (i32, i64)>)> {
+    ) -> impl Iterator<Item = (&'a TopicEntry, impl Iterator<Item = &'a Offset>)> {
         self.topics.chunk_by(|a, b| a.name == b.name).filter_map(|named| {
             let entry = &**catalogue.topic(&named[0].name)?;
             let current = named.iter().filter(|topic| topic.belongs_to(entry.id));
             let visible = current.flat_map(|topic| &topic.offsets).filter(|one| one.is_committed);
-            Some((entry, visible.map(|one| (one.partition, one.offset))))
+            Some((entry, visible))
         })
     }
 

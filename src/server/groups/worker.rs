@@ -220,17 +220,17 @@ impl Worker {
 
     /// One report serves all waiting requests that have all rights.
     fn report_lag(&self) {
-        let groups = &self.groups;
+        let (groups, clocks) = (&self.groups, self.link.clocks());
         let waiting = std::mem::take(&mut self.updates.lock().lag_requests);
         let (shards, mut whole) = (self.link.shards(), None);
         for recipient in waiting {
-            let report = |rights| groups.lag(&self.updates.catalogue(), rights);
+            let report = |rights| groups.lag(&self.updates.catalogue(), rights, clocks.now);
             match recipient.limits().map(report) {
                 Some(limited) => recipient.respond(shards, &limited),
                 None => {
                     let all = || LagReport {
-                        transactions: self.transactions.report(self.link.clocks()),
-                        ..groups.lag(&self.updates.catalogue(), &Rights::All)
+                        transactions: self.transactions.report(clocks),
+                        ..groups.lag(&self.updates.catalogue(), &Rights::All, clocks.now)
                     };
                     recipient.respond(shards, whole.get_or_insert_with(all));
                 }

@@ -27,6 +27,9 @@ pub(super) fn encode(
     let help = "Sum of the group's committed offsets in the topic.";
     let offsets = largest.iter().map(|lag| (labels(lag), lag.committed as f64));
     gauges(encoder, "group_committed_offset", help, offsets)?;
+    let help = "Longest time for which a partition's offset has not moved although records wait.";
+    let stalls = largest.iter().map(|lag| (labels(lag), u64::from(lag.stall_seconds)));
+    gauges(encoder, "group_stall_seconds", help, stalls)?;
     let members: BTreeMap<_, _> = largest.iter().map(|lag| (&*lag.group, lag.members)).collect();
     let members =
         members.into_iter().map(|(group, count)| ([("group", label_value(group))], count as u64));

@@ -132,6 +132,7 @@ impl Partitions {
             let Some(partition) = self.get(slot) else { continue };
             partition.is_changed = false;
             partition.marks.scraped_last_stable.store(partition.log.last_stable().get(), Relaxed);
+            partition.marks.scraped_committed_end.store(partition.log.committed_end(), Relaxed);
             let new = PartitionTotals::of(&partition.log);
             let old = std::mem::replace(&mut partition.share, new);
             self.totals.replace(&old, &new);

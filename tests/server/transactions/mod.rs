@@ -4,6 +4,7 @@ mod administration;
 mod endings;
 mod monitoring;
 mod offsets;
+mod stalls;
 mod storage;
 mod stored;
 mod streamed;
