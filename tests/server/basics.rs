@@ -88,7 +88,9 @@ fn what_goes_in_comes_out_again_after_a_restart_on_every_engine_and_path() {
             let server = start(flags).unwrap();
             let mut client = client(&server);
             if stops == 0 {
-                client.create_topic("t", 2, &[("segment.bytes", "1100000")]).unwrap();
+                client
+                    .create_topic("t", 2, &[("segment.bytes", "1100000"), ("retention.ms", "-1")])
+                    .unwrap();
             }
             for codec in [Codec::None, Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd] {
                 let more = values(1000, &format!("{engine:?}-{path:?}-{codec:?}"));

@@ -97,7 +97,7 @@ fn deleted_records_stay_deleted_and_rolls_give_the_new_base() {
         let dir = tempfile::tempdir().expect("a directory");
         let server = Server::start(dir.path(), engine, 1024);
         let mut client = server.client();
-        client.create_topic("t", 1, &[]).expect("made");
+        client.create_topic("t", 1, &[("retention.ms", "-1")]).expect("made");
         client.create_topic("c", 1, &[("cleanup.policy", "compact")]).expect("made");
         produce(&mut client, "t", 0, 1000);
         assert_eq!(client.roll("t", 0).expect("rolled").get(), 1000);
@@ -131,7 +131,7 @@ fn many_partitions_are_served_with_few_descriptors() {
         let dir = tempfile::tempdir().expect("a directory");
         let server = Server::start(dir.path(), engine, LIMIT);
         let mut client = server.client();
-        client.create_topic("t", PARTITIONS, &[]).expect("made");
+        client.create_topic("t", PARTITIONS, &[("retention.ms", "-1")]).expect("made");
         for _ in 0..2 {
             for partition in 0..PARTITIONS {
                 // Each partition gets several segments.
@@ -160,7 +160,7 @@ fn many_idle_partitions_stop_clean_within_few_descriptors() {
     for engine in engines() {
         let dir = tempfile::tempdir().expect("a directory");
         let server = Server::start(dir.path(), engine, LIMIT);
-        server.client().create_topic("t", 400, &[]).expect("made");
+        server.client().create_topic("t", 400, &[("retention.ms", "-1")]).expect("made");
         produce(&mut server.client(), "t", 7, 300);
         server.stop();
         let marker = dir.path().join("data/.kafka_cleanshutdown");

@@ -6,6 +6,7 @@ use std::process::Command;
 use crate::support::confine;
 use crate::support::engines;
 use crate::support::process::{Server, output_of, ringlog};
+use crate::support::wait::wait_until;
 use ringlog::client::{Producer, ProducerOptions};
 use ringlog::types::AckLevel;
 
@@ -225,13 +226,9 @@ fn memory_and_descriptors_hardly_grow_with_sealed_segments() {
     };
     // Rolled segments are sealed and their files closed in the background.
     let settled = |few: usize| {
-        for _ in 0..3_000 {
-            if server.descriptors() <= few {
-                return;
-            }
-            std::thread::sleep(std::time::Duration::from_millis(10));
+        while let Some(open) = Some(server.descriptors()).filter(|open| *open > few) {
+            wait_until(&format!("one of {open} files is closed"), || server.descriptors() < open);
         }
-        panic!("{} descriptors stay open", server.descriptors());
     };
     let idle = server.descriptors();
     produce(500);

@@ -48,7 +48,7 @@ fn client(server: &Running) -> Client {
 /// Produces some megabytes into several segments. Returns the bytes of all batches, one after the
 /// other.
 fn fill(client: &mut Client, dir: &Path) -> Vec<u8> {
-    client.create_topic("t", 1, &[("segment.bytes", "2000000")]).unwrap();
+    client.create_topic("t", 1, &[("segment.bytes", "2000000"), ("retention.ms", "-1")]).unwrap();
     let mut producer = Producer::new(client, "t", 0, ProducerOptions::default()).unwrap();
     for n in 0..VALUES {
         let value: Vec<u8> = (0..VALUE_BYTES - n).map(|at| (at % 251 + n) as u8).collect();
@@ -243,16 +243,17 @@ fn cold_reads_that_spare_the_cache_leave_next_to_nothing_in_it() {
     }
 }
 
-/// Waits until the server has persisted new measurements, which differ from `before`.
+/// Waits until the server has persisted new measurements, which differ from `before`. They take
+/// seconds of CPU time at a low priority, which is minutes on a busy machine.
 fn measured(dir: &Path, before: &str) -> String {
-    for _ in 0..6_000 {
+    for _ in 0..120_000 {
         let text = std::fs::read_to_string(dir.join(MEASURED)).unwrap_or_default();
         if !text.is_empty() && text != before {
             return text;
         }
         std::thread::sleep(Duration::from_millis(10));
     }
-    panic!("nothing was measured within a minute; the file still says {before:?}");
+    panic!("nothing was measured within 20 minutes; the file still says {before:?}");
 }
 
 /// The first start answers clients before it has measured the machine, and durable acks continue

@@ -166,7 +166,10 @@ fn killed_again_and_again(flags: (&str, &[&str]), seed: u64) {
     for round in 0..ROUNDS {
         let server = Server::start(&data, &address, flags);
         if round == 0 {
-            server.client().create_topic(TOPIC, PARTITIONS, &[]).expect("a topic");
+            server
+                .client()
+                .create_topic(TOPIC, PARTITIONS, &[("retention.ms", "-1")])
+                .expect("a topic");
         }
         let producers: Vec<_> = (0..PARTITIONS)
             .map(|at| produce_until_killed(server.addresses[0].clone(), at, next[at as usize]))

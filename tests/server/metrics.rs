@@ -6,7 +6,7 @@ use std::net::{SocketAddr, TcpStream};
 use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixStream;
 use std::process::{Command, Stdio};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use ringlog::client::{Backoff, Client, Options, Producer, ProducerOptions, Transport};
 use ringlog::protocol::groups::GroupsFrame;
@@ -111,8 +111,20 @@ impl Server {
         answer(&mut socket)
     }
 
+    /// The page is rendered at a low priority. On a busy machine, the server's timeout may close
+    /// the connection first, and a scraper then tries again.
     fn scrape(&self) -> String {
-        let (head, body) = self.ask(b"GET /metrics HTTP/1.1\r\nHost: here\r\n\r\n");
+        let began = Instant::now();
+        let (head, body) = loop {
+            let mut socket = self.dial();
+            socket.write_all(b"GET /metrics HTTP/1.1\r\nHost: here\r\n\r\n").unwrap();
+            let asked_at = Instant::now();
+            let is_closed = socket.peek(&mut [0]).expect("an answer") == 0;
+            let is_timeout = is_closed && asked_at.elapsed() > Duration::from_secs(5);
+            if !is_timeout || began.elapsed() > BLOCKED {
+                break answer(&mut socket);
+            }
+        };
         assert!(head.starts_with("HTTP/1.1 200 "), "{head}");
         assert!(head.contains("Content-Type: text/plain; version=0.0.4"), "{head}");
         assert!(head.contains(&format!("Content-Length: {}", body.len())), "{head}");

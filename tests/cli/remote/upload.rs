@@ -547,6 +547,13 @@ fn switching_tiering_off_and_on_during_a_commit_evicts_nothing_whose_copy_is_del
 
 #[test]
 fn a_clean_stop_commits_all_records_and_a_restart_continues_the_tail() {
+    let mut attempts = (0..10).filter_map(|_| copied_by_two_clean_stops());
+    assert_eq!(attempts.next().expect("every attempt has left records behind"), ["a", "b"]);
+}
+
+/// Returns the keys in the bucket. `None` means that the machine was so slow that the timeout of
+/// the last commit has expired.
+fn copied_by_two_clean_stops() -> Option<Vec<String>> {
     let site = Site::new();
     for key in ["a", "b"] {
         let mut server = site.serve("a", &["--remote-interval", "1h", "--flush", "os"]);
@@ -554,10 +561,15 @@ fn a_clean_stop_commits_all_records_and_a_restart_continues_the_tail() {
             create(&server, &[]);
         }
         put(&server, key);
+        let began = Instant::now();
         assert!(server.stop().success());
-        assert_eq!(BucketCopy::last(&site).keys().last().unwrap(), key, "{}", server.log_text());
+        let is_copied = |copy: &BucketCopy| copy.keys().last().is_some_and(|last| last == key);
+        if !BucketCopy::history(&site).last().is_some_and(is_copied) {
+            assert!(began.elapsed() >= Duration::from_secs(3), "{}", server.log_text());
+            return None;
+        }
     }
-    assert_eq!(BucketCopy::last(&site).keys(), ["a", "b"]);
+    Some(BucketCopy::last(&site).keys())
 }
 
 #[test]

@@ -12,6 +12,7 @@ use ringlog_client::{Isolation, Start, blocking::Client};
 
 use crate::support::compacted::{TOPICS, batches, stored_files};
 use crate::support::golden::{copy_dir, golden};
+use crate::support::wait::STUCK_AFTER;
 
 /// Starts a server that looks for work all the time.
 fn serve(dir: &Path, defaults: &[&str]) -> Running {
@@ -29,7 +30,7 @@ fn serve(dir: &Path, defaults: &[&str]) -> Running {
 pub fn wait_for(what: &str, mut is_there: impl FnMut() -> bool) {
     let began = Instant::now();
     while !is_there() {
-        assert!(began.elapsed() < Duration::from_secs(60), "{what}");
+        assert!(began.elapsed() < STUCK_AFTER, "{what}");
         std::thread::sleep(Duration::from_millis(10));
     }
 }
@@ -147,12 +148,14 @@ fn readers_miss_nothing_while_segments_are_exchanged() {
             });
         }
         let mut producer = client.producer("t").open().unwrap();
-        let began = Instant::now();
+        let (mut count, mut counted_at) = (0, Instant::now());
         for value in 0u64.. {
             producer.send(((value % KEYS).to_string(), value.to_string())).unwrap();
             acked.store(value + 1, Ordering::Release);
-            let is_enough = value % 500 == 0 && compactions() >= 30;
-            if is_enough || began.elapsed() > Duration::from_secs(40) {
+            if value % 500 == 0 && compactions() > count {
+                (count, counted_at) = (compactions(), Instant::now());
+            }
+            if count >= 30 || counted_at.elapsed() > STUCK_AFTER {
                 break;
             }
         }

@@ -8,7 +8,7 @@ use ringlog_kafka::messages::*;
 use ringlog_kafka::{Code, RecordsRange};
 
 use super::{MIB, append, batch, peak_bytes, small_server, small_server_on};
-use crate::kafka::Served;
+use crate::kafka::{Served, TIMEOUT};
 use crate::support::kafka::{fetch, fetched, frame, produce, produced, response};
 
 const LIMIT: usize = 100 * MIB;
@@ -45,7 +45,12 @@ fn a_request_that_ends_with_its_last_batch_is_answered_although_the_pool_is_full
     std::thread::scope(|scope| {
         for _ in 0..60 {
             scope.spawn(|| {
-                let answers = produced(7, &served.connect(0).call(&request).expect("a response"));
+                // The last response waits for the batches of all other requests.
+                let mut peer = served.connect(0);
+                peer.0.set_read_timeout(Some(10 * TIMEOUT)).unwrap();
+                let frame = peer.call(&request);
+                let frame = frame.unwrap_or_else(|| panic!("{}", served.server.log_text()));
+                let answers = produced(7, &frame);
                 assert!(answers.iter().all(|(error, _)| *error == 0), "{answers:?}");
             });
         }

@@ -53,7 +53,7 @@ async fn read_all(client: &Client, topic: &str) -> Vec<ConsumerRecord> {
 #[test]
 fn records_come_back_as_they_were_sent() {
     run(async {
-        let (client, topic) = begin(5, &[]).await;
+        let (client, topic) = begin(5, &[("retention.ms", "-1")]).await;
         let time = SystemTime::UNIX_EPOCH + Duration::from_millis(1_700_000_000_123);
         for codec in Codec::ALL {
             let builder = client.producer(&topic).acks(AckLevel::Durable).compression(codec);
