@@ -85,6 +85,9 @@ impl JournalEntry<'_> {
     /// Returns true if the head agrees with the batches, and a segment can hold them there.
     pub fn is_consistent(&self) -> bool {
         let EntryHead { segment, pos, next_offset, len, .. } = self.head;
+        if !(0..next_offset).contains(&segment) {
+            return false;
+        }
         let mut batches = scan(self.batches);
         let last = batches.try_fold(segment - 1, |last, batch| {
             (batch.header.base_offset > last).then(|| batch.header.last_offset())
@@ -175,7 +178,7 @@ fn parse_entry<'a>(rest: &mut &'a [u8]) -> Option<JournalEntry<'a>> {
     };
     let (batches, after) = rest.split_at_checked(head.len as usize)?;
     *rest = after;
-    (0 <= head.segment && head.segment < head.next_offset).then_some(JournalEntry { head, batches })
+    Some(JournalEntry { head, batches })
 }
 
 /// The reason why none of a file's commits can be read.

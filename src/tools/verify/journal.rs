@@ -50,7 +50,7 @@ pub(super) fn check(
             ends.push((path, file.end));
         }
         named.extend(file.previous());
-        for entry in file.entries() {
+        for entry in file.entries().filter(|entry| entry.is_consistent()) {
             let dir = by_key.get(&entry.head.partition);
             if dir.is_some_and(|dir| is_missing(dir, entry)) {
                 missing_bytes += entry.batches.len();
