@@ -4,12 +4,17 @@
 //! `cargo test --workspace --test fuzz_corpus -- --ignored` makes the seeds anew from the golden
 //! files and `docs/protocol.md`. An input that once broke something is kept beside them under a
 //! name of its own.
+//!
+//! Some targets also get random mutations of their inputs. `RINGLOG_SEED`
+//! chooses other mutations, and `RINGLOG_FUZZ_SECONDS` makes them for that long.
 
 #[path = "../fuzz/src/lib.rs"]
 #[allow(unreachable_pub, reason = "there it is a library's root")]
 mod fuzz;
 #[path = "../kafka/tests/frames/mod.rs"]
 mod golden_frames;
+#[path = "support/mutation.rs"]
+mod mutation;
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -21,7 +26,7 @@ use ringlog::format::checksum::crc32c;
 
 type Target = (&'static str, fn(&[u8]));
 
-const TARGETS: [Target; 8] = [
+const TARGETS: [Target; 14] = [
     ("frame", fuzz::frame::run),
     ("kafka", fuzz::kafka::run),
     ("batch", fuzz::batch::run),
@@ -30,6 +35,12 @@ const TARGETS: [Target; 8] = [
     ("checkpoint", fuzz::checkpoint::run),
     ("recovery", fuzz::recovery::run),
     ("sasl", fuzz::sasl::run),
+    ("login", fuzz::login::run),
+    ("journal", fuzz::journal::run),
+    ("produce_stream", fuzz::produce_stream::run),
+    ("state_store", fuzz::state_store::run),
+    ("bucket", fuzz::bucket::run),
+    ("json_input", fuzz::json_input::run),
 ];
 
 /// The largest seed, in bytes. Seeds are small because libFuzzer makes no input longer than the
@@ -60,9 +71,12 @@ fn files(folder: &Path) -> Vec<PathBuf> {
     found
 }
 
+fn runner(target: &str) -> fn(&[u8]) {
+    TARGETS.into_iter().find(|(name, _)| *name == target).expect("a target").1
+}
+
 fn replay(target: &str) {
-    let (_, run) = TARGETS.into_iter().find(|(name, _)| *name == target).expect("a target");
-    let inputs = files(&corpus(target));
+    let (run, inputs) = (runner(target), files(&corpus(target)));
     assert!(inputs.len() >= 10, "{target}: {} inputs", inputs.len());
     for path in inputs {
         let bytes = fs::read(&path).expect("readable");
@@ -70,6 +84,13 @@ fn replay(target: &str) {
         run(&bytes);
     }
     run(&[]);
+}
+
+/// Replays the corpus, and then this many mutations of it.
+fn replay_and_mutate(target: &str, mutations: u64) {
+    replay(target);
+    let inputs = files(&corpus(target)).into_iter().map(|path| fs::read(path).expect("readable"));
+    mutation::run(target, runner(target), &Vec::from_iter(inputs), mutations);
 }
 
 #[test]
@@ -109,7 +130,41 @@ fn hostile_directories_break_nothing() {
 
 #[test]
 fn hostile_sasl_tokens_log_nobody_in() {
-    replay("sasl");
+    replay_and_mutate("sasl", 100);
+}
+
+#[test]
+fn hostile_login_dialogues_log_nobody_in() {
+    for (input, logs_in) in fuzz::login::examples() {
+        assert_eq!(fuzz::login::logs_in(&input), logs_in, "{}", input.escape_ascii());
+    }
+    replay_and_mutate("login", 50);
+}
+
+#[test]
+fn a_hostile_journal_loses_no_intact_commit() {
+    replay_and_mutate("journal", 50);
+}
+
+#[test]
+fn a_produce_request_means_the_same_however_it_is_split() {
+    replay_and_mutate("produce_stream", 50);
+}
+
+#[test]
+fn hostile_groups_and_transactions_break_nothing() {
+    replay_and_mutate("state_store", 50);
+}
+
+#[test]
+fn hostile_objects_of_a_bucket_break_nothing() {
+    assert_eq!(fuzz::bucket::batches_served(&fuzz::bucket::partition(2, 2, None)), 6);
+    replay_and_mutate("bucket", 300);
+}
+
+#[test]
+fn no_json_line_is_misread() {
+    replay_and_mutate("json_input", 3000);
 }
 
 #[test]
@@ -161,6 +216,16 @@ fn make_the_seeds() {
     indexes(&golden).write();
     checkpoints(&golden).write();
     directories().write();
+    for (target, seeds) in [
+        ("login", fuzz::login::seeds()),
+        ("journal", fuzz::journal::seeds()),
+        ("produce_stream", fuzz::produce_stream::seeds()),
+        ("state_store", fuzz::state_store::seeds()),
+        ("bucket", fuzz::bucket::seeds()),
+        ("json_input", fuzz::json_input::seeds()),
+    ] {
+        Seeds(target, seeds.into_iter().collect()).write();
+    }
 }
 
 /// The example frames of `docs/protocol.md`.

@@ -1,5 +1,5 @@
-//! Fuzz test of the small files in a data directory or a bucket, and of their names. Content that
-//! can be parsed must be the same after it was written and parsed again.
+//! Fuzz test of the small files in a data directory, and of their names. Content that can be parsed
+//! must be the same after it was written and parsed again.
 
 use ringlog::format::checkpoint::{EpochCache, parse_offsets, render_offsets};
 use ringlog::format::identity::{
@@ -7,7 +7,6 @@ use ringlog::format::identity::{
     render_partition_metadata, render_uuid,
 };
 use ringlog::format::name::{PartitionDir, SegmentFile, file_name};
-use ringlog::format::remote::{ChunkTable, Document, Manifest, Root, upload_of_key};
 use ringlog::format::{dump, snapshot};
 
 pub fn run(bytes: &[u8]) {
@@ -27,7 +26,6 @@ pub fn run(bytes: &[u8]) {
     snapshots(bytes);
     if let Ok(text) = std::str::from_utf8(bytes) {
         names(text);
-        remote_documents(text);
     }
 }
 
@@ -67,30 +65,6 @@ fn snapshots(bytes: &[u8]) {
     }
 }
 
-fn remote_documents(text: &str) {
-    if let Some(root) = document::<Root>(text) {
-        assert!(
-            root.manifests().all(|(prefix, id)| upload_of_key(&prefix.manifest(id)) == Some(id))
-        );
-    }
-    if let Some(manifest) = document::<Manifest>(text) {
-        assert!(manifest.segments.iter().all(|segment| segment.end <= manifest.end()));
-    }
-    if let Some(table) = document::<ChunkTable>(text) {
-        let ranges = (0..).map_while(|index| table.range(index));
-        assert_eq!(ranges.map(|range| range.end - range.start).sum::<u64>(), table.bytes);
-    }
-}
-
-/// Parses the text as a whole document, and as the body of one with a correct CRC.
-fn document<D: Document + PartialEq + std::fmt::Debug>(text: &str) -> Option<D> {
-    let crc = ringlog::format::checksum::crc32c(text.as_bytes());
-    let sealed = format!("{{\"version\":1,\"crc32c\":\"{crc:08x}\",\"{}\":{text}}}\n", D::KIND);
-    let value = D::parse(text.as_bytes()).or_else(|_| D::parse(sealed.as_bytes())).ok()?;
-    assert_eq!(D::parse(&value.render()).as_ref(), Ok(&value));
-    Some(value)
-}
-
 fn names(text: &str) {
     if let Some(file) = SegmentFile::parse(text) {
         assert!(file.offset >= 0);
@@ -100,5 +74,5 @@ fn names(text: &str) {
     if let Some(id) = parse_uuid(text) {
         assert_eq!(parse_uuid(&render_uuid(id)), Some(id));
     }
-    let _ = (PartitionDir::parse(text), upload_of_key(text));
+    let _ = PartitionDir::parse(text);
 }

@@ -5,14 +5,23 @@
 //! `tests/fuzz_corpus.rs` runs them with the inputs in `corpus/`.
 
 pub mod batch;
+pub mod bucket;
 pub mod checkpoint;
 pub mod frame;
 pub mod index;
+pub mod journal;
+pub mod json_input;
 pub mod kafka;
+pub mod login;
+pub mod produce_stream;
 pub mod record;
 pub mod recovery;
 pub mod sasl;
+pub mod state_store;
 pub mod transactions;
+
+mod parts;
+mod server;
 
 #[path = "../../tests/support/kafka.rs"]
 #[allow(dead_code, reason = "the fuzz tests use their part of it")]

@@ -4,12 +4,13 @@
 //! The partition must open without a panic or an I/O error, and accept appends. Records that were
 //! acked as durable, or served to a reader, must still be there after each restart.
 
-use ringlog::format::batch::{Codec, assign, counts_possible, reseal, scan};
+use ringlog::format::batch::{Codec, assign, counts_possible};
 use ringlog::format::stored;
 use ringlog::io::sim::World;
 use ringlog::log::{AppendError, Located, LogConfig, OpenError, OpenParams};
 use ringlog::types::{AckLevel, Offset};
 
+use super::parts::fix_checksums;
 use super::support::{Driver, batch, log_dir, params, world};
 
 const FETCH_BYTES: u32 = 16 << 10;
@@ -78,14 +79,6 @@ fn unpack(input: &[u8]) -> Option<(Head, Files)> {
         rest = after;
     }
     Some((Head { bits, recovery_point, log_start }, files))
-}
-
-fn fix_checksums(log: &mut [u8]) {
-    let found: Vec<(usize, usize)> =
-        scan(log).map(|found| (found.pos, found.bytes.len())).collect();
-    for (pos, len) in found {
-        reseal(&mut log[pos..pos + len]).expect("a whole batch");
-    }
 }
 
 fn planted(head: &Head, files: &[(String, Vec<u8>)]) -> World {

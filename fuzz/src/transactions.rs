@@ -2,112 +2,15 @@
 //! has an ongoing transaction, and gets one request. Whatever that is, it is answered or its
 //! connection is closed, and a new producer can then end the transaction: none hangs.
 
-use std::cell::RefCell;
-use std::net::SocketAddr;
-use std::rc::Rc;
-use std::sync::mpsc::{Receiver, sync_channel};
-
-use ringlog::io::Io;
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::Pool;
-use ringlog::io::op::Waker;
-use ringlog::io::sim::{SimIo, World};
-use ringlog::server::config::{Flags, ServerConfig};
-use ringlog::server::control::{Control, SimulatedCoordinator};
-use ringlog::server::dirs::DataDirs;
-use ringlog::shard::kafka::cluster::Cluster;
-use ringlog::shard::mailbox::{ControlBox, FromShard, ShardBox};
-use ringlog::shard::{Shard, ShardConfig};
-use ringlog::types::Micros;
+use ringlog::io::sim::World;
 use ringlog_kafka::messages::*;
-use ringlog_kafka::{ApiKey, ApiRequest, Code, RequestHead};
+use ringlog_kafka::{ApiKey, Code, RequestHead};
 
-use super::kafka_frames::{fetch, frame, produce_as, produced, response, transactional_batch};
-use super::shard::{DATA_DIR, Setup, Wire};
+use super::kafka_frames::{fetch, frame, produce_as, produced, transactional_batch};
+use super::server::Server;
 
 const ID: &str = "id";
 const PRODUCER_ID: i64 = ringlog::server::producer_ids::FIRST;
-
-/// The control thread and one shard.
-struct Threads {
-    world: World,
-    control: Control<SimIo>,
-    for_control: Receiver<FromShard>,
-    shard: Shard<SimIo>,
-    waker: Waker,
-}
-
-impl Threads {
-    fn step(&mut self) {
-        self.waker.wake();
-        self.shard.tick().expect("the simulated engine works");
-        if let Ok(first) = self.for_control.try_recv() {
-            self.control.handle_all(first, self.for_control.try_iter());
-        }
-        self.world.advance(Micros(1000));
-    }
-}
-
-struct Server {
-    threads: Rc<RefCell<Threads>>,
-    coordinator: SimulatedCoordinator,
-    address: SocketAddr,
-}
-
-impl Server {
-    fn start() -> Server {
-        let world = World::new(0);
-        let (mut io, mut shard_io) = (world.engine(), world.engine());
-        let mut files = BlockingFs::new(&mut io, Pool::new(16 << 20));
-        let (dirs, topics) =
-            DataDirs::open(&mut files, &[DATA_DIR.into()], &mut |_| Ok(None)).expect("a new one");
-        let any = "127.0.0.1:0".parse().expect("a literal");
-        let [(native, _), (kafka, address)] =
-            [(); 2].map(|()| shard_io.listen(any).expect("the simulator listens"));
-        let (waker, (to_control, for_control)) = (shard_io.waker(), sync_channel(1024));
-        let (mailbox, inbox) = ShardBox::new(waker.clone());
-        let config = ShardConfig { syncfs_by: None, ..Setup::default().shard_config() };
-        let (pool, outbox) = (Pool::new(64 << 20), ControlBox::new(to_control.clone()));
-        let mut shard = Shard::new(shard_io, pool, config, native, inbox, outbox);
-        let (id, host, ports) = ("test".into(), "localhost".into(), vec![address.port()]);
-        let cluster = Cluster { id, first_node: 1, host, ports, creates_topics: false };
-        shard.listen_for_kafka(kafka, cluster);
-        let flags = Flags { data_dir: Some(vec![DATA_DIR.into()]), ..Flags::default() };
-        let config = ServerConfig::resolve(flags, &[0]).expect("the defaults");
-        let control = Control::new(io, config, dirs, topics, vec![mailbox]).expect("it starts");
-        let threads = Threads { world: world.clone(), control, for_control, shard, waker };
-        let threads = Rc::new(RefCell::new(threads));
-        let others = Rc::clone(&threads);
-        let run_others = Box::new(move || {
-            others.borrow_mut().step();
-            true
-        });
-        let coordinator =
-            threads.borrow_mut().control.simulated_coordinator(to_control, &world, run_others);
-        threads.borrow_mut().control.open_all();
-        Server { threads, coordinator, address }
-    }
-
-    /// Sends a request on a new connection. Returns `None` if that is closed, or after `wait_ms`.
-    fn call(&mut self, frame: &[u8], wait_ms: u32) -> (Option<Vec<u8>>, Wire) {
-        let mut wire = Wire::new(self.threads.borrow().world.connect(self.address));
-        wire.raw(frame);
-        for _ in 0..wait_ms {
-            self.threads.borrow_mut().step();
-            self.coordinator.step();
-            let response = wire.poll_frame();
-            if response.is_some() || wire.socket.at_end() {
-                return (response, wire);
-            }
-        }
-        (None, wire)
-    }
-
-    fn ask<R: ApiRequest>(&mut self, version: i16, request: R) -> R::Response {
-        let (answer, _) = self.call(&frame(version, request, &[]), 5000);
-        response::<R>(version, &answer.expect("a response"))
-    }
-}
 
 fn init() -> InitProducerIdRequest {
     let (transactional_id, transaction_timeout_ms) = (Some(ID.into()), 60_000);
@@ -120,7 +23,7 @@ fn produce(version: i16, partition: i32, sequence: i32) -> Vec<u8> {
 }
 
 pub fn run(head: RequestHead, input: &[u8]) {
-    let mut server = Server::start();
+    let mut server = Server::start(&World::new(0)).expect("a new data directory");
     let (name, num_partitions, replication_factor) = ("t".into(), 2, 1);
     let topic = CreatableTopic { name, num_partitions, replication_factor, ..Default::default() };
     server.ask(7, CreateTopicsRequest { topics: vec![topic], ..Default::default() });

@@ -9,7 +9,7 @@ mod args;
 mod connection;
 pub mod help;
 mod interrupt;
-mod output;
+pub(crate) mod output;
 
 mod access;
 mod compact;
@@ -23,7 +23,7 @@ mod index_rebuild;
 mod man;
 mod offsets;
 mod probe;
-mod produce;
+pub(crate) mod produce;
 mod remote;
 mod serve;
 mod stats;

@@ -2,4 +2,6 @@
 //!
 //! Everything else that is public stays compatible for ever, so what only they need goes here.
 
+pub mod json_input;
+pub mod login;
 pub mod simulation;

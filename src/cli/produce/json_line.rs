@@ -14,18 +14,18 @@ use crate::format::builder::NewHeader;
 /// The fields of a line. Its `offset` is dropped, because the server assigns offsets, and so are
 /// kcat's `topic`, `tstype` and `broker`.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct JsonLine<'a> {
-    pub(super) partition: Option<u32>,
-    pub(super) timestamp: Option<i64>,
-    pub(super) key: Option<&'a [u8]>,
-    pub(super) value: Option<&'a [u8]>,
+pub(crate) struct JsonLine<'a> {
+    pub(crate) partition: Option<u32>,
+    pub(crate) timestamp: Option<i64>,
+    pub(crate) key: Option<&'a [u8]>,
+    pub(crate) value: Option<&'a [u8]>,
     /// A range of [`JsonLineParser::headers`].
-    pub(super) headers: Range<usize>,
+    pub(crate) headers: Range<usize>,
 }
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("at byte {column}, expected {expected}{found}")]
-pub(super) struct JsonLineError {
+pub(crate) struct JsonLineError {
     /// The position in the line, counted from 1.
     column: usize,
     expected: &'static str,
@@ -44,7 +44,7 @@ const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 type Parsed<T> = Result<T, &'static str>;
 
 /// Parses a run of lines. Their records stay valid until the buffer is used again.
-pub(super) struct JsonLineParser<'a> {
+pub(crate) struct JsonLineParser<'a> {
     /// The unparsed part of the current line.
     rest: &'a [u8],
     /// The unused part of the buffer for decoded bytes.
@@ -56,7 +56,7 @@ pub(super) struct JsonLineParser<'a> {
 
 impl<'a> JsonLineParser<'a> {
     /// `bytes_max` is an upper bound of the total length of the lines.
-    pub(super) fn new(
+    pub(crate) fn new(
         buffer: &'a mut Vec<u8>,
         bytes_max: usize,
         added_headers: &'a [NewHeader<'a>],
@@ -67,13 +67,13 @@ impl<'a> JsonLineParser<'a> {
     }
 
     /// The headers of all lines so far.
-    pub(super) fn headers(&self) -> &[NewHeader<'a>] {
+    pub(crate) fn headers(&self) -> &[NewHeader<'a>] {
         &self.headers
     }
 
     /// Returns `None` for a blank line.
     #[inline]
-    pub(super) fn parse(&mut self, line: &'a [u8]) -> Result<Option<JsonLine<'a>>, JsonLineError> {
+    pub(crate) fn parse(&mut self, line: &'a [u8]) -> Result<Option<JsonLine<'a>>, JsonLineError> {
         self.rest = line.strip_prefix(BYTE_ORDER_MARK).unwrap_or(line);
         self.skip_whitespace();
         if self.rest.is_empty() {

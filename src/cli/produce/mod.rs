@@ -7,7 +7,7 @@ mod destinations;
 mod encoding;
 mod expiry;
 mod feed;
-mod json_line;
+pub(crate) mod json_line;
 mod lines;
 mod numbering;
 mod records;

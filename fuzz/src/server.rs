@@ -1,0 +1,117 @@
+//! A whole server on the simulated machine, which the targets ask in Kafka's protocol.
+
+use std::cell::RefCell;
+use std::net::SocketAddr;
+use std::path::Path;
+use std::rc::Rc;
+use std::sync::mpsc::{Receiver, sync_channel};
+
+use ringlog::format::identity::render_partition_metadata;
+use ringlog::format::name::{FileKind, file_name};
+use ringlog::internals::simulation::seed_ids;
+use ringlog::io::Io;
+use ringlog::io::blocking::BlockingFs;
+use ringlog::io::buffers::Pool;
+use ringlog::io::op::Waker;
+use ringlog::io::sim::{SimIo, World};
+use ringlog::log::METADATA_NAME;
+use ringlog::server::config::{Flags, ServerConfig};
+use ringlog::server::control::{Control, ControlError, SimulatedCoordinator};
+use ringlog::server::dirs::DataDirs;
+use ringlog::shard::kafka::cluster::Cluster;
+use ringlog::shard::mailbox::{ControlBox, FromShard, ShardBox};
+use ringlog::shard::{Shard, ShardConfig};
+use ringlog::types::Micros;
+use ringlog_kafka::ApiRequest;
+use uuid::Uuid;
+
+use super::kafka_frames::{frame, response};
+use super::shard::{DATA_DIR, Setup, Wire};
+
+/// The control thread and one shard.
+struct Threads {
+    world: World,
+    control: Control<SimIo>,
+    for_control: Receiver<FromShard>,
+    shard: Shard<SimIo>,
+    waker: Waker,
+}
+
+impl Threads {
+    fn step(&mut self) {
+        self.waker.wake();
+        self.shard.tick().expect("the simulated engine works");
+        if let Ok(first) = self.for_control.try_recv() {
+            self.control.handle_all(first, self.for_control.try_iter());
+        }
+        self.world.advance(Micros(1000));
+    }
+}
+
+pub struct Server {
+    threads: Rc<RefCell<Threads>>,
+    coordinator: SimulatedCoordinator,
+    address: SocketAddr,
+}
+
+impl Server {
+    /// Starts a process on the files of a simulated machine.
+    pub fn start(world: &World) -> Result<Server, ControlError> {
+        seed_ids(world.ops());
+        let (mut io, mut shard_io) = (world.engine(), world.engine());
+        let mut files = BlockingFs::new(&mut io, Pool::new(16 << 20));
+        let (dirs, topics) = DataDirs::open(&mut files, &[DATA_DIR.into()], &mut |_| Ok(None))?;
+        let any = "127.0.0.1:0".parse().expect("a literal");
+        let [(native, _), (kafka, address)] =
+            [(); 2].map(|()| shard_io.listen(any).expect("the simulator listens"));
+        let (waker, (to_control, for_control)) = (shard_io.waker(), sync_channel(1024));
+        let (mailbox, inbox) = ShardBox::new(waker.clone());
+        let config = ShardConfig { syncfs_by: None, ..Setup::default().shard_config() };
+        let (pool, outbox) = (Pool::new(64 << 20), ControlBox::new(to_control.clone()));
+        let mut shard = Shard::new(shard_io, pool, config, native, inbox, outbox);
+        let (id, host, ports) = ("test".into(), "localhost".into(), vec![address.port()]);
+        let cluster = Cluster { id, first_node: 1, host, ports, creates_topics: false };
+        shard.listen_for_kafka(kafka, cluster);
+        let flags = Flags { data_dir: Some(vec![DATA_DIR.into()]), ..Flags::default() };
+        let config = ServerConfig::resolve(flags, &[0]).expect("the defaults");
+        let control = Control::new(io, config, dirs, topics, vec![mailbox])?;
+        let threads = Threads { world: world.clone(), control, for_control, shard, waker };
+        let threads = Rc::new(RefCell::new(threads));
+        let others = Rc::clone(&threads);
+        let run_others = Box::new(move || {
+            others.borrow_mut().step();
+            true
+        });
+        let coordinator =
+            threads.borrow_mut().control.simulated_coordinator(to_control, world, run_others);
+        threads.borrow_mut().control.open_all();
+        Ok(Server { threads, coordinator, address })
+    }
+
+    /// Sends a request on a new connection. Returns `None` if that is closed, or after `wait_ms`.
+    pub fn call(&mut self, frame: &[u8], wait_ms: u32) -> (Option<Vec<u8>>, Wire) {
+        let mut wire = Wire::new(self.threads.borrow().world.connect(self.address));
+        wire.raw(frame);
+        for _ in 0..wait_ms {
+            self.threads.borrow_mut().step();
+            self.coordinator.step();
+            let response = wire.poll_frame();
+            if response.is_some() || wire.socket.at_end() {
+                return (response, wire);
+            }
+        }
+        (None, wire)
+    }
+
+    pub fn ask<R: ApiRequest>(&mut self, version: i16, request: R) -> R::Response {
+        let (answer, _) = self.call(&frame(version, request, &[]), 5000);
+        response::<R>(version, &answer.expect("a response"))
+    }
+}
+
+/// Creates the directory of a partition, with `batches` in its first segment.
+pub fn plant_log(world: &World, dir: &Path, topic_id: Uuid, batches: &[u8]) {
+    world.make_dir_durably(dir);
+    world.write_file_durably(dir.join(METADATA_NAME), render_partition_metadata(topic_id));
+    world.write_file_durably(dir.join(file_name(0, FileKind::Log)), batches);
+}
