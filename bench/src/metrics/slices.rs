@@ -206,7 +206,9 @@ mod tests {
 
     #[test]
     fn looks_are_taken_while_the_body_runs() {
+        let (sampled, has_sampled) = std::sync::mpsc::channel();
         let sample = || {
+            sampled.send(()).unwrap();
             let at = Instant::now();
             Some(CounterSample {
                 at,
@@ -217,7 +219,7 @@ mod tests {
             })
         };
         let (result, samples) = sample_during(sample, || {
-            std::thread::sleep(SAMPLE_INTERVAL * 2);
+            has_sampled.recv().unwrap();
             7
         });
         assert!(result == 7 && !samples.is_empty());
