@@ -75,7 +75,8 @@ impl FileCursor {
                 None => self.used = at,
             }
         }
-        Ok(self.used)
+        // An earlier call may have passed `from`, if the records before it end in zeros.
+        Ok(self.used.max(from))
     }
 
     /// The result of [`FileCursor::find_used`], rounded up to a block: records may end in zeros.

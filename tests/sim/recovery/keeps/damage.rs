@@ -42,6 +42,21 @@ fn damage_is_reported_after_every_restart() {
     assert!(world.read_file(log_dir().join(damage::FILE_NAME)).is_none());
 }
 
+/// A record without headers ends in a zero, so the last batch reaches into the trailing zeros.
+#[test]
+fn preallocated_space_behind_damage_is_not_taken_for_a_torn_tail() {
+    let world = world(1);
+    let mut batches: Vec<_> = (0..6).map(|i| stored(i * 2, 0, &[b"one", b"two"])).collect();
+    *batches[1].last_mut().unwrap() ^= 4;
+    let mut log = batches.concat();
+    log.resize(4096, 0);
+    plant(&world, 0, log);
+    let params = OpenParams { unflushed_max: Some(1 << 20), ..at_point(12) };
+    let (mut driver, said) = warnings(|| open(&world, params));
+    assert_eq!(lost(&mut driver), [2, 3]);
+    assert!(with(&said, " cut ").is_empty(), "{said:#?}");
+}
+
 /// Without a recovery point, the whole log looks unflushed. Damage that was listed before must not
 /// be taken for a torn tail then.
 #[test]
