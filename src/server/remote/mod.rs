@@ -2,12 +2,15 @@
 //!
 //! A server with `--remote` has two more threads, `upload` and `download`, each with its own client
 //! of the `store`. `commit` makes uploads visible, and fences. `restore` and `verify` run without a
-//! server.
+//! server. `host` is their seam for the simulator, and `simulated` its other side.
 
 pub(crate) mod commit;
 pub(super) mod download;
 mod extents;
+mod host;
 pub(crate) mod restore;
+#[cfg(feature = "unstable-internals")]
+pub(crate) mod simulated;
 mod status;
 pub(crate) mod store;
 pub(super) mod upload;

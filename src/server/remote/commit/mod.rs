@@ -12,10 +12,10 @@ mod probe;
 use std::collections::{BTreeMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::UNIX_EPOCH;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 
+use super::host::host;
 use super::store::{ETag, Store, StoreError, StoreErrorKind};
 use crate::format::remote::{
     Document, Manifest, PartitionPrefix, ROOT_KEY, Root, UploadId, upload_of_key,
@@ -359,8 +359,7 @@ impl Committer {
 }
 
 fn stamped(root: Root) -> Root {
-    let committed_ms = UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as i64;
-    Root { commit: UploadId::random(), committed_ms, ..root }
+    Root { commit: UploadId::random(), committed_ms: host().wall_ms(), ..root }
 }
 
 fn fenced_message(url: &str, by: UploadId) -> String {

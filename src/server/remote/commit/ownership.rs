@@ -6,10 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::error::CommitError;
 use crate::format::remote::{DOCUMENT_BYTES_MAX, Document, Root, UploadId};
-use crate::io::blocking::BlockingFs;
-use crate::io::buffers::Pool;
-use crate::io::op::Errno;
-use crate::io::syscall::{SyscallIo, SyscallOptions};
+use crate::server::remote::host::host;
 use crate::server::remote::store::{StoreError, StoreErrorKind};
 
 /// The file's name in the first data directory.
@@ -40,7 +37,8 @@ impl Document for Ownership {
 impl Ownership {
     pub(super) fn load(data_dir: &Path) -> Result<Option<Ownership>, CommitError> {
         let path = data_dir.join(STATE_FILE);
-        let bytes = with_fs(&path, |fs| fs.read_file(&path, DOCUMENT_BYTES_MAX))?;
+        let bytes =
+            host().load(&path, DOCUMENT_BYTES_MAX).map_err(|why| inaccessible(&path, &why))?;
         bytes.map(|bytes| Ownership::parse(&bytes)).transpose().map_err(|why| {
             CommitError::Refused(format!(
                 "{}: {why}. Without it this directory cannot prove that it owns its prefix; run \
@@ -54,7 +52,7 @@ impl Ownership {
     /// may use the directory's reserve.
     pub(super) fn save(&self, data_dir: &Path) -> Result<(), StoreError> {
         let path = data_dir.join(STATE_FILE);
-        with_fs(&path, |fs| fs.replace_file(&path, &self.render()))
+        host().save(&path, &self.render()).map_err(|why| inaccessible(&path, &why))
     }
 }
 
@@ -63,14 +61,6 @@ pub(crate) fn check_state_file(bytes: &[u8]) -> Result<(), String> {
     Ownership::parse(bytes).map(drop).map_err(|why| why.to_string())
 }
 
-fn with_fs<T>(
-    path: &Path,
-    work: impl FnOnce(&mut BlockingFs<'_, SyscallIo>) -> Result<T, Errno>,
-) -> Result<T, StoreError> {
-    let failed = |why: String| {
-        StoreError::new(StoreErrorKind::Local, format!("cannot access {}: {why}", path.display()))
-    };
-    let mut io = SyscallIo::new(SyscallOptions::inline()).map_err(|why| failed(why.to_string()))?;
-    work(&mut BlockingFs::new(&mut io, Pool::new(2 << 20)).with_reserve())
-        .map_err(|why| failed(why.to_string()))
+fn inaccessible(path: &Path, why: &str) -> StoreError {
+    StoreError::new(StoreErrorKind::Local, format!("cannot access {}: {why}", path.display()))
 }

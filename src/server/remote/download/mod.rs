@@ -13,12 +13,14 @@ use std::time::Duration;
 use tokio::sync::Semaphore;
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
+use super::host::{blocking, host};
 use super::store::{Store, StoreCounters, StoreError, StoreErrorKind};
 use crate::format::checksum::crc32c;
 use crate::format::remote::ChunkTable;
 use crate::io::process::affinity;
 use crate::log::datadir::REMOTE_CACHE_DIR;
 use crate::server::config::ServerConfig;
+use crate::server::config::remote::RemoteConfig;
 use crate::server::error::RunError;
 use crate::shard::downloads::{ChunkIndex, Download, DownloadLink, DownloadOrder, Downloaded};
 use crate::throttle::log_seldom;
@@ -53,25 +55,16 @@ impl Downloader {
             .thread_name("download-file")
             .build()
             .map_err(|e| failed(e.to_string()))?;
-        let (dir, downloads_max) = (data_dir.join(REMOTE_CACHE_DIR), config.memory.downloads_max);
-        remove_cache(&dir);
-        let (orders, inbox) = unbounded_channel();
+        let (link, serving) = prepare(config, &remote, data_dir, &store);
         let (stop, mut stopped) = tokio::sync::watch::channel(false);
         let run = move || {
             affinity::lower_priority();
-            runtime.spawn(serve(store, inbox, downloads_max));
+            runtime.spawn(serving);
             // An error means that the sender is gone, which asks for the same.
             let _ = runtime.block_on(stopped.changed());
             runtime.shutdown_timeout(STOP_TIMEOUT);
         };
         let thread = std::thread::Builder::new().name("download".to_owned()).spawn(run);
-        let link = DownloadLink {
-            orders,
-            dir,
-            disk_bytes_max: remote.cache_bytes / u64::from(config.shards),
-            memory_bytes_max: config.memory.chunk_index_bytes,
-            prefetches_max: downloads_max,
-        };
         let thread = Some(thread.map_err(|e| failed(e.to_string()))?);
         Ok(Some(Downloader { link, stop, thread }))
     }
@@ -91,13 +84,33 @@ impl Drop for Downloader {
     }
 }
 
+/// Empties the cache. Returns the shards' link, and the task that serves it.
+pub(super) fn prepare(
+    config: &ServerConfig,
+    remote: &RemoteConfig,
+    data_dir: &Path,
+    store: &Store,
+) -> (DownloadLink, impl Future<Output = ()> + Send + use<>) {
+    let (dir, downloads_max) = (data_dir.join(REMOTE_CACHE_DIR), config.memory.downloads_max);
+    remove_cache(&dir);
+    let (orders, inbox) = unbounded_channel();
+    let link = DownloadLink {
+        orders,
+        dir,
+        disk_bytes_max: remote.cache_bytes / u64::from(config.shards),
+        memory_bytes_max: config.memory.chunk_index_bytes,
+        prefetches_max: downloads_max,
+    };
+    (link, serve(store.clone(), inbox, downloads_max))
+}
+
 /// The descriptors that the thread needs: sockets, files being written, and the runtime's own.
 pub(in crate::server) fn descriptors_max(config: &ServerConfig) -> u64 {
     config.remote().map_or(0, |_| (config.memory.downloads_max + 2 * BLOCKING_THREADS_MAX) as u64)
 }
 
-fn remove_cache(dir: &Path) {
-    warn_unless_missing(dir, std::fs::remove_dir_all(dir));
+pub(super) fn remove_cache(dir: &Path) {
+    warn_unless_missing(dir, host().remove_dir_all(dir));
 }
 
 fn warn_unless_missing(path: &Path, removed: std::io::Result<()>) {
@@ -111,7 +124,7 @@ async fn serve(store: Store, mut orders: UnboundedReceiver<DownloadOrder>, downl
     let permits = Arc::new(Semaphore::new(downloads_max));
     while let Some(order) = orders.recv().await {
         match order {
-            DownloadOrder::Remove(path) => warn_unless_missing(&path, std::fs::remove_file(&path)),
+            DownloadOrder::Remove(path) => warn_unless_missing(&path, host().remove(&path)),
             DownloadOrder::Get(download, reply) => {
                 let (store, permits) = (store.clone(), Arc::clone(&permits));
                 tokio::spawn(async move {
@@ -150,7 +163,7 @@ async fn get(store: &Store, download: &Download) -> Result<Downloaded, StoreErro
         }
         Download::Chunk { object, range, crc, path } => {
             let chunk = store.get_range(&object, range.clone()).await?;
-            let saved = tokio::task::spawn_blocking(move || save(&chunk, range, crc, path)).await;
+            let saved = blocking(move || save(&chunk, range, crc, path)).await;
             saved.map_err(|error| local(error.to_string()))?.map(Downloaded::Chunk)
         }
     }
@@ -168,9 +181,8 @@ fn save(
     }
     let index = ChunkIndex::build(chunk)
         .ok_or_else(|| invalid(format!("bytes {range:?} are not a sequence of whole batches")))?;
-    let written = path.parent().map_or(Ok(()), std::fs::create_dir_all);
-    written.and_then(|()| std::fs::write(&path, chunk)).map_err(|error| {
-        warn_unless_missing(&path, std::fs::remove_file(&path));
+    host().write(&path, chunk).map_err(|error| {
+        warn_unless_missing(&path, host().remove(&path));
         local(format!("{}: {error}", path.display()))
     })?;
     Ok(index)

@@ -7,8 +7,8 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use object_store::aws::{AmazonS3, AmazonS3Builder, AwsCredential, Checksum};
-use object_store::{ClientOptions, RetryConfig, StaticCredentialProvider};
+use object_store::aws::{AmazonS3Builder, AwsCredential, Checksum};
+use object_store::{ClientOptions, ObjectStore, RetryConfig, StaticCredentialProvider};
 
 use super::error::{StoreError, StoreErrorKind};
 use crate::server::config::remote::{CredentialSource, StoreLocation};
@@ -32,7 +32,7 @@ const ROLE_VARIABLES: [&str; 6] = [
 ];
 
 /// Builds a client with the current credentials. It sends no request.
-pub(super) fn build(location: &StoreLocation) -> Result<AmazonS3, StoreError> {
+pub(super) fn build(location: &StoreLocation) -> Result<Arc<dyn ObjectStore>, StoreError> {
     let keys = match &location.credentials {
         CredentialSource::Env => {
             Some(keys_from("the environment", |name| std::env::var(name).ok()))
@@ -65,7 +65,7 @@ pub(super) fn build(location: &StoreLocation) -> Result<AmazonS3, StoreError> {
         Some(keys) => builder.with_credentials(Arc::new(StaticCredentialProvider::new(keys))),
         None => with_role(builder),
     };
-    Ok(builder.build()?)
+    Ok(Arc::new(builder.build()?))
 }
 
 fn with_role(mut builder: AmazonS3Builder) -> AmazonS3Builder {

@@ -15,10 +15,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt, TryStreamExt, stream};
-use object_store::aws::AmazonS3;
 use object_store::path::Path;
 use object_store::{GetOptions, MultipartUpload, ObjectStore, PutMode, UpdateVersion};
 
+use super::host::timeout;
 use crate::format::remote::{DOCUMENT_BYTES_MAX, Document};
 use crate::server::config::remote::StoreLocation;
 use counters::StoreOperation;
@@ -53,7 +53,7 @@ pub(crate) struct ListedObject {
 pub(crate) struct Store {
     location: Arc<StoreLocation>,
     /// `None` after a denial. The next request builds a client, which reads the credentials again.
-    client: Arc<Mutex<Option<AmazonS3>>>,
+    client: Arc<Mutex<Option<Arc<dyn ObjectStore>>>>,
     counters: Arc<StoreCounters>,
 }
 
@@ -63,8 +63,16 @@ impl Store {
         location: &StoreLocation,
         counters: Arc<StoreCounters>,
     ) -> StoreResult<Store> {
-        let client = Arc::new(Mutex::new(Some(client::build(location)?)));
-        Ok(Store { location: Arc::new(location.clone()), client, counters })
+        Ok(Store::over(client::build(location)?, location, counters))
+    }
+
+    pub(super) fn over(
+        client: Arc<dyn ObjectStore>,
+        location: &StoreLocation,
+        counters: Arc<StoreCounters>,
+    ) -> Store {
+        let client = Arc::new(Mutex::new(Some(client)));
+        Store { location: Arc::new(location.clone()), client, counters }
     }
 
     pub(crate) fn url(&self) -> &str {
@@ -243,9 +251,9 @@ impl Store {
         key: &str,
         request: impl Future<Output = object_store::Result<T>>,
     ) -> StoreResult<T> {
-        let result = match tokio::time::timeout(deadline, request).await {
-            Ok(result) => result.map_err(StoreError::from),
-            Err(_) => {
+        let result = match timeout(deadline, request).await {
+            Some(result) => result.map_err(StoreError::from),
+            None => {
                 let why = format!("no answer within {} s", deadline.as_secs());
                 Err(StoreError::new(StoreErrorKind::Unreachable, why))
             }
@@ -259,13 +267,13 @@ impl Store {
             .map_err(|error| StoreError::new(error.kind, format!("{}/{key}: {error}", self.url())))
     }
 
-    fn client(&self) -> StoreResult<AmazonS3> {
+    fn client(&self) -> StoreResult<Arc<dyn ObjectStore>> {
         let mut slot = self.client_slot();
         let client = slot.take().map_or_else(|| client::build(&self.location), Ok)?;
         Ok(slot.insert(client).clone())
     }
 
-    fn client_slot(&self) -> MutexGuard<'_, Option<AmazonS3>> {
+    fn client_slot(&self) -> MutexGuard<'_, Option<Arc<dyn ObjectStore>>> {
         self.client.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

@@ -15,6 +15,7 @@ use super::tracked::{CopyPhase, Tracked, backoff, conflict};
 use crate::format::remote::{Manifest, SAVED_MANIFEST_FILE, SavedManifest};
 use crate::policy::tiering::TieringMode;
 use crate::server::remote::commit::{CommitError, Committer};
+use crate::server::remote::host::now;
 use crate::server::remote::status::RemoteState;
 use crate::server::remote::store::StoreError;
 use crate::shard::upload::{LogOrder, LogView};
@@ -38,7 +39,7 @@ pub(super) struct CommitLoop {
 
 impl CommitLoop {
     pub fn new(cx: Rc<UploadContext>, committer: Committer) -> CommitLoop {
-        let (heartbeat_at, sweep_at) = (Instant::now(), Instant::now() + cx.interval);
+        let (heartbeat_at, sweep_at) = (now(), now() + cx.interval);
         CommitLoop {
             cx,
             committer,
@@ -84,7 +85,7 @@ impl CommitLoop {
         }
         let mut cleaned = self.committer.delete_dropped().await;
         if cleaned.is_ok() && self.is_sweep_due() {
-            self.sweep_at = Instant::now() + SWEEP_INTERVAL;
+            self.sweep_at = now() + SWEEP_INTERVAL;
             cleaned = self.committer.sweep(|| self.cx.uncommitted()).await.map(drop);
         }
         // A store that refuses only deletions must not stop the uploads.
@@ -108,7 +109,7 @@ impl CommitLoop {
         if !cx.refresh().await {
             return Ok(());
         }
-        let is_due = Instant::now() >= self.heartbeat_at && !cx.link.is_closed();
+        let is_due = now() >= self.heartbeat_at && !cx.link.is_closed();
         let has_news = !staged.is_empty() || cx.topics.borrow().revision != self.revision;
         if !is_due && !has_news && cx.may_upload() {
             return Ok(());
@@ -128,7 +129,7 @@ impl CommitLoop {
                     .for_each(|topic| topic.partitions[id.entry.index as usize] = None),
             }
         }
-        let began = Instant::now();
+        let began = now();
         self.committer.commit(root, changed).await?;
         (self.revision, self.heartbeat_at) =
             (revision, began + cx.interval.saturating_sub(cx.tick));
@@ -159,7 +160,7 @@ impl CommitLoop {
     fn is_sweep_due(&self) -> bool {
         let is_halted =
             |one: &Rc<Tracked>| matches!(one.progress.borrow().phase, CopyPhase::Halted);
-        Instant::now() >= self.sweep_at
+        now() >= self.sweep_at
             && !self.cx.link.is_closed()
             && !self.cx.partitions().iter().any(is_halted)
     }

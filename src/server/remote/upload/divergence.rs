@@ -2,8 +2,6 @@
 //! a backup uses offsets again, and with records of one size even its segments look the same. Its
 //! uploads would replace the only copy of acked records, and its own records would be evicted.
 
-use std::io::ErrorKind;
-
 use super::plan::{first_local, is_evicted, may_be_compacted, plan};
 use super::rewritten;
 use super::scan::LogRange;
@@ -14,6 +12,7 @@ use crate::format::name::{FileKind, file_name};
 use crate::format::remote::Manifest;
 use crate::log::CopyState;
 use crate::server::remote::extents::{chunk_table, is_damage};
+use crate::server::remote::host::{host, if_found};
 use crate::server::remote::store::StoreError;
 use crate::shard::upload::LogView;
 
@@ -33,12 +32,9 @@ pub(super) async fn check(
     view: &LogView,
     copy: &Manifest,
 ) -> Result<Continuity, StoreError> {
-    let request = on_disk(id.dir.join(REPLACE_FILE), |path| match std::fs::remove_file(path) {
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
-        removed => removed.map(|()| true),
-    });
+    let request = on_disk(id.dir.join(REPLACE_FILE), |path| if_found(host().remove(path)));
     let planned = plan(copy, view, &[]).map(drop);
-    if request.await? || (planned.is_err() && copy.uploads().next().is_none()) {
+    if request.await?.is_some() || (planned.is_err() && copy.uploads().next().is_none()) {
         return Ok(Continuity::Replaced(evicted_part(copy, &view.state)));
     }
     if let Err(why) = planned {

@@ -3,9 +3,7 @@
 use std::cell::Cell;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
-
-use tokio::time::sleep;
+use std::time::Duration;
 
 use super::plan::{UploadPlan, first_local, plan, trimmed};
 use super::rewritten;
@@ -14,6 +12,7 @@ use super::tracked::{CopyPhase, Tracked, conflict, explain};
 use super::transfer::UploadRoute;
 use crate::format::remote::{Document, Manifest, TailPiece, UploadId};
 use crate::policy::tiering::TieringMode;
+use crate::server::remote::host::{now, sleep};
 use crate::server::remote::store::StoreError;
 use crate::shard::upload::{LogOrder, LogView};
 
@@ -26,7 +25,7 @@ const FLUSH_POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// Starts a job if the partition is idle and has work.
 pub(super) fn start_if_due(cx: &Rc<UploadContext>, partition: &Rc<Tracked>) {
     let mut progress = partition.progress.borrow_mut();
-    let is_waiting = progress.retry_at.is_some_and(|at| cx.link.is_closed() || Instant::now() < at);
+    let is_waiting = progress.retry_at.is_some_and(|at| cx.link.is_closed() || now() < at);
     if is_waiting || !matches!(progress.phase, CopyPhase::Idle) {
         return;
     }
@@ -86,7 +85,7 @@ async fn run(cx: Rc<UploadContext>, partition: Rc<Tracked>, pins: bool) {
     let mut progress = partition.progress.borrow_mut();
     if phase.is_none() {
         progress.uploads.clear();
-        progress.retry_at.get_or_insert_with(Instant::now);
+        progress.retry_at.get_or_insert_with(now);
     } else {
         progress.retry_at = None;
     }
@@ -127,11 +126,11 @@ impl UploadJob<'_> {
     /// Returns a view in which the records that are due are durable, if the disk is quick enough.
     async fn flushed_view(&self) -> Option<Rc<LogView>> {
         let due_end = self.partition.progress.borrow().due_end.unwrap_or(0);
-        let (began, mut view) = (Instant::now(), self.view().await?);
+        let (began, mut view) = (now(), self.view().await?);
         let is_behind = |view: &LogView| view.state.tail.end < due_end.min(view.state.staged_end);
         if is_behind(&view) && !self.cx.link.is_closed() {
             self.order(LogOrder::Flush);
-            while is_behind(&view) && began.elapsed() < FLUSH_TIMEOUT {
+            while is_behind(&view) && now() < began + FLUSH_TIMEOUT {
                 sleep(FLUSH_POLL_INTERVAL).await;
                 view = self.view().await?;
             }

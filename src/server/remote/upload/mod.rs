@@ -31,9 +31,9 @@ use std::time::Duration;
 
 use tokio::sync::{Semaphore, oneshot};
 use tokio::task::{LocalSet, spawn_local};
-use tokio::time::{sleep, timeout};
 
 use super::commit::Committer;
+use super::host::{sleep, timeout};
 use super::status::{RemoteMonitor, RemoteState, RemoteStatus};
 use super::store::Store;
 use crate::io::process::affinity;
@@ -77,36 +77,14 @@ impl Uploader {
     /// Makes no request to the store. It must be called before the shards serve, because a server
     /// that was fenced in an earlier run must not ack a single append.
     pub fn start(params: UploadParams<'_>) -> Result<Uploader, String> {
-        let UploadParams { config, first_dir, large_max, monitor, control, shards } = params;
-        let store = Store::open(&config.location, Arc::clone(monitor.counters()));
-        let store = store.map_err(|error| error.to_string())?;
-        let committer = Committer::open(store.clone(), first_dir).map_err(|e| e.to_string())?;
-        let mailboxes = UploadMailboxes::attach(control, shards);
-        let mut health = RemoteStatus::default();
-        if let Some(why) = committer.fenced() {
-            tracing::error!("{why}");
-            mailboxes.fence();
-            (health.state, health.error) = (RemoteState::Fenced, why.to_owned());
-        }
+        let store = Store::open(&params.config.location, Arc::clone(params.monitor.counters()));
+        let (work, stop) = UploadThread::new(params, store.map_err(|error| error.to_string())?)?;
         let failed = |error| format!("starting the upload thread: {error}");
         let mut runtime = tokio::runtime::Builder::new_current_thread();
         let runtime = runtime.thread_name("upload-disk").enable_all().build().map_err(failed)?;
-        let (stop, stopped) = oneshot::channel();
         let body = move || {
             affinity::lower_priority();
-            let cx = UploadContext {
-                url: store.url().to_owned(),
-                interval: config.interval,
-                tick: TICK_MAX.min(config.interval / 4),
-                lag_max: config.lag_max,
-                link: UploadLink::new(mailboxes),
-                transfers: Transfers::new(store, large_max, config.rate),
-                jobs: Semaphore::new(JOBS_MAX),
-                monitor,
-                topics: RefCell::default(),
-                health: RefCell::new(health),
-            };
-            LocalSet::new().block_on(&runtime, run(Rc::new(cx), committer, stopped));
+            LocalSet::new().block_on(&runtime, work.run());
             runtime.shutdown_timeout(BLOCKING_TIMEOUT);
         };
         let thread =
@@ -127,6 +105,64 @@ impl Drop for Uploader {
         if self.thread.take().is_some_and(|thread| thread.join().is_err()) {
             tracing::error!("the upload thread panicked");
         }
+    }
+}
+
+/// What the thread starts with.
+pub(super) struct UploadThread {
+    config: RemoteConfig,
+    large_max: usize,
+    monitor: RemoteMonitor,
+    store: Store,
+    committer: Committer,
+    mailboxes: UploadMailboxes,
+    health: RemoteStatus,
+    stopped: oneshot::Receiver<Inventory>,
+}
+
+impl UploadThread {
+    /// Also returns the channel that ends [`UploadThread::run`], with the last inventory.
+    pub fn new(
+        params: UploadParams<'_>,
+        store: Store,
+    ) -> Result<(UploadThread, oneshot::Sender<Inventory>), String> {
+        let UploadParams { config, first_dir, large_max, monitor, control, shards } = params;
+        let committer = Committer::open(store.clone(), first_dir).map_err(|e| e.to_string())?;
+        let mailboxes = UploadMailboxes::attach(control, shards);
+        let mut health = RemoteStatus::default();
+        if let Some(why) = committer.fenced() {
+            tracing::error!("{why}");
+            mailboxes.fence();
+            (health.state, health.error) = (RemoteState::Fenced, why.to_owned());
+        }
+        let (stop, stopped) = oneshot::channel();
+        let thread = UploadThread {
+            config,
+            large_max,
+            monitor,
+            store,
+            committer,
+            mailboxes,
+            health,
+            stopped,
+        };
+        Ok((thread, stop))
+    }
+
+    pub async fn run(self) {
+        let cx = UploadContext {
+            url: self.store.url().to_owned(),
+            interval: self.config.interval,
+            tick: TICK_MAX.min(self.config.interval / 4),
+            lag_max: self.config.lag_max,
+            link: UploadLink::new(self.mailboxes),
+            transfers: Transfers::new(self.store, self.large_max, self.config.rate),
+            jobs: Semaphore::new(JOBS_MAX),
+            monitor: self.monitor,
+            topics: RefCell::default(),
+            health: RefCell::new(self.health),
+        };
+        run(Rc::new(cx), self.committer, self.stopped).await;
     }
 }
 

@@ -3,10 +3,8 @@
 //! A pass writes a new file for each segment that it covers, even if it removes nothing. So a file
 //! with the modification time of its copy has met no pass since.
 
-use std::io::ErrorKind;
-
 use super::plan::{is_copy_of, may_be_compacted, sealed_at};
-use super::scan::{LogRange, ScannedRange, modified_ms};
+use super::scan::{LogRange, ScannedRange};
 use super::shared::UploadContext;
 use super::tracked::Identity;
 use super::transfer::on_disk;
@@ -14,6 +12,7 @@ use crate::format::name::{FileKind, file_name};
 use crate::format::remote::{Manifest, RemoteSegment};
 use crate::log::LocalSegment;
 use crate::server::remote::extents::{chunk_table, is_damage};
+use crate::server::remote::host::{host, if_found};
 use crate::server::remote::store::StoreError;
 use crate::shard::upload::LogView;
 
@@ -79,12 +78,8 @@ pub(super) async fn is_uncompacted(
 }
 
 async fn is_untouched(id: &Identity, row: &RemoteSegment) -> Result<bool, StoreError> {
-    let copied_ms = row.modified_ms;
-    on_disk(id.dir.join(file_name(row.base, FileKind::Log)), move |path| match path.metadata() {
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
-        metadata => Ok(modified_ms(&metadata?)? == copied_ms),
-    })
-    .await
+    let path = id.dir.join(file_name(row.base, FileKind::Log));
+    Ok(on_disk(path, |path| if_found(host().modified_ms(path))).await? == Some(row.modified_ms))
 }
 
 async fn scan(

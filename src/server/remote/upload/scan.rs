@@ -1,23 +1,18 @@
 //! Reads a range of a `.log` file once: checks its batches, builds the chunk rows from them, and
 //! cuts the same bytes into the parts of an upload. It blocks.
 
-use std::fs::{File, Metadata};
-use std::io::{self, IoSliceMut};
-use std::num::NonZeroU64;
+use std::io;
 use std::ops::Range;
-use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
-use std::time::UNIX_EPOCH;
 
 use bytes::Bytes;
-use rustix::fs::{Advice, fadvise};
-use rustix::io::{Errno, ReadWriteFlags, preadv2};
 
 use crate::format::batch::{BatchHeader, NO_TIMESTAMP};
 use crate::format::checksum::Crc32c;
 use crate::format::remote::{CHUNK_BYTES, ChunkRow};
+use crate::server::remote::host::{LocalFile, host};
 use crate::server::remote::store::PART_BYTES;
-use crate::tools::source::{self, ReadAt, STEP_BYTES, read_full};
+use crate::tools::source::{ReadAt, STEP_BYTES, read_full};
 use crate::tools::walk::{Item, Walk};
 
 /// The whole batches to read.
@@ -40,20 +35,16 @@ pub(super) struct ScannedRange {
     pub is_uncompacted: bool,
 }
 
-/// A file up to `end`, whose reads do not populate the page cache.
+/// A file up to `end`.
 #[derive(Copy, Clone)]
-struct Uncached<'a> {
-    file: &'a File,
+struct FilePrefix<'a> {
+    file: &'a dyn LocalFile,
     end: u64,
 }
 
-impl ReadAt for Uncached<'_> {
+impl ReadAt for FilePrefix<'_> {
     fn read_at(&self, into: &mut [u8], pos: u64) -> io::Result<usize> {
-        let flags = ReadWriteFlags::from_bits_retain(libc::RWF_DONTCACHE as u32);
-        match preadv2(self.file, &mut [IoSliceMut::new(into)], pos, flags) {
-            Err(Errno::OPNOTSUPP | Errno::NOSYS) => FileExt::read_at(self.file, into, pos),
-            read => Ok(read?),
-        }
+        self.file.read_at(into, pos)
     }
 
     fn size(&self) -> io::Result<u64> {
@@ -63,22 +54,14 @@ impl ReadAt for Uncached<'_> {
 
 /// Passes each part to `emit`, which returns false to cancel the scan.
 pub(super) fn scan(range: &LogRange, emit: impl FnMut(Bytes) -> bool) -> io::Result<ScannedRange> {
-    let file = source::open(&range.path)?;
-    let modified_ms = modified_ms(&file.metadata()?)?;
+    let file = host().open(&range.path)?;
+    let modified_ms = file.modified_ms()?;
     // A buffered read that races with a direct write can leave a stale page in the cache. So
     // nothing is read ahead, and nothing that is cached is trusted or left behind.
-    let drop_cache = || match range.is_direct {
-        true => fadvise(&file, 0, None::<NonZeroU64>, Advice::DontNeed).and(fadvise(
-            &file,
-            0,
-            None::<NonZeroU64>,
-            Advice::Random,
-        )),
-        false => Ok(()),
-    };
+    let drop_cache = || if range.is_direct { file.drop_cache() } else { Ok(()) };
     drop_cache()?;
     let mut cutter = Cutter::new(range, emit);
-    let walked = walk(Uncached { file: &file, end: range.bytes.end }, range, &mut cutter);
+    let walked = walk(FilePrefix { file: &*file, end: range.bytes.end }, range, &mut cutter);
     drop_cache()?;
     walked?;
     cutter.emit_part()?;
@@ -86,13 +69,8 @@ pub(super) fn scan(range: &LogRange, emit: impl FnMut(Bytes) -> bool) -> io::Res
     Ok(ScannedRange { rows: cutter.rows, crc: cutter.crc.value(), modified_ms, is_uncompacted })
 }
 
-pub(super) fn modified_ms(metadata: &Metadata) -> io::Result<i64> {
-    let modified = metadata.modified()?.duration_since(UNIX_EPOCH).unwrap_or_default();
-    Ok(i64::try_from(modified.as_millis()).unwrap_or(i64::MAX))
-}
-
 fn walk(
-    source: Uncached<'_>,
+    source: FilePrefix<'_>,
     range: &LogRange,
     cutter: &mut Cutter<impl FnMut(Bytes) -> bool>,
 ) -> io::Result<()> {

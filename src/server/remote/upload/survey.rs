@@ -2,28 +2,26 @@
 //! status. It never waits for the store, so a hung request shows as a growing lag.
 
 use std::rc::Rc;
-use std::time::Instant;
 
 use ringlog_kafka::stored::is_internal_topic;
-use tokio::time::sleep;
 
 use super::job;
 use super::shared::UploadContext;
 use super::tracked::Tracked;
 use crate::policy::tiering::TieringMode;
+use crate::server::remote::host::{now, sleep};
 use crate::shard::upload::LogOrder;
 
 pub(super) async fn run(cx: Rc<UploadContext>) {
-    let mut due_at = Instant::now();
+    let mut due_at = now();
     while !cx.link.is_closed() {
-        let now = Instant::now();
-        let are_tails_due = now >= due_at;
+        let are_tails_due = now() >= due_at;
         if are_tails_due {
-            due_at = now + cx.interval;
+            due_at = now() + cx.interval;
         }
         cx.refresh().await;
         survey(&cx, are_tails_due).await;
-        sleep(cx.tick.min(due_at.saturating_duration_since(Instant::now()))).await;
+        sleep(cx.tick.min(due_at.saturating_duration_since(now()))).await;
     }
 }
 

@@ -12,6 +12,7 @@ use super::transfer::on_disk;
 use crate::format::remote::{Manifest, PartitionPrefix, SavedManifest, UploadId};
 use crate::policy::tiering::TieringMode;
 use crate::protocol::stats::CopiedPartition;
+use crate::server::remote::host::now;
 use crate::server::remote::status::PartitionStatus;
 use crate::server::remote::store::{StoreError, StoreErrorKind};
 use crate::shard::catalogue::{PartitionEntry, TopicEntry};
@@ -93,7 +94,7 @@ impl Tracked {
         if progress.error.as_ref().is_none_or(|last| last.kind != error.kind) {
             tracing::warn!("{}-{} is not copied: {error}", self.id.topic.name, self.id.entry.index);
         }
-        progress.retry_at = Some(Instant::now() + backoff(tick, progress.failures));
+        progress.retry_at = Some(now() + backoff(tick, progress.failures));
         progress.failures = progress.failures.saturating_add(1);
         progress.error = Some(error);
     }

@@ -1,16 +1,15 @@
 //! Uploads one segment or one tail piece, within the limits on memory and rate.
 
-use std::io::{self, Read};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use futures_util::future::try_join_all;
 use futures_util::stream::unfold;
+use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{Semaphore, mpsc};
-use tokio::task::spawn_blocking;
-use tokio::time::{Instant, sleep_until};
 
 use super::scan::{LogRange, ScannedRange, scan};
 use crate::format::name::{FileKind, file_name};
@@ -18,8 +17,9 @@ use crate::format::remote::{
     ChunkTable, Document, PartitionPrefix, RemoteSegment, TailPiece, UploadId,
 };
 use crate::log::LocalSegment;
+use crate::server::remote::host::{blocking, host, if_found, now, sleep};
 use crate::server::remote::store::{Store, StoreError, StoreErrorKind};
-use crate::tools::source;
+use crate::tools::source::{ReadAt, read_full};
 
 /// A larger upload holds a few parts in memory, so only some of them run at once.
 const SMALL_BYTES_MAX: u64 = 1 << 20;
@@ -42,7 +42,7 @@ pub(super) struct Transfers {
 
 impl Transfers {
     pub fn new(store: Store, large_max: usize, rate_bytes: Option<u64>) -> Transfers {
-        let pacer = Pacer { rate_bytes, free_at: Arc::new(Mutex::new(Instant::now())) };
+        let pacer = Pacer { rate_bytes, free_at: Arc::new(Mutex::new(now())) };
         Transfers { store, large: Semaphore::new(large_max), pacer }
     }
 
@@ -101,7 +101,7 @@ impl Transfers {
         // After a restore, only the snapshot knows of the transactions that are open at `end`. So
         // it is left out only if there is none, and not because one read has failed.
         let path = route.dir.join(file_name(end, FileKind::Snapshot));
-        if on_disk(path, |path| path.try_exists()).await? {
+        if on_disk(path, |path| if_found(host().modified_ms(path))).await?.is_some() {
             let snapshot = read(end, FileKind::Snapshot).await?;
             row.has_snapshot = true;
             files.push((row.key(route.prefix, FileKind::Snapshot), snapshot));
@@ -132,10 +132,15 @@ impl Transfers {
         let _permit = if is_large { self.large.acquire().await.ok() } else { None };
         let (to, parts) = mpsc::channel(1);
         let path = range.path.clone();
-        let scanning = spawn_blocking(move || {
+        let scanning = blocking(move || {
+            // The simulator has no thread that could block, and no upload with a second part.
+            let send = |item| match to.try_send(item) {
+                Err(TrySendError::Full(item)) => to.blocking_send(item).is_ok(),
+                sent => sent.is_ok(),
+            };
             // Without the error, the store would complete a truncated object.
-            scan(&range, |part| to.blocking_send(Ok(part)).is_ok())
-                .inspect_err(|error| drop(to.blocking_send(Err(io::Error::from(error.kind())))))
+            scan(&range, |part| send(Ok(part)))
+                .inspect_err(|error| _ = send(Err(error.kind().into())))
         });
         let parts = unfold((parts, self.pacer.clone()), |(mut parts, pacer)| async move {
             let part: io::Result<Bytes> = parts.recv().await?;
@@ -143,7 +148,7 @@ impl Transfers {
             Some((part, (parts, pacer)))
         });
         let put = self.store.put_parts(&key, Box::pin(parts)).await;
-        match (scanning.await.unwrap_or_else(|panic| Err(panic.into())), put) {
+        match (scanning.await.flatten(), put) {
             (Err(error), Err(put)) if error.kind() == io::ErrorKind::BrokenPipe => Err(put),
             (Err(error), _) => Err(local_error(&path, &error)),
             (Ok(scanned), put) => put.map(|()| scanned),
@@ -163,22 +168,24 @@ impl Pacer {
         let Some(rate) = self.rate_bytes.filter(|rate| *rate > 0) else { return };
         let turn = {
             let mut free_at = self.free_at.lock().unwrap_or_else(PoisonError::into_inner);
-            let turn = Instant::now().max(*free_at);
+            let turn = now().max(*free_at);
             *free_at = turn + Duration::from_secs_f64(bytes as f64 / rate as f64);
             turn
         };
-        sleep_until(turn).await;
+        sleep(turn.saturating_duration_since(now())).await;
     }
 }
 
 async fn read_side_file(path: PathBuf) -> Result<Bytes, StoreError> {
     on_disk(path, |path| {
-        let file = source::open(path)?;
-        if file.metadata()?.len() > SIDE_FILE_BYTES_MAX {
+        let file = host().open(path)?;
+        let len = file.size()?;
+        if len > SIDE_FILE_BYTES_MAX {
             return Err(io::ErrorKind::FileTooLarge.into());
         }
-        let mut bytes = Vec::new();
-        file.take(SIDE_FILE_BYTES_MAX).read_to_end(&mut bytes)?;
+        let mut bytes = vec![0; len as usize];
+        let read = read_full(&file, &mut bytes, 0)?;
+        bytes.truncate(read);
         Ok(bytes.into())
     })
     .await
@@ -190,8 +197,8 @@ pub(super) async fn on_disk<T: Send + 'static>(
     work: impl FnOnce(&Path) -> io::Result<T> + Send + 'static,
 ) -> Result<T, StoreError> {
     let named = path.clone();
-    let done = spawn_blocking(move || work(&path)).await;
-    done.unwrap_or_else(|panic| Err(panic.into())).map_err(|error| local_error(&named, &error))
+    let done = blocking(move || work(&path)).await;
+    done.flatten().map_err(|error| local_error(&named, &error))
 }
 
 fn local_error(path: &Path, error: &io::Error) -> StoreError {

@@ -1,0 +1,86 @@
+//! The upload and download threads on the simulated machine, for tests that step all threads of a
+//! server. Only their host (`machine`) and the object store (`bucket`) are replaced.
+
+mod bucket;
+mod machine;
+
+use std::rc::Rc;
+use std::sync::Arc;
+use std::sync::mpsc::SyncSender;
+
+use tokio::runtime::{Builder, Runtime};
+use tokio::sync::oneshot;
+use tokio::task::{JoinHandle, LocalSet, yield_now};
+
+use super::RemoteMonitor;
+use super::download::{self, remove_cache};
+use super::store::Store;
+use super::upload::{UploadParams, UploadThread};
+use crate::io::sim::{SimIo, World};
+use crate::server::control::Control;
+use crate::shard::downloads::DownloadLink;
+use crate::shard::mailbox::{FromShard, ShardBox};
+use crate::shard::upload::Inventory;
+use machine::SimulatedHost;
+
+pub use bucket::SimulatedBucket;
+
+pub struct SimulatedTiering {
+    tasks: LocalSet,
+    runtime: Runtime,
+    host: Rc<SimulatedHost>,
+    link: DownloadLink,
+    downloads: JoinHandle<()>,
+    uploads: JoinHandle<()>,
+    stop: Option<oneshot::Sender<Inventory>>,
+}
+
+impl SimulatedTiering {
+    /// Starts both threads for a control thread that has `--remote`, before its shards serve.
+    pub fn start(
+        world: &World,
+        bucket: &SimulatedBucket,
+        control: &mut Control<SimIo>,
+        to_control: SyncSender<FromShard>,
+        shards: Vec<ShardBox>,
+    ) -> Result<SimulatedTiering, String> {
+        let remote = control.config().remote().ok_or("the server has no --remote")?;
+        let monitor = RemoteMonitor::new(&remote.location.url);
+        control.set_remote_monitor(Some(monitor.clone()));
+        let (config, first_dir) = (control.config(), control.first_dir());
+        let counters = Arc::clone(monitor.counters());
+        let store = Store::over(Arc::new(bucket.clone()), &remote.location, counters);
+        let runtime = Builder::new_current_thread().build().map_err(|error| error.to_string())?;
+        let (host, tasks) = (SimulatedHost::new(world), LocalSet::new());
+        let (link, serving) = host.enter(|| download::prepare(config, &remote, first_dir, &store));
+        let (large_max, control) = (config.memory.large_uploads_max, to_control);
+        let params =
+            UploadParams { config: remote, first_dir, large_max, monitor, control, shards };
+        let (thread, stop) = host.enter(|| UploadThread::new(params, store))?;
+        let (downloads, uploads) = (runtime.spawn(serving), tasks.spawn_local(thread.run()));
+        Ok(SimulatedTiering { tasks, runtime, host, link, downloads, uploads, stop: Some(stop) })
+    }
+
+    /// The link for each shard.
+    pub fn downloads(&self) -> DownloadLink {
+        self.link.clone()
+    }
+
+    /// Polls the tasks that are awake.
+    pub fn step(&mut self) {
+        self.host.wake_due();
+        self.host.enter(|| self.tasks.block_on(&self.runtime, yield_now()));
+    }
+
+    /// Begins the shutdown, after the shards have exited.
+    pub fn stop(&mut self, control: &Control<SimIo>) {
+        let Some(stop) = self.stop.take() else { return };
+        self.downloads.abort();
+        self.host.enter(|| remove_cache(&self.link.dir));
+        assert!(stop.send(control.inventory(0)).is_ok(), "the upload thread has panicked");
+    }
+
+    pub fn has_ended(&self) -> bool {
+        self.uploads.is_finished()
+    }
+}
