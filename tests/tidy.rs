@@ -541,6 +541,17 @@ fn unsafe_stays_in_its_cage() {
     report("unsafe outside io/", faults);
 }
 
+/// A simulation replaces that one source, so that its seeds replay.
+#[test]
+fn random_ids_have_one_source() {
+    let draws = |source: &Source| source.code().contains("Uuid::new_v4");
+    let others = product_files("src").into_iter().filter(draws).map(|source| source.path);
+    report(
+        "ids that bypass format::random",
+        others.filter(|it| it != "src/format/random.rs").collect(),
+    );
+}
+
 #[test]
 fn outside_bytes_are_never_indexed_or_unwrapped() {
     for module in [

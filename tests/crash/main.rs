@@ -4,6 +4,7 @@
 mod idempotence;
 mod journal;
 mod log;
+mod mix;
 mod settings;
 #[path = "../support/mod.rs"]
 mod support;

@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 use std::io::Write;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Once;
 
 use tracing::Level;
@@ -52,14 +53,15 @@ fn subscribe() {
     tracing::callsite::rebuild_interest_cache();
 }
 
-/// Lines that `act` logs on this thread, at this level and above.
+/// Lines that `act` logs on this thread, at this level and above. An outer capture gets them too.
 pub fn capture<T>(level: Level, act: impl FnOnce() -> T) -> (T, Vec<String>) {
     subscribe();
     let outer = CAPTURED.replace(Some((level, Vec::new())));
-    let done = act();
+    let done = catch_unwind(AssertUnwindSafe(act));
     let (_, text) = CAPTURED.replace(outer).expect("captures until here");
+    Captured.write_all(&text).unwrap();
     let text = String::from_utf8(text).unwrap();
-    (done, text.lines().map(String::from).collect())
+    (done.unwrap_or_else(|panic| resume_unwind(panic)), text.lines().map(String::from).collect())
 }
 
 /// Lines that `act` logs on this thread as warnings or errors.

@@ -1,5 +1,5 @@
-//! A model of the uploader and its object store, for one log on the simulated machine. Its methods
-//! are the steps of a commit, so that a test can crash or change settings between any two.
+//! A model of the uploader and its object store, for tests of one log or shard without a server.
+//! Its methods are the steps of a commit, so that a test can stop between any two.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -16,7 +16,7 @@ use ringlog::io::sim::World;
 use ringlog::log::{CopyState, LocalSegment};
 use ringlog::policy::tiering::TieringMode;
 
-pub const STORE_URL: &str = "s3://bucket/prefix";
+pub use super::simulated::STORE_URL;
 
 #[derive(Default)]
 pub struct ModelStore {

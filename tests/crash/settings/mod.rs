@@ -8,7 +8,7 @@
 
 mod model;
 pub mod process;
-pub mod tiering;
+mod tiering;
 pub mod values;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -17,6 +17,8 @@ use std::time::Duration;
 
 use ringlog::format::batch::Codec;
 use ringlog::format::builder::{BatchBuilder, NewHeader};
+use ringlog::format::name::{FileKind, file_name};
+use ringlog::internals::simulation::SimulatedBucket;
 use ringlog::io::sim::{Prng, World};
 use ringlog::tools::findings::{Finding, FindingKind, Reporter};
 use ringlog::types::{AckLevel, Micros};
@@ -24,8 +26,7 @@ use ringlog::types::{AckLevel, Micros};
 use crate::support::log_capture::warnings;
 use crate::support::simulated::{Crashed, DATA_DIR};
 use model::{Model, Record};
-use process::Process;
-use tiering::Uploader;
+use process::{LOG_DIR, Process};
 
 /// Processes that one seed starts and stops.
 const PROCESSES: usize = 8;
@@ -56,8 +57,7 @@ struct Simulation<'a> {
     world: World,
     prng: Prng,
     model: Model,
-    has_store: bool,
-    uploader: Uploader,
+    bucket: Option<SimulatedBucket>,
     coverage: &'a mut Coverage,
 }
 
@@ -65,13 +65,13 @@ impl Simulation<'_> {
     fn new(seed: u64, has_store: bool, coverage: &mut Coverage) -> Simulation<'_> {
         let (world, prng) = (World::new(seed), Prng::new(seed ^ 0x5e77));
         Process::create_topic(&world, if has_store { &values::TIERED } else { &[] });
-        let (model, uploader) = Default::default();
-        Simulation { world, prng, model, has_store, uploader, coverage }
+        let (model, bucket) = (Model::default(), has_store.then(SimulatedBucket::default));
+        Simulation { world, prng, model, bucket, coverage }
     }
 
     /// Starts a process on the files that are there, and checks what it serves.
     fn start(&mut self, last_stop: Stop) -> Process {
-        let (process, lines) = warnings(|| Process::start_with(&self.world, self.has_store));
+        let (process, lines) = warnings(|| Process::start_with(&self.world, self.bucket.clone()));
         let mut process = process.expect("no crash is planned");
         let is_expected = |line: &&String| {
             let is_repair = line.contains(" cut ") || line.contains("finished a compaction");
@@ -79,14 +79,14 @@ impl Simulation<'_> {
         };
         let alarms: Vec<_> = lines.iter().filter(|line| !is_expected(line)).collect();
         assert!(alarms.is_empty(), "false alarms after {last_stop:?}: {alarms:#?}");
+        process.note_evictions(&mut self.model);
         self.model.set_settings(process.settings(), self.now_ms());
-        let read = process.read_all(&mut self.model, &self.uploader.store).unwrap();
+        let read = process.read_all(&mut self.model).unwrap();
         self.model.recover(&read, last_stop == Stop::PowerCut);
         self.model.check(&read, self.now_ms());
         let has_gaps = (read.records.len() as i64) < read.end - read.start;
         self.coverage.starts_once_compacted += u32::from(has_gaps && !self.model.is_compacted());
         self.coverage.starts_with_evicted += u32::from(has_evicted(&mut process));
-        self.uploader.restart();
         process
     }
 
@@ -128,8 +128,8 @@ impl Simulation<'_> {
 
     /// Performs one random client action, or advances the clock.
     fn act(&mut self, process: &mut Process) -> Result<(), Crashed> {
-        if self.has_store && self.prng.below(2) == 0 {
-            (0..=self.prng.below(4)).try_for_each(|_| self.upload(process))?;
+        if self.bucket.is_some() && self.prng.below(2) == 0 {
+            (0..=self.prng.below(2)).try_for_each(|_| self.upload(process))?;
         }
         let model = &mut self.model;
         match self.prng.below(24) {
@@ -143,7 +143,7 @@ impl Simulation<'_> {
             }
             11 => {
                 process.drain(model)?;
-                let read = process.read_all(model, &self.uploader.store)?;
+                let read = process.read_all(model)?;
                 self.model.check(&read, self.now_ms());
                 Ok(())
             }
@@ -152,14 +152,18 @@ impl Simulation<'_> {
     }
 
     fn alter(&mut self, process: &mut Process) -> Result<(), Crashed> {
-        let choose =
-            if self.has_store { values::random_tiering_changes } else { values::random_changes };
+        let choose = if self.bucket.is_some() {
+            values::random_tiering_changes
+        } else {
+            values::random_changes
+        };
         self.coverage.alterations_with_evicted += u32::from(has_evicted(process));
         process.alter(&mut self.model, &choose(&mut self.prng))
     }
 
+    /// Gives the uploader the time of a survey.
     fn upload(&mut self, process: &mut Process) -> Result<(), Crashed> {
-        self.uploader.step(&self.world, process, &mut self.model)
+        process.sleep(&mut self.model, Micros::from_ms(5))
     }
 
     fn append(&mut self, process: &mut Process) -> Result<(), Crashed> {
@@ -297,11 +301,29 @@ fn no_change_of_settings_loses_a_record_that_had_to_stay() {
     assert!(u64::from(rarest) >= count / 8, "these runs test little");
 }
 
-/// These seeds crash between the removal of an old segment's indexes and that of its log.
+/// The process is killed after each step of a pass, until that is between the removal of an old
+/// segment's indexes and that of its log.
 #[test]
 fn a_half_removed_segment_of_an_interrupted_pass_raises_no_alarm() {
-    for seed in [68, 306] {
-        simulate(seed, false, &mut Coverage::default());
+    let coverage = &mut Coverage::default();
+    for steps in 1.. {
+        let mut simulation = Simulation::new(0, false, coverage);
+        let (mut process, world) = (simulation.start(Stop::Clean), simulation.world.clone());
+        (0..3).for_each(|_| simulation.append(&mut process).unwrap());
+        process.roll(&mut simulation.model).unwrap();
+        // The segment is sealed, and its journal file retired.
+        (0..3).for_each(|_| process.sleep(&mut simulation.model, Micros::from_ms(200)).unwrap());
+        simulation.model.begin_round(world.wall_ms());
+        world.cut_after(steps);
+        process.server.cleaner()(&mut |_| process.sleep(&mut simulation.model, Micros(0)).is_err());
+        assert!(world.stopped(), "no step leaves a log without its indexes");
+        world.kill();
+        let has = |kind| world.list(LOG_DIR).contains(&file_name(0, kind));
+        let is_half_removed = has(FileKind::Log) && !has(FileKind::OffsetIndex);
+        simulation.start(Stop::Kill);
+        if is_half_removed {
+            break;
+        }
     }
 }
 

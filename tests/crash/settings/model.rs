@@ -71,8 +71,8 @@ pub struct Model {
     start_min: i64,
     start_max: i64,
     round_began_ms: i64,
-    /// The greatest end offset of a segment that was copied to the object store.
-    copied_end: i64,
+    /// The greatest end offset of a segment that only the object store had.
+    evicted_end: i64,
 }
 
 fn number(settings: &Settings, name: &str) -> i64 {
@@ -117,8 +117,8 @@ impl Model {
         self.permit(Permission::Exchange { offsets, active_base, round_began_ms }, now_ms);
     }
 
-    pub fn copied(&mut self, end: Option<i64>) {
-        self.copied_end = self.copied_end.max(end.unwrap_or(0));
+    pub fn evicted(&mut self, end: Option<i64>) {
+        self.evicted_end = self.evicted_end.max(end.unwrap_or(0));
     }
 
     pub fn deletion_asked(&mut self, before: i64) {
@@ -208,7 +208,7 @@ impl Model {
     fn apply(&mut self, permission: Permission, settings: &Settings, now_ms: i64) {
         let is = |name, value: &str| settings.get(name).is_some_and(|set| set == value);
         if is("remote.storage.enable", "false") && is("remote.log.delete.on.disable", "true") {
-            self.start_max = self.start_max.max(self.copied_end);
+            self.start_max = self.start_max.max(self.evicted_end);
         }
         match permission {
             Permission::Exchange { offsets, active_base, round_began_ms }

@@ -8,6 +8,7 @@ use ringlog::errors::ErrorCode;
 use ringlog::format::batch::scan;
 use ringlog::format::name::{FileKind, FileState, SegmentFile};
 use ringlog::format::unpack::Unpacker;
+use ringlog::internals::simulation::SimulatedBucket;
 use ringlog::io::sim::World;
 use ringlog::log::Partition;
 use ringlog::protocol::api::{Api, Message, Request};
@@ -19,7 +20,6 @@ use ringlog::types::{AckLevel, Handle, Micros};
 
 use super::model::{Contents, Model, Record, Settings};
 use super::values::Change;
-use crate::support::model_store::ModelStore;
 use crate::support::simulated::{
     Connection, Crashed, Options, Patience, Response, Server, tiny_journal,
 };
@@ -61,14 +61,14 @@ impl Process {
     }
 
     pub fn start(world: &World) -> Result<Process, Crashed> {
-        Process::start_with(world, false)
+        Process::start_with(world, None)
     }
 
-    pub fn start_with(world: &World, has_store: bool) -> Result<Process, Crashed> {
+    pub fn start_with(world: &World, bucket: Option<SimulatedBucket>) -> Result<Process, Crashed> {
         // The processes of a seed differ: with write-behind, with write-through, without a journal.
         let logs = [Some(0), Some(0), Some(usize::MAX), None][(world.ops() % 4) as usize];
         let journal = logs.map(tiny_journal);
-        let options = Options { journal, has_store, step: STEP, ..Options::default() };
+        let options = Options { journal, bucket, step: STEP, ..Options::default() };
         let server = Server::start(world, &options)?;
         let connection = Connection::open(world, server.listeners[0].native);
         let (world, responses) = (world.clone(), VecDeque::new());
@@ -95,6 +95,7 @@ impl Process {
         self.forward(model);
         let stepped = self.server.step();
         self.receive(model);
+        self.note_evictions(model);
         stepped
     }
 
@@ -109,6 +110,11 @@ impl Process {
             self.step(model)?;
         }
         Ok(())
+    }
+
+    pub fn note_evictions(&mut self, model: &mut Model) {
+        let last = self.server.on_log("t", 0, |log| log.remote_segments().last().copied());
+        model.evicted(last.flatten().map(|segment| segment.end));
     }
 
     /// Moves messages into the shard's mailbox.
@@ -225,15 +231,11 @@ impl Process {
         Ok(())
     }
 
-    /// Reads as a consumer that starts at offset 0, up to the high watermark. Evicted segments come
-    /// straight from `store`.
-    pub fn read_all(&mut self, model: &mut Model, store: &ModelStore) -> Result<Contents, Crashed> {
-        let (mut contents, mut offset) = (Contents::default(), 0);
+    /// Reads as a consumer that starts at offset 0, up to the high watermark.
+    pub fn read_all(&mut self, model: &mut Model) -> Result<Contents, Crashed> {
+        let (mut contents, mut offset, mut patience) =
+            (Contents::default(), 0, Patience::default());
         loop {
-            let (evicted, local_start) =
-                self.with_log(|log| (store.read(log.remote_segments()), log.local_start().get()));
-            add_records(&evicted, &mut contents);
-            offset = offset.max(local_start);
             let parts =
                 [FetchPart { handle: self.handle, offset, last_epoch: -1, max_bytes: 9000 }];
             let (isolation, parts) = (Isolation::ReadUncommitted, Parts::List(&parts));
@@ -242,7 +244,8 @@ impl Process {
             let response = self.call(model, &request)?;
             let part = FetchResponse::parse(&response.body).unwrap().parts[0];
             (contents.start, contents.end) = (part.head.start, part.head.high_watermark);
-            if offset < self.with_log(|log| log.local_start().get()) {
+            if offset < contents.start {
+                offset = contents.start;
                 continue;
             }
             assert_eq!(part.head.error, 0, "{}", String::from_utf8_lossy(part.bytes));
@@ -251,7 +254,12 @@ impl Process {
                 return Ok(contents);
             }
             let next = add_records(part.bytes, &mut contents);
-            offset = next.unwrap_or_else(|| panic!("a consumer is stuck at offset {offset}"));
+            if next.is_none() {
+                let is_evicted = offset < self.with_log(|log| log.local_start().get());
+                assert!(is_evicted, "a consumer is stuck at offset {offset}");
+                patience.wait(&self.world);
+            }
+            offset = next.unwrap_or(offset);
         }
     }
 }

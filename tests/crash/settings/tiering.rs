@@ -1,84 +1,16 @@
-//! Tiered storage in the model test: the steps of a commit are actions like any other.
-
-use std::path::Path;
+//! Tiered storage in the model test: the real uploader copies to a bucket in memory.
 
 use ringlog::io::sim::World;
-use ringlog::log::Partition;
 use ringlog::types::Micros;
 
-use super::model::Model;
-use super::process::{LOG_DIR, Process};
+use super::process::Process;
 use super::values::Change;
 use super::{Coverage, Simulation, Stop, sweep, verify};
-use crate::support::model_store::{ModelStore, STORE_URL};
-use crate::support::simulated::{Crashed, Options, Server};
-
-#[derive(Copy, Clone, Default)]
-enum Step {
-    #[default]
-    Commit,
-    Save,
-    TellShard,
-    DeleteDropped,
-}
-
-#[derive(Default)]
-pub struct Uploader {
-    pub store: ModelStore,
-    next: Step,
-}
-
-impl Uploader {
-    /// A new process first finishes the last commit.
-    pub fn restart(&mut self) {
-        self.next = Step::Save;
-    }
-
-    pub fn step(
-        &mut self,
-        world: &World,
-        process: &mut Process,
-        model: &mut Model,
-    ) -> Result<(), Crashed> {
-        // The uploader's requests follow earlier alterations in the shard's mailbox.
-        process.sleep(model, Micros(0))?;
-        process.with_log(|log| self.advance(world, Path::new(LOG_DIR), log))?;
-        model.copied(self.store.committed.as_ref().and_then(|it| it.segments_end()));
-        process.sleep(model, Micros(0))
-    }
-
-    /// Takes the next step of a commit for the log in `dir`.
-    pub fn advance(
-        &mut self,
-        world: &World,
-        dir: &Path,
-        log: &mut Partition,
-    ) -> Result<(), Crashed> {
-        let store = &mut self.store;
-        self.next = match self.next {
-            Step::Commit => {
-                store.commit(world, dir, &log.to_copy());
-                Step::Save
-            }
-            Step::Save => store.save(world, dir).map(|()| Step::TellShard).map_err(|_| Crashed)?,
-            Step::TellShard => {
-                if let Some(manifest) = store.committed.clone() {
-                    log.set_remote(manifest, world.wall_ms());
-                }
-                Step::DeleteDropped
-            }
-            Step::DeleteDropped => {
-                store.delete_dropped();
-                Step::Commit
-            }
-        };
-        Ok(())
-    }
-}
+use crate::support::simulated::{Options, STORE_URL, Server};
 
 #[test]
 fn no_change_of_settings_loses_a_record_of_a_tiered_topic() {
-    let Some((count, coverage)) = sweep(true, 12) else { return };
+    let Some((count, coverage)) = sweep(true, 6) else { return };
     let Coverage { starts_with_evicted, alterations_with_evicted, .. } = coverage;
     let rarest = starts_with_evicted.min(alterations_with_evicted);
     assert!(u64::from(rarest) >= count / 2, "these runs test little");

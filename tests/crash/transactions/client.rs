@@ -8,7 +8,9 @@ use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
+use ringlog::errors::ErrorCode;
 use ringlog::io::sim::World;
+use ringlog::protocol::api::{Request, encode_request};
 use ringlog::types::Micros;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{ApiRequest, Code};
@@ -17,7 +19,7 @@ use super::SHARDS;
 use super::history::History;
 use crate::settings::values::Change;
 use crate::support::kafka::{frame, response};
-use crate::support::simulated::{Connection, Crashed, Listeners, Options, Server};
+use crate::support::simulated::{Connection, Crashed, Listeners, Options, Response, Server};
 
 const BACKOFF: Micros = Micros(1000);
 const RETRIABLE: [Code; 9] = [
@@ -113,9 +115,24 @@ pub async fn until<T>(mut ready: impl FnMut() -> Option<T>) -> T {
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Role {
+    /// A transactional producer.
     Producer,
     Consumer,
     Admin,
+    /// An idempotent producer, alone or as one of many.
+    Writer,
+    Crowd,
+    /// It reads a whole log.
+    Auditor,
+    /// A member of a consumer group.
+    Member,
+    /// It deletes records or a topic.
+    Janitor,
+    /// These two end a state of the disk after a while.
+    FullDisk,
+    SlowDisk,
+    /// It waits for the moment of a crash.
+    PowerCut,
 }
 
 type Task = (Role, Pin<Box<dyn Future<Output = ()>>>);
@@ -143,6 +160,16 @@ impl Tasks {
         self.0.borrow_mut().retain(|task| task.0 != role);
     }
 
+    pub fn kill_all_but(&self, role: Role) {
+        self.0.borrow_mut().retain(|task| task.0 == role);
+    }
+
+    /// Lets the clients notice that the server is gone.
+    pub fn poll_without_server(&self, network: &Network) {
+        network.listeners.set(None);
+        self.poll();
+    }
+
     /// The options of a server that runs these clients.
     pub fn options(&self, network: &Rc<Network>) -> Options {
         let (tasks, network) = (self.clone(), Rc::clone(network));
@@ -162,18 +189,40 @@ impl Tasks {
 
 pub struct Client {
     pub network: Rc<Network>,
+    is_native: bool,
     connections: [Option<Connection>; SHARDS],
 }
 
 impl Client {
     pub fn new(network: &Rc<Network>) -> Client {
-        Client { network: Rc::clone(network), connections: Default::default() }
+        Client { network: Rc::clone(network), is_native: false, connections: Default::default() }
+    }
+
+    pub fn native(network: &Rc<Network>) -> Client {
+        Client { is_native: true, ..Client::new(network) }
+    }
+
+    pub fn disconnect(&mut self, shard: usize) {
+        self.connections[shard] = None;
+    }
+
+    /// Sends a native request once. Returns `None` if the connection is lost.
+    pub async fn call_native<'a>(
+        &mut self,
+        shard: usize,
+        request: &impl Request<'a>,
+    ) -> Option<Response> {
+        let mut frame = Vec::new();
+        encode_request(request, 0, &mut frame).unwrap();
+        self.send(shard, &frame).await;
+        self.receive(shard).await.map(|frame| Response::parse(&frame))
     }
 
     pub async fn send(&mut self, shard: usize, frame: &[u8]) {
         if self.connections[shard].is_none() {
             let listeners = until(|| self.network.listeners.get()).await;
-            let listener = listeners[shard].kafka.unwrap();
+            let Listeners { native, kafka } = listeners[shard];
+            let listener = if self.is_native { native } else { kafka.unwrap() };
             self.connections[shard] = Some(Connection::open(&self.network.world, listener));
         }
         self.connections[shard].as_ref().unwrap().send(frame);
@@ -204,13 +253,18 @@ impl Client {
         error_of: impl Fn(&R::Response) -> Code,
     ) -> Result<R::Response, Code> {
         let request = frame(version, request, &[]);
+        let mut attempts = 0;
         loop {
+            attempts += 1;
             self.send(shard, &request).await;
             if let Some(frame) = self.receive(shard).await {
                 let response = response::<R>(version, &frame);
                 let error = error_of(&response);
                 if !is_retriable(error) {
                     return result(error).map(|()| response);
+                }
+                if attempts % 100 == 0 {
+                    tracing::info!("attempt {attempts} of {:?} fails with {error}", R::API);
                 }
             }
             self.network.back_off().await;
@@ -230,6 +284,11 @@ impl Client {
             configs: configs.collect(),
         };
         let request = CreateTopicsRequest { topics: vec![topic], ..Default::default() };
-        self.call(0, 7, request, |response| response.topics[0].error_code).await.unwrap();
+        let error_of = |response: &CreateTopicsResponse| match response.topics[0].error_code {
+            // An attempt before a crash has succeeded.
+            code if code.0 == ErrorCode::TopicAlreadyExists.code() => Code::NONE,
+            code => code,
+        };
+        self.call(0, 7, request, error_of).await.unwrap();
     }
 }

@@ -69,7 +69,7 @@ impl Consumer {
                 return Some(head.high_watermark);
             }
             Code::OFFSET_OUT_OF_RANGE => {
-                let start = self.log_start().await;
+                let start = log_start(&mut self.client, name).await;
                 network.history.borrow().log_start_seen(self.partition, start);
                 self.position = start;
             }
@@ -77,18 +77,6 @@ impl Consumer {
         }
         network.back_off().await;
         None
-    }
-
-    async fn log_start(&mut self) -> i64 {
-        let (name, partition_index) = PARTITIONS[self.partition];
-        let earliest =
-            ListOffsetsPartition { partition_index, timestamp: -2, ..Default::default() };
-        let topics = vec![ListOffsetsTopic { name: name.into(), partitions: vec![earliest] }];
-        let request = ListOffsetsRequest { replica_id: -1, topics, ..Default::default() };
-        let error_of = |response: &ListOffsetsResponse| response.topics[0].partitions[0].error_code;
-        let response =
-            self.client.call(shard_of(name, partition_index), 7, request, error_of).await;
-        response.unwrap().topics[0].partitions[0].offset
     }
 
     fn consume(&mut self, batches: &[u8], mut aborted: Vec<AbortedTransaction>) {
@@ -120,6 +108,15 @@ impl Consumer {
         let history = &mut self.client.network.history.borrow_mut();
         history.fetched(self.partition, from..self.position, &read);
     }
+}
+
+pub async fn log_start(client: &mut Client, (name, partition_index): (&str, i32)) -> i64 {
+    let earliest = ListOffsetsPartition { partition_index, timestamp: -2, ..Default::default() };
+    let topics = vec![ListOffsetsTopic { name: name.into(), partitions: vec![earliest] }];
+    let request = ListOffsetsRequest { replica_id: -1, topics, ..Default::default() };
+    let error_of = |response: &ListOffsetsResponse| response.topics[0].partitions[0].error_code;
+    let response = client.call(shard_of(name, partition_index), 7, request, error_of).await;
+    response.unwrap().topics[0].partitions[0].offset
 }
 
 /// Reads the offsets of this transactional id's group, and waits while some are pending.

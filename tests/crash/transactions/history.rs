@@ -51,8 +51,6 @@ pub struct History {
     pub inits: BTreeMap<usize, Inits>,
     /// Compaction and retention may remove records of the topic "t".
     pub may_remove: bool,
-    /// The log start offset of each partition at the server's last start.
-    pub deleted_to: [i64; PARTITIONS.len()],
     /// How often a reader found a committed record compacted away.
     pub compacted: u64,
     pub fenced: u64,

@@ -1,35 +1,36 @@
 //! Transactions under power cuts. The control thread, two shards, the coordinator and the cleaner
 //! are the real ones, on the simulated machine. Their clients speak Kafka's protocol and outlive
-//! the server: they reconnect and retry.
+//! the server: they reconnect and retry. `mix` uses them too.
 //!
 //! | File          | Job                                                                    |
 //! |---------------|------------------------------------------------------------------------|
 //! | `sweep.rs`    | one script, with a power cut after each write, flush and response      |
-//! | `mix.rs`      | random transactions among settings changes, compaction and tiering     |
 //! | `history.rs`  | the checker: all evidence about a transaction must show one outcome    |
 //! | `producer.rs` | a transactional producer, for both protocols                           |
 //! | `consumer.rs` | read_committed fetches, stable offsets, and the final check            |
 //! | `client.rs`   | connections and retries; clients are futures that each step polls once |
 
-mod client;
-mod consumer;
-mod history;
-mod mix;
-mod producer;
+pub mod client;
+pub mod consumer;
+pub mod history;
+pub mod producer;
 mod sweep;
 
+use std::ops::Range;
+
 /// The partitions that transactions write to. Those of "t" are on different shards.
-const PARTITIONS: [(&str, i32); 3] = [("t", 0), ("t", 1), ("kept", 0)];
+pub const PARTITIONS: [(&str, i32); 3] = [("t", 0), ("t", 1), ("kept", 0)];
 const SHARDS: usize = 2;
 
-fn shard_of(name: &str, index: i32) -> usize {
+pub fn shard_of(name: &str, index: i32) -> usize {
     ringlog::policy::place::shard_of(name, index as u32, SHARDS as u16).0.into()
 }
 
-/// The seeds that the environment names, or the first `count`.
-fn seeds(count: u64) -> std::ops::Range<u64> {
+/// The seeds that the environment names, or else the `usual` ones.
+pub fn seeds(usual: Range<u64>) -> Range<u64> {
     let number = |name| std::env::var(name).ok().map(|text| text.parse::<u64>().expect(name));
-    let first = number("RINGLOG_SEED");
-    let count = number("RINGLOG_SEEDS").unwrap_or(if first.is_some() { 1 } else { count });
-    first.unwrap_or(0)..first.unwrap_or(0) + count
+    match (number("RINGLOG_SEED"), number("RINGLOG_SEEDS")) {
+        (None, None) => usual,
+        (first, count) => first.unwrap_or(0)..first.unwrap_or(0) + count.unwrap_or(1),
+    }
 }

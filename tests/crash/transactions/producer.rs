@@ -52,8 +52,6 @@ pub struct Producer {
     producer_id: i64,
     epoch: i16,
     sequences: [i32; PARTITIONS.len()],
-    /// The offset of the last acked batch in each partition.
-    acked_at: [Option<i64>; PARTITIONS.len()],
     /// The id's requests after this producer's last one, if no other producer's overlapped it.
     inits: Inits,
     pub transaction: usize,
@@ -69,7 +67,7 @@ impl Producer {
         timeout: Micros,
     ) -> Producer {
         let (client, began) = (Client::new(network), network.world.now());
-        let (sequences, acked_at, inits, transaction) = Default::default();
+        let (sequences, inits, transaction) = Default::default();
         let mut producer = Producer {
             client,
             id,
@@ -78,7 +76,6 @@ impl Producer {
             producer_id: -1,
             epoch: -1,
             sequences,
-            acked_at,
             inits,
             transaction,
             began,
@@ -137,11 +134,6 @@ impl Producer {
         self.history().inits[&self.id] != self.inits
     }
 
-    /// A crash may take a producer's sequence with its deleted batches, if no snapshot has it yet.
-    fn may_be_forgotten(&self, partition: usize) -> bool {
-        self.acked_at[partition].is_some_and(|at| at < self.history().deleted_to[partition])
-    }
-
     /// Checks that there is a reason for this error.
     fn justify(&self, request: &str, code: Code) -> Code {
         // The coordinator counts whole milliseconds.
@@ -172,11 +164,7 @@ impl Producer {
         let mut unacked: Vec<Batch> = batches.iter().map(|batch| self.encode(batch)).collect();
         loop {
             let error = self.produce(&mut unacked).await;
-            if error == Code(ErrorCode::OutOfOrderSequenceNumber.code())
-                && unacked.iter().any(|batch| self.may_be_forgotten(batch.partition))
-            {
-                return Err(error);
-            } else if error != Code::NONE {
+            if error != Code::NONE {
                 return Err(self.justify("Produce", error));
             }
             if unacked.is_empty() {
@@ -250,7 +238,6 @@ impl Producer {
                 let answer = &topic.unwrap().partition_responses[0];
                 if answer.error_code == Code::NONE {
                     let records = std::mem::take(records);
-                    self.acked_at[*partition] = Some(answer.base_offset);
                     self.history().records_acked(*partition, answer.base_offset, &records);
                 } else if errors[*partition] == Code::NONE {
                     errors[*partition] = answer.error_code;

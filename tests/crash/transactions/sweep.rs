@@ -145,7 +145,7 @@ fn run(case: Case, cut: Cut) -> bool {
 
 /// `first_mode` chooses the protocol and the journal for seed 0.
 fn sweep(policy: &'static str, first_mode: u64, do_producers_survive: bool) {
-    for seed in seeds(1) {
+    for seed in seeds(0..1) {
         let mode = seed + first_mode;
         let protocol = [Protocol::V1, Protocol::V2][(mode % 2) as usize];
         let (has_journal, has_internal_topics) = (mode % 4 < 2, do_producers_survive);

@@ -2,18 +2,15 @@
 
 use std::ops::{Deref, DerefMut};
 use std::path::PathBuf;
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 
 use ringlog::errors::ErrorCode;
 use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
-use ringlog::io::host::kernel::Version;
-use ringlog::io::probe::DirFacts;
 use ringlog::io::sim::{SimIo, World};
 use ringlog::protocol::Request;
 use ringlog::protocol::topics::{AlterRequest, CreateRequest, DeleteRequest};
-use ringlog::server::config::Storage;
-use ringlog::server::measured::Figures;
+use ringlog::server::config::Flags;
 use ringlog::shard::catalogue::{STATE_NOT_OPEN, TopicEntry};
 use ringlog::shard::kafka::cluster::Cluster;
 use ringlog::shard::kafka::{Call, Caller};
@@ -22,7 +19,7 @@ use ringlog::types::{Handle, Micros, ShardId};
 use ringlog_kafka::messages::{CreatePartitionsRequest, CreatePartitionsTopic};
 use ringlog_kafka::{ApiKey, Code, RequestHead, Response};
 
-use crate::support::simulated::{self, Crashed, Options, Threads};
+use crate::support::simulated::{self, Crashed, Options, Threads, on_ext4};
 
 /// The answer to a request: the response's body, or an error with its text.
 pub type Answer = Result<Vec<u8>, (ErrorCode, String)>;
@@ -53,17 +50,6 @@ pub fn with<T>(world: &World, work: impl FnOnce(&mut BlockingFs<'_, SimIo>) -> T
     work(&mut BlockingFs::new(&mut io, Pool::new(16 << 20)))
 }
 
-/// Settings as on an ext4 with a journal, where one syncfs(2) may flush many files.
-static STORAGE: LazyLock<Storage> = LazyLock::new(|| {
-    let mut facts = DirFacts::probe(&std::env::temp_dir()).expect("there is a temporary folder");
-    (facts.fs, facts.durable.holds) = ("ext4".to_string(), true);
-    facts.has_journal = Some(true);
-    let config = Options::default().config();
-    let storage = Storage::choose(&config, &[facts], Version::new(6, 18), &Figures::default());
-    assert!(storage.flushes_together());
-    storage
-});
-
 impl Server {
     /// Starts a server, up to the point where clients may connect.
     pub fn start(world: &World, dirs: &[&str]) -> Result<Server, String> {
@@ -74,7 +60,9 @@ impl Server {
 
     /// Starts a server whose shard has yet to recover its logs.
     pub fn spawn(world: &World, dirs: &[&str]) -> Result<Server, String> {
-        let options = Options { dirs: paths(dirs), storage: *STORAGE, ..Options::default() };
+        let storage = on_ext4(Flags::default());
+        assert!(storage.flushes_together());
+        let options = Options { dirs: paths(dirs), storage, ..Options::default() };
         simulated::Server::spawn(world, &options).map(Server)
     }
 

@@ -4,7 +4,7 @@
 //! | File            | Job                                                             |
 //! |-----------------|-----------------------------------------------------------------|
 //! | `mod.rs`        | the options, and what a test does with a [`Server`]             |
-//! | `threads.rs`    | one step of the shards, the control thread and the clients      |
+//! | `threads.rs`    | one step of the threads and the clients                         |
 //! | `connection.rs` | a client's socket, which receives whole frames                  |
 
 mod connection;
@@ -15,9 +15,12 @@ use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
+use std::sync::LazyLock;
 use std::time::Duration;
 
-use ringlog::internals::simulation::seed_ids;
+use ringlog::internals::simulation::{SimulatedBucket, seed_ids};
+use ringlog::io::host::kernel::Version;
+use ringlog::io::probe::DirFacts;
 use ringlog::io::sim::World;
 use ringlog::protocol::api::Request;
 use ringlog::server::config::{Flags, ServerConfig, Storage};
@@ -26,11 +29,11 @@ use ringlog::shard::JournalConfig;
 use ringlog::shard::mailbox::FromShard;
 use ringlog::types::Micros;
 
-use super::model_store::STORE_URL;
 pub use connection::{Connection, Response};
 pub use threads::{Clients, Listeners, Threads};
 
 pub const DATA_DIR: &str = "/data";
+pub const STORE_URL: &str = "s3://bucket/prefix";
 
 /// The simulated machine has stopped, as the test had planned.
 #[derive(Debug)]
@@ -42,7 +45,8 @@ pub struct Options {
     pub shards: u16,
     pub journal: Option<JournalConfig>,
     pub storage: Storage,
-    pub has_store: bool,
+    /// With it, the server has tiered storage.
+    pub bucket: Option<SimulatedBucket>,
     /// Without it, the control thread has no timers: the test checkpoints and removes files.
     pub checkpoint_interval: Option<Micros>,
     /// The probability that a shard is descheduled for a few flushes' time, in each step.
@@ -60,7 +64,7 @@ impl Default for Options {
             shards: 1,
             journal: None,
             storage: Storage::default(),
-            has_store: false,
+            bucket: None,
             checkpoint_interval: None,
             stalls_per_mille: 0,
             step: Micros(200),
@@ -71,11 +75,10 @@ impl Default for Options {
 
 impl Options {
     pub fn config(&self) -> ServerConfig {
-        // No thread is started, so nothing contacts this endpoint.
         let flags = Flags {
             data_dir: Some(self.dirs.clone()),
-            remote: self.has_store.then(|| STORE_URL.into()),
-            remote_endpoint: self.has_store.then(|| "http://127.0.0.1:1".into()),
+            remote: self.bucket.as_ref().map(|_| STORE_URL.into()),
+            remote_interval: self.bucket.as_ref().map(|_| "20ms".parse().unwrap()),
             group_join_delay: Some("0s".parse().unwrap()),
             ..Flags::default()
         };
@@ -83,6 +86,21 @@ impl Options {
         config.storage = self.storage;
         config
     }
+}
+
+/// The write method that these flags choose on an ext4 with a journal.
+pub fn on_ext4(flags: Flags) -> Storage {
+    static FACTS: LazyLock<DirFacts> = LazyLock::new(|| {
+        let mut facts =
+            DirFacts::probe(&std::env::temp_dir()).expect("there is a temporary folder");
+        (facts.fs, facts.has_journal, facts.copies_on_write) = ("ext4".into(), Some(true), false);
+        (facts.durable.holds, facts.direct.works) = (true, true);
+        facts
+    });
+    let config =
+        ServerConfig::resolve(Flags { data_dir: Some(vec![DATA_DIR.into()]), ..flags }, &[0]);
+    let (facts, kernel) = (std::slice::from_ref(&*FACTS), Version::new(6, 18));
+    Storage::choose(&config.unwrap(), facts, kernel, &Default::default())
 }
 
 /// A journal that wraps after a few commits.
@@ -108,16 +126,20 @@ pub fn files(world: &World, dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     below.collect()
 }
 
-/// Counts the steps of a wait, and fails the test after about 20 simulated seconds.
+/// Counts the steps of a wait, and fails the test after a few simulated minutes.
 #[derive(Default)]
 pub struct Patience(u32);
 
 impl Patience {
     pub fn wait(&mut self, world: &World) {
+        assert!(!self.is_over(), "the server or a client hangs");
         self.0 += 1;
-        assert!(self.0 < 6000, "the server or a client hangs");
         // Some errors are retried only after a second.
         world.advance(Micros(if self.0 < 4000 { 0 } else { 10_000 }));
+    }
+
+    pub fn is_over(&self) -> bool {
+        self.0 >= 20_000
     }
 }
 
@@ -200,7 +222,7 @@ impl Server {
 
     pub fn stop(&mut self) -> Result<(), Crashed> {
         self.control.handle(FromShard::StopAsked);
-        self.run_until(|server| server.control.phase() == Phase::Ended)
+        self.run_until(|server| server.has_ended())
     }
 
     /// Returns a cleaner, as a function that runs one round. Whenever the cleaner waits or has

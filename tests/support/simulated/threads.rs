@@ -1,14 +1,16 @@
-//! The shards and the control thread of a simulated server. The messages between them pass through
-//! this file, which notes what tests want to know of them.
+//! The shards, the control thread and the tiering threads of a simulated server. The messages
+//! between them pass through this file, which notes what tests want to know of them.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::ops::RangeInclusive;
 use std::rc::Rc;
-use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::sync::{Arc, Once};
 
 use ringlog::format::validate::Depth;
+use ringlog::internals::simulation::SimulatedTiering;
 use ringlog::io::Io;
 use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
@@ -62,6 +64,7 @@ pub struct Threads {
     pub checkpoints_in_recovery: u64,
     options: Options,
     shards: Vec<ShardThread>,
+    tiering: Option<SimulatedTiering>,
     to_control: SyncSender<FromShard>,
     for_control: Receiver<FromShard>,
     next_checkpoint: Micros,
@@ -95,6 +98,22 @@ fn shard_config(id: u16) -> ShardConfig {
             shards: vec![(String::new(), 7440)],
         },
     }
+}
+
+/// Returns true if something panics in `work`, even if tokio catches that.
+fn panics(work: impl FnOnce()) -> bool {
+    thread_local!(static HAS_PANICKED: Cell<bool> = const { Cell::new(false) });
+    static HOOK: Once = Once::new();
+    HOOK.call_once(|| {
+        let usual = std::panic::take_hook();
+        std::panic::set_hook(Box::new(move |panic| {
+            HAS_PANICKED.set(true);
+            usual(panic);
+        }));
+    });
+    HAS_PANICKED.set(false);
+    work();
+    HAS_PANICKED.get()
 }
 
 impl ShardThread {
@@ -141,11 +160,17 @@ impl Threads {
         let (dirs, topics) = DataDirs::open(&mut b, &options.dirs, &mut |_| Ok(None))
             .map_err(|error| error.to_string())?;
         let (to_control, for_control) = sync_channel(1024);
-        let (mut shards, mailboxes, listeners): (Vec<_>, _, _) = (0..options.shards)
+        let (mut shards, mailboxes, listeners): (Vec<_>, Vec<_>, _) = (0..options.shards)
             .map(|id| ShardThread::spawn(world, id, options, ControlBox::new(to_control.clone())))
             .collect();
-        let control = Control::new(io, options.config(), dirs, topics, mailboxes)
+        let mut control = Control::new(io, options.config(), dirs, topics, mailboxes.clone())
             .map_err(|error| error.to_string())?;
+        let start =
+            |it| SimulatedTiering::start(world, it, &mut control, to_control.clone(), mailboxes);
+        let tiering = options.bucket.as_ref().map(start).transpose()?;
+        for shard in shards.iter_mut().flat_map(|thread| &mut thread.shard) {
+            tiering.iter().for_each(|tiering| shard.use_downloads(tiering.downloads()));
+        }
         let mut prng = Prng::new(world.now().0);
         if options.stalls_per_mille > 0 {
             shards.iter_mut().for_each(|thread| thread.stalled_steps = prng.below(20));
@@ -163,6 +188,7 @@ impl Threads {
             checkpoints_in_recovery: 0,
             options: options.clone(),
             shards,
+            tiering,
             to_control,
             for_control,
             next_checkpoint: interval.map_or(Micros::NEVER, |pause| world.now().plus(pause)),
@@ -243,6 +269,10 @@ impl Threads {
         }
     }
 
+    pub fn has_ended(&self) -> bool {
+        self.control.phase() == Phase::Ended && self.tiering.iter().all(SimulatedTiering::has_ended)
+    }
+
     pub(super) fn begin_round(&mut self) -> bool {
         self.round_steps = 0;
         self.step()
@@ -265,6 +295,12 @@ impl Threads {
         }
         if !self.world.stopped() {
             self.step_control();
+        }
+        if let Some(tiering) = self.tiering.as_mut().filter(|_| !self.world.stopped()) {
+            if self.control.phase() == Phase::Ended {
+                tiering.stop(&self.control);
+            }
+            assert!(!panics(|| tiering.step()), "a task of tiered storage has panicked");
         }
         self.world.advance(self.options.step);
         if self.world.stopped() {

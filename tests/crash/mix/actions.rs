@@ -1,0 +1,291 @@
+//! What happens while a server runs. A new feature joins the mix with a row in [`ACTIONS`].
+
+use std::rc::Rc;
+
+use ringlog::io::sim::Prng;
+use ringlog::types::Micros;
+use ringlog_kafka::Code;
+use ringlog_kafka::messages::*;
+use ringlog_kafka::stored::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+use tracing::info;
+
+use super::audit::audit;
+use super::writer::{Habits, run_writer};
+use super::{COMPACT_EAGERLY, KEYS, LOGS, PLAIN, Scene, Simulation, disk};
+use crate::settings::values::{Change, TIERED, random_changes, random_tiering_changes};
+use crate::support::kafka::frame;
+use crate::support::simulated::Server;
+use crate::transactions::client::{Client, Network, Role, alteration};
+use crate::transactions::consumer::Consumer;
+use crate::transactions::producer::{LONG_TIMEOUT, NewBatch, Producer, Protocol, SHORT_TIMEOUT};
+use crate::transactions::{PARTITIONS, shard_of};
+
+/// An action must not wait: it spawns a task for what takes time.
+type Action = fn(&mut Simulation, &mut Server);
+
+/// Each action with its weight.
+const ACTIONS: &[(u64, Action)] = &[
+    (5, |it, _| it.world.advance(Micros::from_ms(it.prng.below(1200)))),
+    (2, |_, server| _ = server.control.checkpoint()),
+    (8, start_writer),
+    (3, start_crowd),
+    (1, kill_producers),
+    (2, |it, _| restart_consumers(it)),
+    (2, |it, _| start_audit(it)),
+    (3, alter_t),
+    (2, alter_internal_topic),
+    (1, alter_plain),
+    (3, |it, _| it.spawn_alone(Role::Janitor, delete_records)),
+    (1, recreate_plain),
+    (2, plan_fault),
+    (2, fill_disk),
+    (1, |it, _| it.spawn_alone(Role::SlowDisk, disk::slow_down)),
+    (1, disturb_store),
+];
+
+const PRODUCERS: usize = 3;
+const WRITERS_MAX: usize = 6;
+/// The flush policies of "plain". They all ack durably.
+const DURABLE_POLICIES: [&str; 5] = ["group", "group", "group:300us", "each", "dsync"];
+
+/// Keeps the transactional producers at their number, and starts one random action.
+pub fn act(it: &mut Simulation, server: &mut Server) {
+    if it.tasks.count(Role::Producer) < PRODUCERS {
+        let id = it.first_id + it.prng.below(PRODUCERS as u64 + 2) as usize;
+        let (network, prng) = (Rc::clone(&it.scene.network), Prng::new(it.prng.draw()));
+        it.tasks.spawn(Role::Producer, run_producer(network, id, prng));
+    }
+    let index = it.prng.below(2) as usize;
+    count_open_transaction(it, server, index);
+    let weighted = ACTIONS.iter().flat_map(|(weight, action)| (0..*weight).map(move |_| action));
+    let at = it.prng.below(weighted.clone().count() as u64) as usize;
+    weighted.clone().nth(at).unwrap()(it, server);
+}
+
+/// Notes what an open transaction in a partition of "t" meets.
+fn count_open_transaction(it: &Simulation, server: &mut Server, index: usize) {
+    let offsets = server.on_log("t", index, |log| {
+        [log.log_start(), log.local_start(), log.last_stable(), log.high_watermark()]
+    });
+    let [start, local_start, stable, high] = offsets.unwrap_or_default();
+    let first = it.scene.network.history.borrow().first_open(index);
+    let is_cut = stable == start && first.is_some_and(|first| first < start.get());
+    it.scene.count_if(is_cut && stable < high, "log starts in a transaction");
+    it.scene.count_if(stable < local_start, "evictions in a transaction");
+}
+
+async fn run_transaction(
+    producer: &mut Producer,
+    network: &Network,
+    prng: &mut Prng,
+) -> Result<(), Code> {
+    producer.begin();
+    for _ in 0..=prng.below(2) {
+        let batches = (0..=prng.below(4)).map(|_| NewBatch {
+            partition: prng.below(PARTITIONS.len() as u64) as usize,
+            keys: (0..=prng.below(3)).map(|_| prng.below(KEYS.into()) as u8).collect(),
+            padding: prng.below(80) as usize,
+        });
+        producer.write(&batches.collect::<Vec<_>>()).await?;
+        if prng.below(6) == 0 {
+            network.sleep(Micros::from_ms(prng.below(1500))).await;
+        }
+    }
+    if prng.coin() {
+        producer.send_offsets().await?;
+    }
+    if prng.below(3) > 0 { producer.commit().await } else { producer.abort().await }
+}
+
+async fn run_producer(network: Rc<Network>, id: usize, mut prng: Prng) {
+    let protocol = if prng.coin() { Protocol::V1 } else { Protocol::V2 };
+    let timeout = if prng.coin() { SHORT_TIMEOUT } else { LONG_TIMEOUT };
+    let mut producer = Producer::start(&network, id, protocol, timeout).await;
+    while prng.below(12) > 0 {
+        if run_transaction(&mut producer, &network, &mut prng).await.is_err() {
+            if prng.coin() {
+                return;
+            }
+            producer.init().await;
+        }
+    }
+}
+
+fn kill_producers(it: &mut Simulation, _: &mut Server) {
+    if it.prng.below(3) == 0 {
+        it.tasks.kill(Role::Producer);
+        it.first_id += 1;
+    }
+}
+
+pub fn restart_consumers(it: &mut Simulation) {
+    it.tasks.kill(Role::Consumer);
+    for partition in 0..PARTITIONS.len() {
+        let max_bytes = it.pick(&[400, 1500, 1 << 20]);
+        let consumer = Consumer::new(&it.scene.network, partition, max_bytes);
+        it.tasks.spawn(Role::Consumer, consumer.follow());
+    }
+}
+
+pub fn start_audit(it: &mut Simulation) {
+    let log = it.prng.below(LOGS.len() as u64) as usize;
+    if it.tasks.count(Role::Auditor) < LOGS.len() {
+        it.tasks.spawn(Role::Auditor, audit(Rc::clone(&it.scene), log));
+    }
+}
+
+fn start_writer(it: &mut Simulation, _: &mut Server) {
+    let habits = Habits {
+        log: it.prng.below(LOGS.len() as u64) as usize,
+        is_native: it.prng.coin(),
+        is_idempotent: it.prng.below(5) > 0,
+        batches: 1 + it.prng.below(16),
+        depth: 1 + it.prng.below(8),
+        records_max: 3,
+        padding_max: 80,
+        pause_us_max: it.pick(&[0, 5000, 500_000]),
+    };
+    if it.tasks.count(Role::Writer) < WRITERS_MAX {
+        it.spawn(Role::Writer, |scene, prng| run_writer(scene, prng, habits));
+    }
+}
+
+/// More producers pipeline deeply than a log keeps long windows for. They usually congest the disk,
+/// and may fill it.
+fn start_crowd(it: &mut Simulation, _: &mut Server) {
+    if it.crowds_left == 0 || it.tasks.count(Role::Crowd) > 0 {
+        return;
+    }
+    it.crowds_left -= 1;
+    it.scene.count("crowds");
+    let log = it.pick(&PLAIN);
+    for _ in 0..70 + it.prng.below(10) {
+        let depth = 7 + it.prng.below(6);
+        let habits = Habits {
+            log,
+            is_native: it.prng.below(8) > 0,
+            is_idempotent: true,
+            batches: 1 + depth,
+            depth,
+            records_max: 1,
+            padding_max: 0,
+            pause_us_max: 0,
+        };
+        it.spawn(Role::Crowd, |scene, prng| run_writer(scene, prng, habits));
+    }
+    if it.prng.below(4) > 0 {
+        it.spawn_alone(Role::SlowDisk, disk::slow_down);
+    }
+    if it.has_full_disks && it.prng.below(4) > 0 {
+        it.spawn_alone(Role::FullDisk, |scene, prng| disk::fill(scene, prng, 30_000));
+    }
+}
+
+/// Sends the request once, and ignores its response: it may be refused, or lost in a crash.
+fn alter(it: &Simulation, topic: &str, changes: &[Change]) {
+    info!("{topic} is altered: {changes:?}");
+    let mut client = Client::new(&it.scene.network);
+    let request = frame(1, alteration(topic, changes), &[]);
+    it.tasks.spawn(Role::Admin, async move {
+        client.send(0, &request).await;
+        client.receive(0).await;
+    });
+}
+
+fn alter_t(it: &mut Simulation, server: &mut Server) {
+    let choose = if it.bucket.is_some() { random_tiering_changes } else { random_changes };
+    let changes = choose(&mut it.prng);
+    let is_open = server.on_log("t", 0, |log| log.last_stable() < log.high_watermark());
+    it.scene.count_if(is_open == Some(true), "alterations in a transaction");
+    alter(it, "t", &changes);
+}
+
+fn alter_internal_topic(it: &mut Simulation, _: &mut Server) {
+    let policy = ("flush.policy", Some(it.pick(&["os", "group", "each"])));
+    let topic = it.pick(&[OFFSETS_TOPIC, TRANSACTIONS_TOPIC]);
+    alter(it, topic, &[&COMPACT_EAGERLY[..], &[policy]].concat());
+}
+
+/// Settings under which "plain" keeps all its records.
+pub fn plain_settings(it: &mut Simulation) -> Vec<Change> {
+    let mut settings = vec![
+        ("flush.policy", Some(it.pick(&DURABLE_POLICIES))),
+        ("index.interval.bytes", Some(it.pick(&["0", "300", "4096"]))),
+        ("retention.ms", Some("-1")),
+        ("segment.bytes", Some(it.pick(&["1024", "4000", "100000"]))),
+    ];
+    if it.bucket.is_some() && it.prng.coin() {
+        settings.extend(TIERED);
+    }
+    settings
+}
+
+fn alter_plain(it: &mut Simulation, _: &mut Server) {
+    let changes = plain_settings(it);
+    alter(it, "plain", &changes);
+}
+
+/// Creates a topic, with those of the settings that have values.
+pub async fn create(client: &mut Client, name: &str, partitions: i32, settings: &[Change]) {
+    let set = settings.iter().filter_map(|(name, value)| Some((*name, (*value)?)));
+    client.create_topic(name, partitions, &set.collect::<Vec<_>>()).await;
+}
+
+fn recreate_plain(it: &mut Simulation, _: &mut Server) {
+    if it.prng.coin() {
+        return;
+    }
+    let settings = plain_settings(it);
+    it.spawn_alone(Role::Janitor, async move |scene: Rc<Scene>, _| {
+        let mut client = Client::new(&scene.network);
+        scene.ledger().next_life();
+        let request =
+            DeleteTopicsRequest { topic_names: vec!["plain".into()], ..Default::default() };
+        let error_of = |response: &DeleteTopicsResponse| match response.responses[0].error_code {
+            // An attempt before a crash has succeeded.
+            Code::UNKNOWN_TOPIC_OR_PARTITION => Code::NONE,
+            code => code,
+        };
+        client.call(0, 5, request, error_of).await.unwrap();
+        create(&mut client, "plain", PLAIN.len() as i32, &settings).await;
+        scene.ledger().next_life();
+        scene.count("re-created topics");
+    });
+}
+
+async fn delete_records(scene: Rc<Scene>, mut prng: Prng) {
+    let log = [0, 1, PLAIN[0], PLAIN[0], PLAIN[1], PLAIN[1]][prng.below(6) as usize];
+    let (name, partition_index) = LOGS[log];
+    let of_transactions = (log < 2).then(|| scene.network.history.borrow().acked_end(log));
+    let end = scene.ledger().durable_end(log).max(of_transactions.unwrap_or(0));
+    let offset = prng.below(1 + end as u64) as i64;
+    let partitions = vec![DeleteRecordsPartition { partition_index, offset }];
+    let topics = vec![DeleteRecordsTopic { name: name.into(), partitions }];
+    let request = DeleteRecordsRequest { topics, timeout_ms: 1000 };
+    info!("{name}-{partition_index} is deleted up to {offset}");
+    scene.ledger().deletion_sent(log, offset);
+    let error_of = |response: &DeleteRecordsResponse| response.topics[0].partitions[0].error_code;
+    let mut client = Client::new(&scene.network);
+    if client.call(shard_of(name, partition_index), 2, request, error_of).await.is_ok() {
+        scene.ledger().deletion_acked(log, offset);
+        scene.count_if(offset > 0, "deletions of records");
+    }
+}
+
+fn plan_fault(it: &mut Simulation, _: &mut Server) {
+    if it.has_io_errors {
+        it.may_fail_a_flush |= disk::plan_fault(&it.world, &mut it.prng);
+        it.scene.count("I/O errors");
+    }
+}
+
+fn fill_disk(it: &mut Simulation, _: &mut Server) {
+    if it.has_full_disks {
+        it.spawn_alone(Role::FullDisk, |scene, prng| disk::fill(scene, prng, 2000));
+    }
+}
+
+fn disturb_store(it: &mut Simulation, _: &mut Server) {
+    let per_mille = it.pick(&[0, 0, 0, 30, 300]);
+    it.bucket.iter().for_each(|bucket| bucket.set_losses(per_mille));
+}

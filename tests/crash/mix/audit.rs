@@ -1,0 +1,97 @@
+//! Reads whole logs for the ledger, as a consumer with `read_uncommitted` does.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use ringlog::format::batch::scan;
+use ringlog::format::unpack::Unpacker;
+use ringlog_kafka::Code;
+use ringlog_kafka::messages::*;
+
+use super::ledger::Found;
+use super::{LOGS, Scene};
+use crate::support::kafka::{fetch, fetched, frame};
+use crate::transactions::client::{Client, is_retriable};
+use crate::transactions::consumer::log_start;
+use crate::transactions::shard_of;
+
+const FETCH_VERSION: i16 = 12;
+
+/// Returns when one read has reached the high watermark, without a restart in between.
+pub async fn audit(scene: Rc<Scene>, log: usize) {
+    let mut client = Client::new(&scene.network);
+    while try_audit(&scene, &mut client, log).await.is_none() {
+        scene.network.back_off().await;
+    }
+    scene.count("audits");
+}
+
+async fn try_audit(scene: &Scene, client: &mut Client, log: usize) -> Option<()> {
+    let name @ (topic, index) = LOGS[log];
+    let due = scene.ledger().due(log);
+    let damaged = scene.ledger().damaged(log).to_vec();
+    let (shard, mut position, mut found) = (shard_of(topic, index), 0, BTreeMap::new());
+    loop {
+        // Damage may cost its own batch, and nothing before or after it.
+        while let Some(lost) = damaged.iter().find(|offsets| offsets.contains(&position)) {
+            position = lost.end;
+            scene.count("reads around damage");
+        }
+        let mut request = FetchRequest { max_bytes: 1 << 20, ..fetch(&[(index, position)]) };
+        request.topics[0].topic = topic.into();
+        client.send(shard, &frame(FETCH_VERSION, request, &[])).await;
+        let (batches, head) = fetched(FETCH_VERSION, &client.receive(shard).await?).remove(0);
+        scene.ledger().is_current(&due).then_some(())?;
+        if head.error_code == Code::OFFSET_OUT_OF_RANGE {
+            let start = log_start(client, name).await;
+            scene.ledger().is_current(&due).then_some(())?;
+            assert!(start > position, "{name:?} starts at {start}, and ends before {position}");
+            position = start;
+            continue;
+        }
+        if is_retriable(head.error_code) {
+            scene.network.back_off().await;
+            continue;
+        }
+        assert_eq!(head.error_code, Code::NONE, "offset {position} of {name:?}; {damaged:?}");
+        scene.ledger().check_start(&due, head.log_start_offset);
+        let ahead = damaged.iter().map(|offsets| offsets.start).filter(|start| *start > position);
+        let next = take_records(&batches, position, ahead.min().unwrap_or(i64::MAX), &mut found);
+        assert!(next > position || batches.is_empty(), "{name:?} is stuck at {next}; {damaged:?}");
+        position = next;
+        if position >= head.high_watermark {
+            let offsets = head.log_start_offset..head.high_watermark;
+            let compacted = scene.ledger().check(&due, offsets, &found);
+            scene.count_if(compacted > 0, "audits of compacted records");
+            return Some(());
+        }
+    }
+}
+
+/// Adds the records from `position` on that are outside transactions, and returns the next
+/// position. The batch at `damage` may hold anything.
+fn take_records(
+    batches: &[u8],
+    mut position: i64,
+    damage: i64,
+    found: &mut BTreeMap<i64, Found>,
+) -> i64 {
+    let mut unpacker = Unpacker::new(1 << 20);
+    for batch in scan(batches) {
+        if position >= damage {
+            break;
+        }
+        let header = batch.header;
+        assert!(batch.crc_ok(), "the batch for offset {position} is damaged: {header:?}");
+        if !header.is_transactional() && !header.is_control() {
+            let mut records = unpacker.open(&batch).unwrap();
+            while let Some(unpacked) = records.next() {
+                let record = unpacked.unwrap().record;
+                let (key, value) = (record.key.unwrap()[0], record.value.unwrap().to_vec());
+                found.insert(record.offset, Found { key, value });
+            }
+        }
+        position = position.max(header.next_offset());
+    }
+    position
+}

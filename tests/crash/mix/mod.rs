@@ -1,0 +1,432 @@
+//! One random mix of all features on the simulated server. Transactions, idempotent producers and a
+//! consumer group run while settings change, records and topics are deleted, the cleaner compacts,
+//! and the uploader copies. Disks fail, fill up, slow down and rot. The server is stopped, killed
+//! or loses the power, also while it starts.
+//!
+//! | Topic   | Has                                                                              |
+//! |---------|----------------------------------------------------------------------------------|
+//! | `t`     | transactions and other records; any settings, so compaction and retention too    |
+//! | `kept`  | transactions and other records; it never loses one                               |
+//! | `plain` | no transactions, and only durable acks; it is damaged, deleted and created again |
+//!
+//! `actions` lists what may happen. `ledger` checks the records outside transactions, through
+//! `audit`, and `transactions::history` the others. `RINGLOG_SEED=n` runs one seed, always in the
+//! same way, and `RINGLOG_SEEDS=n` runs n of them.
+
+mod actions;
+mod audit;
+mod disk;
+mod ledger;
+mod member;
+mod writer;
+
+use std::cell::{RefCell, RefMut};
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::Path;
+use std::rc::Rc;
+use std::time::Duration;
+
+use ringlog::format::batch::scan;
+use ringlog::internals::simulation::SimulatedBucket;
+use ringlog::io::sim::{Prng, World};
+use ringlog::protocol::api::Message;
+use ringlog::protocol::stats::{RemoteRequest, RemoteResponse};
+use ringlog::server::config::{Flags, FlushMethodFlag, IoFlag, PreallocFlag};
+use ringlog::server::control::Phase;
+use ringlog::shard::JournalConfig;
+use ringlog::types::Micros;
+use ringlog_kafka::stored::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+use tracing::{Level, info};
+
+use crate::settings::values::{Change, TIERED};
+use crate::support::log_capture::{capture, with};
+use crate::support::simulated::{Crashed, Options, Patience, Server, files, on_ext4, tiny_journal};
+use crate::transactions::client::{Client, Network, Role, Tasks, outwait, until};
+use crate::transactions::consumer::read_everything;
+use crate::transactions::history::{History, Outcome};
+use crate::transactions::producer::LONG_TIMEOUT;
+use crate::transactions::seeds;
+use ledger::Ledger;
+
+/// The situations that the test exists for. Each must be counted once in eight seeds.
+const SITUATIONS: &[&str] = &[
+    "alterations in a transaction",
+    "audits of compacted records",
+    "checkpoints during recovery",
+    "compacted commits",
+    "crashes in a commit",
+    "crashes in a start",
+    "crowds",
+    "deletions of records",
+    "evictions in a transaction",
+    "failed appends",
+    "fenced producers",
+    "forgotten duplicates",
+    "full disks",
+    "log starts in a transaction",
+    "markers read from the bucket",
+    "offset commits",
+    "passes of internal topics",
+    "re-created topics",
+    "reads around damage",
+    "transaction timeouts",
+    "transactions that end in a pass",
+];
+
+const SEEDS: Range<u64> = 8..16;
+/// Processes that one seed starts and stops.
+const PROCESSES: usize = 6;
+/// Random actions of one process.
+const ACTIONS_MAX: u64 = 40;
+const DIRS: [&str; 3] = ["/d0/", "/d1/", "/d2/"];
+const CACHE_DIR: &str = "remote-log-index-cache";
+/// All partitions. They begin with those of `transactions`.
+const LOGS: [(&str, i32); 5] = [("t", 0), ("t", 1), ("kept", 0), ("plain", 0), ("plain", 1)];
+const PLAIN: [usize; 2] = [3, 4];
+/// Different keys of transactional records. Other records have the next ones.
+const KEYS: u8 = 12;
+const COMPACT_EAGERLY: [Change; 3] = [
+    ("delete.retention.ms", Some("0")),
+    ("min.cleanable.dirty.ratio", Some("0")),
+    ("segment.bytes", Some("1024")),
+];
+
+type Coverage = BTreeMap<&'static str, u64>;
+
+/// What all tasks of a seed share.
+struct Scene {
+    network: Rc<Network>,
+    ledger: RefCell<Ledger>,
+    coverage: RefCell<Coverage>,
+}
+
+impl Scene {
+    fn ledger(&self) -> RefMut<'_, Ledger> {
+        self.ledger.borrow_mut()
+    }
+
+    fn add(&self, situation: &'static str, count: u64) {
+        *self.coverage.borrow_mut().entry(situation).or_default() += count;
+    }
+
+    fn count(&self, situation: &'static str) {
+        self.add(situation, 1);
+    }
+
+    fn count_if(&self, has_happened: bool, situation: &'static str) {
+        self.add(situation, has_happened.into());
+    }
+}
+
+struct Simulation {
+    scene: Rc<Scene>,
+    world: World,
+    tasks: Tasks,
+    prng: Prng,
+    /// The seed chooses these five, so that no kind of trouble is in every run.
+    dirs: usize,
+    bucket: Option<SimulatedBucket>,
+    has_io_errors: bool,
+    has_full_disks: bool,
+    crowds_left: u64,
+    /// A failed flush is planned in this process.
+    may_fail_a_flush: bool,
+    /// New producers take one of a few transactional ids, from this one on.
+    first_id: usize,
+}
+
+impl Simulation {
+    fn new(seed: u64) -> Simulation {
+        let (network, mut prng) = (Network::new(seed, History::with_removals()), Prng::new(!seed));
+        let (world, ledger, coverage) =
+            (network.world.clone(), RefCell::default(), RefCell::default());
+        Simulation {
+            scene: Rc::new(Scene { network, ledger, coverage }),
+            world,
+            tasks: Tasks::default(),
+            dirs: 1 + prng.below(DIRS.len() as u64) as usize,
+            bucket: (seed % 3 == 1).then(SimulatedBucket::default),
+            has_io_errors: prng.coin(),
+            has_full_disks: seed % 4 < 3,
+            crowds_left: u64::from(seed.is_multiple_of(2)),
+            may_fail_a_flush: false,
+            first_id: 0,
+            prng,
+        }
+    }
+
+    fn pick<T: Copy>(&mut self, choices: &[T]) -> T {
+        choices[self.prng.below(choices.len() as u64) as usize]
+    }
+
+    fn spawn<F>(&mut self, role: Role, task: impl FnOnce(Rc<Scene>, Prng) -> F)
+    where
+        F: Future<Output = ()> + 'static,
+    {
+        self.tasks.spawn(role, task(Rc::clone(&self.scene), Prng::new(self.prng.draw())));
+    }
+
+    /// Does nothing if a task of this role still runs.
+    fn spawn_alone<F>(&mut self, role: Role, task: impl FnOnce(Rc<Scene>, Prng) -> F)
+    where
+        F: Future<Output = ()> + 'static,
+    {
+        if self.tasks.count(role) == 0 {
+            self.spawn(role, task);
+        }
+    }
+
+    fn start(&mut self, checkpoint_interval: Micros) -> Result<Server, Crashed> {
+        let journal = self.pick(&[Some(0), Some(0), Some(2), Some(usize::MAX), None, None]);
+        let flags = Flags {
+            io: (self.prng.below(5) == 0).then_some(IoFlag::Direct),
+            prealloc: self.pick(&[None, Some(PreallocFlag::None), Some(PreallocFlag::Recycle)]),
+            flush_method: (self.prng.below(5) == 0).then_some(FlushMethodFlag::Dsync),
+            ..Flags::default()
+        };
+        // These two methods exclude the journal.
+        let journal = journal.filter(|_| flags.io.is_none() && flags.flush_method.is_none());
+        let journal = journal.map(|write_behind_logs| JournalConfig {
+            direct: self.prng.below(4) > 0,
+            sole_writer_after: (self.prng.below(4) == 0).then(|| Micros(self.prng.below(3000))),
+            ..tiny_journal(write_behind_logs)
+        });
+        let options = Options {
+            dirs: DIRS[..self.dirs].iter().map(|dir| dir.trim_end_matches('/').into()).collect(),
+            journal,
+            storage: on_ext4(flags),
+            bucket: self.bucket.clone(),
+            checkpoint_interval: Some(checkpoint_interval),
+            stalls_per_mille: self.prng.below(30) as u32,
+            ..self.tasks.options(&self.scene.network)
+        };
+        info!(
+            "a start at {:?}, with {:?} and {journal:?}",
+            self.world.now(),
+            options.storage.for_logs()
+        );
+        let mut server = Server::spawn_or_crash(&self.world, &options)?;
+        let recovered = server.recover();
+        self.scene.add("checkpoints during recovery", server.checkpoints_in_recovery);
+        recovered.map(|()| server)
+    }
+
+    fn create_topics(&mut self) {
+        let mut server = self.start(Micros::from_ms(1000)).unwrap();
+        let compact = [("cleanup.policy", Some("compact"))];
+        let t =
+            [if self.bucket.is_some() { &TIERED[..] } else { &compact }, &COMPACT_EAGERLY].concat();
+        let (plain, mut admin) = (actions::plain_settings(self), Client::new(&self.scene.network));
+        self.tasks.spawn(Role::Admin, async move {
+            let kept = [("flush.policy", "os"), ("retention.ms", "-1"), ("segment.bytes", "4000")];
+            actions::create(&mut admin, "t", 2, &t).await;
+            admin.create_topic("kept", 1, &kept).await;
+            actions::create(&mut admin, "plain", 2, &plain).await;
+        });
+        self.tasks.finish(&mut server, Role::Admin).unwrap();
+        self.world.kill();
+    }
+
+    /// Runs one process until it crashes or has stopped.
+    fn run(&mut self) {
+        // The recovery of a large directory outlasts the checkpoint interval.
+        let is_start_cut = self.prng.below(4) == 0;
+        let interval_ms = if is_start_cut { 1 } else { self.pick(&[300, 5000]) };
+        if is_start_cut {
+            self.world.cut_after(self.prng.below(40 + 30 * self.dirs as u64));
+        }
+        let started = self.start(Micros::from_ms(interval_ms));
+        self.scene.count_if(started.is_err(), "crashes in a start");
+        let stopped = started.and_then(|mut server| self.serve(&mut server, is_start_cut));
+        let is_all_flushed = stopped.is_ok() && !self.has_io_errors && !self.has_full_disks;
+        self.tasks.kill(Role::PowerCut);
+        self.count_downloaded_markers();
+        self.world.faults(|faults| faults.forget_plans());
+        let in_doubt = self.scene.network.history.borrow().count(Outcome::InDoubt);
+        self.scene.count_if(self.world.stopped() && in_doubt > 0, "crashes in a commit");
+        let (is_cut, has_failed_flush) =
+            (self.prng.below(4) > 0, std::mem::take(&mut self.may_fail_a_flush));
+        info!(is_cut, has_crashed = self.world.stopped(), "the process ends");
+        if is_cut {
+            self.world.power_cut()
+        } else {
+            self.world.kill()
+        }
+        // The clients take the last responses, before the ledger forgets what those do not promise.
+        self.tasks.poll_without_server(&self.scene.network);
+        self.scene.ledger().process_ended(is_cut && !is_all_flushed || has_failed_flush);
+        self.scene.count_if(is_cut, "power cuts");
+        if is_cut && self.prng.below(3) > 0 {
+            disk::damage_a_byte(&self.scene, &mut self.prng);
+        }
+    }
+
+    fn serve(&mut self, server: &mut Server, is_cut_planned: bool) -> Result<(), Crashed> {
+        (0..2).for_each(|_| actions::start_audit(self));
+        let actions = 1 + self.prng.below(ACTIONS_MAX);
+        let crash_at = (!is_cut_planned).then(|| self.prng.below(actions + actions / 4));
+        for action in 0..actions {
+            if crash_at == Some(action) {
+                self.spawn(Role::PowerCut, plan_crash);
+            }
+            // A server whose last directory has failed stops by itself.
+            if server.control.phase() != Phase::Serving {
+                break;
+            }
+            if self.prng.below(10) == 0 {
+                self.run_cleaner(server)?;
+            }
+            actions::act(self, server);
+            (0..self.prng.below(24)).try_for_each(|_| server.step())?;
+        }
+        server.stop()
+    }
+
+    fn count_downloaded_markers(&self) {
+        for chunk in files(&self.world, &Path::new(DIRS[0]).join(CACHE_DIR)).values() {
+            let markers = scan(chunk).filter(|batch| batch.header.is_control());
+            self.scene.add("markers read from the bucket", markers.count() as u64);
+        }
+    }
+
+    fn ended_transactions(&self) -> u64 {
+        let history = self.scene.network.history.borrow();
+        history.count(Outcome::Committed) + history.count(Outcome::Aborted)
+    }
+
+    /// Runs one round of the cleaner. Whenever it waits or has copied a batch, all others run.
+    fn run_cleaner(&mut self, server: &mut Server) -> Result<(), Crashed> {
+        let (cleaner, mut has_copied_internal) = (server.cleaner(), false);
+        let is_copying = |server: &Server, topic: &str| {
+            let mut dirs = server.specs.values().filter(|spec| spec.topic == topic);
+            dirs.any(|spec| server.world.list(&spec.dir).iter().any(|it| it.ends_with(".cleaned")))
+        };
+        let mut others = |pause: Duration| {
+            self.world.advance(Micros(pause.as_micros() as u64));
+            if !self.world.stopped() && self.prng.below(30) == 0 {
+                actions::act(self, server);
+            }
+            let (before, has_crashed) = (self.ended_transactions(), server.step().is_err());
+            if self.ended_transactions() > before && is_copying(server, "t") {
+                self.scene.count("transactions that end in a pass");
+            }
+            has_copied_internal = has_copied_internal
+                || [OFFSETS_TOPIC, TRANSACTIONS_TOPIC]
+                    .iter()
+                    .any(|topic| is_copying(server, topic));
+            has_crashed || server.control.phase() != Phase::Serving
+        };
+        let (_, lines) = capture(Level::INFO, || cleaner(&mut others));
+        self.scene.count_if(has_copied_internal, "passes of internal topics");
+        if self.world.stopped() {
+            return Err(Crashed);
+        }
+        let failures = with(&lines, "not compacted");
+        assert!(failures.is_empty() || self.has_io_errors || self.has_full_disks, "{failures:#?}");
+        Ok(())
+    }
+
+    /// Ends all trouble, lets all transactions time out, and reads everything.
+    fn check(&mut self) {
+        self.tasks.kill_all_but(Role::Janitor);
+        disk::repair(&self.world);
+        self.bucket.iter().for_each(|bucket| bucket.set_losses(0));
+        let (mut server, scene) =
+            (self.start(Micros::from_ms(5000)).unwrap(), Rc::clone(&self.scene));
+        self.tasks.spawn(Role::Janitor, outwait(Rc::clone(&scene.network), LONG_TIMEOUT));
+        self.tasks.finish(&mut server, Role::Janitor).unwrap();
+        self.tasks.spawn(Role::Auditor, read_everything(Rc::clone(&scene.network)));
+        self.tasks.spawn(Role::Auditor, member::check_offset(Rc::clone(&scene)));
+        for log in 0..LOGS.len() {
+            self.tasks.spawn(Role::Auditor, audit::audit(Rc::clone(&scene), log));
+        }
+        self.tasks.finish(&mut server, Role::Auditor).unwrap();
+        if self.bucket.is_some() {
+            self.count_downloaded_markers();
+            self.check_copy(&mut server);
+        }
+        let history = scene.network.history.borrow();
+        scene.add("commits", history.count(Outcome::Committed));
+        scene.add("aborts", history.count(Outcome::Aborted));
+        scene.add("fenced producers", history.fenced);
+        scene.add("transaction timeouts", history.timeouts);
+        scene.add("compacted commits", history.compacted);
+    }
+
+    /// The uploader must catch up. Only damage may halt a partition's copy.
+    ///
+    /// A few seeds in a hundred fail here with "has lost records". They meet a limit of the
+    /// uploader that `docs/tiering.md` describes: a restart forgets that a log was compacted.
+    fn check_copy(&self, server: &mut Server) {
+        let is_damaged = PLAIN.iter().any(|log| !self.scene.ledger().damaged(*log).is_empty());
+        let mut patience = Patience::default();
+        loop {
+            let body = server.call_control(&RemoteRequest { topic: "" }).unwrap().ok().unwrap();
+            let status = RemoteResponse::parse(&body).unwrap();
+            let mut rows =
+                status.partitions.iter().filter(|row| !is_damaged || row.topic != "plain");
+            let is_copied = rows.all(|row| row.error.is_empty() && row.pending_bytes == 0);
+            if is_copied && (status.state == "ok" || is_damaged && status.state == "failed") {
+                break;
+            }
+            assert!(!patience.is_over(), "the copy does not catch up: {status:#?}");
+            patience.wait(&self.world);
+        }
+    }
+}
+
+/// Stops the machine soon: after some steps of the disk, or in the next commit.
+async fn plan_crash(scene: Rc<Scene>, mut prng: Prng) {
+    let Network { world, history, .. } = &*scene.network;
+    let is_in_commit = prng.below(3) == 0;
+    until(|| (!is_in_commit || history.borrow().count(Outcome::InDoubt) > 0).then_some(())).await;
+    world.cut_after(prng.below(if is_in_commit { 8 } else { 80 }));
+}
+
+fn simulate(seed: u64, processes: usize) -> Simulation {
+    let mut simulation = Simulation::new(seed);
+    simulation.create_topics();
+    actions::restart_consumers(&mut simulation);
+    simulation.spawn(Role::Member, member::run_member);
+    (0..processes).for_each(|_| simulation.run());
+    simulation.check();
+    simulation
+}
+
+#[test]
+fn every_promise_holds_while_all_features_meet_all_kinds_of_trouble() {
+    let (seeds, mut coverage) = (seeds(SEEDS), Coverage::new());
+    let fails = |seed: &u64| {
+        let run = AssertUnwindSafe(|| simulate(*seed, PROCESSES).scene.coverage.take());
+        let (done, lines) = capture(Level::INFO, || catch_unwind(run));
+        if done.is_err() {
+            println!("seed {seed} fails, after this log:\n{}", lines.join("\n"));
+        }
+        done.iter().flatten().for_each(|(name, count)| *coverage.entry(name).or_default() += count);
+        done.is_err()
+    };
+    let failed: Vec<u64> = seeds.clone().filter(fails).collect();
+    println!("{coverage:#?}");
+    assert_eq!(failed, [0; 0], "these seeds fail");
+    let is_rare =
+        |name: &&&str| coverage.get(**name).unwrap_or(&0) < &((seeds.end - seeds.start) / 8);
+    assert_eq!(SITUATIONS.iter().find(is_rare), None, "these runs test little");
+}
+
+#[test]
+fn two_runs_of_a_seed_leave_identical_disks() {
+    // Seed 1 has a bucket.
+    for seed in seeds(1..2) {
+        let run = || {
+            let Simulation { world, bucket, .. } = simulate(seed, PROCESSES / 2);
+            let objects = bucket.iter().flat_map(SimulatedBucket::objects);
+            let objects = objects.map(|(key, bytes)| (key.into(), bytes.to_vec()));
+            files(&world, Path::new("/")).into_iter().chain(objects).collect::<BTreeMap<_, _>>()
+        };
+        let (first, second) = (run(), run());
+        assert!(first.keys().eq(second.keys()), "{:#?} {:#?}", first.keys(), second.keys());
+        first.iter().for_each(|(path, bytes)| assert!(second[path] == *bytes, "{path:?} differs"));
+    }
+}
