@@ -39,6 +39,11 @@ impl ProducerEntry {
         self.last_offset.saturating_sub(i64::from(self.offset_delta))
     }
 
+    /// Returns true if the partition has had a transaction marker of this producer.
+    pub(crate) fn has_marker(&self) -> bool {
+        self.coordinator_epoch >= 0
+    }
+
     fn decode(bytes: &[u8; ENTRY_LEN]) -> Option<ProducerEntry> {
         let mut rest = bytes.as_slice();
         Some(ProducerEntry {

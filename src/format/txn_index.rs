@@ -1,4 +1,21 @@
 //! The entries of `.txnindex` files, which list the aborted transactions of a segment.
+//!
+//! Such a file has no checksum, and a segment without aborts has none. So a log with transactions
+//! also has the file `ringlog-txnindex-crcs`, by which recovery notices lost entries. Its layout is
+//! that of Kafka's checkpoint files, but Kafka ignores a file of this name.
+//!
+//! ```text
+//! 0                           version
+//! 1                           number of rows
+//! <base> <log bytes> <crc>    one row for each sealed segment
+//! ```
+
+use std::fmt::Write;
+
+use super::checkpoint::{TextError, columns, parse_rows, rows_head};
+use super::checksum::crc32c;
+
+pub(crate) const CHECKSUMS_FILE: &str = "ringlog-txnindex-crcs";
 
 pub const TXN_ENTRY_LEN: usize = 34;
 const VERSION: i16 = 0;
@@ -53,6 +70,41 @@ impl AbortedTxn {
 /// Iterates over the entries in `bytes`. An incomplete last entry is ignored.
 pub fn entries(bytes: &[u8]) -> impl Iterator<Item = Result<AbortedTxn, TxnVersion>> + '_ {
     bytes.as_chunks().0.iter().map(AbortedTxn::decode)
+}
+
+/// The contents of a file with these entries.
+pub(crate) fn render(entries: &[AbortedTxn]) -> Vec<u8> {
+    entries.iter().flat_map(|entry| entry.encode()).collect()
+}
+
+/// The CRC-32C of a file with these entries. It is 0 for none.
+pub(crate) fn checksum(entries: &[AbortedTxn]) -> u32 {
+    crc32c(&render(entries))
+}
+
+/// The checksum of a segment's `.txnindex`. It holds only for a `.log` of this size, because
+/// programs that do not know the row may append to the segment or compact it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct TxnIndexChecksum {
+    pub base: i64,
+    pub log_bytes: u64,
+    pub crc: u32,
+}
+
+pub(crate) fn parse_checksums(bytes: &[u8]) -> Result<Vec<TxnIndexChecksum>, TextError> {
+    parse_rows(bytes, "base offset, size of the log and checksum", |line| {
+        let [base, log_bytes, crc] = columns(line)?;
+        let (base, log_bytes) = (base.parse().ok()?, log_bytes.parse().ok()?);
+        Some(TxnIndexChecksum { base, log_bytes, crc: crc.parse().ok()? })
+    })
+}
+
+pub(crate) fn render_checksums(rows: &[TxnIndexChecksum]) -> String {
+    let mut text = rows_head(rows.len());
+    for TxnIndexChecksum { base, log_bytes, crc } in rows {
+        let _ = writeln!(text, "{base} {log_bytes} {crc}");
+    }
+    text
 }
 
 #[cfg(test)]

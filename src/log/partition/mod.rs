@@ -123,6 +123,8 @@ pub(super) struct Recovered {
     pub producers: Producers,
     /// The offset of the newest producer snapshot on disk.
     pub snapshot: Offset,
+    /// The CRC of the file with the `.txnindex` checksums. `None` if the log has no transactions.
+    pub checksums_crc: Option<u32>,
 }
 
 impl Partition {
@@ -150,7 +152,7 @@ impl Partition {
             acks: Acks::new(end),
             files: Files::new(&segments),
             prealloc: Preallocation::default(),
-            seal: Sealer::new(found.snapshot),
+            seal: Sealer::new(found.snapshot, found.checksums_crc),
             reindexer: Reindexer::default(),
             retention: Retention::new(log_start, epochs, found.read_only),
             remote: RemoteTier::recovered(found.manifest, log_start, segments.first_base()),

@@ -1,18 +1,186 @@
 //! Validates the aborted-transaction index (`.txnindex`), or rebuilds it from the log's markers.
+//!
+//! An index that has lost entries still looks valid, and its aborted records would read as
+//! committed. So it is compared with the checksum that was saved when its segment was sealed. A
+//! segment without one, such as a Kafka broker's, is searched for markers once instead.
 
+use std::collections::HashSet;
 use std::ops::Range;
 use std::path::Path;
 
 use super::cursor::FileCursor;
-use super::snapshots::Replay;
-use super::{INDEX_BYTES_MAX, MARKER_BYTES_MAX, OpenError, path_of, remove_file};
+use super::listing::LogFiles;
+use super::resync::next_batch;
+use super::snapshots::{Replay, SNAPSHOT_BYTES_MAX};
+use super::{INDEX_BYTES_MAX, MARKER_BYTES_MAX, OpenError, path_of, remove_file, with_file};
 use crate::format::batch::{BatchHeader, RECORDS};
+use crate::format::checksum::crc32c;
 use crate::format::marker::Marker;
-use crate::format::name::FileKind;
-use crate::format::txn_index::{self, AbortedTxn, TXN_ENTRY_LEN};
+use crate::format::name::{FileKind, FileState, SegmentFile};
+use crate::format::snapshot::{self, ProducerEntry};
+use crate::format::txn_index::{self, AbortedTxn, CHECKSUMS_FILE, TXN_ENTRY_LEN, TxnIndexChecksum};
 use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, Io};
 use crate::types::Offset;
+
+/// Checks the indexes of the segments that recovery does not scan.
+#[derive(Debug, Default)]
+pub(super) struct AbortedCheck {
+    /// The saved checksums, ordered by base offset.
+    checksums: Vec<TxnIndexChecksum>,
+    /// The CRC of their file, which is 0 if it is missing. `None` if no file shows a transaction.
+    checksums_crc: Option<u32>,
+    /// No valid snapshot shows that the log is without transactions.
+    lacks_snapshots: bool,
+    /// The producers with an open transaction, where the last search has stopped.
+    open: HashSet<i64>,
+    has_searched: bool,
+}
+
+impl AbortedCheck {
+    pub fn load<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<AbortedCheck, OpenError> {
+        let mut check = AbortedCheck::default();
+        let path = dir.join(CHECKSUMS_FILE);
+        let stored =
+            b.read_file(&path, INDEX_BYTES_MAX).map_err(OpenError::io("reading", &path))?;
+        if let Some(bytes) = stored {
+            // A corrupt file only costs the search of all segments.
+            check.checksums = txn_index::parse_checksums(&bytes).unwrap_or_default();
+            check.checksums_crc = Some(crc32c(&bytes));
+            return Ok(check);
+        }
+        check.lacks_snapshots = true;
+        for entry in b.list(dir).map_err(OpenError::io("listing", dir))? {
+            let file = SegmentFile::parse(&entry.name).filter(|_| !entry.is_dir);
+            let Some(file) = file.filter(|file| file.state == FileState::Live) else { continue };
+            let producers = match file.kind {
+                FileKind::Snapshot => read_snapshot(b, &dir.join(&entry.name))?,
+                _ => None,
+            };
+            check.lacks_snapshots &= producers.is_none();
+            let has_markers = producers.iter().flatten().any(ProducerEntry::has_marker);
+            if has_markers || file.kind == FileKind::TxnIndex {
+                check.checksums_crc = Some(0);
+                break;
+            }
+        }
+        Ok(check)
+    }
+
+    pub fn checksums_crc(&self) -> Option<u32> {
+        self.checksums_crc
+    }
+
+    /// Reads the entries of a segment's index, or returns `None` if it must be rebuilt.
+    pub fn read<I: Io>(
+        &mut self,
+        b: &mut BlockingFs<'_, I>,
+        dir: &Path,
+        log: &LogFiles,
+    ) -> Result<Option<Vec<AbortedTxn>>, OpenError> {
+        let Some(entries) = read(b, dir, log.base)? else { return Ok(None) };
+        let at = self.checksums.partition_point(|row| row.base < log.base.get());
+        let saved = self.checksums.get(at);
+        let saved = saved.filter(|row| (row.base, row.log_bytes) == (log.base.get(), log.len));
+        // A segment that lacks one of its other indexes is scanned anyway.
+        let is_trusted = log.len > 0 && log.has_index && log.has_time_index;
+        let is_complete = match saved {
+            Some(row) => row.crc == txn_index::checksum(&entries),
+            None if is_trusted && (self.checksums_crc.is_some() || self.lacks_snapshots) => {
+                self.search(b, dir, log, &entries)?
+            }
+            None => true,
+        };
+        if !is_complete {
+            let path = path_of(dir, log.base, FileKind::TxnIndex);
+            tracing::warn!(path = %path.display(), "missing or damaged transaction index rebuilt");
+        }
+        Ok(is_complete.then_some(entries))
+    }
+
+    /// Returns true if `entries` has all transactions that the segment's markers abort.
+    fn search<I: Io>(
+        &mut self,
+        b: &mut BlockingFs<'_, I>,
+        dir: &Path,
+        log: &LogFiles,
+        entries: &[AbortedTxn],
+    ) -> Result<bool, OpenError> {
+        if !std::mem::replace(&mut self.has_searched, true) {
+            let dir = dir.display();
+            tracing::info!(%dir, "reading segments once, to check their transaction indexes");
+        }
+        if let Some(producers) = read_snapshot(b, &path_of(dir, log.base, FileKind::Snapshot))? {
+            let open = producers.iter().filter(|one| one.current_txn_first_offset >= 0);
+            self.open = open.map(|one| one.producer_id).collect();
+        }
+        let path = path_of(dir, log.base, FileKind::Log);
+        let searched = with_file(b, &path, |b, file| {
+            self.walk(b, FileCursor::new(file, log.len), log, entries)
+        });
+        match searched {
+            // An unreadable sector loses the records in it, but not the partition.
+            Err(errno) if !errno.is_resource_limit() => {
+                tracing::warn!(path = %path.display(), %errno, "transaction index not checked");
+                Ok(true)
+            }
+            searched => searched.map_err(OpenError::io("reading", path)),
+        }
+    }
+
+    /// Walks the batch headers. A marker needs an entry only if its transaction has records here.
+    fn walk<I: Io>(
+        &mut self,
+        b: &mut BlockingFs<'_, I>,
+        mut cursor: FileCursor,
+        log: &LogFiles,
+        entries: &[AbortedTxn],
+    ) -> Result<bool, Errno> {
+        let (mut pos, mut is_complete) = (0, true);
+        while pos < cursor.len {
+            let Ok(header) = cursor.header(b, pos)? else {
+                pos = next_batch(b, &mut cursor, pos, log.base)?.map_or(cursor.len, |(at, _)| at);
+                continue;
+            };
+            if let Some(marker) = marker_at(b, &mut cursor, pos, &header)? {
+                let had_records = self.open.remove(&marker.producer_id);
+                let found =
+                    entries.binary_search_by_key(&header.last_offset(), |it| it.last_offset);
+                let is_listed = found.is_ok_and(|at| entries[at].producer_id == marker.producer_id);
+                is_complete &= marker.commit || !had_records || is_listed;
+            } else if header.is_transactional() && !header.is_control() && header.records_count > 0
+            {
+                self.open.insert(header.producer_id);
+            }
+            pos += header.total_len() as u64;
+        }
+        Ok(is_complete)
+    }
+}
+
+/// Returns `None` if the snapshot is missing or corrupt.
+fn read_snapshot<I: Io>(
+    b: &mut BlockingFs<'_, I>,
+    path: &Path,
+) -> Result<Option<Vec<ProducerEntry>>, OpenError> {
+    let bytes = b.read_file(path, SNAPSHOT_BYTES_MAX).map_err(OpenError::io("reading", path))?;
+    Ok(bytes.and_then(|bytes| snapshot::parse(&bytes).ok()))
+}
+
+/// Decodes the batch at `pos`, if it is a marker.
+fn marker_at<I: Io>(
+    b: &mut BlockingFs<'_, I>,
+    cursor: &mut FileCursor,
+    pos: u64,
+    header: &BatchHeader,
+) -> Result<Option<Marker>, Errno> {
+    let len = header.total_len();
+    if !header.is_control() || len > MARKER_BYTES_MAX {
+        return Ok(None);
+    }
+    let payload = cursor.bytes(b, pos, len)?.get(RECORDS..len).unwrap_or_default();
+    Ok(Marker::decode(header, payload).map(|(marker, _)| marker))
+}
 
 /// Returns the transaction that the batch at `pos` aborts, if it has records in this log. Call this
 /// before the batch is applied to the producer state.
@@ -23,18 +191,13 @@ pub(super) fn aborted_by<I: Io>(
     header: &BatchHeader,
     producers: &Replay,
 ) -> Result<Option<AbortedTxn>, Errno> {
-    let len = header.total_len();
-    if !header.is_control() || len > MARKER_BYTES_MAX {
-        return Ok(None);
-    }
-    let payload = cursor.bytes(b, pos, len)?.get(RECORDS..len).unwrap_or_default();
-    let marker = Marker::decode(header, payload);
-    Ok(marker.and_then(|(marker, _)| producers.state.aborted_by(marker, header.last_offset())))
+    let marker = marker_at(b, cursor, pos, header)?;
+    Ok(marker.and_then(|marker| producers.state.aborted_by(marker, header.last_offset())))
 }
 
 /// Reads the entries of a segment's index, or returns `None` if it is invalid. A partial last entry
 /// is removed, because Kafka would append the next one after it.
-pub(super) fn read<I: Io>(
+fn read<I: Io>(
     b: &mut BlockingFs<'_, I>,
     dir: &Path,
     base: Offset,
@@ -90,7 +253,7 @@ fn write<I: Io>(
 ) -> Result<(), OpenError> {
     let path = path_of(dir, base, FileKind::TxnIndex);
     let stored = b.read_file(&path, INDEX_BYTES_MAX).map_err(OpenError::io("reading", &path))?;
-    let bytes: Vec<u8> = aborted.iter().flat_map(|entry| entry.encode()).collect();
+    let bytes = txn_index::render(aborted);
     match stored {
         stored if stored.as_deref().unwrap_or_default() == bytes => Ok(()),
         Some(_) if bytes.is_empty() => remove_file(b, &path),

@@ -68,11 +68,11 @@ pub(super) fn recover<I: Io>(
     visibility: Visibility,
     active_file: ActiveFile,
 ) -> Result<(Recovered, OpenReport), OpenError> {
-    let started = b.io.now();
-    let wall = b.io.wall_ms();
+    let (started, wall) = (b.io.now(), b.io.wall_ms());
     let (mut listing, config) = (listing::find(b, dir)?, &params.config);
     let (remote, params) = SavedRemote::load(b, dir, params, &mut listing)?;
     let mut recovery = Recovery {
+        aborted: aborted::AbortedCheck::load(b, dir)?,
         b,
         dir,
         report: OpenReport::default(),
@@ -124,6 +124,7 @@ struct Recovery<'b, 'a, I: Io> {
     /// The last segment is damaged, so appends must go to a new one.
     keep_closed: bool,
     gaps: GapEvidence,
+    aborted: aborted::AbortedCheck,
     producers: Replay,
     /// The segments that end at or before the log start offset. They are deleted unchecked.
     below: Vec<LogFiles>,
@@ -240,13 +241,13 @@ impl<I: Io> Recovery<'_, '_, I> {
         next: Offset,
     ) -> Result<bool, OpenError> {
         let log = &listing.logs[at];
-        let aborted = aborted::read(self.b, self.dir, log.base)?;
+        let aborted = self.aborted.read(self.b, self.dir, log)?;
         let rows = self.damage_of(log);
         let loaded = load::sealed(self.b, self.dir, log, next, &self.params, &rows, self.wall);
         let path = path_of(self.dir, log.base, FileKind::OffsetIndex);
         match (loaded.map_err(OpenError::io("reading", &path))?, aborted) {
             (Ok((mut segment, check)), Some(aborted)) => {
-                segment.aborted = aborted.len() as u64;
+                segment.note_aborted(&aborted);
                 segment.damage = self.recheck_damage(log)?;
                 self.note_checked(check);
                 self.push(segment);
@@ -290,7 +291,7 @@ impl<I: Io> Recovery<'_, '_, I> {
 
     /// Loads the last segment after a clean shutdown, or scans it if it looks wrong.
     fn load_active(&mut self, log: &LogFiles) -> Result<bool, OpenError> {
-        let aborted = aborted::read(self.b, self.dir, log.base)?;
+        let aborted = self.aborted.read(self.b, self.dir, log)?;
         let path = path_of(self.dir, log.base, FileKind::Log);
         self.close_last()?;
         let file = self.open_log(&path)?;
@@ -592,6 +593,7 @@ impl<I: Io> Recovery<'_, '_, I> {
             manifest: self.remote.take(),
             read_only: self.report.read_only,
             snapshot: self.producers.newest(),
+            checksums_crc: self.aborted.checksums_crc(),
             producers: std::mem::take(&mut self.producers.state),
         })
     }

@@ -21,7 +21,7 @@ use crate::log::producers::transactions::last_plain_offset;
 use crate::log::segments::segment::SegmentInit;
 use crate::types::{Micros, Offset, WallMs};
 
-const SNAPSHOT_BYTES_MAX: usize = 64 << 20;
+pub(super) const SNAPSHOT_BYTES_MAX: usize = 64 << 20;
 
 #[derive(Debug)]
 pub(super) struct Replay {

@@ -4,6 +4,7 @@
 //! Segments are sealed one at a time, in order. No append waits for this, and a failure only makes
 //! the next recovery scan more.
 
+mod checksums;
 mod reindex;
 
 pub(super) use reindex::Reindexer;
@@ -23,6 +24,7 @@ use crate::format::name::{FileKind, file_name};
 use crate::io::{Errno, Op, Outcome};
 use crate::throttle::log_seldom;
 use crate::types::{Micros, Offset};
+use checksums::ChecksumFile;
 
 /// The retry delay after a failure.
 const RETRY_US: u64 = 5_000_000;
@@ -36,7 +38,8 @@ enum Step {
 
 #[derive(Debug)]
 struct Seal {
-    segment: u32,
+    /// `None` if only the checksums of the `.txnindex` files are written.
+    segment: Option<u32>,
     files: VecDeque<FileReplacement>,
     step: Step,
 }
@@ -49,11 +52,13 @@ pub(super) struct Sealer {
     failures: u32,
     /// The offset of the newest producer snapshot on disk.
     snapshot: Offset,
+    checksums: ChecksumFile,
 }
 
 impl Sealer {
-    pub fn new(snapshot: Offset) -> Sealer {
-        Sealer { current: None, retry_at: Micros(0), failures: 0, snapshot }
+    pub fn new(snapshot: Offset, checksums_crc: Option<u32>) -> Sealer {
+        let checksums = ChecksumFile::new(checksums_crc);
+        Sealer { current: None, retry_at: Micros(0), failures: 0, snapshot, checksums }
     }
 
     /// Clears earlier failures, so that a closing log tries once more.
@@ -90,8 +95,19 @@ impl Sealer {
             Phase::Sealed => false,
         };
         if !is_due || !segment.file().is_name_durable() {
+            if self.checksums.needs_update(segments) && !cx.is_closing() {
+                let file = self.checksums.update(segments, producers, None, cx.dir);
+                self.current = file.map(|file| Seal {
+                    segment: None,
+                    files: [file].into(),
+                    step: Step::Files,
+                });
+            }
             return;
         }
+        let base = segment.base();
+        let checksums = self.checksums.update(segments, producers, Some(base), cx.dir);
+        let segment = segments.get_mut(number).expect("the segment is live");
         let end = segment.progress().staged().end;
         // As in Kafka, a shutdown writes no snapshot if one exists at that offset, or at offset 0.
         let snapshot = segment
@@ -99,20 +115,21 @@ impl Sealer {
             .cloned()
             .or_else(|| (end > self.snapshot).then(|| producers.snapshot()));
         let is_active = segment.phase() == Phase::Active;
-        if is_active && segment.is_index_stored() && snapshot.is_none() {
+        if is_active && segment.is_index_stored() && snapshot.is_none() && checksums.is_none() {
             // The files are unchanged since the last clean shutdown, so idle logs write nothing.
             segments.seal(number);
             return cx.wake.soon();
         }
         segment.close_index();
-        let mut files = index_files(segment.index(), segment.base(), cx.dir);
+        let mut files = index_files(segment.index(), base, cx.dir);
         if let Some(rows) = segment.aborted_rows().filter(|rows| !rows.is_empty()) {
-            let path = cx.dir.join(file_name(segment.base().get(), FileKind::TxnIndex));
+            let path = cx.dir.join(file_name(base.get(), FileKind::TxnIndex));
             files.push_back(FileReplacement::new(path, rows.to_vec()));
         }
+        files.extend(checksums);
         let path = cx.dir.join(file_name(end.get(), FileKind::Snapshot));
         files.extend(snapshot.map(|bytes| FileReplacement::new(path, bytes)));
-        self.current = Some(Seal { segment: number, files, step: Step::Files });
+        self.current = Some(Seal { segment: Some(number), files, step: Step::Files });
     }
 
     fn advance(&mut self, cx: &mut Context<'_>) {
@@ -138,6 +155,7 @@ impl Sealer {
     /// still closes cleanly.
     fn fail(&mut self, errno: Errno, now: Micros, dir: &Path) {
         self.current = None;
+        self.checksums.note_failure();
         let is_shortage = errno.is_resource_limit();
         self.failures += u32::from(!is_shortage);
         let later = if is_shortage { SHORTAGE_RETRY_US } else { RETRY_US };
@@ -163,6 +181,7 @@ impl Sealer {
                 let number = seal.segment;
                 self.current = None;
                 self.failures = 0;
+                let number = number?;
                 let segment = segments.get(number).expect("a segment stays until it is sealed");
                 self.snapshot = self.snapshot.max(segment.progress().staged().end);
                 segments.seal(number);

@@ -2,7 +2,8 @@
 //! per-segment state. Any part may read those structs, but only the owner changes them.
 
 use super::index::{IndexPoint, SegmentIndex};
-use crate::format::txn_index::{AbortedTxn, TXN_ENTRY_LEN};
+use crate::format::checksum::crc32c;
+use crate::format::txn_index::{self, AbortedTxn, TXN_ENTRY_LEN};
 use crate::io::FileId;
 use crate::log::acks::LogPoint;
 use crate::log::config::LogConfig;
@@ -47,6 +48,8 @@ pub(in crate::log) struct SegmentInit {
     pub aborted: u64,
     /// Those entries, unless the segment is sealed and the file has its final name.
     pub aborted_rows: Option<Vec<u8>>,
+    /// Their checksum, if `aborted_rows` is `None`.
+    pub aborted_crc: u32,
     /// The offset range of a missing segment between this one and the next.
     pub missing_after: Option<(Offset, Offset)>,
     /// The producer snapshot at the segment's end, if it is still to be written.
@@ -64,7 +67,12 @@ impl SegmentInit {
     /// Sets the aborted transactions of a segment that is not sealed.
     pub fn keep_aborted(&mut self, aborted: &[AbortedTxn]) {
         self.aborted = aborted.len() as u64;
-        self.aborted_rows = Some(aborted.iter().flat_map(|txn| txn.encode()).collect());
+        self.aborted_rows = Some(txn_index::render(aborted));
+    }
+
+    /// Notes the aborted transactions of a sealed segment, which stay in its file.
+    pub fn note_aborted(&mut self, aborted: &[AbortedTxn]) {
+        (self.aborted, self.aborted_crc) = (aborted.len() as u64, txn_index::checksum(aborted));
     }
 
     /// Describes a sealed segment whose file is closed.
@@ -83,6 +91,7 @@ impl SegmentInit {
             damage: Vec::new(),
             aborted: 0,
             aborted_rows: None,
+            aborted_crc: 0,
             missing_after: None,
             snapshot: None,
         }
@@ -118,6 +127,8 @@ pub(in crate::log) struct Segment {
     aborted: u64,
     /// Their `.txnindex` entries, until the segment is sealed and the file has its final name.
     aborted_rows: Option<Vec<u8>>,
+    /// The checksum of those entries, once they are only in the file.
+    aborted_crc: u32,
 }
 
 impl Segment {
@@ -141,6 +152,7 @@ impl Segment {
             age: FileAge::default(),
             aborted: init.aborted,
             aborted_rows: init.aborted_rows,
+            aborted_crc: init.aborted_crc,
         }
     }
 
@@ -224,6 +236,11 @@ impl Segment {
         self.aborted_rows.as_deref()
     }
 
+    /// The checksum that the segment's `.txnindex` must have.
+    pub fn aborted_crc(&self) -> u32 {
+        self.aborted_rows().map_or(self.aborted_crc, crc32c)
+    }
+
     /// The number of aborted transactions whose markers are before `end`, which must not be below
     /// the high watermark.
     pub fn aborted_before(&self, end: Offset) -> u64 {
@@ -246,6 +263,7 @@ impl Segment {
 
     /// Notes that the segment's files have their final names.
     pub fn note_final_names(&mut self) {
+        self.aborted_crc = self.aborted_crc();
         self.aborted_rows = None;
     }
 
@@ -304,6 +322,7 @@ impl Segment {
             age: _,
             aborted: _,
             aborted_rows: _,
+            aborted_crc: _,
             index: _,
             index_stored: _,
             index_written: _,
@@ -351,7 +370,7 @@ impl Segment {
     pub(super) fn seal(&mut self) {
         self.phase = Phase::Sealed;
         self.snapshot = None;
-        self.aborted_rows = None;
+        self.note_final_names();
     }
 
     /// Makes the segment active again, and drops the index entries of rolled-back appends.

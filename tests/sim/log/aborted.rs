@@ -11,7 +11,7 @@ use ringlog::io::Io;
 use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
 use ringlog::io::sim::{Prng, World};
-use ringlog::log::{AbortedLookup, LogConfig, LookupStep, LostIndex};
+use ringlog::log::{AbortedLookup, LogConfig, LookupStep, LostIndex, OpenParams};
 use ringlog::types::{Micros, Offset};
 
 /// The most transactions in one answer.
@@ -225,5 +225,90 @@ fn a_lookup_goes_on_when_its_segment_is_deleted() {
         let left = all.iter().skip_while(|one| one.last_offset < start).copied();
         assert_eq!(found.transactions, left.take(LISTED_MAX).collect::<Vec<_>>());
         assert!(!found.transactions.is_empty());
+    }
+}
+
+const CHECKSUMS: &str = "ringlog-txnindex-crcs";
+
+/// Plants three segments and stops their log cleanly. The first has only a commit, and the others
+/// abort two transactions each, one of which begins in the segment before.
+fn stopped_with_aborts(world: &World) -> Vec<i64> {
+    let (mut log, mut bases) = (Written::default(), Vec::new());
+    for segment in 0..3 {
+        bases.push(log.next);
+        if segment > 0 {
+            log.marker(LONG, false);
+        }
+        log.data(Some((1, 0)), 2);
+        log.marker(1, segment == 0);
+        (0..50).for_each(|_| log.data(None, 100));
+        log.data(Some((LONG, 0)), 1);
+        let path = log_dir().join(file_name(bases[segment], FileKind::Log));
+        world.write_file_durably(path, std::mem::take(&mut log.bytes));
+    }
+    open(world).stop().unwrap();
+    bases
+}
+
+fn open_clean(world: &World) -> Driver {
+    let params = OpenParams { clean: true, ..params(LogConfig::default()) };
+    Driver::open_with(world, world.engine(), params).unwrap()
+}
+
+/// A broker and older versions leave no checksums, and a partial copy may lack the snapshots too.
+#[test]
+fn a_start_rebuilds_an_index_that_has_lost_entries() {
+    let harms: [fn(&World, &std::path::Path, &[u8]); 5] = [
+        |world, path, _| remove(world, path),
+        |world, path, _| world.write_file_durably(path, Vec::new()),
+        |world, path, valid| world.write_file_durably(path, valid[..34].to_vec()),
+        |world, path, valid| world.write_file_durably(path, valid[34..].to_vec()),
+        |world, path, valid| {
+            world.write_file_durably(path, [&valid[..9], &[9], &valid[10..]].concat());
+        },
+    ];
+    for also_lost in [&[][..], &[CHECKSUMS], &[CHECKSUMS, ".snapshot"]] {
+        for (number, harm) in harms.iter().enumerate() {
+            let world = world(1);
+            let bases = stopped_with_aborts(&world);
+            let all = listed(&world, &bases);
+            assert_eq!(all.len(), 4);
+            for path in [index(bases[1]), index(bases[2])] {
+                harm(&world, &path, &world.read_file(&path).unwrap());
+            }
+            let mut names = world.list(log_dir());
+            names.retain(|name| also_lost.iter().any(|end| name.ends_with(end)));
+            names.iter().for_each(|name| remove(&world, &log_dir().join(name)));
+            let mut driver = open_clean(&world);
+            let found = driver.aborted(Offset::ZERO).unwrap().unwrap().transactions;
+            assert_eq!(found, all, "harm {number}, also lost: {also_lost:?}");
+            driver.stop().unwrap();
+            assert_eq!(listed(&world, &bases), all);
+        }
+    }
+}
+
+/// The test turns the commit in the first segment into an abort, which only a start that reads that
+/// segment can notice.
+#[test]
+fn a_start_reads_no_segment_to_check_an_index_that_has_a_checksum() {
+    for (is_lost_once, is_lost_again) in [(false, false), (true, false), (false, true)] {
+        let world = world(1);
+        stopped_with_aborts(&world);
+        if is_lost_once {
+            remove(&world, &log_dir().join(CHECKSUMS));
+        }
+        let driver = open_clean(&world);
+        assert_eq!(driver.report.rebuilt, 0);
+        driver.stop().unwrap();
+        let path = log_dir().join(file_name(0, FileKind::Log));
+        let mut bytes = world.read_file(&path).unwrap();
+        let marker = scan(&bytes).find(|batch| batch.header.is_control()).unwrap().pos;
+        bytes[marker + 69] = 0;
+        world.write_file_durably(&path, bytes);
+        if is_lost_again {
+            remove(&world, &log_dir().join(CHECKSUMS));
+        }
+        assert_eq!(open_clean(&world).report.rebuilt, usize::from(is_lost_again));
     }
 }
