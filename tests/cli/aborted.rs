@@ -336,3 +336,24 @@ fn a_rebuild_keeps_the_abort_entries_that_the_log_no_longer_shows() {
         assert_eq!(fs::read(&path).unwrap(), written);
     }
 }
+
+/// Several partitions are recovered on other threads, whose descriptors no shard can use.
+#[test]
+fn a_segment_whose_index_a_start_has_rebuilt_is_read_before_a_trusted_one() {
+    let site = Site::new();
+    stopped_with_abort(&site);
+    let mut server = site.serve_local("d", &[]);
+    roll(&server);
+    let mut producer = producer(&server, "two");
+    send(&mut producer, "c1");
+    producer.commit().unwrap();
+    assert_committed(&server, "b1 c1");
+    roll(&server);
+    drop(producer);
+    for kind in [FileKind::OffsetIndex, FileKind::TxnIndex] {
+        assert!(server.stop().success());
+        fs::remove_file(site.path("d/t-0").join(file_name(1, kind))).unwrap();
+        server = site.serve_local("d", &[]);
+        assert_committed(&server, "b1 c1");
+    }
+}

@@ -241,8 +241,8 @@ impl<I: Io> Recovery<'_, '_, I> {
         next: Offset,
     ) -> Result<bool, OpenError> {
         let log = &listing.logs[at];
-        let aborted = self.aborted.read(self.b, self.dir, log)?;
-        let rows = self.damage_of(log);
+        self.close_last()?;
+        let (aborted, rows) = (self.aborted.read(self.b, self.dir, log)?, self.damage_of(log));
         let loaded = load::sealed(self.b, self.dir, log, next, &self.params, &rows, self.wall);
         let path = path_of(self.dir, log.base, FileKind::OffsetIndex);
         match (loaded.map_err(OpenError::io("reading", &path))?, aborted) {
