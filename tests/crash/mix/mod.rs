@@ -357,8 +357,9 @@ impl Simulation {
 
     /// The uploader must catch up. Only damage may halt a partition's copy.
     ///
-    /// A few seeds in a hundred fail here with "has lost records". They meet a limit of the
-    /// uploader that `docs/tiering.md` describes: a restart forgets that a log was compacted.
+    /// A few seeds in a hundred fail here, on limits of the uploader. After a restart it may take a
+    /// compaction pass for lost records, and it counts deleted bytes of the active segment as
+    /// pending.
     fn check_copy(&self, server: &mut Server) {
         let is_damaged = PLAIN.iter().any(|log| !self.scene.ledger().damaged(*log).is_empty());
         let mut patience = Patience::default();
