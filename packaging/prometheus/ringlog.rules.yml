@@ -80,8 +80,11 @@ groups:
           summary: "Group {{ $labels.group }} is {{ $value }} records behind in {{ $labels.topic }}."
 
       # The lag would not do: it counts transaction markers, and its sum hides a stuck partition.
+      # A stall that has lasted for the whole window grows by one second each second.
       - alert: RinglogConsumerStalled
-        expr: ringlog_group_stall_seconds > 300 and ignoring (topic) ringlog_group_members > 0
+        expr: >-
+          deriv(ringlog_group_stall_seconds[5m]) > 0.9
+          and ignoring (topic) ringlog_group_members > 0
         for: 10m
         labels: {severity: warning}
         annotations:
