@@ -25,6 +25,8 @@ pub(crate) struct JournaledRange {
     pub pos: u64,
     /// The end offset of the last entry.
     pub end: i64,
+    /// The position after the last entry.
+    pub end_pos: u64,
 }
 
 impl JournaledRange {
@@ -47,7 +49,7 @@ impl JournaledRange {
             return Ok(false);
         }
         // An index or a snapshot behind the entries proves that their offsets were flushed. If the
-        // segment ends in front of them all the same, compaction has shortened or merged it.
+        // segment lacks some of them all the same, compaction has shortened or merged it.
         if derived.iter().all(|file| file.offset < self.end) {
             return Ok(false);
         }
@@ -56,7 +58,7 @@ impl JournaledRange {
                 let index = SegmentFile::live(self.base, FileKind::OffsetIndex);
                 Ok(!derived.contains(&index))
             }
-            stat => Ok(stat?.len < self.pos),
+            stat => Ok(stat?.len < self.end_pos),
         }
     }
 

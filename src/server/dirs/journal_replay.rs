@@ -345,11 +345,13 @@ impl<I: Io> Replay<'_, '_, I> {
     fn check(&mut self, run: &EntryRun) {
         let EntryHead { partition, segment: base, pos, .. } = run.first;
         let Some(dir) = self.dir_of(partition) else { return };
-        let range = JournaledRange { base, pos: u64::from(pos), end: run.end };
+        let (pos, end_pos) = (u64::from(pos), u64::from(pos) + run.batches.len() as u64);
+        let range = JournaledRange { base, pos, end: run.end, end_pos };
         let new = TargetSegment { range, has_moved_on: false, side_file: None };
         let segment = self.segments.entry((partition, base)).or_insert(new);
         segment.range.pos = segment.range.pos.min(range.pos);
         segment.range.end = segment.range.end.max(range.end);
+        segment.range.end_pos = segment.range.end_pos.max(end_pos);
         if !segment.has_moved_on {
             let path = dir.join(file_name(base, FileKind::Log));
             match overwrites_other_batch(&mut self.b, &path, range.pos, &run.batches) {

@@ -193,6 +193,7 @@ fn a_replay_leaves_a_log_alone_that_has_moved_on_and_saves_its_own_records() {
         ("a roll and retention", vec![(2, batches(2..4, 2, 100).concat())]),
         ("compacted", vec![(0, batches(5..6, 2, 9000).concat()), (6, later())]),
         ("compacted to little", vec![(0, batches(5..6, 2, 1).concat()), (6, later())]),
+        ("its last batch compacted away", vec![(0, old[..5].concat()), (6, later())]),
     ];
     for ((case, segments), dir) in cases.iter().flat_map(|case| AB.map(|dir| (case, dir))) {
         let crashed = Crashed::new();
