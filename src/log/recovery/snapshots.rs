@@ -146,8 +146,14 @@ impl Replay {
             let next = deleted.get(at + 1).map_or(self.deleted_to, |(next, _)| *next);
             if self.end < next.get() {
                 self.skip_missing(base);
-                let end = self.replay(b, dir, base..next, len)?;
-                self.skip_to(end.min(next));
+                match self.replay(b, dir, base..next, len) {
+                    Ok(end) => self.skip_to(end.min(next)),
+                    // Deleted records must not keep the partition offline.
+                    Err(error @ OpenError::Io { errno: Errno::EIO, .. }) => {
+                        tracing::warn!("{error}; its records are deleted, so it is skipped");
+                    }
+                    Err(error) => return Err(error),
+                }
             }
         }
         self.skip_missing(self.deleted_to);
