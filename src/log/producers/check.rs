@@ -42,6 +42,7 @@ impl Producers {
         if checked.iter().all(|summary| summary.producer_id < 0) {
             return Ok(None);
         }
+        self.rejected.expire(now);
         let before = self.staged.len();
         let found = check_all(self, batches, base, now);
         self.unstage(before);

@@ -295,7 +295,7 @@ impl Producers {
     /// Notes a batch that the log has rejected before its sequences were checked.
     pub fn note_rejected(&mut self, summary: &BatchSummary) {
         let BatchSummary { producer_id, producer_epoch: epoch, base_sequence, .. } = *summary;
-        self.note_rejected_batch(FirstBatch { producer_id, epoch, base_sequence });
+        self.note_rejected_batch(FirstBatch::new(producer_id, epoch, base_sequence));
     }
 
     pub fn note_rejected_batch(&mut self, batch: FirstBatch) {
@@ -317,7 +317,7 @@ impl Producers {
                 && let Some(first) = known.window.front()
             {
                 let (epoch, base_sequence) = (known.epoch, first.first_sequence());
-                self.rejected.insert(FirstBatch { producer_id, epoch, base_sequence });
+                self.rejected.insert(FirstBatch::new(producer_id, epoch, base_sequence));
             }
             self.undo(change);
         }

@@ -9,6 +9,7 @@ use std::collections::VecDeque;
 
 use crate::format::batch::{BatchHeader, parse_header};
 use crate::log::batches::BatchSummary;
+use crate::types::Micros;
 
 /// The maximum number of entries per partition. The oldest one is evicted first.
 const PRODUCERS_MAX: usize = 256;
@@ -19,14 +20,19 @@ pub(crate) struct FirstBatch {
     pub producer_id: i64,
     pub epoch: i16,
     pub base_sequence: i32,
+    /// Later batches may overtake it from this time on.
+    pub awaited_until: Micros,
 }
 
 impl FirstBatch {
+    pub fn new(producer_id: i64, epoch: i16, base_sequence: i32) -> FirstBatch {
+        FirstBatch { producer_id, epoch, base_sequence, awaited_until: Micros::NEVER }
+    }
+
     /// Returns `None` unless `bytes` begin with the header of an idempotent producer's batch.
     pub fn of(bytes: &[u8]) -> Option<FirstBatch> {
         let header = parse_header(bytes).ok().filter(BatchHeader::has_producer)?;
-        let BatchHeader { producer_id, producer_epoch: epoch, base_sequence, .. } = header;
-        Some(FirstBatch { producer_id, epoch, base_sequence })
+        Some(FirstBatch::new(header.producer_id, header.producer_epoch, header.base_sequence))
     }
 
     /// Returns true if a batch of the same producer comes later. Sequences wrap around at 2^31.
@@ -55,6 +61,13 @@ impl RejectedFirstBatches {
 
     pub fn remove(&mut self, producer_id: i64) {
         self.0.retain(|known| known.producer_id != producer_id);
+    }
+
+    #[inline]
+    pub fn expire(&mut self, now: Micros) {
+        if !self.0.is_empty() {
+            self.0.retain(|known| now < known.awaited_until);
+        }
     }
 
     /// Returns the base sequence of a rejected batch that has to be stored before this one.

@@ -3,16 +3,19 @@
 //! A producer may have a second batch in flight, which arrives when the partition is open. The log
 //! must refuse that one too, or the retry of the first could never be stored (KAFKA-15591).
 //!
-//! Only sequence 0 counts. aiokafka gives up a batch for a deleted topic and continues with the
-//! next sequence, so waiting for any other batch could stop it for ever.
+//! aiokafka gives up a batch for a deleted topic and continues with the next sequence. So only a
+//! batch with sequence 0 is awaited, and only while others may be in flight behind it.
 
 use std::collections::VecDeque;
 
 use crate::format::name::TOPIC_NAME_LEN_MAX;
 use crate::log::{FirstBatch, Partition};
+use crate::types::Micros;
 
 /// The maximum number of batches in a shard. The oldest one is evicted first.
 const BATCHES_MAX: usize = 1024;
+/// A new log waits this long for such a batch.
+const AWAITED_FOR: Micros = Micros(10_000_000);
 
 struct EarlyBatch {
     topic: Box<str>,
@@ -39,11 +42,14 @@ impl EarlyBatches {
     }
 
     /// Passes a partition's batches to its log, which has just been opened.
-    pub(super) fn hand_over(&mut self, topic: &str, index: u32, log: &mut Partition) {
+    pub(super) fn hand_over(&mut self, topic: &str, index: u32, log: &mut Partition, now: Micros) {
         self.0.retain(|early| {
             let is_own = early.index == index.cast_signed() && *early.topic == *topic;
             if is_own {
-                log.note_refused(early.batch);
+                log.note_refused(FirstBatch {
+                    awaited_until: now.plus(AWAITED_FOR),
+                    ..early.batch
+                });
             }
             !is_own
         });

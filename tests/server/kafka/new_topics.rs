@@ -3,7 +3,7 @@
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 
-use super::Served;
+use super::{Served, eventually};
 use crate::support::kafka::{produce, produced};
 use crate::support::sequenced;
 
@@ -70,6 +70,16 @@ fn a_producer_may_give_up_a_batch_for_a_deleted_topic_and_that_batch_is_never_ac
     assert_eq!(send(&served, producer, 1), UNKNOWN_TOPIC);
     create(&served);
     assert_eq!([2, 1].map(|sequence| send(&served, producer, sequence)), [STORED, OUT_OF_ORDER]);
+}
+
+#[test]
+fn a_first_batch_that_was_given_up_is_not_awaited_for_ever() {
+    let served = Served::new(&[]);
+    let producer = new_producer(&served);
+    delete(&served);
+    assert_eq!(send(&served, producer, 0), UNKNOWN_TOPIC);
+    create(&served);
+    eventually("the next batch is stored", || send(&served, producer, 1) == STORED);
 }
 
 #[test]
