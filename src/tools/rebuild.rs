@@ -96,8 +96,8 @@ pub fn run(
         rebuild.drop_snapshots(end)?;
     }
     if rebuild.has_skipped {
-        let note = "the newest files were left alone, because a crash may have cut their \
-                    segments short. The server's next start recovers the log and rebuilds them";
+        let note = "files that would vouch for unflushed records were not written, because a \
+                    crash may have cut segments short. The server's next start rebuilds them";
         reporter.note(dir, note.to_owned());
     }
     let changes = rebuild.changes;

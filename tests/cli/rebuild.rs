@@ -172,7 +172,7 @@ fn a_rebuild_after_a_crash_does_not_hide_a_lost_tail() {
         fs::rename(&partition, &place).expect("moved");
         let (code, stdout, stderr) = rebuild(&place, &["--all"]);
         assert_eq!(code, 0, "{stderr}");
-        assert!(stdout.contains("left alone"), "{stdout}");
+        assert!(stdout.contains("were not written"), "{stdout}");
         assert_eq!(stdout.contains("00000000000000000000.index: "), !is_bare, "{stdout}");
         fs::rename(&place, &partition).expect("moved");
 
