@@ -175,3 +175,21 @@ fn an_interrupted_check_says_how_far_it_got() {
     let (_, error) = ended_by(verify, SIGINT);
     assert!(error.contains("stopped after") && error.contains("ringlog verify"), "{error}");
 }
+
+#[test]
+fn a_producer_whose_topic_was_replaced_does_not_say_that_its_lines_are_in_the_log() {
+    let server = Server::start();
+    server.ok(&["topic", "create", "t"]);
+    let mut producer = spawn(&server, &["produce", "t"]);
+    let mut input = producer.stdin.take().expect("piped");
+    input.write_all(b"1\n").expect("it reads");
+    server.wait_for("t", 1);
+    server.ok(&["topic", "delete", "t"]);
+    server.ok(&["topic", "create", "t"]);
+    // The producer may have noticed already, and ended.
+    let _ = input.write_all(b"2\n");
+    drop(input);
+    let error = String::from_utf8(producer.wait_with_output().expect("ends").stderr).expect("text");
+    assert!(error.contains("gone with the deleted topic"), "{error}");
+    assert!(!error.contains("is in the log"), "{error}");
+}

@@ -129,7 +129,10 @@ impl<'a> Feed<'a> {
                 factory.empty_keys()
             ));
         }
-        let tally = self.tally.lock();
+        let mut tally = self.tally.lock();
+        if let Some(Stop::Producer(error)) = &stop {
+            tally.note_cause(error.kind());
+        }
         Err(Failure(match (stop, tally.failure()) {
             (None, None) => return Ok(()),
             // Earlier lines are missing too, so the later failure says where to resume.

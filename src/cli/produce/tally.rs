@@ -5,6 +5,7 @@ use std::fmt::Display;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use indicatif::ProgressBar;
+use ringlog_client::ErrorKind;
 use ringlog_client::blocking::{LoadEvent, LoadedBatch};
 
 use super::numbering::LineNumbers;
@@ -42,6 +43,8 @@ pub(super) struct Tally {
     rejected_batches: u64,
     /// The error for which the producer gave up.
     fatal: Option<String>,
+    /// The topic was deleted during the load, with the records that were acked.
+    is_topic_gone: bool,
     /// The complete message for a log end that does not match the batches sent.
     mismatch: Option<String>,
 }
@@ -124,7 +127,10 @@ impl Tally {
             LoadEvent::LogEndMismatch { expected, end } => {
                 self.mismatch = Some(self.explain_mismatch(expected, end));
             }
-            LoadEvent::GaveUp(error) => self.fatal = Some(message(error)),
+            LoadEvent::GaveUp(error) => {
+                self.note_cause(error.kind());
+                self.fatal = Some(message(error));
+            }
         }
     }
 
@@ -187,8 +193,16 @@ impl Tally {
         )
     }
 
+    /// Notes the kind of error that ends the load.
+    pub(super) fn note_cause(&mut self, kind: ErrorKind) {
+        self.is_topic_gone |= matches!(kind, ErrorKind::NoSuchTopic | ErrorKind::TopicReplaced);
+    }
+
     /// Appends the resume hint to the message of a failure that left batches unacked.
     pub(super) fn with_resume_hint(&self, message: &str) -> String {
+        if self.is_topic_gone {
+            return format!("{message}\nThe lines that were acked are gone with the deleted topic");
+        }
         let line = self.first_uncertain();
         let text = format!(
             "{message}\nEvery line before {line} is in the log, and perhaps some later ones"
