@@ -73,13 +73,15 @@ impl Connections {
     fn stalled(&self, before: Micros) -> Option<&Connection> {
         // While large frames complete one after the other, those that wait will get their memory.
         let is_stuck = self.shortage.unstuck_at < before;
+        // A connection that waits for memory may be blocked by one that began to wait for its peer
+        // later. So it gets twice the time, and is closed last.
+        let long_before = Micros(before.0.saturating_sub(STALLED_AFTER.0));
         let is_stalled = |one: &&Connection| {
+            let active_at = one.transport().active_at();
             !one.is_closing()
-                && one.transport().active_at() < before
-                && one.waits_for_peer(is_stuck)
+                && active_at < before
+                && one.waits_for_peer(is_stuck && active_at < long_before)
         };
-        // A connection that waits for memory may be blocked by one that waits for its peer, so it
-        // is closed last.
         let stalled = self.slots.iter().flatten().filter(is_stalled);
         stalled.min_by_key(|one| (!one.waits_for_peer(false), one.transport().active_at()))
     }

@@ -72,12 +72,15 @@ fn who_asks_and_never_reads_takes_nothing_from_others() {
 
 #[test]
 fn half_frames_cannot_keep_others_out_for_ever() {
-    let mut server = SimShard::create(SEED, &small());
-    let mut idle = server.connect();
-    let halves: Vec<_> = (0..8).map(|_| half_a_frame(&mut server)).collect();
-    server.run_us(10_000);
-    others_are_served(&mut server, &mut idle);
-    assert!(halves.iter().any(|wire| wire.socket.at_end()), "one gave its memory up");
+    // The seed decides who gets the memory that a closed connection frees.
+    for seed in SEED..SEED + 4 {
+        let mut server = SimShard::create(seed, &small());
+        let mut idle = server.connect();
+        let halves: Vec<_> = (0..8).map(|_| half_a_frame(&mut server)).collect();
+        server.run_us(10_000);
+        others_are_served(&mut server, &mut idle);
+        assert!(halves.iter().any(|wire| wire.socket.at_end()), "one gave its memory up");
+    }
 }
 
 #[test]
