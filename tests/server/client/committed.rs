@@ -173,13 +173,40 @@ fn a_consumer_says_which_index_was_lost() {
     server.stop().unwrap();
 }
 
-/// If the files were gone before the server started, only the markers in the log say what was
-/// aborted. A consumer that has handed out aborted records by then says so, and the command that it
-/// names regenerates the files.
+/// Removes the indexes, and writes checksums by which no segment ever had one.
+fn remove_indexes_without_a_trace(dir: &Path) {
+    remove_indexes(dir);
+    let dir = dir.join("comp-transactions-0");
+    let mut rows = Vec::new();
+    for entry in fs::read_dir(&dir).unwrap().map(Result::unwrap) {
+        if let Some(base) = entry.file_name().to_str().unwrap().strip_suffix(".log") {
+            rows.push((base.parse::<i64>().unwrap(), entry.metadata().unwrap().len()));
+        }
+    }
+    rows.sort_unstable();
+    let lines: String = rows.iter().map(|(base, len)| format!("{base} {len} 0\n")).collect();
+    fs::write(dir.join("ringlog-txnindex-crcs"), format!("0\n{}\n{lines}", rows.len())).unwrap();
+}
+
+#[test]
+fn indexes_that_were_lost_before_the_start_are_rebuilt() {
+    let topic = TOPICS[0];
+    let (server, _dir) = serve_copy("1-before", remove_indexes);
+    let mut client = raw_client(&server.addresses[0].to_string());
+    let committed = Isolation::ReadCommitted;
+    let end = client.find_offset(topic, 0, special::LATEST, committed).unwrap().offset;
+    let read = all(&mut raw(&mut client, topic, committed, 1), end);
+    assert_eq!(read, wanted("1-before", topic, "committed"));
+    server.stop().unwrap();
+}
+
+/// If the server has not noticed the loss, only the markers in the log say what was aborted. A
+/// consumer that has handed out aborted records by then says so, and the command that it names
+/// regenerates the files.
 #[test]
 fn a_hole_in_the_servers_list_never_goes_unnoticed() {
     let topic = TOPICS[0];
-    let (server, dir) = serve_copy("1-before", remove_indexes);
+    let (server, dir) = serve_copy("1-before", remove_indexes_without_a_trace);
     let mut client = raw_client(&server.addresses[0].to_string());
     let (wanted, committed) = (wanted("1-before", topic, "committed"), Isolation::ReadCommitted);
     let end = client.find_offset(topic, 0, special::LATEST, committed).unwrap().offset;
