@@ -89,7 +89,7 @@ fn served<'a>(
     server.run_us(3000);
     let results = wire.poll_frame().map(|frame| {
         let response = head.read_response(&frame).expect("a response to this request");
-        let response: ProduceResponse = response.try_into().ok().expect("a Produce response");
+        let response: ProduceResponse = response.try_into().expect("a Produce response");
         let partitions = response.responses.iter().flat_map(|topic| {
             topic.partition_responses.iter().map(|one| {
                 (topic.name.clone(), topic.topic_id, one.index, one.error_code, one.base_offset)
