@@ -283,11 +283,12 @@ mod tests {
     fn a_stall_shows_in_an_open_loop_and_hides_in_a_closed_one() {
         // A busy machine adds delays of its own, which matter less beside a longer stall.
         let pauses = [200, 800, 2000, 2000, 2000].map(Duration::from_millis);
-        assert!(pauses.into_iter().any(latencies_fit_a_stall_of));
+        let misfits: Vec<_> = pauses.into_iter().map_while(excess_latency).collect();
+        assert!(misfits.len() < pauses.len(), "{misfits:#?}");
     }
 
-    /// Returns false if latencies are higher than the stall explains. Lower ones are a failure.
-    fn latencies_fit_a_stall_of(pause: Duration) -> bool {
+    /// Describes latencies that are higher than the stall explains. Lower ones are a failure.
+    fn excess_latency(pause: Duration) -> Option<String> {
         const PER_SECOND: f64 = 10_000.0;
         let dir = tempfile::tempdir().unwrap();
         let device = TestDevice::open(dir.path()).unwrap();
@@ -331,8 +332,8 @@ mod tests {
             server.join().unwrap();
             load.tally.latencies.whole().summary()
         });
-        println!("p99 {p99} s, by arithmetic {expected} s; in a closed loop {closed:?}");
-        p99 < 1.15 * expected && closed.p99_us.unwrap() / 1e6 < expected / 4.0
+        let fits = p99 < 1.15 * expected && closed.p99_us.unwrap() / 1e6 < expected / 4.0;
+        (!fits).then(|| format!("p99 {p99} s, by arithmetic {expected} s; closed loop {closed:?}"))
     }
 
     #[test]
