@@ -28,7 +28,7 @@
 //! | crash recovery | `recovery/` |
 //!
 //! Every part may read the list of segments, but changes only its own state: the fields are
-//! private, and `tests/tidy.rs` keeps them so.
+//! private, and `tests/tidy/` keeps them so.
 
 mod acks;
 mod batches;
