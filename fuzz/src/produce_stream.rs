@@ -19,7 +19,7 @@ const ITEMS_MAX: usize = 12;
 const STREAMED_ABOVE: usize = 1 << 20;
 const PARTITIONS: u32 = 2;
 
-/// What a request asks for: its `acks`, its transactional id, and each partition's batches.
+/// A Produce request, reduced to its `acks`, its transactional id, and each partition's batches.
 #[derive(Debug, PartialEq, Eq)]
 struct Appends {
     head: RequestHead,

@@ -1,4 +1,4 @@
-//! What a whole server needs to run on the simulated machine.
+//! Provides seeded ids and a simulated bucket, so that tests can run a whole server repeatably.
 
 use crate::format::random;
 use crate::io::sim::Prng;

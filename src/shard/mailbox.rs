@@ -175,7 +175,7 @@ impl From<ControlRequest> for FromShard {
     }
 }
 
-/// What the metrics page shows of the control thread and the shards.
+/// The values that the control thread and the shards supply for one request of the metrics page.
 #[derive(Debug)]
 pub(crate) struct Scrape {
     pub snapshot: MetricsSnapshot,

@@ -1,5 +1,5 @@
-//! What a released server kept beside its logs still works: the journal, transactions, users and
-//! ACLs, and a bucket. `scripts/record_features.py` has recorded them.
+//! Checks that this version opens a released server's journal, transactions, users, ACLs and
+//! bucket. `scripts/record_features.py` has recorded them.
 
 use std::fs;
 use std::path::Path;

@@ -29,7 +29,7 @@ pub fn read(path: &Path) -> io::Result<Vec<u8>> {
 pub struct EncodingError {
     /// The line's number, counted from 1.
     pub line: usize,
-    /// What is wrong, and what to do.
+    /// This text names the defect and tells the user how to correct it.
     pub why: &'static str,
 }
 

@@ -1,4 +1,4 @@
-//! What a log knows of one producer: its epoch, its open transaction, and its recent batches.
+//! Holds one producer's state in a log: its epoch, its open transaction, and its recent batches.
 
 use std::collections::VecDeque;
 

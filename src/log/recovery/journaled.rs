@@ -16,7 +16,7 @@ use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, FileId, Io};
 use crate::types::Offset;
 
-/// What a journal has for one segment.
+/// The part of one segment that the journal's entries cover.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct JournaledRange {
     /// The segment's base offset.

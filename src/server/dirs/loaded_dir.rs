@@ -64,7 +64,7 @@ pub struct LogStart {
     pub offset: Offset,
 }
 
-/// What a data directory has recorded about one partition. By default, nothing is known.
+/// The state that a data directory has recorded for one partition. The default is an empty record.
 #[derive(Default)]
 pub(super) struct PartitionRecord {
     /// Indexed like [`Checkpoint::ALL`].

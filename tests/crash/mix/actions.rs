@@ -1,4 +1,4 @@
-//! What happens while a server runs. A new feature joins the mix with a row in [`ACTIONS`].
+//! Defines the random actions on a running server. A new feature adds a row to [`ACTIONS`].
 
 use std::rc::Rc;
 

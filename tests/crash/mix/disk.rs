@@ -1,4 +1,4 @@
-//! What goes wrong with the disks. A full or a slow disk lasts for a while, also through a restart.
+//! Injects disk faults. A disk stays full or slow for a while, also through a restart.
 
 use std::path::Path;
 use std::rc::Rc;

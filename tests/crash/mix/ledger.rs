@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use super::{LOGS, PLAIN};
 
-/// What an ack says about a batch.
+/// The durability and the offset that an ack has reported for a batch.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Promise {
     /// Otherwise the batch survives only the end of the process.

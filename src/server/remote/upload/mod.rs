@@ -108,7 +108,7 @@ impl Drop for Uploader {
     }
 }
 
-/// What the thread starts with.
+/// The settings, store and channels that are moved into the upload thread when it starts.
 pub(super) struct UploadThread {
     config: RemoteConfig,
     large_max: usize,
