@@ -135,7 +135,6 @@ impl Server {
 impl Drop for Server {
     fn drop(&mut self) {
         self.running.take().unwrap().stop().unwrap();
-        assert!(TcpStream::connect(self.page).is_err(), "the page ends with its server");
     }
 }
 
@@ -446,4 +445,22 @@ fn an_address_in_use_stops_the_start() {
     assert!(matches!(error, RunError::Metrics { .. }), "{error}");
     assert!(error.to_string().contains(&address) && error.to_string().contains("--metrics"));
     assert!(!dir.path().join("data").exists(), "nothing was begun");
+}
+
+/// The test follows the socket and not its port, which another test may be given at once.
+#[test]
+fn the_page_ends_with_its_server() {
+    let dir = tempfile::tempdir().unwrap();
+    let server = start(flags(dir.path(), "127.0.0.1:0")).unwrap();
+    let listener = format!("0100007F:{:04X} 00000000:0000 0A", server.metrics().unwrap().port());
+    let table = std::fs::read_to_string("/proc/net/tcp").unwrap();
+    let row = table.lines().find(|row| row.contains(&listener));
+    let socket = format!("socket:[{}]", row.unwrap().split_whitespace().nth(9).unwrap());
+    let is_open = || {
+        let files = std::fs::read_dir("/proc/self/fd").unwrap().flatten();
+        files.flat_map(|file| std::fs::read_link(file.path())).any(|to| to.as_os_str() == &*socket)
+    };
+    assert!(is_open());
+    server.stop().unwrap();
+    assert!(!is_open());
 }
