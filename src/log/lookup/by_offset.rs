@@ -202,9 +202,12 @@ impl OffsetLookup {
             Err(step) => return step,
         };
         if self.walk.is_in_damage() {
-            return match self.walk.try_resync(log, number, pos, bytes) {
-                Some(damage) => self.pass_damage(log, number, file, damage),
-                None => self.on_bad_header(log, number, file, pos),
+            return match self.walk.resync(log, number, pos, bytes) {
+                Resync::Damaged(damage) => self.pass_damage(log, number, file, damage),
+                Resync::ContinueAt(pos) => {
+                    self.state = State::Scan(number, file, pos);
+                    None
+                }
             };
         }
         let stop = log.segment(number).damage().next_or(pos, end);
@@ -222,24 +225,10 @@ impl OffsetLookup {
                 self.state = State::Scan(number, file, at);
                 None
             }
-            HeaderScan::More(at) | HeaderScan::Bad(at) => self.on_bad_header(log, number, file, at),
-        }
-    }
-
-    /// Handles an invalid header at `pos`: resumes at an indexed batch to delimit the damage.
-    fn on_bad_header(
-        &mut self,
-        log: &mut LogRef<'_>,
-        number: u32,
-        file: FileId,
-        pos: u64,
-    ) -> Option<LookupStep<Located>> {
-        match self.walk.on_bad_header(log, number, pos) {
-            Resync::ContinueAt(pos) => {
-                self.state = State::Scan(number, file, pos);
+            HeaderScan::More(at) | HeaderScan::Bad(at) => {
+                self.state = State::Scan(number, file, self.walk.on_bad_header(log, number, at));
                 None
             }
-            Resync::Damaged(damage) => self.pass_damage(log, number, file, damage),
         }
     }
 
@@ -252,7 +241,7 @@ impl OffsetLookup {
         damage: Damage,
     ) -> Option<LookupStep<Located>> {
         if self.offset >= damage.next {
-            self.walk.pass(Some(damage.next));
+            self.walk.pass_damage(damage);
             self.state = State::Scan(number, file, damage.end_pos);
             return None;
         }

@@ -264,7 +264,7 @@ impl TimeLookup {
         let segment = log.segment(number);
         let end = segment.progress().visible().pos;
         if let Some(damage) = segment.damage().at(pos) {
-            self.walk.pass(Some(damage.next));
+            self.walk.pass_damage(damage);
             self.listed = None;
             self.state = State::Scan(number, file, damage.end_pos);
             return None;
@@ -281,9 +281,11 @@ impl TimeLookup {
             Err(step) => return step,
         };
         if self.walk.is_in_damage() {
-            if self.walk.try_resync(log, number, pos, bytes).is_none() {
-                self.on_bad_header(log, number, file, pos);
-            }
+            let after = match self.walk.resync(log, number, pos, bytes) {
+                Resync::ContinueAt(pos) => pos,
+                Resync::Damaged(damage) => damage.end_pos,
+            };
+            self.state = State::Scan(number, file, after);
             return None;
         }
         let stop = log.segment(number).damage().next_or(pos, end);
@@ -299,7 +301,10 @@ impl TimeLookup {
                 self.state = State::Batch(number, file, pos, header.total_len());
             }
             HeaderScan::More(at) if at > pos => self.state = State::Scan(number, file, at),
-            HeaderScan::More(at) | HeaderScan::Bad(at) => self.on_bad_header(log, number, file, at),
+            HeaderScan::More(at) | HeaderScan::Bad(at) => {
+                self.listed = None;
+                self.state = State::Scan(number, file, self.walk.on_bad_header(log, number, at));
+            }
         }
         None
     }
@@ -321,16 +326,6 @@ impl TimeLookup {
             }
             Newest::Listed | Newest::Read => h.max_timestamp >= target,
         })
-    }
-
-    /// Handles an invalid header at `pos`: the search continues after the damage.
-    fn on_bad_header(&mut self, log: &mut LogRef<'_>, number: u32, file: FileId, pos: u64) {
-        self.listed = None;
-        let after = match self.walk.on_bad_header(log, number, pos) {
-            Resync::ContinueAt(pos) => pos,
-            Resync::Damaged(damage) => damage.end_pos,
-        };
-        self.state = State::Scan(number, file, after);
     }
 
     /// Searches the batch that was read at `pos`. Returns `None` to continue, and `Some(None)` if

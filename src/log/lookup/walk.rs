@@ -33,6 +33,16 @@ pub(super) struct BatchWalk {
     went_back: bool,
     /// According to the index, the walk's first batch starts at or before this offset.
     promised: Option<Offset>,
+    /// The last batch that was passed, if it ended beyond the bytes that were read.
+    unchecked: Option<UncheckedBatch>,
+}
+
+/// A batch whose length nothing has confirmed.
+#[derive(Copy, Clone, Debug)]
+struct UncheckedBatch {
+    pos: u64,
+    end_pos: u64,
+    base: Offset,
 }
 
 impl BatchWalk {
@@ -55,57 +65,87 @@ impl BatchWalk {
             && pos.saturating_add(header.total_len() as u64) <= bounds.end_pos
     }
 
+    /// Returns true if the base offset that follows the first batch of `bytes` shows that batch to
+    /// be damaged. A wrong length or offset would otherwise hide the intact batches behind it.
+    fn is_contradicted(&self, header: &BatchHeader, bytes: &[u8]) -> bool {
+        let Some((batch, rest)) = bytes.split_at_checked(header.total_len()) else { return false };
+        let following = rest.first_chunk().map(|base| i64::from_be_bytes(*base));
+        if following == Some(header.next_offset()) || rest.is_empty() || header.is_legacy() {
+            return false;
+        }
+        // Of two valid batches that overlap, the first is wrong if it would fit the gap before it.
+        let count = header.next_offset() - header.base_offset;
+        let is_shifted = following.is_some_and(|following| {
+            let fills_gap = |next: Offset| following.checked_sub(count) == Some(next.get());
+            following < header.next_offset() && self.next.is_none_or(fills_gap)
+        });
+        is_shifted || stored::verify(batch).is_err()
+    }
+
     /// Notes that all batches before `next` were passed.
     pub fn pass(&mut self, next: Option<Offset>) {
         self.next = self.next.max(next);
+    }
+
+    /// Notes that a known damaged range was passed. It may be the one that was being delimited.
+    pub fn pass_damage(&mut self, damage: Damage) {
+        self.pass(Some(damage.next));
+        self.bad.take_if(|bad| *bad >= damage.pos);
+        self.unchecked = None;
     }
 
     pub fn is_in_damage(&self) -> bool {
         self.bad.is_some()
     }
 
-    /// Handles an invalid header at `pos`. The walk first backs up to learn the expected offset,
-    /// and then skips to the next indexed batch that is visible.
-    pub fn on_bad_header(&mut self, log: &mut LogRef<'_>, number: u32, pos: u64) -> Resync {
-        let segment = log.segment(number);
-        if self.next.is_none() {
-            // Two entries that point at no batch mean that the index is corrupt.
-            let doubted = self.went_back;
-            let back = if doubted { 0 } else { segment.index().indexed_before(pos) };
-            self.begin(segment, back, self.promised.unwrap_or(segment.base()));
-            self.went_back = true;
-            if doubted {
-                log.mark_index_corrupt(number);
-            }
-            return Resync::ContinueAt(back);
+    /// Handles an invalid header at `pos`, and returns the position to read next. The walk first
+    /// backs up to learn the expected offset, and then delimits the damage with [`Self::resync`].
+    pub fn on_bad_header(&mut self, log: &mut LogRef<'_>, number: u32, pos: u64) -> u64 {
+        if self.next.is_some() {
+            self.bad = Some(pos);
+            self.unchecked.take_if(|batch| batch.end_pos != pos);
+            return self.unchecked.map_or(pos, |batch| batch.pos);
         }
-        self.bad.get_or_insert(pos);
-        let end = segment.progress().visible().pos;
-        match segment.index().next_indexed(pos).filter(|next| *next < end) {
-            Some(next) => Resync::ContinueAt(next),
-            None => {
-                let after = log.segments.next_base(number);
-                let next = after.unwrap_or(log.ends.high);
-                Resync::Damaged(self.end_damage(log, number, end, next))
-            }
+        // Two entries that point at no batch mean that the index is corrupt.
+        let (segment, doubted) = (log.segment(number), self.went_back);
+        let back = if doubted { 0 } else { segment.index().indexed_before(pos) };
+        self.begin(segment, back, self.promised.unwrap_or(segment.base()));
+        self.went_back = true;
+        if doubted {
+            log.mark_index_corrupt(number);
         }
+        back
     }
 
-    /// Returns the damaged range before `pos`, if `bytes`, read there, start with a valid header.
-    pub fn try_resync(
-        &mut self,
-        log: &mut LogRef<'_>,
-        number: u32,
-        pos: u64,
-        bytes: &[u8],
-    ) -> Option<Damage> {
-        let header = stored::parse_header(bytes).ok()?;
-        let end_pos = log.segments.get(number)?.progress().visible().pos;
-        if !self.fits(&header, pos, log.bounds_of(number, end_pos)) {
-            return None;
+    /// Searches for the end of the damage in `bytes`, read at `pos`: first among the batches before
+    /// the next index entry, and then at each indexed batch that is visible.
+    pub fn resync(&mut self, log: &mut LogRef<'_>, number: u32, pos: u64, bytes: &[u8]) -> Resync {
+        let segment = log.segment(number);
+        let end = segment.progress().visible().pos;
+        let indexed = segment.index().next_indexed(pos).filter(|next| *next < end);
+        let interval = log.bounds_of(number, segment.damage().next_or(pos, indexed.unwrap_or(end)));
+        // A wrong length is to blame if another batch starts within the bytes that it claims.
+        if let Some(batch) = self.unchecked.take() {
+            let chain = find_chain(bytes, pos, SegmentBounds { base: batch.base, ..interval });
+            if chain.map_or(interval.end_pos, |(at, _)| at) >= batch.end_pos {
+                return Resync::ContinueAt(batch.end_pos);
+            }
+            (self.bad, self.next) = (Some(pos), Some(batch.base));
         }
-        let next = Offset::new(header.base_offset)?;
-        Some(self.end_damage(log, number, pos, next))
+        let found = if self.bad == Some(pos) {
+            let base = self.next.unwrap_or(interval.base);
+            find_chain(bytes, pos, SegmentBounds { base, ..interval })
+        } else {
+            let header = stored::parse_header(bytes).ok();
+            let header = header.filter(|header| self.fits(header, pos, log.bounds_of(number, end)));
+            header.and_then(|header| Some((pos, Offset::new(header.base_offset)?)))
+        };
+        let (end_pos, next) = match (found, indexed) {
+            (Some(found), _) => found,
+            (None, Some(indexed)) => return Resync::ContinueAt(indexed),
+            (None, None) => (end, log.segments.next_base(number).unwrap_or(log.ends.high)),
+        };
+        Resync::Damaged(self.end_damage(log, number, end_pos, next))
     }
 
     fn end_damage(
@@ -124,7 +164,24 @@ impl BatchWalk {
     }
 }
 
-/// The outcome of an invalid header.
+/// Searches `bytes`, read at `pos`, for the first later batch from which headers with ascending
+/// offsets lead exactly to the end of `bounds`. A batch inside a record's value starts no such
+/// chain. Returns the batch's position and base offset.
+fn find_chain(bytes: &[u8], pos: u64, bounds: SegmentBounds) -> Option<(u64, Offset)> {
+    let len = usize::try_from(bounds.end_pos - pos).ok()?;
+    let header_at = |at: usize| stored::parse_header(bytes.get(at..)?).ok();
+    (1..bytes.len().min(len)).find_map(|start| {
+        let (mut at, mut next) = (start, bounds.base.get());
+        while at < len {
+            let header = header_at(at).filter(|it| !it.is_legacy() && it.base_offset >= next)?;
+            (at, next) = (at + header.total_len(), header.next_offset());
+        }
+        let base = Offset::new(header_at(start)?.base_offset)?;
+        (at == len && next <= bounds.limit.get()).then_some((pos + start as u64, base))
+    })
+}
+
+/// The outcome of one step of the search for the end of a damaged range.
 #[derive(Debug)]
 pub(super) enum Resync {
     /// The extent of the damage is still unknown, and the walk continues at this position.
@@ -156,10 +213,15 @@ pub(super) fn scan_headers(
         let Some(rest) = bytes.get(skip..) else { break };
         match stored::parse_header(rest) {
             Ok(header) if !walk.fits(&header, at, bounds) => return HeaderScan::Bad(at),
+            Ok(header) if walk.is_contradicted(&header, rest) => return HeaderScan::Bad(at),
             Ok(header) if wanted(&header) => return HeaderScan::Found(at, header),
             Ok(header) => {
+                let end_pos = at + header.total_len() as u64;
+                let is_unchecked = header.total_len() >= rest.len() && !header.is_legacy();
+                let base = Offset::new(header.base_offset).filter(|_| is_unchecked);
+                walk.unchecked = base.map(|base| UncheckedBatch { pos: at, end_pos, base });
                 walk.pass(Offset::new(header.next_offset()));
-                at += header.total_len() as u64;
+                at = end_pos;
             }
             Err(BatchError::NeedMore { .. }) => break,
             Err(_) => return HeaderScan::Bad(at),

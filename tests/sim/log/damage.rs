@@ -47,11 +47,15 @@ fn written(world: &World) -> Vec<usize> {
 
 /// Damages a byte of the file in place, while the log may have it open.
 fn break_byte(world: &World, at: usize) {
+    flip_bits(world, at, 0x40);
+}
+
+fn flip_bits(world: &World, at: usize, bits: u8) {
     let was = world.read_file(log_file()).unwrap()[at];
     let mut io = world.engine();
     let mut b = BlockingFs::new(&mut io, Pool::new(1 << 20));
     let file = b.open(&log_file(), OpenHow { write: true, ..OpenHow::default() }).unwrap();
-    b.write_at(file, at as u64, &[was ^ 0x40]).unwrap();
+    b.write_at(file, at as u64, &[was ^ bits]).unwrap();
     b.fdatasync(file).unwrap();
     b.close(file).unwrap();
 }
@@ -97,20 +101,52 @@ fn a_bad_header_that_a_fetch_meets_is_reported_counted_and_remembered() {
         let Located::Corrupt { pos: at, first: from, .. } = met else { panic!("{met:?}") };
         assert_eq!((at, from), (*pos as u64, offset(first)), "the first that is lost");
         assert_eq!(driver.log.damage(), (1, offset(first)));
-        let while_open = lost(&mut driver);
-        assert!(while_open.starts_with(&[first, first + 1]), "{while_open:?}");
-        assert!(while_open.len() <= 8, "up to the next indexed batch: {while_open:?}");
+        assert_eq!(lost(&mut driver), [first, first + 1], "batch {number}");
         driver.settle().unwrap();
         let row = listed(&world)[0];
         assert_eq!((row.base, row.pos, row.first), (0, *pos as u64, first));
         assert_eq!(row.reason, CutReason::Header);
         world.kill();
-        // The next start searches the damaged part byte by byte. After that, only the damaged batch
-        // is lost.
         let mut driver = Driver::start(&world, config()).unwrap();
         assert_eq!(driver.log.damage(), (1, offset(first)), "batch {number}");
         assert_eq!(lost(&mut driver), [first, first + 1], "batch {number}");
         assert_eq!(listed(&world)[0].next, first + 2);
+    }
+}
+
+/// The checksum covers neither the base offset nor the length, and a walk follows both. The third
+/// batch is small or large, and the index has an entry for every batch or for few.
+#[test]
+fn a_wrong_offset_or_length_costs_no_other_batch() {
+    let shapes = [(30, 4096), (30, 300), (30, 0), (20_000, 4096)];
+    let fields = (0..12).chain(23..27);
+    for ((bytes, index_interval_bytes), field) in shapes.into_iter().flat_map(|shape| {
+        // Only an index or a checksum can expose a large batch's offsets.
+        let is_checked = move |field: &usize| shape.0 < 4096 || (8..12).contains(field);
+        fields.clone().filter(is_checked).map(move |field| (shape, field))
+    }) {
+        for bit in 0..8 {
+            let config = LogConfig { segment_bytes: 1 << 20, index_interval_bytes, ..config() };
+            let world = world(7);
+            let mut driver = Driver::fresh(&world, config);
+            for number in 0..20 {
+                let value = vec![b'v'; if [2, 9].contains(&number) { bytes } else { 32 }];
+                let sent = batch(&[&value, b"w"], Codec::None, TIME);
+                driver.append_acked(&sent, AckLevel::Durable).unwrap();
+            }
+            driver.rest().unwrap();
+            let file = world.read_file(log_file()).unwrap();
+            let places: Vec<usize> = scan(&file).map(|found| found.pos).collect();
+            flip_bits(&world, places[2] + field, 1 << bit);
+            for at in (6..40).chain(0..4) {
+                let found = driver.locate(offset(at), 1 << 20).unwrap();
+                let pos = places[at as usize / 2] as u64;
+                assert!(
+                    matches!(&found, Located::Range(range) if range.pos == pos),
+                    "{at} after bit {bit} of byte {field}; {bytes}, {index_interval_bytes}: {found:?}"
+                );
+            }
+        }
     }
 }
 
