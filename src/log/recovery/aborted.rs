@@ -35,6 +35,8 @@ pub(super) struct AbortedCheck {
     /// The producers with an open transaction, where the last search has stopped.
     open: HashSet<i64>,
     has_searched: bool,
+    /// The base offset of the last segment whose index has matched its checksum.
+    last_checked: Option<Offset>,
 }
 
 impl AbortedCheck {
@@ -80,7 +82,7 @@ impl AbortedCheck {
     ) -> Result<Option<Vec<AbortedTxn>>, OpenError> {
         let Some(entries) = read(b, dir, log.base)? else { return Ok(None) };
         let at = self.checksums.partition_point(|row| row.base < log.base.get());
-        let saved = self.checksums.get(at);
+        let saved = self.checksums.get(at).copied();
         let saved = saved.filter(|row| (row.base, row.log_bytes) == (log.base.get(), log.len));
         // A segment that lacks one of its other indexes is scanned anyway.
         let is_trusted = log.len > 0 && log.has_index && log.has_time_index;
@@ -91,11 +93,36 @@ impl AbortedCheck {
             }
             None => true,
         };
+        self.last_checked = (is_complete && saved.is_some()).then_some(log.base);
         if !is_complete {
             let path = path_of(dir, log.base, FileKind::TxnIndex);
             tracing::warn!(path = %path.display(), "missing or damaged transaction index rebuilt");
         }
         Ok(is_complete.then_some(entries))
+    }
+
+    /// Rewrites the index of a scanned segment if necessary. `aborted` has the entries that the scan
+    /// has found up to the offset `end`.
+    ///
+    /// Damage may hide a marker, and a missing snapshot the start of a transaction. So the entries
+    /// of a file that was checked, or whose segment is damaged, replace those of the scan. The file
+    /// lacks the markers that were appended since it was written.
+    pub fn restore<I: Io>(
+        &self,
+        b: &mut BlockingFs<'_, I>,
+        dir: &Path,
+        Range { start: base, end }: Range<Offset>,
+        aborted: &mut Vec<AbortedTxn>,
+        is_damaged: bool,
+        is_read_only: bool,
+    ) -> Result<(), OpenError> {
+        let is_preferred = is_damaged || self.last_checked == Some(base);
+        if is_preferred && let Some(mut stored) = read(b, dir, base)? {
+            stored.retain(|entry| entry.last_offset < end.get());
+            let last = stored.last().map_or(-1, |entry| entry.last_offset);
+            aborted.splice(..aborted.partition_point(|entry| entry.last_offset <= last), stored);
+        }
+        if is_read_only { Ok(()) } else { write(b, dir, base, aborted) }
     }
 
     /// Returns true if `entries` has all transactions that the segment's markers abort.
@@ -221,27 +248,6 @@ fn read<I: Io>(
         b.replace_file(&path, whole).map_err(OpenError::io("writing", path))?;
     }
     Ok(Some(entries))
-}
-
-/// Rewrites the index of a scanned segment if necessary. `aborted` has the entries that the scan
-/// has found up to the offset `end`.
-///
-/// Damage may hide a marker, so for a damaged segment the entries of a valid file replace those of
-/// the scan. The file lacks the markers that were appended since it was written.
-pub(super) fn restore<I: Io>(
-    b: &mut BlockingFs<'_, I>,
-    dir: &Path,
-    Range { start: base, end }: Range<Offset>,
-    aborted: &mut Vec<AbortedTxn>,
-    is_damaged: bool,
-    is_read_only: bool,
-) -> Result<(), OpenError> {
-    if is_damaged && let Some(mut stored) = read(b, dir, base)? {
-        stored.retain(|entry| entry.last_offset < end.get());
-        let last = stored.last().map_or(-1, |entry| entry.last_offset);
-        aborted.splice(..aborted.partition_point(|entry| entry.last_offset <= last), stored);
-    }
-    if is_read_only { Ok(()) } else { write(b, dir, base, aborted) }
 }
 
 /// Makes the file match the markers that the scan has found.

@@ -389,7 +389,8 @@ impl<I: Io> Recovery<'_, '_, I> {
         self.b.fdatasync(file).map_err(OpenError::io("flushing", &path))?;
         let (is_damaged, read_only) = (!scanned.damage.is_empty(), self.report.read_only);
         let (offsets, found) = (log.base..scanned.end.end, &mut scanned.aborted);
-        let restored = aborted::restore(self.b, self.dir, offsets, found, is_damaged, read_only);
+        let restored =
+            self.aborted.restore(self.b, self.dir, offsets, found, is_damaged, read_only);
         self.unless_full(restored)?;
         if let Some(next) = self.next_base.filter(|_| !is_damaged && scanned.torn.is_none()) {
             self.producers.end_compacted_transactions(self.b, self.dir, next)?;
@@ -540,8 +541,7 @@ impl<I: Io> Recovery<'_, '_, I> {
             }
         }
         self.producers.replay_to(b, dir, &self.segments, end)?;
-        let start = self.params.log_start.unwrap_or(Offset::ZERO);
-        self.producers.drop_stray(b, dir, &self.segments, start, end)?;
+        self.producers.drop_stray(b, dir, &self.segments, end)?;
         if !self.report.read_only {
             self.producers.write(b, dir, end)?;
         }

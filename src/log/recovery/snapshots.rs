@@ -160,7 +160,8 @@ impl Replay {
         // A transaction's marker may be damaged. One that continues is opened again by its next
         // batch.
         self.state.end_transactions_except(&[]);
-        Ok(())
+        // These segments are removed now, and the next recovery may scan from where they end.
+        if deleted.is_empty() { Ok(()) } else { self.store(b, dir, self.deleted_to) }
     }
 
     /// Forgets all producers if batches before `to` are missing. An unknown producer may continue
@@ -309,14 +310,14 @@ impl Replay {
         Ok(())
     }
 
-    /// Removes the snapshots that are outside `start..=end` or not at a segment's base offset. The
-    /// newest one stays if it is in the last segment, where a clean shutdown writes one.
+    /// Removes the snapshots that are after `end` or not at a segment's base offset. The newest one
+    /// stays if it is in the last segment, where a clean shutdown writes one. Unlike in Kafka, that
+    /// of the first segment stays too: a scan of that segment needs the deleted batches' sequences.
     pub fn drop_stray<I: Io>(
         &mut self,
         b: &mut BlockingFs<'_, I>,
         dir: &Path,
         segments: &VecDeque<SegmentInit>,
-        start: Offset,
         end: Offset,
     ) -> Result<(), OpenError> {
         let last_base = segments.back().map_or(Offset::ZERO, |segment| segment.base);
@@ -325,8 +326,7 @@ impl Replay {
         for at in (0..self.snapshots.len()).rev() {
             let offset = self.snapshots[at];
             let begins = segments.iter().any(|segment| segment.base.get() == offset);
-            let is_past = offset <= start.get() && offset != end.get();
-            if offset > end.get() || is_past || (!begins && Some(offset) != spared) {
+            if offset > end.get() || (!begins && Some(offset) != spared) {
                 self.remove(b, dir, at)?;
             }
         }
@@ -343,14 +343,26 @@ impl Replay {
         if at < self.newest() || at == Offset::ZERO || self.loaded == at.get() {
             return Ok(());
         }
-        let path = path_of(dir, at, FileKind::Snapshot);
-        let bytes = self.state.snapshot();
-        if at == self.newest() && holds(b, &path, &bytes)? {
+        self.store(b, dir, at)
+    }
+
+    fn store<I: Io>(
+        &mut self,
+        b: &mut BlockingFs<'_, I>,
+        dir: &Path,
+        at: Offset,
+    ) -> Result<(), OpenError> {
+        let (path, bytes) = (path_of(dir, at, FileKind::Snapshot), self.state.snapshot());
+        let found = self.snapshots.binary_search(&at.get());
+        if found.is_ok() && holds(b, &path, &bytes)? {
             return Ok(());
         }
         match b.replace_file(&path, &bytes) {
-            Ok(()) if at == self.newest() => {}
-            Ok(()) => self.snapshots.push(at.get()),
+            Ok(()) => {
+                if let Err(position) = found {
+                    self.snapshots.insert(position, at.get());
+                }
+            }
             Err(errno) if errno.is_no_space() => {
                 tracing::warn!(path = %path.display(), %errno, "snapshot not written");
             }

@@ -288,6 +288,23 @@ fn a_start_rebuilds_an_index_that_has_lost_entries() {
     }
 }
 
+/// The copy in a bucket knows the number of entries, and the deleted segment may be an evicted one.
+#[test]
+fn a_scan_keeps_the_entry_of_a_transaction_whose_start_it_cannot_see() {
+    let world = world(1);
+    let bases = stopped_with_aborts(&world);
+    let all = listed(&world, &bases);
+    let lost = [(0, FileKind::Log), (1, FileKind::Snapshot), (1, FileKind::OffsetIndex)];
+    for (segment, kind) in lost {
+        remove(&world, &log_dir().join(file_name(bases[segment], kind)));
+    }
+    let log_start = Some(offset(bases[1]));
+    let params = OpenParams { clean: true, log_start, ..params(LogConfig::default()) };
+    let driver = Driver::open_with(&world, world.engine(), params).unwrap();
+    assert_eq!(driver.report.rebuilt, 1);
+    assert_eq!(listed(&world, &bases), all);
+}
+
 /// The test turns the commit in the first segment into an abort, which only a start that reads that
 /// segment can notice.
 #[test]

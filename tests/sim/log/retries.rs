@@ -125,6 +125,19 @@ fn a_producer_continues_after_delete_records_and_a_crash() {
     }
 }
 
+/// The first recovery removes the deleted segments, and the second scans the one after them.
+#[test]
+fn a_producer_is_remembered_through_two_crashes_after_delete_records() {
+    for missing in [&[][..], &[(3, FileKind::Snapshot)]] {
+        let world = crash_after_delete_records(missing).world.clone();
+        world.kill();
+        let params = OpenParams { log_start: Some(offset(3)), ..params(LogConfig::default()) };
+        let mut driver = Driver::open_with(&world, world.engine(), params).unwrap();
+        let (_, retry) = stage(&mut driver, 7, 2).unwrap();
+        assert_eq!(retry.base_offset, offset(2), "the batch is stored twice; without {missing:?}");
+    }
+}
+
 #[test]
 fn a_producer_continues_if_neither_a_snapshot_nor_a_segment_has_its_last_batch() {
     let snapshots = [(2, FileKind::Snapshot), (3, FileKind::Snapshot)];

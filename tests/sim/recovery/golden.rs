@@ -120,9 +120,12 @@ fn compare_snapshots(world: &World, topic: &str, part: &str) {
     assert!(compared > 0, "{topic}: no snapshot in common");
 }
 
-/// The same snapshots exist as after the broker's recovery.
+/// The same snapshots exist as after the broker's recovery, which also removes that of the first
+/// segment.
 fn same_snapshots(world: &World, topic: &str, part: &str) {
-    let is_snapshot = |name: &String| is(name, &[FileKind::Snapshot]);
+    let first = world.list(log_dir()).into_iter().filter(|name| is(name, &[FileKind::Log])).min();
+    let of_first = first.unwrap().replace(".log", ".snapshot");
+    let is_snapshot = |name: &String| is(name, &[FileKind::Snapshot]) && *name != of_first;
     let ours: Vec<String> = world.list(log_dir()).into_iter().filter(is_snapshot).collect();
     let theirs: Vec<String> = files(part, topic).into_iter().map(|(name, _)| name).collect();
     let theirs: Vec<String> = theirs.into_iter().filter(is_snapshot).collect();
