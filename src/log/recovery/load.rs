@@ -9,13 +9,13 @@ use std::path::Path;
 use super::cursor::FileCursor;
 use super::index_check::{HeaderReader, IndexCheck, IndexEnds, IndexMismatch};
 use super::listing::LogFiles;
+use super::order::is_shifted;
 use super::{INDEX_BYTES_MAX, OpenParams, path_of, with_file};
 use crate::format::damage::DamageRow;
 use crate::format::index::{self, IndexBuilder, IndexFault, OFFSET_ENTRY_LEN, TIME_ENTRY_LEN};
 use crate::format::name::FileKind;
 use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, Io};
-use crate::log::config::LogConfig;
 use crate::log::durable::marks::Mark;
 use crate::log::segments::index::SegmentIndex;
 use crate::log::segments::segment::SegmentInit;
@@ -184,8 +184,9 @@ pub(super) fn active<I: Io>(
     log: &LogFiles,
     cursor: &mut FileCursor,
     damage: &[DamageRow],
-    config: &LogConfig,
+    params: &OpenParams,
 ) -> Result<Result<ActiveSegment, ScanReason>, Errno> {
+    let config = &params.config;
     let offset = b.read_file(&path_of(dir, log.base, FileKind::OffsetIndex), INDEX_BYTES_MAX)?;
     let time = b.read_file(&path_of(dir, log.base, FileKind::TimeIndex), INDEX_BYTES_MAX)?;
     let (Some(offset), Some(time)) = (offset, time) else { return Ok(Err(ScanReason::Missing)) };
@@ -216,6 +217,11 @@ pub(super) fn active<I: Io>(
         let Some(next) = next.filter(|_| is_indexed && header.base_offset >= end.end.get()) else {
             return Ok(Err(ScanReason::Tail));
         };
+        let is_inside = |point: Offset| (header.base_offset + 1..next.get()).contains(&point.get());
+        let is_wrong = |point| is_inside(point) || is_shifted(&header, end.end, point);
+        if params.recovery_point.is_some_and(is_wrong) {
+            return Ok(Err(ScanReason::Tail));
+        }
         builder.on_stored(header.last_offset(), header.max_timestamp);
         end = Mark { end: next, pos: end.pos + header.total_len() as u64 };
     }

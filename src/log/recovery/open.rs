@@ -297,8 +297,7 @@ impl<I: Io> Recovery<'_, '_, I> {
         let file = self.open_log(&path)?;
         let mut cursor = FileCursor::new(file, log.len);
         let rows = self.damage_of(log);
-        let config = &self.params.config;
-        let loaded = load::active(self.b, self.dir, log, &mut cursor, &rows, config);
+        let loaded = load::active(self.b, self.dir, log, &mut cursor, &rows, &self.params);
         let loaded = loaded.map_err(OpenError::io("reading", &path))?;
         let is_only_sparse =
             aborted.is_some() && loaded.as_ref().is_err_and(ScanReason::is_only_sparse);

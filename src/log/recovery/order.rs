@@ -102,6 +102,9 @@ impl OffsetBounds {
         if expected >= self.flushed || (header.base_offset == expected.get() && !is_past_flushed) {
             return Ok(None);
         }
+        if self.next_base.is_none() && !after_damage && is_shifted(header, expected, self.flushed) {
+            return Ok(Some(self.flushed.get()));
+        }
         let mut at = pos + header.total_len() as u64;
         // After damage a gap is expected, and a lower offset may be payload inside a bad batch.
         let only_adjacent = after_damage && !is_past_flushed;
@@ -130,6 +133,16 @@ impl OffsetBounds {
         }
         Ok(None)
     }
+}
+
+/// Returns true if a batch of the last segment starts after `expected`, and would end at the
+/// recovery point if it started there. Its base offset is wrong then, even if no batch follows to
+/// contradict it: a recovery point is the end of a batch, and that segment is never compacted.
+pub(super) fn is_shifted(header: &BatchHeader, expected: Offset, recovery_point: Offset) -> bool {
+    let count = header.next_offset() - header.base_offset;
+    !header.is_legacy()
+        && header.base_offset > expected.get()
+        && expected.checked_add(count) == Some(recovery_point)
 }
 
 /// Continues [`OffsetBounds::find_contradiction`] after invalid bytes at `pos`: finds a batch that

@@ -421,21 +421,33 @@ fn a_garbled_transaction_index_is_rebuilt_despite_damage() {
     assert_eq!(lost(&mut driver), [2, 3]);
 }
 
-/// A base offset may become wrong after a clean stop, too. One that is too high for any index costs
-/// only its batch, and new records continue at the right offset.
+/// No batch follows to contradict it, but the recovery point does. New records continue at the
+/// right offset.
 #[test]
-fn a_last_base_offset_past_all_indexes_costs_one_batch() {
+fn a_last_base_offset_that_is_too_high_costs_one_batch() {
+    for (ahead, clean) in [9, 100, 1 << 40].into_iter().flat_map(|it| [(it, true), (it, false)]) {
+        let world = world(1);
+        let mut batches: Vec<_> = (0..5).map(|i| stored(i * 2, 0, &[b"one", b"two"])).collect();
+        plant(&world, 0, batches.concat());
+        open(&world, at_point(10)).stop().unwrap();
+        assign(&mut batches[4], ahead, 0).unwrap();
+        world.write_file_durably(file(0, "log"), batches.concat());
+        let mut driver = open(&world, OpenParams { clean, ..at_point(10) });
+        assert_eq!(driver.log.damage(), (1, offset(8)), "{ahead}, {clean}");
+        assert_eq!(driver.log.high_watermark(), offset(10));
+        let new = batch(&[b"new"], Codec::None, 1);
+        assert_eq!(driver.append(&new, AckLevel::Durable).unwrap().1.base_offset, offset(10));
+    }
+}
+
+/// The next batch would end at the recovery point if it took the damaged one's place.
+#[test]
+fn a_batch_after_damage_is_not_taken_for_one_with_a_wrong_base_offset() {
     let world = world(1);
-    let mut batches: Vec<_> = (0..5).map(|i| stored(i * 2, 0, &[b"one", b"two"])).collect();
+    let mut batches: Vec<_> = (0..3).map(|i| stored(i * 2, 0, &[b"one", b"two"])).collect();
+    batches[1][70] ^= 4;
     plant(&world, 0, batches.concat());
-    open(&world, at_point(10)).stop().unwrap();
-    assign(&mut batches[4], 1 << 40, 0).unwrap();
-    world.write_file_durably(file(0, "log"), batches.concat());
-    let mut driver = open(&world, OpenParams { clean: true, ..at_point(10) });
-    assert_eq!(driver.log.damage(), (1, offset(8)));
-    assert_eq!(driver.log.high_watermark(), offset(10));
-    let (_, staged) = driver.append(&batch(&[b"new"], Codec::None, 1), AckLevel::Durable).unwrap();
-    assert_eq!(staged.base_offset, offset(10));
+    assert_eq!(lost(&mut open(&world, at_point(4))), [2, 3]);
 }
 
 /// Recovery does not read the second segment, so only the recovery point says that it was flushed.
