@@ -16,7 +16,9 @@ use crate::format::name::{
     FileKind, FileState, PartitionDir, SegmentFile, file_name, is_of_system,
 };
 use crate::format::node_file::NodeFile;
-use crate::format::remote::{Document, RemoteSegment, SAVED_MANIFEST_FILE, SavedManifest};
+use crate::format::remote::{
+    COMPACTED_FILE, Document, RemoteSegment, SAVED_MANIFEST_FILE, SavedManifest,
+};
 use crate::format::txn_index::CHECKSUMS_FILE;
 
 /// Largest checkpoint or other text file that is read, in bytes.
@@ -119,7 +121,14 @@ impl Listing {
             let modified = metadata.modified().ok();
             return self.cuts.push(ListedCut { path, origin, bytes, modified });
         }
-        let known = [EPOCHS, METADATA, damage::FILE_NAME, CHECKSUMS_FILE, SAVED_MANIFEST_FILE];
+        let known = [
+            EPOCHS,
+            METADATA,
+            damage::FILE_NAME,
+            CHECKSUMS_FILE,
+            SAVED_MANIFEST_FILE,
+            COMPACTED_FILE,
+        ];
         let temporary = name.strip_suffix(".tmp").is_some_and(|name| known.contains(&name));
         let Some(file) = SegmentFile::parse(name) else {
             match NodeFile::parse(name) {

@@ -100,6 +100,11 @@ impl<S: ReadAt> Walk<S> {
         self.pos
     }
 
+    /// Sets the lowest offset of the next batch, for a caller that knows when a base offset is wrong.
+    pub(crate) fn expect_offset(&mut self, offset_min: i64) {
+        self.offset_min = offset_min;
+    }
+
     pub fn read_bytes(&self) -> u64 {
         self.window.read_bytes()
     }

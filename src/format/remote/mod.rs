@@ -21,5 +21,6 @@ mod root;
 pub use chunks::{CHUNK_BYTES, ChunkRow, ChunkTable};
 pub use document::{DOCUMENT_BYTES_MAX, Document, DocumentError};
 pub use key::{PartitionPrefix, ROOT_KEY, UploadId, upload_of_key};
+pub(crate) use manifest::COMPACTED_FILE;
 pub use manifest::{Manifest, RemoteSegment, SAVED_MANIFEST_FILE, SavedManifest, TailPiece};
 pub use root::{Root, RootTopic};

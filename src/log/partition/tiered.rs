@@ -45,7 +45,7 @@ pub struct CopyState {
     /// The segment after those.
     pub tail: LocalSegment,
     pub staged_end: i64,
-    /// The staged size of `tail` and all later segments.
+    /// The staged size of `tail` and all later segments, unless all their records are deleted.
     pub unsealed_bytes: u64,
     pub uncopied_since: Option<Micros>,
 }
@@ -119,6 +119,7 @@ impl Partition {
         let is_resealing = self.segments.iter().take(count).any(|it| it.phase() != Phase::Sealed);
         let unsealed = || self.segments.iter().skip(count);
         let tail = unsealed().next().expect("the last segment is never final");
+        let staged = unsealed().map(|one| one.progress().staged());
         CopyState {
             mode: self.common.config.tiering.mode,
             is_compacted: self.common.config.compacted,
@@ -131,7 +132,7 @@ impl Partition {
             // Bytes that are durable in the journal may not be in the file yet.
             tail: part_of(tail, tail.progress().durable().min(tail.progress().written())),
             staged_end: self.staged_end().get(),
-            unsealed_bytes: unsealed().map(|one| one.progress().staged().pos).sum(),
+            unsealed_bytes: staged.filter(|mark| mark.end > start).map(|mark| mark.pos).sum(),
             uncopied_since: self.uncopied_since(),
         }
     }

@@ -19,7 +19,6 @@ use super::config::ServerConfig;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::shard::mailbox::{FromShard, ShardBox};
 use link::Mailboxes;
-use pass::Resources;
 pub(super) use rounds::Rounds;
 
 /// How often the cleaner checks for shutdown while it waits for another thread.
@@ -40,7 +39,7 @@ impl Cleaner {
     ) -> Cleaner {
         let is_stopped = Arc::new(AtomicBool::new(false));
         let mailboxes = Mailboxes { control, shards, timeout: STOP_CHECK_INTERVAL };
-        let rounds = Rounds::new(Resources::of(config), mailboxes);
+        let rounds = Rounds::new(config, mailboxes);
         let (interval, flag) = (config.compaction_interval, Arc::clone(&is_stopped));
         let thread = std::thread::Builder::new().name("cleaner".to_string());
         let thread = thread.spawn(move || run(rounds, interval, &flag));

@@ -13,6 +13,7 @@ use crate::compaction::{
 };
 use crate::format::index::IndexLimits;
 use crate::format::name::{FileKind, file_name};
+use crate::format::remote::COMPACTED_FILE;
 use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, Io};
 use crate::policy::compaction::{Cleanable, CleanerSegment};
@@ -54,6 +55,8 @@ pub(super) struct DueLog<'a> {
     pub log: &'a ToCompact,
     pub state: LogToCompact,
     pub part: Cleanable,
+    /// The server has a bucket, where the log may have a copy.
+    pub may_have_copy: bool,
 }
 
 /// Asks a shard for a log's state. Returns `None` if the topic's settings differ from `log`'s.
@@ -74,7 +77,15 @@ pub(super) fn run<I: Io>(
     due: DueLog<'_>,
     resources: Resources,
 ) -> Result<PassResult, Error> {
-    let DueLog { log, state, part } = due;
+    let DueLog { log, state, part, may_have_copy } = due;
+    if may_have_copy {
+        // After a restart with another policy, the uploader would take this pass for lost records.
+        let (path, end) = (log.dir.join(COMPACTED_FILE), state.closed.ends.growing.to_string());
+        b.replace_file(&path, end.as_bytes()).map_err(|errno| match errno {
+            Errno::ENOENT => Error::Changed,
+            errno => Error::io("writing", &path)(errno),
+        })?;
+    }
     let segments = state.closed.segments.iter().take_while(|segment| segment.base < part.end);
     let segments: Vec<OldSegment> = segments.map(|segment| old_segment(b, log, segment)).collect();
     let producers: HashMap<_, _> = state.producers.into_iter().collect();

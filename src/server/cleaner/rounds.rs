@@ -32,6 +32,7 @@ const SMALL_KEY_MAP_FACTOR: usize = 16;
 pub struct Rounds {
     mailboxes: Mailboxes,
     resources: Resources,
+    has_bucket: bool,
     failures: Failures,
 }
 
@@ -44,8 +45,9 @@ struct Failures {
 }
 
 impl Rounds {
-    pub(super) fn new(resources: Resources, mailboxes: Mailboxes) -> Rounds {
-        Rounds { mailboxes, resources, failures: Failures::default() }
+    pub(super) fn new(config: &ServerConfig, mailboxes: Mailboxes) -> Rounds {
+        let (resources, has_bucket) = (Resources::of(config), config.remote().is_some());
+        Rounds { mailboxes, resources, has_bucket, failures: Failures::default() }
     }
 
     /// Creates a cleaner that never blocks, for the simulator.
@@ -56,7 +58,9 @@ impl Rounds {
         memory_bytes: usize,
     ) -> Rounds {
         let mailboxes = Mailboxes { control, shards, timeout: Duration::ZERO };
-        Rounds::new(Resources { memory_bytes, ..Resources::of(config) }, mailboxes)
+        let mut rounds = Rounds::new(config, mailboxes);
+        rounds.resources.memory_bytes = memory_bytes;
+        rounds
     }
 
     /// Runs one round, and returns true if the next should follow at once. `sleep` waits for the
@@ -73,7 +77,8 @@ impl Rounds {
             if self.failures.large_batches.contains(&log.handle) {
                 resources.key_map_bytes = resources.key_map_bytes_max() / SMALL_KEY_MAP_FACTOR;
             }
-            has_progress |= match pass::run(b, link, DueLog { log: &log, state, part }, resources) {
+            let due = DueLog { log: &log, state, part, may_have_copy: self.has_bucket };
+            has_progress |= match pass::run(b, link, due, resources) {
                 Ok(done) => {
                     report(link, &log, done);
                     true

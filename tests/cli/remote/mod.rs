@@ -1,6 +1,7 @@
 //! Tiered storage through the real program, against the S3 mock.
 
 mod bucket;
+mod divergence;
 mod fencing;
 mod history;
 mod kills;

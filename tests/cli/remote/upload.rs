@@ -25,40 +25,37 @@ use crate::support::process::{Server, free_address};
 use crate::support::s3::Fault;
 
 const ENABLE: &str = "remote.storage.enable";
-const EVICT: (&str, &str) = ("local.retention.bytes", "1");
-/// A compacted topic whose records are too young for the cleaner.
-const UNCLEANED: [(&str, &str); 2] =
-    [("cleanup.policy", "compact"), ("min.compaction.lag.ms", "9000000000000")];
+pub(super) const EVICT: (&str, &str) = ("local.retention.bytes", "1");
 
-fn create(server: &Server, configs: &[(&str, &str)]) {
+pub(super) fn create(server: &Server, configs: &[(&str, &str)]) {
     let common = [(ENABLE, "true"), ("retention.ms", "-1"), ("file.delete.delay.ms", "0")];
     server.client().create_topic("t", 1, &[&common, configs].concat()).unwrap();
 }
 
-fn alter(server: &Server, configs: &[(&str, &str)]) {
+pub(super) fn alter(server: &Server, configs: &[(&str, &str)]) {
     let changes: Vec<_> = configs.iter().map(|(name, value)| (*name, Some(*value))).collect();
     server.client().alter_topic("t", &changes).unwrap();
 }
 
 /// Appends a batch of one record, without asking for a flush.
-fn try_put(server: &Server, key: &str, value: Option<&[u8]>) -> Result<(), Error> {
+pub(super) fn try_put(server: &Server, key: &str, value: Option<&[u8]>) -> Result<(), Error> {
     let mut builder = BatchBuilder::new();
     builder.append(Some(key.as_bytes()), value, &[], 1_000);
     send(server, &mut builder)
 }
 
-fn send(server: &Server, builder: &mut BatchBuilder) -> Result<(), Error> {
+pub(super) fn send(server: &Server, builder: &mut BatchBuilder) -> Result<(), Error> {
     let (batches, ack) = (builder.finish(Codec::None, None).unwrap(), AckLevel::Written);
     let mut client = server.client();
     let owner = client.partition("t", 0)?;
     client.call(owner.shard, &ProduceRequest { handle: owner.handle, ack, batches }).map(drop)
 }
 
-fn put(server: &Server, key: &str) {
+pub(super) fn put(server: &Server, key: &str) {
     try_put(server, key, Some(b"value")).unwrap();
 }
 
-fn roll(server: &Server) {
+pub(super) fn roll(server: &Server) {
     server.client().roll("t", 0).unwrap();
 }
 
@@ -70,14 +67,32 @@ fn status(server: &Server) -> Option<CopiedPartition<'static>> {
 }
 
 #[track_caller]
-fn wait_for(server: &Server, what: &str, is_done: impl Fn(CopiedPartition<'_>) -> bool) {
+pub(super) fn wait_for(server: &Server, what: &str, is_done: impl Fn(CopiedPartition<'_>) -> bool) {
     wait_until(server, what, || status(server).is_some_and(&is_done));
 }
 
+/// Appends a record for each letter, and rolls at each `|`.
+pub(super) fn fill(server: &Server, keys: &str) {
+    keys.chars()
+        .for_each(|key| if key == '|' { roll(server) } else { put(server, &key.to_string()) });
+}
+
+/// Leaves a stopped server whose log, and its copy, were filled with `keys`.
+pub(super) fn copied_site(configs: &[(&str, &str)], keys: &str) -> Site {
+    let site = Site::new();
+    let mut server = site.serve("a", &[]);
+    create(&server, configs);
+    fill(&server, keys);
+    let end = keys.replace('|', "").len() as i64;
+    wait_for(&server, "all is copied", |it| it.copied_end == end && it.pending_bytes == 0);
+    assert!(server.stop().success());
+    site
+}
+
 /// A committed copy of the topic's partition, with all objects that were ever uploaded.
-struct BucketCopy {
+pub(super) struct BucketCopy {
     prefix: PartitionPrefix,
-    manifest: Manifest,
+    pub manifest: Manifest,
     objects: BTreeMap<String, Vec<u8>>,
 }
 
@@ -100,12 +115,12 @@ impl BucketCopy {
         copies
     }
 
-    fn last(site: &Site) -> BucketCopy {
+    pub fn last(site: &Site) -> BucketCopy {
         BucketCopy::history(site).pop().expect("a commit with the topic's manifest")
     }
 
     /// The key of each record, with a `-` in front for a tombstone.
-    fn keys(&self) -> Vec<String> {
+    pub fn keys(&self) -> Vec<String> {
         let segments = self.manifest.segments.iter().map(|it| it.key(&self.prefix, FileKind::Log));
         let names = segments.chain(self.manifest.tail.iter().map(|it| it.key(&self.prefix)));
         let bytes: Vec<u8> = names.flat_map(|name| self.objects[&name].clone()).collect();
@@ -183,165 +198,6 @@ fn a_segment_rolls_at_256_tail_pieces() {
     assert_eq!(site.local_segments("a/t-0"), [0, 3]);
 }
 
-/// Appends a record for each letter, and rolls at each `|`.
-fn fill(server: &Server, keys: &str) {
-    keys.chars()
-        .for_each(|key| if key == '|' { roll(server) } else { put(server, &key.to_string()) });
-}
-
-/// Leaves a stopped server whose log, and its copy, were filled with `keys`.
-fn copied_site(configs: &[(&str, &str)], keys: &str) -> Site {
-    let site = Site::new();
-    let mut server = site.serve("a", &[]);
-    create(&server, configs);
-    fill(&server, keys);
-    let end = keys.replace('|', "").len() as i64;
-    wait_for(&server, "all is copied", |it| it.copied_end == end && it.pending_bytes == 0);
-    assert!(server.stop().success());
-    site
-}
-
-/// Starts the server while no commit can succeed, and appends `keys` before the first does.
-fn outgrow_copy(site: &Site, keys: &str) -> Server {
-    site.s3.inject(|request| request.is_commit().then_some(Fault::Pause));
-    let server = site.serve("a", &[]);
-    fill(&server, keys);
-    site.s3.heal();
-    server
-}
-
-#[track_caller]
-fn assert_copy_stays(site: &Site, mut server: Server, keys: &str) {
-    let copied = || BucketCopy::last(site).keys().join("");
-    wait_until(&server, "the difference is reported", || {
-        assert_eq!(copied(), keys);
-        server.log_text().contains("the copy is left as it is")
-    });
-    assert!(server.stop().success());
-    assert_eq!(copied(), keys);
-}
-
-#[test]
-fn a_log_that_was_cut_replaces_its_copy_only_on_request_and_keeps_the_evicted_part() {
-    let site = copied_site(&[EVICT], "a|bc");
-    let path = site.path("a/t-0").join(file_name(1, FileKind::Log));
-    let log = std::fs::File::options().write(true).open(path).unwrap();
-    log.set_len(log.metadata().unwrap().len() / 2).unwrap();
-    assert_copy_stays(&site, outgrow_copy(&site, "xy"), "abc");
-
-    let request = site.path("a/t-0/ringlog-remote.replace");
-    std::fs::write(&request, "").unwrap();
-    let server = site.serve("a", &[]);
-    wait_until(&server, "it is replaced", || BucketCopy::last(&site).keys().join("") == "abxy");
-    assert!(!request.exists());
-}
-
-#[test]
-fn an_emptied_log_that_outgrows_its_copy_in_segments_of_equal_size_loses_neither_side() {
-    for (old, new) in [("a|b|", "x|y|z|"), ("a|b", "x|yz")] {
-        let site = copied_site(&[EVICT], old);
-        for file in std::fs::read_dir(site.path("a/t-0")).unwrap().map(|it| it.unwrap().path()) {
-            if !file.ends_with("partition.metadata") {
-                std::fs::remove_file(file).unwrap();
-            }
-        }
-        assert_copy_stays(&site, outgrow_copy(&site, new), "ab");
-        assert_copy_stays(&site, site.serve("a", &[]), "ab");
-        assert_eq!(site.local_segments("a/t-0")[0], 0, "no copy has these records");
-    }
-}
-
-#[test]
-fn an_emptied_compacted_log_that_outgrows_its_copy_and_rolls_leaves_the_copy_alone() {
-    let cases = [
-        ("a|b|", "xyz|", ""),
-        ("ab", "xyz|", SAVED_MANIFEST_FILE),
-        ("a|b", "xy|", SAVED_MANIFEST_FILE),
-    ];
-    for (old, new, spared) in cases {
-        let site = copied_site(&UNCLEANED, old);
-        for file in std::fs::read_dir(site.path("a/t-0")).unwrap().map(Result::unwrap) {
-            if file.file_name() != "partition.metadata" && file.file_name() != spared {
-                std::fs::remove_file(file.path()).unwrap();
-            }
-        }
-        assert_copy_stays(&site, outgrow_copy(&site, new), "ab");
-    }
-}
-
-#[test]
-fn a_segment_whose_files_are_all_lost_is_not_taken_for_compacted_away() {
-    let site = copied_site(&UNCLEANED, "a|b|c|d");
-    for kind in FileKind::ALL {
-        _ = std::fs::remove_file(site.path("a/t-0").join(file_name(1, kind)));
-    }
-    assert_copy_stays(&site, site.serve("a", &[]), "abcd");
-}
-
-#[test]
-fn a_compaction_that_the_copy_has_missed_is_no_difference() {
-    let site = copied_site(&UNCLEANED, "a|b|b|c");
-    site.s3.inject(|request| request.is_commit().then_some(Fault::Status(400)));
-    let server = site.serve("a", &["--compaction-interval", "10ms"]);
-    fill(&server, "c|");
-    alter(&server, &[("min.compaction.lag.ms", "0"), ("min.cleanable.dirty.ratio", "0")]);
-    wait_until(&server, "a pass ends", || !server.lines("compacted up to offset 5").is_empty());
-    server.kill();
-    site.s3.heal();
-    let server = site.serve("a", &[]);
-    wait_until(&server, "it is copied", || BucketCopy::last(&site).keys().join("") == "abc");
-}
-
-#[test]
-fn a_segment_that_compaction_changes_at_the_same_size_is_copied_again() {
-    let site = Site::new();
-    let server = site.serve("a", &["--compaction-interval", "10ms"]);
-    create(&server, &[&UNCLEANED[..], &[("segment.bytes", "4096")]].concat());
-    // A delete horizon adds three bytes to each of three records, and the removed one has nine.
-    let now = std::time::SystemTime::UNIX_EPOCH.elapsed().unwrap().as_millis() as i64;
-    let mut builder = BatchBuilder::new();
-    for (key, value) in [(b"a", Some(&b"1"[..])), (b"x", None), (b"y", None), (b"z", None)] {
-        builder.append(Some(key), value, &[], now - 1000);
-    }
-    send(&server, &mut builder).unwrap();
-    for key in ["p", "a"] {
-        try_put(&server, key, Some(&[0; 3000])).unwrap();
-        roll(&server);
-    }
-    wait_for(&server, "the segments are copied", |it| it.segments_end == 6);
-    let before = BucketCopy::last(&site).manifest.segments;
-    alter(&server, &[("min.compaction.lag.ms", "0")]);
-    wait_until(&server, "a pass ends", || !server.lines("compacted up to offset 6").is_empty());
-    put(&server, "b");
-    wait_for(&server, "the record is copied", |it| it.copied_end == 7);
-    let copy = BucketCopy::last(&site);
-    assert_eq!(copy.keys().join(""), "-x-y-zpab");
-    assert_eq!(copy.manifest.segments[0].bytes, before[0].bytes);
-    assert_eq!(copy.manifest.segments[1].upload, before[1].upload, "an unchanged copy stays");
-}
-
-#[test]
-fn a_segment_that_is_lost_from_the_disk_stays_in_the_bucket() {
-    for policy in ["delete", "compact"] {
-        let configs = [("cleanup.policy", policy), ("min.compaction.lag.ms", "9000000000000")];
-        let site = copied_site(&configs, "a|b|c|d");
-        std::fs::remove_file(site.path("a/t-0").join(file_name(1, FileKind::Log))).unwrap();
-        assert_copy_stays(&site, site.serve("a", &[]), "abcd");
-    }
-}
-
-#[test]
-fn a_segment_that_rots_before_its_upload_does_not_replace_its_tail_pieces() {
-    let site = copied_site(&[], "ab");
-    let server = site.serve("a", &[]);
-    put(&server, "c");
-    wait_for(&server, "the record is copied", |it| it.copied_end == 3);
-    let path = site.path("a/t-0").join(file_name(0, FileKind::Log));
-    std::fs::File::options().write(true).open(path).unwrap().write_all_at(b"rot", 62).unwrap();
-    roll(&server);
-    assert_copy_stays(&site, server, "abc");
-}
-
 #[test]
 fn retention_shrinks_the_manifest_and_the_bucket() {
     let site = copied_site(&[EVICT], "a|b|c|d");
@@ -351,6 +207,18 @@ fn retention_shrinks_the_manifest_and_the_bucket() {
         let copy = BucketCopy::last(&site);
         copy.manifest.segments.is_empty() && copy.keys() == ["d"] && topic_objects(&site).len() == 2
     });
+}
+
+#[test]
+fn deleted_records_are_not_pending() {
+    let site = Site::new();
+    let server = site.serve("a", &[]);
+    create(&server, &[]);
+    put(&server, "a");
+    wait_for(&server, "the record is copied", |it| it.copied_end == 1);
+    server.client().delete_records("t", 0, 1).unwrap();
+    wait_for(&server, "its copy is dropped", |it| it.remote_bytes == 0);
+    assert_eq!(status(&server).unwrap().pending_bytes, 0);
 }
 
 #[test]
@@ -394,9 +262,9 @@ fn neither_damage_nor_missing_side_files_block_an_upload() {
     std::fs::write(file(0, FileKind::OffsetIndex), b"not an index").unwrap();
     let log = std::fs::File::options().write(true).open(file(0, FileKind::Log)).unwrap();
     let len = log.metadata().unwrap().len() / 5;
-    // One batch gets a wrong length, and one a base offset, which no checksum covers.
-    log.write_all_at(&[0x7f], len + 8).unwrap();
-    log.write_all_at(&[0x7f], 3 * len + 4).unwrap();
+    // One batch gets a wrong base offset, and one a length, which no checksum covers.
+    log.write_all_at(&[0x7f], len + 4).unwrap();
+    log.write_all_at(&[0x7f], 3 * len + 8).unwrap();
     alter(&server, &[("remote.log.copy.disable", "false")]);
     wait_for(&server, "the segment is copied", |it| it.segments_end == 5);
 

@@ -2,19 +2,24 @@
 //! a backup uses offsets again, and with records of one size even its segments look the same. Its
 //! uploads would replace the only copy of acked records, and its own records would be evicted.
 
-use super::plan::{first_local, is_evicted, may_be_compacted, plan};
+use std::io;
+use std::path::Path;
+
+use super::plan::{first_local, is_evicted, plan};
 use super::rewritten;
 use super::scan::LogRange;
 use super::shared::UploadContext;
 use super::tracked::{Identity, REPLACE_FILE, explain};
 use super::transfer::on_disk;
 use crate::format::name::{FileKind, file_name};
-use crate::format::remote::Manifest;
+use crate::format::remote::{COMPACTED_FILE, Manifest};
 use crate::log::CopyState;
 use crate::server::remote::extents::{chunk_table, is_damage};
 use crate::server::remote::host::{host, if_found};
 use crate::server::remote::store::StoreError;
 use crate::shard::upload::LogView;
+
+const OFFSET_BYTES_MAX: usize = 32;
 
 pub(super) enum Continuity {
     Continues,
@@ -32,8 +37,9 @@ pub(super) async fn check(
     view: &LogView,
     copy: &Manifest,
 ) -> Result<Continuity, StoreError> {
+    id.compacted_to.set(on_disk(id.dir.join(COMPACTED_FILE), read_offset).await?);
     let request = on_disk(id.dir.join(REPLACE_FILE), |path| if_found(host().remove(path)));
-    let planned = plan(copy, view, &[]).map(drop);
+    let planned = plan(id, copy, view, &[]).map(drop);
     if request.await?.is_some() || (planned.is_err() && copy.uploads().next().is_none()) {
         return Ok(Continuity::Replaced(evicted_part(copy, &view.state)));
     }
@@ -51,6 +57,12 @@ pub(super) async fn check(
         return Ok(Continuity::Unknown);
     }
     Ok(Continuity::Diverges(explain(difference)))
+}
+
+/// A file that is missing or damaged counts as 0, which excuses no difference.
+fn read_offset(path: &Path) -> io::Result<i64> {
+    let bytes = host().load(path, OFFSET_BYTES_MAX).unwrap_or_default().unwrap_or_default();
+    Ok(String::from_utf8_lossy(&bytes).parse().unwrap_or(0))
 }
 
 fn evicted_part(copy: &Manifest, log: &CopyState) -> Manifest {
@@ -88,7 +100,7 @@ async fn ends_alike(
     };
     // A directory without a saved manifest has not seen this copy committed, and the cleaner leaves
     // a log with evicted segments alone.
-    let has_excuse = may_be_compacted(view)
+    let has_excuse = id.may_be_compacted(view, base)
         && base < log.tail.base
         && view.manifest.is_some()
         && log.local_start == log.log_start;

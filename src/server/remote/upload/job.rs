@@ -47,7 +47,7 @@ pub(super) fn start_if_due(cx: &Rc<UploadContext>, partition: &Rc<Tracked>) {
         TieringMode::Delete => committed.is_some(),
         TieringMode::Copy => {
             let copy = committed.as_deref().unwrap_or(&none);
-            let planned = plan(copy, &view, &[]);
+            let planned = plan(&partition.id, copy, &view, &[]);
             let ready = planned.as_ref().ok().and_then(Option::as_ref);
             is_rewrite = ready.is_some_and(|plan| plan.is_rewrite);
             progress.due_end.take_if(|end| copy.end() >= *end && !is_rewrite);
@@ -120,6 +120,11 @@ impl UploadJob<'_> {
         manifest
             .validate()
             .map_err(|why| conflict(format!("the log and its copy differ: {why}")))?;
+        if committed.is_none() {
+            // After a crash right behind the first commit, this file tells the directory from an
+            // emptied one. A full disk must not prevent the copy.
+            let _ = self.partition.id.save(&self.cx.url, Some(&Manifest::default())).await;
+        }
         Ok(Some(CopyPhase::Staged(Some(Arc::new(manifest)))))
     }
 
@@ -158,7 +163,7 @@ impl UploadJob<'_> {
     ) -> Result<Option<Manifest>, StoreError> {
         let stale =
             rewritten::stale_copies(self.cx, &self.partition.id, view, &mut committed).await?;
-        let plan = plan(&committed, view, &stale).map_err(conflict)?;
+        let plan = plan(&self.partition.id, &committed, view, &stale).map_err(conflict)?;
         let Some(plan) = plan.filter(|_| !view.state.is_swapping) else { return Ok(None) };
         let (mut manifest, mut damage) = (plan.kept.clone(), Vec::new());
         let uploaded = self.upload(&plan, view, &mut manifest, &mut damage).await;

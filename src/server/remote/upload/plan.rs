@@ -3,7 +3,7 @@
 //! A manifest is the evicted segments followed by a mirror of the local log. Each that is committed
 //! is a prefix of the log as it was at one moment.
 
-use super::tracked::explain;
+use super::tracked::{Identity, explain};
 use crate::format::remote::{Manifest, RemoteSegment, TailPiece};
 use crate::log::{CopyState, LocalSegment};
 use crate::shard::upload::LogView;
@@ -42,15 +42,11 @@ pub(super) fn trimmed(mut manifest: Manifest, log_start: i64) -> Manifest {
     manifest
 }
 
-/// Returns true if the cleaner may have replaced sealed segments since they were copied.
-pub(super) fn may_be_compacted(view: &LogView) -> bool {
-    view.state.is_compacted || view.swaps > 0
-}
-
 /// Returns `None` while the log is still flushing or sealing what the manifest has. Fails if the
 /// log has lost records, whose only copy the bucket then holds. `stale` has the base offsets of
 /// the segments that have changed although their offsets and sizes have not.
 pub(super) fn plan<'a>(
+    id: &Identity,
     committed: &Manifest,
     view: &'a LogView,
     stale: &[i64],
@@ -74,13 +70,12 @@ pub(super) fn plan<'a>(
         is_evicted(row, log) || (is_copy && !stale.contains(&row.base))
     };
     // Only the cleaner may change a sealed segment, and it leaves a damaged log alone.
-    let changed = kept.segments.iter().find(|row| !stays(row)).map(|row| row.base);
-    let may_change = may_be_compacted(view) && !log.has_damage;
-    if let Some(base) = changed.filter(|_| !may_change) {
+    let mut changed = kept.segments.iter().filter(|row| !stays(row)).map(|row| row.base);
+    let is_rewrite = changed.clone().next().is_some();
+    if let Some(base) = changed.find(|base| log.has_damage || !id.may_be_compacted(view, *base)) {
         return Err(explain(format!("the local segment {base} or the next has lost records")));
     }
     kept.segments.retain(stays);
-    let is_rewrite = changed.is_some();
     let fits = |last: &TailPiece| {
         last.segment_base == log.tail.base && last.position + last.bytes <= log.tail.bytes
     };

@@ -3,7 +3,7 @@
 //! A pass writes a new file for each segment that it covers, even if it removes nothing. So a file
 //! with the modification time of its copy has met no pass since.
 
-use super::plan::{is_copy_of, may_be_compacted, sealed_at};
+use super::plan::{is_copy_of, sealed_at};
 use super::scan::{LogRange, ScannedRange};
 use super::shared::UploadContext;
 use super::tracked::Identity;
@@ -26,10 +26,10 @@ pub(super) async fn stale_copies(
     copy: &mut Manifest,
 ) -> Result<Vec<i64>, StoreError> {
     let (log, mut stale) = (&view.state, Vec::new());
-    if !may_be_compacted(view) || log.is_swapping {
+    if log.is_swapping {
         return Ok(stale);
     }
-    for row in &mut copy.segments {
+    for row in copy.segments.iter_mut().filter(|row| id.may_be_compacted(view, row.base)) {
         let Some(local) = sealed_at(log, row.base).filter(|it| is_copy_of(row, it)) else {
             continue;
         };

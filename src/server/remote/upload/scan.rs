@@ -95,6 +95,7 @@ fn walk(
                 }
             }
         }
+        walk.expect_offset(cutter.next_offset);
     }
     if cutter.left > 0 { Err(io::ErrorKind::UnexpectedEof.into()) } else { Ok(()) }
 }

@@ -83,7 +83,7 @@ impl UploadContext {
                 let partition = before.remove(&prefix).unwrap_or_else(|| {
                     let (topic, entry) = (Arc::clone(&topic.entry), entry.clone());
                     let (prefix, dir) = (prefix.clone(), dir.unwrap_or_default());
-                    let id = Identity { topic, entry, prefix, dir };
+                    let id = Identity { topic, entry, prefix, dir, compacted_to: 0.into() };
                     Rc::new(Tracked { id, progress: RefCell::default() })
                 });
                 partition.progress.borrow_mut().mode = partition.id.mode(topic.mode);

@@ -1,5 +1,6 @@
 //! What the upload thread knows of one partition.
 
+use std::cell::Cell;
 use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -28,12 +29,20 @@ pub(super) struct Identity {
     pub prefix: PartitionPrefix,
     /// Empty if the partition is offline.
     pub dir: PathBuf,
+    /// Passes of earlier runs may have changed the segments before this offset. It is read once,
+    /// before the log is first compared with its copy.
+    pub compacted_to: Cell<i64>,
 }
 
 impl Identity {
     /// Group offsets are always copied, because a restore needs them.
     pub fn mode(&self, of_topic: TieringMode) -> TieringMode {
         if self.topic.name == OFFSETS_TOPIC { TieringMode::Copy } else { of_topic }
+    }
+
+    /// Returns true if the cleaner may have replaced the segment at `base` since it was copied.
+    pub fn may_be_compacted(&self, view: &LogView, base: i64) -> bool {
+        view.state.is_compacted || view.swaps > 0 || base < self.compacted_to.get()
     }
 
     /// Saves a manifest in the partition's directory, or removes the saved one.
