@@ -274,7 +274,8 @@ async fn delete_records(scene: Rc<Scene>, mut prng: Prng) {
 
 fn plan_fault(it: &mut Simulation, _: &mut Server) {
     if it.has_io_errors {
-        it.may_fail_a_flush |= disk::plan_fault(&it.world, &mut it.prng);
+        let is_flush = disk::plan_fault(&it.world, &mut it.prng);
+        it.scene.may_fail_a_flush.update(|is_planned| is_planned || is_flush);
         it.scene.count("I/O errors");
     }
 }

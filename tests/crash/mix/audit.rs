@@ -57,6 +57,11 @@ async fn try_audit(scene: &Scene, client: &mut Client, log: usize) -> Option<()>
         scene.ledger().check_start(&due, head.log_start_offset);
         let ahead = damaged.iter().map(|offsets| offsets.start).filter(|start| *start > position);
         let next = take_records(&batches, position, ahead.min().unwrap_or(i64::MAX), &mut found);
+        // After a failed flush, the kernel may drop pages that never reached the disk.
+        if next == position && !batches.is_empty() && scene.may_fail_a_flush.get() {
+            assert!(position >= scene.ledger().durable_end(log), "{name:?} has lost {position}");
+            return None;
+        }
         assert!(next > position || batches.is_empty(), "{name:?} is stuck at {next}; {damaged:?}");
         position = next;
         if position >= head.high_watermark {

@@ -20,7 +20,7 @@ mod ledger;
 mod member;
 mod writer;
 
-use std::cell::{RefCell, RefMut};
+use std::cell::{Cell, RefCell, RefMut};
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -75,7 +75,7 @@ const SITUATIONS: &[&str] = &[
     "transactions that end in a pass",
 ];
 
-const SEEDS: Range<u64> = 8..16;
+const SEEDS: Range<u64> = 0..8;
 /// Processes that one seed starts and stops.
 const PROCESSES: usize = 6;
 /// Random actions of one process.
@@ -100,6 +100,8 @@ struct Scene {
     network: Rc<Network>,
     ledger: RefCell<Ledger>,
     coverage: RefCell<Coverage>,
+    /// A failed flush is planned in this process.
+    may_fail_a_flush: Cell<bool>,
 }
 
 impl Scene {
@@ -131,8 +133,6 @@ struct Simulation {
     has_io_errors: bool,
     has_full_disks: bool,
     crowds_left: u64,
-    /// A failed flush is planned in this process.
-    may_fail_a_flush: bool,
     /// New producers take one of a few transactional ids, from this one on.
     first_id: usize,
 }
@@ -140,10 +140,10 @@ struct Simulation {
 impl Simulation {
     fn new(seed: u64) -> Simulation {
         let (network, mut prng) = (Network::new(seed, History::with_removals()), Prng::new(!seed));
-        let (world, ledger, coverage) =
-            (network.world.clone(), RefCell::default(), RefCell::default());
+        let (world, (ledger, coverage, may_fail_a_flush)) =
+            (network.world.clone(), Default::default());
         Simulation {
-            scene: Rc::new(Scene { network, ledger, coverage }),
+            scene: Rc::new(Scene { network, ledger, coverage, may_fail_a_flush }),
             world,
             tasks: Tasks::default(),
             dirs: 1 + prng.below(DIRS.len() as u64) as usize,
@@ -151,7 +151,6 @@ impl Simulation {
             has_io_errors: prng.coin(),
             has_full_disks: seed % 4 < 3,
             crowds_left: u64::from(seed.is_multiple_of(2)),
-            may_fail_a_flush: false,
             first_id: 0,
             prng,
         }
@@ -247,7 +246,7 @@ impl Simulation {
         let in_doubt = self.scene.network.history.borrow().count(Outcome::InDoubt);
         self.scene.count_if(self.world.stopped() && in_doubt > 0, "crashes in a commit");
         let (is_cut, has_failed_flush) =
-            (self.prng.below(4) > 0, std::mem::take(&mut self.may_fail_a_flush));
+            (self.prng.below(4) > 0, self.scene.may_fail_a_flush.take());
         info!(is_cut, has_crashed = self.world.stopped(), "the process ends");
         if is_cut {
             self.world.power_cut()
@@ -356,10 +355,6 @@ impl Simulation {
     }
 
     /// The uploader must catch up. Only damage may halt a partition's copy.
-    ///
-    /// A few seeds in a hundred fail here, on limits of the uploader. After a restart it may take a
-    /// compaction pass for lost records, and it counts deleted bytes of the active segment as
-    /// pending.
     fn check_copy(&self, server: &mut Server) {
         let is_damaged = PLAIN.iter().any(|log| !self.scene.ledger().damaged(*log).is_empty());
         let mut patience = Patience::default();
