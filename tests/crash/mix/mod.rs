@@ -75,7 +75,7 @@ const SITUATIONS: &[&str] = &[
     "transactions that end in a pass",
 ];
 
-const SEEDS: Range<u64> = 0..8;
+const SEEDS: Range<u64> = 0..16;
 /// Processes that one seed starts and stops.
 const PROCESSES: usize = 6;
 /// Random actions of one process.

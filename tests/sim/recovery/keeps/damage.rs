@@ -444,7 +444,7 @@ fn a_last_base_offset_that_is_too_high_costs_one_batch() {
 #[test]
 fn a_batch_after_damage_is_not_taken_for_one_with_a_wrong_base_offset() {
     let world = world(1);
-    let mut batches: Vec<_> = (0..3).map(|i| stored(i * 2, 0, &[b"one", b"two"])).collect();
+    let mut batches: Vec<_> = (0..6).map(|i| stored(i * 2, 0, &[b"one", b"two"])).collect();
     batches[1][70] ^= 4;
     plant(&world, 0, batches.concat());
     assert_eq!(lost(&mut open(&world, at_point(4))), [2, 3]);
