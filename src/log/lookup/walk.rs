@@ -140,7 +140,8 @@ impl BatchWalk {
             let header = header.filter(|header| self.fits(header, pos, log.bounds_of(number, end)));
             header.and_then(|header| Some((pos, Offset::new(header.base_offset)?)))
         };
-        let (end_pos, next) = match (found, indexed) {
+        let known = segment.damage().at(interval.end_pos).map(|known| (known.pos, known.first));
+        let (end_pos, next) = match (found.or(known), indexed) {
             (Some(found), _) => found,
             (None, Some(indexed)) => return Resync::ContinueAt(indexed),
             (None, None) => (end, log.segments.next_base(number).unwrap_or(log.ends.high)),

@@ -226,6 +226,18 @@ fn every_damaged_spot_is_listed_once() {
     assert_eq!(lost(&mut driver), [0, 1, 2, 3, last, last + 1]);
 }
 
+#[test]
+fn damage_in_front_of_known_damage_ends_there() {
+    let world = world(4);
+    let places = written(&world);
+    let mut driver = Driver::start(&world, config()).unwrap();
+    for at in [1, 0] {
+        break_byte(&world, places[at] + MAGIC);
+        driver.locate(offset(2 * at as i64), 1_000).unwrap();
+    }
+    assert!(matches!(driver.locate(offset(4), 1_000).unwrap(), Located::Range(_)));
+}
+
 /// Unflushed records may be a torn tail after the next crash. So a fetch reports damage among them,
 /// but it is not listed.
 #[test]
