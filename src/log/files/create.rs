@@ -91,6 +91,10 @@ impl Files {
                 let stage = if is_obstructed { Stage::Obstructed } else { Stage::Missing };
                 file.set_stage(stage);
                 segment.space_mut().clear();
+                if config.direct {
+                    let staged = segment.progress().staged();
+                    segment.space_mut().note_blocks(staged.pos);
+                }
                 if !errno.is_transient() && !is_obstructed {
                     return Err(Failure::of(errno, number, 0));
                 }

@@ -31,10 +31,11 @@ pub(in crate::log) struct PreallocSpace {
 }
 
 impl PreallocSpace {
-    /// Notes that the segment starts with a file of `len` zeros.
+    /// Notes that the segment starts with a file of `len` zeros. The padding of its staged records
+    /// may end beyond them.
     pub(super) fn begin_with(&mut self, len: u64) {
-        *self =
-            PreallocSpace { zeroed: len, allocated: len, len_max: len, ..PreallocSpace::default() };
+        let len_max = self.len_max.max(len);
+        *self = PreallocSpace { zeroed: len, allocated: len, len_max, ..PreallocSpace::default() };
     }
 
     /// The position that writes must not pass while a range is being preallocated.

@@ -10,6 +10,7 @@ use ringlog::io::sim::{FaultEffect, On, World};
 use ringlog::log::{
     AckError, AppendError, DeleteRecordsError, Located, LogConfig, PartitionState, TimeQuery,
 };
+use ringlog::policy::prealloc::Prealloc;
 use ringlog::types::{AckLevel, Micros};
 
 const HOUR: i64 = 3_600_000;
@@ -505,4 +506,30 @@ fn running_out_of_descriptors_costs_only_that_request() {
     let ack = driver.append_acked(&one, AckLevel::Durable).unwrap();
     assert_eq!((ack.result, ack.base_offset), (Ok(()), offset(1)), "nothing was lost, no gap");
     assert_eq!(driver.consume(offset(0), 500).unwrap().len(), 2);
+}
+
+/// `O_DIRECT` pads the last block. Recovery takes such zeros in a sealed segment for damage.
+#[test]
+fn a_sealed_segment_has_no_padding_however_its_file_was_made() {
+    for prealloc in [Prealloc::Recycle, Prealloc::None] {
+        let world = world(1);
+        let config = LogConfig { direct: true, prealloc, file_delete_delay_ms: 0, ..config() };
+        let mut driver = Driver::fresh(&world, config);
+        let large = batch(&[&[b'v'; 200]], Codec::None, 1);
+        for next in 0..6 {
+            if prealloc == Prealloc::None {
+                world.faults(|it| it.plan(On::Open, ".log", 1, FaultEffect::Fail(Errno::EINTR)));
+            }
+            driver.append_acked(&large, AckLevel::Durable).unwrap();
+            let waiter = driver.waiter();
+            driver.log.delete_records((next - 1).max(0), waiter, driver.io.now()).unwrap();
+            driver.save_start().unwrap();
+            driver.log.retain(world.wall_ms());
+            driver.rest().unwrap();
+        }
+        let recycled = driver.log.counters().segments_recycled;
+        assert_eq!(recycled > 0, prealloc == Prealloc::Recycle);
+        let sealed = world.read_file(log_dir().join("00000000000000000004.log")).unwrap();
+        assert_eq!(sealed.len(), large.len(), "{prealloc:?}");
+    }
 }
