@@ -100,7 +100,7 @@ impl<S: ReadAt> Walk<S> {
         self.pos
     }
 
-    /// Sets the lowest offset of the next batch, for a caller that knows when a base offset is wrong.
+    /// Sets the lowest offset of the next batch, for a caller that can tell a wrong base offset.
     pub(crate) fn expect_offset(&mut self, offset_min: i64) {
         self.offset_min = offset_min;
     }

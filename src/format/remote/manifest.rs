@@ -12,7 +12,7 @@ use crate::format::name::FileKind;
 /// The name of the [`SavedManifest`] in a partition's directory. It has none of the suffixes of a
 /// segment's files, so a Kafka broker ignores it.
 pub const SAVED_MANIFEST_FILE: &str = "ringlog-remote.json";
-/// The file beside it with an offset, in decimal, before which compaction may have changed segments.
+/// The file beside it with the decimal offset before which compaction may have changed segments.
 pub(crate) const COMPACTED_FILE: &str = "ringlog-remote.compacted";
 
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]

@@ -101,8 +101,8 @@ impl AbortedCheck {
         Ok(is_complete.then_some(entries))
     }
 
-    /// Rewrites the index of a scanned segment if necessary. `aborted` has the entries that the scan
-    /// has found up to the offset `end`.
+    /// Rewrites the index of a scanned segment if necessary. `aborted` has the entries that the
+    /// scan has found up to the offset `end`.
     ///
     /// Damage may hide a marker, and a missing snapshot the start of a transaction. So the entries
     /// of a file that was checked, or whose segment is damaged, replace those of the scan. The file

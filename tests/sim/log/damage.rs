@@ -143,7 +143,7 @@ fn a_wrong_offset_or_length_costs_no_other_batch() {
                 let pos = places[at as usize / 2] as u64;
                 assert!(
                     matches!(&found, Located::Range(range) if range.pos == pos),
-                    "{at} after bit {bit} of byte {field}; {bytes}, {index_interval_bytes}: {found:?}"
+                    "{at}: bit {bit} of byte {field}; {bytes}, {index_interval_bytes}: {found:?}"
                 );
             }
         }
