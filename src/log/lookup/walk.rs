@@ -73,7 +73,8 @@ impl BatchWalk {
         if following == Some(header.next_offset()) || rest.is_empty() || header.is_legacy() {
             return false;
         }
-        // Of two valid batches that overlap, the first is wrong if it would fit the gap before it.
+        // No checksum covers a base offset. If this batch overlaps the next one, its own offset is
+        // the damaged one when its records exactly fill the range between its two neighbours.
         let count = header.next_offset() - header.base_offset;
         let is_shifted = following.is_some_and(|following| {
             let fills_gap = |next: Offset| following.checked_sub(count) == Some(next.get());
