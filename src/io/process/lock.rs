@@ -60,13 +60,22 @@ pub struct DirLock {
 
 impl DirLock {
     pub fn acquire(dir: &Path, without_locks: WithoutLocks) -> Result<DirLock, LockError> {
+        DirLock::acquire_with(dir, without_locks, || std::thread::sleep(RETRY_PAUSE))
+    }
+
+    /// Calls `pause` before each retry.
+    fn acquire_with(
+        dir: &Path,
+        without_locks: WithoutLocks,
+        mut pause: impl FnMut(),
+    ) -> Result<DirLock, LockError> {
         let path = dir.join(LOCK_FILE);
         let failed = |errno| LockError::Failed { path: path.clone(), errno };
         loop {
             let opened =
                 OpenOptions::new().read(true).write(true).create(true).truncate(false).open(&path);
             let file = opened.map_err(|error| failed(errno_of(error)))?;
-            match lock_with_retries(&file) {
+            match lock_with_retries(&file, &mut pause) {
                 // A stopping broker has unlinked the file, so this lock excludes nobody: reopen.
                 Ok(()) if !is_linked(&file, &path) => {}
                 Ok(()) => return Ok(DirLock { file, is_locked: true }),
@@ -108,13 +117,13 @@ fn is_unsupported(errno: Errno) -> bool {
     matches!(errno, Errno(libc::ENOLCK | libc::ENOSYS | libc::EOPNOTSUPP) | Errno::EINVAL)
 }
 
-fn lock_with_retries(file: &File) -> Result<(), Errno> {
+fn lock_with_retries(file: &File, mut pause: impl FnMut()) -> Result<(), Errno> {
     let mut tries = 0;
     loop {
         match set_lock(file) {
             Err(Errno::EAGAIN | Errno::EACCES) if tries < RETRIES => {
                 tries += 1;
-                std::thread::sleep(RETRY_PAUSE);
+                pause();
             }
             Err(Errno::EINTR) => {}
             result => return result,
@@ -205,32 +214,28 @@ mod tests {
     }
 
     #[test]
-    fn a_lock_let_go_in_the_last_moment_is_taken() {
+    fn a_lock_that_is_released_between_retries_is_taken() {
         let dir = tempfile::tempdir().unwrap();
-        let dying = DirLock::acquire(dir.path(), WithoutLocks::Refuse).unwrap();
-        let ends = std::thread::spawn(move || {
-            std::thread::sleep(RETRY_PAUSE * 2);
-            drop(dying);
-        });
-        DirLock::acquire(dir.path(), WithoutLocks::Refuse).unwrap();
-        ends.join().unwrap();
+        let mut dying = Some(DirLock::acquire(dir.path(), WithoutLocks::Refuse).unwrap());
+        let pause = || {
+            dying = None;
+            std::thread::sleep(RETRY_PAUSE);
+        };
+        DirLock::acquire_with(dir.path(), WithoutLocks::Refuse, pause).unwrap();
     }
 
     #[test]
     fn a_lock_file_unlinked_by_a_broker_is_recreated_and_locked() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join(LOCK_FILE);
-        let broker = DirLock::acquire(dir.path(), WithoutLocks::Refuse).unwrap();
-        let ends = std::thread::spawn({
-            let path = path.clone();
-            move || {
-                std::thread::sleep(RETRY_PAUSE * 2);
-                std::fs::remove_file(path).unwrap();
-                drop(broker);
+        let mut broker = Some(DirLock::acquire(dir.path(), WithoutLocks::Refuse).unwrap());
+        let pause = || {
+            if let Some(_lock) = broker.take() {
+                std::fs::remove_file(&path).unwrap();
             }
-        });
-        let ours = DirLock::acquire(dir.path(), WithoutLocks::Refuse).unwrap();
-        ends.join().unwrap();
+            std::thread::sleep(RETRY_PAUSE);
+        };
+        let ours = DirLock::acquire_with(dir.path(), WithoutLocks::Refuse, pause).unwrap();
         assert!(is_linked(ours.file(), &path), "the lock is on the file that others will open");
         DirLock::acquire(dir.path(), WithoutLocks::Refuse).unwrap_err();
     }
