@@ -2,7 +2,6 @@
 //! a backup uses offsets again, and with records of one size even its segments look the same. Its
 //! uploads would replace the only copy of acked records, and its own records would be evicted.
 
-use std::io;
 use std::path::Path;
 
 use super::plan::{first_local, is_evicted, plan};
@@ -37,7 +36,8 @@ pub(super) async fn check(
     view: &LogView,
     copy: &Manifest,
 ) -> Result<Continuity, StoreError> {
-    id.compacted_to.set(on_disk(id.dir.join(COMPACTED_FILE), read_offset).await?);
+    let compacted_to = on_disk(id.dir.join(COMPACTED_FILE), |path| Ok(read_offset(path)));
+    id.compacted_to.set(compacted_to.await?);
     let request = on_disk(id.dir.join(REPLACE_FILE), |path| if_found(host().remove(path)));
     let planned = plan(id, copy, view, &[]).map(drop);
     if request.await?.is_some() || (planned.is_err() && copy.uploads().next().is_none()) {
@@ -60,9 +60,9 @@ pub(super) async fn check(
 }
 
 /// A file that is missing or damaged counts as 0, which excuses no difference.
-fn read_offset(path: &Path) -> io::Result<i64> {
+fn read_offset(path: &Path) -> i64 {
     let bytes = host().load(path, OFFSET_BYTES_MAX).unwrap_or_default().unwrap_or_default();
-    Ok(String::from_utf8_lossy(&bytes).parse().unwrap_or(0))
+    String::from_utf8_lossy(&bytes).parse().unwrap_or(0)
 }
 
 fn evicted_part(copy: &Manifest, log: &CopyState) -> Manifest {
