@@ -103,7 +103,16 @@ pub enum Chart {
     Squares(Heatmap),
 }
 
-/// A line chart. The y axis is always logarithmic.
+impl Chart {
+    pub fn title_mut(&mut self) -> &mut String {
+        let (Self::Curves(LineChart { title, .. })
+        | Self::Bars(BarChart { title, .. })
+        | Self::Squares(Heatmap { title, .. })) = self;
+        title
+    }
+}
+
+/// A line chart.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct LineChart {
     /// The stem of the chart's SVG file name: "latency".
@@ -121,6 +130,19 @@ pub struct LineChart {
     pub asked: Option<f64>,
     /// The line of the recommended policy comes first.
     pub lines: Vec<ChartLine>,
+    /// True if the y axis is linear, from 0 on. Otherwise it is logarithmic.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_linear: bool,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub bands: Vec<ChartBand>,
+}
+
+/// A span of the time axis: a phase with its name, or a host stall without one.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct ChartBand {
+    pub from: f64,
+    pub to: f64,
+    pub name: String,
 }
 
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -179,7 +201,7 @@ pub struct Bar {
     /// The value as text beside the bar: "220", "nothing", "16,000, no limit".
     pub text: String,
     pub is_best: bool,
-    /// True if the value has no upper limit. The bar then shows the highest value that was seen.
+    /// True if the value has no upper limit. The bar is then drawn as an arrow.
     pub is_open: bool,
     /// True for a limit with which the other bars are compared. It is drawn in outline.
     pub is_bound: bool,

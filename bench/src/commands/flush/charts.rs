@@ -62,6 +62,7 @@ impl Painter<'_> {
             }),
             asked: Some(100.0),
             lines: self.candidates.iter().map(line).filter(|it| !it.points.is_empty()).collect(),
+            ..LineChart::default()
         }
     }
 
@@ -99,6 +100,7 @@ impl Painter<'_> {
             limit: Some(LimitLine { value: limit_ms, name: format!("over {limit_ms} ms") }),
             asked: Some(self.flags.rate),
             lines: lines.filter(|line| !line.points.is_empty()).collect(),
+            ..LineChart::default()
         })
     }
 

@@ -67,17 +67,29 @@ impl ChartLayout {
     pub fn new(curves: &LineChart, extent: &DataExtent, size: ChartSize) -> Self {
         let title = wrap(&keep_units(&curves.up), size.font * REGULAR, size.width);
         let lines = title.len().max(1) as f64 - 1.0;
+        // Charts over time are lower and have the same edges, so that they can be read together.
+        let is_series = !curves.bands.is_empty();
         let top = 32.0 + LINE_HEIGHT * lines + FLAG_HEIGHT * extent.stops.len() as f64;
-        let bottom = top + if extent.stops.is_empty() { 292.0 } else { 250.0 };
+        let top = if is_series { top + GAP } else { top };
+        let bottom = top
+            + if is_series {
+                170.0
+            } else if extent.stops.is_empty() {
+                292.0
+            } else {
+                250.0
+            };
         // The margin leaves space for a label below the lowest point.
         let y_axis = y_axis(curves, extent, (bottom - 2.0 * MARGIN, top + MARGIN));
-        let rows: Vec<(f64, String)> = axis::upward(&y_axis)
-            .into_iter()
-            .map(|value| (y_axis.at(value), number(value, 12)))
-            .collect();
+        let rows: Vec<(f64, String)> =
+            if curves.is_linear { axis::even(&y_axis, 4.0) } else { axis::upward(&y_axis) }
+                .into_iter()
+                .map(|value| (y_axis.at(value), number(value, 12)))
+                .collect();
         let label = rows.iter().map(|(_, text)| width(text, size.font)).fold(0.0, f64::max);
-        let left = (label + GAP).max(40.0);
-        let right = size.width - if extent.names > 0.0 { extent.names + GAP } else { MARGIN };
+        let left = (label + GAP).max(if is_series { 60.0 } else { 40.0 });
+        let names = if is_series { extent.names.max(62.0) } else { extent.names };
+        let right = size.width - if names > 0.0 { names + GAP } else { MARGIN };
         let pad = if matches!(curves.scale, AxisScale::Rates | AxisScale::Shards) {
             MARGIN + 2.0
         } else {
@@ -133,6 +145,9 @@ fn y_axis(curves: &LineChart, extent: &DataExtent, pixels: (f64, f64)) -> Axis {
     let limit = limit(curves);
     let values = extent.points.iter().map(|point| point.1).chain(limit);
     let (low, high) = range(values).unwrap_or((1.0, 10.0));
+    if curves.is_linear {
+        return Axis { is_linear: true, values: (0.0, high), pixels };
+    }
     let low = axis::round_place(low);
     let mut places = (low, axis::round_place(high).max(low + 1));
     if axis::round_number(places.1) < high {
@@ -157,6 +172,8 @@ fn y_axis(curves: &LineChart, extent: &DataExtent, pixels: (f64, f64)) -> Axis {
 fn x_axis(curves: &LineChart, extent: &DataExtent, pixels: (f64, f64)) -> Axis {
     let values = extent.points.iter().map(|point| point.0);
     let values = values.chain(extent.stops.iter().copied()).chain(asked(curves));
+    let values =
+        values.chain(curves.bands.iter().map(|band| band.to).filter(|to| DRAWABLE.contains(to)));
     let is_linear = curves.scale == AxisScale::Seconds;
     let values = match range(values) {
         Some((_, high)) if is_linear => (0.0, if high > 0.0 { high } else { 1.0 }),
@@ -174,8 +191,12 @@ fn range(values: impl Iterator<Item = f64>) -> Option<(f64, f64)> {
     })
 }
 
-/// The divisor of the x labels: a narrow screen shows large rates in thousands.
+/// The divisor of the x labels: a long run is in minutes, and a narrow screen shows large rates in
+/// thousands.
 fn unit(x_axis: &Axis, scale: AxisScale, size: ChartSize) -> f64 {
+    if scale == AxisScale::Seconds && x_axis.values.1 > 300.0 {
+        return 60.0;
+    }
     let is_large = x_axis.values.0 >= 1e3 && x_axis.values.1 >= 1e5;
     if size == NARROW && scale == AxisScale::Rates && is_large { 1e3 } else { 1.0 }
 }
@@ -187,9 +208,10 @@ fn caption(curves: &LineChart, size: ChartSize, unit: f64) -> String {
         AxisScale::Percentiles => "of the records take longer than the line shows",
         AxisScale::Rates => "records per second",
         AxisScale::Shards => "shards",
+        AxisScale::Seconds if unit > 1.0 => "minutes",
         AxisScale::Seconds => "seconds",
     };
-    let counted = if unit > 1.0 { "thousand " } else { "" };
+    let counted = if unit == 1e3 { "thousand " } else { "" };
     match asked(curves) {
         Some(asked) if curves.scale != AxisScale::Percentiles => {
             format!("{counted}{text}; you asked for {}", number(asked / unit, 12))
@@ -243,7 +265,8 @@ fn ticks(
         AxisScale::Shards => extent.points.iter().for_each(|point| add(point.0, 0.0, false)),
         AxisScale::Seconds => {
             let most = (size.width / 90.0).floor();
-            axis::even(x_axis, most).into_iter().for_each(|at| add(at, 0.0, false));
+            let scaled = Axis { values: (0.0, x_axis.values.1 / unit), ..*x_axis };
+            axis::even(&scaled, most + 2.0).into_iter().for_each(|at| add(at * unit, 0.0, false));
         }
     }
     ticks

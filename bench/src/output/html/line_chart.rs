@@ -12,7 +12,7 @@ use super::text::{escape, keep_units, number};
 use crate::report::{AxisScale, ChartLine, LineChart};
 
 /// More lines could not be distinguished.
-const LINES_MAX: usize = 5;
+const LINES_MAX: usize = 6;
 
 /// A finished chart: its size in pixels, and the content of its `<svg>` element.
 pub struct Drawing {
@@ -21,7 +21,7 @@ pub struct Drawing {
     pub svg: String,
 }
 
-/// The lines that have something to draw, the recommended one first: five at most.
+/// The lines that have something to draw, the recommended one first: six at most.
 pub fn drawn(curves: &LineChart) -> impl Iterator<Item = &ChartLine> {
     let has_points = |line: &&ChartLine| {
         !runs(line, curves.scale).is_empty() || stop(line, curves.scale).is_some()
@@ -126,6 +126,7 @@ struct Canvas<'a> {
 
 impl Canvas<'_> {
     fn draw(&mut self) {
+        self.bands();
         self.zone();
         self.grid();
         self.captions();
@@ -148,6 +149,27 @@ impl Canvas<'_> {
         let asked =
             layout::asked(self.curves).filter(|_| self.curves.scale == AxisScale::Percentiles);
         Some((asked.map_or(self.layout.right, |asked| self.layout.x_axis.at(asked)), limit))
+    }
+
+    /// Shades every second phase, names those that are wide enough, and marks the host stalls.
+    fn bands(&mut self) {
+        let ChartLayout { top, bottom, x_axis, size, .. } = self.layout;
+        let bands =
+            self.curves.bands.iter().filter(|it| x_axis.holds(it.from) && x_axis.holds(it.to));
+        for (at, band) in bands.enumerate() {
+            let (from, to) = (x_axis.at(band.from), x_axis.at(band.to));
+            let (class, to, top) = match band.name.is_empty() {
+                true => ("stall", to.max(from + 1.0), bottom - GAP),
+                false => (if at % 2 == 0 { "band" } else { "" }, to, top),
+            };
+            self.svg.path(class, &[(from, top), (to, top), (to, bottom), (from, bottom)]);
+            let names = [band.name.as_str(), band.name.rsplit(' ').next().unwrap_or_default()];
+            if let Some(name) =
+                names.iter().find(|it| !it.is_empty() && width(it, size.font) < to - from)
+            {
+                self.svg.text("tick", ((from + to) / 2.0, top - 4.0), name);
+            }
+        }
     }
 
     fn zone(&mut self) {
@@ -199,8 +221,8 @@ impl Canvas<'_> {
     /// The recommended line comes last, so that it lies above the others.
     fn lines(&mut self) {
         for trace in self.traces.iter().rev() {
-            let class =
-                format!("line c{}{}", trace.color, if trace.is_best { " best" } else { "" });
+            let is_thick = trace.is_best && self.curves.scale != AxisScale::Seconds;
+            let class = format!("line c{}{}", trace.color, if is_thick { " best" } else { "" });
             for run in &trace.runs {
                 let mut run: Vec<PlotPoint> = run.iter().map(|point| self.at(*point)).collect();
                 // Thousands of points would only make the file larger.

@@ -456,11 +456,11 @@ mod tests {
     }
 
     #[test]
-    fn five_lines_are_drawn_and_the_recommended_one_is_among_them() {
+    fn six_lines_are_drawn_and_the_recommended_one_is_among_them() {
         let names: Vec<String> = (0..10).map(|number| format!("policy {number}")).collect();
         let lines = names.iter().map(|name| line(name, &[(2.0, 1.0), (100.0, 5.0)])).collect();
         let svg = svg_files(&report([chart(AxisScale::Percentiles, lines)])).remove(0).svg;
-        assert_eq!(svg.matches("<path class=\"line").count(), 5);
+        assert_eq!(svg.matches("<path class=\"line").count(), 6);
         assert!(svg.contains("<path class=\"line c1 best\"") && svg.contains(">policy 0</text>"));
     }
 
