@@ -104,15 +104,19 @@ impl Painter<'_> {
         })
     }
 
-    /// Returns `None` if no acked record was seen unflushed.
+    /// Returns `None` if no policy can lose an acked record.
     fn exposure(&self) -> Option<BarChart> {
+        let bounded = self.candidates.iter().filter(|it| it.policy.loss() == Loss::Bounded);
+        let bounded_max =
+            bounded.clone().filter_map(|it| Some(it.exposure?.records)).fold(0.0, f64::max);
         let bar = |candidate: &&PolicyResult| {
             let loss = candidate.policy.loss();
-            let value = if loss == Loss::None { 0.0 } else { candidate.exposure?.records };
-            let text = match loss {
-                Loss::None => "none".to_string(),
-                Loss::Bounded => rounded(value),
-                Loss::Unbounded => format!("{}, no limit", rounded(value)),
+            let seen = candidate.exposure.map(|exposure| exposure.records);
+            // Without a flush, the records seen are all that a trial sent, however long it was.
+            let (value, text) = match loss {
+                Loss::None => (0.0, "none".to_string()),
+                Loss::Bounded => (seen?, rounded(seen?)),
+                Loss::Unbounded => (bounded_max.max(1.0) * 1.5, "no limit".to_string()),
             };
             Some(Bar { is_open: loss == Loss::Unbounded, ..self.bar(candidate, value, text) })
         };
@@ -120,7 +124,7 @@ impl Painter<'_> {
         let worst = bars.last().filter(|bar| bar.value > 0.0)?;
         let mut note =
             format!("The most records seen written but not durable, at {}.", load(self.flags));
-        for candidate in self.candidates.iter().filter(|it| it.policy.loss() == Loss::Bounded) {
+        for candidate in bounded {
             let Some(exposure) = candidate.exposure else { continue };
             note.push_str(&format!(
                 " With '{}' that is {} ms of the load; its setting allows {} of acks.",
@@ -130,11 +134,15 @@ impl Painter<'_> {
             ));
         }
         Some(BarChart {
-            title: format!(
-                "With '{}', a power cut could have lost {} records",
-                worst.name,
-                rounded(worst.value)
-            ),
+            title: match worst.is_open {
+                true => {
+                    format!("With '{}', a power cut loses all that is not written back", worst.name)
+                }
+                false => format!(
+                    "With '{}', a power cut could have lost {} records",
+                    worst.name, worst.text
+                ),
+            },
             note,
             of: "policy".into(),
             unit: "records that a power cut could have lost".into(),
