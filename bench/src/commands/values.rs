@@ -21,7 +21,7 @@ pub const METHOD: &str = "The rows had trials in random order within each block,
 
 /// A metric of a row over all its valid trials, in the unit that reports show.
 pub fn value(trials: TrialSet<'_>, case: &Case, metric: Metric) -> Option<f64> {
-    let percentile = |quantile| Some(trials.latencies(case).percentile_ms(quantile));
+    let percentile = |quantile| Some(trials.latencies(case).percentile_us(quantile)? / 1e3);
     let value = match metric {
         Metric::P50 => percentile(0.5),
         Metric::P99 => percentile(0.99),

@@ -130,7 +130,8 @@ impl Latencies {
         }
     }
 
-    fn percentile_us(&self, quantile: f64) -> Option<f64> {
+    /// `None` if too few samples lie beyond the quantile.
+    pub fn percentile_us(&self, quantile: f64) -> Option<f64> {
         enough_beyond(self.0.len(), quantile)
             .then(|| self.0.value_at_quantile(quantile) as f64 / 1e3)
     }

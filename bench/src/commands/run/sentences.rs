@@ -89,7 +89,8 @@ fn results(rows: &[RowResult<'_>], trials: TrialSet<'_>) -> Vec<Sentence> {
     let metrics = [Metric::Throughput, Metric::P50, Metric::CatchingUp, Metric::FirstAck];
     let mut all: Vec<Sentence> = metrics.into_iter().filter_map(sentence).collect();
     if all.is_empty() && rows.iter().any(|row| !trials.valid(row.case).is_empty()) {
-        all.push(Sentence::new("No record was counted", "try longer trials with --seconds."));
+        let text = "a p50 needs 200 records, and a p99 10,000. Raise --seconds or --rate.";
+        all.push(Sentence::new("There were too few records", text));
     }
     all
 }
