@@ -8,7 +8,9 @@ use crate::harness::workload::{Case, Workload};
 use crate::machine::meter::OTHERS_CORE_MAX;
 use crate::metrics::row::TrialRow;
 use crate::report::TableColumn;
+use crate::report::ratio::TOO_NOISY;
 use crate::stats::median;
+use crate::stats::ratio::ValueRange;
 use crate::text::{cpu, latency, push_wrapped, rounded, significant, thousands};
 use crate::trials::Trial;
 use crate::trials::trial_set::TrialSet;
@@ -131,6 +133,9 @@ fn words(finding: &PairResult) -> String {
     let PairResult { case, against, metric, .. } = finding;
     let times = finding.compared.as_ref().map_or(finding.median.unwrap_or(1.0), |it| it.times);
     let range = finding.interval.map_or(String::new(), |at| {
+        if (ValueRange { low: at.low, high: at.high }).is_useless() {
+            return format!(", {TOO_NOISY}");
+        }
         format!(
             ", {:.1} % confidence interval {:.2}-{:.2}x",
             at.confidence * 100.0,

@@ -13,6 +13,10 @@ use crate::trials::metric::Metric;
 /// A p99 can be ten times another one and still lack the trials for a confidence interval.
 const NOTABLE: f64 = 1.2;
 
+/// Stands in place of a confidence interval that is too wide to say anything.
+pub const TOO_NOISY: &str =
+    "too noisy for a confidence interval: use a quieter machine or a longer run";
+
 /// One metric of a row, divided by the same metric of its baseline.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Ratio {
@@ -105,6 +109,9 @@ impl Ratio {
     pub fn confidence(&self) -> String {
         let BlockComparison { times, range, certainty, blocks, .. } = self.blocks;
         let Some(range) = range else { return "too few trials for a confidence interval".into() };
+        if range.is_useless() {
+            return TOO_NOISY.into();
+        }
         if blocks < RATIOS_MIN {
             return format!("{} in only {blocks} blocks", interval(range));
         }

@@ -32,6 +32,14 @@ pub struct ValueRange {
     pub high: f64,
 }
 
+impl ValueRange {
+    /// True for an interval of ratios that includes 1 and spans more than a factor of ten, or that
+    /// spans more than a hundred.
+    pub fn is_useless(self) -> bool {
+        self.high > self.low * if self.low < 1.0 && 1.0 < self.high { 10.0 } else { 100.0 }
+    }
+}
+
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Certainty {
