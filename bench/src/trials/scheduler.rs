@@ -21,11 +21,13 @@ pub struct PlannedCase {
     pub trials_min: u32,
     /// Cases are compared within a group, so a group's trials run consecutively.
     pub group: u32,
+    /// True if the case gets no trial at all once the budget is used up.
+    pub is_optional: bool,
 }
 
 impl PlannedCase {
     pub fn new(case: Case, span: TrialSpan, trials_min: u32) -> Self {
-        Self { case, span, trials_min, group: 0 }
+        Self { case, span, trials_min, group: 0, is_optional: false }
     }
 }
 
@@ -139,12 +141,14 @@ impl<'a> BlockRunner<'a> {
         self.shuffle(&mut order, block);
         self.testbed.begin_block()?;
         let cases = &self.plan.cases;
+        order.sort_by_key(|at| block == 1 && cases[*at].is_optional);
         for together in order.chunk_by(|one, other| cases[*one].group == cases[*other].group) {
             if (self.schedule.is_sweep || block > 1) && !self.has_time(together) {
                 return Ok(false);
             }
             for at in together {
-                if sys::stopped() || block > 1 && !self.has_time(&[*at]) {
+                let may_skip = block > 1 || cases[*at].is_optional;
+                if sys::stopped() || may_skip && !self.has_time(&[*at]) {
                     return Ok(false);
                 }
                 self.run_trial(*at, block, keep)?;

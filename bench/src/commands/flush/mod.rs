@@ -96,6 +96,10 @@ pub fn main(flags: &FlushArgs) -> Result<ExitCode, String> {
         let (flags, searches) = (flags.clone(), Rc::clone(&searches));
         experiment.search = Some(Box::new(move |trials, plan| {
             searches.replace(search::run(&flags, trials, plan));
+            // The advice needs only the user's rate, so nothing else may overrun the budget.
+            plan.cases
+                .iter_mut()
+                .for_each(|it| it.is_optional = it.case.workload.rate() != Some(flags.rate));
         }));
     }
     let mut meets_limits = false;

@@ -81,7 +81,7 @@ fn define(flags: &RatiosArgs, checks: &[&RatioCheck]) -> Result<Experiment, Stri
     let span = TrialSpan { seconds: flags.seconds, bytes_max: BYTES_MAX, warm_up: 0.2 };
     let planned = |entry: &&RowSpec| {
         let case = entry.case(&flags.durable, &flags.fetch_path, flags.common.smoke)?;
-        Ok(PlannedCase { case, span, trials_min: 2, group: entry.group })
+        Ok(PlannedCase { group: entry.group, ..PlannedCase::new(case, span, 2) })
     };
     let cases = entries.iter().map(planned).collect::<Result<Vec<_>, String>>()?;
     let find = |name: &str| -> Option<Case> {

@@ -120,7 +120,7 @@ fn define(set: &ExperimentArgs, map: &Rc<ShapeMap>) -> Experiment {
     // One block measures the whole map, and takes as long as most people want to wait.
     let rounds = set.time.rounds.or((set.time.budget.is_none() && !set.common.smoke).then_some(1));
     let time = TimeArgs { rounds, ..set.time.clone() };
-    let planned = |(group, case)| PlannedCase { case, span, trials_min: 1, group };
+    let planned = |(group, case)| PlannedCase { group, ..PlannedCase::new(case, span, 1) };
     let pair = |cell: &Cell| {
         let [uring, syscall] = [EngineArg::Uring, EngineArg::Syscall].map(|it| map.case(*cell, it));
         Some((uring?.clone(), syscall?.clone(), Metric::Throughput))
