@@ -14,6 +14,7 @@ use crate::commands::ratios::RatiosArgs;
 use crate::commands::report::ReportArgs;
 use crate::commands::run::{LoadArgs, RunArgs};
 use crate::commands::selfcheck::SelfcheckArgs;
+use crate::commands::soak::SoakArgs;
 use crate::harness::workload;
 use crate::micro::checksum::ChecksumArgs;
 use crate::micro::lookup::LookupArgs;
@@ -102,10 +103,11 @@ pub enum Command {
     Endtoend(Box<LoadArgs<workload::EndToEndWorkload>>),
     /// Measure how long a killed server takes until it serves again
     Restart(Box<LoadArgs<workload::RestartWorkload>>),
-    /// Run the same load for 15 minutes, to see whether the throughput is sustained
-    #[command(after_help = "Examples:\n  ringlog-bench soak --rate 20000\n  ringlog-bench soak \
-                            --seconds 3600 --rate 50000 --out results/soak")]
-    Soak(Box<LoadArgs<workload::ProduceWorkload>>),
+    /// Produce and consume for 15 minutes in bounded space, to see whether the rate is sustained
+    #[command(after_help = "Examples:\n  ringlog-bench soak --dir /mnt/nvme --batch 250 \
+                            --duration 30m --max-write 6TB\n  ringlog-bench soak --rate 50000 \
+                            --partitions 100 --space 20GiB --out results/soak")]
+    Soak(Box<SoakArgs>),
     /// Measure the ceilings of disk, page cache and loopback for a given record size, also with fio
     /// if it is installed
     #[command(after_help = "Examples:\n  ringlog-bench ceiling --record 100\n  ringlog-bench \

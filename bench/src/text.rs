@@ -106,6 +106,24 @@ fn to_digits(value: f64, kept: i32) -> String {
     }
 }
 
+/// Formats a time in seconds: "4.2 s", "4 min 10 s", "2 h 5 min".
+pub fn duration(seconds: f64) -> String {
+    let text = match seconds.round() as u64 {
+        ..10 => format!("{} s", rounded(seconds).trim_end_matches(".0")),
+        whole @ ..60 => format!("{whole} s"),
+        whole @ ..3600 => format!("{} min {} s", whole / 60, whole % 60),
+        whole => format!("{} h {} min", whole / 3600, whole / 60 % 60),
+    };
+    text.trim_end_matches(" 0 s").trim_end_matches(" 0 min").to_string()
+}
+
+/// Formats a number of bytes: "512 MiB", "20.0 GiB".
+pub fn size(bytes: u64) -> String {
+    let power = (bytes.max(1).ilog2() / 10).min(4);
+    let unit = ["B", "KiB", "MiB", "GiB", "TiB"][power as usize];
+    format!("{} {unit}", precise(bytes as f64 / (1u64 << (10 * power)) as f64))
+}
+
 /// A count with its noun: "1 shard", "2 shards".
 pub fn counted(count: usize, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })

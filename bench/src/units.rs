@@ -2,6 +2,7 @@
 
 use ringlog::policy::units::parse_size;
 
+pub const DURATION_MAX_S: f64 = 7.0 * 86_400.0;
 const LOG_BYTES_MIN: u64 = 64 << 10;
 /// The minimum of `--budget`. Less is hardly enough to measure every case once.
 const BUDGET_MIN_S: f64 = 10.0;
@@ -21,6 +22,19 @@ pub fn parse_rate(text: &str) -> Result<f64, String> {
         Ok(rate) if (1.0..=1e8).contains(&rate) => Ok(rate),
         _ => Err(format!("'{text}' is not between 1 and 100,000,000 records/s")),
     }
+}
+
+/// Like [`parse_rate`], where 0 stands for the highest rate.
+pub fn parse_rate_or_zero(text: &str) -> Result<f64, String> {
+    if text == "0" { Ok(0.0) } else { parse_rate(text) }
+}
+
+/// Parses a time such as `90`, `30m` or `12h`. Returns seconds.
+pub fn parse_duration(text: &str) -> Result<f64, String> {
+    let seconds =
+        text.parse().ok().or(humantime::parse_duration(text).ok().map(|it| it.as_secs_f64()));
+    let seconds = seconds.filter(|seconds| (0.05..=DURATION_MAX_S).contains(seconds));
+    seconds.ok_or_else(|| format!("'{text}' is not a time up to 7 days: try 90s, 30m or 12h"))
 }
 
 /// Parses a time such as `500us`, `10ms` or `1s`. Returns milliseconds.

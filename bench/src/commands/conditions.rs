@@ -7,7 +7,7 @@ use crate::machine::env::Env;
 use crate::machine::placement::Placement;
 use crate::report::RunReport;
 use crate::sys;
-use crate::text::counted;
+use crate::text::{counted, duration};
 use crate::trials::Trial;
 use crate::trials::scheduler::TrialPlan;
 
@@ -49,6 +49,24 @@ pub fn fit_logs(plan: &TrialPlan, write_bytes_max: u64) -> LogSizes {
     LogSizes { bytes_max, total_bytes: total(bytes_max), is_cut }
 }
 
+/// Says that `--max-write` has ended the run. A long run has that in its headline.
+fn ended_early(run: &RunResults<'_>) -> Option<String> {
+    let [only] = &run.experiment.plan.cases[..] else {
+        return sys::is_halted().then(|| "The run ended early, at --max-write.".to_string());
+    };
+    let (workload, wanted) = (&only.case.workload, only.span.seconds);
+    let rows = run.trials.iter().map(|trial| &trial.row);
+    let seconds = rows.clone().map(|row| row.seconds).reduce(f64::min)?;
+    let is_spent =
+        workload.is_closed_append() && rows.clone().any(|row| row.bytes >= only.span.bytes_max);
+    let text = format!(
+        "The run ended early, at --max-write: after {} of {}.",
+        duration(seconds),
+        duration(wanted)
+    );
+    (workload.mixed().is_none() && (is_spent || sys::is_halted())).then_some(text)
+}
+
 pub fn add(report: &mut RunReport, env: &mut Env, run: &RunResults<'_>, logs: LogSizes) {
     let served = run.trials.iter().filter(|trial| trial.case.workload.target().is_some());
     let placed: Vec<(&Trial, &Placement)> =
@@ -75,7 +93,7 @@ pub fn add(report: &mut RunReport, env: &mut Env, run: &RunResults<'_>, logs: Lo
             format!("{} shards have only {partitions}, so some are idle.", placement.shards.len())
         }),
         logs.is_cut.then(|| format!("--max-write cut the logs to {} MiB.", logs.bytes_max / MIB)),
-        sys::is_halted().then(|| "The run ended early, at --max-write.".to_string()),
+        ended_early(run),
     ];
     let warnings: Vec<String> = warnings.into_iter().flatten().collect();
     report.disturbed = (!warnings.is_empty()).then(|| warnings.join(" "));

@@ -77,7 +77,8 @@ pub struct LimitArgs {
     #[arg(long, default_value_t = 0.2, value_parser = parse_seconds)]
     pub warm_up: f64,
     /// Maximum bytes that the run may write, write amplification included; trials and logs are
-    /// shortened to keep within it [default: 16GiB, or 64GiB with --rounds]
+    /// shortened to keep within it [default: 16GiB; 64GiB with several rounds; 1TB for soak and
+    /// workloads]
     #[arg(long, value_parser = parse_bytes, value_name = "BYTES")]
     pub max_write: Option<u64>,
 }

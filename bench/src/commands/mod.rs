@@ -14,7 +14,9 @@ pub mod report;
 pub mod run;
 pub mod selfcheck;
 pub mod shapes;
+pub mod soak;
 mod values;
+pub mod workloads;
 
 use std::path::Path;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -25,6 +27,7 @@ use crate::harness::scratch_dir::{capacity, in_scratch_dir};
 use crate::harness::testbed::{Testbed, TestbedConfig, TrialSpan};
 use crate::harness::threads::ThreadArgs;
 use crate::harness::workload::Case;
+use crate::load::mixed::CHECK_FAILED;
 use crate::output::summary::{PairResult, RunSummary};
 use crate::output::{print_result, result_dir};
 use crate::report::RunReport;
@@ -42,8 +45,8 @@ const BUDGET_S: f64 = 60.0;
 const END_S: f64 = 1.5;
 const SEARCH_SHARE: f64 = 0.45;
 const TRIAL_OVERHEAD_S: f64 = 0.2;
-/// The default of `--max-write` for a run with a budget.
-const WRITES_IN_BUDGET: u64 = 16 << 30;
+/// The default of `--max-write`.
+const WRITES_USUAL: u64 = 16 << 30;
 /// The default of `--max-write` with `--rounds`, which may take much longer.
 pub const WRITES_IN_ROUNDS: u64 = 64 << 30;
 /// Expected number of blocks in a run with a budget, which limits the bytes per trial.
@@ -64,6 +67,8 @@ pub struct Experiment {
     /// The rate in records/s that the user asked about.
     pub rate: Option<f64>,
     pub left_out: Vec<String>,
+    /// True if the report's latencies include those during host stalls.
+    pub shows_stalls: bool,
     /// Names of rows, each with its ceiling loops. The fastest loop counts.
     pub bounds: Vec<(String, Vec<String>)>,
     /// Chooses cases to measure again after the last block.
@@ -94,6 +99,8 @@ pub struct CommandOutput {
     pub more: Value,
     /// True if `rows` in the JSON has only the metrics of each trial, without its case.
     pub has_flat_rows: bool,
+    /// More JSON files for `--out`, with their names.
+    pub files: Vec<(&'static str, Value)>,
 }
 
 /// Derives a run's length from the flags: until everything is decided within a budget, or a fixed
@@ -128,12 +135,15 @@ pub fn run_experiment(
             Some(out) => result_dir::create_or_resume(out, &cases, experiment.search.is_some())?,
             None => Vec::new(),
         };
-        let usual = match experiment.schedule.budget {
-            Some(_) => WRITES_IN_BUDGET,
-            None => WRITES_IN_ROUNDS,
+        let is_long = experiment.schedule.budget.is_none() && experiment.schedule.blocks > 1;
+        let writes =
+            limits.max_write.unwrap_or(if is_long { WRITES_IN_ROUNDS } else { WRITES_USUAL });
+        // Retention bounds the space of a mixed load, so it may write more than is free.
+        let writes = if cases.iter().any(|case| case.workload.mixed().is_some()) {
+            writes
+        } else {
+            capacity(writes, dir).map_err(|error| error.to_string())?
         };
-        let writes = capacity(limits.max_write.unwrap_or(usual), dir);
-        let writes = writes.map_err(|error| error.to_string())?;
         let logs = conditions::fit_logs(&experiment.plan, writes);
         if let Some(budget) = &mut experiment.schedule.budget {
             *budget = budget.saturating_sub(Duration::from_secs_f64(END_S));
@@ -163,7 +173,8 @@ pub fn run_experiment(
             RunResults { experiment: &experiment, trials: &trials, searched: &searched, seconds };
         let mut output = make(&run);
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
-        output.report.disturbed = noise_warnings(&trials, cores, testbed.env.no_disk());
+        output.report.disturbed =
+            noise_warnings(&trials, cores, testbed.env.no_disk(), experiment.shows_stalls);
         conditions::add(&mut output.report, &mut testbed.env, &run, logs);
         print_result(&summary(&run, &testbed, output), &trials, &common.output_options())?;
         ended.map_err(|error| format!("stopping the server: {error}"))?;
@@ -240,7 +251,8 @@ fn divide_writes(experiment: &mut Experiment, writes: u64) {
     let trials: u64 = plan.cases.iter().filter(closed).map(most).sum();
     // Half of these bytes may go to zero-fill preallocation.
     let share = writes / 2 / trials.max(1);
-    for planned in &mut experiment.plan.cases {
+    for planned in experiment.plan.cases.iter_mut().filter(|it| it.case.workload.mixed().is_none())
+    {
         planned.span.bytes_max = planned.span.bytes_max.min(share);
     }
 }
@@ -260,15 +272,25 @@ fn announce(testbed: &Testbed, experiment: &Experiment, writes: u64) {
         ),
         None => {
             let cases = experiment.plan.cases.iter();
-            let trials: f64 = cases.map(|planned| planned.span.seconds + TRIAL_OVERHEAD_S).sum();
-            note!("takes      about {:.0} s", trials * f64::from(experiment.schedule.blocks));
+            let seconds = |it: &PlannedCase| {
+                it.span.seconds
+                    + it.case.workload.mixed().map_or(TRIAL_OVERHEAD_S, |load| load.warm_up_s)
+            };
+            let seconds =
+                cases.clone().map(seconds).sum::<f64>() * f64::from(experiment.schedule.blocks);
+            let has_backlog =
+                cases.filter_map(|it| it.case.workload.mixed()).any(|it| it.backlog > 0);
+            note!(
+                "takes      about {seconds:.0} s{}",
+                if has_backlog { ", and the backlog's time" } else { "" }
+            );
         }
     }
 }
 
 fn summary(run: &RunResults<'_>, testbed: &Testbed, output: CommandOutput) -> RunSummary {
     let RunResults { experiment, trials, .. } = run;
-    let CommandOutput { report, details, more, has_flat_rows } = output;
+    let CommandOutput { report, details, more, has_flat_rows, files } = output;
     let sentences = report.sentences.iter().map(|it| format!("{}: {}", it.lead, it.text));
     let mut names: Vec<String> = Vec::new();
     for planned in &experiment.plan.cases {
@@ -299,6 +321,7 @@ fn summary(run: &RunResults<'_>, testbed: &Testbed, output: CommandOutput) -> Ru
         day: day.get(..10).unwrap_or_default().to_string(),
         more: more.as_object().cloned().unwrap_or_default(),
         has_flat_rows,
+        files,
     }
 }
 
@@ -313,8 +336,8 @@ pub fn findings(run: &RunResults<'_>) -> Vec<PairResult> {
     plan.pairs.iter().filter_map(finding).collect()
 }
 
-/// Decides the exit code. A run fails if a signal stopped it or a case was never measured, unless
-/// this machine does not support that case.
+/// Decides the exit code. A run fails if a signal stopped it, a record was lost, or a case was
+/// never measured, unless this machine does not support that case.
 fn exit_status(testbed: &Testbed, run: &RunResults<'_>) -> Result<(), String> {
     let RunResults { experiment, trials, .. } = run;
     if sys::is_interrupted() {
@@ -326,7 +349,8 @@ fn exit_status(testbed: &Testbed, run: &RunResults<'_>) -> Result<(), String> {
     if let Some(case) = cases.find(|case| sys::is_halted() && !measured(case)) {
         return Err(format!("'{}' was not measured within --max-write: raise it", case.name));
     }
-    match testbed.failures().iter().find(|(case, _)| !measured(case)) {
+    let is_fatal = |(case, why): &&(Case, String)| !measured(case) || why.starts_with(CHECK_FAILED);
+    match testbed.failures().iter().find(is_fatal) {
         Some((case, why)) => Err(format!("'{}' could not be measured: {why}", case.name)),
         None => Ok(()),
     }

@@ -80,25 +80,30 @@ impl Backlog {
         &self.topic.locations[0]
     }
 
-    /// The segment files of the log; empty if this process cannot see them.
-    pub fn files(&self) -> io::Result<Vec<PathBuf>> {
+    /// The segment files of each partition; none if this process cannot see them.
+    fn segments(&self) -> io::Result<Vec<Vec<PathBuf>>> {
         let (Some(first), (_, name)) = (&self.topic.dir, self.topic.name()) else {
             return Ok(Vec::new());
         };
         let of = |index| segments(&first.with_file_name(format!("{name}-{index}")));
-        Ok((0..self.ranges.len()).map(of).collect::<io::Result<Vec<_>>>()?.concat())
+        (0..self.ranges.len()).map(of).collect()
     }
 
-    /// The newest segment files that together hold at least `bytes` bytes.
+    pub fn files(&self) -> io::Result<Vec<PathBuf>> {
+        Ok(self.segments()?.concat())
+    }
+
+    /// The newest segment files, which hold at least each partition's share of `bytes`.
     pub fn newest(&self, bytes: u64) -> io::Result<Vec<PathBuf>> {
-        let mut files = self.files()?;
-        let mut held = 0;
-        for at in (0..files.len()).rev() {
-            held += std::fs::metadata(&files[at])?.len();
-            if held >= bytes {
-                return Ok(files.split_off(at));
+        let mut newest = Vec::new();
+        for mut files in self.segments()? {
+            let mut held = 0;
+            while let Some(file) = files.pop_if(|_| held <= bytes / self.ranges.len() as u64) {
+                held += std::fs::metadata(&file)?.len();
+                newest.push(file);
             }
         }
-        Ok(files)
+        newest.reverse();
+        Ok(newest)
     }
 }

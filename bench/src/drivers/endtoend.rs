@@ -1,187 +1,149 @@
-//! Runs end-to-end trials with a tailing consumer: alone, with a background load, or catching up
-//! from a lag.
+//! Runs a short trial of the mixed load: a live consumer alone or beside a background load, or
+//! consumers that catch up.
 
 use std::io;
 use std::rc::Rc;
-
-use clap::ValueEnum;
-use serde::{Deserialize, Serialize};
+use std::time::Duration;
 
 use super::backlog::Backlog;
 use super::fetch::COLD_SECONDS_MAX;
-use super::neighbour::Neighbour;
 use super::page_cache::CacheSetup;
 use crate::ceiling::TrialContext;
-use crate::load::batches::BatchSet;
-use crate::load::fetch::FetchCursor;
-use crate::load::frames::ProduceEndpoint;
-use crate::load::tail::{self, BackgroundPlan, TailPlan, TailResult};
+use crate::load::mixed;
+use crate::load::mixed::plan::{Flow, Production};
+use crate::load::result::{LoadResult, LoadTally};
+use crate::machine::meter::MachineSnapshot;
 use crate::metrics::row::RawMetrics;
-use crate::server::instance::{BenchTopic, PartitionAddr, ServerUnderTest};
-use crate::server::target::ServerSpec;
+use crate::metrics::series::LatencySeries;
+use crate::server::instance::{PartitionAddr, ServerUnderTest};
+use crate::sys;
 
-#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum BackgroundLoad {
-    #[default]
-    Nothing,
-    /// Another consumer reads the whole old log, cold
-    ColdReader,
-    /// Another producer sends batches of 64 KiB as fast as the server takes them
-    Flood,
-    /// Another producer sends small batches to 10,000 partitions, round-robin
-    Partitions,
-    /// Another producer sends batches of 64 KiB to a topic that the server compacts
-    Compaction,
+/// The first records wait for the server's lazy setup, so they are not measured.
+const WARM_UP: Duration = Duration::from_millis(30);
+/// Consumers have caught up when they lack no more records than are due in this many seconds.
+const CAUGHT_UP_S: f64 = 0.01;
+
+/// The topic and the clients of a flow.
+#[derive(Clone, Default)]
+pub struct FlowPlan {
+    pub partitions: Vec<PartitionAddr>,
+    /// The default has no producer.
+    pub production: Production,
+    pub consumers: usize,
+    /// The consumers begin this many records before the end, over all partitions.
+    pub behind: i64,
+    /// The consumers' limit in bytes per second, over all of them.
+    pub read_pace: Option<u64>,
 }
 
-impl BackgroundLoad {
-    pub fn words(self) -> &'static str {
-        match self {
-            Self::Nothing => "nothing beside",
-            Self::ColdReader => "a cold reader beside",
-            Self::Flood => "a flood beside",
-            Self::Partitions => "appends to many partitions beside",
-            Self::Compaction => "a compaction beside",
-        }
+impl FlowPlan {
+    pub fn flow(&self, server: &ServerUnderTest) -> io::Result<Flow> {
+        let behind = (self.consumers > 0).then(|| self.behind / self.partitions.len() as i64);
+        let topic = server.flow_topic(&self.partitions, behind)?;
+        let readers = self.consumers.clamp(1, self.partitions.len()) as u64;
+        Ok(Flow {
+            production: self.production.clone(),
+            read_pace: self.read_pace.map(|pace| (pace / readers).max(1)),
+            ..Flow::new(vec![topic], self.consumers.min(1), self.consumers)
+        })
     }
+}
+
+/// Measures `live`. The trial lasts for its time and until the consumers have caught up. If the
+/// background load is a reader, it lasts until that has read everything.
+pub fn follow(
+    ctx: &TrialContext<'_>,
+    mut live: Flow,
+    beside: Option<Flow>,
+) -> io::Result<RawMetrics> {
+    live.sliced_over = Some(ctx.seconds);
+    let flows: Vec<Flow> = [live].into_iter().chain(beside).collect();
+    let (live, beside) = (&flows[0], flows.get(1));
+    let (rate, is_behind) = (live.production.rate, live.backlog() > 0);
+    let reader = beside.filter(|flow| flow.subscriptions > 0);
+    mixed::run(&flows, &ctx.placement.clients, |load| {
+        live.set_reading(!is_behind);
+        load.take()?;
+        load.wait(load.start + WARM_UP, || false)?;
+        let begin = MachineSnapshot::take(ctx.device);
+        flows.iter().for_each(|flow| flow.set_reading(true));
+        load.take()?;
+        let lag_max =
+            rate.map_or(0, |rate| (rate * CAUGHT_UP_S) as u64 + live.production.batch as u64);
+        let has_caught_up = || live.backlog() <= lag_max || sys::stopped();
+        let (mut caught_up_s, mut catching_up) = (None, None);
+        if is_behind && load.wait(begin.at + COLD_SECONDS_MAX, has_caught_up)? && rate.is_some() {
+            caught_up_s = Some(begin.at.elapsed().as_secs_f64());
+            catching_up = Some(load.take()?);
+        }
+        let seconds = if reader.is_some() { COLD_SECONDS_MAX } else { ctx.seconds };
+        let is_read = || reader.is_some_and(|flow| flow.backlog() == 0);
+        load.wait(begin.at + seconds, || rate.is_none() || is_read() || sys::stopped())?;
+        let end = MachineSnapshot::take(ctx.device);
+        let is_late = is_behind && caught_up_s.is_none() && !has_caught_up();
+        let mut tally = if is_late { load.take()? } else { load.finish()? };
+        // Records that waited for the consumers to catch up count, but their latencies do not.
+        let latencies = tally.slices.take().unwrap_or_else(|| LatencySeries::over(ctx.seconds));
+        catching_up.iter().for_each(|earlier| tally.add(earlier));
+        let (read, client_cpu) = (tally.read, tally.load_cpu.as_secs_f64());
+        let counts = LoadTally {
+            requests: read.requests,
+            records: read.records,
+            bytes: read.bytes,
+            latencies,
+        };
+        let result = LoadResult { begin, end, tally: counts, client_cpu };
+        let mut measured = match rate {
+            Some(_) => result.into_open_loop_metrics(&tally.delay.summary()),
+            None => result.into_metrics(),
+        };
+        if is_behind {
+            // The time to catch up does not depend on how punctually the live records left.
+            measured.invalid_reason = is_late.then(|| "the consumer did not catch up".into());
+        }
+        let moved = beside.map(Flow::bytes);
+        measured.flags.extend(moved.map(|bytes| format!("{} MiB moved beside it", bytes >> 20)));
+        Ok(RawMetrics { caught_up_s, ..measured })
+    })
 }
 
 pub struct EndToEndDriver {
-    server: Rc<ServerUnderTest>,
-    endpoint: ProduceEndpoint,
-    location: PartitionAddr,
-    /// The log that the cold reader reads, or whose newest records the consumer has missed.
-    backlog: Option<Rc<Backlog>>,
-    producer: Option<Neighbour>,
-    plan: EndToEndPlan,
-}
-
-#[derive(Copy, Clone, Debug)]
-pub struct EndToEndPlan {
-    pub per_second: f64,
-    pub beside: BackgroundLoad,
-    /// The background load's limit in bytes per second, if it has one.
-    pub pace: Option<u64>,
-    /// The consumer's initial lag in bytes.
-    pub behind: Option<u64>,
-    /// True if those bytes must not be cached.
-    pub cold: bool,
+    pub server: Rc<ServerUnderTest>,
+    pub live: FlowPlan,
+    pub beside: Option<FlowPlan>,
+    /// The log whose old records one of the two reads.
+    pub backlog: Option<Rc<Backlog>>,
+    /// True if those records must not be cached.
+    pub is_cold: bool,
+    pub is_compacted: bool,
 }
 
 impl EndToEndDriver {
-    pub fn open(
-        server: Rc<ServerUnderTest>,
-        target: &ServerSpec,
-        live: &BatchSet,
-        backlog: Option<Rc<Backlog>>,
-        crowd: Option<Rc<BenchTopic>>,
-        plan: EndToEndPlan,
-    ) -> io::Result<Self> {
-        let producer = match plan.beside {
-            BackgroundLoad::Flood => Some(Neighbour::flood(&server, target)?),
-            BackgroundLoad::Compaction => Some(Neighbour::compacted(&server, target)?),
-            _ => crowd.map(Neighbour::of_crowd),
-        };
-        let (endpoint, location) = match (plan.behind, &backlog) {
-            // The consumer must find the live records after those it missed, in the same partition.
-            (Some(_), Some(backlog)) => {
-                let frames = backlog.location().frames(live);
-                (
-                    ProduceEndpoint { addr: backlog.location().addr, frames },
-                    backlog.location().clone(),
-                )
-            }
-            _ => {
-                let topic = server.topic(target, "live", 1, live, &[])?;
-                (topic.endpoints[0].clone(), topic.locations[0].clone())
-            }
-        };
-        Ok(Self { server, endpoint, location, backlog, producer, plan })
-    }
-
-    pub fn run_trial(&mut self, ctx: &TrialContext<'_>) -> io::Result<RawMetrics> {
-        let EndToEndPlan { per_second, beside, pace, behind, cold } = self.plan;
-        let reads_backlog = beside == BackgroundLoad::ColdReader;
-        let first = self.server.ends(&self.location)?.end;
-        let (mut from, mut cache) = (first, None);
-        match &self.backlog {
-            Some(backlog) if self.server.is_child() => {
-                cache = match behind {
-                    Some(bytes) => Some(CacheSetup::apply(cold, &backlog.newest(bytes)?)?),
-                    None => Some(CacheSetup::apply(true, &backlog.files()?)?),
-                };
-            }
-            Some(_) if cold || reads_backlog => {
-                let why = "cold reads need a server that this run starts itself";
-                return Err(io::Error::new(io::ErrorKind::Unsupported, why));
-            }
-            _ => {}
+    pub fn run_trial(&self, ctx: &TrialContext<'_>) -> io::Result<RawMetrics> {
+        let server = &self.server;
+        let live = self.live.flow(server)?;
+        let beside = self.beside.as_ref().map(|plan| plan.flow(server)).transpose()?;
+        let records = live.backlog() + beside.as_ref().map_or(0, Flow::backlog);
+        let backlog = self.backlog.as_ref();
+        let old_bytes = backlog.map_or(0, |log| (records as f64 / log.records_per_byte) as u64);
+        let cache =
+            backlog.map(|log| CacheSetup::of_log(server, self.is_cold, || log.newest(old_bytes)));
+        let cache = cache.transpose()?.flatten();
+        let compacted =
+            || if self.is_compacted { server.counter("compaction_bytes_read") } else { Ok(0) };
+        let (before, counts, cpu) = (compacted()?, server.counts()?, server.cpu_seconds()?);
+        let mut measured = follow(ctx, live, beside)?;
+        measured.charge(cpu, server.cpu_seconds()?);
+        measured.calls = server.counts()?.zip(counts).map(|(now, then)| now.calls_since(&then));
+        if self.is_compacted {
+            measured.flags.push(format!("{} MiB compacted", (compacted()? - before) >> 20));
         }
-        if let Some((bytes, backlog)) = behind.zip(self.backlog.as_ref()) {
-            let records = (bytes as f64 * backlog.records_per_byte) as i64;
-            from = first.saturating_sub(records).max(backlog.ranges[0].start);
-        }
-        let plan = TailPlan {
-            to: self.endpoint.addr,
-            live: FetchCursor::over(self.location.log.clone(), from..i64::MAX),
-            first,
-            frames: &self.endpoint.frames,
-            per_second,
-            seconds: if reads_backlog { COLD_SECONDS_MAX } else { ctx.seconds },
-            seconds_max: COLD_SECONDS_MAX,
-            beside: match (&self.backlog, &self.producer) {
-                // The trial ends just before the end of the log, where the reader would wrap around
-                // to cached records.
-                (Some(backlog), _) if reads_backlog => BackgroundPlan::Consumer(
-                    backlog.location().addr,
-                    FetchCursor::over(backlog.location().log.clone(), backlog.ranges[0].clone()),
-                    (backlog.bytes as f64 * 0.99) as u64,
-                ),
-                (_, Some(producer)) => producer.load(),
-                _ => BackgroundPlan::Nothing,
-            },
-            pace,
-            cpu: ctx.client_cpu,
-        };
-        let cpu = self.server.cpu_seconds()?;
-        let compacted = self.compacted()?;
-        let tail = tail::run(plan, ctx.device)?;
-        let compacted = self.compacted()? - compacted;
-        if let Some(producer) = &mut self.producer {
-            producer.note_acked(tail.beside_bytes);
-        }
-        let mut measured = self.measured(tail, cache);
-        if beside == BackgroundLoad::Compaction {
-            measured.flags.push(format!("{} MiB compacted", compacted >> 20));
-        }
-        measured.charge(cpu, self.server.cpu_seconds()?);
-        measured.engine = self.server.identity.engine.clone();
-        Ok(measured)
-    }
-
-    fn compacted(&self) -> io::Result<u64> {
-        match self.plan.beside {
-            BackgroundLoad::Compaction => self.server.counter("compaction_bytes_read"),
-            _ => Ok(0),
-        }
-    }
-
-    fn measured(&self, tail: TailResult, cache: Option<CacheSetup>) -> RawMetrics {
-        let EndToEndPlan { beside, behind, .. } = self.plan;
-        let read = tail.beside_bytes + behind.unwrap_or(0);
-        let mut measured = tail.load.into_open_loop_metrics(&tail.lag.summary());
-        measured.caught_up_s = tail.caught_up.map(|time| time.as_secs_f64());
-
-        if behind.is_some() && tail.caught_up.is_none() {
-            measured.invalid_reason = Some("the consumer did not catch up".into());
-        }
-        if beside != BackgroundLoad::Nothing {
-            measured.flags.push(format!("{} MiB moved beside it", tail.beside_bytes >> 20));
-        }
-        match cache {
-            Some(cache) => cache.annotate(measured, read),
+        measured.engine = server.identity.engine.clone();
+        // Live records of earlier trials are smaller than the old ones, so fewer bytes may be read.
+        let served = if self.beside.is_some() { old_bytes } else { old_bytes.min(measured.bytes) };
+        Ok(match cache {
+            Some(cache) => cache.annotate(measured, served),
             None => measured,
-        }
+        })
     }
 }

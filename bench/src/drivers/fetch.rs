@@ -112,14 +112,7 @@ impl FetchDriver {
 
     pub fn run_trial(&self, ctx: &TrialContext<'_>) -> io::Result<RawMetrics> {
         let Self { server, backlog, .. } = self;
-        let cache = match (server.is_child(), self.is_cold) {
-            (true, cold) => Some(CacheSetup::apply(cold, &backlog.files()?)?),
-            (false, false) => None,
-            (false, true) => {
-                let why = "cold reads need a server that this run starts itself";
-                return Err(io::Error::new(io::ErrorKind::Unsupported, why));
-            }
-        };
+        let cache = CacheSetup::of_log(server, self.is_cold, || backlog.files())?;
         let mut client = self.window.map(|window| self.connect(ctx, window)).transpose()?;
         let counts = server.counts()?;
         let cpu = server.cpu_seconds()?;

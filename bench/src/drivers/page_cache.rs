@@ -11,6 +11,7 @@ use std::time::Instant;
 use serde::{Deserialize, Serialize};
 
 use crate::metrics::row::RawMetrics;
+use crate::server::instance::ServerUnderTest;
 use crate::sys;
 
 /// If a second direct pass is faster by this factor, a cache below this kernel has answered it.
@@ -160,6 +161,19 @@ impl CacheSetup {
         } else {
             Self::Hot { resident: warm(&files)? }
         })
+    }
+
+    /// Prepares the `files` of a server's log. Returns `None` if the server was running already.
+    pub fn of_log(
+        server: &ServerUnderTest,
+        cold: bool,
+        files: impl FnOnce() -> io::Result<Vec<PathBuf>>,
+    ) -> io::Result<Option<Self>> {
+        if cold && !server.is_child() {
+            let why = "cold reads need a server that this run starts itself";
+            return Err(io::Error::new(io::ErrorKind::Unsupported, why));
+        }
+        server.is_child().then(|| Self::apply(cold, &files()?)).transpose()
     }
 
     /// Adds the cache state to a trial's flags, and invalidates the trial if the state was wrong.

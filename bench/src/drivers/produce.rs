@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 
+use super::sustained::SustainedDriver;
 use crate::ceiling::TrialContext;
 use crate::load::Concurrency;
 use crate::load::closed_loop::{ByteBudget, ClosedLoopClient};
@@ -24,7 +25,6 @@ use crate::sys;
 /// Warm-up of a trial whose connections were already used.
 const WARM_UP: Duration = Duration::from_millis(50);
 
-#[derive(Clone, Debug)]
 pub enum ProduceMode {
     /// An open loop, with the length of its first warm-up.
     OpenLoop(OpenLoopPlan, Duration),
@@ -32,6 +32,8 @@ pub enum ProduceMode {
     ClosedLoop(Concurrency),
     Library(Box<LibraryPlan>),
     Transactions(Box<TransactionPlan>),
+    /// Producers and consumers for a long time.
+    Sustained(Rc<SustainedDriver>),
 }
 
 /// The clients of a load, one for each thread.
@@ -40,6 +42,7 @@ enum Clients {
     ClosedLoop(Vec<ClosedLoopClient>),
     Library(Box<LibraryClient>),
     Transactions(Box<TransactionProducers>),
+    Sustained(Rc<SustainedDriver>),
 }
 
 impl Clients {
@@ -62,10 +65,11 @@ impl Clients {
             Self::Transactions(all) => {
                 all.run_trial(device, seconds, bytes_max).map(LoadResult::into_metrics)
             }
+            Self::Sustained(driver) => driver.run_trial(ctx),
         }
     }
 
-    /// The acks from each endpoint so far; empty for the client library, which routes by itself.
+    /// The acks from each endpoint so far; empty for clients that route by themselves.
     fn acks_by_endpoint(&self, endpoints: usize) -> Vec<u64> {
         let acks: Vec<(usize, u64)> = match self {
             Self::OpenLoop(threads) => {
@@ -74,7 +78,7 @@ impl Clients {
             Self::ClosedLoop(threads) => {
                 threads.iter().flat_map(|one| one.acks_by_endpoint()).collect()
             }
-            Self::Library(_) | Self::Transactions(_) => return Vec::new(),
+            Self::Library(_) | Self::Transactions(_) | Self::Sustained(_) => return Vec::new(),
         };
         let mut sums = vec![0; endpoints];
         acks.into_iter().for_each(|(endpoint, acks)| sums[endpoint] += acks);
@@ -129,8 +133,12 @@ impl ProduceDriver {
         let cpu = server.cpu_seconds()?;
         let (measured, samples) = sample_during(sample, || self.run_load(ctx, &mut client));
         let mut measured = measured?;
+        // The server may have died, and the timeline until then is the evidence.
+        if measured.timeline.as_ref().is_some_and(|timeline| timeline.failure.is_some()) {
+            return Ok(measured);
+        }
         let acks = client.acks_by_endpoint(acks.len()).into_iter().zip(acks);
-        measured.requests_by_shard = acks.map(|(after, before)| after - before).collect();
+        measured.requests_by_shard.extend(acks.map(|(after, before)| after - before));
         let seconds = measured.accepted.wall.as_secs_f64();
         if let Some((now, before)) = server.counts()?.zip(counts) {
             let (served, flushes) = now.since(&before, seconds);
@@ -206,6 +214,7 @@ impl ProduceDriver {
                     shares(shape.connections).map(connect).collect::<io::Result<_>>()?,
                 )
             }
+            (None, ProduceMode::Sustained(driver)) => Clients::Sustained(driver.clone()),
             (None, ProduceMode::Library(plan)) => {
                 let (addr, name) = self.topic.name();
                 Clients::Library(Box::new(LibraryClient::connect(plan, addr, name)?))

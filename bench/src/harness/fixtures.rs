@@ -9,18 +9,18 @@ use std::time::Duration;
 
 use ringlog::types::Handle;
 
+use super::flows;
 use super::workload::{
-    Case, CeilingLoop, CeilingWorkload, ConnectionArgs, EndToEndWorkload, FetchWorkload,
-    ProduceWorkload, RemoteWorkload, RestartWorkload, Workload,
+    BackgroundLoad, Case, CeilingLoop, CeilingWorkload, ConnectionArgs, EndToEndWorkload,
+    FetchWorkload, ProduceWorkload, RemoteWorkload, RestartWorkload, Workload,
 };
 use crate::ceiling::direct::{BlockState, WriteShape};
 use crate::ceiling::fetch::{FetchMethod, ServedFile};
 use crate::ceiling::store::AckAfter;
 use crate::ceiling::{self, TrialContext};
 use crate::drivers::backlog::{Backlog, LOG_BATCH_BYTES};
-use crate::drivers::endtoend::{BackgroundLoad, EndToEndDriver, EndToEndPlan};
+use crate::drivers::endtoend::EndToEndDriver;
 use crate::drivers::fetch::FetchDriver;
-use crate::drivers::neighbour;
 use crate::drivers::page_cache::CacheSetup;
 use crate::drivers::produce::{ProduceDriver, ProduceMode};
 use crate::drivers::remote::RemoteDriver;
@@ -178,6 +178,7 @@ impl FixturePool {
                 by,
                 logins,
                 transactions,
+                mixed: None,
             }) => {
                 let load = match rate {
                     _ if let Some(load) = *transactions => {
@@ -216,6 +217,17 @@ impl FixturePool {
                 let appends = ProduceDriver::new(server, topic, drains, load, *logins);
                 Fixture::Produce(Box::new(appends))
             }
+            Workload::Produce(row @ ProduceWorkload { mixed: Some(load), target, .. }) => {
+                Fixture::Produce(Box::new(flows::sustained(self.servers.of(target)?, row, load)?))
+            }
+            Workload::Fetch(row) if row.as_group => {
+                let FetchDriver { server, backlog, is_cold, readers, .. } = self.fetch(ctx, row)?;
+                let (live, backlog) = (flows::reader(&backlog, readers, u64::MAX), Some(backlog));
+                let (beside, is_compacted) = (None, false);
+                let driver =
+                    EndToEndDriver { server, live, beside, backlog, is_cold, is_compacted };
+                Fixture::EndToEnd(Box::new(driver))
+            }
             Workload::Fetch(row) => Fixture::Fetch(self.fetch(ctx, row)?),
             Workload::Remote(row) => Fixture::Remote(self.remote(ctx, row)?),
             Workload::Endtoend(row) => Fixture::EndToEnd(Box::new(self.endtoend(ctx, row)?)),
@@ -225,7 +237,7 @@ impl FixturePool {
     }
 
     fn fetch(&mut self, ctx: &TrialContext<'_>, row: &FetchWorkload) -> io::Result<FetchDriver> {
-        let FetchWorkload { target, log, cold, connections, partitions, replies, seeks } = row;
+        let FetchWorkload { target, log, cold, connections, partitions, replies, seeks, .. } = row;
         let batch = replies.as_ref().map(|replies| replies.batch.clone());
         let old = BacklogSpec { bytes: *log, partitions: *partitions, is_appended: false, batch };
         let backlog = self.log(ctx, target, old)?;
@@ -255,7 +267,7 @@ impl FixturePool {
                     .clone()
             }
         };
-        Ok(RemoteDriver { log, load: *load, live: batches::from_spec(records)? })
+        Ok(RemoteDriver { log, load: *load, live: records.clone() })
     }
 
     fn endtoend(
@@ -263,30 +275,16 @@ impl FixturePool {
         ctx: &TrialContext<'_>,
         row: &EndToEndWorkload,
     ) -> io::Result<EndToEndDriver> {
-        let EndToEndWorkload { records, target, rate, beside, crowd, pace, log, behind, cold } =
-            row;
-        let old =
-            |is_appended| BacklogSpec { bytes: *log, partitions: 1, is_appended, batch: None };
-        let old = match (beside, behind) {
-            // Live records are appended to a lagging consumer's log, so readers that expect a fixed
-            // log cannot share it.
-            (_, Some(_)) => Some(self.log(ctx, target, old(true))?),
-            (BackgroundLoad::ColdReader, None) => Some(self.log(ctx, target, old(false))?),
-            _ => None,
-        };
-        let crowd = match beside {
-            BackgroundLoad::Partitions => Some(self.crowd(ctx, target, crowd.unwrap_or(CROWD))?),
-            _ => None,
-        };
-        let plan = EndToEndPlan {
-            per_second: *rate,
-            beside: *beside,
-            pace: *pace,
-            behind: *behind,
-            cold: *cold,
-        };
-        let live = batches::from_spec(records)?;
-        EndToEndDriver::open(self.servers.of(target)?, target, &live, old, crowd, plan)
+        let EndToEndWorkload { target, beside, crowd, log, behind, .. } = row;
+        // Live records are appended to a lagging consumer's log, so readers that expect a fixed log
+        // cannot share it.
+        let (partitions, is_appended) = (row.partitions.unwrap_or(1), behind.is_some());
+        let old = BacklogSpec { bytes: *log, partitions, is_appended, batch: None };
+        let reads_old = is_appended || *beside == BackgroundLoad::ColdReader;
+        let backlog = reads_old.then(|| self.log(ctx, target, old)).transpose()?;
+        let is_crowded = *beside == BackgroundLoad::Partitions;
+        let crowd = is_crowded.then(|| self.crowd(ctx, target, crowd.unwrap_or(CROWD)));
+        flows::endtoend(self.servers.of(target)?, row, backlog, crowd.transpose()?)
     }
 
     /// Returns a topic with `count` partitions on the target's server, and creates it on first use.
@@ -303,7 +301,7 @@ impl FixturePool {
             return Ok(topic.clone());
         }
         let server = self.servers.of(target)?;
-        let topic = Rc::new(neighbour::crowd(&server, target, count, ctx.client_cpu)?);
+        let topic = Rc::new(flows::crowd(&server, target, count, ctx.client_cpu)?);
         self.crowds.push((target.clone(), count, topic.clone()));
         Ok(topic)
     }

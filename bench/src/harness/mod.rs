@@ -1,6 +1,7 @@
 //! The test harness: the workloads, their setup, and the limits of a run.
 
 mod fixtures;
+mod flows;
 pub mod scratch_dir;
 pub mod testbed;
 pub mod threads;

@@ -92,6 +92,12 @@ fn holds_mounts(mounts: &[Mount], above: &Path) -> bool {
     above != Path::new("/") && mounts.iter().any(|mount| mount.point.parent() == Some(above))
 }
 
+/// The space that a run may use below `parent`, which need not exist yet.
+pub fn usable_space(parent: Option<&Path>) -> u64 {
+    let dir = std::path::absolute(parent.map_or_else(default_dir, Path::to_path_buf));
+    dir.ok().and_then(|dir| dir.ancestors().find_map(|it| capacity(u64::MAX, it).ok())).unwrap_or(0)
+}
+
 /// Bytes that a run may write below `dir`: at most `max_write`, and no more than fit there.
 pub fn capacity(max_write: u64, dir: &Path) -> io::Result<u64> {
     Ok(max_write.min((sys::free_bytes(dir)? as f64 * FREE_SHARE) as u64))

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::fixtures::{Fixture, FixturePool, label};
 use super::threads::{ThreadArgs, pin_shards};
-use super::workload::{Case, ProduceWorkload, Workload};
+use super::workload::{Case, EndToEndWorkload, ProduceWorkload, Workload};
 use super::write_limit::WriteLimit;
 use crate::ceiling::TrialContext;
 use crate::machine::device::TestDevice;
@@ -16,6 +16,7 @@ use crate::machine::page_reserve::PageReserve;
 use crate::machine::placement::{Demand, Placement, place};
 use crate::machine::stalls::{StallDetector, StallSpan, Stalls};
 use crate::machine::topology::Topology;
+use crate::machine::writers::OtherWriters;
 use crate::metrics::row::{RawMetrics, TrialRow};
 use crate::metrics::slices::steady_state_flags;
 use crate::server::Servers;
@@ -47,6 +48,13 @@ pub struct TestbedConfig {
     pub threads: ThreadArgs,
     pub write_bytes_max: u64,
     pub log_bytes_max: u64,
+}
+
+/// What else happened on the machine during a trial.
+struct Noise {
+    others_core: Option<f64>,
+    others_written: u64,
+    stops: Vec<StallSpan>,
 }
 
 pub struct Testbed {
@@ -139,6 +147,11 @@ impl Testbed {
         if let Some(log) = case.workload.log_bytes_mut() {
             *log = self.log_bytes_max.min(*log);
         }
+        if let Workload::Endtoend(EndToEndWorkload { behind: Some(behind), .. }) =
+            &mut case.workload
+        {
+            *behind = self.log_bytes_max.min(*behind);
+        }
         (case, placement)
     }
 
@@ -154,12 +167,12 @@ impl Testbed {
         self.close_other_rates(&fitted);
         let label = label(&fitted, block);
         let mut row = match self.measure(&fitted, &placement, span) {
-            Ok((measured, others, stops)) => {
+            Ok((measured, Noise { others_core, others_written, stops })) => {
                 let stopped = measured.series.as_ref().map(|series| series.during(&stops));
                 let mut row = TrialRow::new(label, measured, &self.idle);
-                row.others_core = others;
+                (row.others_core, row.others_written) = (others_core, others_written);
                 row.stalls = Some(Stalls::of(&stops));
-                if matches!(case.workload, Workload::Produce(_)) {
+                if matches!(case.workload, Workload::Produce(_)) && row.timeline.is_none() {
                     row.flags.extend(steady_state_flags(&row.slices));
                 }
                 row.stopped = stopped.filter(|latencies| latencies.summary().n > 0);
@@ -225,7 +238,7 @@ impl Testbed {
         case: &Case,
         placement: &Placement,
         span: &TrialSpan,
-    ) -> io::Result<(RawMetrics, Option<f64>, Vec<StallSpan>)> {
+    ) -> io::Result<(RawMetrics, Noise)> {
         let bytes_max = span.bytes_max.min(self.bytes_left());
         let ctx = TrialContext {
             device: &self.device,
@@ -253,17 +266,23 @@ impl Testbed {
         }
         // The tiered server, and perhaps the store, would count as other programs.
         let is_remote = matches!(case.workload, Workload::Remote(_));
-        let others = self.pool.pids().filter(|_| !is_remote).map(ForeignCpu::watch);
+        let pids = self.pool.pids().filter(|_| !is_remote);
+        let writers = || pids.as_deref().map(OtherWriters::read).unwrap_or_default();
+        let (writers_before, others) = (writers(), pids.clone().map(ForeignCpu::watch));
         self.watch.take();
         let measured =
             limit.enforce(device, || self.pool.run_trial(&ctx, &mut self.fixtures[at].1));
-        let seen = (others.and_then(|others| others.share()), self.watch.take());
+        let noise = Noise {
+            others_core: others.and_then(|others| others.share()),
+            stops: self.watch.take(),
+            others_written: writers().since(&writers_before).0,
+        };
         if is_filling {
             // Evicts the trial's pages and reserves them again, for the next buffered trial.
             self.device.evict_pages()?;
             self.pages.hold();
         }
-        Ok((RawMetrics { placement: Some(placement.clone()), ..measured? }, seen.0, seen.1))
+        Ok((RawMetrics { placement: Some(placement.clone()), ..measured? }, noise))
     }
 
     pub fn failures(&self) -> &[(Case, String)] {

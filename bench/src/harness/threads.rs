@@ -4,7 +4,7 @@
 use clap::Args;
 use serde::Serialize;
 
-use super::workload::{FetchWorkload, ProduceWorkload, Workload};
+use super::workload::{EndToEndWorkload, FetchWorkload, ProduceWorkload, Workload};
 use crate::machine::placement::{Demand, Placement, SHARDS_MAX, default_shards, place};
 use crate::machine::topology::Topology;
 use crate::server::target::flag_value;
@@ -42,8 +42,13 @@ impl ThreadArgs {
         let is_managed = workload.target().is_none_or(|target| target.is_managed());
         let busy = shards.min(workload.partitions());
         let clients = match workload {
+            _ if workload.mixed().is_some() => wanted,
             Workload::Produce(ProduceWorkload { shape, by, .. }) if by.is_default() => {
                 wanted.min(busy.max(shape.connections as usize))
+            }
+            Workload::Fetch(FetchWorkload { connections: readers, as_group: true, .. })
+            | Workload::Endtoend(EndToEndWorkload { readers: Some(readers), .. }) => {
+                wanted.min(*readers as usize)
             }
             Workload::Fetch(FetchWorkload { connections, partitions, replies: None, .. }) => {
                 wanted.min(*connections.max(partitions) as usize)

@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use serde::{Deserialize, Serialize};
 
-use crate::drivers::endtoend::BackgroundLoad;
 pub use crate::drivers::remote::{LiveCondition, RemoteLoad};
+pub use crate::drivers::sustained::MixedLoad;
 use crate::load::bucket::BucketSpec;
 use crate::load::library::ProducerKind;
 use crate::load::records::RecordSpec;
@@ -109,6 +109,10 @@ pub struct ProduceWorkload {
     #[arg(skip)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub transactions: Option<TransactionLoad>,
+    // No flag: `soak` and workload files set it.
+    #[arg(skip)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub mixed: Option<MixedLoad>,
 }
 
 impl ProduceWorkload {
@@ -130,6 +134,7 @@ impl ProduceWorkload {
             by,
             logins,
             transactions,
+            mixed: None,
         }
     }
 }
@@ -171,6 +176,10 @@ pub struct FetchWorkload {
     #[arg(skip)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub seeks: bool,
+    // No flag: `hotcold` sets it. The readers then share the partitions, and read them once.
+    #[arg(skip)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub as_group: bool,
 }
 
 /// Fetches of one batch each, in place of those of 1 MiB.
@@ -213,6 +222,41 @@ pub struct EndToEndWorkload {
     /// Read the missed records from the disk, not from the cache
     #[arg(long, requires = "behind")]
     pub cold: bool,
+    /// Number of partitions of the live topic and of the old log [default: 1]
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=10_000))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub partitions: Option<u32>,
+    /// Number of consumers that share the partitions of each [default: 1]
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1000))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub readers: Option<u32>,
+}
+
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum BackgroundLoad {
+    #[default]
+    Nothing,
+    /// Another consumer reads the whole old log, cold
+    ColdReader,
+    /// Another producer sends batches of 64 KiB as fast as the server takes them
+    Flood,
+    /// Another producer sends small batches to 10,000 partitions, round-robin
+    Partitions,
+    /// Another producer sends batches of 64 KiB to a topic that the server compacts
+    Compaction,
+}
+
+impl BackgroundLoad {
+    pub fn words(self) -> &'static str {
+        match self {
+            Self::Nothing => "nothing beside",
+            Self::ColdReader => "a cold reader beside",
+            Self::Flood => "a flood beside",
+            Self::Partitions => "appends to many partitions beside",
+            Self::Compaction => "a compaction beside",
+        }
+    }
 }
 
 #[derive(Args, Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -408,9 +452,14 @@ impl Workload {
         }
     }
 
+    pub fn mixed(&self) -> Option<&MixedLoad> {
+        if let Self::Produce(produce) = self { produce.mixed.as_ref() } else { None }
+    }
+
+    /// True for a short burst that writes as much as it can.
     pub fn is_closed_append(&self) -> bool {
         match self {
-            Self::Produce(produce) => produce.rate.is_none(),
+            Self::Produce(produce) => produce.rate.is_none() && produce.mixed.is_none(),
             Self::Ceiling(ceiling) => {
                 !ceiling.of.reads()
                     && !matches!(ceiling.of, CeilingLoop::Loopback | CeilingLoop::Compact)
@@ -422,6 +471,7 @@ impl Workload {
     /// True if the server sends records back to a client.
     pub fn reads(&self) -> bool {
         matches!(self, Self::Fetch(_) | Self::Endtoend(_) | Self::Remote(_))
+            || self.mixed().is_some()
     }
 
     pub fn target(&self) -> Option<&ServerSpec> {
@@ -448,8 +498,11 @@ impl Workload {
 
     pub fn partitions(&self) -> usize {
         match self {
-            Self::Produce(ProduceWorkload { partitions, .. })
-            | Self::Fetch(FetchWorkload { partitions, .. }) => *partitions as usize,
+            Self::Produce(it) => it.partitions as usize * self.mixed().map_or(1, |it| it.topics),
+            Self::Fetch(FetchWorkload { partitions, .. })
+            | Self::Endtoend(EndToEndWorkload { partitions: Some(partitions), .. }) => {
+                *partitions as usize
+            }
             _ => 1,
         }
     }
@@ -494,7 +547,8 @@ impl Workload {
                 let replies = it.replies.as_ref().map_or(String::new(), |replies| {
                     format!(", {}, {} in flight", records(&replies.batch), replies.window)
                 });
-                let connections = many(it.connections.max(it.partitions), "connection");
+                let least = if it.as_group { 1 } else { it.partitions };
+                let connections = many(it.connections.max(least), "connection");
                 format!("{cache}, {} MiB, {connections}{replies}", it.log >> 20)
             }
             Self::Endtoend(it) => match it.behind {

@@ -166,7 +166,7 @@ impl Conn {
         let (records, bytes) = (plan.records_each, plan.bytes_each);
         let mut frames = Vec::new();
         for _ in 0..count {
-            fetch_request(plan.handle, self.next, bytes, self.asked, &mut frames);
+            fetch_request([(plan.handle.0, self.next)], bytes, self.asked, &mut frames);
             self.asked = self.asked.wrapping_add(1);
             self.next += records as i64;
             if self.next + records as i64 > plan.range.end {
@@ -228,7 +228,7 @@ mod tests {
         let mut stream = Vec::new();
         for (number, len) in [(7, 0), (8, 100), (9, 5)] {
             let mut request = Vec::new();
-            fetch_request(Handle(1), 0, 100, number, &mut request);
+            fetch_request([(1, 0)], 100, number, &mut request);
             stream.extend(bare_fetched(&request, len));
             stream.resize(stream.len() + len, 0xff);
         }

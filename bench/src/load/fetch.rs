@@ -8,14 +8,14 @@ use ringlog::format::batch;
 use ringlog::types::Handle;
 
 use super::address::ServerAddr;
+use super::kafka::FetchSession;
 use super::result::{LoadResult, LoadTally, Stopwatch};
 use super::stream::ServerStream;
 use super::threads::on_core;
 use super::wire::{
-    ANY_HANDLE, FETCH_BYTES, FETCH_LEN, HEAD_LEN, RESPONSE_LEN_MAX, correlation, fetch_request,
-    fetched,
+    ANY_HANDLE, FETCH_BYTES, FETCH_LEN, FetchedPart, RESPONSE_LEN_MAX, fetch_request, fetched,
 };
-use super::{SILENCE_MAX, WireProtocol, kafka};
+use super::{SILENCE_MAX, WireProtocol};
 use crate::machine::device::TestDevice;
 use crate::sys;
 
@@ -82,17 +82,14 @@ pub struct FetchConnection {
     pub stream: ServerStream,
     pub cursor: FetchCursor,
     buf: Vec<u8>,
-    filled: usize,
-    /// Length of the response being received, once its header has arrived.
-    want: Option<usize>,
     asked: u32,
 }
 
 impl FetchConnection {
     pub fn connect(to: ServerAddr, cursor: FetchCursor) -> io::Result<Self> {
-        let stream = ServerStream::connect(to, cursor.protocol())?;
+        let stream = ServerStream::connect(to, cursor.log.protocol())?;
         let buf = vec![0; RESPONSE_LEN_MAX];
-        Ok(Self { stream, cursor, buf, filled: 0, want: None, asked: 0 })
+        Ok(Self { stream, cursor, buf, asked: 0 })
     }
 
     /// Sends the next request. A write cannot block: one request is in flight at a time, and it is
@@ -104,36 +101,21 @@ impl FetchConnection {
 
     /// Reads the whole response, however many reads that takes, and returns its payload bytes.
     pub fn read_whole(&mut self) -> io::Result<usize> {
-        loop {
-            if let Some(payload) = self.read(usize::MAX)? {
-                return Ok(payload);
-            }
-        }
-    }
-
-    /// Reads at most `len` bytes once. Returns the payload bytes when that completes the response.
-    pub fn read(&mut self, len: usize) -> io::Result<Option<usize>> {
+        let (mut filled, mut want) = (0, None);
         // One request is in flight, so all bytes belong to this response.
-        let until = self.want.unwrap_or(RESPONSE_LEN_MAX).min(self.filled.saturating_add(len));
-        match self.stream.read(&mut self.buf[self.filled..until]) {
-            Ok(0) => return Err(io::Error::other("the server closed the connection")),
-            Ok(n) => self.filled += n,
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => return Ok(None),
-            Err(error) => return Err(error),
-        }
-        if self.want.is_none() {
-            self.want = self.cursor.protocol().response_len(&self.buf[..self.filled])?;
-        }
-        match self.want {
-            Some(len) if self.filled > len => {
-                return Err(io::Error::other("more bytes than one response"));
+        while want.is_none_or(|len| filled < len) {
+            match self.stream.read(&mut self.buf[filled..want.unwrap_or(RESPONSE_LEN_MAX)]) {
+                Ok(0) => return Err(io::Error::other("the server closed the connection")),
+                Ok(n) => filled += n,
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+                Err(error) => return Err(error),
             }
-            Some(len) if self.filled == len => {}
-            _ => return Ok(None),
+            want = self.cursor.log.protocol().response_len(&self.buf[..filled])?;
         }
-        let payload = self.cursor.response(&self.buf[..self.filled], self.asked)?;
-        (self.filled, self.want) = (0, None);
-        Ok(Some(payload))
+        if want != Some(filled) {
+            return Err(io::Error::other("more bytes than one response"));
+        }
+        self.cursor.response(&self.buf[..filled], self.asked)
     }
 }
 
@@ -142,6 +124,23 @@ impl FetchConnection {
 pub enum PartitionRef {
     Ringlog(Handle),
     Kafka { topic: String, partition: i32 },
+}
+
+impl PartitionRef {
+    /// The number by which requests name the partition.
+    pub fn id(&self) -> u32 {
+        match self {
+            Self::Ringlog(handle) => handle.0,
+            Self::Kafka { partition, .. } => partition.cast_unsigned(),
+        }
+    }
+
+    pub fn protocol(&self) -> WireProtocol {
+        match self {
+            Self::Ringlog(_) => WireProtocol::Ringlog,
+            Self::Kafka { .. } => WireProtocol::Kafka,
+        }
+    }
 }
 
 /// A position in a log that is read by fetches. It moves past each whole batch that arrives.
@@ -164,40 +163,26 @@ impl FetchCursor {
         Self { log: PartitionRef::Ringlog(ANY_HANDLE), next: 0, range: None }
     }
 
-    /// The offset that the next request asks for.
-    pub fn next(&self) -> i64 {
-        self.next
-    }
-
     pub fn request(&self, correlation: u32) -> Vec<u8> {
-        let handle = match &self.log {
-            PartitionRef::Ringlog(handle) => *handle,
-            PartitionRef::Kafka { topic, partition } => {
-                return kafka::fetch(topic, *partition, self.next, correlation);
-            }
-        };
-        let mut frame = Vec::with_capacity(FETCH_LEN);
-        fetch_request(handle, self.next, FETCH_BYTES, correlation, &mut frame);
-        frame
-    }
-
-    pub fn protocol(&self) -> WireProtocol {
-        match self.log {
-            PartitionRef::Ringlog(_) => WireProtocol::Ringlog,
-            PartitionRef::Kafka { .. } => WireProtocol::Kafka,
+        let parts = [(self.log.id(), self.next)].into_iter();
+        if let PartitionRef::Kafka { topic, .. } = &self.log {
+            return FetchSession::none().fetch(topic, parts, FETCH_BYTES, correlation);
         }
+        let mut frame = Vec::with_capacity(FETCH_LEN);
+        fetch_request(parts, FETCH_BYTES, correlation, &mut frame);
+        frame
     }
 
     /// Consumes the response to request `asked`: advances past its complete batches, and returns
     /// their size in bytes. A truncated last batch does not count, because it is fetched again.
     pub fn response(&mut self, response: &[u8], asked: u32) -> io::Result<usize> {
-        let (answered, bytes) = match self.log {
-            PartitionRef::Ringlog(_) => (correlation(response), fetched(&response[HEAD_LEN..])?),
-            PartitionRef::Kafka { .. } => kafka::fetched(response)?,
+        let (answered, parts) = match self.log {
+            PartitionRef::Ringlog(_) => fetched(response)?,
+            PartitionRef::Kafka { .. } => FetchSession::none().fetched(response)?,
         };
-        if answered != asked {
+        let (true, [FetchedPart { batches: bytes, .. }]) = (answered == asked, &parts[..]) else {
             return Err(io::Error::other("a response to another request"));
-        }
+        };
         let Some(range) = &self.range else { return Ok(bytes.len()) };
         let mut batches = batch::scan(bytes);
         for found in batches.by_ref() {
@@ -217,7 +202,7 @@ impl FetchCursor {
 mod tests {
     use super::*;
     use crate::load::batches;
-    use crate::load::wire::{bare_fetched, response_len};
+    use crate::load::wire::{HEAD_LEN, bare_fetched, correlation, response_len};
     use ringlog::format::batch::assign;
     use ringlog::protocol::api::Message;
     use ringlog::protocol::fetch::{FetchResponse, PartData, PartHead};

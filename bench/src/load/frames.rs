@@ -33,19 +33,20 @@ pub struct ProduceFrames {
 impl ProduceFrames {
     /// Frames for ringlog, which go to the partitions of `handles` round-robin.
     pub fn new(handles: &[Handle], batches: &BatchSet) -> Self {
-        Self::build(WireProtocol::Ringlog, handles.len(), batches, |number, batch| {
+        Self::build(WireProtocol::Ringlog, handles.len(), batches, |number, batch, out| {
             let handle = handles[number as usize % handles.len()];
-            [&request_head(handle, AckLevel::Policy, number, batch.len())[..], batch].concat()
+            out.extend(request_head(handle, AckLevel::Policy, number, batch.len()));
+            out.extend_from_slice(batch);
         })
     }
 
-    /// `frame` returns a whole request, given its number and its batch. The number of frames is a
+    /// `frame` appends a whole request, given its number and its batch. The number of frames is a
     /// multiple of `partitions`, so that each partition gets as many.
     pub fn build(
         protocol: WireProtocol,
         partitions: usize,
         batches: &BatchSet,
-        frame: impl Fn(u32, &[u8]) -> Vec<u8>,
+        frame: impl Fn(u32, &[u8], &mut Vec<u8>),
     ) -> Self {
         let count = batches.all.len().div_ceil(partitions) * partitions;
         let mut frames = Self {
@@ -60,10 +61,10 @@ impl ProduceFrames {
             protocol,
         };
         for (number, batch) in (0..count as u32).zip(batches.all.iter().cycle()) {
-            let frame = frame(number, batch);
+            let start = frames.tape.len();
+            frame(number, batch, &mut frames.tape);
             frames.payloads.push(batch.len() as u64);
-            frames.frame_len = frames.frame_len.max(frame.len());
-            frames.tape.extend(frame);
+            frames.frame_len = frames.frame_len.max(frames.tape.len() - start);
             frames.starts.push(frames.tape.len() as u64);
         }
         frames

@@ -2,8 +2,8 @@
 //! client is one pinned thread on epoll or blocking sockets; `threads` runs several at once.
 //!
 //! Closed-loop clients take no samples while the server stalls (coordinated omission), and their
-//! rows are flagged. The clients in `open_loop` and `tail` send on a schedule, and measure from the
-//! time at which a record was due.
+//! rows are flagged. The clients in `open_loop` and `mixed` send on a schedule, and measure from
+//! the time at which a record was due.
 
 pub mod address;
 pub mod batch_fetch;
@@ -17,11 +17,11 @@ pub mod frames;
 pub mod kafka;
 pub mod library;
 pub mod logins;
+pub mod mixed;
 pub mod open_loop;
 pub mod records;
 pub mod result;
 pub mod stream;
-pub mod tail;
 pub mod threads;
 pub mod transactions;
 pub mod wire;
@@ -54,11 +54,10 @@ impl WireProtocol {
         }
     }
 
-    /// The correlation id of the request that a whole ack answers. Kafka has its error code in the
-    /// body, so it is checked here; ringlog's is checked by `response_len`.
+    /// The correlation id of the request that a whole ack answers, or the error that it reports.
     pub fn acked(self, ack: &[u8]) -> io::Result<u32> {
         match self {
-            Self::Ringlog => Ok(wire::correlation(ack)),
+            Self::Ringlog => wire::answered(ack),
             Self::Kafka => kafka::acked(ack),
         }
     }

@@ -30,12 +30,18 @@ pub const WARM_UP_MIN: Duration = Duration::from_millis(200);
 /// The longest sleep. The end of a trial and a stop signal are noticed only between sleeps.
 const SLEEP_MAX: Duration = Duration::from_millis(10);
 /// The expected wake-up latency, by which each sleep is shortened.
-const WAKE_UP_LATENCY: Duration = Duration::from_micros(60);
+pub const WAKE_UP_LATENCY: Duration = Duration::from_micros(60);
 
 /// Sleeps until a socket is ready, or until shortly before something is due.
-pub fn sleep_until(due: Instant, epoll: &mut EdgePoller, ready: &mut Vec<usize>) -> io::Result<()> {
+fn sleep_until(due: Instant, epoll: &mut EdgePoller, ready: &mut Vec<usize>) -> io::Result<()> {
     let rest = due.saturating_duration_since(Instant::now() + WAKE_UP_LATENCY);
     epoll.wait(rest.min(SLEEP_MAX), ready)
+}
+
+/// The time until the next arrival of a Poisson process.
+pub fn poisson_gap(rng: &mut Prng, mean: f64) -> f64 {
+    const STEPS: u64 = 1 << 53;
+    -((rng.below(STEPS) + 1) as f64 / STEPS as f64).ln() * mean
 }
 
 #[derive(Copy, Clone, Debug, PartialEq)]
@@ -113,11 +119,7 @@ impl Schedule {
     }
 
     fn gap(&mut self) -> f64 {
-        const STEPS: u64 = 1 << 53;
-        match &mut self.rng {
-            None => self.gap_ns,
-            Some(rng) => -((rng.below(STEPS) + 1) as f64 / STEPS as f64).ln() * self.gap_ns,
-        }
+        self.rng.as_mut().map_or(self.gap_ns, |rng| poisson_gap(rng, self.gap_ns))
     }
 
     /// Draws the times of this thread's next frame.

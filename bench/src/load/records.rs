@@ -53,7 +53,8 @@ impl TryFrom<String> for SizeRange {
     type Error = String;
 
     fn try_from(text: String) -> Result<Self, String> {
-        text.parse()
+        // A workload file may have one size that is larger than the flags allow.
+        text.parse().map(|size| Self { low: size, high: size }).or_else(|_| text.parse())
     }
 }
 
@@ -184,7 +185,7 @@ impl RecordSpec {
     }
 }
 
-pub(super) struct RecordGenerator<'a> {
+pub struct RecordGenerator<'a> {
     records: &'a RecordSpec,
     noise: Xorshift,
     lines: Vec<Vec<u8>>,

@@ -67,7 +67,7 @@ impl LoadResult {
         self.tally.requests += other.tally.requests;
         self.tally.records += other.tally.records;
         self.tally.bytes += other.tally.bytes;
-        self.tally.latencies.merge(other.tally.latencies);
+        self.tally.latencies.merge(&other.tally.latencies);
         self.client_cpu += other.client_cpu;
         self
     }

@@ -6,8 +6,8 @@ use std::io::{self, Read, Write};
 use ringlog::errors::ErrorCode;
 use ringlog::protocol::api::{BODY_AT, Message, Request, encode_request};
 use ringlog::protocol::fetch::{
-    FRAME_HEAD, FetchPart, FetchRequest, FetchResponse, Isolation, PART_HEAD, PartHead, Parts,
-    frame_head, part_head,
+    FRAME_HEAD, FetchPart, FetchRequest, FetchResponse, Isolation, PART_HEAD, PartData, PartHead,
+    Parts, frame_head, part_head,
 };
 use ringlog::protocol::hello::{HelloRequest, HelloResponse};
 use ringlog::protocol::produce::{BATCHES_AT, ProduceResponse, RESPONSE_FRAME, response_frame};
@@ -75,33 +75,55 @@ pub fn bare_fetched(request: &[u8], len: usize) -> [u8; FETCHED_HEAD_LEN] {
     head
 }
 
-/// Appends a request to `out` that fetches up to `bytes` bytes from an offset of a partition.
+/// Appends a request to `out` that fetches up to `bytes` bytes in all. `parts` has the handle and
+/// the offset of each partition.
 pub fn fetch_request(
-    handle: Handle,
-    offset: i64,
+    parts: impl IntoIterator<Item = (u32, i64)>,
     bytes: usize,
     correlation: u32,
     out: &mut Vec<u8>,
 ) {
-    let max_bytes = u32::try_from(bytes).expect("a fetch is far below 4 GiB");
-    let parts = [FetchPart { handle, offset, last_epoch: -1, max_bytes }];
+    let max_bytes = bytes.min(FETCH_BYTES) as u32;
+    let part = |(id, offset)| FetchPart { handle: Handle(id), offset, last_epoch: -1, max_bytes };
+    let parts: Vec<FetchPart> = parts.into_iter().map(part).collect();
     let request = FetchRequest {
-        max_bytes,
+        max_bytes: u32::try_from(bytes).expect("a fetch is far below 4 GiB"),
         min_bytes: 1,
         max_wait_ms: FETCH_WAIT_MS,
         isolation: Isolation::ReadUncommitted,
         parts: Parts::List(&parts),
     };
-    encode_request(&request, correlation, out).expect("one part always fits a frame");
+    encode_request(&request, correlation, out).expect("a topic's partitions fit a frame");
 }
 
-/// The batches in the body of a fetch response, which must have exactly one part.
-pub fn fetched(body: &[u8]) -> io::Result<&[u8]> {
-    let response = FetchResponse::parse(body).map_err(io::Error::other)?;
-    match response.parts.as_slice() {
-        [part] if part.head.error == 0 => Ok(part.bytes),
-        [part] => Err(io::Error::other(format!("fetch: {}", describe_error(part.head.error)))),
-        parts => Err(io::Error::other(format!("{} parts for one", parts.len()))),
+/// A partition in a fetch response of either protocol.
+pub struct FetchedPart<'a> {
+    /// ringlog's handle, or Kafka's index.
+    pub id: u32,
+    pub log_start: i64,
+    pub batches: &'a [u8],
+}
+
+/// The correlation id of a whole fetch response, and its partitions.
+pub fn fetched(frame: &[u8]) -> io::Result<(u32, Vec<FetchedPart<'_>>)> {
+    let correlation = answered(frame)?;
+    let response = FetchResponse::parse(&frame[HEAD_LEN..]).map_err(io::Error::other)?;
+    let parts = response.parts.into_iter().map(|PartData { head, bytes }| match head.error {
+        0 => Ok(FetchedPart { id: head.handle.0, log_start: head.start, batches: bytes }),
+        1 => Err(io::Error::other(
+            "the consumers fell behind by more than retention keeps (--space)",
+        )),
+        code => Err(io::Error::other(format!("fetch: {}", describe_error(code)))),
+    });
+    Ok((correlation, parts.collect::<io::Result<_>>()?))
+}
+
+/// The correlation id in a response's header, or the error in it.
+pub fn answered(frame: &[u8]) -> io::Result<u32> {
+    let head: &[u8; HEAD_LEN] = frame.first_chunk().ok_or(io::ErrorKind::UnexpectedEof)?;
+    match i16::from_be_bytes([head[6], head[7]]) {
+        0 => Ok(correlation(head)),
+        code => Err(io::Error::other(format!("the server answered: {}", describe_error(code)))),
     }
 }
 
@@ -116,10 +138,7 @@ pub fn response_len(bytes: &[u8]) -> io::Result<Option<usize>> {
     if !(HEAD_LEN..=RESPONSE_LEN_MAX).contains(&total) {
         return Err(io::Error::other(format!("a response of {total} bytes")));
     }
-    match i16::from_be_bytes([bytes[6], bytes[7]]) {
-        0 => Ok(Some(total)),
-        code => Err(io::Error::other(format!("the server answered: {}", describe_error(code)))),
-    }
+    answered(bytes).map(|_| Some(total))
 }
 
 /// Sends a request on a blocking stream. `take` picks from the answer what the caller needs.

@@ -52,6 +52,8 @@ pub struct DiskCounters {
     pub read_bytes: u64,
     pub writes: u64,
     pub written_bytes: u64,
+    /// The time of all writes together, with their wait in the queue.
+    pub write_ms: u64,
     pub in_flight: u64,
     pub busy_ms: u64,
     pub flushes: u64,
@@ -65,6 +67,7 @@ impl DiskCounters {
             read_bytes: self.read_bytes.saturating_sub(earlier.read_bytes),
             writes: self.writes.saturating_sub(earlier.writes),
             written_bytes: self.written_bytes.saturating_sub(earlier.written_bytes),
+            write_ms: self.write_ms.saturating_sub(earlier.write_ms),
             in_flight: self.in_flight,
             busy_ms: self.busy_ms.saturating_sub(earlier.busy_ms),
             flushes: self.flushes.saturating_sub(earlier.flushes),
@@ -84,6 +87,7 @@ pub fn parse_diskstats(text: &str, name: &str) -> Option<DiskCounters> {
         read_bytes: at(2).saturating_mul(SECTOR_BYTES),
         writes: at(4),
         written_bytes: at(6).saturating_mul(SECTOR_BYTES),
+        write_ms: at(7),
         in_flight: at(8),
         busy_ms: at(9),
         flushes: at(15),
@@ -172,6 +176,18 @@ impl TestDevice {
         let did = self.counters()?.since(&before);
         let rested = did.in_flight == 0 && did.reads + did.writes + did.flushes == 0;
         (!rested).then(|| "the device was busy at the start".to_string())
+    }
+
+    /// An NVMe drive's temperature in degrees Celsius, and the bytes ever written to it. It needs
+    /// nvme-cli and root.
+    pub fn smart(&self) -> Option<(f64, f64)> {
+        let disk = self.disk.as_ref().filter(|name| name.starts_with("nvme"))?;
+        let args = ["smart-log", "--output-format=json", &format!("/dev/{disk}")];
+        let output = std::process::Command::new("nvme").args(args).output().ok()?;
+        let log: serde_json::Value = serde_json::from_slice(&output.stdout).ok()?;
+        // Some versions of nvme-cli print large counters as text. A data unit is 1,000 sectors.
+        let number = |key: &str| log[key].to_string().replace(['"', ','], "").parse::<f64>().ok();
+        Some((number("temperature")? - 273.0, number("data_units_written")? * 512e3))
     }
 
     /// Reads a file of the disk's sysfs directory, such as `device/model`.

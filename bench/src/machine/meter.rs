@@ -3,7 +3,7 @@
 use std::fs;
 use std::time::{Duration, Instant};
 
-use super::device::{DiskCounters, TestDevice, field_of};
+use super::device::{DiskCounters, TestDevice, field_of, meminfo_bytes};
 use crate::sys;
 
 /// Other programs' CPU seconds up to this are ignored, because the kernel counts in 10 ms ticks.
@@ -171,6 +171,10 @@ impl IdleBaseline {
             written: window.disk.map_or(0.0, |disk| disk.written_bytes as f64 / seconds),
         }
     }
+}
+
+pub fn resident_bytes(pid: u32) -> Option<u64> {
+    meminfo_bytes(&fs::read_to_string(format!("/proc/{pid}/status")).ok()?, "VmRSS")
 }
 
 /// A counter of `/proc/<pid>/io`, such as `rchar`.

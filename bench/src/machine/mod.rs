@@ -8,3 +8,4 @@ pub mod page_reserve;
 pub mod placement;
 pub mod stalls;
 pub mod topology;
+pub mod writers;

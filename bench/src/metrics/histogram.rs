@@ -119,6 +119,12 @@ impl Latencies {
         steps.filter_map(point).collect()
     }
 
+    /// Each percentile of HdrHistogram's usual steps, with its latency in milliseconds.
+    pub fn percentiles(&self) -> impl Iterator<Item = (f64, f64)> {
+        let steps = self.0.iter_quantiles(100);
+        steps.map(|at| (at.percentile(), at.value_iterated_to() as f64 / 1e6))
+    }
+
     pub fn summary(&self) -> LatencyPercentiles {
         let n = self.0.len();
         LatencyPercentiles {
@@ -165,7 +171,7 @@ pub fn write_log(
 }
 
 /// True if `n` samples leave at least [`SAMPLES_BEYOND_MIN`] beyond the quantile.
-fn enough_beyond(n: u64, quantile: f64) -> bool {
+pub fn enough_beyond(n: u64, quantile: f64) -> bool {
     // The slack is needed because 1 - 0.999 is not exactly 0.001 in binary.
     n as f64 * (1.0 - quantile) > SAMPLES_BEYOND_MIN as f64 - 1e-6
 }

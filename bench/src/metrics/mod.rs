@@ -5,3 +5,4 @@ pub mod histogram;
 pub mod row;
 pub mod series;
 pub mod slices;
+pub mod timeline;

@@ -9,12 +9,13 @@ use serde::{Deserialize, Serialize};
 use super::histogram::{Latencies, LatencyPercentiles};
 use super::series::LatencySeries;
 use super::slices::{CounterSample, TimeSlice, by_rolls, slices};
+use super::timeline::Timeline;
 use crate::machine::meter::{IdleBaseline, MachineSnapshot, MachineUsage};
 use crate::machine::placement::{Placement, distinct};
 use crate::machine::stalls::Stalls;
 
 /// A core or the device is the bottleneck from this utilization on.
-const SATURATED: f64 = 0.85;
+pub const SATURATED: f64 = 0.85;
 /// CPU time from clock ticks of 10 ms is reported only from this many seconds on.
 const TICKED_CPU_MIN: f64 = 0.25;
 pub const GB: f64 = 1e9;
@@ -165,6 +166,7 @@ pub struct RawMetrics {
     pub logins_per_s: Option<f64>,
     pub downloaded: Option<u64>,
     pub restart: Option<RestartTimes>,
+    pub timeline: Option<Timeline>,
     pub began: Option<MachineSnapshot>,
     /// From the start to the last ack or byte.
     pub accepted: MachineUsage,
@@ -254,6 +256,9 @@ pub struct TrialRow {
     pub io_pressure: Option<f64>,
     /// User CPU time of other programs during the row, in cores.
     pub others_core: Option<f64>,
+    /// Bytes that other programs wrote to storage during the row.
+    #[serde(default)]
+    pub others_written: u64,
     /// Host stalls, as when a hypervisor deschedules the virtual CPUs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stalls: Option<Stalls>,
@@ -293,6 +298,8 @@ pub struct TrialRow {
     /// All latencies, for curves and for merging with those of other runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub histogram: Option<Latencies>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub timeline: Option<Timeline>,
     pub flags: Vec<String>,
     /// Reasons why the trial is invalid; empty if it is valid. Noise is not such a reason.
     pub invalid: Vec<String>,
@@ -317,6 +324,7 @@ impl TrialRow {
         let written = whole.disk.map(|disk| disk.written_bytes);
         let series = measured.series.as_ref();
         let slices = series.map_or(Vec::new(), |series| slices(series, &measured.samples));
+        let rate = |seconds| Throughput::of(measured.bytes, measured.records, seconds);
         let mut row = Self {
             name: label.name,
             arm: label.arm,
@@ -331,10 +339,8 @@ impl TrialRow {
             requests: measured.requests,
             requests_by_shard: measured.requests_by_shard.clone(),
             placement: measured.placement.clone(),
-            accepted: Throughput::of(measured.bytes, measured.records, seconds),
-            drained: measured.drained.map(|window| {
-                Throughput::of(measured.bytes, measured.records, window.wall.as_secs_f64())
-            }),
+            accepted: rate(seconds),
+            drained: measured.drained.map(|window| rate(window.wall.as_secs_f64())),
             drain_seconds: measured.drained.map(|window| window.wall.as_secs_f64() - seconds),
             latency: measured.latencies.summary(),
             ceiling: None,
@@ -355,6 +361,7 @@ impl TrialRow {
             cpu_pressure: None,
             io_pressure: None,
             others_core: None,
+            others_written: 0,
             stalls: None,
             stopped: None,
             flush_latency: flush_latency(&measured),
@@ -369,6 +376,7 @@ impl TrialRow {
             by_rolls: series.and_then(|series| by_rolls(series, &slices)),
             slices,
             histogram: series.map(|_| measured.latencies.clone()),
+            timeline: measured.timeline.clone(),
             flags: measured.flags.clone(),
             invalid: Vec::new(),
         };

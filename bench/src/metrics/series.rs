@@ -32,12 +32,16 @@ impl LatencySeries {
         Self { start: Instant::now(), step, slices, slow: Vec::new() }
     }
 
-    /// Adds a latency that ended at `now`. The last slice also takes whatever ends after it.
-    pub fn record(&mut self, now: Instant, took: Duration) {
-        let since = now.saturating_duration_since(self.start).as_nanos() as u64;
-        let at = since / self.step.as_nanos() as u64;
+    /// The slice of a moment. The last one also takes whatever comes after it.
+    pub fn slice_at(&mut self, at: Instant) -> &mut Latencies {
+        let since = at.saturating_duration_since(self.start).as_nanos() as u64;
         let last = self.slices.len() - 1;
-        self.slices[(at as usize).min(last)].record(took);
+        &mut self.slices[((since / self.step.as_nanos() as u64) as usize).min(last)]
+    }
+
+    /// Adds a latency that ended at `now`.
+    pub fn record(&mut self, now: Instant, took: Duration) {
+        self.slice_at(now).record(took);
         if took >= SLOW && self.slow.len() < SLOW_MAX {
             self.slow.push((now, took));
         }
@@ -57,10 +61,12 @@ impl LatencySeries {
         found
     }
 
-    /// Adds the series of another thread of the same trial.
-    pub fn merge(&mut self, other: Self) {
-        self.slices.iter_mut().zip(&other.slices).for_each(|(own, other)| own.merge(other));
-        self.slow.extend(other.slow);
+    /// Adds the series of another thread, or of a later part of the same trial.
+    pub fn merge(&mut self, other: &Self) {
+        for (number, slice) in (0..).zip(&other.slices) {
+            self.slice_at(other.start + other.step * number + other.step / 2).merge(slice);
+        }
+        self.slow.extend(&other.slow);
     }
 
     pub fn whole(&self) -> Latencies {

@@ -140,6 +140,9 @@ pub fn finalize(dir: &Path, summary: &RunSummary, trials: &[Trial]) -> io::Resul
     let report = &summary.verdict;
     write_page(summary, report, trials, &dir.join(PAGE))?;
     fs::write(dir.join("README.md"), readme::render(summary, report, &html::svg_files(report)))?;
+    for (name, content) in &summary.files {
+        fs::write(dir.join(name), to_json(content).map_err(io::Error::other)?)?;
+    }
     // This file comes last: if it exists, the run is complete.
     fs::write(dir.join(ENV), to_json(summary).map_err(io::Error::other)?)
 }

@@ -47,6 +47,9 @@ pub struct RunSummary {
     /// True if `rows` in the JSON output has only the metrics of each trial, without its case.
     #[serde(skip)]
     pub has_flat_rows: bool,
+    /// More JSON files for the result directory, with their names.
+    #[serde(skip)]
+    pub files: Vec<(&'static str, Value)>,
 }
 
 /// A comparison of two cases by one metric.

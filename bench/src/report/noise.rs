@@ -11,17 +11,28 @@ use crate::trials::Trial;
 const SYNC_US_MIN: f64 = 8.0;
 
 /// Joins all warnings of a run. `no_disk` is the warning that its directory is not on a disk.
-pub fn noise_warnings(trials: &[Trial], cores: usize, no_disk: Option<&str>) -> Option<String> {
+/// `has_stalls` is true if the report's latencies include host stalls.
+pub fn noise_warnings(
+    trials: &[Trial],
+    cores: usize,
+    no_disk: Option<&str>,
+    has_stalls: bool,
+) -> Option<String> {
     // Only servers that the run started keep their data in its directory.
     let is_local =
         |trial: &&Trial| trial.case.workload.target().is_none_or(|target| target.is_managed());
     let local: Vec<&Trial> = trials.iter().filter(is_local).collect();
     let no_disk = no_disk.filter(|_| !local.is_empty()).map(|why| format!("{why}."));
     let device = no_disk.or_else(|| fast_syncs(&local));
-    let all: Vec<String> = [device, other_programs(trials, cores), host_stalls(trials)]
-        .into_iter()
-        .flatten()
-        .collect();
+    let all: Vec<String> = [
+        device,
+        other_programs(trials, cores),
+        other_writers(&local),
+        host_stalls(trials, has_stalls),
+    ]
+    .into_iter()
+    .flatten()
+    .collect();
     (!all.is_empty()).then(|| all.join(" "))
 }
 
@@ -45,8 +56,24 @@ fn other_programs(trials: &[Trial], cores: usize) -> Option<String> {
     })
 }
 
+/// Warns if other programs wrote more than a tenth of what the device did in most trials of a case.
+fn other_writers(trials: &[&Trial]) -> Option<String> {
+    let rate = |Trial { row, .. }: &Trial| {
+        let is_much = row.others_written > (row.device_written? / 10).max(1 << 20);
+        // A long run has the other writer in its verdict.
+        (is_much && row.timeline.is_none()).then(|| row.others_written as f64 / row.seconds / 1e6)
+    };
+    let matters = |trial: &&&Trial| {
+        let own = trials.iter().filter(|other| other.case == trial.case);
+        own.clone().filter_map(|other| rate(other)).count() * 2 >= own.count()
+    };
+    let mut rates: Vec<f64> = trials.iter().filter(matters).filter_map(|it| rate(it)).collect();
+    let rate = rounded(median(&mut rates)?);
+    Some(format!("Other programs wrote {rate} MB/s, which write amplification may include."))
+}
+
 /// Warns about host stalls, unless they delayed too few records to change a p99.
-fn host_stalls(trials: &[Trial]) -> Option<String> {
+fn host_stalls(trials: &[Trial], has_stalls: bool) -> Option<String> {
     let paced = trials.iter().filter(|trial| trial.case.workload.rate().is_some());
     let rows: Vec<_> = paced.map(|trial| &trial.row).filter(|row| row.is_valid()).collect();
     let stopped = rows.iter().filter_map(|row| row.stopped.as_ref());
@@ -54,10 +81,11 @@ fn host_stalls(trials: &[Trial]) -> Option<String> {
     let records: u64 = rows.iter().map(|row| row.latency.n).sum();
     let share = stopped as f64 / records.max(1) as f64;
     let stalls = || rows.iter().filter_map(|row| row.stalls);
+    let excluded = if has_stalls { "" } else { " Latencies exclude them." };
     let stops: u32 = stalls().map(|stalls| stalls.stops).sum();
     (share > SLOW / 10.0).then(|| {
         format!(
-            "Host stalls: {}, up to {} ms. Latencies exclude them unless stated.",
+            "Host stalls: {}, up to {} ms.{excluded}",
             thousands(stops.into()),
             rounded(stalls().map(|stalls| stalls.longest_ms).fold(0.0, f64::max))
         )

@@ -7,7 +7,8 @@ use std::time::{Duration, Instant};
 
 use ringlog::client::{Backoff, Client, Options};
 use ringlog::protocol::api::Request;
-use ringlog::protocol::metadata::{MetadataRequest, MetadataResponse, PartitionMeta};
+use ringlog::protocol::metadata::{MetadataRequest, MetadataResponse};
+use ringlog::protocol::offsets::{ListOffsetsRequest, ListOffsetsResponse};
 use ringlog::protocol::stats::{RemoteRequest, RemoteResponse, StatsRequest, StatsResponse, flags};
 use ringlog::protocol::topics::{
     AlterRequest, AlterResponse, CreateRequest, CreateResponse, DeleteRequest, DeleteResponse,
@@ -15,6 +16,7 @@ use ringlog::protocol::topics::{
 use ringlog::types::{Handle, ShardId};
 
 use crate::load::address::ServerAddr;
+use crate::load::kafka::{EARLIEST, LATEST};
 use crate::load::stream::ServerStream;
 use crate::load::{WireProtocol, wire};
 use crate::machine::device::TestDevice;
@@ -207,34 +209,23 @@ fn find_counter(stats: &StatsResponse<'_>, name: &str) -> u64 {
     stats.counters.iter().find(|one| one.name == name).map_or(0, |one| one.value)
 }
 
-/// The metadata of a topic's first partition. Only the shard that owns it knows its offsets.
-fn first_partition(shard: ServerAddr, topic: &str) -> io::Result<PartitionMeta> {
-    let request = MetadataRequest::Names(vec![topic]);
-    let found = call(shard, &request, |metadata: MetadataResponse<'_>| {
-        metadata.topics.first().and_then(|topic| topic.partitions.first().copied())
-    })?;
-    match found {
-        None => Err(io::Error::other(format!("topic {topic} is gone"))),
-        Some(meta) if meta.error != 0 => {
-            Err(io::Error::other(format!("topic {topic}: {}", wire::describe_error(meta.error))))
-        }
-        Some(meta) => Ok(meta),
-    }
-}
-
 /// The handle of a topic's first partition. It changes when the server restarts.
 pub fn handle(addr: ServerAddr, topic: &str) -> io::Result<Handle> {
-    first_partition(addr, topic).map(|meta| meta.handle)
+    let found =
+        call(addr, &MetadataRequest::Names(vec![topic]), |metadata: MetadataResponse<'_>| {
+            Some(metadata.topics.first()?.partitions.first()?.handle)
+        })?;
+    found.ok_or_else(|| io::Error::other(format!("topic {topic} is gone")))
 }
 
-/// The offsets in a topic's first partition. `shard` must be the one that owns it.
-pub fn ends(shard: ServerAddr, topic: &str) -> io::Result<Range<i64>> {
-    match first_partition(shard, topic)? {
-        meta if meta.start < 0 => {
-            Err(io::Error::other(format!("topic {topic} moved to another shard")))
-        }
-        meta => Ok(meta.start..meta.high_watermark),
-    }
+/// The offsets in a partition. `shard` must be the one that owns it.
+pub fn ends(shard: ServerAddr, handle: Handle) -> io::Result<Range<i64>> {
+    let mut stream = connect(shard)?;
+    let mut offset = |timestamp| {
+        let request = ListOffsetsRequest { handle, timestamp, isolation: Default::default() };
+        wire::call(&mut stream, &request, |found: ListOffsetsResponse| found.offset)
+    };
+    Ok(offset(EARLIEST)?..offset(LATEST)?)
 }
 
 /// Sends a request on a new connection. `take` picks from the answer what the caller needs.
@@ -262,7 +253,6 @@ mod tests {
     use super::*;
     use crate::load::wire::HEAD_LEN;
     use ringlog::protocol::api::{Api, Message, encode_response};
-    use ringlog::protocol::metadata::TopicMeta;
     use ringlog::protocol::topics::Placed;
     use std::io::Read;
     use std::net::TcpListener;
@@ -327,24 +317,6 @@ mod tests {
         assert!((served.writes_in_flight - 4.0).abs() < 0.01, "{served:?}");
         assert_eq!(served.records_per_write(), Some(2.0));
         assert_eq!(before.since(&before, 1.0).0.records_per_write(), None);
-    }
-
-    fn find(start: i64, high_watermark: i64, error: i16) -> io::Result<Range<i64>> {
-        let (index, handle, shard) = (0, Handle(5), ShardId(0));
-        let meta = PartitionMeta { index, handle, shard, start, high_watermark, error };
-        let topic = TopicMeta { name: TOPIC, id: [1; 16], error: 0, partitions: vec![meta] };
-        let metadata = MetadataResponse { cluster_id: "c", server_id: 1, topics: vec![topic] };
-        let (addr, asked) = answer(Api::Metadata, &metadata);
-        let found = ends(addr, TOPIC);
-        assert_eq!(asked.join().unwrap(), Api::Metadata.to_wire());
-        found
-    }
-
-    #[test]
-    fn a_topic_gives_its_ends_or_says_what_is_wrong() {
-        assert_eq!(find(3, 90, 0).unwrap(), 3..90);
-        assert!(find(-1, -1, 0).unwrap_err().to_string().contains("another shard"));
-        assert!(find(0, 90, 56).unwrap_err().to_string().contains("storage"));
     }
 
     #[test]

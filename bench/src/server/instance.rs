@@ -21,6 +21,7 @@ use crate::load::batches::BatchSet;
 use crate::load::fetch::PartitionRef;
 use crate::load::frames::{ProduceEndpoint, ProduceFrames, by_address};
 use crate::load::kafka::{self, KafkaCluster};
+use crate::load::mixed::plan::{FlowPartition, FlowTopic};
 use crate::load::wire::ANY_HANDLE;
 use crate::machine::device::TestDevice;
 use crate::machine::listener;
@@ -110,8 +111,7 @@ impl BenchTopic {
     }
 }
 
-/// Topic names to try per shard, until one starts on the first shard. After that any shard is
-/// accepted.
+/// Topic names to try per shard, until one starts on the right one. Then any is accepted.
 const NAMES_TRIED: usize = 8;
 
 pub struct ServerUnderTest {
@@ -153,7 +153,7 @@ impl ServerUnderTest {
         Ok(Self { identity, addr, kind, pid, child, data_dir, made })
     }
 
-    /// Creates a topic with the settings of `target`, and `more`.
+    /// Creates a topic with the settings of `target`, and `more`. It begins on the first shard.
     pub fn topic(
         &self,
         target: &ServerSpec,
@@ -162,19 +162,33 @@ impl ServerUnderTest {
         batches: &BatchSet,
         more: &[(&str, &str)],
     ) -> io::Result<BenchTopic> {
+        let locations = self.create(target, (name, 0), partitions, more)?;
+        let dir = self.data_dir.as_ref().filter(|_| self.is_child()).zip(locations.first());
+        let dir = dir.map(|(dir, first)| dir.join(format!("{}-0", first.topic)));
+        BenchTopic::new(locations, dir, batches)
+    }
+
+    /// Creates a topic, and returns its partitions. On ringlog, the first of them lies on `shard`,
+    /// modulo the number of shards.
+    pub fn create(
+        &self,
+        target: &ServerSpec,
+        (name, shard): (&str, usize),
+        partitions: u32,
+        more: &[(&str, &str)],
+    ) -> io::Result<Vec<PartitionAddr>> {
         let settings = target.topic_settings();
         let own = settings.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         let settings: Vec<(&str, &str)> = own.chain(more.iter().copied()).collect();
         match self.kind {
             ServerKind::Ringlog => {
-                let (name, placed) = self.begin_on_first_shard(name, partitions, &settings)?;
+                let (name, placed) = self.begin_on_shard((name, shard), partitions, &settings)?;
                 let location = |(handle, shard): (Handle, usize)| PartitionAddr {
                     addr: self.identity.shards.get(shard).copied().unwrap_or(self.addr),
                     log: PartitionRef::Ringlog(handle),
                     topic: name.clone(),
                 };
-                let dir = self.data_dir.as_ref().map(|dir| dir.join(format!("{name}-0")));
-                BenchTopic::new(placed.into_iter().map(location).collect(), dir, batches)
+                Ok(placed.into_iter().map(location).collect())
             }
             ServerKind::Kafka => {
                 let name = unique(name);
@@ -186,12 +200,11 @@ impl ServerUnderTest {
                     let log = PartitionRef::Kafka { topic: name.clone(), partition };
                     PartitionAddr { addr, log, topic: name.clone() }
                 };
-                BenchTopic::new(leaders.into_iter().zip(0..).map(location).collect(), None, batches)
+                Ok(leaders.into_iter().zip(0..).map(location).collect())
             }
             ServerKind::Loop if partitions == 1 => {
                 let log = PartitionRef::Ringlog(ANY_HANDLE);
-                let location = PartitionAddr { addr: self.addr, log, topic: name.to_string() };
-                BenchTopic::new(vec![location], None, batches)
+                Ok(vec![PartitionAddr { addr: self.addr, log, topic: name.to_string() }])
             }
             ServerKind::Loop => {
                 Err(io::Error::other("the tokio-uring server has only one partition"))
@@ -200,10 +213,10 @@ impl ServerUnderTest {
     }
 
     /// A topic's name decides the shard of its first partition. Two servers get the same load only
-    /// if that shard is the same, so names are tried until one starts on the first shard.
-    fn begin_on_first_shard(
+    /// if that shard is the same, so names are tried until one starts on `shard`.
+    fn begin_on_shard(
         &self,
-        base: &str,
+        (base, shard): (&str, usize),
         partitions: u32,
         settings: &[(&str, &str)],
     ) -> io::Result<(String, Vec<(Handle, usize)>)> {
@@ -215,7 +228,9 @@ impl ServerUnderTest {
             }
             let placed = admin::create_topic(self.addr, &name, partitions, settings)?;
             left = left.saturating_sub(1);
-            if left == 0 || placed.first().is_none_or(|(_, shard)| *shard == 0) {
+            if left == 0
+                || placed.first().is_none_or(|(_, own)| *own == shard % self.identity.shards.len())
+            {
                 return Ok((name, placed));
             }
             admin::delete_topic(self.addr, &name)?;
@@ -249,8 +264,21 @@ impl ServerUnderTest {
             PartitionRef::Kafka { topic, partition } => {
                 kafka::offsets(location.addr, topic, *partition)
             }
-            PartitionRef::Ringlog(_) => admin::ends(location.addr, &location.topic),
+            PartitionRef::Ringlog(handle) => admin::ends(location.addr, *handle),
         }
+    }
+
+    /// Describes a topic for the mixed load, whose consumers begin `behind` records before the end
+    /// of each partition. With `None` the partitions count as empty.
+    pub fn flow_topic(&self, all: &[PartitionAddr], behind: Option<i64>) -> io::Result<FlowTopic> {
+        let partition = |location: &PartitionAddr| {
+            let held = behind.map_or(Ok(0..0), |_| self.ends(location))?;
+            let old = held.start.max(held.end - behind.unwrap_or(0))..held.end;
+            let (addr, log) = (location.addr, location.log.clone());
+            Ok(FlowPartition { addr, log, old, positions: Vec::new(), requests: 0.into() })
+        };
+        let partitions = all.iter().map(partition).collect::<io::Result<_>>()?;
+        Ok(FlowTopic { name: all[0].topic.clone(), partitions })
     }
 
     /// Finds a partition that an earlier server created in the same data directory.

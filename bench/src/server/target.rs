@@ -82,7 +82,7 @@ impl ServerSpec {
         let server = match (&self.server, &self.kafka, &self.binary) {
             _ if self.tokio_uring => "tokio-uring: write, fdatasync for all that wait".to_string(),
             (Some(at), ..) => format!("ringlog at {at} {settings}").trim_end().to_string(),
-            (_, Some(at), _) => format!("Kafka at {at}, acks=all, linger 0 {settings}"),
+            (_, Some(at), _) => format!("Kafka at {at}, acks=all {settings}"),
             (.., Some(binary)) => format!("{} {}", binary.display(), self.flags),
             _ => self.flags.clone(),
         };
@@ -116,14 +116,16 @@ impl ServerSpec {
         policy.into_iter().chain(given.map(|(name, value)| (name.into(), value.into()))).collect()
     }
 
+    /// The value of a setting in `--topic-config`.
+    pub fn setting(&self, name: &str) -> Option<&str> {
+        self.topic_config.iter().find_map(|one| one.strip_prefix(name)?.strip_prefix('='))
+    }
+
     pub fn loss(&self) -> Loss {
-        let setting = |name: &str| {
-            self.topic_config.iter().filter_map(|one| one.split_once('=')).find(|one| one.0 == name)
-        };
-        match (&self.kafka, setting("flush.messages"), setting("flush.policy")) {
-            (Some(_), Some((_, "1")), _) => Loss::None,
+        match (&self.kafka, self.setting("flush.messages"), self.setting("flush.policy")) {
+            (Some(_), Some("1"), _) => Loss::None,
             (Some(_), ..) => Loss::Unbounded,
-            (None, _, Some((_, policy))) => Loss::of_policy(policy),
+            (None, _, Some(policy)) => Loss::of_policy(policy),
             (None, ..) => flag_value(&self.flags, "--flush").map_or(Loss::None, Loss::of_policy),
         }
     }

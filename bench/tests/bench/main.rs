@@ -12,3 +12,4 @@ mod security;
 mod shapes;
 mod smoke;
 mod transactions;
+mod workloads;

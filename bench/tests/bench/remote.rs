@@ -42,7 +42,7 @@ fn remote_rows_are_downloaded_and_the_bucket_is_left_as_it_was() {
     for name in ["seek, hot", "seek, remote", "two GETs"] {
         assert!(row(name)["first_record_ms"].as_f64() > Some(0.0), "{name}");
     }
-    assert_eq!(result["verdict"]["table"]["entries"][3]["name"], "object store");
+    assert_eq!(result["verdict"]["table"]["entries"][3]["name"], "remote");
     assert_eq!(s3.keys(), ["mine/root"]);
 }
 

@@ -90,6 +90,7 @@ pub fn main(flags: &FlushArgs) -> Result<ExitCode, String> {
         plan: cases::plan(flags)?,
         schedule: schedule(&flags.time, &flags.common),
         rate: Some(flags.rate),
+        shows_stalls: true,
         ..Experiment::default()
     };
     if flags.rates.is_empty() {

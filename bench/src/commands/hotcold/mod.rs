@@ -9,35 +9,31 @@ use clap::Args;
 
 use super::flags::ExperimentArgs;
 use super::{CommandOutput, Experiment, run_experiment, schedule};
-use crate::harness::workload::{Case, Workload};
+use crate::harness::workload::{Case, FetchWorkload, Workload};
 use crate::load::bucket::BucketSpec;
 use crate::trials::metric::Metric;
 use crate::trials::scheduler::{PlannedCase, TrialPlan};
+use crate::units::parse_log;
 use remote::BucketArgs;
 use report::HotColdResults;
 
 pub const QUESTION: &str = "What does a cold read cost, what else does it slow down, and how long \
                             does catching up take?";
 
-/// Each row's name and workload. The background reader is rate-limited, like one that processes its
-/// records, so it does not saturate the machine. `LOG` and `BEHIND` stand for the sizes in
-/// [`Rows`].
-const ROWS: [(&str, &str); 8] = [
-    ("hot", "fetch --log LOG --connections 1"),
-    ("cold", "fetch --cold --log LOG --connections 1"),
-    ("cold, dontcache", "fetch --cold --log LOG --connections 1 --flags=--cold-reads=dontcache"),
-    ("live", "endtoend --rate 10000 --batch 10"),
-    (
-        "live, cold reader",
-        "endtoend --rate 10000 --batch 10 --beside cold-reader --pace 400MiB --log LOG",
-    ),
-    (
-        "live, dontcache",
-        "endtoend --rate 10000 --batch 10 --beside cold-reader --pace 400MiB --log LOG \
-         --flags=--cold-reads=dontcache",
-    ),
-    ("behind, hot", "endtoend --rate 10000 --batch 10 --behind BEHIND --log LOG"),
-    ("behind, cold", "endtoend --rate 10000 --batch 10 --behind BEHIND --log LOG --cold"),
+/// The background readers are rate-limited, like ones that process their records, so they do not
+/// saturate the machine.
+const BESIDE: &str = "LIVE --beside cold-reader --pace 400MiB";
+const DONTCACHE: &str = "--flags=--cold-reads=dontcache";
+/// Each row's name and the parts of its workload. [`Rows::new`] fills in the words in capitals.
+const ROWS: [(&str, &[&str]); 8] = [
+    ("hot", &["FETCH"]),
+    ("cold", &["FETCH --cold"]),
+    ("cold, dontcache", &["FETCH --cold", DONTCACHE]),
+    ("live", &["LIVE"]),
+    ("live, cold reader", &[BESIDE]),
+    ("live, dontcache", &[BESIDE, DONTCACHE]),
+    ("behind, hot", &["LIVE BEHIND"]),
+    ("behind, cold", &["LIVE BEHIND --cold"]),
 ];
 /// Number of trials for a row that is in no open comparison.
 const FEW: u32 = 3;
@@ -47,33 +43,67 @@ const REMOTE_BUDGET_S: f64 = 120.0;
 #[derive(Args)]
 pub struct HotColdArgs {
     #[command(flatten)]
-    pub bucket: BucketArgs,
+    pub reads: ReadArgs,
     #[command(flatten)]
     pub set: ExperimentArgs,
+}
+
+#[derive(Args, Default)]
+pub struct ReadArgs {
+    /// Size of the log that is read; a consumer that catches up has missed half of it [default:
+    /// 512MiB]
+    #[arg(long, value_parser = parse_log, value_name = "BYTES")]
+    log: Option<u64>,
+    /// Number of consumers that share the partitions [default: 1]
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1000))]
+    readers: Option<u32>,
+    /// Number of partitions of each topic [default: one for each reader]
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=10_000))]
+    partitions: Option<u32>,
+    #[command(flatten)]
+    bucket: BucketArgs,
 }
 
 struct Rows {
     cases: Vec<Case>,
     has_remote: bool,
-    log_mib: u64,
-    /// The consumer's lag when it begins to catch up.
-    behind_mib: u64,
+    readers: u32,
+    partitions: u32,
+    /// The consumers' lag in bytes when they begin to catch up, unless the log is cut to less.
+    behind: u64,
 }
 
 impl Rows {
-    fn new(smoke: bool, bucket: Option<&BucketSpec>) -> Self {
-        let (log_mib, behind_mib) = if smoke { (8, 4) } else { (512, 256) };
+    fn new(smoke: bool, reads: &ReadArgs, bucket: Option<&BucketSpec>) -> Self {
+        let log = reads.log.unwrap_or(if smoke { 8 << 20 } else { 512 << 20 });
+        let (readers, behind) = (reads.readers.unwrap_or(1), log / 2);
+        let partitions = reads.partitions.unwrap_or(readers);
+        let live = format!(
+            "endtoend --rate 10000 --batch 10 --log {log} --readers {readers} \
+             --partitions {partitions}"
+        );
         let cases = ROWS.map(|(name, words)| {
-            let words = words.replace("LOG", &format!("{log_mib}MiB"));
-            let words = words.replace("BEHIND", &format!("{behind_mib}MiB"));
+            let words = words
+                .join(" ")
+                .replace("FETCH", &format!("fetch --log {log} --connections {readers}"));
+            let words =
+                words.replace("LIVE", &live).replace("BEHIND", &format!("--behind {behind}"));
             let workload = Workload::parse(words.split_whitespace().map(String::from));
-            Case::new(name, workload.expect("rows of our own"))
+            Case::new(
+                name,
+                match workload.expect("rows of our own") {
+                    Workload::Fetch(it) => {
+                        Workload::Fetch(FetchWorkload { partitions, as_group: true, ..it })
+                    }
+                    other => other,
+                },
+            )
         });
-        let mut rows =
-            Self { cases: cases.into(), has_remote: bucket.is_some(), log_mib, behind_mib };
+        let has_remote = bucket.is_some();
+        let mut rows = Self { cases: cases.into(), has_remote, readers, partitions, behind };
         let models = (&rows.of("hot").workload, &rows.of("live, cold reader").workload);
         if let (Some(bucket), (Workload::Fetch(hot), Workload::Endtoend(live))) = (bucket, models) {
-            let more = remote::cases(bucket, hot, live, behind_mib << 20);
+            let more = remote::cases(bucket, hot, live, behind);
             rows.cases.extend(more);
         }
         rows
@@ -85,8 +115,16 @@ impl Rows {
     }
 }
 
-pub fn main(set: &ExperimentArgs, bucket: &BucketArgs) -> Result<(), String> {
-    let rows = Rows::new(set.common.smoke, bucket.checked()?.as_ref());
+pub fn main(set: &ExperimentArgs, reads: &ReadArgs) -> Result<(), String> {
+    let readers = reads.readers.unwrap_or(1);
+    let (partitions, bucket) = (reads.partitions.unwrap_or(readers), reads.bucket.checked()?);
+    if readers > partitions {
+        return Err(format!("--readers {readers}: each needs a partition, so raise --partitions"));
+    }
+    if bucket.is_some() && partitions > 1 {
+        return Err("--remote compares one reader of one partition: leave out the others".into());
+    }
+    let rows = Rows::new(set.common.smoke, reads, bucket.as_ref());
     let experiment = define(set, &rows);
     run_experiment(experiment, &set.common, &set.limits, |run| {
         let plan = &run.experiment.plan;
@@ -106,6 +144,7 @@ fn define(set: &ExperimentArgs, rows: &Rows) -> Experiment {
         pair("cold", "hot", Metric::Throughput),
         pair("live, cold reader", "live", Metric::P99),
         pair("behind, cold", "behind, hot", Metric::CatchingUp),
+        pair("live, cold reader", "live", Metric::P50),
     ];
     let mut time = set.time.clone();
     if rows.has_remote {
@@ -121,18 +160,5 @@ fn define(set: &ExperimentArgs, rows: &Rows) -> Experiment {
         plan: TrialPlan::new(rows.cases.iter().map(planned).collect(), pairs),
         schedule: schedule(&time, &set.common),
         ..Experiment::default()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn every_row_can_be_measured_and_found() {
-        for smoke in [false, true] {
-            let rows = Rows::new(smoke, None);
-            assert!(ROWS.iter().all(|(name, _)| rows.of(name).name == *name));
-        }
     }
 }

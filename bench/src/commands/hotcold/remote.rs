@@ -108,7 +108,8 @@ pub(super) fn cases(
     live: &EndToEndWorkload,
     log: u64,
 ) -> Vec<Case> {
-    let seek = |cold| Workload::Fetch(FetchWorkload { cold, seeks: true, ..hot.clone() });
+    let seek =
+        |cold| Workload::Fetch(FetchWorkload { cold, seeks: true, as_group: false, ..hot.clone() });
     let remote = |load| {
         let (records, target) = (live.records.clone(), live.target.clone());
         Workload::Remote(RemoteWorkload { records, target, bucket: bucket.clone(), log, load })

@@ -8,7 +8,7 @@ use crate::commands::values::{
 use crate::report::ratio::{Comparison, Ratio};
 use crate::report::{Chart, LineChart, ReportTable, RunReport, Sentence, TableColumn, TableRow};
 use crate::stats::ratio::Certainty;
-use crate::text::factor;
+use crate::text::{counted, factor, size};
 use crate::trials::metric::Metric;
 use crate::trials::scheduler::TrialPlan;
 use crate::trials::trial_set::TrialSet;
@@ -26,7 +26,7 @@ struct Source {
 }
 
 const MEMORY: Source = Source {
-    name: "memory",
+    name: "hot",
     setting: None,
     fetch: "hot",
     seek: Some("seek, hot"),
@@ -34,7 +34,7 @@ const MEMORY: Source = Source {
     behind: Some("behind, hot"),
 };
 const CACHED: Source = Source {
-    name: "disk, cached",
+    name: "cold",
     setting: Some("cached"),
     fetch: "cold",
     seek: Some("seek, cold"),
@@ -42,7 +42,7 @@ const CACHED: Source = Source {
     behind: Some("behind, cold"),
 };
 const DONTCACHE: Source = Source {
-    name: "disk, dontcache",
+    name: "cold, dontcache",
     setting: Some("dontcache"),
     fetch: "cold, dontcache",
     seek: None,
@@ -50,7 +50,7 @@ const DONTCACHE: Source = Source {
     behind: None,
 };
 const STORE: Source = Source {
-    name: "object store",
+    name: "remote",
     setting: None,
     fetch: "remote",
     seek: Some("seek, remote"),
@@ -83,7 +83,8 @@ impl HotColdResults<'_> {
         };
         RunReport {
             asked: format!(
-                "Records of 1 KiB; the live consumer gets 10,000/s. {INCONCLUSIVE_LEGEND}"
+                "{} Records of 1 KiB; the live consumer gets 10,000/s. {INCONCLUSIVE_LEGEND}",
+                self.shape()
             ),
             sentences,
             table: self.table(best),
@@ -94,20 +95,33 @@ impl HotColdResults<'_> {
         }
     }
 
+    /// The bytes that a row has read in each trial. `--max-write` may have cut its log.
+    fn bytes_read(&self, row: &str) -> u64 {
+        self.trials.median(self.rows.of(row), |row| Some(row.bytes as f64)).unwrap_or(0.0) as u64
+    }
+
+    fn behind(&self) -> String {
+        size(self.rows.behind.min(self.bytes_read(MEMORY.fetch)))
+    }
+
+    fn shape(&self) -> String {
+        let Rows { readers, partitions, .. } = *self.rows;
+        let (readers, log) =
+            (counted(readers as usize, "reader"), size(self.bytes_read(MEMORY.fetch)));
+        format!("{readers} of {log} in {}.", counted(partitions as usize, "partition"))
+    }
+
     fn method(&self) -> Vec<String> {
-        let Rows { log_mib, behind_mib, has_remote, .. } = self.rows;
+        let (behind, has_remote) = (self.behind(), self.rows.has_remote);
         let local = format!(
-            "The log has {log_mib} MiB. A cold trial counts only if none of it was in this \
-             kernel's page cache before, and the device read it. The cold reader beside the live \
-             consumer reads at most 400 MiB a second. A consumer that catches up has missed \
-             {behind_mib} MiB."
+            "A cold trial counts only if none of the log was in this kernel's page cache before, \
+             and the device read it. The cold readers beside the live consumer read at most 400 \
+             MiB a second. Consumers that catch up have missed {behind}."
         );
-        let remote = format!(
-            "The tiered log has {behind_mib} MiB. A remote trial counts only if a restart had \
-             emptied the chunk cache, and downloads covered 90 % of the bytes served. The time to \
-             the first record is that of one fetch of 1 MiB after a seek."
-        );
-        [METHOD.into(), local].into_iter().chain(has_remote.then_some(remote)).collect()
+        let remote = "A remote trial counts only if a restart had emptied the chunk cache, and \
+                      downloads covered 90 % of the bytes served. The time to the first record is \
+                      that of one fetch of 1 MiB after a seek.";
+        [METHOD.into(), local].into_iter().chain(has_remote.then(|| remote.into())).collect()
     }
 
     fn sources(&self) -> impl Iterator<Item = Source> {
@@ -157,7 +171,7 @@ impl HotColdResults<'_> {
             return Some(Sentence::new("The server did not keep up with the live records", text));
         }
         let ratio = |metric| self.ratio(CACHED.live, MEMORY.live, metric);
-        let latency = Comparison::of([Metric::P99, Metric::P50].into_iter().filter_map(ratio))?;
+        let latency = Comparison::of([Metric::P50, Metric::P99].into_iter().filter_map(ratio))?;
         let headline =
             latency.headline("A live consumer beside a cold reader", "one that is alone");
         Some(Sentence::new(headline, latency.evidence()))
@@ -165,7 +179,7 @@ impl HotColdResults<'_> {
 
     fn catching_up(&self) -> Option<Sentence> {
         let time = Comparison::of(self.ratio(CACHED.behind?, MEMORY.behind?, Metric::CatchingUp))?;
-        let behind = format!("A consumer {} MiB behind on the disk", self.rows.behind_mib);
+        let behind = format!("A consumer {} behind on the disk", self.behind());
         Some(Sentence::new(time.headline(&behind, "one in the page cache"), time.evidence()))
     }
 
@@ -190,6 +204,7 @@ impl HotColdResults<'_> {
         let entry = |source: Source| {
             let values = [
                 self.value(source.fetch, Metric::Throughput),
+                self.value(source.live, Metric::P50),
                 self.value(source.live, Metric::P99),
                 source.behind.and_then(|row| self.value(row, Metric::CatchingUp)),
             ];
@@ -208,11 +223,11 @@ impl HotColdResults<'_> {
             }
             TableRow { name: source.name.into(), cells, remark: remarks.join(": "), is_best }
         };
-        let columns = ["MB/s", "live p99, ms", "catching up, s"].into_iter();
+        let columns = ["MB/s", "live p50, ms", "p99, ms", "catching up, s"].into_iter();
         let columns = columns.chain(self.rows.has_remote.then_some("first record, ms"));
         ReportTable {
             title: "Reads by their source, and a live consumer beside them".into(),
-            of: "records come from".into(),
+            of: "reads".into(),
             columns: columns.map(TableColumn::new).collect(),
             entries: self.sources().map(entry).collect(),
         }
@@ -224,7 +239,7 @@ impl HotColdResults<'_> {
         let mut all = Vec::new();
         if let Some(mut speed) = bars(self.trials, Metric::Throughput, &sources) {
             speed.title = "Fetch throughput by the source of the records".into();
-            speed.note = format!("One reader, a log of {} MiB.", self.rows.log_mib);
+            speed.note = self.shape();
             all.push(Chart::Bars(speed));
         }
         let remote = [STORE.live, "live, uploads"].into_iter().filter(|_| self.rows.has_remote);

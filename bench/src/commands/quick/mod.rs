@@ -208,7 +208,7 @@ fn output(flags: &QuickArgs, run: &RunResults<'_>, peaks: &Peaks) -> CommandOutp
         "usual_sentinel_us": median(&mut flushes),
     });
     let details = json!({ "peaks": verdict.rows });
-    CommandOutput { report, details, more, has_flat_rows: true }
+    CommandOutput { report, details, more, has_flat_rows: true, files: Vec::new() }
 }
 
 #[cfg(test)]

@@ -74,8 +74,9 @@ impl ExperimentFile {
         }
         let bytes = std::fs::read(name).map_err(|error| {
             let known = BUILT_IN.map(|(name, _)| name).join(", ");
-            let known = format!("hotcold, shapes, tls, {known}");
-            format!("{name}: {error}; name a file or one of these questions: {known}")
+            let known =
+                format!("tailing, fan-out, backlog, hotcold, shapes, tls, transactions, {known}");
+            format!("{name}: {error}; name a file or one of these: {known}")
         })?;
         let text = ringlog_client::files::text(&bytes).map_err(|why| format!("{name}: {why}"))?;
         let stem = Path::new(name).file_stem().unwrap_or_default().to_string_lossy();

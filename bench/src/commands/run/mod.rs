@@ -14,6 +14,7 @@ use clap::Args;
 use super::flags::{CommonArgs, ExperimentArgs, LimitArgs, TimeArgs};
 use super::shapes::{self, ShapeFilter};
 use super::values::{INCONCLUSIVE_LEGEND, METHOD};
+use super::workloads::{self, WorkloadArgs};
 use super::{CommandOutput, Experiment, RunResults, hotcold, run_experiment, schedule};
 use crate::harness::testbed::TrialSpan;
 use crate::harness::workload::{Case, Workload};
@@ -30,12 +31,14 @@ const TRIALS: u32 = 5;
 
 #[derive(Args, Clone, Debug)]
 pub struct RunArgs {
-    /// Name of a built-in experiment, or a file
+    /// A built-in workload or question, a workload file (.yaml), or a question file (.toml)
     #[arg(required_unless_present = "list")]
     pub experiment: Option<String>,
-    /// List the built-in experiments
+    /// List the built-in workloads and questions
     #[arg(long)]
     pub list: bool,
+    #[command(flatten)]
+    pub workload: WorkloadArgs,
     #[command(flatten)]
     pub set: ExperimentArgs,
     #[command(flatten)]
@@ -46,7 +49,7 @@ pub struct RunArgs {
 pub struct LoadArgs<T: Args> {
     #[command(flatten)]
     pub workload: T,
-    /// Seconds of load [default: 10; 900 for soak, 2 for ceiling]
+    /// Seconds of load [default: 10; 900 for soak; 2 for ceiling]
     #[arg(long, value_parser = parse_seconds)]
     pub seconds: Option<f64>,
     /// Number of times to measure the load
@@ -59,7 +62,9 @@ pub struct LoadArgs<T: Args> {
 }
 
 fn list() -> Result<(), String> {
-    let mut text = format!("{:<12} {}\n", "hotcold", hotcold::QUESTION);
+    let mut text: String =
+        workloads::BUILT_IN.map(|(name, about, _)| format!("{name:<12} {about}\n")).concat();
+    text += &format!("{:<12} {}\n", "hotcold", hotcold::QUESTION);
     text += &format!("{:<12} {}\n", "shapes", shapes::QUESTION);
     text += &format!("{:<12} {}\n", "tls", tls::QUESTION);
     text += &format!("{:<12} {}\n", "transactions", transactions::QUESTION);
@@ -73,10 +78,15 @@ pub fn main(run: &RunArgs) -> Result<(), String> {
     let name = run.experiment.as_deref().unwrap_or_default();
     match name {
         _ if run.list => list(),
+        _ if !run.workload.is_unused() && !workloads::is_workload(name) => Err(format!(
+            "{name} is a question, which has its own loads and servers: flags such as --rate, \
+             --duration and --kafka are for workloads (FILE.yaml)"
+        )),
         "shapes" => shapes::main(&run.set, &run.part),
         _ if !run.part.is_whole() => {
             Err("--only, --connections and --record choose a part of 'shapes'".into())
         }
+        name if workloads::is_workload(name) => workloads::main(name, &run.workload, &run.set),
         "hotcold" => hotcold::main(&run.set, &Default::default()),
         "tls" => tls::main(&run.set),
         "transactions" => transactions::main(&run.set),
@@ -119,7 +129,6 @@ pub fn run_cases<T: Args>(
     flags: &LoadArgs<T>,
 ) -> Result<(), String> {
     let seconds = flags.seconds.unwrap_or(match name {
-        "soak" => 900.0,
         "ceiling" => 2.0,
         _ => 10.0,
     });

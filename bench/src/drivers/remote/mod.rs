@@ -10,13 +10,14 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::endtoend::{self, FlowPlan};
 use super::fetch::COLD_SECONDS_MAX;
 use super::first_record;
 use super::page_cache::READ_SHARE_MIN;
 use crate::ceiling::TrialContext;
-use crate::load::batches::BatchSet;
 use crate::load::fetch::{self, FetchCursor, FetchPlan};
-use crate::load::tail::{self, BackgroundPlan, TailPlan};
+use crate::load::mixed::plan::{Flow, Production};
+use crate::load::records::RecordSpec;
 use crate::metrics::row::RawMetrics;
 use crate::server::instance::{PartitionAddr, ServerUnderTest};
 use tiered_log::{TieredLog, await_eviction, await_uploads, write_and_tier};
@@ -82,8 +83,7 @@ impl RemoteLoad {
 pub struct RemoteDriver {
     pub log: Rc<TieredLog>,
     pub load: RemoteLoad,
-    /// The batches of live records.
-    pub live: BatchSet,
+    pub live: RecordSpec,
 }
 
 impl RemoteDriver {
@@ -126,7 +126,7 @@ impl RemoteDriver {
 struct ServedTrial<'a> {
     ctx: &'a TrialContext<'a>,
     log: &'a TieredLog,
-    live: &'a BatchSet,
+    live: &'a RecordSpec,
     server: &'a ServerUnderTest,
     /// The tiered partition.
     old: PartitionAddr,
@@ -173,52 +173,30 @@ impl ServedTrial<'_> {
         Ok(require_downloads(measured.bytes, measured))
     }
 
-    /// Produces to `location`, and consumes it from `behind` records before its end. `adjust`
-    /// completes the plan.
+    /// Produces to `location`, and consumes it from `behind` records before its end.
     fn follow(
         &self,
-        location: &PartitionAddr,
-        per_second: f64,
-        behind: i64,
-        adjust: impl FnOnce(&mut TailPlan<'_>),
-    ) -> io::Result<(RawMetrics, u64)> {
-        let (first, frames) = (self.server.ends(location)?.end, location.frames(self.live));
-        let mut plan = TailPlan {
-            to: location.addr,
-            live: FetchCursor::over(location.log.clone(), first - behind..i64::MAX),
-            first,
-            frames: &frames,
-            per_second,
-            seconds: self.ctx.seconds,
-            seconds_max: COLD_SECONDS_MAX,
-            beside: BackgroundPlan::Nothing,
-            pace: None,
-            cpu: self.ctx.client_cpu,
-        };
-        adjust(&mut plan);
-        let mut beside_bytes = 0;
-        let measured = self.metered(|| {
-            let tail = tail::run(plan, self.ctx.device)?;
-            beside_bytes = tail.beside_bytes;
-            let caught_up_s = tail.caught_up.map(|time| time.as_secs_f64());
-            Ok(RawMetrics { caught_up_s, ..tail.load.into_open_loop_metrics(&tail.lag.summary()) })
-        })?;
-        Ok((measured, beside_bytes))
+        location: PartitionAddr,
+        (rate, behind): (f64, i64),
+        beside: Option<Flow>,
+    ) -> io::Result<RawMetrics> {
+        let production = Production::of(self.live, None, Some(rate))?;
+        let partitions = vec![location];
+        let live = FlowPlan { partitions, production, consumers: 1, behind, read_pace: None };
+        let live = live.flow(self.server)?;
+        self.metered(|| endtoend::follow(self.ctx, live, beside))
     }
 
     fn live_alone(&self, rate: f64) -> io::Result<RawMetrics> {
-        Ok(self.follow(&self.server.again(&self.log.live)?, rate, 0, |_| ())?.0)
+        self.follow(self.server.again(&self.log.live)?, (rate, 0), None)
     }
 
     fn live_beside_reader(&self, rate: f64, pace: u64) -> io::Result<RawMetrics> {
-        let live = self.server.again(&self.log.live)?;
-        let (mut measured, read) = self.follow(&live, rate, 0, |plan| {
-            let bytes = self.log.remote_bytes();
-            plan.beside = BackgroundPlan::Consumer(self.old.addr, self.evicted(), bytes);
-            (plan.seconds, plan.pace) = (COLD_SECONDS_MAX, Some(pace));
-        })?;
-        measured.flags.push(format!("{} MiB moved beside it", read >> 20));
-        Ok(require_downloads(read, measured))
+        let mut topic = self.server.flow_topic(std::slice::from_ref(&self.old), None)?;
+        topic.partitions[0].old = 0..self.log.remote_end;
+        let reader = Flow { read_pace: Some(pace), ..Flow::new(vec![topic], 1, 1) };
+        let measured = self.follow(self.server.again(&self.log.live)?, (rate, 0), Some(reader))?;
+        Ok(require_downloads(self.log.remote_bytes(), measured))
     }
 
     /// The other topic is written before the trial, so that its appends are not measured.
@@ -246,10 +224,7 @@ impl ServedTrial<'_> {
         let backlog = &self.log.backlog;
         let behind = backlog.ranges[0].end;
         let local = self.server.ends(&self.old)?.end - await_eviction(self.server, backlog)?;
-        let (mut measured, _) = self.follow(&self.old, rate, behind, |_| ())?;
-        if measured.caught_up_s.is_none() {
-            measured.invalid_reason = Some("the consumer did not catch up".into());
-        }
+        let measured = self.follow(self.old.clone(), (rate, behind), None)?;
         // The live records may have sealed a segment, which must not be uploaded in the next trial.
         await_eviction(self.server, backlog)?;
         Ok(require_downloads(((behind - local) as f64 / backlog.records_per_byte) as u64, measured))

@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 
 use ringlog_kafka::messages::{
     CreatableTopic, CreatableTopicConfig, CreateTopicsRequest, DeleteTopicsRequest,
-    ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic, MetadataRequest,
-    MetadataRequestTopic, MetadataResponse, NodeEndpoint,
+    FindCoordinatorRequest, ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
+    MetadataRequest, MetadataRequestTopic, MetadataResponse, NodeEndpoint,
 };
 use ringlog_kafka::{ApiRequest, Code};
 
@@ -22,11 +22,11 @@ use crate::load::stream::ServerStream;
 use crate::sys;
 
 /// The longest wait for a response, and for a cluster to elect its leaders.
-const TIMEOUT: Duration = Duration::from_millis(TIMEOUT_MS as u64);
+pub(super) const TIMEOUT: Duration = Duration::from_millis(TIMEOUT_MS as u64);
 const RETRY_DELAY: Duration = Duration::from_millis(50);
 /// The timestamps by which ListOffsets asks for the two ends of a log.
-const EARLIEST: i64 = -2;
-const LATEST: i64 = -1;
+pub const EARLIEST: i64 = -2;
+pub const LATEST: i64 = -1;
 
 /// A Kafka cluster, known by one of its brokers. It caches nothing, so each new topic is placed by
 /// current metadata.
@@ -91,6 +91,15 @@ impl KafkaCluster {
                 code => BrokerError::check(code, || format!("Deleting {topic}")),
             }
         })
+    }
+
+    /// The broker that coordinates a consumer group.
+    pub(super) fn coordinator(self, group: &str) -> io::Result<ServerAddr> {
+        let request = FindCoordinatorRequest { key: group.into(), ..Default::default() };
+        let found = call(self.bootstrap, request)?;
+        BrokerError::check(found.error_code, || format!("FindCoordinator for {group}"))?;
+        let (node_id, host, port) = (found.node_id, found.host, found.port);
+        self.address(&NodeEndpoint { node_id, host, port, rack: None })
     }
 
     fn metadata(self, topic: Option<&str>) -> io::Result<MetadataResponse> {
@@ -185,7 +194,7 @@ fn list_offsets(
 }
 
 /// Repeats `attempt` while it fails with a retriable error, for at most [`TIMEOUT`].
-fn retry<T>(mut attempt: impl FnMut() -> io::Result<T>) -> io::Result<T> {
+pub(super) fn retry<T>(mut attempt: impl FnMut() -> io::Result<T>) -> io::Result<T> {
     let deadline = Instant::now() + TIMEOUT;
     loop {
         match attempt() {

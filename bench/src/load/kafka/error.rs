@@ -33,7 +33,7 @@ impl BrokerError {
         }
     }
 
-    /// True for errors that end once all brokers know the current leaders and controller.
+    /// True for errors that end once all brokers know the leaders, coordinators and controller.
     pub fn is_retriable(error: &io::Error) -> bool {
         let refusal = error.get_ref().and_then(|inner| inner.downcast_ref::<Self>());
         matches!(
@@ -44,6 +44,9 @@ impl BrokerError {
                     | Code::NOT_LEADER_OR_FOLLOWER
                     | OFFSET_NOT_AVAILABLE
                     | NOT_CONTROLLER
+                    | Code::COORDINATOR_LOAD_IN_PROGRESS
+                    | Code::COORDINATOR_NOT_AVAILABLE
+                    | Code::NOT_COORDINATOR
             )
         )
     }
@@ -86,7 +89,7 @@ impl BrokerError {
             }
             TOPIC_DELETION_DISABLED => "Set delete.topic.enable=true on the brokers",
             Code::OFFSET_OUT_OF_RANGE => {
-                "The records were deleted meanwhile: raise the brokers' retention, or lower --log"
+                "The records were deleted meanwhile: raise --space or the brokers' retention"
             }
             Code::REQUEST_TIMED_OUT => "The cluster is overloaded: lower the load or --partitions",
             _ => "See the broker's log",

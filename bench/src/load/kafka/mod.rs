@@ -1,9 +1,10 @@
 //! Puts the same load on a Kafka cluster as on ringlog.
 //!
-//! This file has the Produce and Fetch requests of a trial. [`KafkaCluster`] creates the topics and
-//! finds their leaders beforehand. All messages are encoded by `ringlog-kafka`.
+//! This file has the Produce requests, and `consume` those of consumers. [`KafkaCluster`] creates
+//! the topics and finds their leaders beforehand. All messages are encoded by `ringlog-kafka`.
 
 mod cluster;
+mod consume;
 mod error;
 mod keyed;
 
@@ -11,8 +12,8 @@ use std::io::{self, Read, Write};
 use std::sync::Arc;
 
 use ringlog_kafka::messages::{
-    FetchPartition, FetchRequest, FetchTopic, PartitionProduceData, ProduceRequest,
-    SaslAuthenticateRequest, SaslHandshakeRequest, TopicProduceData,
+    PartitionProduceData, ProduceRequest, SaslAuthenticateRequest, SaslHandshakeRequest,
+    TopicProduceData,
 };
 use ringlog_kafka::{ApiKey, ApiRequest, EncodedFrame, RecordsRange, RequestHead, SecretBytes};
 
@@ -21,8 +22,9 @@ use super::address::ServerAddr;
 use super::batches::BatchSet;
 use super::credentials::UserLogin;
 use super::frames::{ProduceEndpoint, ProduceFrames, by_address};
-use super::wire::{FETCH_BYTES, RESPONSE_LEN_MAX};
-pub use cluster::{KafkaCluster, offsets};
+use super::wire::RESPONSE_LEN_MAX;
+pub use cluster::{EARLIEST, KafkaCluster, LATEST, offsets};
+pub use consume::{FetchSession, GroupCoordinators};
 use error::BrokerError;
 
 const CLIENT_ID: &str = "ringlog-bench";
@@ -109,29 +111,31 @@ pub fn endpoints(
 
 /// Produce requests of one batch each, which go to `partitions` round-robin.
 pub fn frames(topic: &str, partitions: &[i32], batches: &BatchSet) -> ProduceFrames {
-    ProduceFrames::build(WireProtocol::Kafka, partitions.len(), batches, |number, batch| {
+    ProduceFrames::build(WireProtocol::Kafka, partitions.len(), batches, |number, batch, out| {
         let index = partitions[number as usize % partitions.len()];
         let records = RecordsRange { at: 0, len: batch.len() };
-        produce(topic, number, vec![PartitionProduceData { index, records }], batch)
+        produce(topic, number, vec![PartitionProduceData { index, records }], batch, out)
     })
 }
 
 fn keyed_frames(topic: &str, requests: &keyed::Requests, partitions: usize) -> ProduceFrames {
     let mut frames =
-        ProduceFrames::build(WireProtocol::Kafka, 1, &requests.payloads, |number, payload| {
-            produce(topic, number, requests.partition_data[number as usize].clone(), payload)
+        ProduceFrames::build(WireProtocol::Kafka, 1, &requests.payloads, |number, payload, out| {
+            produce(topic, number, requests.partition_data[number as usize].clone(), payload, out)
         });
     frames.partitions = partitions.min(requests.partition_data.len());
     frames
 }
 
-/// A whole Produce request. `partition_data` says where in `payload` each partition's batch lies.
-fn produce(
+/// Appends a Produce request to `frame`. `partition_data` says where in `payload` each partition's
+/// batch lies.
+pub fn produce(
     topic: &str,
     correlation: u32,
     partition_data: Vec<PartitionProduceData>,
     payload: &[u8],
-) -> Vec<u8> {
+    frame: &mut Vec<u8>,
+) {
     let topic = TopicProduceData { name: topic.into(), partition_data, ..Default::default() };
     let request = ProduceRequest {
         transactional_id: None,
@@ -141,32 +145,13 @@ fn produce(
     };
     // `EncodedFrame::filled_from` would move the rest of the frame once for each of many batches.
     let EncodedFrame { bytes, gaps } = encode(request, correlation);
-    let (mut frame, mut copied) = (Vec::with_capacity(bytes.len() + payload.len()), 0);
+    let mut copied = 0;
     for (pos, records) in gaps {
         frame.extend_from_slice(&bytes[copied..pos]);
         frame.extend_from_slice(&payload[records.range()]);
         copied = pos;
     }
     frame.extend_from_slice(&bytes[copied..]);
-    frame
-}
-
-pub fn fetch(topic: &str, partition: i32, fetch_offset: i64, correlation: u32) -> Vec<u8> {
-    let max_bytes = FETCH_BYTES as i32;
-    let partitions = vec![FetchPartition {
-        partition,
-        fetch_offset,
-        partition_max_bytes: max_bytes,
-        ..Default::default()
-    }];
-    let request = FetchRequest {
-        max_wait_ms: FETCH_WAIT_MS,
-        min_bytes: 1,
-        max_bytes,
-        topics: vec![FetchTopic { topic: topic.into(), partitions, ..Default::default() }],
-        ..Default::default()
-    };
-    encode(request, correlation).bytes
 }
 
 pub fn response_len(bytes: &[u8]) -> io::Result<Option<usize>> {
@@ -191,17 +176,6 @@ pub fn acked(frame: &[u8]) -> io::Result<u32> {
         BrokerError::check(partition.error_code, action)?;
     }
     Ok(correlation)
-}
-
-/// The correlation id of the request that a Fetch response answers, and the response's batches.
-pub fn fetched(frame: &[u8]) -> io::Result<(u32, &[u8])> {
-    let (correlation, response) = decode::<FetchRequest>(frame)?;
-    BrokerError::check(response.error_code, || "Fetch".into())?;
-    let topic = only(&response.responses, "topics")?;
-    let partition = only(&topic.partitions, "partitions")?;
-    let action = || format!("Fetch from {}-{}", topic.topic, partition.partition_index);
-    BrokerError::check(partition.error_code, action)?;
-    Ok((correlation, &frame[partition.records.range()]))
 }
 
 /// The single item of a list in a response to a request that named one.
@@ -318,8 +292,9 @@ mod tests {
         let responses = vec![FetchedTopic { partitions, ..Default::default() }];
         let response = FetchResponse { responses, ..Default::default() };
         let whole = head(ApiKey::Fetch, 9).respond(&response.into()).filled_from(b"abc");
-        assert_eq!(fetched(&whole).unwrap(), (9, &b"abc"[..]));
-        assert!(fetched(&whole[..whole.len() - 1]).is_err());
+        let (correlation, parts) = FetchSession::none().fetched(&whole).unwrap();
+        assert_eq!((correlation, parts[0].batches), (9, &b"abc"[..]));
+        assert!(FetchSession::none().fetched(&whole[..whole.len() - 1]).is_err());
     }
 
     #[test]

@@ -1,0 +1,94 @@
+//! Says beforehand what a long run will do, runs it, and builds its report.
+
+use super::long_run::LongRun;
+use super::{charts, result_file, verdict};
+use crate::commands::flags::{CommonArgs, LimitArgs, TimeArgs};
+use crate::commands::values::missing;
+use crate::commands::{CommandOutput, Experiment, RunResults, run_experiment, schedule};
+use crate::harness::workload::{Case, Workload};
+use crate::load::mixed::commits::COMMIT_INTERVAL;
+use crate::output::print;
+use crate::report::{RunReport, Sentence};
+use crate::text::push_wrapped;
+use crate::trials::Trial;
+use crate::trials::scheduler::{PlannedCase, TrialPlan};
+
+/// The default of `--max-write`: 1 TB, which is well under a percent of an SSD's endurance.
+const WRITE_BYTES_MAX: u64 = 1_000_000_000_000;
+
+pub fn execute(
+    long: &LongRun,
+    is_dry: bool,
+    limits: &LimitArgs,
+    common: &CommonArgs,
+) -> Result<(), String> {
+    // A server that was running already is limited only if its load has no end of its own.
+    let unlimited = long.planned_bytes().filter(|_| !long.workload.target.is_managed());
+    let usual = WRITE_BYTES_MAX.max(unlimited.map_or(0, |bytes| bytes.saturating_mul(4)));
+    let limits = LimitArgs { max_write: Some(limits.max_write.unwrap_or(usual)), ..*limits };
+    let mut plan = String::new();
+    push_wrapped(&mut plan, &long.describe(), "");
+    push_wrapped(&mut plan, &long.forecast(limits.max_write.unwrap_or(usual)), "");
+    if is_dry {
+        return print(&plan);
+    }
+    note!("{}", plan.trim_end());
+    let case = Case::new(&long.name, Workload::Produce(long.workload.clone()));
+    let experiment = Experiment {
+        name: long.name.clone(),
+        question: "Is this load sustained, with producers and consumers together?".into(),
+        plan: TrialPlan::new(
+            vec![PlannedCase::new(case, limits.span(long.seconds), 1)],
+            Vec::new(),
+        ),
+        schedule: schedule(&TimeArgs { rounds: Some(long.rounds), ..TimeArgs::default() }, common),
+        ..Experiment::default()
+    };
+    let mut failure = None;
+    run_experiment(experiment, common, &limits, |run| {
+        failure = run.trials.iter().find_map(|trial| trial.row.timeline.as_ref()?.failure.clone());
+        output(long, run)
+    })?;
+    failure.map_or(Ok(()), |why| Err(format!("the run failed: {why}")))
+}
+
+fn output(long: &LongRun, run: &RunResults<'_>) -> CommandOutput {
+    let measured = run.trials.iter().filter(|trial| trial.row.timeline.is_some());
+    let worst = measured.min_by_key(|trial| (trial.row.is_valid(), trial.row.rate() as u64));
+    let Some(Trial { row, .. }) = worst else {
+        let cases = run.experiment.plan.cases.iter().map(|planned| &planned.case);
+        let report =
+            RunReport { sentences: missing(run.trial_set(), cases), ..RunReport::default() };
+        return CommandOutput { report, ..CommandOutput::default() };
+    };
+    let timeline = row.timeline.as_ref().expect("only rows with a timeline were chosen");
+    let mut sentences = verdict::sentences(long, row, timeline);
+    if run.trials.len() > 1 {
+        let lead = format!("This is the slowest of {} rounds", run.trials.len());
+        sentences.push(Sentence::new(lead, "--json has all."));
+    }
+    let closed = if long.workload.rate.is_some() {
+        ""
+    } else {
+        " This is a closed loop, so latencies are those of a full queue."
+    };
+    let report = RunReport {
+        asked: format!(
+            "{} Latencies are p50 / p99 / p99.9, host stalls included.{closed}",
+            long.describe()
+        ),
+        sentences,
+        table: charts::table(timeline),
+        charts: charts::all(timeline),
+        method: vec![format!(
+            "A latency runs from the moment a record was due until its ack (publish), or until \
+                 a consumer has it (end to end). Consumers have fixed partitions, and each \
+                 subscription commits its offsets every {} s. The server: {}.",
+            COMMIT_INTERVAL.as_secs(),
+            long.workload.target.describe().trim()
+        )],
+        ..RunReport::default()
+    };
+    let files = vec![(result_file::NAME, result_file::build(long, row, timeline))];
+    CommandOutput { report, files, ..CommandOutput::default() }
+}

@@ -1,0 +1,185 @@
+//! A long run's plan: its load, the retention that bounds its space, and both in words.
+
+use crate::commands::flags::CommonArgs;
+use crate::harness::scratch_dir::usable_space;
+use crate::harness::workload::{ConnectionArgs, MixedLoad, ProduceWorkload};
+use crate::machine::placement::default_shards;
+use crate::machine::topology::Topology;
+use crate::server::target::flag_value;
+use crate::text::{counted, duration, size, thousands};
+
+/// The share of the space that retention keeps. The rest is for the journal, for each partition's
+/// active and preallocated segments, and for what arrives between two retention checks.
+const RETAINED_SHARE: f64 = 0.6;
+/// Kafka's least `segment.bytes`, and its default.
+const SEGMENT_BYTES: (u64, u64) = (1 << 20, 1 << 30);
+/// The journal of one shard, which small spaces must hold too.
+const JOURNAL_BYTES: u64 = 256 << 20;
+
+pub struct LongRun {
+    pub name: String,
+    /// Its `mixed` is set.
+    pub workload: ProduceWorkload,
+    pub seconds: f64,
+    pub rounds: u32,
+    /// The bytes that the topics may take on the disk; 0 if the benchmark does not bound them.
+    pub space: u64,
+    /// How the run differs from its workload file.
+    pub changes: Vec<String>,
+}
+
+pub fn usual_shards() -> usize {
+    default_shards(&Topology::read(&crate::sys::allowed_cpus().unwrap_or_default(), None))
+}
+
+impl LongRun {
+    pub fn load(&self) -> &MixedLoad {
+        self.workload.mixed.as_ref().expect("a long run has a mixed load")
+    }
+
+    /// The bytes that a record takes in the log, with its share of a batch's header.
+    fn record_bytes(&self) -> f64 {
+        let ProduceWorkload { records, rate, shape, .. } = &self.workload;
+        let producers = f64::from(shape.connections) * self.load().topics as f64;
+        let lingered =
+            self.load().linger.zip(*rate).map(|(it, rate)| it.as_secs_f64() * rate / producers);
+        let batch = if records.key.high > 0 { 1.0 } else { lingered.unwrap_or(f64::MAX) };
+        records.sizes().mean().max(16.0)
+            + records.key.mean()
+            + 12.0
+            + 61.0 / batch.clamp(1.0, records.batch.into())
+    }
+
+    /// The bytes that a run at a fixed rate writes, apart from the time of a drain.
+    pub fn planned_bytes(&self) -> Option<u64> {
+        let bytes =
+            self.workload.rate? * self.record_bytes() * (self.load().warm_up_s + self.seconds);
+        Some(((bytes + self.backlog_per_log() as f64) * f64::from(self.rounds)) as u64)
+    }
+
+    fn backlog_per_log(&self) -> u64 {
+        let records = self.load().backlog as f64 / self.workload.records.sizes().mean().max(16.0);
+        (records * self.record_bytes()) as u64 / self.load().subscriptions.max(1) as u64
+    }
+
+    /// Sets the topics' retention so that they fit into `asked` bytes, or else into `usual` bytes
+    /// and the free space. A run that fits anyway keeps the server's settings.
+    pub fn bound_space(
+        &mut self,
+        asked: Option<u64>,
+        usual: u64,
+        common: &CommonArgs,
+    ) -> Result<(), String> {
+        let partitions = self.load().topics as u64 * u64::from(self.workload.partitions);
+        let records = &self.workload.records;
+        let batch =
+            u64::from(records.batch) * u64::from(records.sizes().high + records.key.high + 12);
+        let (segment_min, is_large) =
+            (SEGMENT_BYTES.0.max(batch + 1024), batch + 1024 > SEGMENT_BYTES.0);
+        let is_managed = self.workload.target.is_managed();
+        let shards = common.threads.shards.map_or_else(usual_shards, |it| it as usize) as u64;
+        let journals =
+            if is_managed && partitions > 1 { JOURNAL_BYTES * shards.min(partitions) } else { 0 };
+        let ConnectionArgs { connections, window } = self.workload.shape;
+        let in_flight = batch * u64::from(connections * window) * self.load().topics as u64;
+        // Retention must keep what is unread, and a quarter more because partitions fill unevenly.
+        let unread =
+            if self.workload.rate.is_some() { self.backlog_per_log() } else { 2 * in_flight };
+        let least = (partitions * segment_min * 3)
+            .max((unread as f64 * 1.25 / RETAINED_SHARE) as u64)
+            .saturating_add(journals);
+        let free = if is_managed { usable_space(common.dir.as_deref()) } else { u64::MAX };
+        let space = asked
+            .unwrap_or(usual.max(least.saturating_add(4 * partitions * segment_min)).min(free));
+        if space > free {
+            return Err(format!(
+                "--space {}: only {} may be used on this disk",
+                size(space),
+                size(free)
+            ));
+        }
+        // With too many partitions for any retention, the run lasts until the disk is nearly full.
+        let is_unbounded =
+            space == u64::MAX || asked.is_none() && space < least && self.load().backlog == 0;
+        let fits = is_unbounded
+            || self.planned_bytes().is_some_and(|it| it.saturating_add(journals) < space / 2);
+        if space < least && !fits {
+            return Err(format!(
+                "this load needs {} of disk space, and the limit is {}: raise --space, choose \
+                 another --dir, or lower the backlog or the partitions",
+                size(least),
+                size(space)
+            ));
+        }
+        let each = space.saturating_sub(journals) / partitions;
+        let retention = [
+            ("retention.bytes", (each as f64 * RETAINED_SHARE) as u64),
+            ("segment.bytes", (each / 10).min(SEGMENT_BYTES.1).max(segment_min)),
+            ("file.delete.delay.ms", 0),
+        ];
+        let target = &mut self.workload.target;
+        self.space = if fits || target.setting("retention.bytes").is_some() { 0 } else { space };
+        let retention = retention.into_iter().filter(|_| !fits);
+        for (name, value) in retention.chain(is_large.then_some(("max.message.bytes", segment_min)))
+        {
+            if target.setting(name).is_none() {
+                target.topic_config.push(format!("{name}={value}"));
+            }
+        }
+        if !fits && is_managed && flag_value(&target.flags, "--retention-check-interval").is_none()
+        {
+            target.flags +=
+                &format!(" --retention-check-interval {}ms", (partitions / 10).max(100));
+        }
+        let kept = target.setting("retention.bytes").and_then(|bytes| bytes.parse::<u64>().ok());
+        let retained = kept.map_or(u64::MAX, |bytes| bytes.saturating_mul(partitions));
+        self.workload.mixed.iter_mut().for_each(|load| load.retained = retained);
+        Ok(())
+    }
+
+    /// The load in words, and how it differs from its file.
+    pub fn describe(&self) -> String {
+        let (load, ProduceWorkload { partitions, shape, records, rate, .. }) =
+            (self.load(), &self.workload);
+        let rate = rate
+            .map_or("the highest rate".into(), |it| format!("{} records/s", thousands(it as i64)));
+        let backlog = Some(load.backlog).filter(|bytes| *bytes > 0);
+        let changes = Some(self.changes.join("; ")).filter(|text| !text.is_empty());
+        format!(
+            "'{}': {} of {}, with {} and {} of {} each. Values of {} bytes at {rate}, for {}{}.{}",
+            self.name,
+            counted(load.topics, "topic"),
+            counted(*partitions as usize, "partition"),
+            counted(shape.connections as usize, "producer"),
+            counted(load.subscriptions, "subscription"),
+            counted(load.consumers, "consumer"),
+            String::from(records.sizes()),
+            duration(self.seconds),
+            backlog.map_or(String::new(), |bytes| format!(" after a backlog of {}", size(bytes))),
+            changes.map_or(String::new(), |text| format!(" Changed: {text}.")),
+        )
+    }
+
+    /// Says what the run will write, and which limit may end it.
+    pub fn forecast(&self, write_bytes_max: u64) -> String {
+        let (planned, target) = (self.planned_bytes(), &self.workload.target);
+        let mut text = format!(
+            "It will write {}, and ends early at {} with write amplification (--max-write).",
+            planned
+                .map_or("as much as it can".into(), |bytes| format!("{} of records", size(bytes))),
+            size(write_bytes_max)
+        );
+        if planned.is_some_and(|bytes| bytes > write_bytes_max / 3) {
+            text += " That may not be enough: raise it.";
+        }
+        if self.space > 0 {
+            text += &format!(" Retention keeps the topics within {} (--space)", size(self.space));
+            text += if target.is_managed() {
+                "."
+            } else {
+                ", if the server checks often: the default of 5 minutes may be too long."
+            };
+        }
+        text
+    }
+}

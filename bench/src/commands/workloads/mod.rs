@@ -1,0 +1,97 @@
+//! Long runs with producers and consumers together: the workloads of `run`, and `soak`.
+//!
+//! [`mod@file`] reads a workload, [`long_run`] fits it to the disk, and [`mod@execute`] runs it.
+//! [`verdict`], [`charts`] and [`result_file`] show its timeline.
+
+mod charts;
+mod execute;
+mod file;
+mod long_run;
+mod result_file;
+mod verdict;
+
+use clap::Args;
+
+use super::flags::ExperimentArgs;
+use crate::server::target::ServerSpec;
+use crate::text::{duration, size, thousands};
+use crate::units::{parse_bytes, parse_duration, parse_rate_or_zero};
+pub use execute::execute;
+pub use file::{BUILT_IN, is_workload};
+pub use long_run::LongRun;
+
+/// The built-in workloads grow with the shards up to this number. More would only find the drive.
+const SCALED_SHARDS_MAX: usize = 8;
+
+// The structs below have no doc comments, because clap would show those as the commands' help.
+#[derive(Args, Clone, Debug, Default, PartialEq)]
+pub struct LongArgs {
+    /// Length of the run after its warm-up and its backlog, such as 90s, 30m or 12h
+    #[arg(long, value_parser = parse_duration, value_name = "TIME", conflicts_with = "seconds")]
+    pub duration: Option<f64>,
+    /// Disk space for the topics; retention deletes the rest [default: 4GiB for soak, or what its
+    /// partitions need; otherwise 70 % of the free space, and no limit on a running server]
+    #[arg(long, value_parser = parse_bytes, value_name = "BYTES")]
+    pub space: Option<u64>,
+    /// Print what the run would do and write, and start nothing
+    #[arg(long)]
+    pub dry_run: bool,
+}
+
+#[derive(Args, Clone, Debug, Default, PartialEq)]
+pub struct WorkloadArgs {
+    /// Records per second over all producers, in place of the workload's; 0 for as many as the
+    /// server takes and the consumers read
+    #[arg(long, value_parser = parse_rate_or_zero)]
+    rate: Option<f64>,
+    /// Size of the backlog over all subscriptions, in place of the workload's; 0 for none
+    #[arg(long, value_parser = parse_bytes, value_name = "BYTES")]
+    backlog: Option<u64>,
+    #[command(flatten)]
+    long: LongArgs,
+    #[command(flatten)]
+    target: ServerSpec,
+}
+
+impl WorkloadArgs {
+    pub fn is_unused(&self) -> bool {
+        // A variable of the environment may have set `pid`.
+        let target = ServerSpec { pid: self.target.pid, ..ServerSpec::default() };
+        *self == Self { target, ..Self::default() }
+    }
+}
+
+pub fn main(name: &str, flags: &WorkloadArgs, set: &ExperimentArgs) -> Result<(), String> {
+    if flags.target.tokio_uring || set.time.budget.is_some() {
+        return Err("a workload takes neither --tokio-uring nor --budget: use --duration".into());
+    }
+    let shards = set.common.threads.shards.map_or_else(long_run::usual_shards, |it| it as usize);
+    let mut run = file::open(name, flags.target.clone(), shards.min(SCALED_SHARDS_MAX))?;
+    let LongRun { workload, seconds, changes, .. } = &mut run;
+    let load = workload.mixed.as_mut().expect("a workload file describes a mixed load");
+    let mut change =
+        |what, now, before| changes.push(format!("{what} is {now} in place of {before}"));
+    if let Some(rate) = flags.rate {
+        let words = |rate: f64| format!("{}/s", thousands(rate as i64));
+        change("the rate", words(rate), workload.rate.map_or("the highest".into(), words));
+        workload.rate = (rate > 0.0).then_some(rate);
+    }
+    if let Some(backlog) = flags.backlog {
+        change("the backlog", size(backlog), size(std::mem::replace(&mut load.backlog, backlog)));
+    }
+    if let Some(wanted) = flags.long.duration.or(set.time.seconds) {
+        change("the duration", duration(wanted), duration(std::mem::replace(seconds, wanted)));
+        if load.warm_up_s > wanted / 4.0 {
+            change("the warm-up", duration(wanted / 4.0), duration(load.warm_up_s));
+            load.warm_up_s = wanted / 4.0;
+        }
+    }
+    if load.backlog > 0 && (workload.rate.is_none() || load.subscriptions == 0) {
+        return Err(
+            "a backlog needs a fixed rate and a subscription: add --rate or --backlog 0".into()
+        );
+    }
+    run.rounds = set.time.rounds.unwrap_or(1);
+    run.bound_space(flags.long.space, u64::MAX, &set.common)?;
+    execute(&run, flags.long.dry_run, &set.limits, &set.common)
+}

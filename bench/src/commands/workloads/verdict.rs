@@ -1,0 +1,336 @@
+//! The sentences about a long run: whether its rate was sustained, and if not, when and why.
+
+use std::ops::Range;
+
+use super::long_run::LongRun;
+use crate::metrics::row::{SATURATED, TrialRow};
+use crate::metrics::timeline::{BACKLOG_GREW, Period, RunPhase, Timeline};
+use crate::report::Sentence;
+use crate::text::{counted, duration, percent, precise, rounded, size, thousands};
+
+/// A closed loop has slowed down if its rate stays below this share of the rate before.
+const SLOWED_DOWN: f64 = 0.8;
+/// A slowdown counts if it lasts for this long and for a tenth of the run, or until the end.
+const SLOWDOWN_MIN_S: f64 = 10.0;
+/// The fewest intervals that make a trend.
+const TREND: usize = 3;
+/// A longer wait for an ack gets a sentence.
+const STALL_MS: f64 = 500.0;
+
+/// The mean of a value over time.
+fn mean(periods: &[Period], of: impl Fn(&Period) -> f64) -> f64 {
+    let seconds: f64 = periods.iter().map(|it| it.seconds).sum();
+    periods.iter().map(|it| of(it) * it.seconds).sum::<f64>() / seconds.max(1e-9)
+}
+
+fn mb_per_s(periods: &[Period]) -> f64 {
+    mean(periods, |it| it.mb_per_s(it.acked.bytes))
+}
+
+pub fn sentences(run: &LongRun, row: &TrialRow, timeline: &Timeline) -> Vec<Sentence> {
+    let warm_up = timeline.intervals.partition_point(|it| it.phase == RunPhase::WarmUp);
+    let all = &timeline.intervals[warm_up..];
+    let slow = match run.workload.rate {
+        Some(rate) => fell_behind(all, rate, run.load().subscriptions),
+        None => slowed_down(all),
+    };
+    let mut first = headline(run, timeline, all, slow.clone());
+    first.text.extend(other_writer(all));
+    let limited = slow.or(run.workload.rate.is_none().then_some(0..all.len()));
+    let rest = [
+        limited.filter(|range| !range.is_empty()).map(|range| limit(row, all, range)),
+        backlog(timeline),
+        stall(all, timeline),
+        retention(run, &timeline.intervals),
+        timeline.checked.filter(|_| run.load().subscriptions > 0).map(|records| {
+            let groups = counted(run.load().subscriptions, "subscription");
+            let text = format!("{groups} read each of them once and in order.");
+            Sentence::new(format!("{} records were acked", thousands(records as i64)), text)
+        }),
+        row.flags
+            .iter()
+            .find(|flag| flag.starts_with("offsets"))
+            .map(|it| Sentence::new("Note", it)),
+        (!all.is_empty()).then(|| resources(all, timeline)),
+    ];
+    [first].into_iter().chain(rest.into_iter().flatten()).collect()
+}
+
+fn headline(
+    run: &LongRun,
+    timeline: &Timeline,
+    all: &[Period],
+    slow: Option<Range<usize>>,
+) -> Sentence {
+    let lasted = duration(all.iter().map(|it| it.seconds).sum());
+    let rate = |periods: &[Period]| {
+        let records = mean(periods, |it| it.acked.records as f64 / it.seconds);
+        format!("{} records/s ({} MB/s)", precise(records), precise(mb_per_s(periods)))
+    };
+    if let Some(why) = &timeline.failure {
+        return Sentence::new(format!("Failed after {lasted}"), format!("{why}."));
+    }
+    if timeline.ended_early.as_deref() == Some(BACKLOG_GREW) {
+        return Sentence::new("Not sustained", format!("{BACKLOG_GREW}, at {}.", rate(all)));
+    }
+    if let Some(why) =
+        timeline.ended_early.as_deref().or((all.len() < TREND).then_some("it was too short"))
+    {
+        let lead = format!("Ended early, after {lasted} of {}", duration(run.seconds));
+        return Sentence::new(
+            lead,
+            format!("{why}, so there is no verdict. Until then: {}.", rate(all)),
+        );
+    }
+    let Some(Range { start, end }) = slow else {
+        return Sentence::new("Sustained", format!("{} for {lasted}.", rate(all)));
+    };
+    let (before, during) = (&all[..start], &all[start..end]);
+    let is_reading =
+        mean(during, |it| it.backlog as f64 - (it.behind * run.load().subscriptions as u64) as f64)
+            > 0.0;
+    let what = match run.workload.rate {
+        None => format!(
+            "appends fell from {} to {} MB/s",
+            precise(mb_per_s(before)),
+            precise(mb_per_s(during))
+        ),
+        Some(_) if is_reading && during[0].phase == RunPhase::Tailing => {
+            format!("the consumers fell behind {}", rate(during))
+        }
+        Some(asked) => {
+            format!("of {} records/s only {} were acked", thousands(asked as i64), rate(during))
+        }
+    };
+    let when = match before {
+        [] => "from the start".to_string(),
+        _ => format!(
+            "after {} ({})",
+            duration(during[0].from_s),
+            size(before.iter().map(|it| it.acked.bytes).sum())
+        ),
+    };
+    let until =
+        all.get(end).map_or("until the end".into(), |it| format!("until {}", duration(it.from_s)));
+    Sentence::new("Not sustained", format!("{what}, {when} and {until}."))
+}
+
+fn lasts(all: &[Period], range: &Range<usize>) -> bool {
+    let seconds = |range: &Range<usize>| all[range.end - 1].until_s() - all[range.start].from_s;
+    let is_long = || seconds(range) >= SLOWDOWN_MIN_S.max(seconds(&(0..all.len())) / 10.0);
+    range.len() >= TREND && (range.end == all.len() || is_long())
+}
+
+/// The first intervals in which the queue of an open loop grew, and did not recede soon.
+fn fell_behind(all: &[Period], rate: f64, subscriptions: usize) -> Option<Range<usize>> {
+    let queue_s = |it: &Period| {
+        let unread = if it.phase == RunPhase::Tailing {
+            it.backlog / subscriptions.max(1) as u64
+        } else {
+            0
+        };
+        (it.behind + unread) as f64 / rate
+    };
+    // Records wait for a batch and a flush even in a healthy run. Too many are a second's worth,
+    // or a twentieth of a short run.
+    let usual = all.iter().map(queue_s).fold(f64::MAX, f64::min).min(1.0);
+    let excess = ((all.last()?.until_s() - all[0].from_s) / 20.0).min(1.0);
+    let is_late = |it: &Period| queue_s(it) > usual + excess;
+    let mut end = 0;
+    all.chunk_by(|a, b| is_late(a) == is_late(b)).find_map(|stretch| {
+        let mut start = end;
+        end += stretch.len();
+        while start > 0 && queue_s(&all[start - 1]) > usual + excess / 10.0 {
+            start -= 1;
+        }
+        // The first interval has nothing before it to be compared with.
+        Some(if start == 1 { 0..end } else { start..end })
+            .filter(|range| is_late(&stretch[0]) && lasts(all, range))
+    })
+}
+
+/// The intervals whose rate is most clearly below that of all before them, by least squares.
+fn slowed_down(all: &[Period]) -> Option<Range<usize>> {
+    let mut sums = vec![0.0];
+    all.iter().for_each(|it| sums.push(sums[sums.len() - 1] + it.mb_per_s(it.acked.bytes)));
+    let ranges =
+        (TREND..all.len()).flat_map(|start| (start + 1..=all.len()).map(move |end| start..end));
+    let score = |range: Range<usize>| {
+        let (before, len) = (range.start as f64, range.len() as f64);
+        let (high, low) = (sums[range.start] / before, (sums[range.end] - sums[range.start]) / len);
+        let first = sums[range.start + 1] - sums[range.start];
+        // A dip in the last moments of a long run says nothing about the rest.
+        let counts = low.max(first) < high * SLOWED_DOWN
+            && range.len() >= all.len() / 20
+            && lasts(all, &range);
+        counts.then(|| ((high - low).powi(2) * before * len / (before + len), range))
+    };
+    ranges.filter_map(score).max_by(|a, b| a.0.total_cmp(&b.0)).map(|(_, range)| range)
+}
+
+/// Names the moment at which another program began its largest writes.
+fn other_writer(all: &[Period]) -> Option<String> {
+    let is_writing = |it: &Period| {
+        it.mb_per_s(it.others_written) >= 1.0 && it.others_written * 30 >= it.device_written
+    };
+    let writing: Vec<usize> = (0..all.len()).filter(|at| is_writing(&all[*at])).collect();
+    let episodes = writing.chunk_by(|a, b| b - a <= TREND).filter(|it| it.len() >= TREND);
+    let episode =
+        episodes.max_by_key(|it| it.iter().map(|at| all[*at].others_written).sum::<u64>())?;
+    let (before, during) = all[..=*episode.last()?].split_at(episode[0]);
+    let name = during.iter().max_by_key(|it| it.others_written)?.other_writer.as_deref();
+    let writes = precise(mean(during, |it| it.mb_per_s(it.others_written)));
+    let from = if before.is_empty() {
+        String::new()
+    } else {
+        format!(", from {} MB/s before", precise(mb_per_s(before)))
+    };
+    Some(format!(
+        " Another program, {}, began to write {writes} MB/s after {}. \
+         Beside it appends had {} MB/s{from}.",
+        name.unwrap_or("which has ended"),
+        duration(during[0].from_s),
+        precise(mb_per_s(during))
+    ))
+}
+
+/// Says which resource was saturated in these intervals.
+fn limit(row: &TrialRow, all: &[Period], range: Range<usize>) -> Sentence {
+    let (before, during) = (&all[..range.start], &all[range]);
+    let of = |value: fn(&Period) -> f64| mean(during, value);
+    let shards = row.placement.as_ref().map_or(0, |placement| placement.shards.len());
+    let server = of(|it| it.server_cores.unwrap_or(0.0)) / shards as f64;
+    let (load, machine, steal) =
+        (of(|it| it.busiest_load_thread), of(|it| it.machine_busy), of(|it| it.steal));
+    let (lead, text) = match of(|it| it.device_busy) {
+        _ if load >= SATURATED => (
+            "The load was the limit",
+            format!("its busiest thread ran {} of the time. Raise --clients.", percent(load)),
+        ),
+        _ if steal >= 1.0 - SATURATED => {
+            ("The host was the limit", format!("it withheld {} of the CPU time.", percent(steal)))
+        }
+        _ if shards > 0 && server >= SATURATED => (
+            "The server's CPUs were the limit",
+            format!("they ran {} of the time.", percent(server.min(1.0))),
+        ),
+        _ if machine >= SATURATED => (
+            "This machine's CPUs were the limit",
+            format!("they ran {} of the time.", percent(machine)),
+        ),
+        busy if busy >= SATURATED => {
+            let write_ms = |periods| rounded(mean(periods, |it| it.device_write_ms));
+            let earlier = if before.is_empty() {
+                String::new()
+            } else {
+                format!(" ({} ms before)", write_ms(before))
+            };
+            let written = precise(of(|it| it.mb_per_s(it.device_written)));
+            (
+                "The drive was the limit",
+                format!(
+                    "it was always busy, and wrote {written} MB/s at {} ms a write{earlier}.",
+                    write_ms(during)
+                ),
+            )
+        }
+        busy => {
+            let cores =
+                during[0].server_cores.map(|_| rounded(of(|it| it.server_cores.unwrap_or(0.0))));
+            let server =
+                cores.map_or(String::new(), |cores| format!(" The server used {cores} cores."));
+            let (load, busy) = (percent(load), percent(busy));
+            (
+                "The load was not the limit",
+                format!("it ran {load} of the time, and the local drive {busy}.{server}"),
+            )
+        }
+    };
+    Sentence::new(lead, text)
+}
+
+fn backlog(timeline: &Timeline) -> Option<Sentence> {
+    let at = timeline.phases.iter().position(|it| it.phase == RunPhase::BacklogDrains)?;
+    let (built, drain) = (&timeline.phases[at.checked_sub(1)?], &timeline.phases[at]);
+    let bytes = built.backlog as f64 * drain.read.bytes as f64 / drain.read.records.max(1) as f64;
+    let outcome = if timeline.phases.len() > at + 1 || timeline.ended_early.is_none() {
+        "drained in"
+    } else {
+        "was read for"
+    };
+    let from_disk = percent((drain.device_read as f64 / drain.read.bytes.max(1) as f64).min(1.0));
+    Some(Sentence::new(
+        format!("A backlog of {} {outcome} {}", size(bytes as u64), duration(drain.seconds)),
+        format!(
+            "{} MB/s, and this machine's disk read {from_disk} of that.",
+            precise(drain.mb_per_s(drain.read.bytes))
+        ),
+    ))
+}
+
+fn stall(all: &[Period], timeline: &Timeline) -> Option<Sentence> {
+    let longest = |it: &Period| it.publish.at(1.0).unwrap_or(0.0);
+    let worst = all.iter().max_by(|a, b| longest(a).total_cmp(&longest(b)))?;
+    // In an overloaded run every record waits, and none stands out.
+    let is_rare =
+        all.iter().filter(|it| longest(it) > longest(worst) / 4.0).count() * 2 < all.len();
+    let seconds = Some(longest(worst) / 1e3).filter(|_| longest(worst) >= STALL_MS && is_rare)?;
+    let is_host = |(from, to): &(f64, f64)| {
+        to - from > seconds / 2.0 && *to > worst.from_s - seconds && *from < worst.until_s()
+    };
+    let cause = if timeline.stalls.iter().any(is_host) { ", during a host stall" } else { "" };
+    let text = format!(
+        "a record waited {} s for its ack, until about {}{cause}.",
+        rounded(seconds),
+        duration(worst.until_s())
+    );
+    Some(Sentence::new("The longest stall", text))
+}
+
+fn retention(run: &LongRun, all: &[Period]) -> Option<Sentence> {
+    run.workload
+        .target
+        .setting("retention.bytes")
+        .filter(|it| *it != "-1" && run.load().subscriptions > 0)?;
+    let Some(at) = all.iter().position(|it| it.has_deleted) else {
+        return Some(Sentence::new(
+            "Retention deleted nothing",
+            "run for longer, or lower --space.",
+        ));
+    };
+    let (before, after) = (&all[..at], &all[at..all.len().min(2 * at + TREND)]);
+    let written: u64 = all.iter().map(|it| it.acked.bytes).sum();
+    let space = all.iter().map(|it| it.space).max().filter(|_| run.workload.target.is_managed());
+    Some(Sentence::new(
+        format!("Retention began after {}", duration(all[at].from_s)),
+        format!(
+            "{} MB/s before and {} just after. The run wrote {}{}.",
+            precise(mb_per_s(before)),
+            precise(mb_per_s(after)),
+            size(written),
+            space.map_or(String::new(), |bytes| format!(
+                ", and the free space fell by at most {}",
+                size(bytes)
+            ))
+        ),
+    ))
+}
+
+fn resources(all: &[Period], timeline: &Timeline) -> Sentence {
+    let mut text = format!("the load used {} cores", rounded(mean(all, |it| it.load_cores)));
+    let memory = |part: &[Period]| part.iter().filter_map(|it| it.server_memory).max().map(size);
+    let (early, late) = all.split_at(all.len() / 2);
+    if let Some((early, late)) = memory(early).zip(memory(late)) {
+        let cores = rounded(mean(all, |it| it.server_cores.unwrap_or(0.0)));
+        text += &format!(
+            ", and the server {cores}, with an RSS of {early} in the first half and {late} later"
+        );
+    }
+    if let Some([(cool, before), (warm, after)]) = timeline.smart {
+        let written = size((after - before) as u64);
+        text += &format!(
+            ". By its SMART log the drive wrote {written}, and went from {cool} to {warm} C"
+        );
+    }
+    Sentence::new("Resources", text + ".")
+}

@@ -1,0 +1,129 @@
+//! Sets up the topics and flows of the workloads that run on the mixed load.
+
+use std::io;
+use std::rc::Rc;
+
+use super::workload::{BackgroundLoad, EndToEndWorkload, MixedLoad, ProduceWorkload};
+use crate::drivers::backlog::Backlog;
+use crate::drivers::endtoend::{EndToEndDriver, FlowPlan};
+use crate::drivers::produce::{ProduceDriver, ProduceMode};
+use crate::drivers::sustained::SustainedDriver;
+use crate::load::closed_loop::ClosedLoopClient;
+use crate::load::mixed::plan::Production;
+use crate::load::records::{RecordSpec, SizeRange};
+use crate::load::{Concurrency, batches};
+use crate::server::instance::{BenchTopic, PartitionAddr, ServerUnderTest};
+use crate::server::target::{Loss, ServerSpec};
+
+/// Settings that keep a topic under constant compaction while it is written.
+const COMPACTED: [(&str, &str); 3] = [
+    ("cleanup.policy", "compact"),
+    ("segment.bytes", "16777216"),
+    ("min.cleanable.dirty.ratio", "0.01"),
+];
+/// The size of a batch to one of many partitions.
+const CROWD_BYTES: usize = 256;
+
+/// Consumers that read the newest `bytes` of a log.
+pub fn reader(log: &Backlog, consumers: usize, bytes: u64) -> FlowPlan {
+    let behind = (bytes as f64 * log.records_per_byte) as i64;
+    FlowPlan { partitions: log.topic.locations.clone(), consumers, behind, ..FlowPlan::default() }
+}
+
+/// Creates a topic with many partitions, and appends to each of them once. The server creates files
+/// on first use, and no trial should measure that.
+pub fn crowd(
+    server: &ServerUnderTest,
+    target: &ServerSpec,
+    partitions: u32,
+    cpu: Option<usize>,
+) -> io::Result<BenchTopic> {
+    let topic = server.topic(target, "crowd", partitions, &batches::build(CROWD_BYTES), &[])?;
+    ClosedLoopClient::connect(Concurrency { connections: 64, window: 1 }, cpu, &topic.endpoints)?;
+    Ok(topic)
+}
+
+pub fn endtoend(
+    server: Rc<ServerUnderTest>,
+    row: &EndToEndWorkload,
+    backlog: Option<Rc<Backlog>>,
+    crowd: Option<Rc<BenchTopic>>,
+) -> io::Result<EndToEndDriver> {
+    let EndToEndWorkload { records, target, rate, beside, pace, behind, .. } = row;
+    let consumers = row.readers.unwrap_or(1) as usize;
+    let create =
+        |name, partitions, settings| server.create(target, (name, 0), partitions, settings);
+    let mut live = match backlog.as_ref().zip(*behind) {
+        Some((log, bytes)) => reader(log, consumers, bytes),
+        None => {
+            let partitions = create("live", row.partitions.unwrap_or(1), &[])?;
+            FlowPlan { partitions, consumers, ..FlowPlan::default() }
+        }
+    };
+    live.production = Production::of(records, None, Some(*rate))?;
+    // A background producer sends batches of about `bytes` bytes.
+    let producer = |partitions: Vec<PartitionAddr>, bytes, key, window| {
+        let batches = batches::build(bytes);
+        let rate = pace.map(|pace| (pace as f64 * batches.records_per_byte()).max(1.0));
+        let records = RecordSpec { key: SizeRange { low: key, high: key }, ..batches.records };
+        let production = Production { window, ..Production::of(&records, None, rate)? };
+        io::Result::Ok(Some(FlowPlan { partitions, production, ..FlowPlan::default() }))
+    };
+    let background = match (beside, &backlog, crowd) {
+        (BackgroundLoad::Flood, ..) => producer(create("flood", 1, &[])?, 64 << 10, 0, 16)?,
+        (BackgroundLoad::Compaction, ..) => {
+            producer(create("compacted", 1, &COMPACTED)?, 64 << 10, 16, 16)?
+        }
+        (BackgroundLoad::ColdReader, Some(log), _) => {
+            Some(FlowPlan { read_pace: *pace, ..reader(log, consumers, u64::MAX) })
+        }
+        // All topics start on the first shard, and only its partitions disturb the live records.
+        (.., Some(crowd)) => {
+            let own = crowd.locations.iter().filter(|one| one.addr == crowd.locations[0].addr);
+            producer(own.cloned().collect(), CROWD_BYTES, 0, 64)?
+        }
+        _ => None,
+    };
+    let is_cold = row.cold || *beside == BackgroundLoad::ColdReader;
+    let is_compacted = *beside == BackgroundLoad::Compaction;
+    Ok(EndToEndDriver { server, live, beside: background, backlog, is_cold, is_compacted })
+}
+
+pub fn sustained(
+    server: Rc<ServerUnderTest>,
+    row: &ProduceWorkload,
+    load: &MixedLoad,
+) -> io::Result<ProduceDriver> {
+    let ProduceWorkload { records, target, partitions, shape, .. } = row;
+    // These batches are never sent. Those of a codec show how far the records compress.
+    let is_plain = records.codec == "none";
+    let sample = if is_plain { batches::build(CROWD_BYTES) } else { batches::from_spec(records)? };
+    let first = server.topic(target, "bench", *partitions, &sample, &[])?;
+    let mut topics = vec![first.locations.clone()];
+    for number in 1..load.topics {
+        let shard = number * *partitions as usize;
+        topics.push(server.create(target, ("bench", shard), *partitions, &[])?);
+    }
+    let mut production = Production {
+        producers: shape.connections as usize,
+        has_random_keys: load.has_random_keys,
+        is_poisson: row.poisson,
+        linger: load.linger,
+        // Without a linger, an open loop sends each request when it is due, as `produce` does.
+        window: if row.rate.is_some() && load.linger.is_none() {
+            1 << 16
+        } else {
+            shape.window as usize
+        },
+        ..Production::of(records, load.values, row.rate)?
+    };
+    if let Some(file) = &load.value_file {
+        let (mut value, len) = (std::fs::read(file)?, production.values[0].len());
+        value.resize(len, 0);
+        production.values = vec![value];
+    }
+    let (load, is_used) = (load.clone(), false.into());
+    let driver = SustainedDriver { server: server.clone(), topics, load, production, is_used };
+    let mode = ProduceMode::Sustained(Rc::new(driver));
+    Ok(ProduceDriver::new(server, first, target.loss() != Loss::None, mode, None))
+}

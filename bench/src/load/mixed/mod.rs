@@ -1,0 +1,133 @@
+//! The mixed load: producers and consumers together, on any number of topics and partitions, in
+//! ringlog's protocol or Kafka's.
+//!
+//! Each value begins with a stamp: its due time, its producer and a sequence number. Consumers take
+//! the end-to-end latency from it, and fail on a record that is missing, repeated or out of order.
+//! [`run`] starts the threads, and its caller steers them through [`RunningLoad`].
+
+mod channel;
+pub mod commits;
+mod consumer;
+pub mod plan;
+mod producer;
+pub mod stamps;
+mod worker;
+
+use std::io;
+use std::sync::atomic::Ordering::SeqCst;
+use std::sync::mpsc::{Receiver, channel};
+use std::time::{Duration, Instant};
+
+use crate::metrics::timeline::MixedTally;
+use crate::sys;
+pub use plan::CHECK_FAILED;
+use plan::{Flow, SharedState};
+use worker::Worker;
+
+/// Kafka's `request.timeout.ms`. A shorter pause of the server is measured, not an error.
+const SILENCE_MAX: Duration = Duration::from_secs(30);
+/// The interval at which [`RunningLoad::wait`] checks its condition.
+const CHECK_INTERVAL: Duration = Duration::from_millis(2);
+
+/// Connects the clients of `flows`, spreads them over one thread for each of `cpus`, and runs
+/// `script`. Producers start at once, consumers when they are resumed. Only the first flow is
+/// measured; the others are background load.
+pub fn run<T>(
+    flows: &[Flow],
+    cpus: &[usize],
+    script: impl FnOnce(&mut RunningLoad<'_>) -> io::Result<T>,
+) -> io::Result<T> {
+    let shared = &SharedState::default();
+    let workers = Worker::connect_all(flows, cpus.len())?;
+    let (sender, tallies) = channel();
+    let start = Instant::now();
+    std::thread::scope(|scope| {
+        for (mut worker, cpu) in workers.into_iter().zip(cpus) {
+            let sender = sender.clone();
+            scope.spawn(move || {
+                let outcome = sys::pin_to(*cpu).and_then(|()| worker.run(start, shared, &sender));
+                outcome.unwrap_or_else(|error| drop(sender.send(Err(error))));
+            });
+        }
+        let (threads, progress) = (cpus.len(), (0, start));
+        script(&mut RunningLoad { start, flows, shared, threads, tallies, progress })
+    })
+}
+
+/// Dropping it ends the threads.
+pub struct RunningLoad<'a> {
+    pub start: Instant,
+    flows: &'a [Flow],
+    shared: &'a SharedState,
+    threads: usize,
+    tallies: Receiver<io::Result<MixedTally>>,
+    /// The records that were acked or read so far, and when that number last changed.
+    progress: (u64, Instant),
+}
+
+impl RunningLoad<'_> {
+    /// Takes what was measured since the last call. The threads also apply a change of
+    /// [`Flow::set_reading`] now.
+    pub fn take(&mut self) -> io::Result<MixedTally> {
+        let fresh = (0..self.threads).map(|_| MixedTally::new(self.flows[0].sliced_over)).collect();
+        *self.shared.fresh.lock().expect("no thread panics while it takes a tally") = fresh;
+        self.shared.epoch.fetch_add(1, SeqCst);
+        let next = || self.tallies.recv_timeout(SILENCE_MAX).map_err(io::Error::other)?;
+        let mut sum = next()?;
+        for _ in 1..self.threads {
+            sum.add_thread(&next()?);
+        }
+        Ok(sum)
+    }
+
+    /// Lets the load run until `deadline` or a signal. Returns true as soon as `is_done` does.
+    pub fn wait(&mut self, deadline: Instant, is_done: impl Fn() -> bool) -> io::Result<bool> {
+        while !is_done() {
+            let now = Instant::now();
+            if now >= deadline || sys::is_interrupted() {
+                return Ok(false);
+            }
+            if let Ok(Err(error)) = self.tallies.recv_timeout(CHECK_INTERVAL.min(deadline - now)) {
+                return Err(error);
+            }
+            self.check_progress(now)?;
+        }
+        Ok(true)
+    }
+
+    fn check_progress(&mut self, now: Instant) -> io::Result<()> {
+        let flow = &self.flows[0];
+        let unread = if flow.is_reading() { flow.backlog() } else { 0 };
+        let (unacked, count) = (flow.unacked(), flow.acked() + flow.read());
+        if count != self.progress.0 || unacked + unread == 0 {
+            self.progress = (count, now);
+        }
+        let what = match unacked {
+            _ if now - self.progress.1 < SILENCE_MAX => return Ok(()),
+            0 => format!("{CHECK_FAILED}: {unread} acked records were not delivered"),
+            _ => format!("{unacked} records got no ack"),
+        };
+        Err(io::Error::other(format!("{what} within {} s", SILENCE_MAX.as_secs())))
+    }
+
+    /// Stops the producers, and waits until every record is acked, and every subscription of the
+    /// first flow has read them all. Returns what was measured since the last [`Self::take`].
+    pub fn finish(&mut self) -> io::Result<MixedTally> {
+        let flows = self.flows;
+        self.shared.is_finishing.store(true, SeqCst);
+        flows.iter().enumerate().for_each(|(at, flow)| flow.set_reading(at == 0));
+        let mut tally = self.take()?;
+        let is_done = || flows[0].unacked() == 0 && flows[0].backlog() == 0;
+        while !self.wait(Instant::now() + SILENCE_MAX, is_done)? && !sys::is_interrupted() {}
+        // A background load's last appends would otherwise be written during the next trial.
+        self.wait(Instant::now() + SILENCE_MAX, || flows.iter().all(|flow| flow.unacked() == 0))?;
+        tally.add(&self.take()?);
+        Ok(tally)
+    }
+}
+
+impl Drop for RunningLoad<'_> {
+    fn drop(&mut self) {
+        self.shared.is_over.store(true, SeqCst);
+    }
+}

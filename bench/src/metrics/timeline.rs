@@ -1,0 +1,206 @@
+//! A long run over time: what its clients and the machine did in each interval and each phase.
+//! Field and variant names are part of the JSON format.
+
+use std::time::{Duration, Instant};
+
+use serde::{Deserialize, Serialize};
+
+use super::histogram::{Latencies, enough_beyond};
+use super::series::LatencySeries;
+
+/// The reason for an early end that is a verdict itself.
+pub const BACKLOG_GREW: &str = "the backlog grew while the consumers read it";
+/// The quantiles of a [`LatencySpread`]. They are those of the OpenMessaging Benchmark.
+pub const QUANTILES: [f64; 7] = [0.5, 0.75, 0.95, 0.99, 0.999, 0.9999, 1.0];
+
+#[derive(Copy, Clone, Debug, Default, Serialize, Deserialize)]
+pub struct RecordCounts {
+    pub requests: u64,
+    pub records: u64,
+    /// Bytes of record batches.
+    pub bytes: u64,
+}
+
+impl RecordCounts {
+    pub fn add(&mut self, records: u64, bytes: u64) {
+        self.merge(Self { requests: 1, records, bytes });
+    }
+
+    fn merge(&mut self, Self { requests, records, bytes }: Self) {
+        self.requests += requests;
+        self.records += records;
+        self.bytes += bytes;
+    }
+}
+
+/// What the clients of a mixed load did during some time.
+#[derive(Default)]
+pub struct MixedTally {
+    pub acked: RecordCounts,
+    pub read: RecordCounts,
+    pub publish: Latencies,
+    pub end_to_end: Latencies,
+    /// The same latencies in time slices, if they were asked for.
+    pub slices: Option<LatencySeries>,
+    /// How much later than it could a producer sent each request.
+    pub delay: Latencies,
+    /// CPU time of all load threads, and of the busiest one without its spinning.
+    pub load_cpu: Duration,
+    pub busiest_cpu: Duration,
+    /// True if a fetch showed that the start of a log was deleted.
+    pub has_deleted: bool,
+}
+
+impl MixedTally {
+    pub fn new(sliced_over: Option<Duration>) -> Self {
+        Self { slices: sliced_over.map(LatencySeries::over), ..Self::default() }
+    }
+
+    /// `now` and `due` are in nanoseconds since `start`.
+    pub fn record_end_to_end(&mut self, start: Instant, now: u64, due: u64) {
+        let took = Duration::from_nanos(now.saturating_sub(due));
+        self.end_to_end.record(took);
+        if let Some(slices) = &mut self.slices {
+            slices.record(start + Duration::from_nanos(now), took);
+        }
+    }
+
+    /// Adds the tally of a later time.
+    pub fn add(&mut self, later: &Self) {
+        self.acked.merge(later.acked);
+        self.read.merge(later.read);
+        self.publish.merge(&later.publish);
+        self.end_to_end.merge(&later.end_to_end);
+        self.slices.iter_mut().zip(&later.slices).for_each(|(own, later)| own.merge(later));
+        self.delay.merge(&later.delay);
+        self.load_cpu += later.load_cpu;
+        self.busiest_cpu += later.busiest_cpu;
+        self.has_deleted |= later.has_deleted;
+    }
+
+    /// Adds another thread's tally of the same time.
+    pub fn add_thread(&mut self, other: &Self) {
+        let busiest_cpu = self.busiest_cpu.max(other.busiest_cpu);
+        self.add(other);
+        self.busiest_cpu = busiest_cpu;
+    }
+}
+
+#[derive(Copy, Clone, Debug, Default, Serialize, Deserialize)]
+pub struct LatencySpread {
+    pub n: u64,
+    pub mean_ms: f64,
+    /// The latency at each of [`QUANTILES`], however few samples there are.
+    pub quantiles_ms: [f64; 7],
+}
+
+impl LatencySpread {
+    pub fn of(latencies: &Latencies) -> Self {
+        let n = latencies.summary().n;
+        let quantiles_ms = QUANTILES.map(|quantile| latencies.percentile_ms(quantile));
+        Self { n, mean_ms: latencies.sum_s() * 1e3 / n.max(1) as f64, quantiles_ms }
+    }
+
+    /// The latency at one of [`QUANTILES`], if there are enough samples for it.
+    pub fn at(&self, quantile: f64) -> Option<f64> {
+        let is_known = self.n > 0 && (quantile == 1.0 || enough_beyond(self.n, quantile));
+        let at = QUANTILES.iter().position(|other| *other == quantile).filter(|_| is_known)?;
+        Some(self.quantiles_ms[at])
+    }
+}
+
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum RunPhase {
+    #[default]
+    WarmUp,
+    Tailing,
+    BacklogBuilds,
+    /// The backlog is dropped from the page cache, which disturbs the server.
+    Eviction,
+    BacklogDrains,
+}
+
+impl RunPhase {
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::WarmUp => "warm-up",
+            Self::Tailing => "tailing",
+            Self::BacklogBuilds => "backlog builds",
+            Self::Eviction => "eviction",
+            Self::BacklogDrains => "backlog drains",
+        }
+    }
+}
+
+/// The metrics of an interval or a phase. Counts are for the period, and gauges for its end.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Period {
+    pub phase: RunPhase,
+    pub from_s: f64,
+    pub seconds: f64,
+    pub acked: RecordCounts,
+    pub read: RecordCounts,
+    /// Records that are due and have no ack.
+    pub behind: u64,
+    /// Acked records that are unread, summed over the subscriptions.
+    pub backlog: u64,
+    pub publish: LatencySpread,
+    pub end_to_end: LatencySpread,
+    pub delay: LatencySpread,
+    pub has_deleted: bool,
+    /// The device's counters include other programs.
+    pub device_written: u64,
+    pub device_read: u64,
+    pub device_flushes: u64,
+    /// The share of the time in which the device had requests.
+    pub device_busy: f64,
+    /// The mean time of a write, with its wait in the queue.
+    pub device_write_ms: f64,
+    /// Bytes that other programs wrote, and the one that wrote most.
+    pub others_written: u64,
+    pub other_writer: Option<String>,
+    /// CPU use, in cores.
+    pub server_cores: Option<f64>,
+    pub load_cores: f64,
+    pub busiest_load_thread: f64,
+    /// Shares of all CPUs' time: not idle, and withheld by the hypervisor.
+    pub machine_busy: f64,
+    pub steal: f64,
+    /// Resident memory, in bytes.
+    pub server_memory: Option<u64>,
+    pub load_memory: Option<u64>,
+    /// Bytes by which the file system's free space has shrunk since the start.
+    pub space: u64,
+}
+
+impl Period {
+    pub fn until_s(&self) -> f64 {
+        self.from_s + self.seconds
+    }
+
+    pub fn mb_per_s(&self, bytes: u64) -> f64 {
+        bytes as f64 / 1e6 / self.seconds.max(1e-9)
+    }
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Timeline {
+    pub intervals: Vec<Period>,
+    /// Periods of ten seconds after the warm-up, as the OpenMessaging Benchmark has them.
+    pub windows: Vec<Period>,
+    pub phases: Vec<Period>,
+    /// Latencies after the warm-up. Those until the ack are in the row.
+    pub end_to_end: Latencies,
+    pub delay: Latencies,
+    /// The start and the end of each host stall, in seconds.
+    pub stalls: Vec<(f64, f64)>,
+    /// The acked records, if every subscription has read each of them once and in order.
+    pub checked: Option<u64>,
+    /// The error that ended the run.
+    pub failure: Option<String>,
+    /// The limit that ended the run before its time.
+    pub ended_early: Option<String>,
+    /// The drive's SMART log at the start and at the end: degrees Celsius, and bytes written.
+    pub smart: Option<[(f64, f64); 2]>,
+}

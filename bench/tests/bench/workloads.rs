@@ -1,0 +1,362 @@
+//! Workload files and `soak`: every record is checked, and the verdict says what happened when.
+
+use std::fs;
+use std::io::{self, BufRead, BufReader, Read, Write};
+use std::net::{TcpListener, TcpStream};
+use std::path::Path;
+use std::process::{Command, Output, Stdio};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
+use std::time::Duration;
+
+use ringlog::format::batch::{self, Codec, HEADER_LEN};
+use ringlog::format::builder::BatchBuilder;
+use ringlog::format::record;
+use ringlog::protocol::api::Api;
+use ringlog::protocol::produce::BATCHES_AT;
+use serde_json::{Value, json};
+
+use crate::kafka::Server;
+
+const BENCH: &str = env!("CARGO_BIN_EXE_ringlog-bench");
+const WORKLOAD: &str = "\
+name: two topics
+topics: 2
+partitionsPerTopic: 5
+messageSize: 100
+producersPerTopic: 3
+producerRate: 4000
+subscriptionsPerTopic: 2
+consumerPerSubscription: 2
+keyDistributor: KEY_ROUND_ROBIN
+consumerBacklogSizeGB: 0
+testDurationMinutes: 15
+";
+
+/// A directory with `w.yaml`, which is [`WORKLOAD`] after one replacement.
+fn folder(from: &str, to: &str) -> tempfile::TempDir {
+    let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    fs::write(dir.path().join("w.yaml"), WORKLOAD.replace(from, to)).unwrap();
+    dir
+}
+
+fn bench(dir: &Path, words: &str) -> Output {
+    let words = words.split(' ').chain(["--smoke", "--dir", "."]);
+    Command::new(BENCH).args(words).current_dir(dir).output().unwrap()
+}
+
+/// All that a command printed, on one line.
+fn said(output: &Output) -> String {
+    let text = String::from_utf8_lossy(&[&output.stdout[..], &output.stderr].concat()).into_owned();
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+fn measure(dir: &Path, words: &str) -> Value {
+    let output = bench(dir, &format!("{words} --json"));
+    assert!(output.status.success(), "{words}: {}", said(&output));
+    serde_json::from_slice(&output.stdout).unwrap()
+}
+
+fn timeline(result: &Value) -> &Value {
+    &result["rows"][0]["row"]["timeline"]
+}
+
+fn sum(periods: &Value, pointer: &str) -> u64 {
+    periods
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|it| it.pointer(pointer).unwrap().as_u64().unwrap())
+        .sum()
+}
+
+/// Starts a server, and returns the address that it prints behind `label`.
+fn serve(dir: &Path, flags: &str, label: &str) -> (Server, String) {
+    let child = Command::new(BENCH)
+        .args(["__serve", "--listen", "127.0.0.1:0", "--fetch-path", "sendfile"])
+        .args(flags.split(' '))
+        .arg("--data-dir")
+        .arg(dir.join("data"))
+        .stdout(Stdio::piped())
+        .stderr(Stdio::null())
+        .spawn();
+    let mut server = Server(child.unwrap());
+    let mut lines = BufReader::new(server.0.stdout.as_mut().unwrap()).lines().map(Result::unwrap);
+    let at = lines.find_map(|line| line.strip_prefix(label).map(String::from)).unwrap();
+    (server, at)
+}
+
+#[test]
+fn every_subscription_reads_a_backlog_and_the_rest_in_both_protocols() {
+    let dir = folder("", "");
+    let (_server, at) = serve(dir.path(), "--shards 2 --kafka 127.0.0.1:0", "kafka on ");
+    for (name, target) in
+        [("native", "--shards 2 --tls".into()), ("kafka", format!("--kafka {at}"))]
+    {
+        let words = format!("run w.yaml {target} --clients 2 --duration 1 --backlog 600KiB");
+        let result = measure(dir.path(), &format!("{words} --out {name}"));
+        let (row, timeline) = (&result["rows"][0]["row"], timeline(&result));
+        let phases = timeline["phases"].as_array().unwrap();
+        let names: Vec<&str> = phases.iter().map(|it| it["phase"].as_str().unwrap()).collect();
+        assert_eq!(names, ["warm-up", "backlog-builds", "backlog-drains", "tailing"]);
+        assert!(phases[1]["backlog"].as_u64() >= Some(6144), "{}", phases[1]);
+        assert!(phases[2]["read"]["records"].as_u64() > Some(5000), "{}", phases[2]);
+        assert_eq!(timeline["checked"], row["records"]);
+        assert!(!row["flags"].to_string().contains("not committed"), "{}", row["flags"]);
+        let out = dir.path().join(name);
+        let theirs: Value =
+            serde_json::from_slice(&fs::read(out.join("openmessaging.json")).unwrap()).unwrap();
+        assert_eq!((&theirs["workload"], &theirs["partitions"]), (&json!("two topics"), &json!(5)));
+        assert_eq!(theirs.as_object().unwrap().len(), 62, "the fields of TestResult");
+        assert!(theirs["publishRate"][0].as_f64() > Some(0.0), "{theirs}");
+        assert!(theirs["aggregatedEndToEndLatencyQuantiles"]["100.0"].as_f64() > Some(0.0));
+        let chart = fs::read_to_string(out.join("throughput.svg")).unwrap();
+        assert!(chart.contains("over time") && chart.contains("class=\"band\""), "{chart}");
+    }
+}
+
+/// Forwards requests, and puts `copies` copies of the first record into the 40th produce request
+/// that has several records. Counts the requests of consumer groups.
+fn forward(
+    mut client: TcpStream,
+    mut server: TcpStream,
+    copies: usize,
+    [produced, commits]: &[AtomicUsize; 2],
+) -> io::Result<()> {
+    loop {
+        let mut frame = vec![0; 4];
+        client.read_exact(&mut frame)?;
+        let len = u32::from_be_bytes(frame[..4].try_into().unwrap());
+        (&client).take(len.into()).read_to_end(&mut frame)?;
+        commits.fetch_add(usize::from(frame[4] == Api::Groups.to_wire()), SeqCst);
+        let header = (frame[4] == Api::Produce.to_wire())
+            .then(|| batch::verify(&frame[BATCHES_AT..]).unwrap());
+        if let Some(header) = header.filter(|it| it.records_count > 1)
+            && produced.fetch_add(1, SeqCst) == 40
+        {
+            let mut builder = BatchBuilder::new();
+            for (at, record) in
+                record::records(&frame[BATCHES_AT + HEADER_LEN..], &header).enumerate()
+            {
+                let record = record.unwrap();
+                for _ in 0..if at == 0 { copies } else { 1 } {
+                    builder.append(record.key, record.value, &[], record.timestamp);
+                }
+            }
+            frame = [&frame[..BATCHES_AT], builder.finish(Codec::None, None)?].concat();
+            let len = frame.len() as u32 - 4;
+            frame[..4].copy_from_slice(&len.to_be_bytes());
+        }
+        server.write_all(&frame)?;
+    }
+}
+
+#[test]
+fn a_record_that_a_proxy_drops_or_doubles_fails_the_run() {
+    for (copies, fault) in [(0, "a record was lost"), (2, "a record was repeated"), (1, "")] {
+        let (dir, listener) = (folder("", ""), TcpListener::bind("127.0.0.1:0").unwrap());
+        let proxy = listener.local_addr().unwrap();
+        let (_server, at) =
+            serve(dir.path(), &format!("--shards 1 --advertise {proxy}"), "listening on ");
+        let counts = Arc::new([0, 0].map(AtomicUsize::new));
+        let shared = counts.clone();
+        std::thread::spawn(move || {
+            for client in listener.incoming().flatten() {
+                let (server, counts) = (TcpStream::connect(&at).unwrap(), shared.clone());
+                let (mut from, mut to) = (server.try_clone().unwrap(), client.try_clone().unwrap());
+                std::thread::spawn(move || io::copy(&mut from, &mut to));
+                std::thread::spawn(move || forward(client, server, copies, &counts));
+            }
+        });
+        let load = "--rate 4000 --batch 4 --connections 2 --partitions 3 --duration 1";
+        let output = bench(dir.path(), &format!("soak --server {proxy} {load}"));
+        let text = said(&output);
+        assert_eq!(output.status.success(), fault.is_empty(), "{text}");
+        assert_eq!(text.contains("once and in order"), fault.is_empty(), "{text}");
+        assert!(text.contains(fault) && counts[1].load(SeqCst) > 0, "{text}");
+    }
+}
+
+/// Waits until the server in `dir` has a megabyte of the benchmark's records.
+fn await_records(dir: &Path, has_ended: impl Fn() -> bool) {
+    let logged = || {
+        let dirs = fs::read_dir(dir.join("data")).unwrap().flatten();
+        let logs = dirs.filter(|it| it.file_name().to_string_lossy().starts_with("bench-"));
+        let read = |it: fs::DirEntry| fs::read(it.path().join(format!("{:020}.log", 0))).ok();
+        // Preallocated zeros do not count.
+        logs.filter_map(read).flatten().filter(|byte| *byte != 0).count()
+    };
+    while logged() < 1 << 20 && !has_ended() {
+        std::thread::sleep(Duration::from_millis(50));
+    }
+}
+
+#[test]
+fn a_pause_of_the_server_shows_in_the_series_and_in_the_tail() {
+    let dir = folder("keyDistributor: KEY_ROUND_ROBIN", "warmupDurationMinutes: 0");
+    let (server, at) = serve(dir.path(), "--shards 1", "listening on ");
+    let signal = |name: &str| {
+        let kill = format!("kill -{name} {}", server.0.id());
+        assert!(Command::new("sh").args(["-c", &kill]).status().unwrap().success());
+    };
+    let words = format!("run w.yaml --server {at} --rate 25000 --duration 5");
+    let result = std::thread::scope(|scope| {
+        let run = scope.spawn(|| measure(dir.path(), &words));
+        await_records(dir.path(), || run.is_finished());
+        signal("STOP");
+        std::thread::sleep(Duration::from_secs(2));
+        signal("CONT");
+        run.join().unwrap()
+    });
+    let intervals = timeline(&result)["intervals"].as_array().unwrap();
+    let is_paused = |it: &&Value| it["acked"]["records"] == 0 && it["behind"].as_u64() > Some(0);
+    assert!(intervals.iter().filter(is_paused).count() >= 1, "{intervals:?}");
+    let latency = &result["rows"][0]["row"]["latency"];
+    assert!(latency["p999_us"].as_f64() > Some(1.9e6), "{latency}");
+}
+
+#[test]
+fn a_run_whose_server_dies_keeps_its_timeline() {
+    let dir = folder("", "");
+    let (server, at) = serve(dir.path(), "--shards 1", "listening on ");
+    let words = format!("soak --server {at} --rate 2000 --duration 10m --out out");
+    let output = std::thread::scope(|scope| {
+        let run = scope.spawn(|| bench(dir.path(), &words));
+        await_records(dir.path(), || run.is_finished());
+        drop(server);
+        run.join().unwrap()
+    });
+    assert!(
+        !output.status.success() && said(&output).contains("Failed after"),
+        "{}",
+        said(&output)
+    );
+    assert!(dir.path().join("out/throughput.svg").exists());
+}
+
+#[test]
+fn waiting_for_a_batch_or_for_chance_is_not_falling_behind() {
+    let load = "--rate 100 --batch 20 --connections 2 --poisson --flags=--flush=os --duration 3";
+    let result = measure(folder("", "").path(), &format!("soak {load}"));
+    let intervals = timeline(&result)["intervals"].as_array().unwrap();
+    let on_time = intervals.iter().filter(|it| it["behind"] == 0).count();
+    assert!(on_time > intervals.len() / 2, "{intervals:?}");
+    assert!(result["rows"][0]["row"]["requests_by_shard"][0].as_u64() > Some(0));
+}
+
+#[test]
+fn a_soak_writes_more_than_its_space_and_its_consumers_check_compressed_records() {
+    let dir = folder("", "");
+    let load = "--batch 50 --connections 2 --window 2 --codec lz4 --flags=--flush=os --space 16MiB";
+    let result =
+        measure(dir.path(), &format!("soak {load} --duration 10m --max-write 200MiB --keep"));
+    let timeline = timeline(&result);
+    assert!(sum(&timeline["intervals"], "/acked/bytes") > 5 * (16 << 20), "{timeline}");
+    assert_eq!(timeline["checked"], result["rows"][0]["row"]["records"]);
+    assert!(result["answer"].as_str().unwrap().contains("Retention began"), "{}", result["answer"]);
+}
+
+/// A run continues a directory that has its trial already, so the test decides the timeline. It
+/// has 100 intervals of a second at 100 MB/s, which `change` alters.
+fn verdict(template: &Value, words: &str, change: impl Fn(usize, &mut Value)) -> String {
+    let (dir, mut trial) = (folder("", ""), template["rows"][0].clone());
+    let interval = |second: usize| {
+        let mut it = timeline(template)["intervals"][0].clone();
+        let healthy = json!({
+            "phase": "tailing", "from_s": second, "seconds": 1.0, "behind": 100, "backlog": 10,
+            "acked": {"requests": 1, "records": 1000, "bytes": (100 + second % 7) * 1_000_000},
+            "device_written": 200_000_000, "device_busy": 0.5, "device_write_ms": 1.0, "steal": 0.0,
+            "others_written": 0, "server_cores": 0.3, "busiest_load_thread": 0.1,
+            "machine_busy": 0.2,
+        });
+        it.as_object_mut().unwrap().extend(healthy.as_object().unwrap().clone());
+        change(second, &mut it);
+        it
+    };
+    trial["row"]["timeline"]["intervals"] = (0..100).map(interval).collect();
+    fs::create_dir(dir.path().join("out")).unwrap();
+    fs::write(dir.path().join("out/rows.jsonl"), format!("{trial}\n")).unwrap();
+    measure(dir.path(), &format!("{words} --out out"))["answer"].as_str().unwrap().into()
+}
+
+fn assert_has(text: &str, parts: &[&str]) {
+    assert!(parts.iter().all(|part| text.contains(part)), "{parts:?} are not all in: {text}");
+}
+
+#[test]
+fn a_closed_loop_that_slows_down_names_the_moment_and_the_cause() {
+    let words = "soak --duration 0.3 --space 1GiB";
+    let template = measure(folder("", "").path(), words);
+    let slow = |from: usize, to: usize, cause: Value| {
+        verdict(&template, words, |second, it| {
+            if (from..to).contains(&second) {
+                it["acked"]["bytes"] = json!(40_000_000);
+                it.as_object_mut().unwrap().extend(cause.as_object().unwrap().clone());
+            }
+        })
+    };
+    for (from, to) in [(0, 0), (50, 52), (98, 100)] {
+        assert!(slow(from, to, json!({})).starts_with("Sustained"), "{from}..{to}");
+    }
+    let text = slow(70, 100, json!({"device_busy": 1.0, "device_write_ms": 19.0}));
+    let drive = "The drive was the limit";
+    assert_has(
+        &text,
+        &["Not sustained", "to 40.0 MB/s, after 1 min 10 s", drive, "19 ms a write (1.0"],
+    );
+    let writer = json!({"others_written": 90_000_000, "other_writer": "'dd' (process 7)"});
+    let began = "'dd' (process 7), began to write 90.0 MB/s after 50 s";
+    assert_has(&slow(50, 80, writer), &["Not sustained", "until 1 min 20 s", began]);
+    assert_has(
+        &slow(5, 100, json!({"busiest_load_thread": 0.99})),
+        &["after 5 s", "The load was the limit"],
+    );
+}
+
+#[test]
+fn a_fixed_rate_is_sustained_unless_a_queue_grows_and_stays() {
+    let words = "soak --duration 0.3 --space 1GiB --rate 1000";
+    let template = measure(folder("", "").path(), words);
+    let queue = |field: &'static str, from: usize, to: usize| {
+        verdict(&template, words, |second, it| {
+            if (from..to).contains(&second) {
+                it[field] = json!(500 * (second - from + 1));
+            }
+        })
+    };
+    assert!(queue("behind", 40, 45).starts_with("Sustained"));
+    assert_has(&queue("behind", 40, 100), &["Not sustained: of 1,000 records/s", "after 40 s"]);
+    assert_has(&queue("behind", 0, 100), &["Not sustained", "from the start"]);
+    assert_has(&queue("backlog", 60, 100), &["the consumers fell behind", "after 1 min"]);
+}
+
+#[test]
+fn a_workload_file_is_understood_or_refused_with_its_reason() {
+    let dry_run = |from: &str, to: &str, flags: &str| {
+        let output = bench(folder(from, to).path(), &format!("run w.yaml --dry-run{flags}"));
+        (output.status.success(), said(&output))
+    };
+    for (from, to, flags, is_fine, part) in [
+        ("", "", " --rate 50", true, "the rate is 50/s in place of 4,000/s"),
+        ("name:", "fork: [1, 2]\nname:", "", true, "unknown key \"fork\""),
+        ("name:", "payloadFile: gone.data\nname:", "", true, "\"gone.data\" was not found"),
+        ("name:", "payloadFile: w.yaml\nname:", "", false, "but messageSize is 100"),
+        ("\n", "\r\n", "", true, "2 topics of 5 partitions"),
+        ("topics: 2", "topics: 50000", "", false, "is 250000, and the limit is 1 to 10,000"),
+        ("topics: 2", "topics: -1", "", false, "line 2"),
+        ("producerRate", "producerRates", "", false, "producerRate"),
+        ("4000", ".nan", "", false, "w.yaml"),
+        ("KEY_ROUND_ROBIN", "ZIPF", "", false, "RANDOM_NANO"),
+        ("GB: 0", "GB: 900000", "", false, "of disk space"),
+        ("GB: 0", "GB: 1", " --rate 0", false, "a backlog needs a fixed rate"),
+    ] {
+        let (succeeded, text) = dry_run(from, to, flags);
+        assert!(succeeded == is_fine && text.contains(part), "{to}{flags}: {text}");
+    }
+    let dir = folder("", "");
+    for name in ["tailing", "fan-out", "backlog --backlog 1MiB"] {
+        let text = said(&bench(dir.path(), &format!("run {name} --dry-run --duration 1")));
+        assert_has(&text, &["100 partitions", "It will write"]);
+    }
+    assert_has(&said(&bench(dir.path(), "run control --rate 5")), &["are for workloads"]);
+}
