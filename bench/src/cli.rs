@@ -23,8 +23,8 @@ use crate::server::process::ChildServerArgs;
 
 #[derive(Parser)]
 #[command(name = "ringlog-bench", version, args_override_self = true)]
-/// Measure what your disk can do, which flush policy to use, what cold reads cost, and whether a
-/// change made ringlog faster, each within a minute
+/// Measure what your disk can do, which flush policy to use, what cold reads cost, whether a
+/// workload is sustained, and whether a change made ringlog faster
 pub struct BenchCli {
     #[command(subcommand)]
     pub command: Command,
@@ -49,8 +49,8 @@ pub enum Command {
     /// Measure what cold reads cost, which other work they slow down, and how long catching up
     /// takes
     #[command(after_help = "Examples:\n  ringlog-bench hotcold\n  ringlog-bench hotcold --dir \
-                            /mnt/nvme --out results/hotcold\n  ringlog-bench hotcold --remote \
-                            s3://logs/bench --remote-region eu-west-1")]
+                            /mnt/nvme --log 2GiB --partitions 100 --budget 5min\n  \
+                            ringlog-bench hotcold --remote s3://logs/bench")]
     Hotcold(Box<HotColdArgs>),
     /// Find out which of two is faster: builds, server flags, or running servers
     #[command(after_help = "Examples:\n  ringlog-bench compare old=./ringlog-0.1 \
@@ -58,29 +58,18 @@ pub enum Command {
                             \"--flush each\"\n  ringlog-bench compare --server db1:7440 --server \
                             db2:7440\n  ringlog-bench compare db1:7440 kafka:db1:9092")]
     Compare(Box<CompareArgs>),
-    /// Run an experiment from a file, or a built-in one
-    #[command(after_help = "Examples:\n  ringlog-bench run --list\n  ringlog-bench run control \
-                            --budget 5min --out results/control\n  ringlog-bench run shapes \
-                            --only fetch --connections 1,1000\n  ringlog-bench run \
-                            mine.toml\n\n'shapes' measures small and large requests, one \
-                            connection and a thousand, appends and fetches: each shape on \
-                            io_uring and on plain system calls. It names the shapes in which \
-                            io_uring is slower, and those that are a fifth or more below what \
-                            their neighbours let one expect.\n\n'neighbours' measures what a \
-                            cold reader, a flood of large appends, and appends to ten thousand \
-                            partitions do to small durable appends on the same shard. \
-                            'compaction' does the same with the compaction of another \
-                            topic.\n\n'tls' measures what TLS, logins and ACLs cost.\n\nA file \
-                            has a question and rows. In a row, 'work' names a command, the other \
-                            keys are its flags ('about' describes the row), and \
-                            a list makes a row for each value:\n  \
-                            question = \"Does zstd pay?\"\n  [[row]]\n  name = \"plain\"\n  work \
-                            = \"produce\"\n  [[row]]\n  name = \"zstd\"\n  work = \
-                            \"produce\"\n  codec = \"zstd\"\n  compressible = 70\n  against \
-                            = \"plain\"")]
+    /// Run a workload of producers and consumers, or a question: built in, or from a file
+    #[command(after_help = "Examples:\n  ringlog-bench run --list\n  ringlog-bench run tailing \
+                            --out results/tailing\n  ringlog-bench run backlog.yaml --backlog \
+                            20GiB --duration 1m --dry-run\n  ringlog-bench run fan-out --kafka \
+                            db1:9092\n  ringlog-bench run mine.toml --budget 5min\n\nA workload \
+                            (.yaml) has the format of the OpenMessaging Benchmark. A question \
+                            (.toml) compares rows of short trials. docs/workloads.md explains \
+                            both.")]
     Run(Box<RunArgs>),
     /// Compare ringlog with minimal programs that do the same work, and check its targets
     #[command(
+        hide = true,
         after_help = "Examples:\n  ringlog-bench ratios --list\n  ringlog-bench ratios --works \
                             os,hot\n  ringlog-bench ratios --dir /mnt/nvme --budget 20min --out \
                             results/ratios"
@@ -121,16 +110,25 @@ pub enum Command {
                             report old new --out both.html")]
     Report(ReportArgs),
     /// Measure how long it takes to find an offset or a time in a large segment
-    #[command(after_help = "Examples:\n  ringlog-bench lookup\n  ringlog-bench lookup --dir \
-                            /mnt/nvme --segment 256MiB --json > lookup.json")]
+    #[command(
+        hide = true,
+        after_help = "Examples:\n  ringlog-bench lookup\n  ringlog-bench lookup --dir \
+                            /mnt/nvme --segment 256MiB --json > lookup.json"
+    )]
     Lookup(LookupArgs),
     /// Compare two crates that compute the CRC-32C of a batch on this CPU
-    #[command(after_help = "Examples:\n  ringlog-bench checksum\n  ringlog-bench checksum \
-                            --rounds 11 --json > checksum.json")]
+    #[command(
+        hide = true,
+        after_help = "Examples:\n  ringlog-bench checksum\n  ringlog-bench checksum \
+                            --rounds 11 --json > checksum.json"
+    )]
     Checksum(ChecksumArgs),
     /// Compare single-shot and multishot receives with io_uring for small requests
-    #[command(after_help = "Examples:\n  ringlog-bench receive\n  ringlog-bench receive \
-                            --rounds 9 --json > receive.json")]
+    #[command(
+        hide = true,
+        after_help = "Examples:\n  ringlog-bench receive\n  ringlog-bench receive \
+                            --rounds 9 --json > receive.json"
+    )]
     Receive(ReceiveArgs),
     /// Print the manual page
     #[command(after_help = "Examples:\n  ringlog-bench man | man -l -")]
@@ -145,16 +143,34 @@ pub enum Command {
 
 /// The commands as `--help` groups them.
 const GROUPS: &[Group] = &[
-    ("Answer a question", &["quick", "flush", "hotcold", "compare", "run", "ratios"]),
-    ("Measure one load", &["produce", "fetch", "endtoend", "restart", "soak"]),
+    ("Answer a question", &["quick", "flush", "hotcold", "compare"]),
+    ("Run for minutes or hours", &["run", "soak"]),
+    ("Measure one load", &["produce", "fetch", "endtoend", "restart"]),
     ("Know the machine", &["ceiling", "selfcheck"]),
-    ("Measure a part", &["lookup", "checksum", "receive"]),
     ("Pages", &["report", "man"]),
 ];
 
+/// The headings below which a command's help lists its less common flags.
+const HEADINGS: [(&str, &str); 4] = [
+    ("Records", "key payload-file compressible codec poisson"),
+    ("Server", "flags server kafka binary topic-config pid engine shards clients"),
+    ("TLS and login", "tls tls-ca client-cert client-key user password-file logins"),
+    ("Method and output", "rounds seed warm-up verbose keep"),
+];
+/// These flags serve ringlog's own development.
+const HIDDEN: [&str; 2] = ["tokio-uring", "by"];
+
 /// The definition of the command line. Help and manual page are made from it, too.
 pub fn command_line() -> clap::Command {
-    grouped(BenchCli::command(), GROUPS)
+    let sort = |flag: clap::Arg| {
+        let name = flag.get_long().unwrap_or_default().to_string();
+        match HEADINGS.iter().find(|(_, names)| names.split(' ').any(|other| other == name)) {
+            Some((heading, _)) => flag.help_heading(heading),
+            None if HIDDEN.contains(&name.as_str()) => flag.hide(true),
+            None => flag,
+        }
+    };
+    grouped(BenchCli::command().mut_subcommands(|command| command.mut_args(sort)), GROUPS)
 }
 
 /// Parses this process's arguments. `--shards` is also the default of a command's `--partitions`,
