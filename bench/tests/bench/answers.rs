@@ -143,3 +143,101 @@ fn one_engine_alone_is_not_compared_with_the_other() {
     let claims = [&verdict["sentences"], &verdict["pictures"][0]["title"]];
     assert!(claims.iter().all(|text| !text.to_string().contains("io_uring")), "{verdict}");
 }
+
+/// The terminal output of a command that must succeed, on one line.
+fn answer(dir: &Path, words: &str) -> String {
+    let output = bench(dir, &words.split(' ').collect::<Vec<_>>());
+    assert!(output.status.success(), "{words}: {}", stderr(&output));
+    let text = String::from_utf8_lossy(&output.stdout).into_owned() + &stderr(&output);
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn a_load_that_the_write_limit_ends_says_so() {
+    for command in ["produce", "soak"] {
+        let words = format!("{command} --seconds 600 --batch 20 --max-write 20MiB --dir .");
+        let text = answer(folder().path(), &words).to_lowercase();
+        assert!(text.contains("ended early") && text.contains("of 10 min"), "{text}");
+        assert!(!text.contains("sustained"), "{text}");
+    }
+}
+
+#[test]
+fn thirty_records_have_no_p99_and_a_single_load_writes_at_most_16_gib() {
+    let text = answer(folder().path(), "produce --rate 100 --seconds 0.3 --dir .");
+    assert!(text.contains("too few") && !text.contains(", p99 "), "{text}");
+    let mib = text.split("writes at most ").nth(1).unwrap().split(' ').next().unwrap();
+    assert!(mib.parse::<u64>().unwrap() <= 16 << 10, "{text}");
+}
+
+#[test]
+fn hotcold_states_the_size_that_it_read_over_all_partitions() {
+    let words =
+        "hotcold --rounds 1 --seconds 0.05 --partitions 6 --readers 2 --smoke --json --dir .";
+    for size in ["--log 48MiB", "--log 8GiB --max-write 300MiB"] {
+        let words: Vec<_> = words.split(' ').chain(size.split(' ')).collect();
+        let output = bench(folder().path(), &words);
+        // While other programs write to the device, so low a limit may end the run too soon.
+        if size.contains("--max-write") && stderr(&output).contains("not measured within") {
+            continue;
+        }
+        assert!(output.status.success(), "{}", stderr(&output));
+        let result: Value = serde_json::from_slice(&output.stdout).unwrap();
+        let rows = result["rows"].as_array().unwrap();
+        let hot = &rows.iter().find(|trial| trial["case"]["name"] == "hot").unwrap()["row"];
+        let mib = hot["bytes"].as_f64().unwrap() / f64::from(1 << 20);
+        let text = result["verdict"].to_string();
+        assert!(text.contains(&format!("2 readers of {mib:.1} MiB in 6 partitions")), "{text}");
+        assert!((40.0..70.0).contains(&mib) && !text.contains("GiB"), "{mib}: {text}");
+    }
+}
+
+#[test]
+fn the_loss_under_os_is_not_the_length_of_a_trial() {
+    let words = ["flush", "--max-loss", "unbounded", "--arm", "os=--flush os", "--rounds", "1"];
+    let load = ["--rate", "1000", "--rates", "1000", "--seconds", "0.4"];
+    let charts = &measure(folder().path(), &[&words[..], &load].concat())["verdict"]["pictures"];
+    assert!(!charts.to_string().contains("could have lost 4"), "{charts}");
+    let mut bars = charts.as_array().unwrap().iter().map(|chart| &chart["bars"][0]);
+    assert!(bars.all(|bar| bar["is_open"] != true || bar["text"] == "no limit"), "{charts}");
+}
+
+#[test]
+fn a_published_result_stands_beside_another_with_what_differs() {
+    let dir = folder();
+    for name in ["theirs", "mine"] {
+        measure(dir.path(), &["produce", "--rate", "2000", "--seconds", "0.3", "--out", name]);
+    }
+    fs::remove_file(dir.path().join("theirs/rows.jsonl")).unwrap();
+    let env = dir.path().join("theirs/env.json");
+    let mut summary: Value = serde_json::from_slice(&fs::read(&env).unwrap()).unwrap();
+    summary["env"]["facts"]["kernel"] = json!("5.15.0-theirs");
+    fs::write(env, summary.to_string()).unwrap();
+    let text = answer(dir.path(), "report theirs mine --out both.html");
+    assert!(text.contains("kernel: 5.15.0-theirs | ") && !text.contains("cpu:"), "{text}");
+    assert!(text.contains("(theirs)") && text.contains("(mine)"), "{text}");
+}
+
+/// The test decides the results, as above.
+#[test]
+fn other_writers_and_useless_intervals_are_named() {
+    let dir = folder();
+    fs::write(dir.path().join("q.toml"), QUESTION).unwrap();
+    let templates = measure(dir.path(), &["run", "q.toml", "--rounds", "1"]);
+    let mut lines = String::new();
+    for (block, theirs_us) in (1..).zip([10, 900_000, 20, 400_000, 3000, 15]) {
+        for mut trial in templates["rows"].as_array().unwrap().iter().cloned() {
+            let p50_us = if trial["case"]["name"] == "ours" { 2000 } else { theirs_us };
+            let row = &mut trial["row"];
+            set_latencies(row, p50_us, p50_us);
+            (row["pass"], row["seconds"]) = (json!(block), json!(1.0));
+            (row["others_written"], row["device_written"]) = (json!(9_000_000), json!(10_000_000));
+            lines += &format!("{trial}\n");
+        }
+    }
+    fs::create_dir(dir.path().join("out")).unwrap();
+    fs::write(dir.path().join("out/rows.jsonl"), lines).unwrap();
+    let text = answer(dir.path(), "run q.toml --rounds 6 --out out --smoke --verbose --dir .");
+    assert!(text.contains("Other programs wrote 9.0 MB/s"), "{text}");
+    assert!(text.contains("2.00 ms (too noisy") && !text.contains("0.00-"), "{text}");
+}
