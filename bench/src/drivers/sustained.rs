@@ -26,8 +26,8 @@ const CLOSED_LOOP_LAG_BYTES: u64 = 64 << 20;
 /// Consumers read on for this long after the last record, in case it comes twice.
 const AFTERMATH: Duration = Duration::from_millis(200);
 
-/// What a workload has beyond the flags of `produce`. There, connections are the producers of each
-/// topic, and partitions those of each topic.
+/// A workload adds these settings to the flags of `produce`. Of those flags, `--connections` then
+/// counts the producers of each topic, and `--partitions` the partitions of each topic.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct MixedLoad {

@@ -50,7 +50,7 @@ pub struct TestbedConfig {
     pub log_bytes_max: u64,
 }
 
-/// What else happened on the machine during a trial.
+/// A trial can be disturbed by other programs' CPU use and writes, and by host stalls.
 struct Noise {
     others_core: Option<f64>,
     others_written: u64,

@@ -33,7 +33,7 @@ impl RecordCounts {
     }
 }
 
-/// What the clients of a mixed load did during some time.
+/// A tally holds the record counts and latencies of a mixed load over one span of time.
 #[derive(Default)]
 pub struct MixedTally {
     pub acked: RecordCounts,

@@ -178,7 +178,7 @@ pub(super) struct SharedState {
     pub is_over: AtomicBool,
 }
 
-/// What a client needs for one step.
+/// The worker lends this to a producer or a consumer for one turn of its event loop.
 pub(super) struct StepContext<'a> {
     pub start: Instant,
     pub flow: &'a Flow,
