@@ -1,7 +1,7 @@
 //! Measures recovery after SIGKILL: the time until a produce and a fetch succeed again. The log's
 //! own tests check that no acked record is lost.
 
-use std::io::{self, Write};
+use std::io::{self, Read, Write};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -12,11 +12,11 @@ use crate::load::WireProtocol;
 use crate::load::address::ServerAddr;
 use crate::load::batches::BatchSet;
 use crate::load::closed_loop::ClosedLoopClient;
-use crate::load::connection::AckReader;
 use crate::load::fetch::{FetchConnection, FetchCursor};
 use crate::load::frames::ProduceFrames;
 use crate::load::stream::ServerStream;
 use crate::load::threads::join;
+use crate::load::wire;
 use crate::machine::meter::{MachineSnapshot, process_io};
 use crate::metrics::row::{RawMetrics, RestartTimes};
 use crate::server::instance::{PartitionAddr, ServerUnderTest};
@@ -103,13 +103,9 @@ fn fill_and_kill(
 fn first_produce(to: ServerAddr, frames: &ProduceFrames, since: Instant) -> io::Result<Duration> {
     let mut stream = ServerStream::connect(to, WireProtocol::Ringlog)?;
     stream.write_all(frames.slice(0, frames.start(1)))?;
-    let (mut acks, mut is_acked) = (AckReader::of(WireProtocol::Ringlog), false);
-    while !is_acked {
-        acks.read(&mut stream, |_, _| {
-            is_acked = true;
-            Ok(())
-        })?;
-    }
+    let mut head = [0; wire::HEAD_LEN];
+    stream.read_exact(&mut head)?;
+    wire::answered(&head)?;
     Ok(since.elapsed())
 }
 

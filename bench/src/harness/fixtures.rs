@@ -86,6 +86,13 @@ struct BacklogSpec {
     batch: Option<RecordSpec>,
 }
 
+impl From<&FetchWorkload> for BacklogSpec {
+    fn from(row: &FetchWorkload) -> Self {
+        let batch = row.replies.as_ref().map(|replies| replies.batch.clone());
+        Self { bytes: row.log, partitions: row.partitions, is_appended: false, batch }
+    }
+}
+
 /// The resources that cases share: servers, backlogs, topics, and the write shapes that ceiling
 /// loops replay.
 pub(super) struct FixturePool {
@@ -221,11 +228,15 @@ impl FixturePool {
                 Fixture::Produce(Box::new(flows::sustained(self.servers.of(target)?, row, load)?))
             }
             Workload::Fetch(row) if row.as_group => {
-                let FetchDriver { server, backlog, is_cold, readers, .. } = self.fetch(ctx, row)?;
-                let (live, backlog) = (flows::reader(&backlog, readers, u64::MAX), Some(backlog));
-                let (beside, is_compacted) = (None, false);
-                let driver =
-                    EndToEndDriver { server, live, beside, backlog, is_cold, is_compacted };
+                let backlog = self.log(ctx, &row.target, row.into())?;
+                let driver = EndToEndDriver {
+                    server: self.servers.of(&row.target)?,
+                    live: flows::reader(&backlog, row.connections as usize, u64::MAX),
+                    beside: None,
+                    backlog: Some(backlog),
+                    is_cold: row.cold,
+                    is_compacted: false,
+                };
                 Fixture::EndToEnd(Box::new(driver))
             }
             Workload::Fetch(row) => Fixture::Fetch(self.fetch(ctx, row)?),
@@ -237,10 +248,8 @@ impl FixturePool {
     }
 
     fn fetch(&mut self, ctx: &TrialContext<'_>, row: &FetchWorkload) -> io::Result<FetchDriver> {
-        let FetchWorkload { target, log, cold, connections, partitions, replies, seeks, .. } = row;
-        let batch = replies.as_ref().map(|replies| replies.batch.clone());
-        let old = BacklogSpec { bytes: *log, partitions: *partitions, is_appended: false, batch };
-        let backlog = self.log(ctx, target, old)?;
+        let FetchWorkload { target, cold, connections, replies, seeks, .. } = row;
+        let backlog = self.log(ctx, target, row.into())?;
         Ok(FetchDriver {
             server: self.servers.of(target)?,
             backlog,

@@ -2,21 +2,21 @@
 //! closed loops decide when a frame may be sent.
 
 use std::collections::VecDeque;
-use std::io::{self, Read, Write};
+use std::io::{self, Write};
 use std::sync::Arc;
 use std::time::Instant;
 
-use super::WireProtocol;
+use super::channel::Channel;
 use super::frames::{ProduceEndpoint, ProduceFrames};
 use super::result::LoadTally;
-use super::stream::ServerStream;
 use super::threads::ThreadShare;
 use crate::metrics::series::LatencySeries;
 use crate::sys::EdgePoller;
 
 /// `T` is the time that the client keeps with each unacked frame.
 pub(super) struct ProduceConnection<T> {
-    stream: ServerStream,
+    /// Its outbox is unused, because the frames are sent without a copy.
+    channel: Channel,
     pub frames: Arc<ProduceFrames>,
     pub endpoint: usize,
     /// Number of its first frame. It differs between connections, to spread the load over the
@@ -26,7 +26,6 @@ pub(super) struct ProduceConnection<T> {
     released: u64,
     /// Bytes written to the socket.
     sent: u64,
-    acks: AckReader,
     /// Number of frames acked since the connection was opened.
     pub acked: u64,
     /// The unacked frames, oldest first. Acks come in the same order.
@@ -46,23 +45,11 @@ impl<T: Copy> ProduceConnection<T> {
         let open = |(token, number): (usize, usize)| {
             let endpoint = number % endpoints.len();
             let ProduceEndpoint { addr, frames } = &endpoints[endpoint];
-            let mut stream = ServerStream::connect(*addr, frames.protocol)?;
-            stream.set_nonblocking()?;
-            epoll.add(&stream, token)?;
+            let channel = Channel::connect(*addr, frames.protocol)?;
+            epoll.add(&channel.stream, token)?;
             let first = number as u64 * frames.count() / connections as u64;
-            let (frames, acks, unacked) =
-                (frames.clone(), AckReader::of(frames.protocol), VecDeque::new());
-            Ok(Self {
-                stream,
-                frames,
-                endpoint,
-                first,
-                released: 0,
-                sent: 0,
-                acks,
-                acked: 0,
-                unacked,
-            })
+            let (frames, unacked) = (frames.clone(), VecDeque::new());
+            Ok(Self { channel, frames, endpoint, first, released: 0, sent: 0, acked: 0, unacked })
         };
         share.of(connections).enumerate().map(open).collect()
     }
@@ -79,17 +66,21 @@ impl<T: Copy> ProduceConnection<T> {
         tally: &mut LoadTally,
         mut on_ack: impl FnMut(&mut LatencySeries, Instant, T),
     ) -> io::Result<()> {
-        let mut count = |now, correlation: u32| {
-            let want = (self.first + self.acked) % self.frames.count();
-            let time = self.unacked.pop_front().filter(|_| u64::from(correlation) == want);
-            let time = time
-                .ok_or_else(|| io::Error::other(format!("ack {correlation} in place of {want}")))?;
-            self.acked += 1;
-            tally.add_request(self.frames.records_each, self.frames.payload(want));
-            on_ack(&mut tally.latencies, now, time);
-            Ok(())
-        };
-        while !self.acks.read(&mut self.stream, &mut count)? {}
+        self.channel.is_readable = true;
+        while self.channel.is_readable {
+            let mut now = None;
+            self.channel.receive(usize::MAX, |ack| {
+                let correlation = u64::from(self.frames.protocol.acked(ack)?);
+                let want = (self.first + self.acked) % self.frames.count();
+                let stray = || io::Error::other(format!("ack {correlation} in place of {want}"));
+                let time = self.unacked.pop_front().filter(|_| correlation == want);
+                let time = time.ok_or_else(stray)?;
+                self.acked += 1;
+                tally.add_request(self.frames.records_each, self.frames.payload(want));
+                on_ack(&mut tally.latencies, *now.get_or_insert_with(Instant::now), time);
+                Ok(())
+            })?;
+        }
         Ok(())
     }
 
@@ -99,7 +90,7 @@ impl<T: Copy> ProduceConnection<T> {
         let (from, to) = (frames.start(self.first), frames.start(self.first + self.released));
         while from + self.sent < to {
             let at = from + self.sent;
-            match self.stream.write(frames.slice(at, to - at)) {
+            match self.channel.stream.write(frames.slice(at, to - at)) {
                 Ok(n) => self.sent += n as u64,
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(false),
@@ -107,56 +98,5 @@ impl<T: Copy> ProduceConnection<T> {
             }
         }
         Ok(true)
-    }
-}
-
-/// Initial size of the ack buffer. It grows for a Kafka ack that names many partitions.
-const INBOX_BYTES: usize = 4096;
-
-/// Reads produce responses from a socket, and buffers a partial one.
-pub struct AckReader {
-    protocol: WireProtocol,
-    inbox: Vec<u8>,
-    filled: usize,
-}
-
-impl AckReader {
-    pub fn of(protocol: WireProtocol) -> Self {
-        Self { protocol, inbox: vec![0; INBOX_BYTES], filled: 0 }
-    }
-
-    /// Reads once, and calls `on_ack` with the time and the correlation id of each complete ack.
-    /// Returns true if the socket is drained.
-    pub fn read(
-        &mut self,
-        stream: &mut ServerStream,
-        mut on_ack: impl FnMut(Instant, u32) -> io::Result<()>,
-    ) -> io::Result<bool> {
-        if self.filled == self.inbox.len() {
-            // `response_len` bounds the length of an ack, and with it this growth.
-            self.inbox.resize(2 * self.filled, 0);
-        }
-        let space = self.inbox.len() - self.filled;
-        let n = match stream.read(&mut self.inbox[self.filled..]) {
-            Ok(0) => return Err(io::Error::other("the server closed the connection")),
-            Ok(n) => n,
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(true),
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => return Ok(false),
-            Err(error) => return Err(error),
-        };
-        self.filled += n;
-        let now = Instant::now();
-        let mut pos = 0;
-        while let Some(len) = self.protocol.response_len(&self.inbox[pos..self.filled])? {
-            if pos + len > self.filled {
-                break;
-            }
-            on_ack(now, self.protocol.acked(&self.inbox[pos..pos + len])?)?;
-            pos += len;
-        }
-        self.inbox.copy_within(pos..self.filled, 0);
-        self.filled -= pos;
-        // A short read from a stream socket means that it is drained.
-        Ok(n < space)
     }
 }

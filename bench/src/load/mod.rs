@@ -9,6 +9,7 @@ pub mod address;
 pub mod batch_fetch;
 pub mod batches;
 pub mod bucket;
+pub mod channel;
 pub mod closed_loop;
 pub mod connection;
 pub mod credentials;

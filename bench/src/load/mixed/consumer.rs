@@ -8,9 +8,9 @@ use ringlog::format::batch::{self, BatchRef, Codec};
 use ringlog::format::codec::{Workspace, decompress};
 use ringlog::format::record;
 
-use super::channel::Channel;
-use super::plan::{CHECK_FAILED, Flow, FlowPartition, FlowTopic, StepContext};
+use super::plan::{CHECK_FAILED, Flow, FlowPartition, FlowTopic, NextStep, StepContext};
 use super::stamps::Stamp;
+use crate::load::channel::Channel;
 use crate::load::fetch::PartitionRef;
 use crate::load::kafka::FetchSession;
 use crate::load::wire::{self, FetchedPart};
@@ -85,13 +85,12 @@ impl<'a> MixedConsumer<'a> {
             plain: Vec::new(),
             workspace: Workspace::new(),
         };
-        let channel = Channel::connect(*addr, log)?;
+        let channel = Channel::connect(*addr, log.protocol())?;
         Ok(Self { channel, reader, asked_at: None, asked: 0, began: None, fetch_bytes })
     }
 
-    /// Reads the response, and sends the next fetch. Returns the time of the next step, unless that
-    /// has to wait for the socket.
-    pub fn step(&mut self, cx: &mut StepContext<'_>) -> io::Result<Option<u64>> {
+    /// Reads the response, and sends the next fetch.
+    pub fn step(&mut self, cx: &mut StepContext<'_>) -> io::Result<NextStep> {
         let Self { channel, reader, asked_at, asked, .. } = self;
         channel.receive(cx.step_bytes, |frame| {
             let asked_at = asked_at.take();
@@ -106,19 +105,20 @@ impl<'a> MixedConsumer<'a> {
                 cx,
             )
         })?;
-        let mut next = None;
+        let mut next = NextStep::OnEvent;
         if asked_at.is_none() && cx.flow.is_reading() {
             let now = cx.now();
             let paced = |pace| (reader.bytes as f64 / pace as f64 * 1e9) as u64;
             let allowed =
                 self.began.get_or_insert(now).saturating_add(cx.flow.read_pace.map_or(0, paced));
-            next = (allowed > now).then_some(allowed);
-            if next.is_none() {
+            if allowed > now {
+                next = NextStep::At(allowed);
+            } else {
                 (*asked_at, *asked) = (Some(now), asked.wrapping_add(1));
                 reader.request(*asked, self.fetch_bytes, &mut channel.outbox);
             }
         }
-        Ok(if channel.send(usize::MAX)? || channel.is_readable { Some(0) } else { next })
+        Ok(if channel.send(usize::MAX)? || channel.is_readable { NextStep::Now } else { next })
     }
 }
 

@@ -5,7 +5,6 @@
 //! the end-to-end latency from it, and fail on a record that is missing, repeated or out of order.
 //! [`run`] starts the threads, and its caller steers them through [`RunningLoad`].
 
-mod channel;
 pub mod commits;
 mod consumer;
 pub mod plan;

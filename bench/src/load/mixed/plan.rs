@@ -178,7 +178,15 @@ pub(super) struct SharedState {
     pub is_over: AtomicBool,
 }
 
-/// The worker lends this to a producer or a consumer for one turn of its event loop.
+/// The moment at which a producer or a consumer wants its next step, unless a socket wakes it.
+#[derive(Copy, Clone)]
+pub(super) enum NextStep {
+    Now,
+    At(u64),
+    OnEvent,
+}
+
+/// The worker lends this to a producer or a consumer for one iteration of its event loop.
 pub(super) struct StepContext<'a> {
     pub start: Instant,
     pub flow: &'a Flow,

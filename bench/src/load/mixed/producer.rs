@@ -17,10 +17,10 @@ use ringlog_client::raw::partition_for_key;
 use ringlog_kafka::RecordsRange;
 use ringlog_kafka::messages::PartitionProduceData;
 
-use super::channel::Channel;
-use super::plan::{Flow, FlowTopic, StepContext};
+use super::plan::{Flow, FlowTopic, NextStep, StepContext};
 use super::stamps::{BatchWriter, Stamp};
 use crate::load::batches::now_ms;
+use crate::load::channel::Channel;
 use crate::load::fetch::PartitionRef;
 use crate::load::frames::by_address;
 use crate::load::kafka;
@@ -104,7 +104,7 @@ impl<'a> MixedProducer<'a> {
         for (addr, partitions) in by_address(topic.partitions.iter().map(|it| it.addr).zip(0..)) {
             in_flight.push(InFlight { first_partition: partitions[0], ..InFlight::default() });
             partitions.into_iter().for_each(|at: usize| routes[at].0 = channels.len() as u32);
-            channels.push(Channel::connect(addr, &topic.partitions[0].log)?);
+            channels.push(Channel::connect(addr, topic.partitions[0].log.protocol())?);
         }
         let step = flow.production.rate.map_or(0.0, |rate| 1e9 / rate);
         let mean_gap = step * (producers * flow.topics.len()) as f64;
@@ -138,14 +138,13 @@ impl<'a> MixedProducer<'a> {
         })
     }
 
-    /// Reads acks and sends what is due. Returns the time of the next step, unless that has to wait
-    /// for a socket.
-    pub fn step(&mut self, cx: &mut StepContext<'_>) -> io::Result<Option<u64>> {
+    /// Reads acks and sends what is due.
+    pub fn step(&mut self, cx: &mut StepContext<'_>) -> io::Result<NextStep> {
         self.read_acks(cx)?;
         let (plan, now) = (&cx.flow.production, cx.now());
         // Requests that wait for the socket are not added to, which bounds the outbox.
         let mut budget = if self.has_unsent() { 0 } else { COALESCE_BYTES };
-        let mut next = None;
+        let mut next = NextStep::OnEvent;
         while !cx.is_finishing {
             let fill = self.gap * (plan.batch - 1) as f64;
             let wait = plan.linger.map_or(fill, |linger| fill.min(linger.as_nanos() as f64));
@@ -156,11 +155,12 @@ impl<'a> MixedProducer<'a> {
             cx.flow.counts.scheduled.fetch_add(position - before, SeqCst);
             let is_full = self.in_flight.iter().any(|one| one.places >= plan.window);
             if plan.rate.is_none() && cx.flow.backlog() > plan.backlog_max {
-                next = Some(now + BACKPRESSURE_NS);
+                next = NextStep::At(now + BACKPRESSURE_NS);
             } else if ready > now {
-                (next, self.was_blocked) = (Some(ready), false);
+                (next, self.was_blocked) = (NextStep::At(ready), false);
             } else if is_full || budget == 0 {
-                (next, self.was_blocked) = ((!is_full).then_some(0), true);
+                next = if is_full { NextStep::OnEvent } else { NextStep::Now };
+                self.was_blocked = true;
             } else {
                 if plan.rate.is_some() && !self.was_blocked {
                     cx.tally.delay.record(Duration::from_nanos(now - ready));
@@ -175,7 +175,8 @@ impl<'a> MixedProducer<'a> {
         for channel in &mut self.channels {
             has_more |= channel.send(cx.step_bytes)? || channel.is_readable;
         }
-        Ok(if has_more { Some(0) } else { next.filter(|_| !self.has_unsent()) })
+        let next = if self.has_unsent() { NextStep::OnEvent } else { next };
+        Ok(if has_more { NextStep::Now } else { next })
     }
 
     fn has_unsent(&self) -> bool {

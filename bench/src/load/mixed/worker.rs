@@ -10,10 +10,10 @@ use std::sync::atomic::Ordering::SeqCst;
 use std::sync::mpsc::Sender;
 use std::time::{Duration, Instant};
 
-use super::channel::Channel;
 use super::consumer::MixedConsumer;
-use super::plan::{Flow, SharedState, StepContext};
+use super::plan::{Flow, NextStep, SharedState, StepContext};
 use super::producer::MixedProducer;
+use crate::load::channel::Channel;
 use crate::load::frames::by_address;
 use crate::load::open_loop::WAKE_UP_LATENCY;
 use crate::metrics::timeline::MixedTally;
@@ -33,6 +33,13 @@ enum Client<'a> {
 }
 
 impl Client<'_> {
+    fn step(&mut self, cx: &mut StepContext<'_>) -> io::Result<NextStep> {
+        match self {
+            Self::Producer(producer) => producer.step(cx),
+            Self::Consumer(consumer) => consumer.step(cx),
+        }
+    }
+
     fn channels(&mut self) -> &mut [Channel] {
         match self {
             Self::Producer(producer) => &mut producer.channels,
@@ -150,16 +157,13 @@ impl<'a> Worker<'a> {
                 let (tally, step_bytes) = (&mut tally[(*flow).min(1)], STEP_BYTES[(*flow).min(1)]);
                 let flow = &flows[*flow];
                 let cx = &mut StepContext { start, flow, is_finishing, step_bytes, tally };
-                match match client {
-                    Client::Producer(producer) => producer.step(cx)?,
-                    Client::Consumer(consumer) => consumer.step(cx)?,
-                } {
-                    Some(0) => (active[kept], kept) = (active[at], kept + 1),
-                    Some(next) if next != *wakes_at => {
+                match client.step(cx)? {
+                    NextStep::Now => (active[kept], kept) = (active[at], kept + 1),
+                    NextStep::At(next) if next != *wakes_at => {
                         *wakes_at = next;
                         timers.push(Reverse((next, active[at])));
                     }
-                    _ => {}
+                    NextStep::At(_) | NextStep::OnEvent => {}
                 }
             }
             active.truncate(kept);

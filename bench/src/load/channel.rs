@@ -2,14 +2,14 @@
 
 use std::io::{self, ErrorKind, Read, Write};
 
-use crate::load::address::ServerAddr;
-use crate::load::fetch::PartitionRef;
-use crate::load::stream::ServerStream;
+use super::WireProtocol;
+use super::address::ServerAddr;
+use super::stream::ServerStream;
 
-/// No response to the mixed load is larger. The buffer grows only with the bytes that arrive.
+/// No response to the load is larger. The buffer grows only with the bytes that arrive.
 const RESPONSE_BYTES_MAX: usize = 64 << 20;
 
-pub(super) struct Channel {
+pub struct Channel {
     pub stream: ServerStream,
     pub outbox: Vec<u8>,
     sent: usize,
@@ -20,8 +20,8 @@ pub(super) struct Channel {
 }
 
 impl Channel {
-    pub fn connect(to: ServerAddr, log: &PartitionRef) -> io::Result<Self> {
-        let mut stream = ServerStream::connect(to, log.protocol())?;
+    pub fn connect(to: ServerAddr, protocol: WireProtocol) -> io::Result<Self> {
+        let mut stream = ServerStream::connect(to, protocol)?;
         stream.set_nonblocking()?;
         let (outbox, inbox) = (Vec::new(), vec![0; 4096]);
         Ok(Self { stream, outbox, sent: 0, inbox, filled: 0, is_readable: false })
