@@ -20,7 +20,7 @@ pub fn parse_segment(text: &str) -> Result<u64, String> {
 pub fn parse_rate(text: &str) -> Result<f64, String> {
     match text.parse::<f64>() {
         Ok(rate) if (1.0..=1e8).contains(&rate) => Ok(rate),
-        _ => Err(format!("'{text}' is not between 1 and 100,000,000 records/s")),
+        _ => Err(format!("'{text}' is not a plain number from 1 to 100,000,000 (records/s)")),
     }
 }
 

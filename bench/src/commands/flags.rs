@@ -71,11 +71,12 @@ impl CommonArgs {
     }
 }
 
-#[derive(Args, Clone, Debug)]
+#[derive(Args, Clone, Debug, Default)]
 pub struct LimitArgs {
-    /// Seconds of warm-up before the first trial of a load with a fixed rate
-    #[arg(long, default_value_t = 0.2, value_parser = parse_seconds)]
-    pub warm_up: f64,
+    /// Seconds of warm-up before the first trial of a load with a fixed rate [default: 0.2, or the
+    /// workload's]
+    #[arg(long, value_parser = parse_seconds)]
+    pub warm_up: Option<f64>,
     /// Maximum bytes that the run may write, write amplification included; trials and logs are
     /// shortened to keep within it [default: 16GiB; 64GiB with several rounds; 1TB for soak and
     /// workloads]
@@ -86,13 +87,7 @@ pub struct LimitArgs {
 impl LimitArgs {
     /// The limits of a trial that only its time ends.
     pub fn span(&self, seconds: f64) -> TrialSpan {
-        TrialSpan { seconds, bytes_max: u64::MAX, warm_up: self.warm_up }
-    }
-}
-
-impl Default for LimitArgs {
-    fn default() -> Self {
-        Self { warm_up: 0.2, max_write: None }
+        TrialSpan { seconds, bytes_max: u64::MAX, warm_up: self.warm_up.unwrap_or(0.2) }
     }
 }
 

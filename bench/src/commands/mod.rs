@@ -177,7 +177,7 @@ pub fn run_experiment(
             noise_warnings(&trials, cores, testbed.env.no_disk(), experiment.shows_stalls);
         conditions::add(&mut output.report, &mut testbed.env, &run, logs);
         print_result(&summary(&run, &testbed, output), &trials, &common.output_options())?;
-        ended.map_err(|error| format!("stopping the server: {error}"))?;
+        ended.map_err(|error| format!("cleaning up: {error}"))?;
         exit_status(&testbed, &run)
     })
 }

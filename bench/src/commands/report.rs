@@ -1,6 +1,8 @@
 //! The command `report` rebuilds the HTML page of a result, or makes one page for several results.
 
 use std::collections::BTreeSet;
+use std::fs::File;
+use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
@@ -62,6 +64,15 @@ fn write(
     trials: &[Trial],
     path: &Path,
 ) -> Result<(), String> {
+    let mut start = Vec::new();
+    if path.is_file() {
+        File::open(path)
+            .and_then(|it| it.take(9).read_to_end(&mut start))
+            .map_err(at_path(path))?;
+    }
+    if !b"<!doctype".starts_with(&start) {
+        return Err(format!("{}: it exists and is no page; name a new file", path.display()));
+    }
     write_page(summary, report, trials, path).map_err(at_path(path))
 }
 
@@ -102,7 +113,9 @@ fn differences(runs: &[(RunSummary, Vec<Trial>)]) -> String {
         values.iter().any(|it| *it != values[0]).then(|| format!("{name}: {}", values.join(" | ")))
     };
     let facts: BTreeSet<&String> = runs.iter().flat_map(|run| run.0.env.facts.keys()).collect();
-    let facts = facts.into_iter().map(|name| differing(name, &|it| Some(it.env.facts.get(name)?)));
+    // These two differ between any two runs.
+    let facts = facts.into_iter().filter(|name| !["directory", "free space"].contains(&&name[..]));
+    let facts = facts.map(|name| differing(name, &|it| Some(it.env.facts.get(name)?)));
     let command =
         differing("command", &|it| it.command.rsplit_once(" --seed").map(|parts| parts.0));
     let all: Vec<String> = facts.chain([command]).flatten().collect();

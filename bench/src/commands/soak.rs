@@ -34,12 +34,11 @@ pub fn main(SoakArgs { long, load }: &SoakArgs) -> Result<(), String> {
         return run_single("soak", &load, Workload::Produce);
     }
     // Compaction may remove a record before it is read, so there is nothing to check.
-    let is_compacted =
-        workload.target.setting("cleanup.policy").is_some_and(|it| it.contains("compact"));
+    let is_compacted = workload.target.is_compacted();
     workload.mixed = Some(MixedLoad {
         subscriptions: usize::from(!is_compacted),
         consumers: workload.partitions.min(workload.shape.connections) as usize,
-        warm_up_s: load.limits.warm_up,
+        warm_up_s: load.limits.span(seconds).warm_up,
         ..MixedLoad::default()
     });
     let mut run = LongRun {

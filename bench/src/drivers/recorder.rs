@@ -127,9 +127,9 @@ impl<'a> Recorder<'a> {
             until = Some(until + self.interval)
                 .filter(|it| *it + self.interval / 2 < end)
                 .unwrap_or(end);
-            outcome = load.wait(until, || is_done() || sys::stopped()).and_then(|is_done| {
+            outcome = load.wait(until, || is_done() || sys::stopped()).and_then(|is_early| {
                 tally.add(&load.take()?);
-                Ok(is_done || until == end)
+                Ok(!sys::stopped() && (is_early || until == end))
             });
             own.tally.add(&tally);
             self.close_interval(phase, std::mem::take(&mut tally));

@@ -56,8 +56,9 @@ pub fn print_result(
         OutputOptions { verbose: true, .. } => screen + "\n" + &verbose::render(summary, trials),
         _ => screen + &options.more(),
     })?;
-    // An interrupted run is not finalized. Its trials are already saved, so a later run can resume.
-    let Some(out) = options.out.as_ref().filter(|_| !summary.interrupted) else { return Ok(()) };
+    // Interrupted trials are not finalized. They are already saved, so a later run can resume.
+    let is_final = !summary.interrupted || trials.iter().any(|trial| trial.row.timeline.is_some());
+    let Some(out) = options.out.as_ref().filter(|_| is_final) else { return Ok(()) };
     result_dir::finalize(out, summary, trials).map_err(at_path(out))
 }
 

@@ -67,8 +67,11 @@ pub fn create_or_resume(
     let path = dir.join(ROWS);
     let text = fs::read_to_string(&path).map_err(at_path(&path))?;
     let whole = text.rfind('\n').map_or("", |end| &text[..=end]);
-    fs::write(&path, whole).map_err(at_path(&path))?;
-    let trials = read_trials(dir)?;
+    let trials = parse_trials(whole).map_err(at_path(&path))?;
+    // Without a whole trial, the file may be another program's.
+    if trials.is_empty() {
+        return create(dir).map(|()| Vec::new());
+    }
     let has_search =
         has_search && trials.first().is_some_and(|trial| trial.row.block == SEARCH_BLOCK);
     match trials.iter().find(|trial| !has_search && !cases.contains(&trial.case)) {
@@ -78,6 +81,7 @@ pub fn create_or_resume(
             other.case.name
         )),
         None => {
+            fs::write(&path, whole).map_err(at_path(&path))?;
             note!("continues  after {} rows in {}", trials.len(), dir.display());
             Ok(trials)
         }
@@ -120,15 +124,20 @@ pub fn has_trials(dir: &Path) -> bool {
 pub fn read_trials(dir: &Path) -> Result<Vec<Trial>, String> {
     let path = dir.join(ROWS);
     let text = fs::read_to_string(&path).map_err(at_path(&path))?;
+    parse_trials(&text).map_err(at_path(&path))
+}
+
+fn parse_trials(text: &str) -> Result<Vec<Trial>, String> {
     let parse = |(line, number): (&str, u32)| {
         parse_line(line).map_err(|error| format!("line {number}: {error}"))
     };
-    text.lines().zip(1..).map(parse).collect::<Result<_, _>>().map_err(at_path(&path))
+    text.lines().zip(1..).map(parse).collect()
 }
 
 pub fn read_summary(dir: &Path) -> Result<RunSummary, String> {
     let path = dir.join(ENV);
-    let text = fs::read_to_string(&path).map_err(at_path(&path))?;
+    let no_result = |why| format!("{why}: name the directory that a run with --out has made");
+    let text = fs::read_to_string(&path).map_err(at_path(&path)).map_err(no_result)?;
     serde_json::from_str(&text).map_err(at_path(&path))
 }
 

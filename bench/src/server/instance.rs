@@ -3,10 +3,10 @@
 //! counters.
 
 use std::cell::RefCell;
+use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::net::TcpStream;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
@@ -137,7 +137,8 @@ impl ServerUnderTest {
         };
         let identity = match kind {
             ServerKind::Ringlog => admin::identify(addr).map_err(|error| {
-                io::Error::new(error.kind(), format!("ringlog at {addr}: {error}"))
+                let advice = if child.is_some() { "" } else { "; a Kafka port needs --kafka" };
+                io::Error::new(error.kind(), format!("ringlog at {addr}: {error}{advice}"))
             })?,
             ServerKind::Kafka => named("kafka"),
             ServerKind::Loop => named("tokio-uring"),
@@ -275,7 +276,8 @@ impl ServerUnderTest {
             let held = behind.map_or(Ok(0..0), |_| self.ends(location))?;
             let old = held.start.max(held.end - behind.unwrap_or(0))..held.end;
             let (addr, log) = (location.addr, location.log.clone());
-            Ok(FlowPartition { addr, log, old, positions: Vec::new(), requests: 0.into() })
+            let (number, positions, requests) = Default::default();
+            Ok(FlowPartition { addr, log, old, number, positions, requests })
         };
         let partitions = all.iter().map(partition).collect::<io::Result<_>>()?;
         Ok(FlowTopic { name: all[0].topic.clone(), partitions })
@@ -446,11 +448,10 @@ pub fn await_calibration(dir: &Path) {
     }
 }
 
-/// Makes a topic name that is unique across runs.
+/// Makes a topic name that no other run has, not even a simultaneous one. Each deletes its topics.
 fn unique(name: &str) -> String {
-    static COUNT: AtomicU32 = AtomicU32::new(0);
     let clock = std::time::UNIX_EPOCH.elapsed().unwrap_or_default();
-    format!("{name}-{}-{}", clock.as_millis(), COUNT.fetch_add(1, Ordering::Relaxed))
+    format!("{name}-{}-{:08x}", clock.as_millis(), RandomState::new().hash_one(()) as u32)
 }
 
 /// The one process behind all brokers of a cluster. With several there is none, because the CPU

@@ -121,6 +121,10 @@ impl ServerSpec {
         self.topic_config.iter().find_map(|one| one.strip_prefix(name)?.strip_prefix('='))
     }
 
+    pub fn is_compacted(&self) -> bool {
+        self.setting("cleanup.policy").is_some_and(|policy| policy.contains("compact"))
+    }
+
     pub fn loss(&self) -> Loss {
         match (&self.kafka, self.setting("flush.messages"), self.setting("flush.policy")) {
             (Some(_), Some("1"), _) => Loss::None,

@@ -115,11 +115,16 @@ extern "C" fn on_stop_signal(_: libc::c_int) {
 }
 
 /// Makes the first SIGINT, SIGTERM or SIGHUP request an orderly stop. A repeated signal kills the
-/// process.
+/// process. Under `nohup`, SIGHUP stays ignored.
 pub fn catch_stop_signals() -> io::Result<()> {
     for signal in [libc::SIGINT, libc::SIGTERM, libc::SIGHUP] {
         // SAFETY: all-zero is a valid sigaction (no flags, empty mask).
         let mut action: libc::sigaction = unsafe { std::mem::zeroed() };
+        // SAFETY: this only reads the current action into `action`, which is whole.
+        check(unsafe { libc::sigaction(signal, std::ptr::null(), &mut action) }.into())?;
+        if signal == libc::SIGHUP && action.sa_sigaction == libc::SIG_IGN {
+            continue;
+        }
         let handler: extern "C" fn(libc::c_int) = on_stop_signal;
         action.sa_sigaction = handler as usize;
         action.sa_flags = libc::SA_RESETHAND;

@@ -207,8 +207,9 @@ impl<'a> BlockRunner<'a> {
             Some(_) => self.bar.set_position(self.began.elapsed().as_millis() as u64),
             None => self.bar.inc(1),
         }
-        // An interrupted trial is not saved, so that a resumed run repeats it.
-        if !sys::is_interrupted() {
+        // An interrupted trial is not saved, so that a resumed run repeats it. A long run is not
+        // resumed, and keeps the hours that it has measured.
+        if !sys::is_interrupted() || trial.row.timeline.is_some() {
             keep(&trial)?;
         }
         self.trials.push(trial);

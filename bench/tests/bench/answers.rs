@@ -160,6 +160,28 @@ fn a_load_that_the_write_limit_ends_says_so() {
         assert!(text.contains("ended early") && text.contains("of 10 min"), "{text}");
         assert!(!text.contains("sustained"), "{text}");
     }
+    // With write amplification, the device reaches the limit before the records do.
+    let words = "soak --rate 20000 --batch 20 --duration 10m --max-write 150MiB --dir .";
+    let text = answer(folder().path(), words);
+    assert!(text.contains("of 10 min: the run reached --max-write"), "{text}");
+}
+
+#[test]
+fn files_that_the_benchmark_did_not_write_are_never_overwritten() {
+    let dir = folder();
+    measure(dir.path(), &["produce", "--rate", "2000", "--seconds", "0.1", "--out", "result"]);
+    fs::create_dir(dir.path().join("mine")).unwrap();
+    for own in ["{}", "{}\n{}"] {
+        fs::write(dir.path().join("mine/rows.jsonl"), own).unwrap();
+        for words in [
+            "produce --seconds 0.1 --smoke --dir . --out mine",
+            "report result --out mine/rows.jsonl",
+        ] {
+            let output = bench(dir.path(), &words.split(' ').collect::<Vec<_>>());
+            assert!(!output.status.success(), "{words}");
+            assert_eq!(fs::read_to_string(dir.path().join("mine/rows.jsonl")).unwrap(), own);
+        }
+    }
 }
 
 #[test]

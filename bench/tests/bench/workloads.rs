@@ -1,19 +1,22 @@
 //! Workload files and `soak`: every record is checked, and the verdict says what happened when.
 
+use std::cell::RefCell;
 use std::fs;
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;
-use std::process::{Command, Output, Stdio};
-use std::sync::Arc;
+use std::process::{Child, Command, Output, Stdio};
 use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use ringlog::format::batch::{self, Codec, HEADER_LEN};
+use ringlog::format::batch::{self, BatchRef, Codec, HEADER_LEN, LENGTH_PREFIX};
 use ringlog::format::builder::BatchBuilder;
 use ringlog::format::record;
-use ringlog::protocol::api::Api;
+use ringlog::protocol::api::{Api, BODY_AT, Message};
+use ringlog::protocol::fetch::FetchResponse;
 use ringlog::protocol::produce::BATCHES_AT;
+use ringlog::protocol::topics::CreateResponse;
 use serde_json::{Value, json};
 
 use crate::kafka::Server;
@@ -115,70 +118,125 @@ fn every_subscription_reads_a_backlog_and_the_rest_in_both_protocols() {
     }
 }
 
-/// Forwards requests, and puts `copies` copies of the first record into the 40th produce request
-/// that has several records. Counts the requests of consumer groups.
-fn forward(
-    mut client: TcpStream,
-    mut server: TcpStream,
-    copies: usize,
-    [produced, commits]: &[AtomicUsize; 2],
-) -> io::Result<()> {
-    loop {
-        let mut frame = vec![0; 4];
-        client.read_exact(&mut frame)?;
-        let len = u32::from_be_bytes(frame[..4].try_into().unwrap());
-        (&client).take(len.into()).read_to_end(&mut frame)?;
-        commits.fetch_add(usize::from(frame[4] == Api::Groups.to_wire()), SeqCst);
-        let header = (frame[4] == Api::Produce.to_wire())
-            .then(|| batch::verify(&frame[BATCHES_AT..]).unwrap());
-        if let Some(header) = header.filter(|it| it.records_count > 1)
-            && produced.fetch_add(1, SeqCst) == 40
-        {
-            let mut builder = BatchBuilder::new();
-            for (at, record) in
-                record::records(&frame[BATCHES_AT + HEADER_LEN..], &header).enumerate()
-            {
-                let record = record.unwrap();
-                for _ in 0..if at == 0 { copies } else { 1 } {
-                    builder.append(record.key, record.value, &[], record.timestamp);
-                }
+/// Reads a request or a response.
+fn read_frame(mut from: &TcpStream) -> io::Result<Vec<u8>> {
+    let mut frame = vec![0; 4];
+    from.read_exact(&mut frame)?;
+    let len = u32::from_be_bytes(frame[..4].try_into().unwrap());
+    from.take(len.into()).read_to_end(&mut frame)?;
+    Ok(frame)
+}
+
+/// Soaks a server behind a proxy, which lets `change` alter each request and each response.
+fn soak_through(change: impl Fn(&mut Vec<u8>, bool) + Send + Sync + 'static) -> (bool, String) {
+    let (dir, listener) = (folder("", ""), TcpListener::bind("127.0.0.1:0").unwrap());
+    let (proxy, change) = (listener.local_addr().unwrap(), Arc::new(change));
+    let flags = format!("--shards 1 --advertise {proxy}");
+    let (_server, at) = serve(dir.path(), &flags, "listening on ");
+    std::thread::spawn(move || {
+        for client in listener.incoming().flatten() {
+            let server = TcpStream::connect(&at).unwrap();
+            let back = (server.try_clone().unwrap(), client.try_clone().unwrap(), false);
+            for (from, mut to, is_request) in [(client, server, true), back] {
+                let change = change.clone();
+                std::thread::spawn(move || -> io::Result<()> {
+                    loop {
+                        let mut frame = read_frame(&from)?;
+                        change(&mut frame, is_request);
+                        let len = frame.len() as u32 - 4;
+                        frame[..4].copy_from_slice(&len.to_be_bytes());
+                        to.write_all(&frame)?;
+                    }
+                });
             }
-            frame = [&frame[..BATCHES_AT], builder.finish(Codec::None, None)?].concat();
-            let len = frame.len() as u32 - 4;
-            frame[..4].copy_from_slice(&len.to_be_bytes());
         }
-        server.write_all(&frame)?;
+    });
+    let load = "--rate 4000 --batch 4 --connections 2 --partitions 3 --duration 1";
+    let output = bench(dir.path(), &format!("soak --server {proxy} {load}"));
+    (output.status.success(), said(&output))
+}
+
+/// Rebuilds a batch with `copies` copies of its first record.
+fn with_copies(bytes: &[u8], copies: usize) -> Vec<u8> {
+    let (header, mut builder) = (batch::verify(bytes).unwrap(), BatchBuilder::new());
+    for (at, record) in record::records(&bytes[HEADER_LEN..], &header).enumerate() {
+        let record = record.unwrap();
+        for _ in 0..if at == 0 { copies } else { 1 } {
+            builder.append(record.key, record.value, &[], record.timestamp);
+        }
     }
+    builder.finish(Codec::None, None).unwrap().to_vec()
 }
 
 #[test]
 fn a_record_that_a_proxy_drops_or_doubles_fails_the_run() {
     for (copies, fault) in [(0, "a record was lost"), (2, "a record was repeated"), (1, "")] {
-        let (dir, listener) = (folder("", ""), TcpListener::bind("127.0.0.1:0").unwrap());
-        let proxy = listener.local_addr().unwrap();
-        let (_server, at) =
-            serve(dir.path(), &format!("--shards 1 --advertise {proxy}"), "listening on ");
-        let counts = Arc::new([0, 0].map(AtomicUsize::new));
-        let shared = counts.clone();
-        std::thread::spawn(move || {
-            for client in listener.incoming().flatten() {
-                let (server, counts) = (TcpStream::connect(&at).unwrap(), shared.clone());
-                let (mut from, mut to) = (server.try_clone().unwrap(), client.try_clone().unwrap());
-                std::thread::spawn(move || io::copy(&mut from, &mut to));
-                std::thread::spawn(move || forward(client, server, copies, &counts));
+        let (produced, commits) = (AtomicUsize::new(0), Arc::new(AtomicUsize::new(0)));
+        let counted = commits.clone();
+        let (succeeded, text) = soak_through(move |frame, is_request| {
+            counted.fetch_add(usize::from(frame[4] == Api::Groups.to_wire()), SeqCst);
+            let is_produce = is_request && frame[4] == Api::Produce.to_wire();
+            if is_produce && produced.fetch_add(1, SeqCst) == 40 {
+                *frame =
+                    [&frame[..BATCHES_AT], &with_copies(&frame[BATCHES_AT..], copies)].concat();
             }
         });
-        let load = "--rate 4000 --batch 4 --connections 2 --partitions 3 --duration 1";
-        let output = bench(dir.path(), &format!("soak --server {proxy} {load}"));
-        let text = said(&output);
-        assert_eq!(output.status.success(), fault.is_empty(), "{text}");
+        assert_eq!(succeeded, fault.is_empty(), "{text}");
         assert_eq!(text.contains("once and in order"), fault.is_empty(), "{text}");
-        assert!(text.contains(fault) && counts[1].load(SeqCst) > 0, "{text}");
+        assert!(text.contains(fault) && commits.load(SeqCst) > 0, "{text}");
     }
 }
 
-/// Waits until the server in `dir` has a megabyte of the benchmark's records.
-fn await_records(dir: &Path, has_ended: impl Fn() -> bool) {
+#[test]
+fn a_batch_that_keeps_its_offsets_and_loses_its_records_fails_the_run() {
+    let (succeeded, text) = soak_through(|frame, is_request| {
+        if is_request || frame[4] != Api::Fetch.to_wire() {
+            return;
+        }
+        let mut response = FetchResponse::parse(&frame[BODY_AT..]).unwrap();
+        let empty = |found: BatchRef<'_>| {
+            let (mut bytes, mut header) = (vec![0; HEADER_LEN], found.header);
+            (header.records_count, header.batch_length) = (0, (HEADER_LEN - LENGTH_PREFIX) as i32);
+            batch::write_header(&mut bytes, &header)
+                .and_then(|()| batch::reseal(&mut bytes))
+                .unwrap();
+            bytes
+        };
+        let emptied: Vec<Vec<u8>> = response
+            .parts
+            .iter()
+            .map(|it| batch::scan(it.bytes).flat_map(empty).collect())
+            .collect();
+        for (part, bytes) in response.parts.iter_mut().zip(&emptied) {
+            (part.bytes, part.head.len) = (bytes, bytes.len() as u32);
+        }
+        let mut changed = frame[..BODY_AT].to_vec();
+        response.encode(&mut changed).unwrap();
+        *frame = changed;
+    });
+    assert!(!succeeded && text.contains("a record was lost"), "{text}");
+}
+
+#[test]
+fn records_that_arrive_in_another_partition_fail_the_run() {
+    // Each partition gets the records of the next one, so all sequences are whole.
+    let handles = Mutex::new(Vec::new());
+    let (succeeded, text) = soak_through(move |frame, is_request| {
+        let mut handles = handles.lock().unwrap();
+        if !is_request && frame[4] == Api::CreateTopic.to_wire() {
+            let made = CreateResponse::parse(&frame[BODY_AT..]).unwrap();
+            *handles = made.partitions.iter().map(|it| it.handle.0.to_be_bytes()).collect();
+        } else if is_request && frame[4] == Api::Produce.to_wire() {
+            let own = &mut frame[BODY_AT..BODY_AT + 4];
+            let at = handles.iter().position(|handle| handle == own).unwrap();
+            own.copy_from_slice(&handles[(at + 1) % handles.len()]);
+        }
+    });
+    assert!(!succeeded && text.contains("not sent to this partition"), "{text}");
+}
+
+/// Waits until the server in `dir` has this many MiB of the benchmark's records.
+fn await_records(dir: &Path, mib: usize, has_ended: impl Fn() -> bool) {
     let logged = || {
         let dirs = fs::read_dir(dir.join("data")).unwrap().flatten();
         let logs = dirs.filter(|it| it.file_name().to_string_lossy().starts_with("bench-"));
@@ -186,26 +244,47 @@ fn await_records(dir: &Path, has_ended: impl Fn() -> bool) {
         // Preallocated zeros do not count.
         logs.filter_map(read).flatten().filter(|byte| *byte != 0).count()
     };
-    while logged() < 1 << 20 && !has_ended() {
+    while logged() < mib << 20 && !has_ended() {
         std::thread::sleep(Duration::from_millis(50));
     }
+}
+
+fn signal(name: &str, to: &Child) {
+    let kill = format!("kill -{name} {}", to.id());
+    assert!(Command::new("sh").args(["-c", &kill]).status().unwrap().success());
+}
+
+#[test]
+fn a_soak_survives_a_logout_under_nohup_and_keeps_its_page_when_it_is_stopped() {
+    let dir = folder("", "");
+    let (_server, at) = serve(dir.path(), "--shards 1", "listening on ");
+    let words = format!("soak --server {at} --rate 2000 --duration 10m --out out --smoke --dir .");
+    let mut command = Command::new("nohup");
+    command.arg(BENCH).args(words.split(' ')).current_dir(dir.path());
+    let run = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let run = RefCell::new(run);
+    let has_ended = || run.borrow_mut().try_wait().unwrap().is_some();
+    await_records(dir.path(), 1, has_ended);
+    signal("HUP", &run.borrow());
+    await_records(dir.path(), 3, has_ended);
+    assert!(!has_ended());
+    signal("TERM", &run.borrow());
+    let text = said(&run.into_inner().wait_with_output().unwrap());
+    assert_has(&text, &["Ended early", "a signal stopped the run"]);
+    assert!(dir.path().join("out/throughput.svg").exists(), "{text}");
 }
 
 #[test]
 fn a_pause_of_the_server_shows_in_the_series_and_in_the_tail() {
     let dir = folder("keyDistributor: KEY_ROUND_ROBIN", "warmupDurationMinutes: 0");
     let (server, at) = serve(dir.path(), "--shards 1", "listening on ");
-    let signal = |name: &str| {
-        let kill = format!("kill -{name} {}", server.0.id());
-        assert!(Command::new("sh").args(["-c", &kill]).status().unwrap().success());
-    };
     let words = format!("run w.yaml --server {at} --rate 25000 --duration 5");
     let result = std::thread::scope(|scope| {
         let run = scope.spawn(|| measure(dir.path(), &words));
-        await_records(dir.path(), || run.is_finished());
-        signal("STOP");
+        await_records(dir.path(), 1, || run.is_finished());
+        signal("STOP", &server.0);
         std::thread::sleep(Duration::from_secs(2));
-        signal("CONT");
+        signal("CONT", &server.0);
         run.join().unwrap()
     });
     let intervals = timeline(&result)["intervals"].as_array().unwrap();
@@ -222,7 +301,7 @@ fn a_run_whose_server_dies_keeps_its_timeline() {
     let words = format!("soak --server {at} --rate 2000 --duration 10m --out out");
     let output = std::thread::scope(|scope| {
         let run = scope.spawn(|| bench(dir.path(), &words));
-        await_records(dir.path(), || run.is_finished());
+        await_records(dir.path(), 1, || run.is_finished());
         drop(server);
         run.join().unwrap()
     });
@@ -298,6 +377,8 @@ fn a_closed_loop_that_slows_down_names_the_moment_and_the_cause() {
     for (from, to) in [(0, 0), (50, 52), (98, 100)] {
         assert!(slow(from, to, json!({})).starts_with("Sustained"), "{from}..{to}");
     }
+    let idle = verdict(&template, words, |_, it| it["acked"]["bytes"] = json!(0));
+    assert!(idle.starts_with("No verdict: no record was acked"), "{idle}");
     let text = slow(70, 100, json!({"device_busy": 1.0, "device_write_ms": 19.0}));
     let drive = "The drive was the limit";
     assert_has(
@@ -341,6 +422,9 @@ fn a_workload_file_is_understood_or_refused_with_its_reason() {
         ("name:", "fork: [1, 2]\nname:", "", true, "unknown key \"fork\""),
         ("name:", "payloadFile: gone.data\nname:", "", true, "\"gone.data\" was not found"),
         ("name:", "payloadFile: w.yaml\nname:", "", false, "but messageSize is 100"),
+        ("", "", " --warm-up 7", true, "the warm-up is 7 s in place of 1 min"),
+        ("", "", " --topic-config cleanup.policy=compact", false, "compaction removes"),
+        (WORKLOAD, "", "", false, "it is empty"),
         ("\n", "\r\n", "", true, "2 topics of 5 partitions"),
         ("topics: 2", "topics: 50000", "", false, "is 250000, and the limit is 1 to 10,000"),
         ("topics: 2", "topics: -1", "", false, "line 2"),

@@ -79,8 +79,8 @@ pub fn main(run: &RunArgs) -> Result<(), String> {
     match name {
         _ if run.list => list(),
         _ if !run.workload.is_unused() && !workloads::is_workload(name) => Err(format!(
-            "{name} is a question, which has its own loads and servers: flags such as --rate, \
-             --duration and --kafka are for workloads (FILE.yaml)"
+            "flags such as --rate, --duration and --kafka are for workloads, and {name} is none: \
+             name tailing, fan-out, backlog or a FILE.yaml"
         )),
         "shapes" => shapes::main(&run.set, &run.part),
         _ if !run.part.is_whole() => {

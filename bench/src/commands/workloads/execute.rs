@@ -53,18 +53,21 @@ pub fn execute(
 }
 
 fn output(long: &LongRun, run: &RunResults<'_>) -> CommandOutput {
-    let measured = run.trials.iter().filter(|trial| trial.row.timeline.is_some());
-    let worst = measured.min_by_key(|trial| (trial.row.is_valid(), trial.row.rate() as u64));
-    let Some(Trial { row, .. }) = worst else {
+    let judged = run.trials.iter().filter_map(|Trial { row, .. }| {
+        let timeline = row.timeline.as_ref()?;
+        Some((row, timeline, verdict::sentences(long, row, timeline)))
+    });
+    let worst = judged.min_by_key(|(row, _, sentences)| {
+        (row.is_valid(), sentences[0].lead == verdict::SUSTAINED, row.rate() as u64)
+    });
+    let Some((row, timeline, mut sentences)) = worst else {
         let cases = run.experiment.plan.cases.iter().map(|planned| &planned.case);
         let report =
             RunReport { sentences: missing(run.trial_set(), cases), ..RunReport::default() };
         return CommandOutput { report, ..CommandOutput::default() };
     };
-    let timeline = row.timeline.as_ref().expect("only rows with a timeline were chosen");
-    let mut sentences = verdict::sentences(long, row, timeline);
     if run.trials.len() > 1 {
-        let lead = format!("This is the slowest of {} rounds", run.trials.len());
+        let lead = format!("This is the worst of {} rounds", run.trials.len());
         sentences.push(Sentence::new(lead, "--json has all."));
     }
     let closed = if long.workload.rate.is_some() {
@@ -74,7 +77,8 @@ fn output(long: &LongRun, run: &RunResults<'_>) -> CommandOutput {
     };
     let report = RunReport {
         asked: format!(
-            "{} Latencies are p50 / p99 / p99.9, host stalls included.{closed}",
+            "{} Latencies are p50 / p99 / p99.9, host stalls included; '-' stands for too few \
+             records, or for paused consumers.{closed}",
             long.describe()
         ),
         sentences,

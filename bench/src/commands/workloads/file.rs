@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use serde::Deserialize;
 use serde::de::IgnoredAny;
+use serde_saphyr::UserMessageFormatter;
 
 use super::long_run::LongRun;
 use crate::harness::workload::{ConnectionArgs, MixedLoad, ProduceWorkload};
@@ -100,7 +101,11 @@ pub fn open(name: &str, target: ServerSpec, shards: usize) -> Result<LongRun, St
             return Err("it has more than 1 MiB, so it is not a workload file".to_string());
         }
         let text = ringlog_client::files::text(&bytes).map_err(|why| why.to_string())?;
-        let mut file: WorkloadFile = serde_saphyr::from_str(&text).map_err(|it| it.to_string())?;
+        if text.trim().is_empty() {
+            return Err("it is empty; docs/workloads.md lists the keys of a workload".into());
+        }
+        let for_users = |why: serde_saphyr::Error| why.render_with_formatter(&UserMessageFormatter);
+        let mut file: WorkloadFile = serde_saphyr::from_str(&text).map_err(for_users)?;
         if built_in.is_some() {
             file.producer_rate *= shards as f64;
             file.backlog_gib = file.backlog_gib.map(|gib| gib * shards as f64);

@@ -3,6 +3,8 @@
 use crate::commands::flags::CommonArgs;
 use crate::harness::scratch_dir::usable_space;
 use crate::harness::workload::{ConnectionArgs, MixedLoad, ProduceWorkload};
+use crate::load::mixed::stamps::STAMP_BYTES;
+use crate::load::records::SizeRange;
 use crate::machine::placement::default_shards;
 use crate::machine::topology::Topology;
 use crate::server::target::flag_value;
@@ -44,7 +46,7 @@ impl LongRun {
         let lingered =
             self.load().linger.zip(*rate).map(|(it, rate)| it.as_secs_f64() * rate / producers);
         let batch = if records.key.high > 0 { 1.0 } else { lingered.unwrap_or(f64::MAX) };
-        records.sizes().mean().max(16.0)
+        records.sizes().mean().max(STAMP_BYTES as f64)
             + records.key.mean()
             + 12.0
             + 61.0 / batch.clamp(1.0, records.batch.into())
@@ -58,7 +60,8 @@ impl LongRun {
     }
 
     fn backlog_per_log(&self) -> u64 {
-        let records = self.load().backlog as f64 / self.workload.records.sizes().mean().max(16.0);
+        let records = self.load().backlog as f64
+            / self.workload.records.sizes().mean().max(STAMP_BYTES as f64);
         (records * self.record_bytes()) as u64 / self.load().subscriptions.max(1) as u64
     }
 
@@ -105,10 +108,11 @@ impl LongRun {
             || self.planned_bytes().is_some_and(|it| it.saturating_add(journals) < space / 2);
         if space < least && !fits {
             return Err(format!(
-                "this load needs {} of disk space, and the limit is {}: raise --space, choose \
-                 another --dir, or lower the backlog or the partitions",
+                "this load needs {} of disk space, with headroom for retention, and the limit is \
+                 {}: {}, or lower --backlog or the partitions",
                 size(least),
-                size(space)
+                size(space),
+                if least > free { "choose another --dir" } else { "raise --space" }
             ));
         }
         let each = space.saturating_sub(journals) / partitions;
@@ -143,6 +147,7 @@ impl LongRun {
             (self.load(), &self.workload);
         let rate = rate
             .map_or("the highest rate".into(), |it| format!("{} records/s", thousands(it as i64)));
+        let (SizeRange { low, high }, stamp) = (records.sizes(), STAMP_BYTES as u32);
         let backlog = Some(load.backlog).filter(|bytes| *bytes > 0);
         let changes = Some(self.changes.join("; ")).filter(|text| !text.is_empty());
         format!(
@@ -153,7 +158,7 @@ impl LongRun {
             counted(shape.connections as usize, "producer"),
             counted(load.subscriptions, "subscription"),
             counted(load.consumers, "consumer"),
-            String::from(records.sizes()),
+            String::from(SizeRange { low: low.max(stamp), high: high.max(stamp) }),
             duration(self.seconds),
             backlog.map_or(String::new(), |bytes| format!(" after a backlog of {}", size(bytes))),
             changes.map_or(String::new(), |text| format!(" Changed: {text}.")),
@@ -164,14 +169,17 @@ impl LongRun {
     pub fn forecast(&self, write_bytes_max: u64) -> String {
         let (planned, target) = (self.planned_bytes(), &self.workload.target);
         let mut text = format!(
-            "It will write {}, and ends early at {} with write amplification (--max-write).",
+            "It will write {}. It stops if its writes, with write amplification, reach {} \
+             (--max-write).",
             planned
                 .map_or("as much as it can".into(), |bytes| format!("{} of records", size(bytes))),
             size(write_bytes_max)
         );
-        if planned.is_some_and(|bytes| bytes > write_bytes_max / 3) {
-            text += " That may not be enough: raise it.";
-        }
+        text += match planned.unwrap_or(0) {
+            bytes if bytes > write_bytes_max => " That is not enough: raise it.",
+            bytes if bytes > write_bytes_max / 3 => " That may not be enough: raise it.",
+            _ => "",
+        };
         if self.space > 0 {
             text += &format!(" Retention keeps the topics within {} (--space)", size(self.space));
             text += if target.is_managed() {

@@ -62,8 +62,11 @@ impl WorkloadArgs {
 }
 
 pub fn main(name: &str, flags: &WorkloadArgs, set: &ExperimentArgs) -> Result<(), String> {
-    if flags.target.tokio_uring || set.time.budget.is_some() {
-        return Err("a workload takes neither --tokio-uring nor --budget: use --duration".into());
+    if flags.target.tokio_uring {
+        return Err("the server of --tokio-uring has no consumers: leave it out".into());
+    }
+    if set.time.budget.is_some() {
+        return Err("a workload has no --budget: use --duration".into());
     }
     let shards = set.common.threads.shards.map_or_else(long_run::usual_shards, |it| it as usize);
     let mut run = file::open(name, flags.target.clone(), shards.min(SCALED_SHARDS_MAX))?;
@@ -79,17 +82,24 @@ pub fn main(name: &str, flags: &WorkloadArgs, set: &ExperimentArgs) -> Result<()
     if let Some(backlog) = flags.backlog {
         change("the backlog", size(backlog), size(std::mem::replace(&mut load.backlog, backlog)));
     }
+    let mut warm_up_s = load.warm_up_s;
     if let Some(wanted) = flags.long.duration.or(set.time.seconds) {
         change("the duration", duration(wanted), duration(std::mem::replace(seconds, wanted)));
-        if load.warm_up_s > wanted / 4.0 {
-            change("the warm-up", duration(wanted / 4.0), duration(load.warm_up_s));
-            load.warm_up_s = wanted / 4.0;
-        }
+        warm_up_s = warm_up_s.min(wanted / 4.0);
     }
-    if load.backlog > 0 && (workload.rate.is_none() || load.subscriptions == 0) {
-        return Err(
-            "a backlog needs a fixed rate and a subscription: add --rate or --backlog 0".into()
-        );
+    let before = std::mem::replace(&mut load.warm_up_s, set.limits.warm_up.unwrap_or(warm_up_s));
+    if load.warm_up_s != before {
+        change("the warm-up", duration(load.warm_up_s), duration(before));
+    }
+    match (load.backlog, load.subscriptions, workload.rate) {
+        (1.., 0, _) => return Err("a backlog needs a subscription: add one, or --backlog 0".into()),
+        (1.., _, None) => return Err("a backlog needs a fixed rate: add --rate".into()),
+        (_, 1.., _) if workload.target.is_compacted() => {
+            return Err("compaction removes records that the subscriptions must read: leave out \
+                        cleanup.policy, or set subscriptionsPerTopic to 0"
+                .into());
+        }
+        _ => {}
     }
     run.rounds = set.time.rounds.unwrap_or(1);
     run.bound_space(flags.long.space, u64::MAX, &set.common)?;

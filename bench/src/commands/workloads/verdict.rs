@@ -17,6 +17,8 @@ const TREND: usize = 3;
 /// A longer wait for an ack gets a sentence.
 const STALL_MS: f64 = 500.0;
 
+pub const SUSTAINED: &str = "Sustained";
+
 /// The mean of a value over time.
 fn mean(periods: &[Period], of: impl Fn(&Period) -> f64) -> f64 {
     let seconds: f64 = periods.iter().map(|it| it.seconds).sum();
@@ -73,17 +75,21 @@ fn headline(
     if timeline.ended_early.as_deref() == Some(BACKLOG_GREW) {
         return Sentence::new("Not sustained", format!("{BACKLOG_GREW}, at {}.", rate(all)));
     }
-    if let Some(why) =
-        timeline.ended_early.as_deref().or((all.len() < TREND).then_some("it was too short"))
-    {
+    if let Some(why) = &timeline.ended_early {
         let lead = format!("Ended early, after {lasted} of {}", duration(run.seconds));
         return Sentence::new(
             lead,
             format!("{why}, so there is no verdict. Until then: {}.", rate(all)),
         );
     }
+    if all.len() < TREND {
+        return Sentence::new("No verdict", "the run was too short. Raise --duration.");
+    }
     let Some(Range { start, end }) = slow else {
-        return Sentence::new("Sustained", format!("{} for {lasted}.", rate(all)));
+        if mb_per_s(all) == 0.0 {
+            return Sentence::new("No verdict", format!("no record was acked in {lasted}."));
+        }
+        return Sentence::new(SUSTAINED, format!("{} for {lasted}.", rate(all)));
     };
     let (before, during) = (&all[..start], &all[start..end]);
     let is_reading =
@@ -180,18 +186,17 @@ fn other_writer(all: &[Period]) -> Option<String> {
     let (before, during) = all[..=*episode.last()?].split_at(episode[0]);
     let name = during.iter().max_by_key(|it| it.others_written)?.other_writer.as_deref();
     let writes = precise(mean(during, |it| it.mb_per_s(it.others_written)));
-    let from = if before.is_empty() {
-        String::new()
-    } else {
-        format!(", from {} MB/s before", precise(mb_per_s(before)))
-    };
-    Some(format!(
-        " Another program, {}, began to write {writes} MB/s after {}. \
-         Beside it appends had {} MB/s{from}.",
-        name.unwrap_or("which has ended"),
-        duration(during[0].from_s),
-        precise(mb_per_s(during))
-    ))
+    let name = name.unwrap_or("which has ended");
+    Some(match before {
+        [] => format!(" Another program, {name}, wrote {writes} MB/s from the start."),
+        _ => format!(
+            " Another program, {name}, began to write {writes} MB/s after {}. Beside it appends \
+             had {} MB/s, from {} MB/s before.",
+            duration(during[0].from_s),
+            precise(mb_per_s(during)),
+            precise(mb_per_s(before))
+        ),
+    })
 }
 
 /// Says which resource was saturated in these intervals.
@@ -292,14 +297,16 @@ fn retention(run: &LongRun, all: &[Period]) -> Option<Sentence> {
         .target
         .setting("retention.bytes")
         .filter(|it| *it != "-1" && run.load().subscriptions > 0)?;
+    let written: u64 = all.iter().map(|it| it.acked.bytes).sum();
     let Some(at) = all.iter().position(|it| it.has_deleted) else {
-        return Some(Sentence::new(
-            "Retention deleted nothing",
-            "run for longer, or lower --space.",
-        ));
+        let text = if (1..written).contains(&run.space) {
+            "the topics outgrew --space. Lower the server's retention check interval."
+        } else {
+            "run for longer, or lower --space."
+        };
+        return Some(Sentence::new("Retention deleted nothing", text));
     };
     let (before, after) = (&all[..at], &all[at..all.len().min(2 * at + TREND)]);
-    let written: u64 = all.iter().map(|it| it.acked.bytes).sum();
     let space = all.iter().map(|it| it.space).max().filter(|_| run.workload.target.is_managed());
     Some(Sentence::new(
         format!("Retention began after {}", duration(all[at].from_s)),

@@ -200,6 +200,10 @@ impl SubscriptionReader<'_> {
         if is_old {
             return Ok(());
         }
+        // Readers are counted by offsets, so a batch must not have gaps as compaction leaves them.
+        if i64::from(header.records_count) != header.next_offset() - header.base_offset {
+            return Err(format!("a record was lost: the batch has only {}", header.records_count));
+        }
         let damaged = |error: &dyn std::fmt::Display| format!("records were damaged ({error})");
         batch::verify_stored(found.bytes).map_err(|error| damaged(&error))?;
         let mut payload = found.payload();
@@ -211,9 +215,12 @@ impl SubscriptionReader<'_> {
         }
         for record in record::records(payload, header) {
             let value = record.map_err(|error| damaged(&error))?.value.unwrap_or_default();
-            let stamp =
-                Stamp::of(value).filter(|it| (it.producer as usize) < cursor.sequences.len());
-            let Stamp { due, producer, sequence } = stamp.ok_or("a record is not of this load")?;
+            let stamp = Stamp::of(value).filter(|stamp| {
+                usize::from(stamp.producer) < cursor.sequences.len()
+                    && stamp.partition == cursor.partition.number
+            });
+            let Stamp { due, producer, sequence, .. } =
+                stamp.ok_or("a record was not sent to this partition")?;
             let expected = &mut cursor.sequences[producer as usize];
             if sequence != *expected {
                 let is_ahead = sequence.wrapping_sub(*expected).cast_signed() > 0;

@@ -1,9 +1,9 @@
 //! The mixed load: producers and consumers together, on any number of topics and partitions, in
 //! ringlog's protocol or Kafka's.
 //!
-//! Each value begins with a stamp: its due time, its producer and a sequence number. Consumers take
-//! the end-to-end latency from it, and fail on a record that is missing, repeated or out of order.
-//! [`run`] starts the threads, and its caller steers them through [`RunningLoad`].
+//! Each value begins with a stamp: its due time, its producer, its partition and a sequence number.
+//! Consumers take the end-to-end latency from it, and fail on a record that is missing, repeated or
+//! out of order. [`run`] starts the threads, and its caller steers them through [`RunningLoad`].
 
 pub mod commits;
 mod consumer;

@@ -28,6 +28,8 @@ const VALUES_BYTES_MAX: usize = 16 << 20;
 pub struct FlowPartition {
     pub addr: ServerAddr,
     pub log: PartitionRef,
+    /// Its number among all partitions of the flow, which has at most 10,000.
+    pub number: u16,
     /// Records from before this load, which consumers read first. Only their offsets are checked.
     pub old: Range<i64>,
     /// The next offset of each subscription.
@@ -116,7 +118,8 @@ impl Production {
 impl Flow {
     pub fn new(mut topics: Vec<FlowTopic>, subscriptions: usize, consumers: usize) -> Self {
         let mut counts = FlowCounts::default();
-        for partition in topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
+        for (partition, number) in topics.iter_mut().flat_map(|it| &mut it.partitions).zip(0..) {
+            partition.number = number;
             let Range { start, end } = partition.old;
             partition.positions.resize_with(subscriptions, || start.into());
             counts.old += (end - start) as u64;

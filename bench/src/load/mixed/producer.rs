@@ -17,7 +17,7 @@ use ringlog_client::raw::partition_for_key;
 use ringlog_kafka::RecordsRange;
 use ringlog_kafka::messages::PartitionProduceData;
 
-use super::plan::{Flow, FlowTopic, NextStep, StepContext};
+use super::plan::{Flow, FlowPartition, FlowTopic, NextStep, StepContext};
 use super::stamps::{BatchWriter, Stamp};
 use crate::load::batches::now_ms;
 use crate::load::channel::Channel;
@@ -74,7 +74,7 @@ pub(super) struct MixedProducer<'a> {
     in_flight: Vec<InFlight>,
     topic: &'a FlowTopic,
     /// Its number among the producers of its topic.
-    number: u32,
+    number: u16,
     /// The connection and the next sequence number of each partition.
     routes: Vec<(u32, u32)>,
     next_due: f64,
@@ -122,7 +122,7 @@ impl<'a> MixedProducer<'a> {
             in_flight,
             channels,
             topic,
-            number: (index % producers) as u32,
+            number: (index % producers) as u16,
             routes,
             next_due: turn * index as f64,
             gap,
@@ -219,21 +219,17 @@ impl<'a> MixedProducer<'a> {
             let (mut parts, before) = (Vec::new(), out.len());
             batches.clear();
             for records in own.chunk_by(|a, b| a.partition == b.partition) {
-                let partition = records[0].partition as usize;
-                let sequence = &mut self.routes[partition].1;
-                let first =
-                    std::mem::replace(sequence, sequence.wrapping_add(records.len() as u32));
-                let stamped =
-                    records.iter().zip(0..).zip(&mut *values).map(|((record, n), value)| {
-                        let stamp =
-                            Stamp { due: record.due, producer, sequence: first.wrapping_add(n) };
-                        (
-                            stamp,
-                            keys.get(record.key as usize).map_or(&[][..], Vec::as_slice),
-                            &value[..],
-                        )
-                    });
-                match topic.partitions[partition].log {
+                let index = records[0].partition as usize;
+                let FlowPartition { log, number: partition, .. } = &topic.partitions[index];
+                let next = &mut self.routes[index].1;
+                let stamped = records.iter().zip(&mut *values).map(|(record, value)| {
+                    let sequence = std::mem::replace(next, next.wrapping_add(1));
+                    let stamp =
+                        Stamp { due: record.due, producer, partition: *partition, sequence };
+                    let key = keys.get(record.key as usize).map_or(&[][..], Vec::as_slice);
+                    (stamp, key, &value[..])
+                });
+                match *log {
                     PartitionRef::Ringlog(handle) => {
                         let at = out.len() + BATCHES_AT;
                         out.resize(at, 0);

@@ -14,7 +14,9 @@ pub const STAMP_BYTES: usize = 16;
 pub(super) struct Stamp {
     /// Nanoseconds since the start of the load.
     pub due: u64,
-    pub producer: u32,
+    pub producer: u16,
+    /// The number of the partition among all of the flow.
+    pub partition: u16,
     /// Counts the records of this producer in this partition.
     pub sequence: u32,
 }
@@ -24,14 +26,15 @@ impl Stamp {
         let bits = u128::from_le_bytes(*value.first_chunk()?);
         Some(Self {
             due: bits as u64,
-            producer: (bits >> 64) as u32,
+            producer: (bits >> 64) as u16,
+            partition: (bits >> 80) as u16,
             sequence: (bits >> 96) as u32,
         })
     }
 
     fn bytes(self) -> [u8; STAMP_BYTES] {
-        let Self { due, producer, sequence } = self;
-        (u128::from(due) | u128::from(producer) << 64 | u128::from(sequence) << 96).to_le_bytes()
+        let origin = u128::from(self.producer) << 64 | u128::from(self.partition) << 80;
+        (u128::from(self.due) | origin | u128::from(self.sequence) << 96).to_le_bytes()
     }
 }
 
