@@ -20,9 +20,9 @@ use report::HotColdResults;
 pub const QUESTION: &str = "What does a cold read cost, what else does it slow down, and how long \
                             does catching up take?";
 
-/// The background readers are rate-limited, like ones that process their records, so they do not
-/// saturate the machine.
-const BESIDE: &str = "LIVE --beside cold-reader --pace 400MiB";
+/// The background readers have no rate limit. One that leaves the disk idle for half of the time
+/// delays half of the live records, and their p50 then jumps between the two halves.
+const BESIDE: &str = "LIVE --beside cold-reader";
 const DONTCACHE: &str = "--flags=--cold-reads=dontcache";
 /// Each row's name and the parts of its workload. [`Rows::new`] fills in the words in capitals.
 const ROWS: [(&str, &[&str]); 8] = [
@@ -37,6 +37,8 @@ const ROWS: [(&str, &[&str]); 8] = [
 ];
 /// Number of trials for a row that is in no open comparison.
 const FEW: u32 = 3;
+/// A live row ends with its cold reader, so on a fast drive its p99 needs more trials.
+const FEW_LIVE: u32 = 5;
 /// The default budget with `--remote`, which more than doubles the rows.
 const REMOTE_BUDGET_S: f64 = 120.0;
 
@@ -136,7 +138,10 @@ pub fn main(set: &ExperimentArgs, reads: &ReadArgs) -> Result<(), String> {
 fn define(set: &ExperimentArgs, rows: &Rows) -> Experiment {
     let seconds = set.time.seconds.unwrap_or(0.7);
     let span = set.limits.span(seconds);
-    let planned = |case: &Case| PlannedCase::new(case.clone(), span, FEW);
+    let planned = |case: &Case| {
+        let trials = if case.name == "live, dontcache" { FEW_LIVE } else { FEW };
+        PlannedCase::new(case.clone(), span, trials)
+    };
     let pair = |case: &str, against: &str, metric| {
         (rows.of(case).clone(), rows.of(against).clone(), metric)
     };

@@ -115,8 +115,8 @@ impl HotColdResults<'_> {
         let (behind, has_remote) = (self.behind(), self.rows.has_remote);
         let local = format!(
             "A cold trial counts only if none of the log was in this kernel's page cache before, \
-             and the device read it. The cold readers beside the live consumer read at most 400 \
-             MiB a second. Consumers that catch up have missed {behind}."
+             and the device read it. The cold readers beside the live consumer have no rate \
+             limit. Consumers that catch up have missed {behind}."
         );
         let remote = "A remote trial counts only if a restart had emptied the chunk cache, and \
                       downloads covered 90 % of the bytes served. The time to the first record is \
@@ -246,8 +246,7 @@ impl HotColdResults<'_> {
         let live = [CACHED.live, MEMORY.live, DONTCACHE.live].into_iter().chain(remote);
         let live = live.map(|row| (row.into(), self.rows.of(row)));
         all.push(Chart::Curves(LineChart {
-            note: "10,000 records/s, ten per request; a cold reader takes at most 400 MiB/s."
-                .into(),
+            note: "10,000 records/s, ten per request; a cold reader has no rate limit.".into(),
             up: "milliseconds until the consumer has the record".into(),
             ..latency_chart(self.trials, "Latency of a live consumer by percentile", live)
         }));
