@@ -78,7 +78,7 @@ fn output(long: &LongRun, run: &RunResults<'_>) -> CommandOutput {
     let report = RunReport {
         asked: format!(
             "{} Latencies are p50 / p99 / p99.9, host stalls included; '-' stands for too few \
-             records, or for paused consumers.{closed}",
+             records, or for consumers with a backlog.{closed}",
             long.describe()
         ),
         sentences,
