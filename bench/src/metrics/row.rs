@@ -402,6 +402,11 @@ impl TrialRow {
         self.invalid.is_empty()
     }
 
+    /// True if other programs wrote more than a tenth of what the device did.
+    pub fn has_other_writers(&self) -> bool {
+        self.device_written.is_some_and(|all| self.others_written > (all / 10).max(1 << 20))
+    }
+
     /// Payload bytes per second until the last ack. Rows are compared by this.
     pub fn rate(&self) -> f64 {
         self.accepted.bytes_per_s

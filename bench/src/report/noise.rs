@@ -56,12 +56,12 @@ fn other_programs(trials: &[Trial], cores: usize) -> Option<String> {
     })
 }
 
-/// Warns if other programs wrote more than a tenth of what the device did in most trials of a case.
+/// Warns if other programs wrote much in most trials of a case.
 fn other_writers(trials: &[&Trial]) -> Option<String> {
     let rate = |Trial { row, .. }: &Trial| {
-        let is_much = row.others_written > (row.device_written? / 10).max(1 << 20);
         // A long run has the other writer in its verdict.
-        (is_much && row.timeline.is_none()).then(|| row.others_written as f64 / row.seconds / 1e6)
+        (row.has_other_writers() && row.timeline.is_none())
+            .then(|| row.others_written as f64 / row.seconds / 1e6)
     };
     let matters = |trial: &&&Trial| {
         let own = trials.iter().filter(|other| other.case == trial.case);

@@ -159,7 +159,8 @@ fn candidate(
         peak_rate: trial_set.median(&closed_loop, |row| Some(row.accepted.records_per_s)),
         syncs_per_s,
         sync_wait_p99_ms: has_waits.then(|| waits.percentile_ms(0.99)),
-        write_amplification: trial_set.median(&case, |row| row.write_amplification),
+        write_amplification: trial_set
+            .median(&case, |row| row.write_amplification.filter(|_| !row.has_other_writers())),
         exposure: (rows().filter_map(exposed_records).reduce(f64::max))
             .map(|records| LossWindow { records, ms: records / flags.rate * 1e3 }),
         cpu_s_per_gb: trial_set.median(&case, |row| row.cpu_s_per_gb.server),

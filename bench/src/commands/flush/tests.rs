@@ -255,6 +255,17 @@ fn a_full_table_counts_durable_writes_as_syncs_and_fits_100_columns() {
 }
 
 #[test]
+fn a_trial_beside_another_writer_has_no_write_amplification() {
+    let mut run = Run::new(&[]);
+    let row = run.trial(JOURNAL, RATE, 1.0);
+    row.write_amplification = Some(2.3);
+    assert!(terminal::render(&run.build()).contains("2.3x"));
+    let row = &mut run.trials[0].row;
+    (row.device_written, row.others_written) = (Some(300 << 20), 290 << 20);
+    assert!(!terminal::render(&run.build()).contains("2.3x"));
+}
+
+#[test]
 fn one_slow_sync_at_the_end_of_a_trial_is_no_overload() {
     let advised = |behind| {
         let mut run = Run::new(&["--p99", "1s"]);
