@@ -67,8 +67,32 @@ pub mod io {
             self.spare_len()
         }
     }
+
+    /// No memory is registered with a ring any more: pinning a huge page for a transfer is cheap.
+    #[derive(Clone)]
+    pub struct Arena(Pool);
+
+    pub fn buffers_text(bytes: usize, errno: Errno) -> String {
+        format!("cannot register {} KiB of buffers with io_uring ({errno})", bytes >> 10)
+    }
+
+    #[doc(hidden)]
+    impl Pool {
+        pub fn with_arena(bytes_max: usize, _arena_bytes: usize) -> Pool {
+            Pool::new(bytes_max)
+        }
+        pub fn arena(&self) -> Option<Arena> {
+            Some(Arena(self.clone()))
+        }
+    }
     #[doc(hidden)]
     impl crate::io::uring::UringIo {
+        pub fn register_arena(&mut self, arena: &Arena) -> Result<(), String> {
+            Err(buffers_text(arena.0.bytes_max(), Errno(libc::EOPNOTSUPP)))
+        }
+        pub fn fixed_transfers(&self) -> u64 {
+            0
+        }
         pub fn poll_busily(&mut self) {
             self.enable_busy_poll();
         }

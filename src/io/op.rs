@@ -122,7 +122,7 @@ pub enum Op {
         max: u32,
         into: Window,
     },
-    /// A hint to read a range into the page cache (POSIX_FADV_WILLNEED) -> `Nothing`
+    /// Reads a range into the page cache -> `Nothing`. It is a hint: a success promises nothing.
     ReadAhead {
         file: FileId,
         pos: u64,

@@ -30,7 +30,7 @@ pub struct LogConfig {
     /// A durable `O_DIRECT` write may extend the file. False for ext4 before Linux 6.7, which could
     /// fail to sync the new size.
     pub grows_durably: bool,
-    /// With `O_DIRECT`, this many of the newest bytes are cached in memory for readers.
+    /// With `O_DIRECT`, the block cache serves at most this many of a segment's newest bytes.
     pub tail_bytes_max: usize,
     /// `cleanup.policy` includes `compact`: a segment may end before the next one's base offset.
     pub compacted: bool,

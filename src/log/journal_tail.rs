@@ -18,6 +18,8 @@ use crate::types::{Micros, Offset};
 /// Write-behind gathers about this many bytes or appends. Larger writes save nothing more.
 const GATHERED_BYTES: u64 = 64 << 10;
 const GATHERED_APPENDS: u64 = 64;
+/// With `O_DIRECT` each write goes to the device, so it gathers more, in any number of appends.
+const DIRECT_GATHERED_BYTES: u64 = 256 << 10;
 /// The journal may run this far ahead of the segment's writes.
 const UNWRITTEN_BYTES_MAX: u64 = 512 << 10;
 
@@ -103,9 +105,17 @@ impl JournalTail {
         self.appends.back().is_some_and(|last| last.end.end > self.written)
     }
 
-    pub fn has_gathered_enough(&self, mode: JournalMode) -> bool {
-        (self.appends.len() - self.released) as u64 >= mode.staggered(GATHERED_APPENDS)
-            || self.bytes_from(self.released) >= mode.staggered(GATHERED_BYTES)
+    pub fn deferred_bytes(&self) -> u64 {
+        self.bytes_from(self.released)
+    }
+
+    pub fn has_gathered_enough(&self, mode: JournalMode, is_direct: bool) -> bool {
+        let appends = (self.appends.len() - self.released) as u64;
+        if is_direct {
+            return self.deferred_bytes() >= mode.staggered(DIRECT_GATHERED_BYTES);
+        }
+        appends >= mode.staggered(GATHERED_APPENDS)
+            || self.deferred_bytes() >= mode.staggered(GATHERED_BYTES)
     }
 
     fn bytes_from(&self, first: usize) -> u64 {

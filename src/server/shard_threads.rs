@@ -29,10 +29,6 @@ use crate::shard::security::ShardSecurity;
 use crate::shard::{ColdReads, FetchConfig, Hello, Shard, ShardConfig, ShardLimits};
 use crate::types::{Micros, ShardId};
 
-/// Buffer memory registered with each ring, if `RLIMIT_MEMLOCK` allows: a quarter of the usual 8
-/// MiB limit, which all processes of a user share.
-const ARENA_BYTES: usize = 2 << 20;
-
 /// Zero-copy sends may pin at most this fraction (1/n) of a shard's memory.
 const PINNED_FRACTION: usize = 4;
 
@@ -187,7 +183,7 @@ impl ShardThread {
     }
 
     fn run_on_uring(self) -> Result<(), String> {
-        let pool = Pool::with_arena(self.config.shard_memory_bytes, ARENA_BYTES);
+        let pool = Pool::new(self.config.shard_memory_bytes);
         let options = UringOptions {
             write_path: self.tuning.write_path,
             pinned_bytes_max: self.config.shard_memory_bytes / PINNED_FRACTION,
@@ -202,11 +198,6 @@ impl ShardThread {
         };
         if self.tuning.polls_busily {
             io.enable_busy_poll();
-        }
-        if let Some(arena) = pool.arena()
-            && let Err(why) = io.register_arena(&arena)
-        {
-            tracing::info!("shard {}: {why}", self.id);
         }
         self.serve(io, pool)
     }

@@ -6,7 +6,7 @@ use super::ids::{RequestId, is_internal};
 use super::label::Label;
 use super::produce::acked;
 use super::{Lifecycle, Parts, Shard};
-use crate::io::{Completion, Errno, Io, Op, Wait};
+use crate::io::{Completion, Errno, Io, Wait};
 use crate::types::Micros;
 
 /// A request under backpressure is retried this soon, even without a completion.
@@ -31,6 +31,7 @@ impl<I: Io> Shard<I> {
         self.handle_requests();
         self.plan_logs();
         self.send_responses();
+        self.submit_disk_reads();
         self.step_stop();
         self.retry_held_messages();
         self.close_stalled();
@@ -101,10 +102,7 @@ impl<I: Io> Shard<I> {
             Label::JournalFile(index) => refs.partitions.journal_file_done(cx, index, done),
             Label::Fetch(id) => parts.fetches.done(refs, id, done),
             Label::DiskRead(id) => parts.fetches.disk_read_done(refs, id, done),
-            Label::ReadAhead => {
-                let Op::ReadAhead { len, .. } = done.op else { unreachable!("{:?}", done.op) };
-                parts.fetches.release_read_budget(refs, len);
-            }
+            Label::Load(number) => parts.fetches.load_done(refs, number, done),
             Label::InternalRead => parts.internal.advance_reads(refs, Some(done)),
         }
     }
@@ -172,6 +170,14 @@ impl<I: Io> Shard<I> {
             refs.connections.send(&mut refs.cx, id);
             // A queued fetch may now be at the front.
             parts.fetches.start_next(refs, id);
+        }
+    }
+
+    /// Submits the cold reads that the fetches of this iteration have queued.
+    fn submit_disk_reads(&mut self) {
+        if self.fetches.has_loads() {
+            let (refs, parts) = &mut self.split();
+            parts.fetches.submit_disk_reads(refs);
         }
     }
 

@@ -34,8 +34,8 @@ pub(super) enum Label {
     Fetch(u32),
     /// A cold read of a fetch, charged to the cold-read budget.
     DiskRead(u32),
-    /// A read-ahead, charged to the cold-read budget.
-    ReadAhead,
+    /// The load of a file range into a cache, by its number among those in flight.
+    Load(u32),
     SyncFs,
     /// A read or open for an internal request.
     InternalRead,
@@ -63,7 +63,7 @@ impl Label {
             }
             Label::Fetch(id) => (6, u64::from(id)),
             Label::DiskRead(id) => (7, u64::from(id)),
-            Label::ReadAhead => (8, 0),
+            Label::Load(number) => (8, u64::from(number)),
             Label::SyncFs => (9, 0),
             Label::InternalRead => (10, 0),
             Label::JournalCommit(index) => (11, u64::from(index)),
@@ -85,7 +85,7 @@ impl Label {
             }
             6 => Label::Fetch(low),
             7 => Label::DiskRead(low),
-            8 => Label::ReadAhead,
+            8 => Label::Load(low),
             9 => Label::SyncFs,
             10 => Label::InternalRead,
             11 => Label::JournalCommit(low as u16),
@@ -111,7 +111,7 @@ mod tests {
             Label::Log { slot: SLOT_MASK as u32, local: LocalTag(u32::MAX) },
             Label::Fetch(u32::MAX),
             Label::DiskRead(u32::MAX),
-            Label::ReadAhead,
+            Label::Load(u32::MAX),
             Label::SyncFs,
             Label::InternalRead,
             Label::JournalCommit(u16::MAX),

@@ -174,40 +174,6 @@ fn every_engine_leaves_the_same_bytes() {
     }
 }
 
-/// Direct reads and writes use the ring's registered memory if their buffers lie in it. Buffered
-/// ones never do.
-#[test]
-fn registered_memory_carries_the_same_bytes() {
-    const LEN: usize = 128 << 10;
-    let Ok(mut io) = UringIo::new(UringOptions::default()) else {
-        return println!("skipped: no ring");
-    };
-    let pool = Pool::with_arena(16 << 20, 2 << 20);
-    if let Err(line) = io.register_arena(&pool.arena().unwrap()) {
-        return println!("skipped: {line}");
-    }
-    // The file is next to the source code, which is usually on a disk: some file systems in memory
-    // have no direct I/O.
-    let dir = tempfile::tempdir_in(env!("CARGO_MANIFEST_DIR")).unwrap();
-    if !DirFacts::probe(dir.path()).unwrap().direct.works {
-        return println!("skipped: no direct I/O here");
-    }
-    for (direct, fixed) in [(true, 3), (false, 0)] {
-        let path = dir.path().join(format!("direct-{direct}"));
-        let data = pattern(LEN, 9);
-        let before = io.fixed_transfers();
-        let mut blocking = BlockingFs::new(&mut io, pool.clone());
-        let file = blocking.open(&path, OpenHow { direct, ..CREATE }).unwrap();
-        blocking.write_at(file, 0, &data).unwrap();
-        blocking.write_at(file, LEN as u64, &data).unwrap();
-        let mut back = vec![0; LEN];
-        assert_eq!(blocking.read_at(file, LEN as u64, &mut back), Ok(LEN));
-        blocking.close(file).unwrap();
-        assert!(back == data && std::fs::read(&path).unwrap() == [&data[..], &data].concat());
-        assert_eq!(io.fixed_transfers() - before, fixed, "direct: {direct}");
-    }
-}
-
 /// `ringlog probe` says how each operation reaches the kernel. The engines' counters must show the
 /// same.
 #[test]

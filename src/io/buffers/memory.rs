@@ -1,7 +1,6 @@
 //! The pool's allocations: zeroed, aligned for O_DIRECT, and freed on drop.
 
 use std::ptr::NonNull;
-use std::rc::Rc;
 
 use super::CHUNK_ALIGN;
 
@@ -9,12 +8,13 @@ use super::CHUNK_ALIGN;
 /// every page to zero it.
 const MAPPED_BYTES_MIN: usize = 64 << 10;
 
-/// One zeroed allocation, or a part of an arena. Accessed only through disjoint windows and slices.
+/// The size of a transparent huge page, with base pages of 4 KiB.
+pub(crate) const HUGE_PAGE_BYTES: usize = 2 << 20;
+
+/// One zeroed allocation. Accessed only through disjoint windows and slices.
 pub(super) struct Memory {
     pub ptr: NonNull<u8>,
     pub len: usize,
-    /// The arena that owns the bytes, if this is a part of one.
-    arena: Option<Rc<Memory>>,
 }
 
 impl Memory {
@@ -32,20 +32,28 @@ impl Memory {
             unsafe { std::alloc::alloc_zeroed(layout) }
         };
         let Some(ptr) = NonNull::new(raw) else { std::alloc::handle_alloc_error(layout) };
-        Memory { ptr, len, arena: None }
+        Memory { ptr, len }
     }
 
-    /// The bytes that dropping this frees: 0 for a part of an arena.
-    pub fn own_len(&self) -> usize {
-        if self.arena.is_none() { self.len } else { 0 }
-    }
-
-    /// Returns `len` bytes of an arena at `at`. The caller must hand out each range only once.
-    pub fn part(arena: &Rc<Memory>, at: usize, len: usize) -> Memory {
-        assert!(at + len <= arena.len, "a part past the arena's end");
-        // SAFETY: `at` was checked above to lie inside the arena's allocation.
-        let ptr = unsafe { arena.ptr.add(at) };
-        Memory { ptr, len, arena: Some(Rc::clone(arena)) }
+    /// Maps whole huge pages, and cuts them into allocations of `len` bytes. Each is physically
+    /// contiguous if the kernel has a huge page to give, and consists of base pages otherwise.
+    pub fn huge(len: usize) -> Vec<Memory> {
+        let total = len.max(HUGE_PAGE_BYTES);
+        assert!(len >= MAPPED_BYTES_MIN && len.is_power_of_two(), "{len} bytes in huge pages");
+        // Only newer kernels align a large mapping by themselves.
+        let padded = std::mem::ManuallyDrop::new(Memory::new(total + HUGE_PAGE_BYTES));
+        let lead = padded.ptr.addr().get().wrapping_neg() % HUGE_PAGE_BYTES;
+        // SAFETY: all offsets lie inside the new mapping, to which nothing else refers. Its two
+        // ends are unmapped here, and each range between them gets one owner, which unmaps it.
+        unsafe {
+            let start = padded.ptr.add(lead);
+            if lead > 0 {
+                libc::munmap(padded.ptr.as_ptr().cast(), lead);
+            }
+            libc::munmap(start.add(total).as_ptr().cast(), HUGE_PAGE_BYTES - lead);
+            libc::madvise(start.as_ptr().cast(), total, libc::MADV_HUGEPAGE);
+            (0..total / len).map(|at| Memory { ptr: start.add(at * len), len }).collect()
+        }
     }
 }
 
@@ -60,16 +68,13 @@ fn map(len: usize) -> *mut u8 {
 
 impl Drop for Memory {
     fn drop(&mut self) {
-        if self.arena.is_some() {
-            return;
-        }
         let ptr = self.ptr.as_ptr();
         if self.len >= MAPPED_BYTES_MIN {
-            // SAFETY: this is not a part of an arena, so `ptr` came from `map` with the same length
-            // in `Memory::new`. `Memory` is not Clone, so it is unmapped only once.
+            // SAFETY: the range is part of a mapping from `map`, and this is its only owner.
+            // `Memory` is not Clone, so it is unmapped only once.
             unsafe { libc::munmap(ptr.cast(), self.len) };
         } else {
-            // SAFETY: as above, but `ptr` came from `alloc_zeroed` with the same layout.
+            // SAFETY: `ptr` came from `alloc_zeroed` with the same layout, and is freed only once.
             unsafe { std::alloc::dealloc(ptr, Self::layout(self.len)) };
         }
     }

@@ -4,7 +4,11 @@
 //! [`Slice`]s, without copying. Slices never overlap, so the owner of one can patch it in place
 //! (base offset, leader epoch) while its neighbours are being written to a file. A chunk returns to
 //! its pool when its last view is dropped.
+//!
+//! Chunks for bulk transfers lie in huge pages. `cache.rs` keeps those of direct I/O for readers.
 
+mod cache;
+mod list;
 mod memory;
 
 use std::cell::{Cell, RefCell};
@@ -12,10 +16,14 @@ use std::ops::{Deref, DerefMut};
 use std::ptr::NonNull;
 use std::rc::{Rc, Weak};
 
+use cache::BlockCache;
+pub(crate) use cache::{BlockCacheKey, WriteTarget};
+pub use list::BufList;
+pub(crate) use memory::HUGE_PAGE_BYTES;
 use memory::Memory;
 
 #[doc(hidden)]
-pub use crate::compat::io::{Group, Shared};
+pub use crate::compat::io::{Arena, Group, Shared};
 
 /// The pool's size classes. Larger chunks are allocated and freed on each use.
 ///
@@ -34,9 +42,15 @@ pub const CLASS_BYTES: [usize; 7] = [
 
 const HEADER_BYTES: usize = 64 << 10;
 
-/// An arena is split into chunks of this size class and of the next smaller one.
-const ARENA_CLASS: usize = 3;
-const _: () = assert!(CLASS_BYTES[ARENA_CLASS].is_multiple_of(CLASS_BYTES[ARENA_CLASS - 1]));
+/// The chunks of direct reads and writes, and of large receives.
+pub(crate) const DIRECT_CHUNK_BYTES: usize = CLASS_BYTES[3];
+/// One more size class, for larger direct transfers. These two lie in huge pages: a device needs a
+/// DMA segment for each physically contiguous run, so scattered pages slow a large transfer down.
+const HUGE_CHUNK_BYTES: usize = 4 << 20;
+const HUGE_CLASS: usize = CLASS_BYTES.len();
+/// A smaller pool has no huge pages, because each is resident as a whole.
+const HUGE_POOL_BYTES_MIN: usize = 32 << 20;
+const CLASSES: usize = HUGE_CLASS + 1;
 
 /// Alignment of addresses, file positions and lengths for O_DIRECT. It suffices for every device on
 /// which ringlog uses direct I/O.
@@ -55,27 +69,6 @@ const ZEROS_BYTES: usize = CLASS_BYTES[3];
 /// Alignment of every chunk in memory, in bytes.
 pub const CHUNK_ALIGN: usize = DIRECT_BLOCK;
 
-/// Memory that an engine may register with io_uring, so that the kernel does not pin its pages for
-/// each direct transfer. The memory lives as long as any clone.
-#[derive(Clone)]
-pub struct Arena(Rc<Memory>);
-
-impl Arena {
-    pub(super) fn as_ptr(&self) -> *mut u8 {
-        self.0.ptr.as_ptr()
-    }
-
-    pub(super) fn len(&self) -> usize {
-        self.0.len
-    }
-
-    pub(super) fn contains(&self, bytes: &[u8]) -> bool {
-        let from = self.as_ptr() as usize;
-        let at = bytes.as_ptr() as usize;
-        at >= from && at + bytes.len() <= from + self.len()
-    }
-}
-
 struct Chunk {
     memory: Memory,
     class: Option<usize>,
@@ -83,16 +76,18 @@ struct Chunk {
 }
 
 struct PoolInner {
-    free: RefCell<[Vec<Rc<Chunk>>; CLASS_BYTES.len()]>,
-    /// Bytes in chunks that a window or slice references.
+    free: RefCell<[Vec<Rc<Chunk>>; CLASSES]>,
+    /// Bytes in chunks that a window, a slice or the cache references.
     in_use: Cell<usize>,
-    /// Bytes in the free lists, excluding arena chunks.
+    /// Bytes in the free lists.
     idle: Cell<usize>,
     /// Per size class, the low watermark of the free list since the last [`Pool::trim`].
-    low_watermark: Cell<[usize; CLASS_BYTES.len()]>,
+    low_watermark: Cell<[usize; CLASSES]>,
     bytes_max: usize,
-    arena: Option<Arena>,
     zeros: RefCell<Option<SharedSlice>>,
+    cache: BlockCache,
+    /// The chunks from which direct writes take their blocks: for logs without and with readers.
+    write_windows: [RefCell<Option<Window>>; 2],
 }
 
 /// The buffer pool of one shard. With `bytes_max` bytes in use, [`Pool::window`] returns `None` and
@@ -102,32 +97,20 @@ pub struct Pool(Rc<PoolInner>);
 
 impl Pool {
     pub fn new(bytes_max: usize) -> Pool {
-        Pool::of(bytes_max, None)
+        Pool(Rc::new(PoolInner {
+            free: RefCell::default(),
+            in_use: Cell::new(0),
+            idle: Cell::new(0),
+            low_watermark: Cell::default(),
+            bytes_max,
+            zeros: RefCell::default(),
+            cache: BlockCache::new(bytes_max),
+            write_windows: Default::default(),
+        }))
     }
 
-    fn of(bytes_max: usize, arena: Option<Arena>) -> Pool {
-        let (free, in_use, idle) = (RefCell::default(), Cell::new(0), Cell::new(0));
-        let zeros = RefCell::default();
-        let low_watermark = Cell::default();
-        Pool(Rc::new(PoolInner { free, in_use, idle, low_watermark, bytes_max, arena, zeros }))
-    }
-
-    /// Creates a pool with an arena of about `arena_bytes`: half large chunks, half small ones.
-    pub fn with_arena(bytes_max: usize, arena_bytes: usize) -> Pool {
-        let (small, large) = (CLASS_BYTES[ARENA_CLASS - 1], CLASS_BYTES[ARENA_CLASS]);
-        let memory = Rc::new(Memory::new(arena_bytes.next_multiple_of(large)));
-        let arena = Some(Arena(Rc::clone(&memory)));
-        let pool = Pool::of(bytes_max, arena);
-        let mut at = 0;
-        while at < memory.len {
-            let len = if at < memory.len / 2 { large } else { small };
-            let class = CLASS_BYTES.iter().position(|size| *size == len);
-            let memory = Memory::part(&memory, at, len);
-            let chunk = Chunk { memory, class, pool: Rc::downgrade(&pool.0) };
-            pool.0.free.borrow_mut()[class.expect("a class")].push(Rc::new(chunk));
-            at += len;
-        }
-        pool
+    pub(crate) fn cache(&self) -> &BlockCache {
+        &self.0.cache
     }
 
     /// Returns `len` zero bytes, as repeated references to one small buffer.
@@ -153,25 +136,55 @@ impl Pool {
         made
     }
 
-    /// The arena that [`Pool::with_arena`] made, for an engine to register.
-    pub fn arena(&self) -> Option<Arena> {
-        self.0.arena.clone()
-    }
-
     /// Returns a window of at least `capacity` bytes, or `None` if that would exceed the limit.
     pub fn window(&self, capacity: usize) -> Option<Window> {
         let (class, len) = Self::fit(capacity);
-        if self.0.in_use.get().saturating_add(len) > self.0.bytes_max {
-            return None;
+        self.make_available(len).then(|| self.chunk(class, len))
+    }
+
+    /// Evicts from the cache until `bytes` more fit the limit. Returns false if they cannot.
+    #[inline]
+    pub(crate) fn make_available(&self, bytes: usize) -> bool {
+        while self.0.in_use.get().saturating_add(bytes) > self.0.bytes_max {
+            if !self.0.cache.evict() {
+                return false;
+            }
         }
-        Some(self.chunk(class, len))
+        true
     }
 
     /// Returns a window regardless of the limit. For responses and lookups, which must finish
     /// before memory can be released. The caller bounds their number.
     pub fn window_past_bound(&self, capacity: usize) -> Window {
         let (class, len) = Self::fit(capacity);
+        self.make_available(len);
         self.chunk(class, len)
+    }
+
+    /// The largest transfer that [`Pool::direct_window`] puts into huge pages, if the pool has any.
+    pub(crate) fn huge_bytes_max(&self) -> Option<usize> {
+        (self.0.bytes_max >= HUGE_POOL_BYTES_MIN).then_some(HUGE_CHUNK_BYTES)
+    }
+
+    /// Like [`Pool::window_past_bound`], for one `O_DIRECT` transfer: a large one gets huge pages.
+    pub(crate) fn direct_window(&self, capacity: usize) -> Window {
+        let is_huge = capacity > DIRECT_CHUNK_BYTES && Some(capacity) <= self.huge_bytes_max();
+        if is_huge && self.make_available(HUGE_CHUNK_BYTES) {
+            return self.chunk(Some(HUGE_CLASS), HUGE_CHUNK_BYTES);
+        }
+        self.window_past_bound(capacity)
+    }
+
+    /// Returns up to `len` bytes for a direct write, in whole blocks and with any content. The logs
+    /// of a cache queue share a chunk, so an idle log holds none, and chunks are freed in order.
+    pub(crate) fn write_blocks(&self, to: WriteTarget, len: usize) -> Slice {
+        let shared = &self.0.write_windows[usize::from(to.has_readers)];
+        let window = shared.take().filter(|window| window.spare_len() > 0);
+        let mut window = window.unwrap_or_else(|| self.window_past_bound(DIRECT_CHUNK_BYTES));
+        window.grow(len.next_multiple_of(DIRECT_BLOCK).min(window.spare_len()));
+        let blocks = window.take(window.len());
+        shared.replace(Some(window));
+        blocks
     }
 
     /// Copies `bytes` into a new slice, regardless of the pool's limit.
@@ -181,6 +194,11 @@ impl Pool {
         window.take(bytes.len())
     }
 
+    /// The memory that a window of this capacity takes.
+    pub(crate) fn chunk_bytes(capacity: usize) -> usize {
+        Self::fit(capacity).1
+    }
+
     fn fit(capacity: usize) -> (Option<usize>, usize) {
         let class = CLASS_BYTES.iter().position(|&size| size >= capacity);
         (class, class.map_or(capacity.next_multiple_of(CHUNK_ALIGN), |c| CLASS_BYTES[c]))
@@ -188,16 +206,33 @@ impl Pool {
 
     fn chunk(&self, class: Option<usize>, len: usize) -> Window {
         self.0.in_use.set(self.0.in_use.get() + len);
-        let pooled = class.and_then(|c| self.take_free(c));
-        if let Some(chunk) = &pooled {
-            self.0.idle.set(self.0.idle.get() - chunk.memory.own_len());
-        }
-        let chunk = pooled.unwrap_or_else(|| {
-            self.release_idle();
-            Rc::new(Chunk { memory: Memory::new(len), class, pool: Rc::downgrade(&self.0) })
-        });
+        let chunk = match class.and_then(|class| self.take_free(class)) {
+            Some(chunk) => {
+                self.0.idle.set(self.0.idle.get() - len);
+                chunk
+            }
+            None => self.allocate(class, len),
+        };
         debug_assert_eq!(Rc::strong_count(&chunk), 1, "a pooled chunk has no other owner");
         Window { chunk: ChunkRef(Some(chunk)), start: 0, filled: 0, end: len }
+    }
+
+    /// Allocates a chunk. The others in its huge page become idle.
+    fn allocate(&self, class: Option<usize>, len: usize) -> Rc<Chunk> {
+        let chunk = |memory| Rc::new(Chunk { memory, class, pool: Rc::downgrade(&self.0) });
+        let siblings_bytes = HUGE_PAGE_BYTES.saturating_sub(len);
+        let is_huge = matches!(len, DIRECT_CHUNK_BYTES | HUGE_CHUNK_BYTES)
+            && self.huge_bytes_max().is_some()
+            && self.make_available(siblings_bytes);
+        let Some(class) = class.filter(|_| is_huge) else {
+            self.release_idle(0);
+            return chunk(Memory::new(len));
+        };
+        self.release_idle(siblings_bytes);
+        self.0.idle.set(self.0.idle.get() + siblings_bytes);
+        let free = &mut self.0.free.borrow_mut()[class];
+        free.extend(Memory::huge(len).into_iter().rev().map(chunk));
+        free.pop().expect("a huge page has a chunk")
     }
 
     fn take_free(&self, class: usize) -> Option<Rc<Chunk>> {
@@ -216,14 +251,9 @@ impl Pool {
         let mut low_watermark = pool.low_watermark.get();
         for (chunks, low_watermark) in pool.free.borrow_mut().iter_mut().zip(&mut low_watermark) {
             // The free list is a stack, so its first chunks have been idle longest.
-            let mut left = *low_watermark;
-            chunks.retain(|chunk| {
-                let len = chunk.memory.own_len();
-                let is_freed = left > 0 && len > 0;
-                left = left.saturating_sub(1);
-                pool.idle.set(pool.idle.get() - if is_freed { len } else { 0 });
-                !is_freed
-            });
+            for chunk in chunks.drain(..chunks.len().min(*low_watermark)) {
+                pool.idle.set(pool.idle.get() - chunk.memory.len);
+            }
             *low_watermark = chunks.len();
         }
         pool.low_watermark.set(low_watermark);
@@ -235,22 +265,15 @@ impl Pool {
         self.0.idle.get()
     }
 
-    /// Frees idle chunks, largest first, until idle and used chunks together fit the limit.
+    /// Frees idle chunks, largest first, until idle and used chunks leave `bytes` of the limit.
     /// Otherwise each size class could retain as much as the whole limit.
-    fn release_idle(&self) {
+    fn release_idle(&self, bytes: usize) {
         let pool = &self.0;
-        if pool.in_use.get().saturating_add(pool.idle.get()) <= pool.bytes_max {
-            return;
-        }
+        let is_over = || pool.in_use.get().saturating_add(pool.idle.get() + bytes) > pool.bytes_max;
         for chunks in pool.free.borrow_mut().iter_mut().rev() {
-            chunks.retain(|chunk| {
-                let (len, idle) = (chunk.memory.own_len(), pool.idle.get());
-                let keep = len == 0 || pool.in_use.get().saturating_add(idle) <= pool.bytes_max;
-                if !keep {
-                    pool.idle.set(idle - len);
-                }
-                keep
-            });
+            while let Some(chunk) = chunks.pop_if(|_| is_over()) {
+                pool.idle.set(pool.idle.get() - chunk.memory.len);
+            }
         }
     }
 
@@ -261,9 +284,9 @@ impl Pool {
         Some(window.take(bytes.len()))
     }
 
-    /// Bytes in chunks that windows and slices reference.
+    /// Bytes in chunks that windows and slices reference, without those that are only cached.
     pub fn in_use(&self) -> usize {
-        self.0.in_use.get()
+        self.0.in_use.get() - self.0.cache.bytes()
     }
 
     pub fn bytes_max(&self) -> usize {
@@ -277,6 +300,10 @@ struct ChunkRef(Option<Rc<Chunk>>);
 impl ChunkRef {
     fn share(&self) -> ChunkRef {
         ChunkRef(self.0.clone())
+    }
+
+    fn len(&self) -> usize {
+        self.0.as_ref().expect("held until drop").memory.len
     }
 
     fn base(&self) -> NonNull<u8> {
@@ -293,7 +320,7 @@ impl Drop for ChunkRef {
         let Some(pool) = chunk.pool.upgrade() else { return };
         pool.in_use.set(pool.in_use.get() - chunk.memory.len);
         if let Some(class) = chunk.class {
-            pool.idle.set(pool.idle.get() + chunk.memory.own_len());
+            pool.idle.set(pool.idle.get() + chunk.memory.len);
             pool.free.borrow_mut()[class].push(chunk);
         }
     }
@@ -358,7 +385,7 @@ impl Window {
 
     /// Length of the whole underlying chunk.
     pub(crate) fn chunk_len(&self) -> usize {
-        self.chunk.0.as_ref().expect("held until drop").memory.len
+        self.chunk.len()
     }
 
     /// Limits the spare capacity to `n` bytes.
@@ -511,76 +538,6 @@ impl std::fmt::Debug for Slice {
     }
 }
 
-/// The buffers of one vectored write or send, in order.
-#[derive(Debug, Default)]
-pub struct BufList {
-    slices: Vec<SharedSlice>,
-    /// Leading bytes that short transfers have already consumed.
-    skip: usize,
-    len: usize,
-}
-
-impl BufList {
-    pub fn new() -> BufList {
-        BufList::default()
-    }
-
-    pub fn of(slice: impl Into<SharedSlice>) -> BufList {
-        let mut group = BufList::new();
-        group.push(slice);
-        group
-    }
-
-    pub fn push(&mut self, slice: impl Into<SharedSlice>) {
-        let slice = slice.into();
-        self.len += slice.len();
-        self.slices.push(slice);
-    }
-
-    /// Adds references to all slices of `other`, which keeps their memory alive.
-    pub fn hold_all(&mut self, other: &BufList) {
-        other.slices.iter().for_each(|slice| self.push(slice.clone()));
-    }
-
-    /// Bytes that were not transferred yet.
-    pub fn len(&self) -> usize {
-        self.len
-    }
-
-    pub fn is_empty(&self) -> bool {
-        self.len == 0
-    }
-
-    /// Number of slices, including those that were transferred already.
-    pub fn slices(&self) -> usize {
-        self.slices.len()
-    }
-
-    /// The bytes that were not transferred yet, slice by slice.
-    pub fn remaining(&self) -> impl Iterator<Item = &[u8]> {
-        let mut skip = self.skip;
-        self.slices.iter().filter_map(move |slice| {
-            let from = skip.min(slice.len());
-            skip -= from;
-            (from < slice.len()).then(|| &slice[from..])
-        })
-    }
-
-    /// Marks the next `n` bytes as transferred.
-    pub fn advance(&mut self, n: usize) {
-        assert!(n <= self.len, "advance {n} of {}", self.len);
-        self.skip += n;
-        self.len -= n;
-    }
-
-    /// Drops all slices and keeps the vector's capacity.
-    pub fn clear(&mut self) {
-        self.slices.clear();
-        self.skip = 0;
-        self.len = 0;
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -621,7 +578,7 @@ mod tests {
 
     #[test]
     fn trim_frees_idle_chunks_and_keeps_used_ones() {
-        let pool = Pool::with_arena(64 << 20, 1 << 20);
+        let pool = Pool::new(64 << 20);
         let peak: Vec<_> = (0..32).map(|_| pool.window(CLASS_BYTES[4]).unwrap()).collect();
         drop(peak);
         assert!(pool.trim(), "all of it was needed since the last time");
@@ -634,24 +591,22 @@ mod tests {
         assert!(pool.idle() <= CLASS_BYTES[4] && idle >= 32 * CLASS_BYTES[4], "{idle}");
         assert!(!pool.trim(), "nobody needed the last one");
         assert_eq!(pool.idle(), 0);
-        assert!(pool.window(CLASS_BYTES[3]).is_some(), "the arena's chunks stay");
     }
 
     #[test]
-    fn parts_of_an_arena_are_disjoint_and_outlive_their_pool() {
-        let large = CLASS_BYTES[3];
-        let pool = Pool::with_arena(64 << 20, 4 * large);
-        let arena = pool.arena().unwrap();
-        let mut windows = Vec::new();
-        for (index, size) in [large, large, large, CLASS_BYTES[2]].into_iter().enumerate() {
-            let mut window = pool.window(size).unwrap();
-            window.spare_mut().fill(index as u8);
-            window.grow(size);
-            windows.push(window);
-        }
-        let inside: Vec<bool> = windows.iter().map(|w| arena.contains(w.bytes())).collect();
-        assert_eq!(inside, [true, true, false, true], "half of it is in large chunks");
-        drop((pool, arena));
+    fn chunks_of_a_huge_page_are_disjoint_charged_whole_and_outlive_their_pool() {
+        let pool = Pool::new(HUGE_POOL_BYTES_MIN);
+        let fill = |index: u8| {
+            let mut window = pool.direct_window(DIRECT_CHUNK_BYTES);
+            window.spare_mut().fill(index);
+            window.grow(DIRECT_CHUNK_BYTES);
+            window
+        };
+        let mut windows: Vec<Window> = (0..11).map(fill).collect();
+        assert!(windows[0].bytes().as_ptr().addr().is_multiple_of(HUGE_PAGE_BYTES));
+        assert_eq!(pool.in_use() + pool.idle(), 2 * HUGE_PAGE_BYTES);
+        windows.truncate(3);
+        drop(pool);
         for (index, window) in windows.iter().enumerate() {
             assert!(window.bytes().iter().all(|byte| *byte == index as u8), "window {index}");
         }

@@ -169,7 +169,7 @@ impl FileCall {
                 Ok(CallOutput::Ready(Outcome::Bytes(written)))
             }
             FileCall::Len(fd) => sys::file_len(fd).map(Outcome::Len).map(CallOutput::Ready),
-            FileCall::ReadAhead { fd, pos, len } => readahead::start(fd, pos, len).map(nothing),
+            FileCall::ReadAhead { fd, pos, len } => readahead::load(fd, pos, len).map(nothing),
             FileCall::Read { fd, pos, flags, into } => {
                 read(fd, pos, flags, &into).map(CallOutput::Read)
             }

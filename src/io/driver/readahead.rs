@@ -1,4 +1,9 @@
-//! Reads a whole file range ahead into the page cache.
+//! Reads a file range into the page cache, and blocks until it is there.
+//!
+//! POSIX_FADV_WILLNEED reads into base pages, which are scattered in memory. A page fault on a
+//! mapping with MADV_HUGEPAGE reads into one large folio instead: that is a single DMA segment, and
+//! sendfile(2) handles it at once. So whole huge pages of the range are faulted in, and the rest is
+//! advised.
 //!
 //! Linux caps each POSIX_FADV_WILLNEED at the larger of the device's `read_ahead_kb` and
 //! `max_sectors_kb` (`force_page_cache_readahead`, since 4.10). So the advice is repeated from
@@ -7,14 +12,50 @@
 use std::os::fd::RawFd;
 
 use super::residency::is_cached;
+use crate::io::buffers::HUGE_PAGE_BYTES;
 use crate::io::op::Errno;
 use crate::io::sys;
+
+const HUGE_PAGE: u64 = HUGE_PAGE_BYTES as u64;
 
 /// Step size without cachestat(2). Common read-ahead windows are at least this large.
 const WINDOW_MIN: u64 = 128 << 10;
 
+pub(crate) fn load(fd: RawFd, pos: u64, len: u32) -> Result<(), Errno> {
+    let end = pos + u64::from(len);
+    for huge in pos.div_ceil(HUGE_PAGE)..end / HUGE_PAGE {
+        if is_cached(fd, huge * HUGE_PAGE, HUGE_PAGE) != Ok(true) {
+            fault_in(fd, huge * HUGE_PAGE);
+        }
+    }
+    if len == 0 || is_cached(fd, pos, len.into()) == Ok(true) {
+        return Ok(());
+    }
+    start(fd, pos, len)?;
+    // Reads complete roughly in order, so this waits for all of them.
+    sys::read_flagged(fd, &mut [0], end - 1, 0).map(drop)
+}
+
+/// Reads the huge page at `pos` by a page fault. After any failure, the caller's advice reads it.
+fn fault_in(fd: RawFd, pos: u64) {
+    let (len, pos) = (HUGE_PAGE_BYTES, pos as libc::off64_t);
+    // SAFETY: the mapping is new, is never accessed from here, and is removed before the return.
+    // MADV_POPULATE_READ (Linux 5.14) returns an error where an access would raise SIGBUS.
+    unsafe {
+        let at =
+            libc::mmap64(std::ptr::null_mut(), len, libc::PROT_READ, libc::MAP_SHARED, fd, pos);
+        if at == libc::MAP_FAILED {
+            return;
+        }
+        // Without MADV_RANDOM the kernel would read the next huge page too.
+        let advice = [libc::MADV_HUGEPAGE, libc::MADV_RANDOM, libc::MADV_POPULATE_READ];
+        let _ = advice.iter().all(|advice| libc::madvise(at, len, *advice) == 0);
+        libc::munmap(at, len);
+    }
+}
+
 /// Starts read-ahead of the range, with as many calls as needed.
-pub(crate) fn start(fd: RawFd, pos: u64, len: u32) -> Result<(), Errno> {
+fn start(fd: RawFd, pos: u64, len: u32) -> Result<(), Errno> {
     let (mut from, end) = (pos, pos + u64::from(len));
     while from < end {
         sys::advise(fd, from, end - from, libc::POSIX_FADV_WILLNEED)?;
@@ -28,7 +69,7 @@ pub(crate) fn start(fd: RawFd, pos: u64, len: u32) -> Result<(), Errno> {
 
 /// Returns where to continue after advising `from..end`. `None` if the range is cached or being
 /// read, or if the last call made no progress.
-pub(crate) fn next_start(fd: RawFd, from: u64, end: u64) -> Option<u64> {
+fn next_start(fd: RawFd, from: u64, end: u64) -> Option<u64> {
     if from >= end {
         return None;
     }

@@ -62,7 +62,14 @@ impl Workers {
             self.sender.send((token, call.run())).expect("the receiver lives in self");
             return;
         }
-        self.shared.lock().calls.push_back((token, call));
+        // No flush queues behind read-ahead.
+        let is_ahead = |call: &FileCall| matches!(call, FileCall::ReadAhead { .. });
+        let mut queue = self.shared.lock();
+        let passed =
+            queue.calls.iter().rev().take_while(|(_, it)| is_ahead(it) && !is_ahead(&call));
+        let at = queue.calls.len() - passed.count();
+        queue.calls.insert(at, (token, call));
+        drop(queue);
         self.shared.ready.notify_one();
     }
 

@@ -79,7 +79,7 @@ fn on_ring(features: &Features, dir: &DirFacts) -> Vec<OpPath> {
         row("sendfile", Path::Direct, "io_uring only polls a full socket"),
         row("splice", Path::Direct, "the opcode would run on an io-wq worker"),
         row("read", Path::RingInline, "asynchronous on a page cache miss"),
-        row("read ahead", Path::RingWorker, worker),
+        row("read ahead", Path::Pool, "page faults on a mapping, for large folios"),
         write,
         direct,
         row("flush (fdatasync)", Path::RingWorker, worker),

@@ -9,7 +9,7 @@ use super::close::closed;
 use super::entries::{self, OpState};
 use super::ring::Cqe;
 use super::{CANCEL_ALL, DRAIN_WAIT, Slot, TRIES_MAX, UringIo, WAKE};
-use crate::io::driver::{FdKind, readahead};
+use crate::io::driver::FdKind;
 use crate::io::op::{Errno, FileId, Op, Outcome, Tag, Token, check};
 use crate::io::sys;
 use crate::types::Micros;
@@ -61,17 +61,6 @@ impl UringIo {
                 slot.state = OpState::None;
                 sys::disable_read_ahead(self.files.held_fd(file), false);
                 self.resubmit(token);
-            }
-            (&Op::ReadAhead { file, pos, len }, Ok(_)) if !slot.cancelled => {
-                let from = if let OpState::ReadAheadFrom(from) = slot.state { from } else { pos };
-                let end = pos + u64::from(len);
-                match readahead::next_start(self.files.held_fd(file), from, end) {
-                    Some(next) => {
-                        slot.state = OpState::ReadAheadFrom(next);
-                        self.resubmit(token);
-                    }
-                    None => self.end(token, result),
-                }
             }
             (op, Err(errno)) if is_retried(op, errno) && slot.cancelled => {
                 self.end(token, Err(Errno::ECANCELED));
@@ -128,7 +117,6 @@ impl UringIo {
             }
             OpState::None
             | OpState::DontCache
-            | OpState::ReadAheadFrom(_)
             | OpState::Path(_)
             | OpState::Paths(..)
             | OpState::Dir(_) => None,

@@ -5,7 +5,7 @@ use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 
 use io_uring::{opcode, squeue, types};
 
-use crate::io::buffers::{Arena, BufList};
+use crate::io::buffers::BufList;
 use crate::io::driver::SplicePipe;
 use crate::io::op::{Errno, Op, OpenHow, Stat};
 use crate::io::sys;
@@ -25,8 +25,6 @@ pub(super) enum OpState {
     Closing(RawFd),
     /// Marks a read with RWF_DONTCACHE. Removed if the file system rejects the flag.
     DontCache,
-    /// The position at which a partial read-ahead continues.
-    ReadAheadFrom(u64),
     /// The pipe of a splice.
     SplicePipe(SplicePipe),
 }
@@ -109,42 +107,9 @@ pub(super) fn prepare(op: &Op, vectors: &mut Vec<Iovecs>) -> Result<OpState, Err
     })
 }
 
-/// The index of the only registered buffer.
-const ARENA: u16 = 0;
-
-/// Builds READ_FIXED or WRITE_FIXED if the op's buffer lies in the registered arena.
-pub(super) fn on_arena(op: &mut Op, target: SqeFile, arena: &Arena) -> Option<squeue::Entry> {
-    match op {
-        Op::Read { pos, max, into, .. } => {
-            let spare = into.spare_mut();
-            let (at, len) = (spare.as_mut_ptr(), len_of(spare.len()).min(*max));
-            arena.contains(spare).then(|| {
-                on!(target, |fd| opcode::ReadFixed::new(fd, at, len, ARENA).offset(*pos).build())
-            })
-        }
-        Op::Write { pos, bufs, how, .. } => {
-            let mut slices = bufs.remaining();
-            let (only, more) = (slices.next()?, slices.next());
-            let (at, len, flags) = (only.as_ptr(), len_of(only.len()), sys::write_flags(*how));
-            (more.is_none() && arena.contains(only)).then(|| {
-                on!(target, |fd| opcode::WriteFixed::new(fd, at, len, ARENA)
-                    .offset(*pos)
-                    .rw_flags(flags)
-                    .build())
-            })
-        }
-        _ => None,
-    }
-}
-
 /// Builds a zero-copy send. It yields two CQEs: the result, and a notification when the kernel has
 /// released the buffers.
-pub(super) fn send_zc(
-    op: &Op,
-    state: &OpState,
-    target: SqeFile,
-    arena: Option<&Arena>,
-) -> squeue::Entry {
+pub(super) fn send_zc(op: &Op, state: &OpState, target: SqeFile) -> squeue::Entry {
     let Op::SendZc { bufs, more, .. } = op else { unreachable!("{op:?} copies") };
     let flags = sys::send_flags(*more);
     if let OpState::Iovecs(vector) = state {
@@ -153,14 +118,7 @@ pub(super) fn send_zc(
     }
     let only = bufs.remaining().next().expect("empty sends complete in submit");
     let (at, len) = (only.as_ptr(), len_of(only.len()));
-    let index = arena.filter(|arena| arena.contains(only)).map(|_| ARENA);
-    on!(target, |fd| opcode::SendZc::new(fd, at, len).flags(flags).buf_index(index).build())
-}
-
-/// Returns the position and length of the rest of a read-ahead.
-fn read_ahead_rest(state: &OpState, pos: u64, len: u32) -> (u64, libc::off_t) {
-    let from = if let OpState::ReadAheadFrom(from) = state { *from } else { pos };
-    (from, (pos + u64::from(len) - from) as libc::off_t)
+    on!(target, |fd| opcode::SendZc::new(fd, at, len).flags(flags).build())
 }
 
 /// Builds the SQE for an op on an open file. For sendfile and splice, that is a POLLOUT poll.
@@ -196,11 +154,6 @@ pub(super) fn on_file(op: &mut Op, state: &mut OpState, target: SqeFile) -> sque
             let (at, len) = (spare.as_mut_ptr(), len_of(spare.len()).min(*max));
             let flags = if matches!(state, OpState::DontCache) { libc::RWF_DONTCACHE } else { 0 };
             on!(target, |fd| opcode::Read::new(fd, at, len).offset(*pos).rw_flags(flags).build())
-        }
-        (Op::ReadAhead { pos, len, .. }, state) => {
-            let ((from, left), advice) =
-                (read_ahead_rest(state, *pos, *len), libc::POSIX_FADV_WILLNEED);
-            on!(target, |fd| opcode::Fadvise::new(fd, left, advice).offset(from).build())
         }
         (Op::Write { pos, how, .. }, OpState::Iovecs(vector)) => {
             let (at, count) = (vector.0.iovecs.as_ptr(), vector.0.iovecs.len() as u32);
@@ -280,7 +233,6 @@ pub(super) fn is_punted(op: &Op) -> bool {
         Op::Open { how, .. } => how.create || how.truncate,
         Op::Fdatasync { .. }
         | Op::SyncRange { .. }
-        | Op::ReadAhead { .. }
         | Op::DropCache { .. }
         | Op::Truncate { .. }
         | Op::Allocate { .. }
@@ -306,7 +258,7 @@ pub(super) fn opcode_of(op: &Op) -> Option<u8> {
         Op::Write { .. } => opcode::Writev::CODE,
         Op::Fdatasync { .. } | Op::SyncDir { .. } => opcode::Fsync::CODE,
         Op::SyncRange { .. } => opcode::SyncFileRange::CODE,
-        Op::DropCache { .. } | Op::ReadAhead { .. } => opcode::Fadvise::CODE,
+        Op::DropCache { .. } => opcode::Fadvise::CODE,
         Op::Truncate { .. } => opcode::Ftruncate::CODE,
         Op::Allocate { .. } => opcode::Fallocate::CODE,
         Op::Rename { .. } => opcode::RenameAt::CODE,
@@ -318,6 +270,7 @@ pub(super) fn opcode_of(op: &Op) -> Option<u8> {
         | Op::Splice { .. }
         | Op::Shutdown { .. }
         | Op::SyncFs { .. }
+        | Op::ReadAhead { .. }
         | Op::Len { .. }
         | Op::List { .. }
         | Op::Timeout { .. } => return None,

@@ -15,8 +15,8 @@ pub(super) mod ring;
 mod send;
 pub mod setup;
 mod sizing;
-mod syncfs;
 mod wait;
+mod worker_calls;
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
@@ -27,7 +27,7 @@ use std::time::Duration;
 use io_uring::{opcode, squeue, types};
 
 use super::Io;
-use super::buffers::{Arena, Window};
+use super::buffers::Window;
 use super::driver::{
     CallOutput, FdKind, FileCall, FileTable, Inflight, PipePool, ResidencyCheck, Timers, Wake,
     Workers, residency,
@@ -100,6 +100,9 @@ const INTERNAL_ENTRIES: u32 = 8;
 /// Maximum retries after a transient error (spurious ENOMEM before Linux 6.14, EAGAIN from io-wq).
 const TRIES_MAX: u8 = 16;
 
+/// Threads for `syncfs` and read-ahead. Each is started when it is first needed.
+const WORKERS_MAX: usize = 8;
+
 /// Timeout of each wait for CQEs while the engine is dropped.
 const DRAIN_WAIT: Duration = Duration::from_millis(100);
 
@@ -128,8 +131,6 @@ pub struct UringIo {
     /// Runs slow calls without an opcode. Dropped before the files it uses.
     workers: Workers,
     worker_calls: usize,
-    arena: Option<Arena>,
-    fixed_transfers: u64,
     files: FileTable,
     /// Per slot of `files`, whether the file is registered as a fixed file.
     fixed: Vec<bool>,
@@ -182,10 +183,8 @@ impl UringIo {
         let wake = Wake::new(false).map_err(SetupError::Failed)?;
         let mut io = UringIo {
             ring,
-            workers: Workers::new(1, Arc::clone(&wake)),
+            workers: Workers::new(WORKERS_MAX, Arc::clone(&wake)),
             worker_calls: 0,
-            arena: None,
-            fixed_transfers: 0,
             files: FileTable::new(),
             fixed: Vec::new(),
             slots: Inflight::new(ops_max),
@@ -225,22 +224,6 @@ impl UringIo {
     /// The io_uring_setup flags that the kernel accepted.
     pub fn flags(&self) -> SetupFlags {
         self.ring.flags()
-    }
-
-    /// Registers a pool's arena as a fixed buffer for direct I/O. The error, usually from
-    /// RLIMIT_MEMLOCK, is a warning to log: the engine works without the registration.
-    pub fn register_arena(&mut self, arena: &Arena) -> Result<(), String> {
-        assert!(self.arena.is_none(), "one arena per ring");
-        // SAFETY: `self.arena` keeps the memory, and is dropped after `self.ring`.
-        let registered = unsafe { self.ring.register_buffer(arena.as_ptr(), arena.len()) };
-        registered.map_err(|errno| setup::buffers_text(arena.len(), errno))?;
-        self.arena = Some(arena.clone());
-        Ok(())
-    }
-
-    /// Number of transfers that used the fixed buffer.
-    pub fn fixed_transfers(&self) -> u64 {
-        self.fixed_transfers
     }
 
     /// Actual length of the submission queue.
@@ -340,15 +323,7 @@ impl UringIo {
             Err(errno) => return self.complete_now(op, tag, Err(errno)),
         };
         let entry = match file {
-            Some(file) => {
-                let target = self.target(file);
-                // Buffered transfers copy their data, so a fixed buffer gains nothing.
-                let is_direct = self.files.kind(file) == Ok(FdKind::DirectFile);
-                let arena = self.arena.as_ref().filter(|_| is_direct);
-                let fixed = arena.and_then(|arena| entries::on_arena(&mut op, target, arena));
-                self.fixed_transfers += u64::from(fixed.is_some());
-                fixed.unwrap_or_else(|| entries::on_file(&mut op, &mut state, target))
-            }
+            Some(file) => entries::on_file(&mut op, &mut state, self.target(file)),
             None => entries::on_path(&op, &mut state),
         };
         self.counters.punted += u64::from(entries::is_punted(&op));
@@ -418,8 +393,8 @@ impl UringIo {
             self.finish(timer.op, timer.tag, Err(Errno::ECANCELED));
             return self.complete_now(op, tag, Ok(Outcome::Nothing));
         }
-        if matches!(slot.op, Op::Close { .. } | Op::SyncFs { .. }) {
-            // Never cancelled: an interrupted close would leak the descriptor.
+        if matches!(slot.op, Op::Close { .. } | Op::SyncFs { .. } | Op::ReadAhead { .. }) {
+            // An interrupted close would leak the descriptor, and the others are not in the ring.
             return self.complete_now(op, tag, Ok(Outcome::Nothing));
         }
         // ASYNC_CANCEL finds only SQEs that were submitted before it.
@@ -480,7 +455,7 @@ impl Io for UringIo {
                 self.complete_now(op, tag, result.map(|()| Outcome::Nothing))
             }
             Op::Close { file } => self.start_close(file, op, tag),
-            Op::SyncFs { file } => self.start_on_worker(file, op, tag),
+            Op::SyncFs { file } | Op::ReadAhead { file, .. } => self.start_on_worker(file, op, tag),
             Op::ReadOnce { file, .. } => self.start_read_once(file, op, tag),
             Op::Timeout { at } => {
                 let token = self.slots.insert(Slot::new(op, tag, OpState::None));

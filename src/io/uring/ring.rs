@@ -143,17 +143,6 @@ impl Ring {
         }
     }
 
-    /// Registers a memory range as fixed buffer 0.
-    ///
-    /// # Safety
-    /// The memory must outlive the ring.
-    pub unsafe fn register_buffer(&self, at: *mut u8, len: usize) -> Result<(), Errno> {
-        let range = libc::iovec { iov_base: at.cast(), iov_len: len };
-        // SAFETY: the caller promises that the memory stays.
-        let registered = unsafe { self.uring.submitter().register_buffers(&[range]) };
-        registered.map_err(crate::io::sys::errno_of)
-    }
-
     /// Queues an SQE. Returns false if the submission queue is full.
     ///
     /// # Safety

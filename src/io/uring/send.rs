@@ -95,7 +95,7 @@ impl UringIo {
         self.files.hold(socket);
         self.pins.add(socket, bytes);
         self.counters.by_reference += 1;
-        let entry = entries::send_zc(&op, &state, self.target(socket), self.arena.as_ref());
+        let entry = entries::send_zc(&op, &state, self.target(socket));
         let token = self.insert_and_push(op, tag, state, entry);
         self.slots.get_mut(token).expect("inserted above").pinned = Some(bytes);
         token

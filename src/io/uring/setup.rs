@@ -179,16 +179,8 @@ fn memlock_text(limit: Option<u64>, need: u64) -> String {
     )
 }
 
-/// The warning for `bytes` of buffers that could not be registered. The ring still works.
-pub fn buffers_text(bytes: usize, errno: Errno) -> String {
-    let limit = kernel::memlock().soft;
-    let limit = limit.map_or("unlimited".to_string(), |bytes| format!("{} KiB", bytes >> 10));
-    format!(
-        "cannot register {} KiB of buffers with io_uring ({errno}), so direct I/O costs more CPU; \
-         raise the locked-memory limit of {limit} (ulimit -l; systemd: LimitMEMLOCK)",
-        bytes >> 10
-    )
-}
+#[doc(hidden)]
+pub use crate::compat::io::buffers_text;
 
 /// Lengths of a ring's two queues. Both are powers of two.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]

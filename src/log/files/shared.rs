@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use crate::io::FileId;
+use crate::io::buffers::BlockCacheKey;
 
 /// A handle that keeps a file open. A reader keeps a clone until its read is submitted; from then
 /// on the engine keeps the file open.
@@ -10,12 +11,12 @@ use crate::io::FileId;
 pub struct SharedFile {
     id: FileId,
     is_direct: bool,
-    holds: Arc<()>,
+    holds: Arc<BlockCacheKey>,
 }
 
 impl SharedFile {
     pub fn new(id: FileId) -> SharedFile {
-        SharedFile { id, is_direct: false, holds: Arc::new(()) }
+        SharedFile { id, is_direct: false, holds: Arc::new(BlockCacheKey::new(id)) }
     }
 
     /// Wraps a file that was opened with `O_DIRECT` if `is_direct`.
@@ -29,6 +30,10 @@ impl SharedFile {
 
     pub fn id(&self) -> FileId {
         self.id
+    }
+
+    pub(crate) fn cache_key(&self) -> BlockCacheKey {
+        *self.holds
     }
 
     pub(crate) fn is_shared(&self) -> bool {

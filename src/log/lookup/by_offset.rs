@@ -108,8 +108,9 @@ impl OffsetLookup {
     pub fn step(&mut self, partition: &mut Partition, bytes: Option<&[u8]>) -> LookupStep<Located> {
         let bytes = self.reader.trim_read(bytes);
         let log = &mut partition.log_ref();
+        log.lookup.note_reader();
         let mut step = self.advance(log, bytes);
-        while let Some(bytes) = self.reader.read_unwritten(log, &mut step) {
+        while let Some(bytes) = self.reader.read_from_memory(log, &mut step) {
             step = self.advance(log, Some(&bytes));
         }
         self.reader.align_read(step)

@@ -123,7 +123,7 @@ impl TimeLookup {
         let bytes = self.reader.trim_read(bytes);
         let log = &mut partition.log_ref();
         let mut step = self.advance(log, bytes);
-        while let Some(bytes) = self.reader.read_unwritten(log, &mut step) {
+        while let Some(bytes) = self.reader.read_from_memory(log, &mut step) {
             step = self.advance(log, Some(&bytes));
         }
         self.reader.align_read(step)

@@ -24,6 +24,7 @@ use super::seal::Reindexer;
 use super::segments::Segments;
 use super::segments::segment::Segment;
 use crate::format::name::{FileKind, file_name};
+use crate::io::buffers::Pool;
 use crate::types::Offset;
 use damage::DamageList;
 use isolation::View;
@@ -36,6 +37,8 @@ pub(super) struct Lookup {
     /// A last stable offset whose position a lookup had to search for.
     stable: Option<(Offset, BatchPosition)>,
     damage: DamageList,
+    /// A consumer has read or awaited records since the log was opened.
+    has_readers: bool,
 }
 
 impl Lookup {
@@ -43,6 +46,7 @@ impl Lookup {
         Lookup {
             recent: RecentBatches::new(batches_max),
             stable: None,
+            has_readers: false,
             damage: DamageList::new(segments),
         }
     }
@@ -72,6 +76,14 @@ impl Lookup {
         &mut self.damage
     }
 
+    pub fn note_reader(&mut self) {
+        self.has_readers = true;
+    }
+
+    pub fn has_readers(&self) -> bool {
+        self.has_readers
+    }
+
     pub fn has_damage(&self) -> bool {
         !self.damage.is_empty()
     }
@@ -96,6 +108,7 @@ pub(super) struct LogRef<'a> {
     pub lookup: &'a mut Lookup,
     pub transactions: &'a UnstableTransactions,
     pub tail: &'a JournalTail,
+    pub pool: &'a Pool,
     pub ends: LogOffsets,
     pub dir: &'a Path,
     pub config: &'a LogConfig,

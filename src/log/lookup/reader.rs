@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use super::LogRef;
 use crate::format::index;
 use crate::format::name::{FileKind, file_name};
-use crate::io::buffers::blocks_around;
+use crate::io::buffers::{SharedSlice, blocks_around};
 use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId};
 use crate::log::files::shared::SharedFile;
@@ -80,22 +80,27 @@ impl Reader {
         self.held.clone().expect("a scanned segment's file is held")
     }
 
-    /// Serves a read from memory if it starts at bytes that only the journal has. A read that only
-    /// extends into such bytes is shortened.
-    pub fn read_unwritten<T>(&self, log: &LogRef<'_>, step: &mut LookupStep<T>) -> Option<Vec<u8>> {
+    /// Serves a read from memory, if it starts at bytes that only the journal has or if the block
+    /// cache has it. A read that only extends into unwritten bytes is shortened.
+    pub fn read_from_memory<T>(
+        &self,
+        log: &LogRef<'_>,
+        step: &mut LookupStep<T>,
+    ) -> Option<Vec<u8>> {
         let LookupStep::Read { file, pos, max } = step else { return None };
-        self.held.as_ref().filter(|held| held.id() == *file)?;
+        let held = self.held.as_ref().filter(|held| held.id() == *file)?;
         let progress = log.segments.get(self.number)?.progress();
-        let (written, end) = (progress.written().pos, *pos + u64::from(*max));
-        if end <= written || progress.visible().pos <= written {
-            return None;
-        }
-        if *pos < written {
-            *max = (written - *pos) as u32;
-            return None;
-        }
+        let (written, mut end) = (progress.written().pos, *pos + u64::from(*max));
         let mut bytes = Vec::new();
-        log.tail.read(self.number, *pos..end).for_each(|piece| bytes.extend_from_slice(&piece));
+        let append = |piece: SharedSlice| bytes.extend_from_slice(&piece);
+        if end > written && progress.visible().pos > written {
+            if *pos >= written {
+                log.tail.read(self.number, *pos..end).for_each(append);
+                return Some(bytes);
+            }
+            (*max, end) = ((written - *pos) as u32, written);
+        }
+        log.pool.cache().read(held.cache_key(), *pos..end)?.into_iter().for_each(append);
         Some(bytes)
     }
 
@@ -178,7 +183,7 @@ impl Reader {
             (_, None) => {
                 // A segment that may still get appends is opened for writing at once.
                 let write = segment.phase() != Phase::Sealed;
-                let direct = write && log.config.direct;
+                let direct = log.config.direct;
                 self.loading = Loading::OpeningLog { direct };
                 let how = OpenHow { write, direct, ..OpenHow::default() };
                 LookupStep::Open { path: path(FileKind::Log), how }

@@ -132,7 +132,6 @@ impl Partition {
         self.lookup.forget_before(next);
         self.producers.transactions_mut().forget_positions(next);
         self.reindexer.clear();
-        self.write.drop_kept_bytes();
         wake.soon();
         true
     }

@@ -27,7 +27,6 @@ impl Partition {
             return None;
         };
         let is_usable = self.common.closing == CloseState::Open
-            && !self.common.config.direct
             && !self.durable.is_changing_policy()
             && self.health.is_healthy()
             && self.segments.is_only_active_live()
@@ -66,7 +65,7 @@ impl Partition {
             self.tail.bypass(&mut self.write);
             return self.durable.flush_in_place();
         };
-        if !mode.write_behind || self.tail.has_gathered_enough(mode) {
+        if !mode.write_behind || self.tail.has_gathered_enough(mode, self.common.config.direct) {
             self.tail.release(&mut self.write);
         }
         let due = self.tail.waiting_since().plus(linger);
@@ -120,6 +119,10 @@ impl Partition {
     /// Returns true if write-behind holds appends back from the segment.
     pub(crate) fn has_deferred_writes(&self) -> bool {
         self.tail.has_deferred() && !self.health.is_poisoned()
+    }
+
+    pub(crate) fn deferred_bytes(&self) -> u64 {
+        self.tail.deferred_bytes()
     }
 
     pub(crate) fn write_deferred(&mut self) {

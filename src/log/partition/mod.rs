@@ -36,7 +36,7 @@ use super::remote::RemoteTier;
 use super::retention::Retention;
 use super::seal::{Reindexer, Sealer};
 use super::segments::Segments;
-use super::write::Writer;
+use super::write::{WriteConditions, Writer};
 use crate::format::checkpoint::EpochCache;
 use crate::format::remote::Manifest;
 use crate::io::buffers::Pool;
@@ -143,11 +143,7 @@ impl Partition {
             active_at_open: active.base(),
             journal: None,
             tail: JournalTail::new(end.end),
-            write: if config.direct {
-                Writer::direct(config.tail_bytes_max)
-            } else {
-                Writer::buffered()
-            },
+            write: if config.direct { Writer::direct() } else { Writer::buffered() },
             durable: Durable::new(end),
             acks: Acks::new(end),
             files: Files::new(&segments),
@@ -209,14 +205,19 @@ impl Partition {
         }
         if health.is_writable() && health.allows_io() {
             files.plan(segments, prealloc, cx);
-            if let Some(end) = write.plan(segments, durable.has_unflushed(), cx) {
+            let state = WriteConditions {
+                has_unflushed: durable.has_unflushed(),
+                is_gathered: !durable.awaits_flush_in_place(),
+                has_readers: self.lookup.has_readers(),
+            };
+            if let Some(end) = write.plan(segments, state, cx) {
                 acks.submitted(end, now);
             }
             // After the writes, so that zeros don't precede the records in the device queue. Before
             // the flushes, so that one `fdatasync` covers both the records and a truncation.
             prealloc.plan(segments, cx);
             durable.plan(segments, acks.wanted(), prealloc.rate(), cx);
-            if let Some(mode) = self.journal {
+            if let Some(mode) = self.journal.filter(|_| !cx.config.direct) {
                 durable.plan_write_back(segments, mode.staggered(WRITE_BACK_BYTES), cx);
             }
             self.seal.plan(segments, producers, cx);
@@ -300,8 +301,8 @@ impl Partition {
             }
             Task::Reindex => self.reindexer.on_step(segments, files, op, result, dir, wake),
             Task::Seal => {
-                if let Some(number) = self.seal.on_step(segments, result, dir, now) {
-                    self.after_seal(number);
+                if self.seal.on_step(segments, result, dir, now).is_some() {
+                    self.after_seal();
                 }
             }
             Task::Rollback => self.on_rollback_step(op, result, now),
@@ -321,13 +322,9 @@ impl Partition {
     }
 
     /// Applies the limits on open files and cached indexes to a newly sealed segment.
-    fn after_seal(&mut self, number: u32) {
+    fn after_seal(&mut self) {
         let Common { config, wake, .. } = &mut self.common;
         let Partition { segments, files, .. } = self;
-        // Sealed segments are read through the page cache, so an `O_DIRECT` descriptor is closed.
-        if segments.get(number).is_some_and(|segment| segment.file().is_direct()) {
-            files.detach(segments, number, wake);
-        }
         let spared = segments.active_number();
         segments.trim_indexes(config.index_cache_bytes_max, spared);
         files.enforce_open_limit(segments, spared, config, wake);

@@ -162,16 +162,28 @@ impl Partition {
         self.producers.forget_silent(now, silence_ms);
     }
 
-    /// Frees the blocks that the `O_DIRECT` writer caches for readers and for the next append.
+    /// Drops this log's bytes from the block cache, and the block that is kept for the next append.
     pub fn drop_kept_bytes(&mut self) {
         self.write.drop_kept_bytes();
+        for file in self.segments.iter().filter_map(|segment| segment.file().held()) {
+            self.common.pool.cache().forget_before(file.cache_key(), u64::MAX);
+        }
     }
 
-    /// The bytes of a range, if the `O_DIRECT` writer still caches all of them.
+    /// Notes that a consumer waits for records, so the block cache should keep them.
+    pub(crate) fn note_reader(&mut self) {
+        self.lookup.note_reader();
+    }
+
+    /// The bytes of a range, if the block cache has all of them.
     pub fn in_memory(&self, range: &FileRange) -> Option<Vec<SharedSlice>> {
-        let number = self.segments.floor(range.segment);
-        self.segments.get(number).filter(|segment| segment.base() == range.segment)?;
-        self.write.read(&self.common.pool, number, range.pos, range.len)
+        self.common.pool.cache().read(range.file.cache_key(), range.pos..range.pos + range.len)
+    }
+
+    /// The position up to which the file of a range is written, unless the log has dropped it.
+    pub(crate) fn written_pos(&self, range: &FileRange) -> Option<u64> {
+        let segment = self.segments.get(self.segments.floor(range.segment))?;
+        (segment.file().held() == Some(&range.file)).then(|| segment.progress().written().pos)
     }
 
     /// Reports an unexpected end of file at `pos`: another process has truncated the segment. If it
@@ -195,7 +207,7 @@ impl Partition {
             flushed: self.durable.flushed(),
             staged: self.durable.staged(),
         };
-        let Common { dir, config, wake, .. } = &mut self.common;
+        let Common { dir, config, pool, wake, .. } = &mut self.common;
         LogRef {
             segments: &mut self.segments,
             files: &mut self.files,
@@ -203,6 +215,7 @@ impl Partition {
             lookup: &mut self.lookup,
             transactions: self.producers.transactions(),
             tail: &self.tail,
+            pool,
             ends,
             dir,
             config,

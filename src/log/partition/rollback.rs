@@ -58,6 +58,7 @@ impl Partition {
     /// active segment to its written records, `fdatasync` it.
     pub(super) fn roll_back(&mut self, now: Micros) {
         self.write.roll_back();
+        self.drop_kept_bytes();
         self.tail.roll_back();
         if self.tail.has_deferred() && self.common.closing != CloseState::Open {
             // A closing log cannot wait for space. The next start replays these records.
@@ -79,6 +80,10 @@ impl Partition {
         let active = self.segments.active_mut();
         if let Some(file) = active.open_file() {
             active.space_mut().clear();
+            let (written, staged) = (active.progress().written(), active.progress().staged());
+            if self.common.config.direct && written < staged {
+                active.space_mut().note_blocks(staged.pos);
+            }
             steps.push_back(Op::Truncate { file, len: active.progress().written().pos });
             steps.push_back(Op::Fdatasync { file });
         }

@@ -1,7 +1,7 @@
 //! Turns staged appends into writes, and tracks which appends are written.
 //!
 //! Buffered writes use the appends' own buffers, and coalesce neighbours into one vectored write.
-//! For `O_DIRECT`, appends are first copied into aligned `blocks`, and a write may end inside an
+//! For `O_DIRECT`, `blocks` copies appends into aligned buffers, and a write may end inside an
 //! append. Writes may complete out of order: an append counts as written once every write up to its
 //! end has completed.
 
@@ -10,7 +10,7 @@ mod blocks;
 use std::collections::VecDeque;
 
 use super::error::Failure;
-use crate::io::buffers::{BufList, DIRECT_BLOCK, Pool, SharedSlice};
+use crate::io::buffers::{BufList, DIRECT_BLOCK, Pool, SharedSlice, WriteTarget};
 use crate::io::{Errno, FileId, Op, Outcome, WriteHow};
 use crate::log::context::Context;
 use crate::log::durable::marks::Mark;
@@ -40,6 +40,15 @@ pub(super) struct StagedAppend {
     pub index: IndexPoint,
 }
 
+/// What the other parts of the log tell the writer.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct WriteConditions {
+    pub has_unflushed: bool,
+    /// The journal has gathered the staged appends, so no more follow soon.
+    pub is_gathered: bool,
+    pub has_readers: bool,
+}
+
 #[derive(Copy, Clone, Debug)]
 struct WriteRules {
     policy: FlushPolicy,
@@ -47,6 +56,9 @@ struct WriteRules {
     how: WriteHow,
     /// See `LogConfig::grows_durably`.
     grows_durably: bool,
+    state: WriteConditions,
+    /// See `LogConfig::tail_bytes_max`.
+    cached_bytes_max: u64,
 }
 
 #[derive(Debug)]
@@ -103,7 +115,7 @@ pub(super) struct WrittenAppends {
 #[derive(Debug, Default)]
 pub(super) struct Writer {
     staged: VecDeque<StagedAppend>,
-    /// The aligned copies for `O_DIRECT`, or `None` for buffered writes.
+    /// The appends that await an `O_DIRECT` write, or `None` for buffered writes.
     blocks: Option<Blocks>,
     /// The ends of the appends that are not written yet.
     ends: VecDeque<AppendEnd>,
@@ -129,9 +141,8 @@ impl Writer {
         Writer::default()
     }
 
-    /// Creates an `O_DIRECT` writer that caches up to `cached_bytes_max` recent bytes for readers.
-    pub fn direct(cached_bytes_max: usize) -> Writer {
-        Writer { blocks: Some(Blocks::new(cached_bytes_max)), ..Writer::default() }
+    pub fn direct() -> Writer {
+        Writer { blocks: Some(Blocks::default()), ..Writer::default() }
     }
 
     pub fn stage(&mut self, append: StagedAppend) {
@@ -156,9 +167,12 @@ impl Writer {
     pub fn plan(
         &mut self,
         segments: &Segments,
-        has_unflushed: bool,
+        state: WriteConditions,
         cx: &mut Context<'_>,
     ) -> Option<Offset> {
+        if self.is_idle() {
+            return None;
+        }
         let (policy, config) = (cx.policy, cx.config);
         let is_durable = writes_durably(policy, config.flush_method);
         let how = if is_durable { WriteHow::Durable } else { WriteHow::Plain };
@@ -167,12 +181,14 @@ impl Writer {
             limits: config.group_limits(),
             how,
             grows_durably: config.grows_durably,
+            state,
+            cached_bytes_max: config.tail_bytes_max as u64,
         };
         let before = cx.out.len();
         self.plan_resumes(segments, cx.out);
         let mut end = None;
         let writes_max = config.writes_in_flight_max;
-        while may_write(policy, self.pending.len(), writes_max, has_unflushed) {
+        while may_write(policy, self.pending.len(), writes_max, state.has_unflushed) {
             let reached = match self.blocks {
                 Some(_) => self.plan_direct(&rules, segments, cx.pool, cx.out),
                 None => self.plan_buffered(&rules, segments, cx.out),
@@ -281,7 +297,7 @@ impl Writer {
         while !(is_each && blocks.has_unsent())
             && let Some(next) = self.staged.pop_front()
         {
-            blocks.stage(pool, next.segment, next.pos, &next.bytes);
+            blocks.stage(next.segment, next.pos, next.bytes);
             self.ends.push_back(AppendEnd {
                 segment: next.segment,
                 end: next.end,
@@ -290,15 +306,20 @@ impl Writer {
         }
         let (number, gap) = blocks.next_segment()?;
         let segment = segments.get(number).expect("a staged segment is live");
-        let file = segment.open_file().filter(|_| gap.is_none())?;
+        let file = segment.file().held().filter(|_| gap.is_none())?;
+        let (key, file) = (file.cache_key(), file.id());
+        let unwritten = |write: &PendingWrite| write.reach.saturating_sub(write.pos).max(1);
         let limits = WriteLimits {
-            in_flight: self.pending.len(),
+            in_flight_bytes: self.pending.iter().map(unwritten).sum(),
             // Producers that were just acked will append again.
-            expects_more: self.ends.len().max(self.recently_waiting) >= BURST_APPENDS,
+            expects_more: !rules.state.is_gathered
+                && self.ends.len().max(self.recently_waiting) >= BURST_APPENDS,
             stop: segment.space().write_limit(),
             whole: is_each,
         };
-        let next = blocks.next(pool, &limits, &mut self.empty_groups)?;
+        let target = WriteTarget { file: key, has_readers: rules.state.has_readers };
+        let next = blocks.next(pool, target, &limits, &mut self.empty_groups)?;
+        pool.cache().forget_before(key, next.reach.saturating_sub(rules.cached_bytes_max));
         self.recently_waiting =
             self.ends.len().min(4 * BURST_APPENDS).max(self.recently_waiting / 2);
         let reach = next.reach;
@@ -411,12 +432,7 @@ impl Writer {
         self.pending.retain(|write| matches!(write.state, WriteState::InFlight));
     }
 
-    /// The bytes of a range, if the `O_DIRECT` buffers still hold all of them.
-    pub fn read(&self, pool: &Pool, segment: u32, pos: u64, len: u64) -> Option<Vec<SharedSlice>> {
-        self.blocks.as_ref()?.read(pool, segment, pos, len)
-    }
-
-    /// Frees the blocks that are cached for readers and for the next append.
+    /// Frees the block that is kept for the next append.
     pub fn drop_kept_bytes(&mut self) {
         if let Some(blocks) = &mut self.blocks {
             blocks.shrink();

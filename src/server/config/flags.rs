@@ -276,7 +276,7 @@ flags! {
     /// Spin briefly for a lone client's next request before sleeping: lower latency, more CPU time
     /// [default: auto]
     busy_poll: BusyPollFlag, "RINGLOG_BUSY_POLL" [];
-    /// Buffered or direct I/O for appends [default: buffered]
+    /// Buffered or direct I/O for segment files [default: buffered]
     io: IoFlag, "RINGLOG_IO" [];
     /// How the io_uring engine submits buffered writes [default: auto]
     write_path: WritePathFlag, "RINGLOG_WRITE_PATH" [];
@@ -290,7 +290,7 @@ flags! {
     cold_reads: ColdReadsFlag, "RINGLOG_COLD_READS" [];
     /// Choose I/O methods by measuring them at run time [default: on]
     autotune: AutotuneFlag, "RINGLOG_AUTOTUNE" [];
-    /// Measure the send paths for --fetch-path auto again, ignoring cached results
+    /// Measure the send paths and the journal's commits again, ignoring cached results
     recalibrate: bool, "RINGLOG_RECALIBRATE"
         [num_args = 0..=1, default_missing_value = "true", value_name = "BOOL"];
 

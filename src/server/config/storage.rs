@@ -37,12 +37,12 @@ impl Storage {
         _: &ProbeResults,
     ) -> Storage {
         let direct = direct_io::is_direct(config.io, dirs);
-        let uses_journal = flush_method::uses_journal(config.flush_method, direct, dirs);
+        let uses_journal = flush_method::uses_journal(config.flush_method, dirs);
         Storage {
             direct,
             prealloc: prealloc::choose(config.prealloc, dirs, direct),
             method: flush_method::in_place(config.flush_method),
-            journal: uses_journal.then(|| journal_config(config, dirs)),
+            journal: uses_journal.then(|| journal_config(config, dirs, direct)),
             grows_durably: dirs.iter().all(|dir| flush_method::grows_durably(dir, kernel)),
             flushes_together: flush_method::may_flush_together(config.flush_method, dirs, kernel),
         }
@@ -89,6 +89,8 @@ impl Storage {
     pub fn apply(&self, log: LogConfig) -> LogConfig {
         LogConfig {
             direct: self.direct,
+            // All logs of a shard share the block cache.
+            tail_bytes_max: usize::MAX,
             prealloc: self.prealloc,
             flush_method: self.method,
             grows_durably: self.grows_durably,
@@ -102,14 +104,16 @@ impl Storage {
     }
 }
 
-fn journal_config(config: &ServerConfig, dirs: &[DirFacts]) -> JournalConfig {
+fn journal_config(config: &ServerConfig, dirs: &[DirFacts], is_direct: bool) -> JournalConfig {
     let usual = JournalConfig::default();
     // Under `RLIMIT_FSIZE`, a deferred write could fail permanently after its ack.
     let may_defer = config.shard_memory_bytes >= WRITE_BEHIND_POOL_BYTES
         && kernel::limit(libc::RLIMIT_FSIZE).soft.is_none();
+    // With `O_DIRECT`, write-through would put a second device write before each ack.
+    let write_behind_logs = if is_direct { 0 } else { usual.write_behind_logs };
     JournalConfig {
         direct: dirs.iter().all(|dir| dir.direct.works),
-        write_behind_logs: if may_defer { usual.write_behind_logs } else { usize::MAX },
+        write_behind_logs: if may_defer { write_behind_logs } else { usize::MAX },
         sole_writer_after: usual
             .sole_writer_after
             .filter(|_| config.flush_method == FlushMethodFlag::Auto),

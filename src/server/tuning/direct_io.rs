@@ -12,7 +12,7 @@ use crate::io::probe::DirFacts;
 pub enum IoFlag {
     /// Write through the page cache, which also serves consumers
     Buffered,
-    /// Write whole blocks with O_DIRECT; the newest records are served from the server's memory
+    /// Write and read with O_DIRECT; the newest records are served from the server's memory
     Direct,
 }
 

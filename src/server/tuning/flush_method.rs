@@ -12,8 +12,8 @@ use crate::policy::flush::FlushMethod;
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum FlushMethodFlag {
-    /// The journal on ext4 and XFS with buffered I/O, while a shard appends to several partitions;
-    /// otherwise fdatasync
+    /// The journal on ext4 and XFS, while a shard appends to several partitions; otherwise
+    /// fdatasync
     Auto,
     /// One fdatasync per partition with pending appends
     Fdatasync,
@@ -38,16 +38,11 @@ pub(crate) fn in_place(flag: FlushMethodFlag) -> FlushMethod {
 }
 
 /// Returns true if the shards use journals. The choice applies to all data directories.
-pub(crate) fn uses_journal(flag: FlushMethodFlag, direct: bool, dirs: &[DirFacts]) -> bool {
+pub(crate) fn uses_journal(flag: FlushMethodFlag, dirs: &[DirFacts]) -> bool {
     let unsuited = dirs.iter().map(DirFacts::suits_journal).find(|verdict| !verdict.holds);
     let (uses, why) = match (flag, &unsuited) {
         (FlushMethodFlag::Fdatasync | FlushMethodFlag::Dsync, _) => (false, CONFIGURED),
-        (FlushMethodFlag::Journal, _) if direct => {
-            tracing::warn!("--flush-method journal needs --io buffered; using fdatasync");
-            return false;
-        }
         (FlushMethodFlag::Journal, _) => (true, CONFIGURED),
-        (FlushMethodFlag::Auto, _) if direct => (false, "the journal needs --io buffered"),
         (FlushMethodFlag::Auto, Some(verdict)) => (false, verdict.why.as_str()),
         (FlushMethodFlag::Auto, None) if dirs.is_empty() => (false, "no directory was probed"),
         (FlushMethodFlag::Auto, None) => (true, "one commit serves all partitions"),

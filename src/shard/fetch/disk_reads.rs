@@ -1,76 +1,296 @@
-//! The cold-read budget: bounds the bytes that a shard reads from its disks at once. Without it,
-//! lagging consumers would fill the device queue ahead of writes and flushes.
+//! Schedules a shard's cold reads within one budget. Without it, lagging consumers would fill the
+//! device queue ahead of writes and flushes.
+//!
+//! A [`Load`] reads a file range into a cache: the page cache, or the pool's block cache if the
+//! file uses `O_DIRECT`. Loads never overlap, so fetches of the same bytes share one. Those that a
+//! fetch waits for go before read-ahead.
 
-use std::collections::VecDeque;
+use std::cell::{Cell, OnceCell, RefCell};
+use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
+use std::rc::Rc;
+
+use crate::io::buffers::{DIRECT_BLOCK, DIRECT_CHUNK_BYTES, HUGE_PAGE_BYTES};
+use crate::io::buffers::{Pool, SharedSlice, Window, blocks_around};
+use crate::io::{Completion, Errno, FileId, Io, Op, Outcome};
+use crate::log::SharedFile;
+use crate::shard::context::Context;
+use crate::shard::label::Label;
 
 /// Enough bytes in flight to saturate a fast device, few enough not to delay flushes for long.
 const BYTES_MAX: u64 = 8 << 20;
 
-/// The largest single cold read, so that fetches share the budget fairly.
+/// The largest single read into a response, so that fetches share the budget fairly.
 pub(super) const STEP_BYTES: u32 = 1 << 20;
 
-#[derive(Debug, Default)]
-pub(super) struct DiskReadBudget {
-    in_flight: u64,
-    /// The queued fetches and the bytes that each needs; at most one per connection.
-    waiting: VecDeque<(u32, u32)>,
+/// Loads end at multiples of this size, so that most fill a pool chunk or a large folio.
+pub(super) fn load_bytes_max(file: &SharedFile) -> u64 {
+    (if file.is_direct() { DIRECT_CHUNK_BYTES } else { HUGE_PAGE_BYTES }) as u64
 }
 
-impl DiskReadBudget {
+#[derive(Debug)]
+pub(in crate::shard) struct Load {
+    file: SharedFile,
+    range: Range<u64>,
+    /// The op, until it is submitted.
+    op: RefCell<Option<Op>>,
+    is_awaited: Cell<bool>,
+    /// The fetches to poll when it has ended.
+    waiters: RefCell<Vec<u32>>,
+    /// The bytes of a direct read, which are fewer if the file ends early. A page cache load has
+    /// `Err(None)`.
+    result: OnceCell<Result<SharedSlice, Option<Errno>>>,
+}
+
+/// The reason why a direct load lacks bytes.
+pub(super) enum LoadError {
+    FileEndsAt(u64),
+    Failed(Errno),
+}
+
+impl Load {
+    pub(super) fn has_ended(&self) -> bool {
+        self.result.get().is_some()
+    }
+
+    pub(super) fn wake_on_end(&self, fetch: u32) {
+        self.waiters.borrow_mut().push(fetch);
+    }
+
+    /// A part of the bytes of a direct load that has ended.
+    pub(super) fn bytes(&self, part: &Range<u64>) -> Result<SharedSlice, LoadError> {
+        let bytes = self.result.get().expect("the load has ended").as_ref();
+        let bytes = bytes.map_err(|errno| LoadError::Failed(errno.unwrap_or(Errno::EINVAL)))?;
+        match self.range.start + bytes.len() as u64 {
+            end if end < part.end => Err(LoadError::FileEndsAt(end.max(part.start))),
+            _ => Ok(bytes.part((part.start - self.range.start) as usize, len_of(part) as usize)),
+        }
+    }
+
+    /// Its share of the budget. The minimum bounds the number of loads in flight: each takes a
+    /// place in the engine's queue, and a worker thread if it goes to the page cache.
+    fn cost(&self) -> u32 {
+        len_of(&self.range).max(if self.file.is_direct() { 64 << 10 } else { STEP_BYTES })
+    }
+
+    fn key(&self) -> LoadKey {
+        key_of(self.file.id(), self.range.start)
+    }
+}
+
+/// A part of a file range, and where its bytes are.
+#[derive(Debug)]
+pub(in crate::shard) enum RangePart {
+    Cached(SharedSlice),
+    Loading(Rc<Load>, Range<u64>),
+    Missing(Range<u64>),
+}
+
+type LoadKey = (u32, u32, u64);
+
+fn key_of(file: FileId, pos: u64) -> LoadKey {
+    (file.slot, file.generation, pos)
+}
+
+fn len_of(range: &Range<u64>) -> u32 {
+    (range.end - range.start) as u32
+}
+
+#[derive(Debug)]
+enum Queued {
+    /// A fetch that reads into its response, and the bytes that it needs.
+    Fetch(u32, u32),
+    Load(Rc<Load>),
+}
+
+#[derive(Debug, Default)]
+pub(super) struct DiskReads {
+    in_flight_bytes: u64,
+    /// All loads that have not ended.
+    loads: BTreeMap<LoadKey, Rc<Load>>,
+    /// The bytes of those that read ahead.
+    ahead_bytes: u64,
+    /// The reads that fetches wait for. Each connection has one fetch at a time.
+    awaited: VecDeque<Queued>,
+    ahead: VecDeque<Rc<Load>>,
+    /// The submitted loads, by the number in their label.
+    in_flight: Vec<Option<Rc<Load>>>,
+}
+
+impl DiskReads {
     fn fits(&self, bytes: u32) -> bool {
-        self.in_flight == 0 || self.in_flight + u64::from(bytes) <= BYTES_MAX
+        self.in_flight_bytes == 0 || self.in_flight_bytes + u64::from(bytes) <= BYTES_MAX
     }
 
     /// Takes `bytes` from the budget. If they do not fit, queues the fetch and returns false.
     pub fn take(&mut self, fetch: u32, bytes: u32) -> bool {
         let fits = self.fits(bytes);
         if fits {
-            self.in_flight += u64::from(bytes);
+            self.in_flight_bytes += u64::from(bytes);
         } else {
-            self.waiting.push_back((fetch, bytes));
+            self.awaited.push_back(Queued::Fetch(fetch, bytes));
         }
-        fits
-    }
-
-    /// Takes `bytes` from the budget if they fit and no fetch is queued.
-    pub fn take_spare(&mut self, bytes: u32) -> bool {
-        let fits = self.waiting.is_empty() && self.fits(bytes);
-        self.in_flight += if fits { u64::from(bytes) } else { 0 };
         fits
     }
 
     pub fn release(&mut self, bytes: u32) {
-        assert!(self.in_flight >= u64::from(bytes), "{bytes} of {} came back", self.in_flight);
-        self.in_flight -= u64::from(bytes);
+        let left = self.in_flight_bytes.checked_sub(u64::from(bytes));
+        self.in_flight_bytes = left.expect("only taken bytes come back");
     }
 
-    /// Dequeues the next fetch if its read fits the budget.
-    pub fn next(&mut self) -> Option<u32> {
-        let (_, bytes) = *self.waiting.front()?;
-        if !self.fits(bytes) {
-            return None;
+    #[inline]
+    pub fn has_loads(&self) -> bool {
+        !self.loads.is_empty()
+    }
+
+    /// The bytes of read-ahead that is queued or in flight.
+    pub fn ahead_bytes(&self) -> u64 {
+        self.ahead_bytes
+    }
+
+    /// The first load that has bytes of a range.
+    pub fn first_load(&self, file: FileId, range: &Range<u64>) -> Option<&Rc<Load>> {
+        let (start, end) = (key_of(file, range.start), key_of(file, range.end));
+        let before = self.loads.range(key_of(file, 0)..start).next_back();
+        let found = before.filter(|(_, load)| load.range.end > range.start);
+        found.or_else(|| self.loads.range(start..end).next()).map(|(_, load)| load)
+    }
+
+    /// Splits a range into its cached, loading and missing parts. The page cache is not consulted.
+    pub fn parts(&self, pool: &Pool, file: &SharedFile, mut range: Range<u64>) -> Vec<RangePart> {
+        let mut parts = Vec::new();
+        while !range.is_empty() {
+            let (pos, load) = (range.start, self.first_load(file.id(), &range));
+            let (end, part) = match (pool.cache().get(file.cache_key(), pos), load) {
+                (Ok(bytes), _) => {
+                    let len = bytes.len().min(len_of(&range) as usize);
+                    (pos + len as u64, RangePart::Cached(bytes.part(0, len)))
+                }
+                (Err(_), Some(load)) if load.range.start <= pos => {
+                    let end = load.range.end.min(range.end);
+                    (end, RangePart::Loading(Rc::clone(load), pos..end))
+                }
+                (Err(cached_at), load) => {
+                    let end = load.map_or(range.end, |load| load.range.start).min(cached_at);
+                    let end = end.min((pos + 1).next_multiple_of(load_bytes_max(file)));
+                    (end, RangePart::Missing(pos..end))
+                }
+            };
+            parts.push(part);
+            range.start = end;
         }
-        self.waiting.pop_front().map(|(fetch, _)| fetch)
+        parts
+    }
+
+    /// Queues the load of a [`RangePart::Missing`] that no fetch waits for yet.
+    pub fn read_ahead(&mut self, pool: &Pool, file: &SharedFile, range: Range<u64>) {
+        self.ahead_bytes += range.end - range.start;
+        let load = self.add(pool, file, range);
+        self.ahead.push_back(load);
+    }
+
+    /// Queues the load of a [`RangePart::Missing`] for a fetch.
+    pub fn demand(&mut self, pool: &Pool, file: &SharedFile, range: Range<u64>) -> Rc<Load> {
+        let load = self.add(pool, file, range);
+        load.is_awaited.set(true);
+        self.awaited.push_back(Queued::Load(Rc::clone(&load)));
+        load
+    }
+
+    /// The caller has checked that the pool has the memory.
+    fn add(&mut self, pool: &Pool, file: &SharedFile, range: Range<u64>) -> Rc<Load> {
+        let op = if file.is_direct() {
+            let (pos, len) = blocks_around(range.start, range.end - range.start);
+            let into = pool.window_past_bound(len as usize);
+            Op::Read { file: file.id(), pos, max: len as u32, into }
+        } else {
+            Op::ReadAhead { file: file.id(), pos: range.start, len: len_of(&range) }
+        };
+        let (is_awaited, waiters, result) = Default::default();
+        let op = RefCell::new(Some(op));
+        let load = Rc::new(Load { file: file.clone(), range, op, is_awaited, waiters, result });
+        self.loads.insert(load.key(), Rc::clone(&load));
+        load
+    }
+
+    /// Notes that a fetch waits for a load, which then goes before all read-ahead.
+    pub fn prioritize(&mut self, load: &Rc<Load>) {
+        if load.is_awaited.replace(true) {
+            return;
+        }
+        self.ahead_bytes -= u64::from(len_of(&load.range));
+        let queued = self.ahead.iter().position(|queued| Rc::ptr_eq(queued, load));
+        self.awaited.extend(queued.and_then(|at| self.ahead.remove(at)).map(Queued::Load));
+    }
+
+    /// Submits queued loads while they fit the budget. Stops at a queued fetch whose read fits, and
+    /// returns it.
+    pub fn submit<I: Io>(&mut self, cx: &mut Context<'_, I>) -> Option<u32> {
+        loop {
+            let cost = match self.awaited.front() {
+                Some(Queued::Fetch(_, bytes)) => *bytes,
+                Some(Queued::Load(load)) => load.cost(),
+                None => self.ahead.front()?.cost(),
+            };
+            if !self.fits(cost) {
+                return None;
+            }
+            let load = match self.awaited.pop_front() {
+                Some(Queued::Fetch(fetch, _)) => return Some(fetch),
+                Some(Queued::Load(load)) => load,
+                None => self.ahead.pop_front()?,
+            };
+            self.in_flight_bytes += u64::from(cost);
+            let number = self.in_flight.iter().position(Option::is_none).unwrap_or_else(|| {
+                self.in_flight.push(None);
+                self.in_flight.len() - 1
+            });
+            cx.events.submit(load.op.take().expect("it is queued"), Label::Load(number as u32));
+            self.in_flight[number] = Some(load);
+        }
+    }
+
+    /// Handles the completion of a load's op. Returns the fetches that waited, if it has ended.
+    pub fn done<I: Io>(
+        &mut self,
+        cx: &mut Context<'_, I>,
+        number: u32,
+        Completion { op, result, .. }: Completion,
+    ) -> Vec<u32> {
+        let load = self.in_flight[number as usize].take().expect("a completion has a load");
+        let result = match (op, result) {
+            (Op::Read { file, into, .. }, result) if is_short(&load, &into, &result) => {
+                let (pos, len) = blocks_around(load.range.start, len_of(&load.range).into());
+                let (pos, max) = (pos + into.len() as u64, len as u32 - into.len() as u32);
+                cx.events.submit(Op::Read { file, pos, max, into }, Label::Load(number));
+                self.in_flight[number as usize] = Some(load);
+                return Vec::new();
+            }
+            (Op::Read { mut into, .. }, Ok(_)) => {
+                into.skip(into.len().min(load.range.start as usize % DIRECT_BLOCK));
+                let bytes = into.take(into.len().min(len_of(&load.range) as usize)).into();
+                let (file, now) = (load.file.cache_key(), cx.events.now());
+                cx.pool.cache().add_read(file, load.range.start, &bytes, now);
+                Ok(bytes)
+            }
+            (_, result) => Err(result.err()),
+        };
+        self.release(load.cost());
+        if !load.is_awaited.get() {
+            self.ahead_bytes -= u64::from(len_of(&load.range));
+        }
+        self.loads.remove(&load.key());
+        load.result.set(result).expect("a load ends once");
+        load.waiters.take()
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn shares_are_bounded_and_given_in_order() {
-        let mut budget = DiskReadBudget::default();
-        assert!(budget.take(0, 100 << 20), "one that is larger than all goes alone");
-        assert!(!budget.take(1, 1));
-        budget.release(100 << 20);
-        let step = STEP_BYTES;
-        for job in 2..10 {
-            assert!(budget.take(job, step));
-        }
-        assert!(!budget.take(10, step) && !budget.take_spare(1));
-        assert_eq!(budget.next(), None);
-        budget.release(step);
-        assert_eq!((budget.next(), budget.next()), (Some(1), Some(10)));
+/// Returns true if a direct read has to continue. Only the end of a file yields a partial block.
+fn is_short(load: &Load, into: &Window, result: &Result<Outcome, Errno>) -> bool {
+    let wanted = load.range.start as usize % DIRECT_BLOCK + len_of(&load.range) as usize;
+    match result {
+        Ok(Outcome::Bytes(1..)) => into.len() < wanted && into.len().is_multiple_of(DIRECT_BLOCK),
+        Ok(_) => false,
+        Err(errno) => errno.is_transient(),
     }
 }

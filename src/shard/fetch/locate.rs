@@ -3,7 +3,8 @@
 use std::task::{Poll, ready};
 
 use super::Fetches;
-use super::lookup::{lost_index_error, poll_lookup};
+use super::disk_reads::DiskReads;
+use super::lookup::{lost_index_error, poll_lookup_unless};
 use super::part::{PartResult, Source};
 use super::remote::by_offset::{RemoteLookup, RemoteQuery};
 use super::remote::cache::{ChunkCache, ChunkReader, Unavailable};
@@ -30,6 +31,9 @@ impl Fetches {
         fetch: &mut Fetch,
         mut done: Option<Completion>,
     ) -> Poll<Response> {
+        if fetch.awaited.is_some() {
+            return Poll::Pending;
+        }
         fetch.rights = refs.rights(fetch.request.conn);
         match fetch.phase {
             Phase::New => {
@@ -42,7 +46,9 @@ impl Fetches {
                 return done.map_or(Poll::Pending, |done| self.on_read(refs, fetch, done));
             }
             Phase::AwaitingReadBudget { at, have } => return self.read_part(refs, fetch, at, have),
-            Phase::AwaitingMemory => return self.begin_response(refs, fetch),
+            Phase::AwaitingMemory | Phase::AwaitingLoads => {
+                return self.begin_response(refs, fetch);
+            }
             Phase::Locating | Phase::Probing | Phase::LongPolling => {}
         }
         let now = refs.cx.events.now();
@@ -53,9 +59,9 @@ impl Fetches {
             }
             while fetch.results.len() < fetch.spec.parts.len() || self.add_session_part(refs, fetch)
             {
-                let result =
-                    ready!(poll_part(refs, self.chunks.as_deref_mut(), fetch, done.take()));
-                fetch.push(result);
+                let (chunks, reads) = (self.chunks.as_deref_mut(), &mut self.disk_reads);
+                let result = ready!(poll_part(refs, chunks, reads, fetch, done.take()));
+                fetch.push(result, refs.cx.pool);
             }
             if fetch.is_due(now) {
                 break;
@@ -73,6 +79,7 @@ impl Fetches {
 pub(super) fn poll_part<I: Io>(
     refs: &mut ShardRefs<'_, I>,
     chunks: Option<&mut ChunkCache>,
+    reads: &mut DiskReads,
     fetch: &mut Fetch,
     mut done: Option<Completion>,
 ) -> Poll<PartResult> {
@@ -95,7 +102,7 @@ pub(super) fn poll_part<I: Io>(
         };
         let located = match remote {
             Some(located) => located,
-            None => ready!(poll_log(cx, fetch, next, open.log(), done)),
+            None => ready!(poll_log(cx, reads, fetch, next, open.log(), done)),
         };
         Poll::Ready(part_result(located, next.part, LogOffsets::of(open.log())))
     });
@@ -169,6 +176,7 @@ fn poll_remote<I: Io>(
 
 fn poll_log<I: Io>(
     cx: &mut Context<'_, I>,
+    reads: &mut DiskReads,
     fetch: &mut Fetch,
     NextPart { part, max_bytes, whole_first }: NextPart,
     log: &mut Partition,
@@ -179,15 +187,24 @@ fn poll_log<I: Io>(
         return Poll::Ready(Err(diverged_error(part, &diverged)));
     }
     let (offset, view) = (fetch.after_gap.unwrap_or(offset), fetch.spec.view);
+    let (id, awaited) = (fetch.id, &mut fetch.awaited);
+    // A read of its own would queue behind the read-ahead that has the same bytes.
+    let waits = |file, range| {
+        let Some(load) = reads.first_load(file, &range).cloned() else { return false };
+        reads.prioritize(&load);
+        load.wake_on_end(id);
+        *awaited = Some(load);
+        true
+    };
     let Some(kafka) = fetch.spec.envelope.kafka_mut().filter(|_| view == View::Committed) else {
         let new = || OffsetLookup::new(offset, max_bytes, whole_first).with_view(view);
-        return poll_lookup(cx, fetch.id, fetch.lookup.get_or_insert_with(new), log, done);
+        return poll_lookup_unless(cx, id, fetch.lookup.get_or_insert_with(new), log, done, waits);
     };
     // Kafka's `read_committed` responses list the aborted transactions among their records.
     let new = || Box::new(CommittedLookup::new(offset, max_bytes, whole_first));
     let lookup = &mut **fetch.committed.get_or_insert_with(new);
     let located =
-        ready!(poll_lookup(cx, fetch.id, lookup, log, done))?.map_err(lost_index_error)?;
+        ready!(poll_lookup_unless(cx, id, lookup, log, done, waits))?.map_err(lost_index_error)?;
     if fetch.phase == Phase::Locating {
         kafka.add_aborted(fetch.results.len(), lookup.aborted());
     }

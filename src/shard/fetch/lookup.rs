@@ -1,9 +1,10 @@
 //! Drives a log's lookups. A lookup does no I/O: it names the read or open that it needs next, and
 //! continues with the result.
 
+use std::ops::Range;
 use std::task::Poll;
 
-use crate::io::{Completion, Io, Op};
+use crate::io::{Completion, FileId, Io, Op};
 use crate::log::{
     AbortedList, AbortedLookup, CommittedLookup, Located, LookupStep, LostIndex, OffsetLookup,
     Partition, TimeLookup, TimeMatch,
@@ -47,6 +48,19 @@ pub(super) fn poll_lookup<I: Io, L: Lookup>(
     log: &mut Partition,
     done: Option<Completion>,
 ) -> Poll<Result<L::Output, RequestError>> {
+    poll_lookup_unless(cx, id, lookup, log, done, |_, _| false)
+}
+
+/// Like [`poll_lookup`], but skips a read for which `waits` returns true. The caller then polls
+/// again later.
+pub(super) fn poll_lookup_unless<I: Io, L: Lookup>(
+    cx: &mut Context<'_, I>,
+    id: u32,
+    lookup: &mut L,
+    log: &mut Partition,
+    done: Option<Completion>,
+    mut waits: impl FnMut(FileId, Range<u64>) -> bool,
+) -> Poll<Result<L::Output, RequestError>> {
     let failed = |why: String| Poll::Ready(Err(RequestError::storage(why)));
     let mut step = match done.map(|done| (done.op, done.result)) {
         None => lookup.step(log, None),
@@ -61,6 +75,9 @@ pub(super) fn poll_lookup<I: Io, L: Lookup>(
     let is_dontcache = cx.config.fetch.cold_reads == ColdReads::Dontcache;
     for _ in 0..CACHED_READS_MAX {
         let LookupStep::Read { file, pos, max } = step else { break };
+        if waits(file, pos..pos + u64::from(max)) {
+            return Poll::Pending;
+        }
         // A miss would make the kernel load the pages, and they would stay in the page cache.
         if is_dontcache && !cx.events.is_resident(file, pos, max) {
             break;

@@ -7,9 +7,10 @@
 //! | `locate.rs`     | finds the records in the logs, through `lookup.rs`         |
 //! | `remote/`       | finds them in the object store, through the chunk cache    |
 //! | `wait.rs`       | long polling                                               |
+//! | `source.rs`     | chooses where the records come from, and loads cold ones   |
 //! | `reply.rs`      | assembles the response from the records and `envelope.rs`  |
 //! | `send_path.rs`  | chooses send, zero-copy send, sendfile or splice           |
-//! | `disk_reads.rs` | the cold-read budget                                       |
+//! | `disk_reads.rs` | schedules those loads within the cold-read budget          |
 //! | `read_ahead.rs` | read-ahead for lagging consumers                           |
 //! | `session.rs`    | the calls into a Kafka fetch session                       |
 //! | `search.rs`     | searches for an offset, or for aborted transactions        |
@@ -31,6 +32,7 @@ mod lookup;
 mod reply;
 mod send_path;
 mod session;
+mod source;
 mod tasks;
 mod wait;
 
@@ -49,7 +51,7 @@ use super::{FetchConfig, ShardRefs};
 use crate::io::{Completion, Errno, FileId, Io, Op, Outcome};
 use crate::protocol::api::RequestHeader;
 use crate::types::{Handle, Micros, ShardId};
-use disk_reads::DiskReadBudget;
+use disk_reads::DiskReads;
 use remote::cache::ChunkCache;
 use request::{Fetch, FetchSpec, Phase};
 use search::Search;
@@ -65,7 +67,9 @@ pub(super) struct Fetches {
     /// The fetches that one batch of notifications resumes. The allocation is reused.
     resumed: Vec<u32>,
     send_path: SendPathChooser,
-    disk_reads: DiskReadBudget,
+    disk_reads: DiskReads,
+    /// Each read-ahead stream holds a clone of this.
+    stream_permits: Rc<()>,
     /// Each running search by time holds a clone of this.
     search_permits: Rc<()>,
     /// `None` without an object store.
@@ -79,7 +83,8 @@ impl Fetches {
             sessions: SessionCache::default(),
             resumed: Vec::new(),
             send_path: SendPathChooser::new(config, shard),
-            disk_reads: DiskReadBudget::default(),
+            disk_reads: DiskReads::default(),
+            stream_permits: Rc::default(),
             search_permits: Rc::default(),
             chunks: None,
         }
@@ -194,15 +199,35 @@ impl Fetches {
         done: Completion,
     ) {
         if let Op::Read { max, .. } | Op::ReadOnce { max, .. } = &done.op {
-            self.release_read_budget(refs, *max);
+            self.disk_reads.release(*max);
+            self.submit_disk_reads(refs);
         }
         self.done(refs, id, done);
     }
 
-    /// Returns bytes to the cold-read budget and resumes queued fetches.
-    pub fn release_read_budget<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, bytes: u32) {
-        self.disk_reads.release(bytes);
-        while let Some(next) = self.disk_reads.next() {
+    /// Handles the completion of a load's operation, and resumes the fetches that waited for it.
+    pub fn load_done<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, number: u32, done: Completion) {
+        for id in self.disk_reads.done(&mut refs.cx, number, done) {
+            if let Some(Task::Fetch(fetch)) = self.tasks.get(id)
+                && fetch.awaited.take_if(|load| load.has_ended()).is_some()
+            {
+                self.poll_task(refs, id, None);
+            }
+        }
+        // While loads are left, the end of the iteration submits them together.
+        if !self.has_loads() {
+            self.submit_disk_reads(refs);
+        }
+    }
+
+    #[inline]
+    pub fn has_loads(&self) -> bool {
+        self.disk_reads.has_loads()
+    }
+
+    /// Submits the queued loads and resumes the queued fetches that fit the cold-read budget.
+    pub fn submit_disk_reads<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>) {
+        while let Some(next) = self.disk_reads.submit(&mut refs.cx) {
             self.poll_task(refs, next, None);
         }
     }

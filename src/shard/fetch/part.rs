@@ -47,11 +47,11 @@ pub(in crate::shard) enum Source {
     ResidencyUnknown,
     /// Reads within the cold-read budget.
     CopyFromDisk,
-    /// Reads of whole `O_DIRECT` blocks within that budget, into a separate buffer.
-    DirectRead,
+    /// None yet: the records have to be loaded into a cache first.
+    Cold,
     /// sendfile(2) or splice(2) from the page cache.
     ZeroCopy,
-    /// References to the log's tail cache.
+    /// References to the block cache.
     Memory(Vec<SharedSlice>),
 }
 

@@ -1,33 +1,62 @@
-//! Read-ahead for lagging consumers: loads the next range into the page cache while the last
-//! response is being sent. The kernel's read-ahead works per descriptor, which consumers share.
+//! Read-ahead for lagging consumers: decides which bytes to load while the last response is being
+//! sent. The kernel's read-ahead works per descriptor, which consumers share, and not at all with
+//! `O_DIRECT`.
 
+use std::collections::HashMap;
 use std::ops::Range;
+use std::rc::Rc;
 
 use crate::io::FileId;
+use crate::types::Handle;
 
 /// The largest read-ahead window. A window starts at the size of the response and doubles.
-const BYTES_MAX: u64 = 8 << 20;
-/// The window is refilled once this many bytes, or half of it, are consumed. Always waiting for
-/// half would leave the device idle a third of the time.
-const STEP_BYTES: u64 = 1 << 20;
-/// Most streams per connection: one for each partition that it reads.
-const STREAMS_MAX: usize = 16;
+const WINDOW_BYTES_MAX: u64 = 8 << 20;
+/// A shard has one stream for this many bytes of its pool. A stream takes about 1/256 of that.
+const POOL_BYTES_PER_STREAM: usize = 16 << 10;
 
-#[derive(Copy, Clone, Debug)]
+/// One consumer's sequential read of one file.
+#[derive(Debug)]
 struct Stream {
     file: FileId,
-    /// The file position at which the next sequential read starts.
-    next: u64,
+    /// The last response. It may end inside a batch, so the next one starts anywhere in it.
+    sent: Range<u64>,
     /// The end of the range that was read ahead.
     until: u64,
     window: u64,
+    _permit: Rc<()>,
+}
+
+/// The records of one partition in a response.
+#[derive(Debug)]
+pub(super) struct SentRange {
+    pub handle: Handle,
+    pub file: FileId,
+    pub range: Range<u64>,
+    /// They had to be read from the disk.
+    pub is_cold: bool,
+    /// The end of the file's records.
+    pub file_end: u64,
+}
+
+/// The shard's bounds on read-ahead.
+#[derive(Debug)]
+pub(super) struct ReadAheadLimits<'a> {
+    /// The windows of a connection share this many bytes.
+    pub connection_bytes: u64,
+    /// The bytes that may be read ahead now.
+    pub available_bytes: u64,
+    /// Large windows end at a multiple of this size.
+    pub load_bytes: u64,
+    pub pool_bytes: usize,
+    /// Each stream of the shard holds a clone.
+    pub permits: &'a Rc<()>,
 }
 
 /// The read-ahead state of one connection.
 #[derive(Debug, Default)]
 pub(crate) struct ReadAheadState {
-    /// The streams that have needed the disk, most recently used last.
-    streams: Vec<Stream>,
+    /// The partitions that have needed the disk, until they have caught up.
+    streams: HashMap<Handle, Stream>,
     /// The last response was read from the disk.
     is_behind: bool,
 }
@@ -41,38 +70,48 @@ impl ReadAheadState {
         self.is_behind = disk;
     }
 
-    /// Records that a response covers `range` of a file. Returns the position and length to read
-    /// ahead now.
-    pub fn advance(&mut self, file: FileId, range: Range<u64>, cold: bool) -> Option<(u64, u64)> {
-        let (pos, end) = (range.start, range.end);
-        let known =
-            self.streams.iter().position(|stream| (stream.file, stream.next) == (file, pos));
-        let mut stream = match known {
-            Some(at) => self.streams.remove(at),
-            None if cold => Stream { file, next: pos, until: end, window: 0 },
-            None => return None,
-        };
-        if self.streams.len() == STREAMS_MAX {
-            self.streams.remove(0);
-        }
-        (stream.next, stream.until) = (end, stream.until.max(end));
-        let left = stream.until - end;
-        if left > stream.window - STEP_BYTES.min(stream.window / 2) {
-            self.streams.push(stream);
-            return None;
-        }
-        stream.window = (2 * stream.window).max(end - pos).min(BYTES_MAX);
-        let (from, len) = (stream.until, stream.window.saturating_sub(left));
-        stream.until += len;
-        self.streams.push(stream);
-        (len > 0).then_some((from, len))
+    pub(super) fn has_streams(&self) -> bool {
+        !self.streams.is_empty()
     }
 
-    /// Undoes the last read-ahead, which did not fit the cold-read budget.
-    pub fn undo(&mut self, from: u64) {
-        if let Some(stream) = self.streams.last_mut() {
-            stream.until = from;
-        }
+    /// Records a response. Returns the range to read ahead now.
+    pub(super) fn advance(
+        &mut self,
+        sent: SentRange,
+        limits: &ReadAheadLimits<'_>,
+    ) -> Option<Range<u64>> {
+        let SentRange { handle, file, range, is_cold, file_end } = sent;
+        let (start, end) = (range.start, range.end);
+        let continues = |stream: &Stream| {
+            stream.file == file && (stream.sent.start..=stream.sent.end).contains(&start)
+        };
+        let known = self.streams.remove(&handle).filter(continues);
+        let may_begin =
+            Rc::strong_count(limits.permits) * POOL_BYTES_PER_STREAM <= limits.pool_bytes;
+        let (until, window) = match known {
+            _ if end >= file_end => {
+                self.streams.shrink_to(2 * self.streams.len());
+                return None;
+            }
+            Some(stream) => (stream.until.max(end), 2 * stream.window),
+            None if is_cold && may_begin => (end, end - start),
+            None => return None,
+        };
+        let share = limits.connection_bytes / (self.streams.len() as u64 + 1);
+        let window = window.min(share).min(WINDOW_BYTES_MAX);
+        let target = match end + window {
+            // The window is refilled in whole loads, or else when half of it is consumed.
+            target if 2 * window >= limits.load_bytes => {
+                (target + 1 - window.min(limits.load_bytes) / 2).next_multiple_of(limits.load_bytes)
+            }
+            target if until - end <= window / 2 => target,
+            _ => until,
+        };
+        let ahead = until..target.min(file_end);
+        let is_due = !ahead.is_empty() && ahead.end - until <= limits.available_bytes;
+        let (until, _permit) = (if is_due { ahead.end } else { until }, Rc::clone(limits.permits));
+        self.streams.insert(handle, Stream { file, sent: range, until, window, _permit });
+        is_due.then_some(ahead)
     }
 }
 
@@ -80,40 +119,57 @@ impl ReadAheadState {
 mod tests {
     use super::*;
 
-    const FILE: FileId = FileId { slot: 1, generation: 0 };
+    const MIB: u64 = 1 << 20;
 
-    #[test]
-    fn a_reader_in_order_gets_further_and_further_ahead() {
-        let (mut streams, mut until, reply) = (ReadAheadState::default(), 0, 1 << 20);
-        assert_eq!(streams.advance(FILE, 0..reply, false), None, "what is hot stays so");
-        for at in 0..20 {
-            let (pos, end) = (at * reply, (at + 1) * reply);
-            if let Some((from, len)) = streams.advance(FILE, pos..end, at == 0) {
-                assert!(
-                    from == until.max(end) && from + len - end <= BYTES_MAX,
-                    "{at}: {from} {len}"
-                );
-                until = from + len;
-            }
-            assert!(until > end, "{at}: the next reply is under way");
-        }
-        assert!(until - 20 * reply > BYTES_MAX / 2 - reply);
+    fn advance(
+        state: &mut ReadAheadState,
+        permits: &Rc<()>,
+        partition: u32,
+        range: Range<u64>,
+        is_cold: bool,
+    ) -> Option<Range<u64>> {
+        let (handle, file) = (Handle(partition), FileId { slot: partition, generation: 0 });
+        let limits = ReadAheadLimits {
+            connection_bytes: 48 * MIB,
+            available_bytes: u64::MAX,
+            load_bytes: MIB / 4,
+            pool_bytes: 200 * POOL_BYTES_PER_STREAM,
+            permits,
+        };
+        state.advance(SentRange { handle, file, range, is_cold, file_end: 1 << 30 }, &limits)
     }
 
     #[test]
-    fn readers_of_one_file_do_not_disturb_each_other_and_jumps_begin_anew() {
-        let mut streams = ReadAheadState::default();
-        for at in 0..5 {
-            for base in [0, 1 << 30] {
-                let pos = base + at * 1000;
-                streams.advance(FILE, pos..pos + 1000, at == 0);
+    fn the_window_grows_although_each_reply_repeats_a_cut_batch() {
+        let (mut state, permits, mut until) = (ReadAheadState::default(), Rc::default(), MIB);
+        assert_eq!(advance(&mut state, &permits, 0, 0..MIB, false), None, "what is hot stays so");
+        for pos in (0..20).map(|at| at * (MIB - 5000)) {
+            if let Some(ahead) = advance(&mut state, &permits, 0, pos..pos + MIB, pos == 0) {
+                assert_eq!(ahead.start, until);
+                until = ahead.end;
+            }
+            let lead = until - (pos + MIB);
+            assert!(
+                lead >= if pos > 4 * MIB { 7 * MIB } else { MIB / 2 } && lead < 9 * MIB,
+                "{pos}"
+            );
+        }
+        assert_eq!(advance(&mut state, &permits, 0, 77..100, true), Some(100..123), "a seek");
+    }
+
+    #[test]
+    fn partitions_share_the_connections_window_and_the_shards_streams() {
+        let (mut state, permits) = (ReadAheadState::default(), Rc::default());
+        let mut leads = [0; 300];
+        for pos in (0..8).map(|round| round * MIB) {
+            for (lead, partition) in leads.iter_mut().zip(0..) {
+                let ahead = advance(&mut state, &permits, partition, pos..pos + MIB, true);
+                *lead = ahead.map_or(0, |ahead| ahead.end - pos - MIB);
             }
         }
-        assert_eq!(streams.streams.len(), 2);
-        assert_eq!(streams.advance(FILE, 77..100, true), Some((100, 23)));
-        for file in 0..100 {
-            streams.advance(FileId { slot: file, generation: 1 }, 0..10, true);
-        }
-        assert_eq!(streams.streams.len(), STREAMS_MAX);
+        assert_eq!(leads.iter().filter(|lead| **lead > 0).count(), 200);
+        assert!(leads.iter().sum::<u64>() <= 60 * MIB);
+        drop(state);
+        assert_eq!(Rc::strong_count(&permits), 1);
     }
 }

@@ -12,7 +12,7 @@
 //!   | enough bytes, a limit, an error, or the deadline
 //!   v
 //! (assembling) <--> AwaitingMemory       the buffer pool is exhausted
-//!   |    ^
+//!   |    ^     <--> AwaitingLoads        cold records are read into a cache
 //!   |    `--------> Reading <--> AwaitingReadBudget
 //!   v
 //! the response
@@ -24,11 +24,13 @@
 //! `locate.rs` runs `Locating`, `wait.rs` the long poll, and `reply.rs` the rest.
 
 use std::collections::HashMap;
+use std::rc::Rc;
 
+use super::disk_reads::{Load, RangePart};
 use super::envelope::Envelope;
 use super::part::{Observation, PartResult, Source, view};
 use super::remote::by_offset::RemoteLookup;
-use crate::io::buffers::Window;
+use crate::io::buffers::{Pool, Window};
 use crate::io::send_path::SendPath;
 use crate::io::{Errno, FileId};
 use crate::log::{CommittedLookup, FileRange, OffsetLookup, Partition, View};
@@ -41,6 +43,10 @@ use crate::types::{Handle, Micros, Offset};
 /// A response counts as full after this many lookups whose first batch did not fit. Each of them
 /// may have wasted a disk read.
 const MISSES_MAX: u32 = 16;
+
+/// A direct load of a few bytes still takes a chunk of up to 16 KiB. So a response is full when it
+/// has one uncached part for this many bytes of the pool.
+const POOL_BYTES_PER_LOAD: usize = 64 << 10;
 
 /// The longest long poll.
 pub(crate) const WAIT_MAX: Micros = Micros(5 * 60 * 1_000_000);
@@ -103,6 +109,7 @@ pub(super) enum Phase {
         have: u32,
     },
     AwaitingMemory,
+    AwaitingLoads,
 }
 
 /// The state of a long poll. Partitions are identified by their [`Observation::slot`].
@@ -135,8 +142,10 @@ pub(super) struct Draft {
     pub pieces: Vec<Piece>,
     /// The buffer for the envelope and for copied records. `None` while a read owns it.
     pub window: Option<Window>,
-    /// The buffer of an `O_DIRECT` read.
-    pub blocks: Option<Window>,
+    /// Some parts have [`Source::Cold`].
+    pub has_cold_parts: bool,
+    /// Their numbers and their loads, once these have started.
+    pub cold_parts: Vec<(usize, Vec<RangePart>)>,
 }
 
 impl Draft {
@@ -170,6 +179,9 @@ pub(super) struct Fetch {
     cannot_grow: bool,
     /// The number of parts that count towards [`MISSES_MAX`].
     misses: u32,
+    /// The number of parts that need a direct load, and whether the pool allows no more.
+    direct_loads: usize,
+    has_loads_max: bool,
     pub lookup: Option<OffsetLookup>,
     /// Replaces `lookup` if the response lists aborted transactions.
     pub committed: Option<Box<CommittedLookup>>,
@@ -178,6 +190,8 @@ pub(super) struct Fetch {
     /// The offset at which the part's lookup continues, if the remote segments end in a gap.
     pub after_gap: Option<Offset>,
     pub remote_wait: Option<RemoteWait>,
+    /// The load whose end resumes the fetch. Nothing else does until then.
+    pub awaited: Option<Rc<Load>>,
     pub wait: LongPoll,
     pub draft: Draft,
 }
@@ -197,11 +211,14 @@ impl Fetch {
             total_bytes: 0,
             cannot_grow: false,
             misses: 0,
+            direct_loads: 0,
+            has_loads_max: false,
             lookup: None,
             committed: None,
             remote: None,
             after_gap: None,
             remote_wait: None,
+            awaited: None,
             wait: LongPoll::default(),
             draft: Draft::default(),
             spec,
@@ -229,6 +246,7 @@ impl Fetch {
             kafka.clear_results();
         }
         (self.total_bytes, self.cannot_grow, self.misses) = (0, false, 0);
+        (self.direct_loads, self.has_loads_max) = (0, false);
         self.draft = Draft::default();
     }
 
@@ -263,7 +281,9 @@ impl Fetch {
 
     /// Returns true if no further part gets records.
     pub fn is_full(&self) -> bool {
-        self.total_bytes >= u64::from(self.spec.max_bytes.max(1)) || self.misses >= MISSES_MAX
+        self.total_bytes >= u64::from(self.spec.max_bytes.max(1))
+            || self.misses >= MISSES_MAX
+            || self.has_loads_max
     }
 
     pub fn next_part(&self) -> Option<NextPart> {
@@ -293,7 +313,14 @@ impl Fetch {
     }
 
     /// Adds the result of the next part.
-    pub fn push(&mut self, result: PartResult) {
+    pub fn push(&mut self, result: PartResult, pool: &Pool) {
+        if let Some((FileRange { file, pos, .. }, _)) = result.records()
+            && file.is_direct()
+            && pool.cache().get(file.cache_key(), *pos).is_err()
+        {
+            self.direct_loads += 1;
+            self.has_loads_max = self.direct_loads * POOL_BYTES_PER_LOAD >= pool.bytes_max();
+        }
         if let PartResult::Empty { limited: true, .. } = result {
             // A batch above its partition's limit does not show that the response is full. It
             // counts only in a session, which serves the skipped partitions later.
@@ -335,6 +362,24 @@ impl Fetch {
     /// The records of part `at`, which must have some.
     pub fn records(&self, at: usize) -> (&FileRange, &Source) {
         self.results[at].records().expect("the part has records")
+    }
+
+    pub fn set_source(&mut self, at: usize, new: Source) {
+        if let PartResult::Range { source, .. } = &mut self.results[at] {
+            *source = new;
+        }
+    }
+
+    /// Drops the references to the block cache. Fetches that kept them while they wait for memory
+    /// could hold all of it.
+    pub fn release_cached_records(&mut self) {
+        for result in &mut self.results {
+            if let PartResult::Range { source, .. } = result
+                && matches!(source, Source::Memory(held) if !held.is_empty())
+            {
+                (*source, self.draft.has_cold_parts) = (Source::Cold, true);
+            }
+        }
     }
 
     /// Splits the bytes that write-behind holds in memory off a part's range. Returns their number.

@@ -121,7 +121,8 @@ impl Fetches {
         let now = refs.cx.events.now();
         while let Some((slot, part)) = fetch.wait.probe.or_else(|| self.next_probe(refs, fetch)) {
             fetch.wait.probe = Some((slot, part));
-            let found = ready!(poll_part(refs, self.chunks.as_deref_mut(), fetch, done.take()));
+            let (chunks, reads) = (self.chunks.as_deref_mut(), &mut self.disk_reads);
+            let found = ready!(poll_part(refs, chunks, reads, fetch, done.take()));
             fetch.end_lookup();
             fetch.wait.probe = None;
             let observation = found.observation(slot, part.handle);

@@ -19,7 +19,6 @@ mod open_partition;
 mod parallel_recovery;
 mod plan;
 mod reopen;
-mod tail_caches;
 mod totals;
 mod upload;
 
@@ -93,8 +92,6 @@ pub(super) struct Partitions {
     journals: Journals,
     uploads: Uploads,
     open_files: OpenFiles,
-    /// The clock hand of `bound_tail_caches`.
-    next_tail_cache: u32,
     totals: Totals,
     memory: LogMemory,
     /// Scratch space for the operations and acks of the log that is being planned.

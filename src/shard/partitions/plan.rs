@@ -100,7 +100,6 @@ impl Partitions {
     /// Plans every scheduled partition, and submits the resulting operations.
     pub fn plan<I: Io>(&mut self, cx: &mut Context<'_, I>, log_events: &mut LogEvents) {
         self.bound_open_files(cx.config.files_max);
-        self.bound_tail_caches(cx.pool);
         self.bound_log_memory(cx.events.now(), cx.events.wall());
         let mut scheduled = std::mem::take(&mut self.scheduled);
         let lacks_descriptors = self.has_too_many_files(cx.config.files_max);

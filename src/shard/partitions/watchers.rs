@@ -113,6 +113,7 @@ impl Partitions {
         else {
             return false;
         };
+        partition.log.note_reader();
         partition.watchers.add(watch.watcher, is_running);
         true
     }

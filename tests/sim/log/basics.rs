@@ -432,12 +432,13 @@ fn an_append_changes_only_offset_and_epoch_of_what_was_sent() {
     }
 }
 
-/// A lookup may find a file that was opened with O_DIRECT, and the log may seal that segment and
-/// close the file meanwhile. The reader must still read it in whole blocks, as O_DIRECT requires.
+/// A lookup may find a file that was opened with O_DIRECT, and the log may seal that segment
+/// meanwhile. The reader must still read it in whole blocks, as O_DIRECT requires.
 #[test]
 fn a_lookup_keeps_the_way_its_file_is_read_by() {
     let world = world(1);
-    let config = LogConfig { direct: true, tail_batches_max: 0, ..LogConfig::default() };
+    let config =
+        LogConfig { direct: true, tail_batches_max: 0, tail_bytes_max: 0, ..LogConfig::default() };
     let mut driver = Driver::fresh(&world, config);
     for _ in 0..3 {
         driver.append_acked(&batch(&[b"one"], Codec::None, 1), AckLevel::Durable).unwrap();

@@ -12,7 +12,8 @@ use crate::io::{Completion, Errno, Op, WriteHow};
 use crate::policy::group_commit::GroupCommitDelay;
 use crate::types::Micros;
 
-/// A commit has at most this many bytes. Logs that do not fit wait for the next one.
+/// A commit has at most this many bytes, unless the pool has huge pages for more. Logs that do not
+/// fit wait for the next one.
 const COMMIT_BYTES_MAX: u64 = 1 << 20;
 
 /// After a smaller commit, the next one waits a moment for the producers that it has acked. Larger
@@ -104,12 +105,13 @@ impl Committer {
         if self.delayed_until.is_some() {
             return Planned::Nothing;
         }
-        let Some(len) = self.choose(slots, files, now) else { return Planned::Full };
+        let bytes_max = pool.huge_bytes_max().map_or(COMMIT_BYTES_MAX, |bytes| bytes as u64);
+        let Some(len) = self.choose(slots, files, bytes_max, now) else { return Planned::Full };
         if self.in_flight.is_empty() {
             return Planned::Nothing;
         }
         let padded = len.next_multiple_of(BLOCK_BYTES);
-        let mut window = pool.window_past_bound(padded);
+        let mut window = pool.direct_window(padded);
         window.grow(COMMIT_HEAD_BYTES);
         let appends = self.copy_entries(slots, files, &mut window, now);
         assert_eq!(window.len(), len, "an offer has changed within a commit");
@@ -135,6 +137,7 @@ impl Committer {
         &mut self,
         slots: &mut Slots,
         files: &mut JournalFiles,
+        bytes_max: u64,
         now: Micros,
     ) -> Option<usize> {
         let (mut len, mut len_max) = (COMMIT_HEAD_BYTES as u64, None);
@@ -145,7 +148,7 @@ impl Committer {
                 if let Some(offer) = log.journal_offer(now) {
                     let longer = len + ENTRY_HEAD_BYTES as u64 + offer.len;
                     match len_max {
-                        None => len_max = Some(files.reserve(longer, now)?.min(COMMIT_BYTES_MAX)),
+                        None => len_max = Some(files.reserve(longer, now)?.min(bytes_max)),
                         Some(len_max) if longer > len_max => break,
                         Some(_) => {}
                     }

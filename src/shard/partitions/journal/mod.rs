@@ -41,7 +41,10 @@ const SPACE_CHECK_INTERVAL: Micros = Micros(100_000);
 /// Write-behind holds an append at most this long, and only while commits keep coming.
 const DEFERRED_MAX: Micros = Micros(200_000);
 const IDLE_AFTER: Micros = Micros(1_000);
-/// Write-behind is off while more than one part in this many of the buffer pool is in use.
+/// An `O_DIRECT` write competes with the commits for the device, so it waits longer, idle or not.
+const DIRECT_DEFERRED_MAX: Micros = Micros(1_000_000);
+/// Write-behind may use one part in this many of the buffer pool. Beyond that it is off. With
+/// `O_DIRECT` the oldest appends are written instead, and it is off beyond half of the pool.
 const POOL_PART: usize = 3;
 /// These bound the background work that delays an iteration of the event loop, or a commit.
 const WRITES_PER_ITERATION: usize = 8;
@@ -103,6 +106,10 @@ struct Journal {
     flushing: Vec<u32>,
     /// The slots of the logs with deferred writes, each with the time when those began.
     deferred: VecDeque<(u32, Micros)>,
+    /// The segments use `O_DIRECT`.
+    has_direct_logs: bool,
+    /// The deferred bytes to write early, because the pool is short.
+    excess_bytes: u64,
     /// A log has offered an entry since the journal was last idle.
     is_wanted: bool,
     has_space: bool,
@@ -140,6 +147,8 @@ impl Journals {
                 pacer: CheckpointPacer::new(&config),
                 flushing: Vec::new(),
                 deferred: VecDeque::new(),
+                has_direct_logs: spec.settings.log.direct,
+                excess_bytes: 0,
                 is_wanted: false,
                 has_space: false,
                 check_space_at: Micros(0),
@@ -177,9 +186,10 @@ impl Journals {
         }
         let is_sole_writer =
             journal.last_writer.is_some_and(|(last, at)| last == slot && now >= at);
+        let pool_part = if journal.has_direct_logs { 2 } else { POOL_PART };
         let write_behind = journal.has_space
             && journal.committer.last().logs >= config.write_behind_logs
-            && cx.pool.in_use() <= cx.pool.bytes_max() / POOL_PART;
+            && cx.pool.in_use() <= cx.pool.bytes_max() / pool_part;
         let is_usable = link.key.is_some()
             && !is_sole_writer
             && !lacks_descriptors
@@ -233,6 +243,10 @@ impl Journals {
         for journal in &mut self.journals {
             journal.plan_commit(cx, slots, &mut self.changed);
             if !journal.deferred.is_empty() {
+                // Without memory no more appends arrive, and so no commit that would free some.
+                if journal.has_direct_logs && cx.pool.in_use() > cx.pool.bytes_max() / 2 {
+                    journal.excess_bytes = u64::MAX;
+                }
                 journal.plan_deferred(slots, &mut self.changed, cx.events.now());
             }
             journal.plan_checkpoint(cx, slots, &mut self.changed, is_urgent);
@@ -309,6 +323,9 @@ impl Journal {
             Planned::Write(op) => {
                 let last = self.committer.last();
                 self.pacer.count_commit(last.bytes);
+                let is_short = cx.pool.in_use() > cx.pool.bytes_max() / POOL_PART;
+                self.excess_bytes =
+                    if is_short && self.has_direct_logs { 2 * last.bytes } else { 0 };
                 cx.events.submit(op, Label::JournalCommit(self.index as u16));
                 cx.metrics.count(|sum| {
                     sum.flushes += 1;
@@ -332,6 +349,9 @@ impl Journal {
     /// The time at which the oldest deferred writes are due.
     fn deferred_deadline(&self) -> Micros {
         let Some((_, since)) = self.deferred.front() else { return Micros::NEVER };
+        if self.has_direct_logs {
+            return if self.excess_bytes > 0 { *since } else { since.plus(DIRECT_DEFERRED_MAX) };
+        }
         let idle_at = self.committer.is_idle().then(|| self.committer.last().at.plus(IDLE_AFTER));
         since.plus(DEFERRED_MAX).min(idle_at.unwrap_or(Micros::NEVER))
     }
@@ -342,6 +362,7 @@ impl Journal {
             let Some((slot, _)) = self.deferred.pop_front_if(|_| is_due) else { return };
             if let Some((log, link, _)) = linked(slots, slot, self.index) {
                 link.is_deferred = false;
+                self.excess_bytes = self.excess_bytes.saturating_sub(log.deferred_bytes());
                 log.write_deferred();
                 changed.push(slot);
             }

@@ -1,4 +1,4 @@
-//! Runs syncfs(2), which is slow and has no opcode, on a worker thread.
+//! Runs the slow ops that have no opcode, syncfs(2) and read-ahead, on worker threads.
 
 use super::entries::OpState;
 use super::{Slot, UringIo};
@@ -26,7 +26,7 @@ impl UringIo {
         {
             self.worker_calls -= 1;
             let slot = self.slots.remove(token).expect("a call keeps its slot");
-            if let Op::SyncFs { file } = slot.op {
+            if let Some(file) = slot.op.file() {
                 self.release(file);
             }
             self.finish(slot.op, slot.tag, result.map(|_| Outcome::Nothing));

@@ -1,0 +1,261 @@
+//! Chooses where the records of each part come from, and loads those that only the disk has.
+//!
+//! | The records are in | and reach the response                                  |
+//! |--------------------|---------------------------------------------------------|
+//! | the block cache    | by reference                                            |
+//! | the page cache     | by a read, or zero-copy with sendfile(2) or splice(2)   |
+//! | a disk             | from one of these caches, after all parts are loaded    |
+//!
+//! With `--cold-reads dontcache`, and if the kernel evicts a part again before it is sent, the part
+//! is read from the disk into the response.
+
+use std::rc::Rc;
+use std::task::Poll;
+
+use super::Fetches;
+use super::disk_reads::{LoadError, RangePart, load_bytes_max};
+use super::part::Source;
+use super::read_ahead::{ReadAheadLimits, SentRange};
+use super::request::{Fetch, Phase};
+use crate::io::Io;
+use crate::io::buffers::{Pool, blocks_around};
+use crate::io::send_path::SendPath;
+use crate::log::FileRange;
+use crate::shard::{ColdReads, ShardRefs};
+
+/// A range this short at the end of a log was just written, and is assumed to be cached.
+const TAIL_BYTES: u64 = 64 << 10;
+/// The next fetch looks up its offset in about this many bytes before the end of a response.
+const LOOKUP_BYTES: u64 = 32 << 10;
+
+fn is_tail(range: &FileRange) -> bool {
+    range.at_end && range.len <= TAIL_BYTES
+}
+
+/// The reason why the cold parts of a fetch are not loaded.
+pub(super) enum NotLoaded {
+    LacksMemory,
+    Failed { at: usize, error: LoadError },
+}
+
+impl Fetches {
+    pub(super) fn choose_sources<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, fetch: &mut Fetch) {
+        let (conn, now) = (fetch.request.conn, refs.cx.events.now());
+        let is_lagging = refs.connections.read_ahead(conn).is_some_and(|one| one.is_behind());
+        let path = refs.connections.transport(conn).map_or(SendPath::Send, |transport| {
+            self.send_path.choose_for(&mut refs.cx, transport, fetch.total_bytes())
+        });
+        fetch.draft.path = Some(path);
+        for at in 0..fetch.results.len() {
+            let Some((range, _)) = fetch.results[at].records() else { continue };
+            let handle = fetch.spec.parts[at].handle;
+            refs.partitions.with(handle, |partition| partition.count_fetched(range.len, now));
+            let log = refs.partitions.log_even_if_deleted(handle);
+            if self.chunks.as_ref().is_some_and(|cache| cache.owns(range.file.id())) {
+                refs.cx.metrics.count(|sum| sum.remote_fetch_bytes += range.len);
+            }
+            let unwritten = log.map_or(0, |log| fetch.split_unwritten(at, log));
+            refs.cx.metrics.count(|sum| sum.count_sent(SendPath::Send, unwritten));
+            let (range, _) = fetch.records(at);
+            // The last part can be read without a residency check. But a miss makes the kernel load
+            // the pages, so this is not tried for lagging consumers, nor with `dontcache`.
+            let is_cached = refs.cx.config.fetch.cold_reads == ColdReads::Cached;
+            let may_try =
+                at + 1 == fetch.results.len() && (is_cached && !is_lagging || is_tail(range));
+            let bytes = range.pos..range.pos + range.len;
+            let source = if range.len == 0 {
+                Source::Memory(Vec::new())
+            } else if range.file.is_direct() {
+                let cached = refs.cx.pool.cache().read(range.file.cache_key(), bytes);
+                cached.map_or(Source::Cold, Source::Memory)
+            } else if self.disk_reads.has_loads()
+                && self.disk_reads.first_load(range.file.id(), &bytes).is_some()
+            {
+                Source::Cold
+            } else {
+                match page_cache_source(refs, fetch, at, may_try) {
+                    Source::CopyFromDisk if is_cached => Source::Cold,
+                    source => source,
+                }
+            };
+            fetch.draft.has_cold_parts |= matches!(source, Source::Cold);
+            self.set_source(refs, fetch, at, source);
+        }
+    }
+
+    /// Sets the source of a part, and reads ahead of a lagging consumer.
+    pub(super) fn set_source<I: Io>(
+        &mut self,
+        refs: &mut ShardRefs<'_, I>,
+        fetch: &mut Fetch,
+        at: usize,
+        source: Source,
+    ) {
+        let is_cold = matches!(source, Source::Cold | Source::CopyFromDisk);
+        fetch.set_source(at, source);
+        let ((range, source), handle) = (fetch.records(at), fetch.spec.parts[at].handle);
+        if is_cold {
+            refs.cx.metrics.count(|sum| sum.fetch_bytes_cold += range.len);
+        }
+        let Some(state) = refs.connections.read_ahead(fetch.request.conn) else { return };
+        if matches!(source, Source::ResidencyUnknown) {
+            return;
+        }
+        state.set_behind(is_cold);
+        let (pool, file) = (refs.cx.pool, &range.file);
+        let is_cached = file.is_direct() || refs.cx.config.fetch.cold_reads == ColdReads::Cached;
+        if !is_cached || !is_cold && !state.has_streams() {
+            return;
+        }
+        let end = range.pos + range.len;
+        let log = refs.partitions.log_even_if_deleted(handle);
+        // Beyond the written bytes a file changes, and only the page cache would notice.
+        let unknown_end = if range.at_end || file.is_direct() { end } else { u64::MAX };
+        let file_end = log.and_then(|log| log.written_pos(range)).unwrap_or(unknown_end);
+        let (connection_bytes, available_bytes) = if file.is_direct() {
+            // Queued direct loads hold their buffers, which are not evictable.
+            let queued_max = pool.cache().read_ahead_bytes_max(refs.cx.events.now());
+            let free = (pool.bytes_max() / 2).saturating_sub(pool.in_use());
+            let available = (queued_max as u64).saturating_sub(self.disk_reads.ahead_bytes());
+            (pool.cache().read_ahead_share() as u64, available.min(free as u64))
+        } else {
+            let bytes = pool.bytes_max() as u64;
+            (bytes, bytes.saturating_sub(self.disk_reads.ahead_bytes()))
+        };
+        let limits = ReadAheadLimits {
+            connection_bytes,
+            available_bytes,
+            load_bytes: load_bytes_max(file),
+            pool_bytes: pool.bytes_max(),
+            permits: &self.stream_permits,
+        };
+        let sent = SentRange { handle, file: file.id(), range: range.pos..end, is_cold, file_end };
+        let Some(ahead) = state.advance(sent, &limits) else { return };
+        for part in self.disk_reads.parts(pool, file, ahead) {
+            if let RangePart::Missing(range) = part {
+                self.disk_reads.read_ahead(pool, file, range);
+            }
+        }
+    }
+
+    /// Loads all cold parts at once, and then gives them their sources.
+    pub(super) fn poll_cold_parts<I: Io>(
+        &mut self,
+        refs: &mut ShardRefs<'_, I>,
+        fetch: &mut Fetch,
+    ) -> Poll<Result<(), NotLoaded>> {
+        if fetch.draft.cold_parts.is_empty() && !self.start_loads(refs.cx.pool, fetch) {
+            return Poll::Ready(Err(NotLoaded::LacksMemory));
+        }
+        // Loads end roughly in order, so the fetch is seldom polled twice.
+        for part in fetch.draft.cold_parts.iter().flat_map(|(_, parts)| parts).rev() {
+            if let RangePart::Loading(load, _) = part
+                && !load.has_ended()
+            {
+                load.wake_on_end(fetch.id);
+                (fetch.awaited, fetch.phase) = (Some(Rc::clone(load)), Phase::AwaitingLoads);
+                return Poll::Pending;
+            }
+        }
+        fetch.draft.has_cold_parts = false;
+        for (at, parts) in std::mem::take(&mut fetch.draft.cold_parts) {
+            let source = if fetch.records(at).0.file.is_direct() {
+                let bytes = |part| match part {
+                    RangePart::Cached(bytes) => Ok(bytes),
+                    RangePart::Loading(load, part) => load.bytes(&part),
+                    RangePart::Missing(_) => unreachable!("each missing part got a load"),
+                };
+                let all = parts.into_iter().map(bytes).collect::<Result<_, _>>();
+                Source::Memory(all.map_err(|error| NotLoaded::Failed { at, error })?)
+            } else {
+                page_cache_source(refs, fetch, at, false)
+            };
+            fetch.set_source(at, source);
+        }
+        Poll::Ready(Ok(()))
+    }
+
+    /// Returns false and starts nothing if the pool lacks the memory for the direct loads.
+    fn start_loads(&mut self, pool: &Pool, fetch: &mut Fetch) -> bool {
+        let cold = fetch.results.iter().enumerate().filter_map(|(at, result)| {
+            let (range, _) = result.records().filter(|(_, it)| matches!(it, Source::Cold))?;
+            Some((at, range))
+        });
+        let direct = cold.clone().filter(|(_, range)| range.file.is_direct());
+        let parts = direct.flat_map(|(_, FileRange { file, pos, len, .. })| {
+            self.disk_reads.parts(pool, file, *pos..pos + len)
+        });
+        let chunk_bytes = |part| match part {
+            RangePart::Missing(range) => {
+                Pool::chunk_bytes(blocks_around(range.start, range.end - range.start).1 as usize)
+            }
+            _ => 0,
+        };
+        let bytes: usize = parts.map(chunk_bytes).sum();
+        // A response that would never fit exceeds the limit, but only one at a time.
+        if bytes > 0 && !pool.make_available(bytes.min(pool.bytes_max() / 4)) {
+            return false;
+        }
+        for (at, FileRange { file, pos, len, .. }) in cold {
+            let mut parts = self.disk_reads.parts(pool, file, *pos..pos + len);
+            for part in &mut parts {
+                match part {
+                    RangePart::Cached(_) => {}
+                    RangePart::Loading(load, _) => self.disk_reads.prioritize(load),
+                    RangePart::Missing(range) => {
+                        let load = self.disk_reads.demand(pool, file, range.clone());
+                        *part = RangePart::Loading(load, range.clone());
+                    }
+                }
+            }
+            fetch.draft.cold_parts.push((at, parts));
+        }
+        true
+    }
+}
+
+/// Counts a part's bytes by their send path, and lets the block cache evict them early.
+pub(super) fn note_sent<I: Io>(refs: &mut ShardRefs<'_, I>, fetch: &Fetch, at: usize) {
+    let Some((range, source)) = fetch.results[at].records() else { return };
+    let path = fetch.draft.path.unwrap_or(SendPath::Send);
+    let uses_path = matches!(source, Source::ZeroCopy) || path == SendPath::SendZc;
+    let used = if uses_path { path } else { SendPath::Send };
+    refs.cx.metrics.count(|sum| sum.count_sent(used, range.len));
+    if range.file.is_direct() {
+        let kept = if range.at_end { 0 } else { LOOKUP_BYTES };
+        let end = (range.pos + range.len).saturating_sub(kept);
+        let passed = range.pos.saturating_sub(LOOKUP_BYTES)..end;
+        refs.cx.pool.cache().consume(range.file.cache_key(), passed);
+    }
+}
+
+/// The source of a part in a buffered file. `may_try` allows a read without a residency check.
+fn page_cache_source<I: Io>(
+    refs: &mut ShardRefs<'_, I>,
+    fetch: &Fetch,
+    at: usize,
+    may_try: bool,
+) -> Source {
+    let (range, _) = fetch.records(at);
+    if is_oversized(refs, range)
+        && refs.connections.transport(fetch.request.conn).is_none_or(|one| one.allows_zero_copy())
+    {
+        return Source::ZeroCopy;
+    }
+    if fetch.draft.path.is_some_and(|path| path.uses_page_cache()) {
+        let is_cached = refs.cx.events.is_resident(range.file.id(), range.pos, range.len as u32);
+        return if is_cached { Source::ZeroCopy } else { Source::CopyFromDisk };
+    }
+    if may_try { Source::ResidencyUnknown } else { cache_or_disk(refs, range) }
+}
+
+/// A batch that was stored under larger limits may never fit the pool, so it is sent by sendfile.
+pub(super) fn is_oversized<I: Io>(refs: &ShardRefs<'_, I>, range: &FileRange) -> bool {
+    range.len as usize > refs.cx.config.fetch_bytes_max.max(refs.cx.pool.bytes_max() / 4)
+}
+
+pub(super) fn cache_or_disk<I: Io>(refs: &mut ShardRefs<'_, I>, range: &FileRange) -> Source {
+    let is_cached =
+        is_tail(range) || refs.cx.events.is_resident(range.file.id(), range.pos, range.len as u32);
+    if is_cached { Source::CopyFromCache } else { Source::CopyFromDisk }
+}
