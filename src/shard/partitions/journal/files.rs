@@ -5,7 +5,8 @@
 //! zero-fill, fdatasync, sync the directory, header -> free -> live -> new header -> free
 //! ```
 //! A commit overwrites blocks that exist, so it changes no metadata. One operation is in flight at
-//! a time, and no append ever waits for it.
+//! a time, and no append ever waits for it. Between large commits, `fallocate` replaces the zeros:
+//! they would take bandwidth that the commits need, to save each one a metadata update.
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
@@ -85,6 +86,7 @@ pub(super) struct JournalFiles {
     in_flight: bool,
     tries: u8,
     create_at: Micros,
+    lacks_fallocate: bool,
     /// No more commits come, after an error or for a stop. Files are unlinked, not reused.
     is_draining: bool,
 }
@@ -112,6 +114,7 @@ impl JournalFiles {
             in_flight: false,
             tries: 0,
             create_at: Micros(0),
+            lacks_fallocate: false,
             is_draining: false,
         }
     }
@@ -284,6 +287,12 @@ impl JournalFiles {
                 Op::SyncDir { path: self.dir.clone() },
                 write_header(file, salt, pool),
             ]),
+            _ if demand.last_commit_bytes >= 4 * self.config.in_place_bytes
+                && !self.lacks_fallocate =>
+            {
+                let len = self.config.file_bytes - filled;
+                self.steps.push_back(Op::Allocate { file, pos: filled, len });
+            }
             len => {
                 let (bufs, how) = (pool.zeros_of(len), WriteHow::Ahead);
                 self.steps.push_back(Op::Write { file, pos: filled, bufs, how });
@@ -324,6 +333,8 @@ impl JournalFiles {
             (Job::Create { filled, .. }, Op::Write { how: WriteHow::Ahead, bufs, .. }, Ok(_)) => {
                 *filled += bufs.len() as u64;
             }
+            (Job::Create { filled, .. }, Op::Allocate { len, .. }, Ok(_)) => *filled += len,
+            (_, Op::Allocate { .. }, Err(Errno(libc::EOPNOTSUPP))) => self.lacks_fallocate = true,
             (_, _, Ok(_)) => {}
             (_, _, Err(errno)) => return self.fail_job(errno, now),
         }
