@@ -8,10 +8,10 @@ use std::ops::Range;
 use super::BLOCK;
 use crate::policy::prealloc::WINDOW_BYTES_MIN;
 
-/// One `fallocate` reserves this many windows, up to `RESERVE_BYTES_MAX`. A window is the space
+/// One `fallocate` reserves this many windows, within `RESERVE_BYTES`. A window is the space
 /// that `policy::prealloc` wants ahead of the records.
 const RESERVE_WINDOWS: u64 = 4;
-const RESERVE_BYTES_MAX: u64 = 64 << 20;
+const RESERVE_BYTES: Range<u64> = 2 << 20..64 << 20;
 
 /// The state of a segment's file after its records. By default the file ends with them.
 #[derive(Debug, Default)]
@@ -110,7 +110,8 @@ impl PreallocSpace {
         if window == 0 || until.min(size_max / BLOCK * BLOCK) <= from {
             return None;
         }
-        let len = (RESERVE_WINDOWS * window).min(RESERVE_BYTES_MAX).max(until - from);
+        let len = (RESERVE_WINDOWS * window).clamp(RESERVE_BYTES.start, RESERVE_BYTES.end);
+        let len = len.max(until - from);
         Some(from..(from + len).min(size_max) / BLOCK * BLOCK)
     }
 
