@@ -291,6 +291,7 @@ impl ShardThread {
         }
         if let Some(journal) = self.config.storage.journal() {
             shard.use_journal(journal);
+            shard.flush_commits(self.config.storage.flushes_commits());
         }
         if let Some(link) = downloads {
             shard.use_downloads(link);

@@ -226,6 +226,12 @@ impl<I: Io> Shard<I> {
         }
     }
 
+    /// Chooses a write and an `fdatasync` for the journal's commits, or else `RWF_DSYNC`.
+    #[doc(hidden)]
+    pub fn flush_commits(&mut self, uses_fdatasync: bool) {
+        self.partitions.flush_commits(uses_fdatasync);
+    }
+
     /// Lets the shard read remote segments, before it serves.
     #[doc(hidden)]
     pub fn use_downloads(&mut self, link: downloads::DownloadLink) {

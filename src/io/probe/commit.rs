@@ -39,7 +39,9 @@ impl CommitMethod {
         let device = dir.device.as_ref().filter(|_| dir.direct.works);
         CommitMethod(match device.and_then(|it| it.write_cache.as_deref().zip(it.fua)) {
             None => Evidence::UnknownDevice,
-            Some(("write back", true)) => measure().map_or(Evidence::Unmeasured, Evidence::Measured),
+            Some(("write back", true)) => {
+                measure().map_or(Evidence::Unmeasured, Evidence::Measured)
+            }
             Some(("write back", false)) => Evidence::NoFua,
             Some(_) => Evidence::NoVolatileCache,
         })

@@ -60,17 +60,28 @@ impl ProbeSample for FlushCosts {
 
 /// Measures both methods, in a few tens of milliseconds.
 pub fn measure(engine: EngineKind, dir: &Path) -> Result<FlushCosts, Errno> {
+    measure_at(engine, dir, QUEUE_DEPTH)
+}
+
+/// Like [`measure`] with one write at a time, as the journal commits.
+pub(crate) fn measure_commits(engine: EngineKind, dir: &Path) -> Result<FlushCosts, Errno> {
+    measure_at(engine, dir, 1)
+}
+
+fn measure_at(engine: EngineKind, dir: &Path, depth: u64) -> Result<FlushCosts, Errno> {
     match engine {
-        EngineKind::Syscall => try_with(&mut SyscallIo::new(SyscallOptions::default())?, dir),
+        EngineKind::Syscall => {
+            try_with(&mut SyscallIo::new(SyscallOptions::default())?, dir, depth)
+        }
         EngineKind::Auto | EngineKind::Uring => {
             let options = UringOptions { entries: 64, fixed_files_max: 0, ..Default::default() };
             let io = UringIo::new(options).map_err(|_| Errno(libc::ENOSYS));
-            try_with(&mut io?, dir)
+            try_with(&mut io?, dir, depth)
         }
     }
 }
 
-fn try_with<I: Io>(io: &mut I, dir: &Path) -> Result<FlushCosts, Errno> {
+fn try_with<I: Io>(io: &mut I, dir: &Path, depth: u64) -> Result<FlushCosts, Errno> {
     let (path, pool) = (trial_path(dir), Pool::new(1 << 20));
     let how = OpenHow { write: true, create: true, exclusive: true, truncate: false, direct: true };
     let mut b = BlockingFs::new(io, pool.clone());
@@ -80,12 +91,12 @@ fn try_with<I: Io>(io: &mut I, dir: &Path) -> Result<FlushCosts, Errno> {
     let file = opened?;
     let mut round = |how| -> Result<u64, Errno> {
         let began = io.now();
-        for at in 0..QUEUE_DEPTH {
+        for at in 0..depth {
             let bufs = pool.zeros_of(BLOCK_BYTES as u64);
             let op = Op::Write { file, pos: at * BLOCK_BYTES as u64, bufs, how };
             io.submit(op, Tag(at)).map_err(|_| Errno::EAGAIN)?;
         }
-        wait_for(io, QUEUE_DEPTH as usize)?;
+        wait_for(io, depth as usize)?;
         if how == WriteHow::Plain {
             io.submit(Op::Fdatasync { file }, Tag(0)).map_err(|_| Errno::EAGAIN)?;
             wait_for(io, 1)?;

@@ -1,13 +1,15 @@
 //! Probes the kernel and data directories, for `ringlog probe` and the server's start-up.
 //!
 //! [`Features`] describes the kernel, [`dir`] a data directory. [`paths`] lists how each operation
-//! runs, [`sending`] benchmarks the send paths, and [`render`] prints the report.
+//! runs, [`sending`] benchmarks the send paths, [`commit`] the journal's commits, and [`render`]
+//! prints the report.
 
+pub mod commit;
 pub mod dir;
 pub mod ext4;
-// The server does not use these two benchmarks. They stay because version 0.2.0 exported them.
 #[doc(hidden)]
 pub mod flush;
+// The server does not use this benchmark. It stays because version 0.2.0 exported it.
 #[doc(hidden)]
 pub mod growing;
 pub mod paths;
@@ -50,7 +52,11 @@ impl ProbeReport {
         let features = Features::probe();
         let engine = engine::choose(EngineKind::Auto, &features).expect("auto always has one");
         let dir = dir.map(DirFacts::probe).transpose()?;
-        let paths = dir.as_ref().map(|dir| paths::table(engine.kind, &features, dir));
+        let paths = dir.as_ref().map(|dir| {
+            let mut paths = paths::table(engine.kind, &features, dir);
+            paths::describe_commit(&mut paths, commit::CommitMethod::probe(engine.kind, dir));
+            paths
+        });
         let sending = dir.as_ref().and_then(|dir| sending::measure(engine.kind, &dir.path).ok());
         Ok(ProbeReport { features, engine, dir, paths: paths.unwrap_or_default(), sending })
     }
@@ -62,7 +68,7 @@ impl ProbeReport {
 pub struct ProbeResults {
     /// Throughput of the send paths, for `--fetch-path auto`.
     pub fetch: Option<SendRates>,
-    /// Latency of the flush methods. The server does not measure this.
+    /// Latency of one durable write by either flush method, if the device has FUA and a cache.
     pub flush: Option<FlushCosts>,
     /// Latency of appends with and without zero-fill. The server does not measure this.
     pub growth: Option<GrowthCosts>,

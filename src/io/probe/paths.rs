@@ -4,8 +4,11 @@
 use serde::Serialize;
 
 use super::Features;
+use super::commit::CommitMethod;
 use super::dir::DirFacts;
 use crate::io::engine::EngineKind;
+
+const JOURNAL_COMMIT: &str = "journal commit";
 
 /// The mechanism that runs an operation.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize)]
@@ -56,6 +59,16 @@ pub fn table(engine: EngineKind, features: &Features, dir: &DirFacts) -> Vec<OpP
     }
 }
 
+/// Completes a table with the way in which this device commits.
+pub(super) fn describe_commit(table: &mut [OpPath], method: CommitMethod) {
+    for row in table.iter_mut().filter(|row| row.operation == JOURNAL_COMMIT) {
+        row.why = method.to_string();
+        if method.uses_fdatasync() && row.path == Path::RingInline {
+            row.path = Path::RingWorker;
+        }
+    }
+}
+
 fn on_ring(features: &Features, dir: &DirFacts) -> Vec<OpPath> {
     let worker = "always runs on an io-wq worker";
     let write = if dir.inline_writes.inline {
@@ -83,7 +96,7 @@ fn on_ring(features: &Features, dir: &DirFacts) -> Vec<OpPath> {
         write,
         direct,
         row("flush (fdatasync)", Path::RingWorker, worker),
-        row("journal commit", Path::RingInline, "an O_DIRECT overwrite with RWF_DSYNC"),
+        row(JOURNAL_COMMIT, Path::RingInline, "an O_DIRECT overwrite with RWF_DSYNC"),
         row("flush of many (syncfs)", Path::Pool, "io_uring has no such opcode"),
         row("start write-back", Path::RingWorker, worker),
         row("open, existing", Path::RingInline, "on a dentry cache hit; otherwise an io-wq worker"),
@@ -112,7 +125,7 @@ fn on_system_calls() -> Vec<OpPath> {
         row("write, buffered", Path::Direct, "may block on dirty page throttling"),
         row("write, direct", Path::Direct, "blocks on the device"),
         row("flush (fdatasync)", Path::Pool, blocks),
-        row("journal commit", Path::Pool, blocks),
+        row(JOURNAL_COMMIT, Path::Pool, blocks),
         row("flush of many (syncfs)", Path::Pool, blocks),
         row("start write-back", Path::Pool, blocks),
         row("open, existing", Path::Direct, "a short call on a dentry cache hit"),

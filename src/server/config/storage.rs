@@ -24,25 +24,30 @@ pub struct Storage {
     prealloc: Prealloc,
     method: FlushMethod,
     journal: Option<JournalConfig>,
+    /// The journal's commits are a write and an `fdatasync`.
+    flushes_commits: bool,
     grows_durably: bool,
     flushes_together: bool,
 }
 
 impl Storage {
-    /// The choice follows fixed rules, so the last argument has no effect.
+    /// `measured` is the calibration of the first directory.
     pub fn choose(
         config: &ServerConfig,
         dirs: &[DirFacts],
         kernel: Version,
-        _: &ProbeResults,
+        measured: &ProbeResults,
     ) -> Storage {
         let direct = direct_io::is_direct(config.io, dirs);
         let uses_journal = flush_method::uses_journal(config.flush_method, dirs);
+        let commits = dirs.first().filter(|_| uses_journal);
         Storage {
             direct,
             prealloc: prealloc::choose(config.prealloc, dirs, direct),
             method: flush_method::in_place(config.flush_method),
             journal: uses_journal.then(|| journal_config(config, dirs, direct)),
+            flushes_commits: commits
+                .is_some_and(|dir| flush_method::flushes_commits(dir, measured)),
             grows_durably: dirs.iter().all(|dir| flush_method::grows_durably(dir, kernel)),
             flushes_together: flush_method::may_flush_together(config.flush_method, dirs, kernel),
         }
@@ -56,6 +61,10 @@ impl Storage {
 
     pub(crate) fn journal(&self) -> Option<JournalConfig> {
         self.journal
+    }
+
+    pub(crate) fn flushes_commits(&self) -> bool {
+        self.flushes_commits
     }
 
     /// The server's description in the Hello response.

@@ -1,9 +1,9 @@
-//! Calibrates `--fetch-path auto`: measures the send paths and caches the results in the first data
-//! directory.
+//! Calibrates `--fetch-path auto` and the journal's commits, and caches the results in the first
+//! data directory.
 //!
-//! Startup uses cached results or defaults, so clients never wait. Missing results are measured in
-//! short trials on a background thread, and apply as soon as they are known. The cache file is safe
-//! to delete, and Kafka brokers ignore it.
+//! The send paths are measured in short trials on a background thread, and apply as soon as they
+//! are known. Commits are measured at the start, while the disk is idle. The cache file is safe to
+//! delete, and Kafka brokers ignore it.
 
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{
@@ -19,8 +19,9 @@ use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
 use crate::io::engine::EngineKind;
 use crate::io::host::kernel;
+use crate::io::probe::commit::CommitMethod;
 use crate::io::probe::sample::{ProbeSample, combine};
-use crate::io::probe::{DirFacts, sending};
+use crate::io::probe::{DirFacts, flush, sending};
 use crate::io::process::affinity;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::io::{Errno, Io};
@@ -69,18 +70,34 @@ pub(crate) fn load<I: Io>(
     dir: &Path,
     facts: Option<&DirFacts>,
 ) -> (ProbeResults, Option<Calibration>) {
-    if config.fetch_path != FetchPathFlag::Auto || !config.autotune.is_on() {
+    if !config.autotune.is_on() {
         return (ProbeResults::default(), None);
     }
     let machine = Machine::of(engine, facts);
     let file = if config.recalibrate { None } else { read(b, &dir.join(FILE_NAME)) };
     let file = file.filter(|file| file.machine == machine);
     let fetch = file.as_ref().and_then(|file| file.figures.fetch).filter(ProbeSample::is_possible);
-    let is_due =
-        fetch.is_none() || file.is_some_and(|file| file.again.iter().any(|one| one == FETCH));
-    let figures = ProbeResults { fetch, ..ProbeResults::default() };
+    let is_noisy = file.as_ref().is_some_and(|file| file.again.iter().any(|one| one == FETCH));
+    let stored = file.and_then(|file| file.figures.flush).filter(ProbeSample::is_possible);
+    let mut figures = ProbeResults { fetch, flush: stored, ..ProbeResults::default() };
+    if let Some(facts) = facts.filter(|_| stored.is_none()) {
+        CommitMethod::of(facts, || {
+            figures.flush = flush::measure_commits(engine, dir).ok();
+            figures.flush
+        });
+    }
     let calibration = Calibration { dir: dir.to_path_buf(), engine, machine, figures };
-    (figures, is_due.then_some(calibration))
+    if config.fetch_path == FetchPathFlag::Auto {
+        if fetch.is_none() || is_noisy {
+            return (figures, Some(calibration));
+        }
+    } else {
+        figures.fetch = None;
+    }
+    if figures.flush != stored {
+        calibration.save(is_noisy);
+    }
+    (figures, None)
 }
 
 /// The server is shutting down.
@@ -127,7 +144,7 @@ impl Calibration {
     fn save(&self, is_noisy: bool) {
         let again = Vec::from_iter(is_noisy.then(|| FETCH.to_owned()));
         let file = File { again, machine: self.machine.clone(), figures: self.figures };
-        let head = "# Calibration results for `--fetch-path auto`. Safe to delete.\n";
+        let head = "# Calibration results of ringlog. Safe to delete.\n";
         let text = format!("{head}{}", toml::to_string(&file).expect("plain values"));
         let path = self.dir.join(FILE_NAME);
         let saved = SyscallIo::new(SyscallOptions::inline()).and_then(|mut io| {

@@ -5,7 +5,8 @@ use serde::Serialize;
 
 use super::{CONFIGURED, log};
 use crate::io::host::kernel::Version;
-use crate::io::probe::{DirFacts, ext4};
+use crate::io::probe::commit::CommitMethod;
+use crate::io::probe::{DirFacts, ProbeResults, ext4};
 use crate::policy::flush::FlushMethod;
 
 /// The method that makes writes durable when the flush policy asks for it.
@@ -49,6 +50,14 @@ pub(crate) fn uses_journal(flag: FlushMethodFlag, dirs: &[DirFacts]) -> bool {
     };
     log("flush method", if uses { "journal" } else { in_place(flag).text() }, why);
     uses
+}
+
+/// Returns true if a journal commit is a write and an `fdatasync`, rather than `RWF_DSYNC`.
+pub(crate) fn flushes_commits(dir: &DirFacts, measured: &ProbeResults) -> bool {
+    let method = CommitMethod::of(dir, || measured.flush);
+    let call = if method.uses_fdatasync() { "write and fdatasync" } else { "RWF_DSYNC" };
+    log("journal commit", call, &method.to_string());
+    method.uses_fdatasync()
 }
 
 /// Returns true if one `syncfs` may flush many logs, which must all be on the same ext4.

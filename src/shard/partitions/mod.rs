@@ -209,6 +209,10 @@ impl Partitions {
         self.journals.enable(config);
     }
 
+    pub fn flush_commits(&mut self, uses_fdatasync: bool) {
+        self.journals.flush_commits(uses_fdatasync);
+    }
+
     /// Reports the checkpoint of a log start offset to its log; `None` if it failed.
     pub fn start_saved(&mut self, handle: Handle, saved: Option<Offset>, now: Micros) {
         self.with(handle, |partition| {

@@ -1,5 +1,6 @@
-//! Group commit across partitions: one `O_DIRECT` write with `RWF_DSYNC` makes the appends of all
-//! waiting logs durable. One commit is in flight at a time, and the next one fills meanwhile.
+//! Group commit across partitions: one `O_DIRECT` write makes the appends of all waiting logs
+//! durable, with `RWF_DSYNC` or with an `fdatasync` after it. One commit is in flight at a time,
+//! and the next one fills meanwhile.
 
 use std::collections::VecDeque;
 
@@ -40,6 +41,7 @@ pub(super) enum Planned {
 pub(super) struct Committer {
     /// The index of the journal in its shard.
     journal: usize,
+    uses_fdatasync: bool,
     /// The slots of the logs that offer an entry.
     waiting: VecDeque<u32>,
     /// The slots of the logs in the commit in flight.
@@ -53,8 +55,8 @@ pub(super) struct Committer {
 }
 
 impl Committer {
-    pub fn new(journal: usize) -> Committer {
-        Committer { journal, ..Committer::default() }
+    pub fn new(journal: usize, uses_fdatasync: bool) -> Committer {
+        Committer { journal, uses_fdatasync, ..Committer::default() }
     }
 
     pub fn last(&self) -> LastCommit {
@@ -128,7 +130,7 @@ impl Committer {
             file,
             pos: end.pos - padded as u64,
             bufs,
-            how: WriteHow::Durable,
+            how: if self.uses_fdatasync { WriteHow::Plain } else { WriteHow::Durable },
         })
     }
 
@@ -191,7 +193,7 @@ impl Committer {
     }
 
     /// Handles the completion of a commit and tells its logs, whose slots are added to `changed`.
-    /// Returns the write if it was interrupted and has to be submitted again.
+    /// Returns the commit's next op instead: its flush, or the write again if that was interrupted.
     pub fn done(
         &mut self,
         slots: &mut Slots,
@@ -201,12 +203,18 @@ impl Committer {
     ) -> Result<Option<Op>, Errno> {
         let result = whole(&op, result);
         self.tries += 1;
-        if result.as_ref().is_err_and(|errno| errno.is_transient()) && self.tries < TRIES_MAX {
-            return Ok(Some(op));
+        // A failed flush is never retried.
+        if let Op::Write { file, mut bufs, pos, how } = op {
+            if result.as_ref().is_err_and(|errno| errno.is_transient()) && self.tries < TRIES_MAX {
+                return Ok(Some(Op::Write { file, pos, bufs, how }));
+            }
+            bufs.clear();
+            self.spare = bufs;
+            if result.is_ok() && how != WriteHow::Durable {
+                return Ok(Some(Op::Fdatasync { file }));
+            }
         }
-        let Op::Write { mut bufs, .. } = op else { unreachable!("a commit is a write") };
-        bufs.clear();
-        (self.spare, self.tries, self.last.at) = (bufs, 0, now);
+        (self.tries, self.last.at) = (0, now);
         self.delay.answered(self.last.appends, now);
         for slot in self.in_flight.drain(..) {
             let (log, _, in_flight) = linked(slots, slot, self.journal).expect("it is in flight");

@@ -122,6 +122,7 @@ struct Journal {
 pub(super) struct Journals {
     /// `None` if the flush method is not the journal.
     config: Option<JournalConfig>,
+    flushes_commits: bool,
     journals: Vec<Journal>,
     /// The number of partitions that were ever linked.
     links: usize,
@@ -134,6 +135,11 @@ impl Journals {
         self.config = Some(config);
     }
 
+    /// Applies to the journals that are created from now on.
+    pub fn flush_commits(&mut self, uses_fdatasync: bool) {
+        self.flushes_commits = uses_fdatasync;
+    }
+
     /// Connects a partition to the journal of its data directory.
     pub fn link(&mut self, spec: &PartitionSpec, shard: u16) -> Option<JournalLink> {
         let (config, data_dir) = (self.config?, spec.dir.parent()?);
@@ -142,7 +148,7 @@ impl Journals {
         if known.is_none() {
             self.journals.push(Journal {
                 index,
-                committer: Committer::new(index),
+                committer: Committer::new(index, self.flushes_commits),
                 files: JournalFiles::new(data_dir, shard, config),
                 pacer: CheckpointPacer::new(&config),
                 flushing: Vec::new(),
@@ -264,7 +270,7 @@ impl Journals {
         let journal = &mut self.journals[usize::from(index)];
         match journal.committer.done(slots, done, &mut self.changed, cx.events.now()) {
             Ok(None) => {}
-            Ok(Some(again)) => cx.events.submit(again, Label::JournalCommit(index)),
+            Ok(Some(next)) => cx.events.submit(next, Label::JournalCommit(index)),
             Err(errno) => journal.fail(cx, errno),
         }
     }
