@@ -19,7 +19,7 @@ use ringlog::protocol::api::{ResponseHeader, encode_request};
 use ringlog::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
 use ringlog::protocol::frame::{Scan, scan_response};
 use ringlog::protocol::stats::flags;
-use ringlog::server::config::{ColdReadsFlag, EngineFlag, FetchPathFlag, Flags};
+use ringlog::server::config::{ColdReadsFlag, EngineFlag, FetchPathFlag, Flags, IoFlag};
 use ringlog::server::{Running, start};
 use ringlog::tools::findings::{Finding, Reporter};
 use ringlog::types::{Handle, ShardId};
@@ -201,6 +201,60 @@ fn cached_bytes(dir: &Path) -> usize {
         cached += PAGE * pages.filter(|pos| io.is_resident(file, *pos, 1)).count();
     }
     cached
+}
+
+/// Each reply ends inside a batch, so the next one starts before its end.
+#[test]
+fn a_lagging_consumer_is_read_ahead_of() {
+    for engine in engines() {
+        let dir = tempfile::tempdir_in(env!("CARGO_MANIFEST_DIR")).unwrap();
+        let server =
+            start(flags_for(dir.path(), flag_of(engine), FetchPathFlag::Sendfile)).unwrap();
+        let mut client = client(&server);
+        client.create_topic("t", 1, &[]).unwrap();
+        let mut producer = Producer::new(&mut client, "t", 0, ProducerOptions::default()).unwrap();
+        for _ in 0..200 {
+            producer.send(None, Some(&[7; VALUE_BYTES]), &[], 1_700_000_000_000).unwrap();
+            producer.finish().unwrap();
+        }
+        evict_from_page_cache(dir.path());
+        let handle = client.partition("t", 0).unwrap().handle;
+        let mut connection = client.open(ShardId(0)).unwrap();
+        for offset in (0..40).step_by(5) {
+            connection.call(&ask(&[part(handle, offset, 550_000)], 550_000)).unwrap();
+        }
+        let has_read_ahead = |_| {
+            std::thread::sleep(Duration::from_millis(10));
+            is_cached(&logs(dir.path())[0], 40 * VALUE_BYTES as u64 + (6 << 20))
+        };
+        assert!((0..3000).any(has_read_ahead), "{engine}");
+        server.stop().unwrap();
+    }
+}
+
+fn is_cached(log: &Path, pos: u64) -> bool {
+    let mut io = SyscallIo::new(SyscallOptions::inline()).unwrap();
+    let file = BlockingFs::new(&mut io, Pool::new(1 << 20)).open(log, OpenHow::default());
+    io.is_resident(file.unwrap(), pos, 1)
+}
+
+#[test]
+fn direct_io_gives_the_files_bytes_from_its_cache_and_from_the_disk() {
+    for engine in engines() {
+        let dir = tempfile::tempdir_in(env!("CARGO_MANIFEST_DIR")).unwrap();
+        let flags = flags_for(dir.path(), flag_of(engine), FetchPathFlag::Send);
+        let (flags, mut files) = (Flags { io: Some(IoFlag::Direct), ..flags }, None);
+        for max in [1 << 20, 100, 300_000, 8 << 20] {
+            let server = start(flags.clone()).unwrap();
+            let mut client = client(&server);
+            let files = files.get_or_insert_with(|| fill(&mut client, dir.path()));
+            let (handle, what) =
+                (client.partition("t", 0).unwrap().handle, format!("{engine} {max}"));
+            (0..2).for_each(|_| read_all(&mut client, handle, max, files, &what));
+            read_slowly(raw_fetch(&server, handle), files, &what);
+            server.stop().unwrap();
+        }
+    }
 }
 
 /// Returns true if the kernel (6.14 or later) and the file system support RWF_DONTCACHE.

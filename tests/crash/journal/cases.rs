@@ -4,22 +4,27 @@ use ringlog::format::checksum::crc32c;
 use ringlog::io::Errno;
 use ringlog::io::sim::{Prng, World};
 use ringlog::protocol::topics::AlterRequest;
+use ringlog::server::config::{Flags, IoFlag, PreallocFlag};
 use ringlog::shard::JournalConfig;
 use ringlog::types::{AckLevel, Micros};
 
 use super::server::{JOURNAL_DIR, Server, tiny_journal};
 use crate::support::log_capture::warnings;
+use crate::support::simulated::{Options, on_ext4};
 
 const LOG: &str = "/data/t-0/00000000000000000000.log";
 const PARTITIONS: usize = 3;
 
-fn start(world: &World) -> Server {
-    let journal = JournalConfig {
+fn journal() -> JournalConfig {
+    JournalConfig {
         file_bytes: 64 << 10,
         checkpoint_interval: Micros::from_ms(100_000),
         ..tiny_journal(0)
-    };
-    Server::start(world, 1, journal).unwrap()
+    }
+}
+
+fn start(world: &World) -> Server {
+    Server::start(world, 1, journal()).unwrap()
 }
 
 /// Appends a record to every partition, and returns how many were acked.
@@ -31,7 +36,10 @@ fn append(server: &mut Server, id: u64) -> usize {
 
 /// Each partition has the records 0 to 3, and only the journal has the last three.
 fn loaded(world: &World) -> Server {
-    let mut server = start(world);
+    load(start(world), world)
+}
+
+fn load(mut server: Server, world: &World) -> Server {
     server.create(PARTITIONS as u32, "1000000").unwrap();
     assert_eq!(append(&mut server, 0), PARTITIONS);
     (0..50).for_each(|_| server.step().unwrap());
@@ -84,6 +92,38 @@ fn acked_records_that_find_the_disk_full_are_served_and_written_later() {
     server.stop().unwrap();
     world.power_cut();
     assert_eq!(ids(&mut start(&world), 0), Some(vec![0, 1, 2, 3, 5]));
+}
+
+/// The rollback truncates the file, and the second write pads it to a whole block again.
+#[test]
+fn direct_records_that_are_written_after_a_full_disk_leave_no_padding() {
+    let world = World::new(3);
+    let flags =
+        Flags { io: Some(IoFlag::Direct), prealloc: Some(PreallocFlag::None), ..Flags::default() };
+    let options =
+        Options { journal: Some(journal()), storage: on_ext4(flags), ..Options::default() };
+    let mut server = load(Server::with(&world, &options).unwrap(), &world);
+    world.faults(|faults| faults.fail_write(LOG, 1, Errno::ENOSPC));
+    for _ in 0..3 {
+        world.advance(Micros::from_ms(1100));
+        (0..20).for_each(|_| server.step().unwrap());
+    }
+    server.stop().unwrap();
+    let file = world.durable_file(LOG).unwrap();
+    let mut batches = ringlog::format::batch::scan(&file);
+    assert_eq!((batches.by_ref().count(), batches.pos()), (4, file.len()));
+}
+
+#[test]
+fn a_failed_flush_of_a_commit_is_never_retried() {
+    let world = World::new(4);
+    let options = Options { journal: Some(journal()), flushes_commits: true, ..Options::default() };
+    let mut server = load(Server::with(&world, &options).unwrap(), &world);
+    world.faults(|faults| faults.fail_fdatasync(".journal", 1, Errno::EINTR));
+    let (_, lines) = warnings(|| assert_eq!(append(&mut server, 4), PARTITIONS));
+    assert_eq!(lines.iter().filter(|line| line.contains("has failed")).count(), 1, "{lines:?}");
+    world.power_cut();
+    assert_eq!(ids(&mut start(&world), 0), Some((0..5).collect()));
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Power cuts with the journal: at random steps of a load, of a stop and of the replay, with tiny
 //! journals that wrap often. Rolls, retention, changed policies, deleted topics, failed writes and
-//! flushes, and another number of shards come in between. Compaction meets the journal in
-//! `settings`, and `cases` has single situations.
+//! flushes, another number of shards and another I/O mode come in between. Compaction meets the
+//! journal in `settings`, and `cases` has single situations.
 //!
 //! `RINGLOG_SEED=n` begins with seed n, and `RINGLOG_POWER_CUTS=n` runs until there were n cuts.
 
@@ -15,10 +15,11 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use ringlog::io::Errno;
 use ringlog::io::sim::{Prng, World};
 use ringlog::protocol::topics::{AlterRequest, DeleteRequest};
+use ringlog::server::config::{Flags, IoFlag};
 use ringlog::shard::JournalConfig;
 use ringlog::types::{AckLevel, Micros};
 
-use crate::support::simulated::Crashed;
+use crate::support::simulated::{Crashed, Options, on_ext4};
 use server::{Answer, JOURNAL_DIR, Server, tiny_journal};
 
 /// Processes that one seed starts.
@@ -31,6 +32,7 @@ struct Coverage {
     power_cuts: u64,
     /// Power cuts that found journal files.
     with_journal: u64,
+    with_direct_io: u64,
     in_a_start: u64,
     durable_acks: u64,
 }
@@ -67,7 +69,17 @@ impl Simulation<'_> {
             ..tiny_journal(write_behind_logs)
         };
         let shards = if self.partitions > 1 && self.below(4) == 0 { 2 } else { 1 };
-        match Server::start(&self.world, shards, journal) {
+        let is_direct = self.below(2) == 0;
+        let options = Options {
+            shards,
+            journal: Some(journal),
+            flushes_commits: self.below(3) == 0,
+            storage: on_ext4(Flags { io: is_direct.then_some(IoFlag::Direct), ..Flags::default() }),
+            // The small pool evicts from the block cache, and ends write-behind early.
+            pool_bytes: [64 << 20, 3 << 19][self.below(2)],
+            ..Options::default()
+        };
+        match Server::with(&self.world, &options) {
             Ok(mut server) => {
                 let served = self.serve(&mut server, is_start_cut);
                 self.note_answers(&mut server);
@@ -80,6 +92,7 @@ impl Simulation<'_> {
             return self.world.kill();
         }
         self.coverage.power_cuts += 1;
+        self.coverage.with_direct_io += u64::from(is_direct);
         self.coverage.with_journal += u64::from(self.world.list(JOURNAL_DIR).len() > 1);
         self.world.power_cut();
         self.acked.iter_mut().for_each(|acked| acked.retain(|_, (_, is_durable)| *is_durable));
@@ -150,12 +163,15 @@ impl Simulation<'_> {
     }
 
     fn plan_fault(&mut self) {
-        let (kind, nth) = (self.below(5), 1 + self.below(4) as u32);
+        let (kind, nth) = (self.below(6), 1 + self.below(4) as u32);
         self.world.faults(|faults| match kind {
             0 => faults.fail_fdatasync("0.log", nth, Errno::EIO),
             1 => faults.fail_write(".journal", nth, Errno::EIO),
             2 => faults.fail_write("0.log", nth, Errno::EIO),
             3 => faults.fail_write(".log", nth, Errno::ENOSPC),
+            4 => {
+                faults.fail_fdatasync(".journal", nth, [Errno::EIO, Errno::EINTR][nth as usize % 2])
+            }
             _ => faults.script_writes(".journal", &[4096]),
         });
     }
@@ -227,7 +243,7 @@ fn no_power_cut_loses_or_doubles_a_record_that_the_journal_has_acked() {
         seed += 1;
     }
     println!("{coverage:?}");
-    let Coverage { power_cuts, with_journal, in_a_start, durable_acks } = coverage;
+    let Coverage { power_cuts, with_journal, in_a_start, durable_acks, .. } = coverage;
     let is_varied = with_journal > power_cuts / 4 && in_a_start > power_cuts / 20;
     assert!(is_varied && durable_acks > power_cuts, "these runs test little");
 }

@@ -68,8 +68,11 @@ impl DerefMut for Server {
 
 impl Server {
     pub fn start(world: &World, shards: u16, journal: JournalConfig) -> Result<Server, Crashed> {
-        let options = Options { shards, journal: Some(journal), ..Options::default() };
-        let process = simulated::Server::start(world, &options)?;
+        Server::with(world, &Options { shards, journal: Some(journal), ..Options::default() })
+    }
+
+    pub fn with(world: &World, options: &Options) -> Result<Server, Crashed> {
+        let process = simulated::Server::start(world, options)?;
         let connections = process.listeners.iter().map(|at| Connection::open(world, at.native));
         let links = connections.map(|connection| Link { connection, appends: VecDeque::new() });
         let (links, partitions, answers) = (links.collect(), Vec::new(), Vec::new());

@@ -180,13 +180,13 @@ impl Simulation {
     fn start(&mut self, checkpoint_interval: Micros) -> Result<Server, Crashed> {
         let journal = self.pick(&[Some(0), Some(0), Some(2), Some(usize::MAX), None, None]);
         let flags = Flags {
-            io: (self.prng.below(5) == 0).then_some(IoFlag::Direct),
+            io: (self.prng.below(3) == 0).then_some(IoFlag::Direct),
             prealloc: self.pick(&[None, Some(PreallocFlag::None), Some(PreallocFlag::Recycle)]),
             flush_method: (self.prng.below(5) == 0).then_some(FlushMethodFlag::Dsync),
             ..Flags::default()
         };
-        // These two methods exclude the journal.
-        let journal = journal.filter(|_| flags.io.is_none() && flags.flush_method.is_none());
+        // That method excludes the journal.
+        let journal = journal.filter(|_| flags.flush_method.is_none());
         let journal = journal.map(|write_behind_logs| JournalConfig {
             direct: self.prng.below(4) > 0,
             sole_writer_after: (self.prng.below(4) == 0).then(|| Micros(self.prng.below(3000))),
@@ -195,6 +195,7 @@ impl Simulation {
         let options = Options {
             dirs: DIRS[..self.dirs].iter().map(|dir| dir.trim_end_matches('/').into()).collect(),
             journal,
+            flushes_commits: self.prng.below(3) == 0,
             storage: on_ext4(flags),
             bucket: self.bucket.clone(),
             checkpoint_interval: Some(checkpoint_interval),

@@ -24,7 +24,7 @@ use ringlog::shard::kafka::cluster::Cluster;
 use ringlog::shard::mailbox::{
     ControlBox, FromShard, PartitionSpec, ShardBox, ToShard, TopicSettings,
 };
-use ringlog::shard::{ColdReads, FetchConfig, Hello, Shard, ShardConfig};
+use ringlog::shard::{ColdReads, FetchConfig, Hello, JournalConfig, Shard, ShardConfig};
 use ringlog::types::{AckLevel, Handle, Micros, Offset, ShardId};
 
 pub const DATA_DIR: &str = "/data";
@@ -51,6 +51,7 @@ pub struct Setup {
     pub settings: TopicSettings,
     pub fetch_path: Option<SendPath>,
     pub cold_reads: ColdReads,
+    pub journal: Option<JournalConfig>,
     pub frame_bytes_max: u32,
     pub memory_bytes: usize,
     pub in_flight_max: usize,
@@ -65,6 +66,7 @@ impl Default for Setup {
             settings: TopicSettings::default(),
             fetch_path: Some(SendPath::Send),
             cold_reads: ColdReads::Cached,
+            journal: None,
             frame_bytes_max: 8 << 20,
             memory_bytes: 64 << 20,
             in_flight_max: 256,
@@ -156,6 +158,7 @@ impl SimShard {
         let (to_control, from) = sync_channel(1024);
         let (pool, control) = (Pool::new(setup.memory_bytes), ControlBox::new(to_control));
         let mut shard = Shard::new(io, pool, setup.shard_config(), listener, inbox, control);
+        setup.journal.into_iter().for_each(|journal| shard.use_journal(journal));
         if let Some((listener, at)) = kafka {
             let (id, host, ports) = ("test".into(), at.ip().to_string(), vec![at.port()]);
             let cluster = Cluster { id, first_node: 1, host, ports, creates_topics: false };

@@ -4,6 +4,7 @@
 mod aborted;
 mod bounds;
 mod cut_off;
+mod direct;
 mod dropping;
 mod fair;
 mod fetching;

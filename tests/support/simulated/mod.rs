@@ -44,7 +44,10 @@ pub struct Options {
     pub dirs: Vec<PathBuf>,
     pub shards: u16,
     pub journal: Option<JournalConfig>,
+    /// The journal's commits are a write and an `fdatasync`.
+    pub flushes_commits: bool,
     pub storage: Storage,
+    pub pool_bytes: usize,
     /// With it, the server has tiered storage.
     pub bucket: Option<SimulatedBucket>,
     /// Without it, the control thread has no timers: the test checkpoints and removes files.
@@ -63,7 +66,9 @@ impl Default for Options {
             dirs: vec![DATA_DIR.into()],
             shards: 1,
             journal: None,
+            flushes_commits: false,
             storage: Storage::default(),
+            pool_bytes: 64 << 20,
             bucket: None,
             checkpoint_interval: None,
             stalls_per_mille: 0,

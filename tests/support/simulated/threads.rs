@@ -129,7 +129,7 @@ impl ShardThread {
         let waker = io.waker();
         let (intercepted, sent) = ShardBox::new(waker.clone());
         let (mailbox, inbox) = ShardBox::new(waker.clone());
-        let (pool, config) = (Pool::new(64 << 20), shard_config(id));
+        let (pool, config) = (Pool::new(options.pool_bytes), shard_config(id));
         let mut shard = Shard::new(io, pool, config, native.0, inbox, control);
         if let Some((listener, _)) = kafka {
             let (id, host) = ("test".into(), "localhost".into());
@@ -138,6 +138,7 @@ impl ShardThread {
             shard.listen_for_kafka(listener, cluster);
         }
         options.journal.into_iter().for_each(|journal| shard.use_journal(journal));
+        shard.flush_commits(options.flushes_commits);
         let thread = ShardThread { shard: Some(shard), waker, sent, mailbox, stalled_steps: 0 };
         (thread, intercepted, Listeners { native: native.1, kafka: kafka.map(|kafka| kafka.1) })
     }

@@ -1,0 +1,192 @@
+//! With `O_DIRECT` the block cache stands in for the page cache: it serves the newest records,
+//! reads ahead of lagging consumers, and gives its memory back.
+
+use ringlog::format::batch::scan;
+use ringlog::io::Errno;
+use ringlog::io::blocking::BlockingFs;
+use ringlog::io::buffers::Pool;
+use ringlog::io::op::OpenHow;
+use ringlog::io::sim::{FaultEffect, On, Order, Prng};
+use ringlog::protocol::api::Message;
+use ringlog::protocol::fetch::FetchResponse;
+use ringlog::shard::JournalConfig;
+use ringlog::types::Handle;
+
+use super::harness::{Response, Setup, SimShard, Wire, batch, partition_dir};
+use super::{SEED, ask, part};
+
+fn direct(partitions: u32) -> Setup {
+    Setup { partitions, ..Setup::default() }.log(|log| {
+        (log.direct, log.tail_bytes_max, log.writes_in_flight_max) = (true, usize::MAX, 16);
+    })
+}
+
+fn value(partition: usize, offset: i64, len: usize) -> Vec<u8> {
+    vec![(partition as i64 * 31 + offset) as u8; len]
+}
+
+/// A new process, with an empty cache, on logs of `records` batches each.
+fn cold(setup: &Setup, records: i64, mut len: impl FnMut() -> usize) -> SimShard {
+    let mut server = SimShard::create(SEED, setup);
+    let mut wire = server.connect();
+    for (index, handle) in server.handles.clone().into_iter().enumerate() {
+        for offset in 0..records {
+            server.produce(&mut wire, handle, &batch(&[&value(index, offset, len())]));
+        }
+    }
+    let world = server.world.clone();
+    world.kill();
+    drop(server);
+    SimShard::serve(world, setup, false)
+}
+
+/// A consumer of all partitions, which checks every batch that it gets.
+struct Consumer {
+    wire: Wire,
+    next: Vec<(Handle, i64)>,
+}
+
+impl Consumer {
+    fn new(server: &mut SimShard) -> Consumer {
+        let next = server.handles.iter().map(|handle| (*handle, 0)).collect();
+        Consumer { wire: server.connect(), next }
+    }
+
+    fn ask(&mut self, each_bytes: u32) {
+        let parts = self.next.iter().map(|(handle, offset)| part(*handle, *offset, each_bytes));
+        self.wire.send(&ask(&parts.collect::<Vec<_>>(), 8 << 20, 0, 0));
+    }
+
+    fn take(&mut self, response: &Response) {
+        assert!(response.header.is_ok(), "{}", response.message());
+        let parts = FetchResponse::parse(&response.body).unwrap().parts;
+        for (index, (got, (_, next))) in parts.iter().zip(&mut self.next).enumerate() {
+            assert_eq!(got.head.error, 0, "{}", String::from_utf8_lossy(got.bytes));
+            for found in scan(got.bytes) {
+                assert!(found.crc_ok() && found.header.base_offset == *next, "{index}: {next}");
+                assert_eq!(found.bytes[found.bytes.len() - 2], value(index, *next, 1)[0]);
+                *next += 1;
+            }
+        }
+    }
+
+    fn fetch(&mut self, server: &mut SimShard, each_bytes: u32) {
+        self.ask(each_bytes);
+        let response = server.response(&mut self.wire);
+        self.take(&response);
+    }
+
+    fn has_reached(&self, end: i64) -> bool {
+        self.next.iter().all(|(_, next)| *next == end)
+    }
+}
+
+#[test]
+fn tailing_consumers_of_many_partitions_never_read_the_disk() {
+    let journal = JournalConfig { write_behind_logs: 0, file_bytes: 1 << 20, ..Default::default() };
+    for journal in [None, Some(journal)] {
+        let mut server = SimShard::create(SEED, &Setup { journal, ..direct(100) });
+        server
+            .world
+            .faults(|faults| faults.plan(On::Read, ".log", 1, FaultEffect::Fail(Errno::EIO)));
+        let (mut wire, mut consumer) = (server.connect(), Consumer::new(&mut server));
+        let parts: Vec<_> = server.handles.iter().map(|handle| part(*handle, 0, 1)).collect();
+        server.call(&mut consumer.wire, &ask(&parts, 1, 1, 1));
+        for offset in 0..12 {
+            for (index, handle) in server.handles.clone().into_iter().enumerate() {
+                server.produce(&mut wire, handle, &batch(&[&value(index, offset, 9000)]));
+            }
+            // Some records are fetched before their write, and some after it.
+            if offset % 5 == 4 {
+                server.run_us(1_100_000);
+            }
+            if offset % 3 != 1 {
+                consumer.fetch(&mut server, 1 << 20);
+                assert!(consumer.has_reached(offset + 1));
+            }
+        }
+        assert_eq!(server.counters().journal_commits > 1000, journal.is_some());
+    }
+}
+
+#[test]
+fn a_lagging_consumer_of_many_partitions_waits_for_the_disk_only_at_first() {
+    let mut server = cold(&Setup { memory_bytes: 256 << 20, ..direct(20) }, 60, || 7000);
+    let mut consumer = Consumer::new(&mut server);
+    (0..2).for_each(|_| consumer.fetch(&mut server, 40_000));
+    let at_first = server.counters().fetch_bytes_cold;
+    assert!(at_first >= 20 * 40_000);
+    while !consumer.has_reached(60) {
+        server.run_us(5000);
+        consumer.fetch(&mut server, 40_000);
+    }
+    assert_eq!(server.counters().fetch_bytes_cold, at_first);
+    // A second consumer that is close behind shares these reads.
+    server.world.faults(|faults| faults.plan(On::Read, ".log", 1, FaultEffect::Fail(Errno::EIO)));
+    let mut second = Consumer::new(&mut server);
+    second.next.iter_mut().for_each(|(_, next)| *next = 50);
+    second.fetch(&mut server, 1 << 20);
+    assert!(second.has_reached(60));
+}
+
+/// The logs are several times as large as the pool, and reads are short, interrupted and reordered.
+#[test]
+fn cold_consumers_all_finish_in_a_small_pool() {
+    let mut prng = Prng::new(SEED);
+    let setup = Setup { memory_bytes: 2 << 20, ..direct(4) }.log(|log| log.segment_bytes = 300_000);
+    let mut server = cold(&setup, 40, || [1, 500, 4096, 30_000, 200_000][prng.below(5) as usize]);
+    server.world.faults(|faults| {
+        (faults.order, faults.eintr_per_mille) = (Order::Shuffled, 50);
+        faults.plan(On::Read, ".log", 9, FaultEffect::Short(4096));
+    });
+    let mut consumers: Vec<_> = (0..12).map(|_| Consumer::new(&mut server)).collect();
+    consumers.iter_mut().for_each(|consumer| consumer.ask(250_000));
+    for step in 0.. {
+        assert!(step < 100_000, "the consumers are stuck");
+        server.run_us(50);
+        consumers.retain_mut(|consumer| {
+            let Some(response) = consumer.wire.poll() else { return true };
+            consumer.take(&response);
+            consumer.ask([1, 20_000, 250_000][prng.below(3) as usize]);
+            !consumer.has_reached(40)
+        });
+        if consumers.is_empty() {
+            break;
+        }
+    }
+    let counters = server.counters();
+    assert!(counters.backpressure > 0 && counters.stalled_closed == 0, "{counters:?}");
+}
+
+#[test]
+fn a_failed_or_short_direct_read_fails_its_fetch_and_is_not_cached() {
+    let mut server = cold(&direct(1), 20, || 50_000);
+    let mut consumer = Consumer::new(&mut server);
+    // The first read is the lookup's.
+    server.world.faults(|faults| faults.plan(On::Read, ".log", 2, FaultEffect::Fail(Errno::EIO)));
+    consumer.ask(200_000);
+    assert!(server.response(&mut consumer.wire).message().contains("Input/output error"));
+    consumer.fetch(&mut server, 200_000);
+    assert!(consumer.has_reached(3));
+
+    let path = partition_dir(0).join("00000000000000000000.log");
+    let mut io = server.world.engine();
+    let mut fs = BlockingFs::new(&mut io, Pool::new(1 << 20));
+    let file = fs.open(&path, OpenHow { write: true, ..OpenHow::default() }).unwrap();
+    fs.truncate(file, 860_000).unwrap();
+    consumer.next[0].1 = 16;
+    consumer.ask(200_000);
+    let message = server.response(&mut consumer.wire).message();
+    assert!(message.contains("860000"), "{message}");
+}
+
+/// Each load takes a whole chunk, however few bytes its partition has.
+#[test]
+fn a_response_of_many_tiny_cold_parts_is_split_to_fit_the_pool() {
+    let mut server = cold(&Setup { memory_bytes: 2 << 20, ..direct(100) }, 1, || 10);
+    let mut consumer = Consumer::new(&mut server);
+    consumer.fetch(&mut server, 1 << 20);
+    assert_eq!(consumer.next.iter().filter(|(_, next)| *next == 1).count(), 32);
+    (0..3).for_each(|_| consumer.fetch(&mut server, 1 << 20));
+    assert!(consumer.has_reached(1));
+}
