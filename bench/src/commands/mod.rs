@@ -204,9 +204,11 @@ fn open(
     logs: LogSizes,
 ) -> Result<Testbed, String> {
     let cases = &experiment.plan.cases;
-    let fills = cases.iter().filter(|planned| planned.case.workload.is_closed_append());
-    let fills =
-        fills.map(|planned| planned.span.bytes_max.min(PAGE_RESERVE_MAX)).max().unwrap_or(0);
+    let fills = cases.iter().filter_map(|PlannedCase { case, span, .. }| {
+        let appended = span.bytes_max.min(PAGE_RESERVE_MAX);
+        case.workload.is_closed_append().then_some(appended).or(case.workload.cold_log_bytes())
+    });
+    let fills = fills.max().unwrap_or(0);
     let mut flags = Vec::new();
     if common.engine != EngineArg::Auto {
         flags.push(("--engine", common.engine.name()));

@@ -297,5 +297,6 @@ impl Testbed {
 
 /// True if a trial of the workload writes as much as it can through the page cache.
 fn fills_the_cache(workload: &Workload) -> bool {
-    workload.is_closed_append() && !workload.target().is_some_and(|target| target.is_direct())
+    (workload.is_closed_append() || workload.cold_log_bytes().is_some())
+        && !workload.target().is_some_and(|target| target.is_direct())
 }

@@ -468,6 +468,15 @@ impl Workload {
         }
     }
 
+    /// The size of the log, if a trial reads it from the disk.
+    pub fn cold_log_bytes(&self) -> Option<u64> {
+        if let Self::Fetch(FetchWorkload { cold: true, log, .. }) = self {
+            Some(*log)
+        } else {
+            None
+        }
+    }
+
     /// True if the server sends records back to a client.
     pub fn reads(&self) -> bool {
         matches!(self, Self::Fetch(_) | Self::Endtoend(_) | Self::Remote(_))
