@@ -23,17 +23,17 @@ pub const QUESTION: &str = "What does a cold read cost, what else does it slow d
 /// The background readers have no rate limit. One that leaves the disk idle for half of the time
 /// delays half of the live records, and their p50 then jumps between the two halves.
 const BESIDE: &str = "LIVE --beside cold-reader";
-const DONTCACHE: &str = "--flags=--cold-reads=dontcache";
-/// Each row's name and the parts of its workload. [`Rows::new`] fills in the words in capitals.
-const ROWS: [(&str, &[&str]); 8] = [
-    ("hot", &["FETCH"]),
-    ("cold", &["FETCH --cold"]),
-    ("cold, dontcache", &["FETCH --cold", DONTCACHE]),
-    ("live", &["LIVE"]),
-    ("live, cold reader", &[BESIDE]),
-    ("live, dontcache", &[BESIDE, DONTCACHE]),
-    ("behind, hot", &["LIVE BEHIND"]),
-    ("behind, cold", &["LIVE BEHIND --cold"]),
+const DONTCACHE: Option<&str> = Some("--cold-reads=dontcache");
+/// Each row's name, workload and server flags. [`Rows::new`] fills in the words in capitals.
+const ROWS: [(&str, &str, Option<&str>); 8] = [
+    ("hot", "FETCH", None),
+    ("cold", "FETCH --cold", None),
+    ("cold, dontcache", "FETCH --cold", DONTCACHE),
+    ("live", "LIVE", None),
+    ("live, cold reader", BESIDE, None),
+    ("live, dontcache", BESIDE, DONTCACHE),
+    ("behind, hot", "LIVE BEHIND", None),
+    ("behind, cold", "LIVE BEHIND --cold", None),
 ];
 /// Number of trials for a row that is in no open comparison.
 const FEW: u32 = 3;
@@ -62,6 +62,9 @@ pub struct ReadArgs {
     /// Number of partitions of each topic [default: one for each reader]
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     partitions: Option<u32>,
+    /// Flags for the ringlog server that is started, such as "--io direct"
+    #[arg(long, allow_hyphen_values = true)]
+    flags: Option<String>,
     #[command(flatten)]
     bucket: BucketArgs,
 }
@@ -84,13 +87,14 @@ impl Rows {
             "endtoend --rate 10000 --batch 10 --log {log} --readers {readers} \
              --partitions {partitions}"
         );
-        let cases = ROWS.map(|(name, words)| {
-            let words = words
-                .join(" ")
-                .replace("FETCH", &format!("fetch --log {log} --connections {readers}"));
+        let cases = ROWS.map(|(name, words, own)| {
+            let flags: Vec<&str> = reads.flags.as_deref().into_iter().chain(own).collect();
+            let flags = (!flags.is_empty()).then(|| format!("--flags={}", flags.join(" ")));
+            let words =
+                words.replace("FETCH", &format!("fetch --log {log} --connections {readers}"));
             let words =
                 words.replace("LIVE", &live).replace("BEHIND", &format!("--behind {behind}"));
-            let workload = Workload::parse(words.split_whitespace().map(String::from));
+            let workload = Workload::parse(words.split_whitespace().map(String::from).chain(flags));
             Case::new(
                 name,
                 match workload.expect("rows of our own") {
@@ -125,6 +129,9 @@ pub fn main(set: &ExperimentArgs, reads: &ReadArgs) -> Result<(), String> {
     }
     if bucket.is_some() && partitions > 1 {
         return Err("--remote compares one reader of one partition: leave out the others".into());
+    }
+    if bucket.is_some() && reads.flags.is_some() {
+        return Err("--remote starts its own servers: leave out --flags".into());
     }
     let rows = Rows::new(set.common.smoke, reads, bucket.as_ref());
     let experiment = define(set, &rows);
