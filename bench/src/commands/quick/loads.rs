@@ -9,6 +9,8 @@ const CONNECTIONS_MAX: u32 = 1000;
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum PeakKind {
     Durable,
+    /// The same with `--io direct`.
+    Direct,
     Small,
     Single,
     Os,
@@ -17,13 +19,21 @@ pub enum PeakKind {
 }
 
 impl PeakKind {
-    pub const ALL: [Self; 6] =
-        [Self::Durable, Self::Small, Self::Single, Self::Os, Self::Cached, Self::Cold];
+    pub const ALL: [Self; 7] = [
+        Self::Durable,
+        Self::Direct,
+        Self::Small,
+        Self::Single,
+        Self::Os,
+        Self::Cached,
+        Self::Cold,
+    ];
 
     /// The name of its trials, for `--rows`, `--verbose` and JSON.
     pub fn name(self) -> &'static str {
         match self {
             Self::Durable => "peak durable",
+            Self::Direct => "peak direct",
             Self::Small => "peak small",
             Self::Single => "one append",
             Self::Os => "peak os",
@@ -35,6 +45,7 @@ impl PeakKind {
     pub fn title(self) -> &'static str {
         match self {
             Self::Durable => "durable throughput",
+            Self::Direct => "with --io direct",
             Self::Small => "durable, small",
             Self::Single => "one durable append",
             Self::Os => "not durable (os)",
@@ -49,18 +60,18 @@ impl PeakKind {
             Self::Single => Some("drive latency"),
             Self::Cached => Some("loopback read"),
             Self::Cold => Some("drive read"),
-            Self::Small | Self::Os => None,
+            Self::Direct | Self::Small | Self::Os => None,
         }
     }
 
     pub fn first_load(self, shards: u32, log_bytes: u64) -> PeakLoad {
         let (kib, depth) = match self {
-            Self::Durable | Self::Os => (256, 16),
+            Self::Durable | Self::Direct | Self::Os => (256, 16),
             Self::Small => (1, 256),
             Self::Single => (1, 1),
             Self::Cached | Self::Cold => (1024, 2),
         };
-        PeakLoad { kind: self, shards, kib, depth, partitions: 1, direct: false, log_bytes }
+        PeakLoad { kind: self, shards, kib, depth, partitions: 1, log_bytes }
     }
 }
 
@@ -74,7 +85,6 @@ pub struct PeakLoad {
     pub depth: u32,
     /// Partitions for each shard. Small appends have [`SMALL_PARTITIONS`] in all.
     pub partitions: u32,
-    pub direct: bool,
     pub log_bytes: u64,
 }
 
@@ -93,7 +103,7 @@ impl PeakLoad {
 
     fn connections(self) -> u32 {
         let each = match self.kind {
-            PeakKind::Durable | PeakKind::Os => 4,
+            PeakKind::Durable | PeakKind::Direct | PeakKind::Os => 4,
             PeakKind::Small => 16,
             PeakKind::Single | PeakKind::Cached | PeakKind::Cold => self.depth,
         };
@@ -120,12 +130,12 @@ impl PeakLoad {
         let reads = format!("fetch {shape} --log {}", self.log_bytes);
         let (words, policy) = match self.kind {
             PeakKind::Durable | PeakKind::Small | PeakKind::Single => (appends, " --flush group"),
+            PeakKind::Direct => (appends, " --io direct --flush group"),
             PeakKind::Os => (appends, " --flush os"),
             PeakKind::Cached => (reads, ""),
             PeakKind::Cold => (reads + " --cold", ""),
         };
-        let io = if self.direct { " --io direct" } else { "" };
-        case(name, &words, Some(format!("--flags=--shards {}{io}{policy}", self.shards)))
+        case(name, &words, Some(format!("--flags=--shards {}{policy}", self.shards)))
     }
 
     /// The candidates for this row's ceiling, of which the best counts.
@@ -155,7 +165,7 @@ impl PeakLoad {
             }
             PeakKind::Cached => ["sendfile", "splice", "send"].map(send).to_vec(),
             PeakKind::Cold => [8, 32].map(read).to_vec(),
-            PeakKind::Small | PeakKind::Os => Vec::new(),
+            PeakKind::Direct | PeakKind::Small | PeakKind::Os => Vec::new(),
         }
     }
 }

@@ -1,5 +1,9 @@
 //! Searches for the load at which each row of `quick` peaks, and for the best of its ceilings.
 
+use ringlog::io::engine::EngineKind;
+use ringlog::io::probe::DirFacts;
+use ringlog::io::probe::commit::CommitMethod;
+
 use super::loads::{CeilingCase, PeakKind, PeakLoad};
 use crate::harness::testbed::TrialSpan;
 use crate::harness::workload::Case;
@@ -40,11 +44,15 @@ pub struct Peak {
 pub struct Peaks {
     /// Such as "ext4 on vda, Linux 6.18, 2 cores".
     pub machine: String,
+    /// How the journal commits on this drive.
+    pub commit: Option<CommitMethod>,
     shards_max: u32,
     /// In the order of [`PeakKind::ALL`].
     pub rows: Vec<Peak>,
     /// The headline's load for each number of shards.
     pub by_shards: Vec<(u32, Case)>,
+    /// That load has `--io direct`, because the search found it faster.
+    pub is_curve_direct: bool,
     /// Small appends at rising depths.
     pub by_depth: Vec<Case>,
     pub is_incomplete: bool,
@@ -101,9 +109,10 @@ fn find_peak(
     };
     let partitions =
         |load: PeakLoad| (load.partitions < 4).then_some(PeakLoad { partitions: 4, ..load });
-    let direct = |load: PeakLoad| (!load.direct).then_some(PeakLoad { direct: true, ..load });
     match first.kind {
-        PeakKind::Durable => climb(first, &[&shards, &depth, &batch, &partitions, &direct], rate),
+        PeakKind::Durable | PeakKind::Direct => {
+            climb(first, &[&shards, &depth, &batch, &partitions], rate)
+        }
         PeakKind::Small | PeakKind::Cold => climb(first, &[&shards, &depth], rate),
         PeakKind::Os => climb(first, &[&shards], rate),
         PeakKind::Single | PeakKind::Cached => first,
@@ -114,17 +123,21 @@ fn find_peak(
 pub fn search(search: &mut Search<'_>, plan: &mut TrialPlan, bounds: Bounds) -> Peaks {
     let testbed = search.testbed();
     let shards_max = bounds.shards_max.unwrap_or(default_shards(&testbed.topology) as u32);
-    let mut peaks = Peaks { machine: testbed.summary(), shards_max, ..Peaks::default() };
+    let facts = DirFacts::probe(testbed.device.dir()).ok();
+    let commit = facts.map(|facts| CommitMethod::probe(EngineKind::Syscall, &facts));
+    let mut peaks = Peaks { machine: testbed.summary(), commit, shards_max, ..Peaks::default() };
     let bytes_max = bounds.span.bytes_max.min(testbed.bytes_left() / WRITING_TRIALS);
     let span = TrialSpan { seconds: bounds.span.seconds * SEARCH_SPAN, bytes_max, ..bounds.span };
     let has = |plan: &TrialPlan, name: &str| plan.cases.iter().any(|one| one.case.name == name);
-    let mut shards = 1;
+    // The fastest durable load so far, and its throughput.
+    let mut headline = (PeakKind::Durable.first_load(1, bounds.log_bytes), 0.0);
     for kind in PeakKind::ALL {
         // Cached reads share nothing, so they peak with all shards.
         let first_shards = match kind {
             PeakKind::Single => 1,
             PeakKind::Cached => shards_max,
-            _ => shards,
+            PeakKind::Direct => 1,
+            _ => headline.0.shards,
         };
         let mut load = kind.first_load(first_shards, bounds.log_bytes);
         let is_searched = kind == PeakKind::Durable || !bounds.is_smoke;
@@ -132,11 +145,13 @@ pub fn search(search: &mut Search<'_>, plan: &mut TrialPlan, bounds: Bounds) -> 
             && is_searched
             && !matches!(kind, PeakKind::Single | PeakKind::Cached)
         {
-            let rate = |load: PeakLoad| Some(search.trial(&load.case(), &span)?.row.rate());
-            load = find_peak(load, shards_max, bytes_max / 4, rate);
-        }
-        if kind == PeakKind::Durable {
-            shards = load.shards;
+            let mut rate = |load: PeakLoad| Some(search.trial(&load.case(), &span)?.row.rate());
+            load = find_peak(load, shards_max, bytes_max / 4, &mut rate);
+            if matches!(kind, PeakKind::Durable | PeakKind::Direct)
+                && let Some(rate) = rate(load).filter(|rate| *rate > headline.1)
+            {
+                headline = (load, rate);
+            }
         }
         let mut candidates = load.ceilings();
         candidates.retain(|one| has(plan, &one.case.name));
@@ -150,10 +165,11 @@ pub fn search(search: &mut Search<'_>, plan: &mut TrialPlan, bounds: Bounds) -> 
             let cases = plan.cases.iter_mut();
             cases.filter(|one| one.case.name == case.name).for_each(|one| one.case = case.clone());
         }
-        peaks.rows.push(Peak { load, ceiling });
+        let shared = peaks.rows.first().filter(|_| kind == PeakKind::Direct);
+        peaks.rows.push(Peak { load, ceiling: shared.map_or(ceiling, |row| row.ceiling.clone()) });
     }
     peaks.is_incomplete = search.is_over();
-    add_curves(&mut peaks, plan, bounds);
+    add_curves(&mut peaks, plan, headline.0, bounds);
     peaks
 }
 
@@ -165,7 +181,7 @@ pub fn score(kind: PeakKind, row: &TrialRow) -> f64 {
     }
 }
 
-fn add_curves(peaks: &mut Peaks, plan: &mut TrialPlan, bounds: Bounds) {
+fn add_curves(peaks: &mut Peaks, plan: &mut TrialPlan, durable: PeakLoad, bounds: Bounds) {
     let mut add = |peak: PeakLoad, load: PeakLoad, name: String| {
         let like = plan.cases.iter().find(|one| one.case == peak.case())?.clone();
         if load == peak {
@@ -175,7 +191,8 @@ fn add_curves(peaks: &mut Peaks, plan: &mut TrialPlan, bounds: Bounds) {
         plan.cases.push(PlannedCase { case: case.clone(), trials_min: 3, ..like });
         Some(case)
     };
-    let (durable, small) = (peaks.rows[0].load, peaks.rows[1].load);
+    let small = peaks.rows[PeakKind::Small as usize].load;
+    peaks.is_curve_direct = durable.kind == PeakKind::Direct;
     // The curve ends one step behind the knee, unless the user has named its end.
     let last = bounds.shards_max.unwrap_or((2 * durable.shards).min(peaks.shards_max));
     for shards in (0..7).map(|power| 1 << power).filter(|shards| *shards < last).chain([last]) {

@@ -35,6 +35,8 @@ pub struct Measurement {
     records_per_s: f64,
     p50_ms: f64,
     p99_ms: f64,
+    /// The server's CPU time.
+    cpu_s_per_gb: Option<f64>,
     /// In MB/s, or the p50 in milliseconds for a single append.
     ceiling: Option<f64>,
     limited_by: &'static str,
@@ -68,7 +70,9 @@ fn limited_by(kind: PeakKind, share: Option<f64>, bound: Bottleneck) -> &'static
         (_, Bottleneck::ServerCpu) => "shard CPU",
         (_, Bottleneck::ClientCpu) => "load CPU",
         (_, Bottleneck::Unknown) => "unknown",
-        (PeakKind::Durable | PeakKind::Small, Bottleneck::Device) => "flush latency",
+        (PeakKind::Durable | PeakKind::Direct | PeakKind::Small, Bottleneck::Device) => {
+            "flush latency"
+        }
         (PeakKind::Os, Bottleneck::Device) => "write-back",
         (PeakKind::Cold, Bottleneck::Device) => "read latency",
         _ => "round trips",
@@ -88,11 +92,12 @@ fn measurement(run: &RunResults<'_>, peak: &Peak) -> Option<Measurement> {
         load: load.text(),
         shards: load.shards,
         partitions: load.total_partitions(),
-        direct: load.direct,
+        direct: load.kind == PeakKind::Direct,
         mb_per_s: speed,
         records_per_s: trial_set.median(&case, |row| Some(row.accepted.records_per_s))?,
         p50_ms: latencies.percentile_ms(0.5),
         p99_ms: latencies.percentile_ms(0.99),
+        cpu_s_per_gb: trial_set.median(&case, |row| row.cpu_s_per_gb.server),
         ceiling,
         limited_by: limited_by(load.kind, ceiling.map(|ceiling| speed / ceiling), *bound),
     })
@@ -125,7 +130,13 @@ impl<'a> PeakReport<'a> {
 
     pub fn build(&self) -> RunReport {
         let machine = Sentence::new("Machine", format!("{}.", self.peaks.machine));
-        let sentences = [self.headline(), self.by_shards(), self.drive(), self.above_ceilings()];
+        let sentences = [
+            self.headline(),
+            self.by_shards(),
+            self.cpu_time(),
+            self.drive(),
+            self.above_ceilings(),
+        ];
         let cases = self.run.experiment.plan.cases.iter().map(|one| &one.case);
         let missing = values::missing(self.run.trial_set(), cases);
         let charts = [self.shards_curve(), self.latency_curve(), self.bars()];
@@ -158,15 +169,21 @@ impl<'a> PeakReport<'a> {
         self.run.trial_set().median(case, mb_per_s)
     }
 
+    /// The faster of the buffered and the direct durable appends.
+    fn fastest(&self) -> Option<&Measurement> {
+        let rows = [PeakKind::Direct, PeakKind::Durable].into_iter().filter_map(|it| self.row(it));
+        rows.max_by(|a, b| a.mb_per_s.total_cmp(&b.mb_per_s))
+    }
+
     fn headline_text(&self) -> Option<String> {
-        let row = self.row(PeakKind::Durable)?;
+        let row = self.fastest()?;
         let share = row.share().filter(|share| *share <= ABOVE_CEILING);
         let share = share.map(|share| format!(", {:.0} % of the drive", 100.0 * share));
         Some(format!("Durable appends reach {}{}", row.result(), share.unwrap_or_default()))
     }
 
     fn headline(&self) -> Option<Sentence> {
-        let row = self.row(PeakKind::Durable)?;
+        let row = self.fastest()?;
         let flags = if row.direct { "--io direct" } else { "default flags" };
         let (shards, partitions) = (row.shards as usize, row.partitions as usize);
         let load = format!("{}, {}", counted(shards, "shard"), counted(partitions, "partition"));
@@ -189,7 +206,18 @@ impl<'a> PeakReport<'a> {
         } else {
             "it still rises".to_string()
         };
-        Some(Sentence::new("MB/s by shards", format!("{}; {knee}.", each.join(", "))))
+        let flags = if self.peaks.is_curve_direct { " with --io direct" } else { "" };
+        Some(Sentence::new("MB/s by shards", format!("{}{flags}; {knee}.", each.join(", "))))
+    }
+
+    fn cpu_time(&self) -> Option<Sentence> {
+        let part = |row: &Measurement| {
+            let name = row.name.strip_prefix("peak ")?;
+            Some(format!("{name} {}", rounded(row.cpu_s_per_gb?)))
+        };
+        let parts: Vec<String> = self.rows.iter().filter_map(part).collect();
+        (!parts.is_empty())
+            .then(|| Sentence::new("Server CPU seconds per GB", format!("{}.", parts.join(", "))))
     }
 
     fn drive(&self) -> Option<Sentence> {
@@ -206,8 +234,9 @@ impl<'a> PeakReport<'a> {
             }
         };
         let parts: Vec<String> = self.peaks.rows.iter().filter_map(part).collect();
-        (!parts.is_empty())
-            .then(|| Sentence::new("The drive alone", format!("{}.", parts.join(", "))))
+        let commit = self.peaks.commit.map(|method| format!(" A journal commit is {method}."));
+        let text = format!("{}.{}", parts.join(", "), commit.unwrap_or_default());
+        (!parts.is_empty()).then(|| Sentence::new("The drive alone", text))
     }
 
     fn above_ceilings(&self) -> Option<Sentence> {
@@ -281,7 +310,7 @@ impl<'a> PeakReport<'a> {
     }
 
     fn shards_curve(&self) -> Option<Chart> {
-        let (points, row) = (self.shard_points(), self.row(PeakKind::Durable)?);
+        let (points, row) = (self.shard_points(), self.fastest()?);
         let ends = [points.first()?.0, points.last()?.0];
         let drive = row
             .ceiling
