@@ -20,7 +20,7 @@ from pathlib import Path
 
 import chart
 import readme
-from trials import PARTITIONS, PEAK, RATE, SYSTEMS, Case, Setup, Trial, read_trials
+from trials import PARTITIONS, PEAK, RATE, SYSTEMS, WITH_CONSUMER, Case, Setup, Trial, read_trials
 
 
 def schedule(systems: list[str], rounds: int) -> Iterator[tuple[int, Case]]:
@@ -28,15 +28,17 @@ def schedule(systems: list[str], rounds: int) -> Iterator[tuple[int, Case]]:
     for number in range(1, rounds + 1):
         order = random.Random(number)
         for partitions in PARTITIONS:
-            for rate in (PEAK, RATE):
+            for rate, has_consumer in ((PEAK, False), (RATE, False), (RATE, True)):
                 for system in order.sample(systems, len(systems)):
-                    yield number, Case(system, partitions, rate)
+                    if system in WITH_CONSUMER or not has_consumer:
+                        yield number, Case(system, partitions, rate, has_consumer)
 
 
 def measure(cache: Path, case: Case) -> str | None:
     """Returns the line that peers.sh prints, or None if it fails."""
     command = [str(Path(__file__).with_name("peers.sh")), str(cache), case.system]
     command += [str(case.partitions)] + ([] if case.rate == PEAK else [str(case.rate)])
+    command += ["consume"] if case.has_consumer else []
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as script:
         try:
             output = script.communicate()[0].strip()

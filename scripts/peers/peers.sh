@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Starts one broker on fresh data, loads it through its own Java client, and prints one line.
 #
-#   peers.sh CACHE_DIR SYSTEM PARTITIONS [RATE]
+#   peers.sh CACHE_DIR SYSTEM PARTITIONS [RATE [consume]]
 #
 # SYSTEM is one of
 #   pulsar       standalone, with a journal that is flushed before each ack
@@ -13,6 +13,8 @@
 #
 # Records have 1,000 bytes. Without RATE, 1,024 are in flight. With it, RATE records are due each
 # second and are timed from then; the line ends in BEHIND if that rate was not kept.
+# With `consume` (Kafka and ringlog), they are timed until a consumer has them. That consumer then
+# drains a backlog of 2 GB, which is not in the page cache.
 #
 # WARM (8) and MEASURE (6) set the seconds. KEEP=1 keeps the folder with the data and the logs.
 # Downloads and data go to CACHE_DIR, so that should be on the disk that is to be measured.
@@ -23,14 +25,16 @@ export LC_ALL=C
 
 fail() { echo "$*" >&2; exit 1; }
 
-[[ $# == [34] && $3 =~ ^[1-9][0-9]*$ && ${4:-1} =~ ^[1-9][0-9]*$ ]] ||
-  fail "usage: peers.sh CACHE_DIR SYSTEM PARTITIONS [RATE]"
+[[ $# == [345] && $3 =~ ^[1-9][0-9]*$ && ${4:-1} =~ ^[1-9][0-9]*$ && ${5:-consume} == consume ]] ||
+  fail "usage: peers.sh CACHE_DIR SYSTEM PARTITIONS [RATE [consume]]"
 system=$2 partitions=$3 rate=${4:-0}
 case $system in
   pulsar | rocketmq | rabbitmq) client=$system ;;
   kafka | kafka-flush | ringlog) client=kafka ;;
   *) fail "SYSTEM must be pulsar, rocketmq, rabbitmq, kafka, kafka-flush or ringlog" ;;
 esac
+[[ $# != 5 || $client == kafka ]] || fail "consume works only with kafka, kafka-flush and ringlog"
+adapter=${client^}${5:+Consumer}Adapter
 here=$(dirname "$(realpath "$0")")
 mkdir -p "$1/$client"
 cache=$(realpath "$1")
@@ -302,6 +306,6 @@ esac
 
 label="$system version=$(version) durable=$(durable)"
 # The load runs in the background, so that a signal ends the script at once.
-"${java[@]}" -XX:+UseG1GC -Xms1g -Xmx1g -XX:+AlwaysPreTouch Load "$label" "${client^}Adapter" \
+"${java[@]}" -XX:+UseG1GC -Xms1g -Xmx1g -XX:+AlwaysPreTouch Load "$label" "$adapter" \
   "$port" "$partitions" "$rate" "${WARM:-8}" "${MEASURE:-6}" "${pids[@]}" 2>"$work/load.log" &
 wait $!

@@ -4,9 +4,10 @@ import shlex
 import textwrap
 
 from trials import (
-    METRICS,
+    CONSUMER_METRICS,
     P99,
     PARTITIONS,
+    PRODUCER_METRICS,
     SYSTEMS,
     THROUGHPUT,
     Metric,
@@ -59,23 +60,23 @@ def table(header: list[str], rows: list[list[str]], align: str) -> str:
     return "\n".join(f"| {' | '.join(line)} |" for line in lines)
 
 
-def medians(trials: list[Trial], partitions: int) -> str:
-    columns = [results(trials, metric, partitions) for metric in METRICS]
+def medians(trials: list[Trial], partitions: int, metrics: tuple[Metric, ...]) -> str:
+    columns = [results(trials, metric, partitions) for metric in metrics]
     labels = {system: result.label for column in columns for system, result in column.items()}
     rows = [
         [labels[system], *(cell(column.get(system)) for column in columns)]
         for system in SYSTEMS
         if system in labels
     ]
-    header = [partition_count(partitions), *(f"{metric.name}, {metric.unit}" for metric in METRICS)]
-    return table(header, rows, "---:")
+    header = [partition_count(partitions), *(f"{metric.name}, {metric.unit}" for metric in metrics)]
+    return table(header, rows, "---:") if rows else ""
 
 
 def losses(trials: list[Trial]) -> str:
     """Lists every median of another system that is better than ringlog's."""
     lines = []
     for partitions in PARTITIONS:
-        for metric in METRICS:
+        for metric in PRODUCER_METRICS + CONSUMER_METRICS:
             found = results(trials, metric, partitions)
             if (ours := found.pop("ringlog", None)) is None:
                 continue
@@ -100,8 +101,9 @@ def systems(trials: list[Trial]) -> str:
                 settings += f", `{f'--shards 1 {own[0].setup.ringlog_flags}'.strip()}`"
             versions = ", ".join(sorted({trial.version for trial in own}))
             durable = "yes" if all(trial.durable for trial in own) else "no"
-            rows.append([name, versions, durable, settings, str(len(own))])
-    return table(["system", "version", "durable", "settings", "trials"], rows, "---")
+            rounds = len({trial.round for trial in own})
+            rows.append([name, versions, durable, settings, str(rounds)])
+    return table(["system", "version", "durable", "settings", "rounds"], rows, "---")
 
 
 def method(trials: list[Trial]) -> list[str]:
@@ -120,21 +122,30 @@ def method(trials: list[Trial]) -> list[str]:
         "a linger of 1 ms where the client has batches. The peak is measured with 1,024 records in "
         "flight. At a fixed rate, a record's latency counts from the moment it was due."
     )
+    consumer = (
+        "End-to-end latency lasts until Kafka's Java consumer, with its defaults, has the record. "
+        "That consumer then pauses while 2 GB are written, and drains this backlog after the "
+        "segments have been dropped from the page cache."
+    )
     machine = (
         f"A trial has {setup.warm_up_s} s of warm-up and measures {setup.measure_s} s. Client and "
         f"server share {setup.cores} cores, so the client's CPU time can limit the peak. Linux "
         f"{setup.kernel}, {setup.file_system}, {trials[-1].date}. "
         "[trials.jsonl](trials.jsonl) has every trial."
     )
-    return [load, machine, f"```sh\n{command}\n```"]
+    return [load, consumer, machine, f"```sh\n{command}\n```"]
 
 
 def render(trials: list[Trial]) -> str:
     blocks = [
         *headline(trials),
         "![Peak throughput and p99 latency of each system](chart.svg)",
-        "Each value is the median of its trials, with their range if there are several.",
-        *(medians(trials, partitions) for partitions in PARTITIONS),
+        "Each value is the median of one trial in each round, with their range.",
+        *(
+            medians(trials, partitions, metrics)
+            for metrics in (PRODUCER_METRICS, CONSUMER_METRICS)
+            for partitions in PARTITIONS
+        ),
         "## Where ringlog loses",
         losses(trials),
         "## Systems and method",

@@ -18,6 +18,8 @@ SYSTEMS = {
 PARTITIONS = (1, 100)
 # The two loads, in records per second. The rate 0 stands for a closed loop.
 PEAK, RATE = 0, 10_000
+# The systems that also run with a consumer. Both get the same one, Kafka's.
+WITH_CONSUMER = ("ringlog", "kafka")
 
 
 @dataclass(frozen=True)
@@ -25,6 +27,7 @@ class Case:
     system: str
     partitions: int
     rate: int
+    has_consumer: bool = False
 
 
 @dataclass(frozen=True)
@@ -54,10 +57,11 @@ class Trial:
     @staticmethod
     def parse(line: str, round: int, case: Case, setup: Setup) -> "Trial":
         fields = dict(word.split("=", 1) for word in line.split() if "=" in word)
+        wanted = CONSUMER_METRICS if case.has_consumer else PRODUCER_METRICS
         return Trial(
             round=round,
             case=case,
-            metrics={metric.field: float(fields[metric.field]) for metric in METRICS},
+            metrics={metric.field: float(fields[metric.field]) for metric in wanted},
             behind=line.endswith("BEHIND"),
             version=fields["version"],
             durable=fields["durable"] == "yes",
@@ -74,13 +78,19 @@ class Metric:
     field: str
     rate: int
     more_is_better: bool = False
+    has_consumer: bool = False
 
 
 THROUGHPUT = Metric("peak throughput", "records/s", "records/s", PEAK, more_is_better=True)
 P50 = Metric(f"p50 latency at {RATE:,} records/s", "ms", "p50_ms", RATE)
 P99 = Metric(f"p99 latency at {RATE:,} records/s", "ms", "p99_ms", RATE)
 CPU = Metric("server CPU time at the peak", "s per million records", "cpu_s_per_million", PEAK)
-METRICS = (THROUGHPUT, P50, P99, CPU)
+PRODUCER_METRICS = (THROUGHPUT, P50, P99, CPU)
+CONSUMER_METRICS = (
+    Metric(f"end-to-end p50 at {RATE:,} records/s", "ms", "p50_ms", RATE, has_consumer=True),
+    Metric(f"end-to-end p99 at {RATE:,} records/s", "ms", "p99_ms", RATE, has_consumer=True),
+    Metric("backlog drain", "MB/s", "drain_mb/s", RATE, more_is_better=True, has_consumer=True),
+)
 
 
 @dataclass(frozen=True)
@@ -123,7 +133,8 @@ def results(trials: list[Trial], metric: Metric, partitions: int) -> dict[str, R
     """Returns the result of each system that has trials under this load."""
     found = {}
     for system in SYSTEMS:
-        own = [trial for trial in trials if trial.case == Case(system, partitions, metric.rate)]
+        case = Case(system, partitions, metric.rate, metric.has_consumer)
+        own = [trial for trial in trials if trial.case == case]
         if values := [trial.metrics[metric.field] for trial in own]:
             found[system] = Result(
                 system=system,

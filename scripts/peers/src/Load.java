@@ -22,8 +22,8 @@ public final class Load {
   static final String TOPIC = "load";
   static final int LINGER_MS = 1;
   static final int BATCH_BYTES = 128 << 10;
+  static final int VALUE_BYTES = 1000;
 
-  private static final int VALUE_BYTES = 1000;
   private static final int CLOSED_WINDOW = 1024;
   /** Only bounds the memory: a record that waits for room is still timed from when it was due. */
   private static final int OPEN_WINDOW = 32768;
@@ -33,6 +33,11 @@ public final class Load {
   /** A broker's client. Its constructor takes port and partitions, and creates the topic. */
   interface Adapter {
     void send(int partition, byte[] value, Ack ack) throws Exception;
+
+    /** Runs after the measurement, and returns further fields for the line. */
+    default String finish() throws Exception {
+      return "";
+    }
   }
 
   /** Is called once for each record, from any thread, with null if the broker has the record. */
@@ -114,7 +119,7 @@ public final class Load {
     return ticks / TICKS_PER_SECOND;
   }
 
-  private static synchronized void fail(Throwable error) {
+  static synchronized void fail(Throwable error) {
     error.printStackTrace();
     Runtime.getRuntime().halt(1);
   }
@@ -141,10 +146,10 @@ public final class Load {
     Arrays.sort(load.micros, 0, records);
     boolean behind = records / elapsed < 0.97 * rate;
     return String.format(Locale.ROOT,
-        "%s partitions=%d rate=%s records/s=%.0f p50_ms=%.2f p99_ms=%.2f cpu_s_per_million=%.1f%s",
+        "%s partitions=%d rate=%s records/s=%.0f p50_ms=%.2f p99_ms=%.2f cpu_s_per_million=%.1f",
         args[0], partitions, rate == 0 ? "closed" : rate, records / elapsed,
         load.micros[records / 2] / 1e3, load.micros[(int) (records * 0.99)] / 1e3,
-        processor * 1e6 / records, behind ? " BEHIND" : "");
+        processor * 1e6 / records) + adapter.finish() + (behind ? " BEHIND" : "");
   }
 
   public static void main(String[] args) {
