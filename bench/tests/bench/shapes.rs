@@ -67,6 +67,31 @@ fn both_engines_are_compared_cell_by_cell() {
     assert_eq!(report["findings"].as_array().unwrap().len(), cells.len());
 }
 
+#[test]
+fn the_headline_counts_only_the_differences_that_are_significant() {
+    let dir = folder();
+    let part = ["--only", "fetch", "--connections", "4", "--record", "100,64KiB"];
+    let output = run(dir.path(), &[&["shapes", "--rounds", "3", "--json"], &part[..]].concat());
+    if stderr(&output).contains("io_uring cannot be used here") {
+        return;
+    }
+    assert!(output.status.success(), "{}", stderr(&output));
+    let report: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let cells = report["details"]["cells"].as_array().unwrap();
+    let significant = |is_ahead: bool| {
+        let compared = cells.iter().map(|cell| &cell["rate_compared"]);
+        compared
+            .filter(|it| {
+                it["certainty"] == "sure" && (it["times"].as_f64() > Some(1.0)) == is_ahead
+            })
+            .count()
+    };
+    let (ahead, behind) = (significant(true), significant(false));
+    let claim =
+        format!("in {ahead} of 2 load shapes, and less in {behind}, with 99.5 % confidence");
+    assert!(report["answer"].as_str().unwrap().contains(&claim), "{}", report["answer"]);
+}
+
 /// A trial of each cell lasts 0.3 s, so no machine measures all of them in ten seconds.
 #[test]
 fn a_budget_that_is_too_short_says_what_is_missing() {

@@ -12,8 +12,8 @@ pub fn all(map: &ShapeMap, results: &[CellResult]) -> Vec<Chart> {
     let rates = Heatmap {
         title: match standings(results, |one| one.rate) {
             Some([more, fewer, _]) => format!(
-                "Requests/s: io_uring takes more than plain system calls in {more} shapes, \
-                 and fewer in {fewer}"
+                "Median requests/s: io_uring takes more than plain system calls in {more} \
+                 shapes, and fewer in {fewer}"
             ),
             None => "Requests/s".into(),
         },
@@ -27,8 +27,8 @@ pub fn all(map: &ShapeMap, results: &[CellResult]) -> Vec<Chart> {
     let cpu = Heatmap {
         title: match standings(results, |one| one.cpu) {
             Some([less, more, _]) => format!(
-                "CPU time per request: io_uring needs less than plain system calls in {less} \
-                 shapes, and more in {more}"
+                "Median CPU time per request: io_uring needs less than plain system calls in \
+                 {less} shapes, and more in {more}"
             ),
             None => "CPU time per request".into(),
         },

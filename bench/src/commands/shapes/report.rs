@@ -55,15 +55,32 @@ pub fn build(map: &ShapeMap, run: &RunResults<'_>) -> CommandOutput {
     CommandOutput { report, details, ..CommandOutput::default() }
 }
 
+/// How many shapes had too few trials for a confidence interval.
+fn with_few_trials(results: &[CellResult]) -> usize {
+    results.iter().filter(|one| one.is_measured() && one.trials() < RATIOS_MIN).count()
+}
+
 /// The headline: the comparison of the engines, or the range of throughput if there is only one.
+/// Where the trials allow it, the headline counts only the differences that are significant.
 fn rates(results: &[CellResult]) -> Sentence {
     if let Some([ahead, behind, equal]) = standings(results, |one| one.rate) {
-        let lead = format!(
-            "io_uring has more throughput than plain system calls in {ahead} of {} load shapes, \
-             and less in {behind}",
-            ahead + behind + equal
-        );
-        return Sentence::new(lead, format!("in {equal} they are within 10 % of each other."));
+        let lead = |ahead_in: usize, behind_in: usize| {
+            format!(
+                "io_uring has more throughput than plain system calls in {ahead_in} of {} load \
+                 shapes, and less in {behind_in}",
+                ahead + behind + equal
+            )
+        };
+        return match standings(results, CellResult::significant_standing) {
+            Some([more, less, _]) if with_few_trials(results) == 0 => Sentence::new(
+                format!("{}, with 99.5 % confidence", lead(more, less)),
+                format!("its median is at least 10 % higher in {ahead}, and lower in {behind}."),
+            ),
+            _ => Sentence::new(
+                lead(ahead, behind),
+                format!("in {equal} their medians are within 10 % of each other."),
+            ),
+        };
     }
     let rates = results.iter().filter_map(CellResult::main).map(|side| side.requests_per_s);
     let (low, high) = (rates.clone().fold(f64::INFINITY, f64::min), rates.fold(0.0, f64::max));
@@ -78,7 +95,7 @@ fn rates(results: &[CellResult]) -> Sentence {
 fn cpu_time(results: &[CellResult]) -> Sentence {
     standings(results, |one| one.cpu).map_or(Sentence::default(), |[less, more, equal]| {
         Sentence::new(
-            "CPU time per request",
+            "Median CPU time per request",
             format!(
                 "io_uring needs less in {less} shapes, more in {more}, and is within 10 % in \
                  {equal}."
@@ -175,7 +192,7 @@ fn missing(results: &[CellResult], run: &RunResults<'_>) -> Sentence {
 fn confidence(results: &[CellResult]) -> Sentence {
     let trials: Vec<usize> =
         results.iter().filter(|one| one.is_measured()).map(CellResult::trials).collect();
-    let few = trials.iter().filter(|count| **count < RATIOS_MIN).count();
+    let few = with_few_trials(results);
     if few > 0 {
         let text = format!(
             "{few} of {} shapes had only one or two trials, so single values may be off; \
@@ -184,16 +201,11 @@ fn confidence(results: &[CellResult]) -> Sentence {
         );
         return Sentence::new("A first look", text);
     }
-    let Some([ahead, behind, _]) = standings(results, CellResult::significant_standing) else {
+    let Some([less, more, _]) = standings(results, CellResult::significant_cpu_standing) else {
         let least = trials.iter().min().unwrap_or(&0);
         return Sentence::new("Medians", format!("each shape had at least {least} trials."));
     };
-    let cpu = standings(results, CellResult::significant_cpu_standing)
-        .map_or(String::new(), |[less, more, _]| {
-            format!("; it needs less CPU time in {less}, and more in {more}")
-        });
-    let text =
-        format!("io_uring has more throughput in {ahead} shapes, and less in {behind}{cpu}.");
+    let text = format!("io_uring needs less CPU time in {less} shapes, and more in {more}.");
     Sentence::new("With 99.5 % confidence", text)
 }
 
