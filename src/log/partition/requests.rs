@@ -6,7 +6,6 @@ use crate::io::buffers::SharedSlice;
 use crate::log::acks::Waiter;
 use crate::log::config::LogConfig;
 use crate::log::context::CloseState;
-use crate::log::durable::progress::Progress;
 use crate::log::error::{AckError, AppendError};
 use crate::log::lookup::by_offset::FileRange;
 use crate::log::lookup::{LogOffsets, LogRef};
@@ -118,7 +117,6 @@ impl Partition {
     /// Closes all files if the log is idle and flushed, and returns whether it did. The next append
     /// or lookup reopens what it needs.
     pub fn close_idle(&mut self) -> bool {
-        let is_flushed = |progress: &Progress| progress.flushed() == progress.staged();
         let is_idle = self.in_flight == 0
             && self.common.closing == CloseState::Open
             && self.write.is_idle()
@@ -126,7 +124,7 @@ impl Partition {
             && self.health.allows_io()
             && !self.health.is_poisoned()
             && self.segments.live().all(|segment| segment.space().is_idle())
-            && self.segments.iter().all(|segment| is_flushed(segment.progress()));
+            && self.segments.iter().all(|segment| segment.progress().is_flushed());
         if is_idle {
             self.files.close_all_durable(&mut self.segments, &mut self.common.wake);
         }

@@ -5,7 +5,7 @@ use crate::support::{Driver, batch, log_dir, world};
 use ringlog::format::batch::Codec;
 use ringlog::io::Errno;
 use ringlog::io::Io as _;
-use ringlog::io::sim::World;
+use ringlog::io::sim::{FaultEffect, On, World};
 use ringlog::log::{AckError, LogConfig, PartitionState};
 use ringlog::types::{AckLevel, Micros};
 
@@ -108,6 +108,22 @@ fn an_idle_log_keeps_a_descriptor_with_unflushed_bytes_open() {
     let flush = driver.flush();
     driver.tick_until(|d| d.ack_of(flush).is_some()).unwrap();
     assert_eq!(driver.ack_of(flush).unwrap().result, Err(AckError::Poisoned));
+}
+
+/// A roll truncates the padding of a direct segment, and the new size needs a flush too.
+#[test]
+fn a_log_that_gives_up_its_descriptors_during_a_roll_still_acks() {
+    let world = world(7);
+    let mut driver = Driver::fresh(&world, LogConfig { direct: true, ..with("group") });
+    driver.append_acked(&one(b"before"), AckLevel::Durable).unwrap();
+    // The truncation is the last op in flight.
+    world.faults(|faults| faults.plan(On::Truncate, ".log", 1, FaultEffect::DelayUs(100_000)));
+    driver.log.roll(0).unwrap();
+    for _ in 0..20 {
+        driver.tick().unwrap();
+        driver.log.close_idle();
+    }
+    assert_eq!(driver.append_acked(&one(b"after"), AckLevel::Durable).unwrap().result, Ok(()));
 }
 
 /// The same for a segment that was rolled: its descriptor reports the loss, and its records never
