@@ -376,8 +376,9 @@ impl Writer {
                 // A short `O_DIRECT` write resumes at a block boundary.
                 let partly = if self.blocks.is_some() { n as usize % DIRECT_BLOCK } else { 0 };
                 let advanced = n as usize - partly;
+                // The file can grow only to the middle of a block, as under some `ulimit -f`.
                 if advanced == 0 && write.stalls == STALLS_MAX {
-                    return failed(Errno::EIO);
+                    return failed(Errno::EFBIG);
                 }
                 write.pos += advanced as u64;
                 write.stalls = if advanced == 0 { write.stalls + 1 } else { 0 };

@@ -57,6 +57,16 @@ fn a_write_without_progress_is_an_error() {
 }
 
 #[test]
+fn a_file_size_limit_inside_a_block_does_not_poison_a_direct_log() {
+    let world = world(1);
+    let mut driver = Driver::fresh(&world, LogConfig { direct: true, ..with("group") });
+    world.faults(|faults| faults.script_writes(".log", &[1024; 17]));
+    let ack = driver.append_acked(&sized(10_000), AckLevel::Durable).unwrap();
+    assert_eq!(ack.result, Err(AckError::NoSpace));
+    assert_eq!(driver.append_retrying(&sized(10_000), AckLevel::Durable).result, Ok(()));
+}
+
+#[test]
 fn writes_that_finish_out_of_order_count_in_order() {
     for seed in 0..20 {
         let world = world(seed);
