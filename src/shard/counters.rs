@@ -192,7 +192,7 @@ counters! {
     fetch_sessions_refused: Total,
     /// Bytes of batches fetched.
     fetch_bytes: Total,
-    /// Bytes of batches fetched from the disk.
+    /// Bytes that fetches have read from the disk, with their read-ahead.
     fetch_bytes_cold: Total,
     /// Bytes of batches fetched from cached chunks of remote segments.
     remote_fetch_bytes: Total,

@@ -67,9 +67,10 @@ impl Fetches {
             // A response that copies no records may exceed the pool's limit.
             0 => Some(pool.window_past_bound(len)),
             // So may one response at a time that is too large and cannot use sendfile, as with TLS,
-            // or that would throw its direct loads away by waiting.
+            // or that would throw its direct loads away by waiting. Its own loads do not count,
+            // because they would be there again after any wait.
             _ if (copies_oversized || has_loaded && holds_memory)
-                && pool.in_use() <= pool.bytes_max() =>
+                && pool.in_use() <= pool.bytes_max() + fetch.draft.load_bytes =>
             {
                 Some(pool.window_past_bound(len))
             }

@@ -146,6 +146,8 @@ pub(super) struct Draft {
     pub has_cold_parts: bool,
     /// Their numbers and their loads, once these have started.
     pub cold_parts: Vec<(usize, Vec<RangePart>)>,
+    /// The pool memory of the direct loads that this fetch has started.
+    pub load_bytes: usize,
 }
 
 impl Draft {

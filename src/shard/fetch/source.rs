@@ -94,7 +94,7 @@ impl Fetches {
         let is_cold = matches!(source, Source::Cold | Source::CopyFromDisk);
         fetch.set_source(at, source);
         let ((range, source), handle) = (fetch.records(at), fetch.spec.parts[at].handle);
-        if is_cold {
+        if matches!(source, Source::CopyFromDisk) {
             refs.cx.metrics.count(|sum| sum.fetch_bytes_cold += range.len);
         }
         let Some(state) = refs.connections.read_ahead(fetch.request.conn) else { return };
@@ -132,7 +132,10 @@ impl Fetches {
         let sent = SentRange { handle, file: file.id(), range: range.pos..end, is_cold, file_end };
         let Some(ahead) = state.advance(sent, &limits) else { return };
         for part in self.disk_reads.parts(pool, file, ahead) {
-            if let RangePart::Missing(range) = part {
+            let RangePart::Missing(range) = part else { continue };
+            let len = range.end - range.start;
+            if file.is_direct() || !refs.cx.events.is_resident(file.id(), range.start, len as u32) {
+                refs.cx.metrics.count(|sum| sum.fetch_bytes_cold += len);
                 self.disk_reads.read_ahead(pool, file, range);
             }
         }
@@ -144,7 +147,7 @@ impl Fetches {
         refs: &mut ShardRefs<'_, I>,
         fetch: &mut Fetch,
     ) -> Poll<Result<(), NotLoaded>> {
-        if fetch.draft.cold_parts.is_empty() && !self.start_loads(refs.cx.pool, fetch) {
+        if fetch.draft.cold_parts.is_empty() && !self.start_loads(refs, fetch) {
             return Poll::Ready(Err(NotLoaded::LacksMemory));
         }
         // Loads end roughly in order, so the fetch is seldom polled twice.
@@ -176,7 +179,8 @@ impl Fetches {
     }
 
     /// Returns false and starts nothing if the pool lacks the memory for the direct loads.
-    fn start_loads(&mut self, pool: &Pool, fetch: &mut Fetch) -> bool {
+    fn start_loads<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, fetch: &mut Fetch) -> bool {
+        let pool = refs.cx.pool;
         let cold = fetch.results.iter().enumerate().filter_map(|(at, result)| {
             let (range, _) = result.records().filter(|(_, it)| matches!(it, Source::Cold))?;
             Some((at, range))
@@ -196,6 +200,7 @@ impl Fetches {
         if bytes > 0 && !pool.make_available(bytes.min(pool.bytes_max() / 4)) {
             return false;
         }
+        fetch.draft.load_bytes = bytes;
         for (at, FileRange { file, pos, len, .. }) in cold {
             let mut parts = self.disk_reads.parts(pool, file, *pos..pos + len);
             for part in &mut parts {
@@ -203,6 +208,8 @@ impl Fetches {
                     RangePart::Cached(_) => {}
                     RangePart::Loading(load, _) => self.disk_reads.prioritize(load),
                     RangePart::Missing(range) => {
+                        let len = range.end - range.start;
+                        refs.cx.metrics.count(|sum| sum.fetch_bytes_cold += len);
                         let load = self.disk_reads.demand(pool, file, range.clone());
                         *part = RangePart::Loading(load, range.clone());
                     }

@@ -111,22 +111,37 @@ fn tailing_consumers_of_many_partitions_never_read_the_disk() {
 
 #[test]
 fn a_lagging_consumer_of_many_partitions_waits_for_the_disk_only_at_first() {
+    const READ_US: u64 = 20_000;
     let mut server = cold(&Setup { memory_bytes: 256 << 20, ..direct(20) }, 60, || 7000);
     let mut consumer = Consumer::new(&mut server);
     (0..2).for_each(|_| consumer.fetch(&mut server, 40_000));
-    let at_first = server.counters().fetch_bytes_cold;
-    assert!(at_first >= 20 * 40_000);
     while !consumer.has_reached(60) {
-        server.run_us(5000);
+        server.run_us(2 * READ_US);
+        let slow = FaultEffect::DelayUs(READ_US);
+        server.world.faults(|faults| faults.plan(On::Read, ".log", 1, slow));
+        let asked = server.world.now();
         consumer.fetch(&mut server, 40_000);
+        assert!(server.world.now().since(asked).0 < READ_US);
     }
-    assert_eq!(server.counters().fetch_bytes_cold, at_first);
+    let read = server.counters().fetch_bytes_cold;
     // A second consumer that is close behind shares these reads.
-    server.world.faults(|faults| faults.plan(On::Read, ".log", 1, FaultEffect::Fail(Errno::EIO)));
     let mut second = Consumer::new(&mut server);
     second.next.iter_mut().for_each(|(_, next)| *next = 50);
     second.fetch(&mut server, 1 << 20);
     assert!(second.has_reached(60));
+    assert_eq!(server.counters().fetch_bytes_cold, read);
+}
+
+#[test]
+fn the_counter_of_cold_bytes_has_each_byte_of_a_backlog_once() {
+    let mut server = cold(&Setup { memory_bytes: 256 << 20, ..direct(3) }, 60, || 7000);
+    let mut consumer = Consumer::new(&mut server);
+    while !consumer.has_reached(60) {
+        server.run_us(5000);
+        consumer.fetch(&mut server, 40_000);
+    }
+    let stored = 3 * 60 * batch(&[&value(0, 0, 7000)]).len() as u64;
+    assert_eq!(server.counters().fetch_bytes_cold, stored);
 }
 
 /// The logs are several times as large as the pool, and reads are short, interrupted and reordered.
@@ -188,5 +203,16 @@ fn a_response_of_many_tiny_cold_parts_is_split_to_fit_the_pool() {
     consumer.fetch(&mut server, 1 << 20);
     assert_eq!(consumer.next.iter().filter(|(_, next)| *next == 1).count(), 32);
     (0..3).for_each(|_| consumer.fetch(&mut server, 1 << 20));
+    assert!(consumer.has_reached(1));
+}
+
+#[test]
+fn a_fetch_whose_own_loads_exceed_the_pool_is_answered() {
+    // A load of a little over 64 KiB takes 256 KiB, and the short record is copied.
+    let mut lens = [100].into_iter().chain(std::iter::repeat(65_600));
+    let setup = Setup { memory_bytes: 2 << 20, ..direct(12) };
+    let mut server = cold(&setup, 1, || lens.next().unwrap());
+    let mut consumer = Consumer::new(&mut server);
+    consumer.fetch(&mut server, 1 << 20);
     assert!(consumer.has_reached(1));
 }
