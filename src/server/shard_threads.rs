@@ -304,7 +304,8 @@ impl ShardThread {
         if taken < wanted {
             tracing::warn!(
                 "shard {}: accepts only {taken} connections at once, not {wanted}, because its \
-                 ring or its memory is too small; raise `ulimit -l` or --shard-memory",
+                 ring or its memory is too small; raise `ulimit -l` or --shard-memory, or lower \
+                 --connections-max",
                 self.id
             );
         }

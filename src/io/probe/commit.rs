@@ -59,7 +59,7 @@ impl fmt::Display for CommitMethod {
         match self.0 {
             Evidence::UnknownDevice => f.write_str("a write with RWF_DSYNC"),
             Evidence::NoVolatileCache => f.write_str("a plain write (no volatile cache)"),
-            Evidence::NoFua => f.write_str("a write and a cache flush (no FUA)"),
+            Evidence::NoFua => f.write_str("a write and a cache flush (the device has no FUA)"),
             Evidence::Unmeasured => f.write_str("a FUA write (not measured)"),
             Evidence::Measured(FlushCosts { dsync_us, fdatasync_us }) if self.uses_fdatasync() => {
                 write!(f, "a write and a cache flush ({fdatasync_us} us; with FUA {dsync_us} us)")

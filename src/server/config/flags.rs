@@ -48,10 +48,11 @@ pub enum ValidateFlag {
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum AutotuneFlag {
-    /// Measure the send paths, and syncfs against fdatasync, and use the faster
+    /// Measure the send paths, syncfs against fdatasync, and FUA against a cache flush, and use the
+    /// faster
     On,
-    /// Fixed rules, for repeatable benchmarks: sendfile for responses from 64 KiB, and no syncfs
-    /// for appends
+    /// Fixed rules, for repeatable benchmarks: sendfile for responses from 64 KiB, no syncfs for
+    /// appends, and RWF_DSYNC for journal commits
     Off,
 }
 
@@ -284,9 +285,11 @@ flags! {
     prealloc: PreallocFlag, "RINGLOG_PREALLOC" [];
     /// How a flush makes writes durable; --flush decides when [default: auto]
     flush_method: FlushMethodFlag, "RINGLOG_FLUSH_METHOD" [];
-    /// How fetched records are sent to the socket [default: auto]
+    /// How fetched records are sent to the socket; --io direct cannot use sendfile or splice
+    /// [default: auto]
     fetch_path: FetchPathFlag, "RINGLOG_FETCH_PATH" [];
-    /// Page cache policy for fetches of old, uncached records [default: cached]
+    /// Page cache policy for fetches of old, uncached records; no effect with --io direct
+    /// [default: cached]
     cold_reads: ColdReadsFlag, "RINGLOG_COLD_READS" [];
     /// Choose I/O methods by measuring them at run time [default: on]
     autotune: AutotuneFlag, "RINGLOG_AUTOTUNE" [];

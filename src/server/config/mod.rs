@@ -162,7 +162,10 @@ pub enum ConfigError {
     /// All errors in a settings file, one per line.
     #[error("{0}")]
     File(String),
-    #[error("--shard-memory {given} is below {least}, which is twice --frame-max plus --fetch-max")]
+    #[error(
+        "--shard-memory {given} is below {least} (--fetch-max plus twice --frame-max): raise it, \
+         or lower those"
+    )]
     Memory { given: ByteSize, least: ByteSize },
 }
 

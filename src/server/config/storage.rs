@@ -82,7 +82,12 @@ impl Storage {
             None => self.method.text(),
         };
         let ahead = prealloc::text(self.prealloc, self.direct);
-        format!("appends: {io} I/O, made durable by {flush}, preallocation: {ahead}")
+        let commit = match (self.journal, self.flushes_commits) {
+            (None, _) => "",
+            (Some(_), false) => ", journal commit: RWF_DSYNC",
+            (Some(_), true) => ", journal commit: write and fdatasync",
+        };
+        format!("appends: {io} I/O, made durable by {flush}{commit}, preallocation: {ahead}")
     }
 
     /// Returns true if one `syncfs` may flush many logs.

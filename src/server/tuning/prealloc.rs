@@ -54,7 +54,8 @@ pub(crate) fn choose(flag: PreallocFlag, dirs: &[DirFacts], direct: bool) -> Pre
 pub(crate) fn text(method: Prealloc, direct: bool) -> String {
     match method {
         Prealloc::Auto { .. } => {
-            format!("zero-fill for small flushes, else {}", Prealloc::without_zeros(direct).text())
+            let large = Prealloc::without_zeros(direct).text();
+            format!("zero-fill for small flushes and {large} for large ones")
         }
         chosen => chosen.text().to_string(),
     }

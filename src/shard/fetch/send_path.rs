@@ -117,7 +117,7 @@ impl SendPathChooser {
             match (config.forced_path, &config.rates) {
                 (Some(path), _) => {
                     tracing::debug!(
-                        "fetch path: {} for every response (--fetch-path)",
+                        "fetch path: {} for every response from the page cache (--fetch-path)",
                         path.name()
                     );
                 }
