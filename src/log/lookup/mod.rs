@@ -110,6 +110,9 @@ pub(super) struct LogRef<'a> {
     pub tail: &'a JournalTail,
     pub pool: &'a Pool,
     pub ends: LogOffsets,
+    /// The log is poisoned and uses `O_DIRECT`. The device may have dropped the writes that no flush
+    /// has covered, and no page cache has them, so they are not served.
+    pub hides_unflushed: bool,
     pub dir: &'a Path,
     pub config: &'a LogConfig,
     pub wake: &'a mut Wakeup,

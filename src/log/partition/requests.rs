@@ -215,6 +215,7 @@ impl Partition {
             tail: &self.tail,
             pool,
             ends,
+            hides_unflushed: config.direct && self.health.is_poisoned(),
             dir,
             config,
             wake,

@@ -114,6 +114,26 @@ fn direct_records_that_are_written_after_a_full_disk_leave_no_padding() {
     assert_eq!((batches.by_ref().count(), batches.pos()), (4, file.len()));
 }
 
+/// The device may have dropped any write that the flush was to cover.
+#[test]
+fn direct_records_are_not_served_between_a_failed_flush_and_their_replay() {
+    let world = World::new(3);
+    let flags = Flags { io: Some(IoFlag::Direct), ..Flags::default() };
+    let options =
+        Options { journal: Some(journal()), storage: on_ext4(flags), ..Options::default() };
+    let mut server = load(Server::with(&world, &options).unwrap(), &world);
+    world.faults(|faults| faults.fail_fdatasync(LOG, 1, Errno::EIO));
+    for _ in 0..3 {
+        world.advance(Micros::from_ms(100_000));
+        (0..20).for_each(|_| server.step().unwrap());
+    }
+    let read = server.read(0, 1 << 20).unwrap().unwrap();
+    assert_eq!((read.ids, read.has_failed), (vec![0], true));
+    assert_eq!(ids(&mut server, 1), Some((0..4).collect()));
+    world.power_cut();
+    assert_eq!(ids(&mut start(&world), 0), Some((0..4).collect()));
+}
+
 #[test]
 fn a_failed_flush_of_a_commit_is_never_retried() {
     let world = World::new(4);

@@ -33,6 +33,8 @@ pub struct Answer {
 pub struct Contents {
     pub start: i64,
     pub ids: Vec<u64>,
+    /// The fetch after these records failed with EIO.
+    pub has_failed: bool,
 }
 
 /// The connection to a shard.
@@ -184,11 +186,14 @@ impl Server {
             let body = self.call_shard(partition, &request)?;
             let part = FetchResponse::parse(&body).unwrap().parts[0];
             if offset < part.head.start {
-                contents = Contents { start: part.head.start, ids: Vec::new() };
+                contents = Contents { start: part.head.start, ..Contents::default() };
                 continue;
             }
             if part.head.error != 0 {
                 let why = String::from_utf8_lossy(part.bytes);
+                if why.contains("Input/output error") {
+                    return Ok(Some(Contents { has_failed: true, ..contents }));
+                }
                 assert!(why.contains("offline"), "{why}");
                 return Ok(None);
             }
