@@ -130,9 +130,6 @@ impl OffsetLookup {
                         if let Some(gone) = log.in_lost_segment(self.wanted) {
                             return LookupStep::Ready(gone);
                         }
-                        if log.hides_unflushed && self.wanted >= log.ends.flushed {
-                            return log.hidden(log.segments.floor(self.wanted));
-                        }
                         self.offset = log.uncached_stable_offset(self.view).unwrap_or(self.wanted);
                         self.generation = log.segments.generation();
                         self.state = State::Segment(log.segments.floor(self.offset));
@@ -275,16 +272,14 @@ impl OffsetLookup {
         let segment = log.segment(number);
         let end = log.stable_position_in(self.view, number).unwrap_or(u64::MAX);
         let end = end.min(segment.progress().visible().pos);
-        let mut stop = segment.damage().next_or(pos, end);
+        let stop = segment.damage().next_or(pos, end);
         if pos >= stop {
             return LookupStep::Ready(Located::AtEnd);
         }
-        if log.hides_unflushed {
-            stop = stop.min(segment.progress().flushed().pos);
-            if pos >= stop {
-                return log.hidden(number);
-            }
-        }
+        let stop = match log.readable_end(number, pos, stop) {
+            Ok(stop) => stop,
+            Err(failed) => return failed,
+        };
         let mut len = (stop - pos).min(u64::from(self.bytes_max));
         if self.min_one {
             len = len.max(u64::from(first)).min(stop - pos);
@@ -313,12 +308,6 @@ impl LogRef<'_> {
             return Some(Located::OutOfRange { start, end });
         }
         (offset >= self.end_for(view)).then_some(Located::AtEnd)
-    }
-
-    /// The result for an offset that [`LogRef::hides_unflushed`] excludes.
-    #[cold]
-    fn hidden(&self, segment: u32) -> LookupStep<Located> {
-        LookupStep::Failed { path: self.log_path(self.segment(segment).base()), errno: Errno::EIO }
     }
 
     /// Returns the result for an offset in a segment whose file is missing.

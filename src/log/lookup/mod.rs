@@ -24,10 +24,12 @@ use super::seal::Reindexer;
 use super::segments::Segments;
 use super::segments::segment::Segment;
 use crate::format::name::{FileKind, file_name};
+use crate::io::Errno;
 use crate::io::buffers::Pool;
 use crate::types::Offset;
 use damage::DamageList;
 use isolation::View;
+use reader::LookupStep;
 use recent::{RecentBatch, RecentBatches};
 
 /// The state that a log keeps for its lookups.
@@ -110,8 +112,8 @@ pub(super) struct LogRef<'a> {
     pub tail: &'a JournalTail,
     pub pool: &'a Pool,
     pub ends: LogOffsets,
-    /// The log is poisoned and uses `O_DIRECT`. The device may have dropped the writes that no flush
-    /// has covered, and no page cache has them, so they are not served.
+    /// The log is poisoned and uses `O_DIRECT`. The device may have dropped the writes that no
+    /// flush has covered, and no page cache has them, so they are not served.
     pub hides_unflushed: bool,
     pub dir: &'a Path,
     pub config: &'a LogConfig,
@@ -125,6 +127,20 @@ impl LogRef<'_> {
 
     fn log_path(&self, base: Offset) -> PathBuf {
         self.dir.join(file_name(base.get(), FileKind::Log))
+    }
+
+    /// Limits a read of the non-empty range `pos..end` of a segment to the bytes that are served.
+    /// Returns its new end, or the failure if none of them is.
+    #[inline]
+    fn readable_end<T>(&self, number: u32, pos: u64, end: u64) -> Result<u64, LookupStep<T>> {
+        if !self.hides_unflushed {
+            return Ok(end);
+        }
+        let segment = self.segment(number);
+        match segment.progress().flushed().pos {
+            flushed if pos < flushed => Ok(end.min(flushed)),
+            _ => Err(LookupStep::Failed { path: self.log_path(segment.base()), errno: Errno::EIO }),
+        }
     }
 
     /// The offset up to which a reader with this isolation level may fetch.

@@ -243,7 +243,8 @@ impl LogRef<'_> {
         bytes: Option<&'b [u8]>,
     ) -> Result<&'b [u8], Option<LookupStep<T>>> {
         let segment = self.segment(number);
-        let (base, left) = (segment.base(), segment.progress().visible().pos - pos);
+        let end = self.readable_end(number, pos, segment.progress().visible().pos)?;
+        let (base, left) = (segment.base(), end - pos);
         let max = u32::try_from(left).unwrap_or(u32::MAX).min(SCAN_BYTES);
         match bytes {
             None => Err(Some(LookupStep::Read { file, pos, max })),

@@ -3,6 +3,8 @@
 use ringlog::format::checksum::crc32c;
 use ringlog::io::Errno;
 use ringlog::io::sim::{Prng, World};
+use ringlog::protocol::fetch::Isolation;
+use ringlog::protocol::offsets::ListOffsetsRequest;
 use ringlog::protocol::topics::AlterRequest;
 use ringlog::server::config::{Flags, IoFlag, PreallocFlag};
 use ringlog::shard::JournalConfig;
@@ -39,6 +41,12 @@ fn loaded(world: &World) -> Server {
     load(start(world), world)
 }
 
+fn loaded_direct(world: &World, prealloc: Option<PreallocFlag>) -> Server {
+    let storage = on_ext4(Flags { io: Some(IoFlag::Direct), prealloc, ..Flags::default() });
+    let options = Options { journal: Some(journal()), storage, ..Options::default() };
+    load(Server::with(world, &options).unwrap(), world)
+}
+
 fn load(mut server: Server, world: &World) -> Server {
     server.create(PARTITIONS as u32, "1000000").unwrap();
     assert_eq!(append(&mut server, 0), PARTITIONS);
@@ -50,7 +58,9 @@ fn load(mut server: Server, world: &World) -> Server {
 }
 
 fn ids(server: &mut Server, partition: usize) -> Option<Vec<u64>> {
-    server.read(partition, 1 << 20).unwrap().map(|contents| contents.ids)
+    let contents = server.read(partition, 1 << 20).unwrap()?;
+    assert!(!contents.has_failed, "{contents:?}");
+    Some(contents.ids)
 }
 
 #[test]
@@ -98,11 +108,7 @@ fn acked_records_that_find_the_disk_full_are_served_and_written_later() {
 #[test]
 fn direct_records_that_are_written_after_a_full_disk_leave_no_padding() {
     let world = World::new(3);
-    let flags =
-        Flags { io: Some(IoFlag::Direct), prealloc: Some(PreallocFlag::None), ..Flags::default() };
-    let options =
-        Options { journal: Some(journal()), storage: on_ext4(flags), ..Options::default() };
-    let mut server = load(Server::with(&world, &options).unwrap(), &world);
+    let mut server = loaded_direct(&world, Some(PreallocFlag::None));
     world.faults(|faults| faults.fail_write(LOG, 1, Errno::ENOSPC));
     for _ in 0..3 {
         world.advance(Micros::from_ms(1100));
@@ -118,10 +124,10 @@ fn direct_records_that_are_written_after_a_full_disk_leave_no_padding() {
 #[test]
 fn direct_records_are_not_served_between_a_failed_flush_and_their_replay() {
     let world = World::new(3);
-    let flags = Flags { io: Some(IoFlag::Direct), ..Flags::default() };
-    let options =
-        Options { journal: Some(journal()), storage: on_ext4(flags), ..Options::default() };
-    let mut server = load(Server::with(&world, &options).unwrap(), &world);
+    let mut server = loaded_direct(&world, None);
+    world.advance(Micros::from_ms(2));
+    let last_ms = world.wall_ms();
+    assert_eq!(append(&mut server, 4), PARTITIONS);
     world.faults(|faults| faults.fail_fdatasync(LOG, 1, Errno::EIO));
     for _ in 0..3 {
         world.advance(Micros::from_ms(100_000));
@@ -129,9 +135,19 @@ fn direct_records_are_not_served_between_a_failed_flush_and_their_replay() {
     }
     let read = server.read(0, 1 << 20).unwrap().unwrap();
     assert_eq!((read.ids, read.has_failed), (vec![0], true));
-    assert_eq!(ids(&mut server, 1), Some((0..4).collect()));
+    assert_eq!(ids(&mut server, 1), Some((0..5).collect()));
+    for (partition, timestamp, is_found) in [(0, 0, true), (0, last_ms, false), (1, last_ms, true)]
+    {
+        let (handle, isolation) = (server.partitions[partition].0, Isolation::ReadUncommitted);
+        let request = ListOffsetsRequest { handle, timestamp, isolation };
+        assert_eq!(
+            server.try_shard(partition, &request).unwrap().is_some(),
+            is_found,
+            "{request:?}"
+        );
+    }
     world.power_cut();
-    assert_eq!(ids(&mut start(&world), 0), Some((0..4).collect()));
+    assert_eq!(ids(&mut start(&world), 0), Some((0..5).collect()));
 }
 
 #[test]

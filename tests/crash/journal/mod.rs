@@ -47,9 +47,6 @@ struct Simulation<'a> {
     acked: Acked,
     /// Retention has been on, so the log start may have moved.
     has_retention: bool,
-    /// This process uses direct I/O, and has had a fault planned. Only then may a fetch fail.
-    is_direct: bool,
-    has_fault: bool,
     next_id: u64,
     coverage: &'a mut Coverage,
 }
@@ -73,7 +70,6 @@ impl Simulation<'_> {
         };
         let shards = if self.partitions > 1 && self.below(4) == 0 { 2 } else { 1 };
         let is_direct = self.below(2) == 0;
-        (self.is_direct, self.has_fault) = (is_direct, false);
         let options = Options {
             shards,
             journal: Some(journal),
@@ -167,7 +163,6 @@ impl Simulation<'_> {
     }
 
     fn plan_fault(&mut self) {
-        self.has_fault = true;
         let (kind, nth) = (self.below(6), 1 + self.below(4) as u32);
         self.world.faults(|faults| match kind {
             0 => faults.fail_fdatasync("0.log", nth, Errno::EIO),
@@ -213,7 +208,6 @@ impl Simulation<'_> {
         self.note_answers(server);
         assert!(read.start == 0 || self.has_retention, "t-{partition} starts at {}", read.start);
         assert!(read.ids.is_sorted_by(|a, b| a < b), "t-{partition}: {read:?}");
-        assert!(!read.has_failed || self.is_direct && self.has_fault, "t-{partition}: {read:?}");
         let end = if read.has_failed { read.start + read.ids.len() as i64 } else { i64::MAX };
         for (offset, (id, is_durable)) in self.acked[partition].range(read.start..end) {
             let found = read.ids.get((offset - read.start) as usize);
@@ -234,8 +228,6 @@ fn simulate(seed: u64, coverage: &mut Coverage) {
         partitions,
         acked: vec![BTreeMap::new(); partitions as usize],
         has_retention: false,
-        is_direct: false,
-        has_fault: false,
         next_id: 0,
         coverage,
     };

@@ -7,7 +7,7 @@ use ringlog::format::batch::{Codec, scan};
 use ringlog::format::builder::BatchBuilder;
 use ringlog::format::unpack::Unpacker;
 use ringlog::io::sim::World;
-use ringlog::log::Partition;
+use ringlog::log::{Partition, PartitionState};
 use ringlog::protocol::api::{Message, Request};
 use ringlog::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
 use ringlog::protocol::produce::{ProduceResponse, request_head};
@@ -33,7 +33,7 @@ pub struct Answer {
 pub struct Contents {
     pub start: i64,
     pub ids: Vec<u64>,
-    /// The fetch after these records failed with EIO.
+    /// The fetch after these records failed with EIO, which only a poisoned direct log may do.
     pub has_failed: bool,
 }
 
@@ -124,15 +124,24 @@ impl Server {
         self.run(|process| process.call_control(request)).map(Response::ok)
     }
 
-    /// Sends a request, which must succeed, to the shard of a partition.
+    /// Sends a request to the shard of a partition. Returns `None` for an error.
+    pub fn try_shard<'a, R: Request<'a>>(
+        &mut self,
+        partition: usize,
+        request: &R,
+    ) -> Result<Option<Vec<u8>>, Crashed> {
+        self.links[self.partitions[partition].1].connection.send_request(request);
+        self.run_until(|server| server.response.is_some())?;
+        Ok(self.response.take().and_then(Response::ok))
+    }
+
+    /// Like [`Server::try_shard`], for a request that must succeed.
     pub fn call_shard<'a, R: Request<'a>>(
         &mut self,
         partition: usize,
         request: &R,
     ) -> Result<Vec<u8>, Crashed> {
-        self.links[self.partitions[partition].1].connection.send_request(request);
-        self.run_until(|server| server.response.is_some())?;
-        Ok(self.response.take().and_then(Response::ok).expect("the request succeeds"))
+        Ok(self.try_shard(partition, request)?.expect("the request succeeds"))
     }
 
     pub fn on_log<R>(&mut self, partition: usize, work: impl FnOnce(&mut Partition) -> R) -> R {
@@ -192,6 +201,11 @@ impl Server {
             if part.head.error != 0 {
                 let why = String::from_utf8_lossy(part.bytes);
                 if why.contains("Input/output error") {
+                    let may_fail = self.on_log(partition, |log| {
+                        log.config().direct
+                            && matches!(log.state(), PartitionState::Poisoned { .. })
+                    });
+                    assert!(may_fail, "{why}");
                     return Ok(Some(Contents { has_failed: true, ..contents }));
                 }
                 assert!(why.contains("offline"), "{why}");
