@@ -183,25 +183,41 @@ impl DiskReads {
     }
 
     /// Queues the load of a [`RangePart::Missing`] that no fetch waits for yet.
-    pub fn read_ahead(&mut self, pool: &Pool, file: &SharedFile, range: Range<u64>) {
+    pub fn read_ahead<I: Io>(
+        &mut self,
+        cx: &mut Context<'_, I>,
+        file: &SharedFile,
+        range: Range<u64>,
+    ) {
         self.ahead_bytes += range.end - range.start;
-        let load = self.add(pool, file, range);
+        let load = self.add(cx, file, range);
         self.ahead.push_back(load);
     }
 
     /// Queues the load of a [`RangePart::Missing`] for a fetch.
-    pub fn demand(&mut self, pool: &Pool, file: &SharedFile, range: Range<u64>) -> Rc<Load> {
-        let load = self.add(pool, file, range);
+    pub fn demand<I: Io>(
+        &mut self,
+        cx: &mut Context<'_, I>,
+        file: &SharedFile,
+        range: Range<u64>,
+    ) -> Rc<Load> {
+        let load = self.add(cx, file, range);
         load.is_awaited.set(true);
         self.awaited.push_back(Queued::Load(Rc::clone(&load)));
         load
     }
 
     /// The caller has checked that the pool has the memory.
-    fn add(&mut self, pool: &Pool, file: &SharedFile, range: Range<u64>) -> Rc<Load> {
+    fn add<I: Io>(
+        &mut self,
+        cx: &mut Context<'_, I>,
+        file: &SharedFile,
+        range: Range<u64>,
+    ) -> Rc<Load> {
+        cx.metrics.count(|sum| sum.fetch_bytes_cold += range.end - range.start);
         let op = if file.is_direct() {
             let (pos, len) = blocks_around(range.start, range.end - range.start);
-            let into = pool.window_past_bound(len as usize);
+            let into = cx.pool.window_past_bound(len as usize);
             Op::Read { file: file.id(), pos, max: len as u32, into }
         } else {
             Op::ReadAhead { file: file.id(), pos: range.start, len: len_of(&range) }

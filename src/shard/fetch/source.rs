@@ -135,8 +135,7 @@ impl Fetches {
             let RangePart::Missing(range) = part else { continue };
             let len = range.end - range.start;
             if file.is_direct() || !refs.cx.events.is_resident(file.id(), range.start, len as u32) {
-                refs.cx.metrics.count(|sum| sum.fetch_bytes_cold += len);
-                self.disk_reads.read_ahead(pool, file, range);
+                self.disk_reads.read_ahead(&mut refs.cx, file, range);
             }
         }
     }
@@ -208,9 +207,7 @@ impl Fetches {
                     RangePart::Cached(_) => {}
                     RangePart::Loading(load, _) => self.disk_reads.prioritize(load),
                     RangePart::Missing(range) => {
-                        let len = range.end - range.start;
-                        refs.cx.metrics.count(|sum| sum.fetch_bytes_cold += len);
-                        let load = self.disk_reads.demand(pool, file, range.clone());
+                        let load = self.disk_reads.demand(&mut refs.cx, file, range.clone());
                         *part = RangePart::Loading(load, range.clone());
                     }
                 }

@@ -123,13 +123,15 @@ fn a_lagging_consumer_of_many_partitions_waits_for_the_disk_only_at_first() {
         consumer.fetch(&mut server, 40_000);
         assert!(server.world.now().since(asked).0 < READ_US);
     }
-    let read = server.counters().fetch_bytes_cold;
     // A second consumer that is close behind shares these reads.
+    server.world.faults(|faults| {
+        faults.forget_plans();
+        faults.plan(On::Read, ".log", 1, FaultEffect::Fail(Errno::EIO));
+    });
     let mut second = Consumer::new(&mut server);
     second.next.iter_mut().for_each(|(_, next)| *next = 50);
     second.fetch(&mut server, 1 << 20);
     assert!(second.has_reached(60));
-    assert_eq!(server.counters().fetch_bytes_cold, read);
 }
 
 #[test]
