@@ -87,6 +87,12 @@ impl Partition {
         self.tail.offer(active.base(), active.progress().written().pos, mode).filter(|_| is_ready)
     }
 
+    /// The bytes that are not durable yet, if appends like them may go through the journal.
+    pub(crate) fn uncommitted_bytes(&self) -> u64 {
+        let progress = self.segments.active().progress();
+        self.usable_journal().map_or(0, |_| progress.staged().pos - progress.durable().pos)
+    }
+
     /// Passes the bytes of an offer to `copy`. From now on they are never rolled back, because a
     /// replay may write them.
     pub(crate) fn accept_offer(

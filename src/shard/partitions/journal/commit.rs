@@ -63,6 +63,17 @@ impl Committer {
         self.last
     }
 
+    /// The likely size of the next commit. The first one is estimated from the appends that wait
+    /// for flushes in place: half of them would be in flight, and half would fill the next commit.
+    pub fn expected_bytes(&self, slots: &mut Slots) -> u64 {
+        if self.last.bytes > 0 {
+            return self.last.bytes;
+        }
+        let waiting = (0..slots.len() as u32)
+            .filter_map(|slot| Some(linked(slots, slot, self.journal)?.0.uncommitted_bytes()));
+        waiting.sum::<u64>() / 2
+    }
+
     pub fn is_committing(&self) -> bool {
         !self.in_flight.is_empty()
     }

@@ -96,7 +96,6 @@ pub(super) struct JournalFiles {
 pub(super) struct Demand {
     pub wants_spare: bool,
     pub is_committing: bool,
-    pub last_commit_bytes: u64,
 }
 
 impl JournalFiles {
@@ -215,8 +214,14 @@ impl JournalFiles {
         self.live[at].pins -= 1;
     }
 
-    /// Returns the next operation, if one is due.
-    pub fn plan(&mut self, demand: Demand, pool: &Pool, now: Micros) -> Option<Op> {
+    /// Returns the next operation, if one is due. `commit_bytes` estimates the next commits' size.
+    pub fn plan(
+        &mut self,
+        demand: Demand,
+        commit_bytes: impl FnOnce() -> u64,
+        pool: &Pool,
+        now: Micros,
+    ) -> Option<Op> {
         if self.in_flight {
             return None;
         }
@@ -227,7 +232,7 @@ impl JournalFiles {
             self.job = self.next_job(demand, pool, now);
         }
         if self.steps.is_empty() && self.job.is_some() {
-            self.fill(demand, pool);
+            self.fill(commit_bytes(), pool);
         }
         let op = self.steps.pop_front()?;
         self.in_flight = true;
@@ -278,18 +283,16 @@ impl JournalFiles {
     }
 
     /// Adds the next step of a zero-fill. Its size keeps it ahead of the commits.
-    fn fill(&mut self, demand: Demand, pool: &Pool) {
+    fn fill(&mut self, commit_bytes: u64, pool: &Pool) {
         let Some(Job::Create { id: Some(file), filled, salt, .. }) = self.job else { return };
-        let len = FILL_BYTES_MIN.max(2 * demand.last_commit_bytes);
+        let len = FILL_BYTES_MIN.max(2 * commit_bytes.next_multiple_of(BLOCK));
         match len.min(self.config.file_bytes - filled) {
             0 => self.steps.extend([
                 Op::Fdatasync { file },
                 Op::SyncDir { path: self.dir.clone() },
                 write_header(file, salt, pool),
             ]),
-            _ if demand.last_commit_bytes >= 4 * self.config.in_place_bytes
-                && !self.lacks_fallocate =>
-            {
+            _ if commit_bytes >= self.config.large_commit_bytes() && !self.lacks_fallocate => {
                 let len = self.config.file_bytes - filled;
                 self.steps.push_back(Op::Allocate { file, pos: filled, len });
             }

@@ -83,6 +83,13 @@ impl Default for JournalConfig {
     }
 }
 
+impl JournalConfig {
+    /// From this size on, a commit's time depends on the device's bandwidth more than its latency.
+    fn large_commit_bytes(&self) -> u64 {
+        4 * self.in_place_bytes
+    }
+}
+
 type Slots = [Option<OpenPartition>];
 
 /// A partition's log, its link and its count of operations in flight, if it uses this journal. A
@@ -256,7 +263,7 @@ impl Journals {
                 journal.plan_deferred(slots, &mut self.changed, cx.events.now());
             }
             journal.plan_checkpoint(cx, slots, &mut self.changed, is_urgent);
-            journal.plan_files(cx);
+            journal.plan_files(cx, slots);
         }
     }
 
@@ -410,7 +417,7 @@ impl Journal {
         }
     }
 
-    fn plan_files<I: Io>(&mut self, cx: &mut Context<'_, I>) {
+    fn plan_files<I: Io>(&mut self, cx: &mut Context<'_, I>, slots: &mut Slots) {
         let now = cx.events.now();
         if self.is_wanted && now >= self.check_space_at {
             let usable = cx.events.io().usable_bytes(self.files.data_dir());
@@ -420,9 +427,9 @@ impl Journal {
         let demand = Demand {
             wants_spare: self.is_wanted && self.has_space,
             is_committing: self.committer.is_committing(),
-            last_commit_bytes: self.committer.last().bytes,
         };
-        if let Some(op) = self.files.plan(demand, cx.pool, now) {
+        let commit_bytes = || self.committer.expected_bytes(slots);
+        if let Some(op) = self.files.plan(demand, commit_bytes, cx.pool, now) {
             cx.events.submit(op, Label::JournalFile(self.index as u16));
         }
         self.is_wanted &= !self.committer.is_idle() || !self.files.is_idle();
