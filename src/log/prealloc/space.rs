@@ -12,6 +12,9 @@ use crate::policy::prealloc::WINDOW_BYTES_MIN;
 /// that `policy::prealloc` wants ahead of the records.
 const RESERVE_WINDOWS: u64 = 4;
 const RESERVE_BYTES: Range<u64> = 2 << 20..64 << 20;
+/// That minimum shrinks to this multiple of a segment's size, or thousands of nearly empty logs
+/// would fill the disk.
+const RESERVE_GROWTH: u64 = 16;
 
 /// The state of a segment's file after its records. By default the file ends with them.
 #[derive(Debug, Default)]
@@ -110,8 +113,8 @@ impl PreallocSpace {
         if window == 0 || until.min(size_max / BLOCK * BLOCK) <= from {
             return None;
         }
-        let len = (RESERVE_WINDOWS * window).clamp(RESERVE_BYTES.start, RESERVE_BYTES.end);
-        let len = len.max(until - from);
+        let len_min = RESERVE_BYTES.start.min(RESERVE_GROWTH * from);
+        let len = (RESERVE_WINDOWS * window).clamp(len_min, RESERVE_BYTES.end).max(until - from);
         Some(from..(from + len).min(size_max) / BLOCK * BLOCK)
     }
 
@@ -158,6 +161,16 @@ mod tests {
         assert_eq!(space.next_zeros(600_000, window, size_max, step), Some(602_112..696_320));
         space.zeroed = 696_320;
         assert_eq!(space.next_zeros(650_000, window, size_max, step), None, "the segment ends");
+    }
+
+    #[test]
+    fn a_nearly_empty_log_reserves_little_of_the_disk() {
+        let reserved = |end| {
+            let space = PreallocSpace::default();
+            let range = space.next_blocks(end, end + 8192, WINDOW_BYTES_MIN, 1 << 30).unwrap();
+            range.end - range.start
+        };
+        assert_eq!([1000, 200_000].map(reserved), [256 << 10, 2 << 20]);
     }
 
     #[test]
