@@ -11,14 +11,18 @@ use crate::shard::label::Label;
 /// An fdatasync, and the label of its log.
 pub(super) type QueuedFlush = (Op, Label);
 
-/// The client that waits for a flush. Flushes without a client share one queue.
+/// The client that waits for a flush. The coordinators share one queue, and so do the flushes that
+/// nobody waits for.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) struct Client(usize);
 
 impl Client {
     pub fn of(waiter: Option<Waiter>) -> Client {
-        let waiter = waiter.filter(|waiter| !is_internal(*waiter));
-        Client(waiter.map_or(0, |waiter| RequestId::of(waiter).conn.slot as usize + 1))
+        Client(match waiter {
+            None => 0,
+            Some(waiter) if is_internal(waiter) => 1,
+            Some(waiter) => RequestId::of(waiter).conn.slot as usize + 2,
+        })
     }
 }
 
