@@ -215,6 +215,18 @@ fn hotcold_states_the_size_that_it_read_over_all_partitions() {
 }
 
 #[test]
+fn hotcold_credits_no_direct_read_to_the_page_cache() {
+    let words = ["hotcold", "--rounds", "1", "--seconds", "0.05", "--flags", "--io direct"];
+    let verdict = &measure(folder().path(), &words)["verdict"];
+    let text = verdict["sentences"].to_string();
+    assert!(
+        text.contains("no row is proven hot") && !text.contains("from the page cache"),
+        "{text}"
+    );
+    assert_eq!(verdict["next"], json!([]));
+}
+
+#[test]
 fn the_loss_under_os_is_not_the_length_of_a_trial() {
     let words = ["flush", "--max-loss", "unbounded", "--arm", "os=--flush os", "--rounds", "1"];
     let load = ["--rate", "1000", "--rates", "1000", "--seconds", "0.4"];

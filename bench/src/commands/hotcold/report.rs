@@ -68,6 +68,14 @@ impl HotColdResults<'_> {
     pub fn build(&self) -> RunReport {
         let mut sentences: Vec<Sentence> =
             [self.cost(), self.interference(), self.catching_up()].into_iter().flatten().collect();
+        let is_direct =
+            self.rows.of(MEMORY.fetch).workload.target().is_some_and(|it| it.is_direct());
+        if is_direct {
+            let text = "it bypasses the page cache, so the row 'hot' reads from the disk whatever \
+                        the block cache lacks, and --cold-reads has no effect.";
+            let note = Sentence::new("With --io direct no row is proven hot", text);
+            sentences = [Some(note), self.interference()].into_iter().flatten().collect();
+        }
         if self.value(CACHED.fetch, Metric::Throughput).is_none() {
             sentences
                 .insert(0, Sentence::new("The throughput of cold reads could not be measured", ""));
@@ -76,7 +84,7 @@ impl HotColdResults<'_> {
             sentences.extend(self.remote());
         }
         sentences.extend(missing(self.trials, &self.rows.cases));
-        let best = self.best_setting();
+        let best = self.best_setting().filter(|_| !is_direct);
         let command = |setting| {
             let command = format!("ringlog serve --data-dir DIR --cold-reads {setting}");
             Sentence::new("To use it ('cached' is the default)", command)
