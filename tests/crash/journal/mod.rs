@@ -13,12 +13,13 @@ use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use ringlog::io::Errno;
-use ringlog::io::sim::{Prng, World};
+use ringlog::io::sim::{FaultEffect, On, Prng, World};
 use ringlog::protocol::topics::{AlterRequest, DeleteRequest};
 use ringlog::server::config::{Flags, IoFlag};
 use ringlog::shard::JournalConfig;
 use ringlog::types::{AckLevel, Micros};
 
+use crate::support::log_capture::warnings;
 use crate::support::simulated::{Crashed, Options, on_ext4};
 use server::{Answer, JOURNAL_DIR, Server, tiny_journal};
 
@@ -52,6 +53,18 @@ struct Simulation<'a> {
 }
 
 impl Simulation<'_> {
+    fn new(seed: u64, partitions: u32, coverage: &mut Coverage) -> Simulation<'_> {
+        Simulation {
+            world: World::new(seed),
+            prng: Prng::new(seed ^ 0x10a1),
+            partitions,
+            acked: vec![BTreeMap::new(); partitions as usize],
+            has_retention: false,
+            next_id: 0,
+            coverage,
+        }
+    }
+
     fn below(&mut self, end: usize) -> usize {
         self.prng.below(end as u64) as usize
     }
@@ -66,6 +79,8 @@ impl Simulation<'_> {
         let journal = JournalConfig {
             direct: self.below(4) > 0,
             sole_writer_after: (self.below(4) == 0).then(|| Micros(self.prng.below(3000))),
+            // With the small value every commit is large, so checkpoints flush in groups.
+            in_place_bytes: [2048, 2048, 768][self.below(3)],
             ..tiny_journal(write_behind_logs)
         };
         let shards = if self.partitions > 1 && self.below(4) == 0 { 2 } else { 1 };
@@ -222,15 +237,7 @@ impl Simulation<'_> {
 
 fn simulate(seed: u64, coverage: &mut Coverage) {
     let partitions = if seed % 256 == 1 { 50 } else { [1, 3][(seed % 2) as usize] };
-    let mut simulation = Simulation {
-        world: World::new(seed),
-        prng: Prng::new(seed ^ 0x10a1),
-        partitions,
-        acked: vec![BTreeMap::new(); partitions as usize],
-        has_retention: false,
-        next_id: 0,
-        coverage,
-    };
+    let mut simulation = Simulation::new(seed, partitions, coverage);
     (0..PROCESSES).for_each(|_| simulation.run());
 }
 
@@ -247,6 +254,43 @@ fn no_power_cut_loses_or_doubles_a_record_that_the_journal_has_acked() {
     let Coverage { power_cuts, with_journal, in_a_start, durable_acks, .. } = coverage;
     let is_varied = with_journal > power_cuts / 4 && in_a_start > power_cuts / 20;
     assert!(is_varied && durable_acks > power_cuts, "these runs test little");
+}
+
+/// The journal wraps several times. Then the power is cut, at once or after a failed syncfs.
+#[test]
+fn no_power_cut_loses_a_record_whose_checkpoint_has_shared_a_syncfs() {
+    const PARTITIONS: usize = 120;
+    let options = Options {
+        journal: Some(JournalConfig { file_bytes: 64 << 10, files_max: 8, ..tiny_journal(0) }),
+        syncfs_by: Some("/data/meta.properties".into()),
+        storage: on_ext4(Flags { io: Some(IoFlag::Direct), ..Flags::default() }),
+        ..Options::default()
+    };
+    for seed in 0..4 {
+        let mut coverage = Coverage::default();
+        let mut simulation = Simulation::new(seed, PARTITIONS as u32, &mut coverage);
+        let world = simulation.world.clone();
+        let mut server = Server::with(&world, &options).unwrap();
+        server.create(PARTITIONS as u32, "1000000").unwrap();
+        let mut append = |id| {
+            (0..PARTITIONS).for_each(|index| server.append(index, id, 100, AckLevel::Policy));
+            server.drain().is_ok()
+        };
+        assert!((0..60).all(&mut append));
+        if seed % 2 == 0 {
+            world.cut_after(simulation.prng.below(600));
+            assert!(!(60..1000).all(append), "the power is cut");
+        } else {
+            world.faults(|faults| faults.plan(On::SyncFs, "", 1, FaultEffect::Fail(Errno::EIO)));
+            let (_, lines) = warnings(|| assert!((60..100).all(append)));
+            assert!(lines.iter().any(|line| line.contains("syncfs failed")), "{seed}: {lines:?}");
+        }
+        simulation.note_answers(&mut server);
+        world.power_cut();
+        let mut server = Server::with(&world, &options).unwrap();
+        (0..PARTITIONS).for_each(|index| simulation.check(&mut server, index, 1 << 20).unwrap());
+        assert!(coverage.durable_acks >= 60 * PARTITIONS as u64);
+    }
 }
 
 /// A kill between mkdir and the fsync of the parent must not leave a data directory that a later

@@ -190,6 +190,8 @@ impl Simulation {
         let journal = journal.map(|write_behind_logs| JournalConfig {
             direct: self.prng.below(4) > 0,
             sole_writer_after: (self.prng.below(4) == 0).then(|| Micros(self.prng.below(3000))),
+            // With the small value every commit is large, so checkpoints flush in groups.
+            in_place_bytes: self.pick(&[2048, 2048, 768]),
             ..tiny_journal(write_behind_logs)
         });
         let options = Options {

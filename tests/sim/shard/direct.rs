@@ -1,5 +1,6 @@
 //! With `O_DIRECT` the block cache stands in for the page cache: it serves the newest records,
 //! reads ahead of lagging consumers, and gives its memory back.
+//! The journal keeps up with many such logs.
 
 use ringlog::format::batch::scan;
 use ringlog::io::Errno;
@@ -10,7 +11,7 @@ use ringlog::io::sim::{FaultEffect, On, Order, Prng};
 use ringlog::protocol::api::Message;
 use ringlog::protocol::fetch::FetchResponse;
 use ringlog::shard::JournalConfig;
-use ringlog::types::Handle;
+use ringlog::types::{AckLevel, Handle};
 
 use super::harness::{Response, Setup, SimShard, Wire, batch, partition_dir};
 use super::{SEED, ask, part};
@@ -79,6 +80,52 @@ impl Consumer {
     fn has_reached(&self, end: i64) -> bool {
         self.next.iter().all(|(_, next)| *next == end)
     }
+}
+
+/// Appends a record to all partitions at once, and waits for the acks.
+fn append_to_all(server: &mut SimShard, wire: &mut Wire, len: usize) {
+    let (handles, batch) = (server.handles.clone(), batch(&[&value(0, 0, len)]));
+    for handle in &handles {
+        wire.produce(*handle, AckLevel::Policy, &batch);
+    }
+    assert!(handles.iter().all(|_| server.response(wire).header.is_ok()));
+}
+
+#[test]
+fn a_heavy_load_does_not_wait_for_the_zeros_of_the_first_journal_file() {
+    let rounds_until_a_commit = |len| {
+        let journal = Some(JournalConfig { sole_writer_after: None, ..Default::default() });
+        let mut server = SimShard::create(SEED, &Setup { journal, ..direct(50) });
+        server.world.faults(|faults| faults.write_us = 2000);
+        let mut wire = server.connect();
+        let has_committed = |_: &u32| {
+            append_to_all(&mut server, &mut wire, len);
+            server.counters().journal_commits > 0
+        };
+        (1..200).find(has_committed).expect("a journal file is created")
+    };
+    let [light, medium, heavy] = [100, 7001, 30_000].map(rounds_until_a_commit);
+    assert!(3 * heavy < light.min(medium), "{light}, {medium}, {heavy}");
+}
+
+#[test]
+fn checkpoints_of_many_direct_logs_keep_up_with_large_commits() {
+    let journal = JournalConfig {
+        file_bytes: 1 << 20,
+        files_max: 8,
+        in_place_bytes: 4096,
+        ..Default::default()
+    };
+    let mut server = SimShard::create(SEED, &Setup { journal: Some(journal), ..direct(500) });
+    server.world.faults(|faults| faults.fdatasync_us = 2000);
+    let mut wire = server.connect();
+    let [warm, end] = [40, 60].map(|rounds| {
+        (0..rounds).for_each(|_| append_to_all(&mut server, &mut wire, 200));
+        server.counters()
+    });
+    assert!(end.journal_bytes - warm.journal_bytes > 8 * journal.file_bytes, "{end:?}");
+    assert_eq!(end.journal_fallbacks, warm.journal_fallbacks);
+    assert!(end.flushes_together > warm.flushes_together);
 }
 
 #[test]

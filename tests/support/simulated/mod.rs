@@ -46,6 +46,8 @@ pub struct Options {
     pub journal: Option<JournalConfig>,
     /// The journal's commits are a write and an `fdatasync`.
     pub flushes_commits: bool,
+    /// With this file, the flushes of many logs may share a syncfs.
+    pub syncfs_by: Option<PathBuf>,
     pub storage: Storage,
     pub pool_bytes: usize,
     /// With it, the server has tiered storage.
@@ -67,6 +69,7 @@ impl Default for Options {
             shards: 1,
             journal: None,
             flushes_commits: false,
+            syncfs_by: None,
             storage: Storage::default(),
             pool_bytes: 64 << 20,
             bucket: None,

@@ -73,7 +73,7 @@ pub struct Threads {
     round_steps: u32,
 }
 
-fn shard_config(id: u16) -> ShardConfig {
+fn shard_config(id: u16, options: &Options) -> ShardConfig {
     ShardConfig {
         id: ShardId(id),
         fetch: FetchConfig::default(),
@@ -85,7 +85,7 @@ fn shard_config(id: u16) -> ShardConfig {
         connections_max: 256,
         stop_timeout: Micros::from_ms(10_000),
         retention_interval: Micros::from_ms(100),
-        syncfs_by: None,
+        syncfs_by: options.syncfs_by.clone(),
         files_max: 1000,
         hello: Hello {
             server: "test".into(),
@@ -129,7 +129,7 @@ impl ShardThread {
         let waker = io.waker();
         let (intercepted, sent) = ShardBox::new(waker.clone());
         let (mailbox, inbox) = ShardBox::new(waker.clone());
-        let (pool, config) = (Pool::new(options.pool_bytes), shard_config(id));
+        let (pool, config) = (Pool::new(options.pool_bytes), shard_config(id, options));
         let mut shard = Shard::new(io, pool, config, native.0, inbox, control);
         if let Some((listener, _)) = kafka {
             let (id, host) = ("test".into(), "localhost".into());

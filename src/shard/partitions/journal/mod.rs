@@ -46,9 +46,8 @@ const DIRECT_DEFERRED_MAX: Micros = Micros(1_000_000);
 /// Write-behind may use one part in this many of the buffer pool. Beyond that it is off. With
 /// `O_DIRECT` the oldest appends are written instead, and it is off beyond half of the pool.
 const POOL_PART: usize = 3;
-/// These bound the background work that delays an iteration of the event loop, or a commit.
+/// This bounds the deferred writes that delay an iteration of the event loop, or a commit.
 const WRITES_PER_ITERATION: usize = 8;
-const CHECKPOINT_FLUSHES_MAX: usize = 8;
 
 /// The settings of a shard's journals. The simulator chooses tiny ones.
 #[doc(hidden)]
@@ -157,7 +156,7 @@ impl Journals {
                 index,
                 committer: Committer::new(index, self.flushes_commits),
                 files: JournalFiles::new(data_dir, shard, config),
-                pacer: CheckpointPacer::new(&config),
+                pacer: CheckpointPacer::new(&config, spec.settings.log.direct),
                 flushing: Vec::new(),
                 deferred: VecDeque::new(),
                 has_direct_logs: spec.settings.log.direct,
@@ -403,10 +402,8 @@ impl Journal {
             log.is_checkpointing()
         });
         let is_urgent = is_urgent || self.files.is_exhausted() || self.files.is_draining();
-        while self.flushing.len() < CHECKPOINT_FLUSHES_MAX
-            && let Some(slot) = self.pacer.pop(now, is_urgent)
-        {
-            let Some((log, link, _)) = linked(slots, slot, self.index) else { continue };
+        self.pacer.begin_due(now, is_urgent, self.flushing.len(), |slot| {
+            let Some((log, link, _)) = linked(slots, slot, self.index) else { return false };
             link.is_dirty = link.is_pinning() && log.can_checkpoint();
             if link.is_dirty {
                 log.checkpoint();
@@ -414,7 +411,8 @@ impl Journal {
                 changed.push(slot);
                 cx.metrics.count(|sum| sum.journal_checkpoint_flushes += 1);
             }
-        }
+            link.is_dirty
+        });
     }
 
     fn plan_files<I: Io>(&mut self, cx: &mut Context<'_, I>, slots: &mut Slots) {
@@ -436,8 +434,7 @@ impl Journal {
     }
 
     fn next_deadline(&self) -> Micros {
-        let may_flush = self.flushing.len() < CHECKPOINT_FLUSHES_MAX;
-        let checkpoint = if may_flush { self.pacer.next_deadline() } else { Micros::NEVER };
+        let checkpoint = self.pacer.next_deadline(self.flushing.len());
         let close = if self.files.is_idle() { self.files.close_at() } else { Micros::NEVER };
         self.committer.next_deadline().min(self.deferred_deadline()).min(checkpoint).min(close)
     }
