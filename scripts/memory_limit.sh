@@ -69,6 +69,7 @@ load() { # WHAT, then the arguments of load.py
   timeout 300 python3 -B scripts/memory_limit/load.py "$kafka" "$@" || status=$?
   is_alive || fail "the server died $what"
   [ "$status" = 0 ] || fail "the server did not serve $what"
+  ! grep -m 1 'stays offline' "$work/log" || fail "a partition went offline $what"
   echo "$mib MiB, $what: peak RSS $(awk '/^VmHWM/ { print int($2 / 1024) }' "/proc/$server/status") MiB"
 }
 

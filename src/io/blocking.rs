@@ -46,7 +46,8 @@ pub struct BlockingFs<'a, I: Io> {
 }
 
 impl<'a, I: Io> BlockingFs<'a, I> {
-    /// `pool` must be large enough for one window of 1 MiB.
+    /// It holds one buffer of at most 1 MiB at a time. That may exceed the limit of `pool`, whose
+    /// other users cannot free any memory while this thread blocks.
     pub fn new(io: &'a mut I, pool: Pool) -> Self {
         BlockingFs {
             io,
@@ -151,7 +152,7 @@ impl<'a, I: Io> BlockingFs<'a, I> {
         let mut read = 0;
         while read < buf.len() {
             let max = (buf.len() - read).min(STEP_BYTES);
-            let into = self.pool.window(max).ok_or(Errno(libc::ENOMEM))?;
+            let into = self.pool.window_past_bound(max);
             let (n, into) = match self.run(op(pos + read as u64, max as u32, into)) {
                 Ok((Outcome::Bytes(n), Op::Read { into, .. } | Op::ReadOnce { into, .. })) => {
                     (n as usize, into)
@@ -207,7 +208,7 @@ impl<'a, I: Io> BlockingFs<'a, I> {
         let mut written = 0;
         while written < bytes.len() {
             let end = bytes.len().min(written + STEP_BYTES);
-            let slice = self.pool.copied(&bytes[written..end]).ok_or(Errno(libc::ENOMEM))?;
+            let slice = self.pool.copied_past_bound(&bytes[written..end]);
             let op = Op::Write {
                 file,
                 pos: pos + written as u64,

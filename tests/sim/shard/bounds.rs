@@ -7,7 +7,7 @@ use ringlog::protocol::metadata::MetadataRequest;
 use ringlog::types::{AckLevel, Micros};
 
 use super::fetching::PATHS;
-use super::harness::{Setup, SimShard, Wire, batch};
+use super::harness::{Setup, SimShard, Wire, batch, partition_dir};
 use super::{SEED, ask, part};
 
 const MEMORY: usize = 4 << 20;
@@ -81,6 +81,25 @@ fn half_frames_cannot_keep_others_out_for_ever() {
         others_are_served(&mut server, &mut idle);
         assert!(halves.iter().any(|wire| wire.socket.at_end()), "one gave its memory up");
     }
+}
+
+#[test]
+fn a_partition_opens_while_clients_hold_all_memory() {
+    let mut server = SimShard::create(SEED, &Setup { partitions: 2, ..small() });
+    let (world, handle, mut wire) = (server.world.clone(), server.handles[1], server.connect());
+    server.produce(&mut wire, handle, &large());
+    world.kill();
+    drop(server);
+
+    let mut server = SimShard::serve(world, &Setup { partitions: 1, ..small() }, false);
+    let halves: Vec<_> = (0..40).map(|_| half_a_frame(&mut server)).collect();
+    server.run_us(100_000);
+    assert!(server.counters().backpressure > 0);
+    server.open_in(&small(), handle, &partition_dir(1));
+    drop(halves);
+    let mut wire = server.connect();
+    wire.produce(handle, AckLevel::Policy, &batch(&[b"new"]));
+    assert!(answered(&mut server, &mut wire), "the partition is offline");
 }
 
 #[test]
