@@ -26,7 +26,7 @@ pub(super) struct CheckpointPacer {
     /// The slots of the logs, oldest first, each with the clock's time when it joined.
     queue: VecDeque<(u32, u64)>,
     last_due_us: u64,
-    /// A moving average of the commits' sizes.
+    /// A moving average of the commits' sizes, which begins with the first one.
     commit_bytes: u64,
     /// Logs are flushed in groups from this average on.
     grouped_from_bytes: u64,
@@ -51,7 +51,8 @@ impl CheckpointPacer {
 
     pub fn count_commit(&mut self, bytes: u64) {
         self.lead_us += bytes * self.interval_us / self.bytes_per_interval;
-        self.commit_bytes = (7 * self.commit_bytes + bytes) / 8;
+        let before = if self.commit_bytes == 0 { bytes } else { self.commit_bytes };
+        self.commit_bytes = (7 * before + bytes) / 8;
     }
 
     fn is_grouped(&self) -> bool {
