@@ -48,6 +48,8 @@ struct Simulation<'a> {
     acked: Acked,
     /// Retention has been on, so the log start may have moved.
     has_retention: bool,
+    /// This process has had a fault planned. Only then may a log be poisoned, and a fetch fail.
+    has_fault: bool,
     next_id: u64,
     coverage: &'a mut Coverage,
 }
@@ -60,6 +62,7 @@ impl Simulation<'_> {
             partitions,
             acked: vec![BTreeMap::new(); partitions as usize],
             has_retention: false,
+            has_fault: false,
             next_id: 0,
             coverage,
         }
@@ -103,6 +106,7 @@ impl Simulation<'_> {
             Err(Crashed) => self.coverage.in_a_start += 1,
         }
         self.world.faults(|faults| faults.forget_plans());
+        self.has_fault = false;
         if self.below(8) == 0 {
             return self.world.kill();
         }
@@ -178,6 +182,7 @@ impl Simulation<'_> {
     }
 
     fn plan_fault(&mut self) {
+        self.has_fault = true;
         let (kind, nth) = (self.below(6), 1 + self.below(4) as u32);
         self.world.faults(|faults| match kind {
             0 => faults.fail_fdatasync("0.log", nth, Errno::EIO),
@@ -223,6 +228,7 @@ impl Simulation<'_> {
         self.note_answers(server);
         assert!(read.start == 0 || self.has_retention, "t-{partition} starts at {}", read.start);
         assert!(read.ids.is_sorted_by(|a, b| a < b), "t-{partition}: {read:?}");
+        assert!(!read.has_failed || self.has_fault, "t-{partition}: {read:?}");
         let end = if read.has_failed { read.start + read.ids.len() as i64 } else { i64::MAX };
         for (offset, (id, is_durable)) in self.acked[partition].range(read.start..end) {
             let found = read.ids.get((offset - read.start) as usize);
@@ -235,6 +241,10 @@ impl Simulation<'_> {
     }
 }
 
+fn number(name: &str) -> Option<u64> {
+    std::env::var(name).ok().map(|text| text.parse().expect(name))
+}
+
 fn simulate(seed: u64, coverage: &mut Coverage) {
     let partitions = if seed % 256 == 1 { 50 } else { [1, 3][(seed % 2) as usize] };
     let mut simulation = Simulation::new(seed, partitions, coverage);
@@ -243,7 +253,6 @@ fn simulate(seed: u64, coverage: &mut Coverage) {
 
 #[test]
 fn no_power_cut_loses_or_doubles_a_record_that_the_journal_has_acked() {
-    let number = |name| std::env::var(name).ok().map(|text| text.parse::<u64>().expect(name));
     let (mut seed, mut coverage) = (number("RINGLOG_SEED").unwrap_or(0), Coverage::default());
     while coverage.power_cuts < number("RINGLOG_POWER_CUTS").unwrap_or(1200) {
         let result = catch_unwind(AssertUnwindSafe(|| simulate(seed, &mut coverage)));
@@ -257,6 +266,7 @@ fn no_power_cut_loses_or_doubles_a_record_that_the_journal_has_acked() {
 }
 
 /// The journal wraps several times. Then the power is cut, at once or after a failed syncfs.
+/// `RINGLOG_SEEDS=n` runs n seeds.
 #[test]
 fn no_power_cut_loses_a_record_whose_checkpoint_has_shared_a_syncfs() {
     const PARTITIONS: usize = 120;
@@ -266,7 +276,7 @@ fn no_power_cut_loses_a_record_whose_checkpoint_has_shared_a_syncfs() {
         storage: on_ext4(Flags { io: Some(IoFlag::Direct), ..Flags::default() }),
         ..Options::default()
     };
-    for seed in 0..4 {
+    for seed in 0..number("RINGLOG_SEEDS").unwrap_or(4) {
         let mut coverage = Coverage::default();
         let mut simulation = Simulation::new(seed, PARTITIONS as u32, &mut coverage);
         let world = simulation.world.clone();

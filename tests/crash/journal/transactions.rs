@@ -12,8 +12,8 @@ use ringlog::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation
 use ringlog::protocol::topics::AlterRequest;
 use ringlog::types::Micros;
 
-use super::POLICIES;
 use super::server::{Server, tiny_journal};
+use super::{POLICIES, number};
 use crate::support::history::{Entry, History, without_aborted};
 use crate::support::offset;
 use crate::support::simulated::Crashed;
@@ -129,7 +129,6 @@ impl Simulation {
 
 #[test]
 fn read_committed_equals_the_model_when_markers_go_through_the_journal() {
-    let number = |name| std::env::var(name).ok().map(|text| text.parse::<u64>().expect(name));
     let (first, mut replays) = (number("RINGLOG_SEED").unwrap_or(0), 0);
     for seed in first..first + number("RINGLOG_SEEDS").unwrap_or(16) {
         let world = World::new(seed);
