@@ -84,6 +84,7 @@ impl FlushQueue {
 mod tests {
     use super::*;
     use crate::io::FileId;
+    use crate::shard::ids::{ConnId, marker_waiter};
 
     fn queue(clients: &[(usize, u32)]) -> FlushQueue {
         let mut queue = FlushQueue::default();
@@ -110,6 +111,15 @@ mod tests {
         assert_eq!(order, [7, 9, 8, 7, 8, 7]);
         let rest = std::iter::from_fn(|| queue.pop()).count();
         assert_eq!((rest, queue.len()), (2997, 0));
+    }
+
+    #[test]
+    fn neither_a_coordinator_nor_a_connection_waits_behind_a_checkpoint() {
+        let request = RequestId { conn: ConnId::new(0, 0), sequence: 0 };
+        let [checkpoint, coordinator, connection] =
+            [None, Some(marker_waiter(0)), Some(request.to_waiter())].map(|it| Client::of(it).0);
+        let mut queue = queue(&[(checkpoint, 256), (coordinator, 1), (connection, 1)]);
+        assert_eq!(std::iter::from_fn(|| queue.pop_of_few(4)).count(), 2);
     }
 
     #[test]

@@ -119,8 +119,8 @@ fn checkpoints_of_many_direct_logs_keep_up_with_large_commits() {
     let mut server = SimShard::create(SEED, &Setup { journal: Some(journal), ..direct(500) });
     server.world.faults(|faults| faults.fdatasync_us = 2000);
     let mut wire = server.connect();
-    let [warm, end] = [40, 60].map(|rounds| {
-        (0..rounds).for_each(|_| append_to_all(&mut server, &mut wire, 200));
+    let [warm, end] = [40, 30].map(|rounds| {
+        (0..rounds).for_each(|_| append_to_all(&mut server, &mut wire, 1000));
         server.counters()
     });
     assert!(end.journal_bytes - warm.journal_bytes > 8 * journal.file_bytes, "{end:?}");
@@ -171,6 +171,7 @@ fn a_lagging_consumer_of_many_partitions_waits_for_the_disk_only_at_first() {
         assert!(server.world.now().since(asked).0 < READ_US);
     }
     // A second consumer that is close behind shares these reads.
+    let read = server.counters().fetch_bytes_cold;
     server.world.faults(|faults| {
         faults.forget_plans();
         faults.plan(On::Read, ".log", 1, FaultEffect::Fail(Errno::EIO));
@@ -179,6 +180,7 @@ fn a_lagging_consumer_of_many_partitions_waits_for_the_disk_only_at_first() {
     second.next.iter_mut().for_each(|(_, next)| *next = 50);
     second.fetch(&mut server, 1 << 20);
     assert!(second.has_reached(60));
+    assert_eq!(server.counters().fetch_bytes_cold, read);
 }
 
 #[test]
