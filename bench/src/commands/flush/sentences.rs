@@ -21,7 +21,8 @@ pub fn all(flags: &FlushArgs, results: &FlushResults, advice: Advice<'_>) -> Vec
         }
     };
     if let Some(subject) = advice.subject() {
-        sentences.push(limit_sentence(&subject.within, &limit(flags)));
+        let scope = if subject.p99.stalls_matter() { " outside host stalls" } else { "" };
+        sentences.push(limit_sentence(&subject.within, &format!("{}{scope}", limit(flags))));
         sentences.extend(stalls(flags, subject));
     }
     sentences.extend(results.unmeasured.iter().map(|it| {

@@ -202,6 +202,7 @@ fn the_table_has_the_measured_latency_and_the_answer_says_which_it_went_by() {
     run.assert_says(&[
         "Use 'group'",
         "a p99 of 4.0 ms without host stalls",
+        "no record took over 10 ms outside host stalls",
         "the measured p99 is 16 ms, over the limit",
         "group (journal) 4.0 16 (4.0)",
     ]);
