@@ -144,8 +144,15 @@ pub fn probe_below(path: &Path, len: u64) -> Option<DirectPasses> {
 
 /// The cache state that was prepared before a fetch, and the evidence for it.
 pub enum CacheSetup {
-    Hot { resident: Option<f64> },
-    Cold { before: CacheState, below: Option<DirectPasses> },
+    Hot {
+        resident: Option<f64>,
+    },
+    Cold {
+        before: CacheState,
+        below: Option<DirectPasses>,
+    },
+    /// Hot reads were asked of a server that bypasses the page cache.
+    Bypassed,
 }
 
 impl CacheSetup {
@@ -173,6 +180,9 @@ impl CacheSetup {
             let why = "cold reads need a server that this run starts itself";
             return Err(io::Error::new(io::ErrorKind::Unsupported, why));
         }
+        if server.is_direct && !cold {
+            return Ok(Some(Self::Bypassed));
+        }
         server.is_child().then(|| Self::apply(cold, &files()?)).transpose()
     }
 
@@ -187,6 +197,9 @@ impl CacheSetup {
                     Some(format!("not hot: only {percent:.1} % was in the cache"));
             }
             Self::Hot { .. } => {}
+            Self::Bypassed => {
+                measured.flags.push("not proven hot: --io direct bypasses the page cache".into());
+            }
             Self::Cold { before, below } => {
                 let read = measured.accepted.disk.map(|disk| disk.read_bytes);
                 let why = invalid_reason(&before, served, read);

@@ -116,6 +116,8 @@ const NAMES_TRIED: usize = 8;
 
 pub struct ServerUnderTest {
     pub identity: ServerIdentity,
+    /// True if it was started with `--io direct`.
+    pub is_direct: bool,
     addr: ServerAddr,
     kind: ServerKind,
     pid: Option<u32>,
@@ -150,8 +152,8 @@ impl ServerUnderTest {
             (None, _) => listener::process_at(addr.socket()),
         };
         let data_dir = child.as_ref().map(|_| data_dir.to_path_buf());
-        let made = RefCell::default();
-        Ok(Self { identity, addr, kind, pid, child, data_dir, made })
+        let (is_direct, made) = (target.is_direct(), RefCell::default());
+        Ok(Self { identity, is_direct, addr, kind, pid, child, data_dir, made })
     }
 
     /// Creates a topic with the settings of `target`, and `more`. It begins on the first shard.

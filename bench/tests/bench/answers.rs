@@ -227,6 +227,15 @@ fn hotcold_credits_no_direct_read_to_the_page_cache() {
 }
 
 #[test]
+fn a_direct_fetch_is_not_taken_for_hot() {
+    for (flags, is_doubted) in [("--io direct", true), ("--io buffered", false)] {
+        let words = ["fetch", "--log", "8MiB", "--seconds", "0.05", "--flags", flags];
+        let notes = measure(folder().path(), &words)["rows"][0]["row"]["flags"].to_string();
+        assert_eq!(notes.contains("not proven hot"), is_doubted, "{notes}");
+    }
+}
+
+#[test]
 fn the_loss_under_os_is_not_the_length_of_a_trial() {
     let words = ["flush", "--max-loss", "unbounded", "--arm", "os=--flush os", "--rounds", "1"];
     let load = ["--rate", "1000", "--rates", "1000", "--seconds", "0.4"];

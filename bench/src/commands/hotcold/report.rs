@@ -66,16 +66,17 @@ pub(super) struct HotColdResults<'a> {
 
 impl HotColdResults<'_> {
     pub fn build(&self) -> RunReport {
-        let mut sentences: Vec<Sentence> =
-            [self.cost(), self.interference(), self.catching_up()].into_iter().flatten().collect();
         let is_direct =
             self.rows.of(MEMORY.fetch).workload.target().is_some_and(|it| it.is_direct());
-        if is_direct {
+        let findings = if is_direct {
             let text = "it bypasses the page cache, so the row 'hot' reads from the disk whatever \
                         the block cache lacks, and --cold-reads has no effect.";
             let note = Sentence::new("With --io direct no row is proven hot", text);
-            sentences = [Some(note), self.interference()].into_iter().flatten().collect();
-        }
+            [Some(note), self.interference(), None]
+        } else {
+            [self.cost(), self.interference(), self.catching_up()]
+        };
+        let mut sentences: Vec<Sentence> = findings.into_iter().flatten().collect();
         if self.value(CACHED.fetch, Metric::Throughput).is_none() {
             sentences
                 .insert(0, Sentence::new("The throughput of cold reads could not be measured", ""));
