@@ -11,6 +11,7 @@ use super::output::StdoutWriter;
 use super::output::progress::ScanProgress;
 use super::output::render::bytes;
 use super::{Failure, interrupt};
+use crate::io::process::lock::is_held_by_ringlog;
 use crate::server::topic_file::change_log;
 use crate::server::topics::{self, TopicFile};
 use crate::server::{preflight, producer_ids};
@@ -93,6 +94,13 @@ struct FindingPrinter {
 
 impl Reporter for FindingPrinter {
     fn finding(&mut self, finding: Finding) {
+        // Write-behind keeps a busy server's segments behind its journal.
+        if finding.kind == FindingKind::Unreplayed
+            && finding.path.parent().is_some_and(is_held_by_ringlog)
+        {
+            let text = format!("{}, as usual while a server runs; never remove it", finding.fault);
+            return self.note(&finding.path, text);
+        }
         self.findings += 1;
         let next_step = finding.kind.next_step(&partition_of(&finding, &self.dir));
         if self.json {

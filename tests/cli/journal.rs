@@ -2,6 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
+use ringlog::io::process::lock::{DirLock, WithoutLocks};
+
 use super::{golden, run};
 use crate::support::golden::copy_dir;
 use crate::support::process::{Server, ringlog};
@@ -59,6 +61,10 @@ fn verify_says_when_only_the_journal_has_a_record_and_a_start_restores_it() {
         assert!(code == 1 && said.contains("journal not replayed"), "{dir:?}: {said}");
     }
     assert_eq!(run(&["verify", &text(&data.join("other-0"))]).0, 0, "it lacks nothing");
+    let running = DirLock::acquire(&data, WithoutLocks::Refuse).unwrap();
+    let (code, said, _) = run(&["verify", &text(&data)]);
+    assert!(code == 0 && said.contains("as usual while a server runs"), "{said}");
+    drop(running);
 
     let mut server = serve(&data);
     assert_eq!(ask(&server, &["consume", "t"]), "a record\n".repeat(records));

@@ -360,6 +360,20 @@ fn torn_logs_are_found_and_dumped_to_their_end() {
 }
 
 #[test]
+fn the_padding_of_a_direct_write_gets_no_note() {
+    let (_dir, to) = copy("clean");
+    let partition = to.join("gold-gzip-0");
+    let log = partition.join("00000000000000000000.log");
+    let log = fs::File::options().write(true).open(log).expect("opened");
+    let padded = log.metadata().expect("a size").len().next_multiple_of(4096);
+    for (len, has_note) in [(padded, false), (padded + 4096, true)] {
+        log.set_len(len).expect("extended");
+        let (code, said, _) = verify(&partition, &[]);
+        assert_eq!((code, said.contains("bytes of zeros")), (0, has_note), "{said}");
+    }
+}
+
+#[test]
 fn cuts_are_listed_and_removed_on_demand() {
     let (_dir, to) = copy("clean");
     let partition = to.join("gold-segments-0");

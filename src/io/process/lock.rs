@@ -10,6 +10,7 @@
 use std::fs::{File, OpenOptions};
 use std::os::fd::AsRawFd;
 use std::os::linux::fs::MetadataExt;
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -107,6 +108,18 @@ impl DirLock {
     }
 }
 
+/// True if a ringlog process holds the lock of `dir`, and for longer than a killed one would.
+pub(crate) fn is_held_by_ringlog(dir: &Path) -> bool {
+    let mut options = OpenOptions::new();
+    let opened = options.read(true).custom_flags(libc::O_NONBLOCK).open(dir.join(LOCK_FILE));
+    // An OFD lock has no pid.
+    let is_held = || opened.as_ref().is_ok_and(|file| pid_of_lock(file) == Some(-1));
+    is_held() && {
+        std::thread::sleep(RETRIES * RETRY_PAUSE);
+        is_held()
+    }
+}
+
 /// True if `path` still refers to the open file.
 fn is_linked(file: &File, path: &Path) -> bool {
     let (Ok(open), Ok(named)) = (file.metadata(), std::fs::metadata(path)) else { return false };
@@ -151,14 +164,19 @@ fn set_lock(file: &File) -> Result<(), Errno> {
     }
 }
 
+/// The `l_pid` of the lock that another holds on the file, if there is one.
+fn pid_of_lock(file: &File) -> Option<libc::pid_t> {
+    let mut lock = whole_file_lock();
+    // SAFETY: `lock` is a local of the type the command reads and fills.
+    let result = unsafe { libc::fcntl(file.as_raw_fd(), libc::F_OFD_GETLK, &mut lock) };
+    (result == 0 && lock.l_type != libc::F_UNLCK as libc::c_short).then_some(lock.l_pid)
+}
+
 /// Finds the pid that holds the lock. F_OFD_GETLK reports it for a POSIX lock; an OFD lock shows
 /// only in its owner's fdinfo, so all processes are searched.
 fn holder_of(file: &File) -> Option<u32> {
-    let mut lock = whole_file_lock();
-    // SAFETY: `lock` is a local of the type the command reads and fills.
-    let found = unsafe { libc::fcntl(file.as_raw_fd(), libc::F_OFD_GETLK, &mut lock) };
-    if found == 0 && lock.l_pid > 0 {
-        return u32::try_from(lock.l_pid).ok();
+    if let Some(pid @ 1..) = pid_of_lock(file) {
+        return u32::try_from(pid).ok();
     }
     let inode = file.metadata().ok()?.st_ino();
     let processes = std::fs::read_dir("/proc").ok()?.flatten();

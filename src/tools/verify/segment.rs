@@ -9,6 +9,7 @@ use super::epochs::Epochs;
 use super::indexes::Indexes;
 use crate::format::batch::BatchError;
 use crate::format::index;
+use crate::format::journal::BLOCK_BYTES;
 use crate::format::name::FileKind;
 use crate::tools::findings::{Finding, FindingKind, Reporter};
 use crate::tools::partition::{CheckpointedState, Listing, SegmentFiles};
@@ -225,6 +226,10 @@ impl SegmentCheck<'_> {
             return self.damage(&pending, self.context.next_base);
         }
         if pending.zeros {
+            // A direct write pads its last block. A note for each log would bury the findings.
+            if pending.end_pos == pending.pos.next_multiple_of(BLOCK_BYTES as u64) {
+                return;
+            }
             let text = format!("{bytes} bytes of zeros, preallocated for later batches");
             return self.reporter.note(&self.path, text);
         }
