@@ -7,6 +7,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::support::engines::{engines, flag_of};
+use crate::support::log_capture::warnings;
+use crate::support::simulated::on_ext4;
+use crate::support::wait::wait_until;
 use clap::ValueEnum;
 use ringlog::client::{Backoff, Client, Options, Producer, ProducerOptions};
 use ringlog::format::batch;
@@ -14,6 +17,7 @@ use ringlog::io::Io;
 use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
 use ringlog::io::op::{Op, OpenHow};
+use ringlog::io::probe::DirFacts;
 use ringlog::io::syscall::{SyscallIo, SyscallOptions};
 use ringlog::protocol::api::{ResponseHeader, encode_request};
 use ringlog::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
@@ -255,6 +259,44 @@ fn direct_io_gives_the_files_bytes_from_its_cache_and_from_the_disk() {
             server.stop().unwrap();
         }
     }
+}
+
+#[test]
+fn a_send_path_that_direct_io_cannot_use_gets_a_warning() {
+    for (io, count) in [(IoFlag::Direct, 1), (IoFlag::Buffered, 0)] {
+        let fetch_path = Some(FetchPathFlag::Splice);
+        let (_, lines) =
+            warnings(|| on_ext4(Flags { io: Some(io), fetch_path, ..Flags::default() }));
+        assert_eq!(lines.iter().filter(|line| line.contains("--fetch-path splice")).count(), count);
+    }
+}
+
+#[test]
+fn direct_io_bypasses_the_page_cache_after_a_compaction_too() {
+    let dir = tempfile::tempdir_in(env!("CARGO_MANIFEST_DIR")).unwrap();
+    if !DirFacts::probe(dir.path()).unwrap().direct.works {
+        return println!("skipped: no direct I/O here");
+    }
+    let flags = Flags {
+        io: Some(IoFlag::Direct),
+        compaction_interval: Some("20ms".parse().unwrap()),
+        ..flags_for(dir.path(), EngineFlag::Auto, FetchPathFlag::Sendfile)
+    };
+    let server = start(flags).unwrap();
+    let mut client = client(&server);
+    let settings = [("cleanup.policy", "compact"), ("segment.bytes", "250000")];
+    client.create_topic("t", 1, &settings).unwrap();
+    let mut producer = Producer::new(&mut client, "t", 0, ProducerOptions::default()).unwrap();
+    for key in [1, 1, 2] {
+        producer.send(Some(&[key]), Some(&[7; VALUE_BYTES]), &[], 1_700_000_000_000).unwrap();
+        producer.finish().unwrap();
+    }
+    wait_until("a compaction", || counter(&mut client, "compaction_records_removed") == 1);
+    let handle = client.partition("t", 0).unwrap().handle;
+    client.open(ShardId(0)).unwrap().call(&ask(&[part(handle, 0, 1 << 20)], 1 << 20)).unwrap();
+    assert!(counter(&mut client, "fetch_bytes") > VALUE_BYTES as u64);
+    assert_eq!(counter(&mut client, "fetch_bytes_sendfile"), 0);
+    server.stop().unwrap();
 }
 
 /// Returns true if the kernel (6.14 or later) and the file system support RWF_DONTCACHE.

@@ -166,6 +166,10 @@ impl Partition {
             let active = self.segments.active_number();
             let (config, wake) = (&self.common.config, &mut self.common.wake);
             self.segments.trim_indexes(config.index_cache_bytes_max, active);
+            if config.direct {
+                // The next lookup opens the new segments with `O_DIRECT`.
+                self.files.close_buffered(&mut self.segments, wake);
+            }
             self.files.enforce_open_limit(&mut self.segments, active, config, wake);
         }
         self.common.wake.soon();
