@@ -362,6 +362,7 @@ fn torn_logs_are_found_and_dumped_to_their_end() {
 #[test]
 fn the_padding_of_a_direct_write_gets_no_note() {
     let (_dir, to) = copy("clean");
+    fs::remove_file(to.join(".kafka_cleanshutdown")).expect("removed");
     let partition = to.join("gold-gzip-0");
     let log = partition.join("00000000000000000000.log");
     let log = fs::File::options().write(true).open(log).expect("opened");
