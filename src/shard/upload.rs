@@ -51,6 +51,8 @@ pub(crate) struct LogView {
     pub state: CopyState,
     /// The manifest by which the log reads and evicts.
     pub manifest: Option<Arc<Manifest>>,
+    /// This stays true when switching tiering off drops the manifest.
+    pub has_had_manifest: bool,
     /// The time for which the oldest uncopied record has waited.
     pub lag: std::time::Duration,
     /// The log is written with `O_DIRECT`.

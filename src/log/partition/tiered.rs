@@ -72,6 +72,11 @@ impl Partition {
         }
     }
 
+    /// Returns true if the log has had a manifest since it was opened, even if it has given it up.
+    pub(crate) fn has_had_manifest(&self) -> bool {
+        self.remote.was_saved()
+    }
+
     pub(crate) fn remote_manifest(&self) -> Option<&Arc<Manifest>> {
         self.remote.manifest()
     }

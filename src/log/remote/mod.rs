@@ -70,6 +70,10 @@ impl RemoteTier {
         self.manifest.as_ref()
     }
 
+    pub fn was_saved(&self) -> bool {
+        self.was_saved
+    }
+
     /// Returns true if a restart may find a saved manifest. The first local segment then does not
     /// tell the log start offset, which must always be checkpointed.
     pub fn may_be_saved(&self, config: &LogConfig) -> bool {

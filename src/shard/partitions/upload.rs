@@ -77,6 +77,7 @@ fn view(partition: &OpenPartition, now: Micros) -> LogView {
         lag: Duration::from_micros(state.uncopied_since.map_or(0, |since| now.since(since).0)),
         state,
         manifest: log.remote_manifest().cloned(),
+        has_had_manifest: log.has_had_manifest(),
         is_direct: log.config().direct,
         swaps: partition.upload.swaps,
     }

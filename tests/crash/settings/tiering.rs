@@ -51,6 +51,33 @@ fn a_server_without_its_store_refuses_to_start_with_evicted_segments() {
     assert_eq!(refusal_without_store(&simulation.world), None, "they are deleted");
 }
 
+/// The log then lacks its manifest, like one whose file was lost.
+#[test]
+fn deleted_records_stay_deleted_if_tiering_goes_off_and_on_before_the_first_commit() {
+    let coverage = &mut Coverage::default();
+    let (mut simulation, mut process) = with_evicted(coverage);
+    process.stop(&mut simulation.model);
+    simulation.world.kill();
+    let bucket = simulation.bucket.clone().unwrap();
+    bucket.set_losses(1000);
+    let mut process = Process::start_with(&simulation.world, Some(bucket.clone())).unwrap();
+    let model = &mut simulation.model;
+    model.set_settings(process.settings(), simulation.world.wall_ms());
+    let local_start = process.with_log(|log| log.local_start().get());
+    process.delete_records(model, local_start).unwrap();
+    for enable in ["false", "true"] {
+        let deletes: Change = ("remote.log.delete.on.disable", Some("true"));
+        assert!(process.try_alter(&[("remote.storage.enable", Some(enable)), deletes]));
+        process.sleep(model, Micros::from_ms(1)).unwrap();
+    }
+    bucket.set_losses(0);
+    (0..100).for_each(|_| simulation.upload(&mut process).unwrap());
+    process.stop(&mut simulation.model);
+    simulation.world.kill();
+    let mut process = simulation.start(Stop::Clean);
+    assert_eq!(process.with_log(|log| log.log_start().get()), local_start);
+}
+
 #[test]
 fn evicted_records_are_neither_compacted_nor_given_up_by_accident() {
     let coverage = &mut Coverage::default();

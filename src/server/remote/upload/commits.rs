@@ -196,7 +196,7 @@ async fn settle(
         // A partition that is offline keeps its copy as it is.
         let Some(view) = cx.link.view(&id.entry).await else { return Ok(()) };
         if let Err(why) = check_first(&view, committed.as_deref()) {
-            if let (None, Some(copy)) = (&view.manifest, &committed) {
+            if let Some(copy) = committed.as_ref().filter(|_| !view.has_had_manifest) {
                 let (saved, false_start) =
                     (SavedManifest::new(&cx.url, copy), Some(view.state.log_start));
                 id.replace_saved(Some(SavedManifest { false_start, ..saved })).await?;
@@ -244,7 +244,7 @@ fn check_first(view: &LogView, committed: Option<&Manifest>) -> Result<(), Strin
         ));
     }
     let first = committed.and_then(|copy| copy.segments.first());
-    let is_lost = view.manifest.is_none() && log.mode != TieringMode::Delete;
+    let is_lost = !view.has_had_manifest && log.mode != TieringMode::Delete;
     if is_lost && first.is_some_and(|first| first.end <= log.log_start) {
         return Err(format!(
             "{SAVED_MANIFEST_FILE} was missing, and is restored from the bucket: restart the \
