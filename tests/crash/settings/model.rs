@@ -164,7 +164,9 @@ impl Model {
         assert!(found.end >= end_min, "acked up to {end_min}, and the log ends at {}", found.end);
         for append in std::mem::take(&mut self.in_flight) {
             let first = found.records.get(&self.end());
-            if first.is_some_and(|first| first.id == append.records[0].id) {
+            // Retention may have deleted it already, which `check` must find permitted.
+            let is_deleted = self.end() < found.start;
+            if is_deleted || first.is_some_and(|first| first.id == append.records[0].id) {
                 self.push(append.records);
             }
         }
