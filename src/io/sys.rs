@@ -386,6 +386,10 @@ pub(crate) fn listen(addr: SocketAddr, nonblocking: bool) -> Result<(OwnedFd, So
     let listener = TcpListener::bind(addr).map_err(errno_of)?;
     listener.set_nonblocking(nonblocking).map_err(errno_of)?;
     enable_keepalive(listener.as_raw_fd());
+    // A connection that has begun with BBR is still paced after its switch to reno.
+    if addr.ip().to_canonical().is_loopback() {
+        set_tcp_option(listener.as_raw_fd(), libc::TCP_CONGESTION, b"reno");
+    }
     let bound = listener.local_addr().map_err(errno_of)?;
     net::listen(&listener, BACKLOG).map_err(errno_of)?;
     Ok((listener.into(), bound))
@@ -562,4 +566,17 @@ pub(crate) fn until(at: Micros, now: Micros) -> std::time::Duration {
 pub(crate) fn wall_ms() -> WallMs {
     let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
     since.map_or(0, |d| d.as_millis() as WallMs)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn connections_to_a_loopback_listener_begin_without_pacing() {
+        let (listener, at) = listen((Ipv4Addr::LOCALHOST, 0).into(), false).unwrap();
+        let _client = std::net::TcpStream::connect(at).unwrap();
+        let (accepted, _) = accept(listener.as_raw_fd()).unwrap();
+        assert_eq!(sockopt::tcp_congestion(&accepted).unwrap(), "reno");
+    }
 }

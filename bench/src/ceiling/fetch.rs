@@ -3,7 +3,7 @@
 
 use std::fs::File;
 use std::io::{self, Read, Write};
-use std::net::{Ipv4Addr, TcpListener, TcpStream};
+use std::net::{TcpListener, TcpStream};
 use std::os::unix::fs::FileExt;
 
 use serde::{Deserialize, Serialize};
@@ -63,7 +63,7 @@ fn run_pair(
     range: ServedFile<'_>,
     via: FetchMethod,
 ) -> io::Result<(LoadResult, f64)> {
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+    let listener = sys::listen()?;
     let to = listener.local_addr()?;
     let plan = FetchPlan {
         to: vec![to.into(); range.readers],

@@ -2,7 +2,7 @@
 //! ringlog's protocol, but have no topics or indexes.
 
 use std::io::{self, Read, Write};
-use std::net::{Ipv4Addr, TcpListener, TcpStream};
+use std::net::{TcpListener, TcpStream};
 use std::sync::Arc;
 
 use ringlog::format::batch;
@@ -29,7 +29,7 @@ pub fn run(
 ) -> io::Result<RawMetrics> {
     let frames = &Arc::new(frames);
     let store = BatchStore::create(ctx, name, frames, ack_after, slower)?;
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+    let listener = sys::listen()?;
     let endpoints =
         [ProduceEndpoint { addr: listener.local_addr()?.into(), frames: frames.clone() }];
     let (load, (store, cpu)) = std::thread::scope(|scope| {

@@ -7,7 +7,7 @@ pub mod receive;
 
 use std::fs::{File, OpenOptions};
 use std::io;
-use std::net::{SocketAddr, TcpStream};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::os::fd::{AsFd, AsRawFd, OwnedFd};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
@@ -84,6 +84,14 @@ pub fn connect(to: SocketAddr) -> io::Result<TcpStream> {
     let stream = TcpStream::connect(to)?;
     set_up_connection(&stream)?;
     Ok(stream)
+}
+
+/// Listens on a free loopback port. As in ringlog's server, connections begin with `reno`.
+pub fn listen() -> io::Result<TcpListener> {
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+    // The default remains if the kernel refuses.
+    let _ = net::sockopt::set_tcp_congestion(&listener, "reno");
+    Ok(listener)
 }
 
 /// Configures a socket as ringlog's server does: `TCP_NODELAY`, and on loopback the congestion
