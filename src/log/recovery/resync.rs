@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use super::cursor::{FileCursor, WINDOW_BYTES};
 use crate::format::batch::{BatchHeader, HEADER_LEN};
-use crate::format::stored::{self, STORED_LEN_MIN};
+use crate::format::stored::{self, Checksum, STORED_LEN_MIN};
 use crate::format::unpack::Unpacker;
 use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, Io};
@@ -16,6 +16,8 @@ const EFFORT: u64 = 4;
 const SET_BYTES_MAX: u64 = 64 << 20;
 /// The size of one step of the bytewise search.
 const STEP_BYTES: usize = 64 << 10;
+/// The largest batch whose end is searched by its checksum.
+const UNKNOWN_LENGTH_MAX: u64 = 16 << 20;
 
 /// The header at a position, if the batch there is acceptable.
 type Checked = Result<Option<BatchHeader>, Errno>;
@@ -114,6 +116,29 @@ fn candidate<I: Io>(
             && stored::plausible(window, &header);
         fits.then_some((pos, header))
     }))
+}
+
+/// Returns true if the batch at `pos` claims to end beyond the file, but its checksum matches at an
+/// earlier end. The file was not shortened then: the length is damaged, which no checksum covers.
+pub(super) fn is_whole_despite_length<I: Io>(
+    b: &mut BlockingFs<'_, I>,
+    cursor: &mut FileCursor,
+    pos: u64,
+) -> Result<bool, Errno> {
+    let Ok(header) = stored::parse_header(cursor.bytes(b, pos, HEADER_LEN)?) else {
+        return Ok(false);
+    };
+    let covered = pos + Checksum::from(&header) as u64..cursor.len.min(pos + UNKNOWN_LENGTH_MAX);
+    let mut crc = Checksum::new(&header);
+    for at in covered.step_by(STEP_BYTES) {
+        for byte in cursor.bytes(b, at, STEP_BYTES)?.iter().take(STEP_BYTES) {
+            crc.update(&[*byte]);
+            if crc.value() == header.crc {
+                return Ok(true);
+            }
+        }
+    }
+    Ok(false)
 }
 
 /// The first offset of a valid batch after damage. The header of a compressed legacy message set

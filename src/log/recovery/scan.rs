@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use super::aborted::aborted_by;
 use super::cursor::FileCursor;
 use super::order::{IndexHints, OffsetBounds};
-use super::resync::{chain_len, first_offset};
+use super::resync::{chain_len, first_offset, is_whole_despite_length};
 use super::snapshots::Replay;
 use super::{Fault, OpenParams};
 use crate::format::batch::{BatchHeader, HEADER_LEN};
@@ -151,7 +151,10 @@ impl ScanResult {
             }
             // The bytes were never flushed, or the file ends inside its last batch. No valid batch
             // follows, so the file is cut to whole batches.
-            None if !was_flushed || matches!(fault, Fault::CutShort { .. }) => {
+            None if !was_flushed
+                || (matches!(fault, Fault::CutShort { .. })
+                    && !is_whole_despite_length(b, cursor, pos)?) =>
+            {
                 self.torn = Some(fault);
                 Ok(false)
             }

@@ -90,13 +90,6 @@ pub fn damage_a_byte(scene: &Scene, prng: &mut Prng) -> Option<()> {
     let (path, range, batch, offsets) = victims.get(prng.below(victims.len() as u64) as usize)?;
     let (mut bytes, at) = (world.read_file(path)?, prng.below(range.len() as u64) as usize);
     bytes[range.start + at] ^= 1 + prng.below(255) as u8;
-    // If a log's last batch ends beyond its file, recovery takes the file for shortened.
-    let is_last = victims.last().is_some_and(|last| last.2 == *batch)
-        && scan(&bytes[range.end..]).next().is_none_or(|next| !next.crc_ok());
-    let len = i32::from_be_bytes(*bytes[range.start + 8..].first_chunk()?);
-    if is_last && i64::from(len) > (bytes.len() - range.start - 12) as i64 {
-        return None;
-    }
     info!("damage at byte {at} of offsets {offsets:?} in {}", path.display());
     world.write_file_durably(path, bytes);
     ledger.damage(log, *batch, offsets.clone());

@@ -430,6 +430,24 @@ fn a_flushed_file_that_ends_within_a_batch_is_cut_to_whole_ones() {
 }
 
 #[test]
+fn a_damaged_length_in_the_last_flushed_batch_does_not_free_its_offsets() {
+    let torn = stored(2, &[b"unflushed"])[..65].to_vec();
+    for after in [Vec::new(), vec![0; 5000], torn] {
+        let world = world(1);
+        let mut last = stored(1, &[&[7; 70_000]]);
+        last[9] ^= 0x10;
+        plant(&world, 0, &[stored(0, &[b"a"]), last, after]);
+        for _ in 0..2 {
+            let mut driver = start(&world, Some(2), None);
+            assert!(driver.report.cuts.is_empty());
+            assert_eq!(driver.log.staged_end(), offset(2));
+            assert!(matches!(driver.locate(offset(1), 1_000), Ok(Located::Corrupt { .. })));
+            world.kill();
+        }
+    }
+}
+
+#[test]
 fn an_empty_newest_segment_is_no_fault() {
     let world = world(1);
     plant(&world, 0, &[stored(0, &[b"a"]), stored(1, &[b"b"])]);
