@@ -1,7 +1,7 @@
 //! Measures one-way TCP throughput over loopback.
 
 use std::io::{self, Read, Write};
-use std::net::{Ipv4Addr, TcpListener};
+use std::net::TcpListener;
 
 use super::{TrialContext, may_continue, pinned};
 use crate::load::threads::join;
@@ -13,7 +13,7 @@ const RECEIVE_BYTES: usize = 256 << 10;
 
 /// Sends blocks of `block` bytes. A block counts once it has been received.
 pub fn one_way(ctx: &TrialContext<'_>, block: usize) -> io::Result<RawMetrics> {
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+    let listener = sys::listen()?;
     let to = listener.local_addr()?;
     let begin = MachineSnapshot::take(ctx.device);
     let (received, sent) = std::thread::scope(|scope| {

@@ -32,7 +32,7 @@ pub fn serve(TokioServerArgs { cpu, file }: &TokioServerArgs) -> Result<(), Stri
     cpu.map_or(Ok(()), sys::pin_to).map_err(why)?;
     tokio_uring::start(async {
         let log = Rc::new(Log::create(file).await?);
-        let listener = TcpListener::bind(([127, 0, 0, 1], 0).into())?;
+        let listener = TcpListener::from_std(sys::listen()?);
         writeln!(io::stdout(), "listening on {}", listener.local_addr()?)?;
         accept(&listener, &log).await
     })

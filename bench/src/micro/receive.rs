@@ -9,7 +9,6 @@
 //! and system time per request.
 
 use std::io::{self, Read, Write};
-use std::net::{Ipv4Addr, TcpListener};
 use std::time::{Duration, Instant};
 
 use clap::Args;
@@ -93,7 +92,7 @@ pub fn main(flags: &ReceiveArgs) -> Result<(), String> {
 
 /// CPU time of the receiving thread for each request, in nanoseconds.
 fn one(bytes: usize, mode: ReceiveMode, cores: Cores, seconds: f64) -> io::Result<f64> {
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+    let listener = sys::listen()?;
     let to = listener.local_addr()?;
     std::thread::scope(|scope| {
         let clients = scope.spawn(move || {
