@@ -19,6 +19,7 @@ pub mod ports;
 pub mod process;
 pub mod proxy;
 pub mod s3;
+pub mod seeds;
 pub mod simulated;
 pub mod txn_load;
 pub mod wait;

@@ -20,6 +20,7 @@ use ringlog::shard::JournalConfig;
 use ringlog::types::{AckLevel, Micros};
 
 use crate::support::log_capture::warnings;
+use crate::support::seeds::{env_number, seeds};
 use crate::support::simulated::{Crashed, Options, on_ext4};
 use server::{Answer, JOURNAL_DIR, Server, tiny_journal};
 
@@ -241,10 +242,6 @@ impl Simulation<'_> {
     }
 }
 
-fn number(name: &str) -> Option<u64> {
-    std::env::var(name).ok().map(|text| text.parse().expect(name))
-}
-
 fn simulate(seed: u64, coverage: &mut Coverage) {
     let partitions = if seed % 256 == 1 { 50 } else { [1, 3][(seed % 2) as usize] };
     let mut simulation = Simulation::new(seed, partitions, coverage);
@@ -253,8 +250,8 @@ fn simulate(seed: u64, coverage: &mut Coverage) {
 
 #[test]
 fn no_power_cut_loses_or_doubles_a_record_that_the_journal_has_acked() {
-    let (mut seed, mut coverage) = (number("RINGLOG_SEED").unwrap_or(0), Coverage::default());
-    while coverage.power_cuts < number("RINGLOG_POWER_CUTS").unwrap_or(1200) {
+    let (mut seed, mut coverage) = (env_number("RINGLOG_SEED").unwrap_or(0), Coverage::default());
+    while coverage.power_cuts < env_number("RINGLOG_POWER_CUTS").unwrap_or(1200) {
         let result = catch_unwind(AssertUnwindSafe(|| simulate(seed, &mut coverage)));
         assert!(result.is_ok(), "seed {seed} fails, after {coverage:?}");
         seed += 1;
@@ -276,7 +273,7 @@ fn no_power_cut_loses_a_record_whose_checkpoint_has_shared_a_syncfs() {
         storage: on_ext4(Flags { io: Some(IoFlag::Direct), ..Flags::default() }),
         ..Options::default()
     };
-    for seed in 0..number("RINGLOG_SEEDS").unwrap_or(4) {
+    for seed in seeds(0..4) {
         let mut coverage = Coverage::default();
         let mut simulation = Simulation::new(seed, PARTITIONS as u32, &mut coverage);
         let world = simulation.world.clone();

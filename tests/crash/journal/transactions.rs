@@ -12,10 +12,11 @@ use ringlog::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation
 use ringlog::protocol::topics::AlterRequest;
 use ringlog::types::Micros;
 
+use super::POLICIES;
 use super::server::{Server, tiny_journal};
-use super::{POLICIES, number};
 use crate::support::history::{Entry, History, without_aborted};
 use crate::support::offset;
+use crate::support::seeds::env_number;
 use crate::support::simulated::Crashed;
 use crate::support::txn_load::TxnLoad;
 
@@ -129,8 +130,8 @@ impl Simulation {
 
 #[test]
 fn read_committed_equals_the_model_when_markers_go_through_the_journal() {
-    let (first, mut replays) = (number("RINGLOG_SEED").unwrap_or(0), 0);
-    for seed in first..first + number("RINGLOG_SEEDS").unwrap_or(16) {
+    let (first, mut replays) = (env_number("RINGLOG_SEED").unwrap_or(0), 0);
+    for seed in first..first + env_number("RINGLOG_SEEDS").unwrap_or(16) {
         let world = World::new(seed);
         let load = |partition| (TxnLoad::new(&world, seed << 8 | partition), 0);
         let loads = (0..PARTITIONS as u64).map(load).collect();

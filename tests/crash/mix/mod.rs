@@ -42,12 +42,12 @@ use tracing::{Level, info};
 
 use crate::settings::values::{Change, TIERED};
 use crate::support::log_capture::{capture, with};
+use crate::support::seeds::seeds;
 use crate::support::simulated::{Crashed, Options, Patience, Server, files, on_ext4, tiny_journal};
 use crate::transactions::client::{Client, Network, Role, Tasks, outwait, until};
 use crate::transactions::consumer::read_everything;
 use crate::transactions::history::{History, Outcome};
 use crate::transactions::producer::LONG_TIMEOUT;
-use crate::transactions::seeds;
 use ledger::Ledger;
 
 /// The situations that the test exists for. Each must be counted once in eight seeds.

@@ -24,6 +24,7 @@ use ringlog::tools::findings::{Finding, FindingKind, Reporter};
 use ringlog::types::{AckLevel, Micros};
 
 use crate::support::log_capture::warnings;
+use crate::support::seeds::env_number;
 use crate::support::simulated::{Crashed, DATA_DIR};
 use model::{Model, Record};
 use process::{LOG_DIR, Process};
@@ -275,9 +276,8 @@ fn simulate(seed: u64, has_store: bool, coverage: &mut Coverage) {
 /// Simulates `seeds` seeds, or those that the environment names. Returns their number and their
 /// coverage, unless it names a single one.
 fn sweep(has_store: bool, seeds: u64) -> Option<(u64, Coverage)> {
-    let number = |name| std::env::var(name).ok().map(|text| text.parse::<u64>().expect(name));
     let mut coverage = Coverage::default();
-    let (first, count) = match (number("RINGLOG_SEED"), number("RINGLOG_SEEDS")) {
+    let (first, count) = match (env_number("RINGLOG_SEED"), env_number("RINGLOG_SEEDS")) {
         (Some(seed), None) => {
             simulate(seed, has_store, &mut coverage);
             return None;

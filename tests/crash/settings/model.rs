@@ -164,7 +164,8 @@ impl Model {
         assert!(found.end >= end_min, "acked up to {end_min}, and the log ends at {}", found.end);
         for append in std::mem::take(&mut self.in_flight) {
             let first = found.records.get(&self.end());
-            // Retention may have deleted it already, which `check` must find permitted.
+            // Retention may have deleted it already, which `check` must find permitted. Its id is
+            // gone then, so an append whose refusal was lost in the crash is adopted too.
             let is_deleted = self.end() < found.start;
             if is_deleted || first.is_some_and(|first| first.id == append.records[0].id) {
                 self.push(append.records);

@@ -16,21 +16,10 @@ pub mod history;
 pub mod producer;
 mod sweep;
 
-use std::ops::Range;
-
 /// The partitions that transactions write to. Those of "t" are on different shards.
 pub const PARTITIONS: [(&str, i32); 3] = [("t", 0), ("t", 1), ("kept", 0)];
 const SHARDS: usize = 2;
 
 pub fn shard_of(name: &str, index: i32) -> usize {
     ringlog::policy::place::shard_of(name, index as u32, SHARDS as u16).0.into()
-}
-
-/// The seeds that the environment names, or else the `usual` ones.
-pub fn seeds(usual: Range<u64>) -> Range<u64> {
-    let number = |name| std::env::var(name).ok().map(|text| text.parse::<u64>().expect(name));
-    match (number("RINGLOG_SEED"), number("RINGLOG_SEEDS")) {
-        (None, None) => usual,
-        (first, count) => first.unwrap_or(0)..first.unwrap_or(0) + count.unwrap_or(1),
-    }
 }

@@ -11,11 +11,12 @@ use std::rc::Rc;
 use ringlog::types::Micros;
 use ringlog_kafka::stored::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 
+use super::PARTITIONS;
 use super::client::{Client, Network, Role, Tasks, alteration, outwait, until};
 use super::consumer::{Consumer, read_everything};
 use super::history::{History, Outcome};
 use super::producer::{LONG_TIMEOUT, NewBatch, Producer, Protocol, SHORT_TIMEOUT};
-use super::{PARTITIONS, seeds};
+use crate::support::seeds::seeds;
 use crate::support::simulated::{Options, Server, tiny_journal};
 
 #[derive(Copy, Clone, Debug)]

@@ -12,6 +12,7 @@ use ringlog::types::{AckLevel, Micros};
 
 use super::{committed, stored_aborts};
 use crate::support::history::{Content, Entry, History};
+use crate::support::seeds::env_number;
 use crate::support::txn_load::TxnLoad;
 use crate::support::{Driver, Stopped, offset, world};
 
@@ -188,9 +189,8 @@ fn simulate(seed: u64, coverage: &mut Coverage) {
 
 #[test]
 fn read_committed_equals_the_model_through_rolls_failed_writes_and_crashes() {
-    let number = |name| std::env::var(name).ok().map(|text| text.parse::<u64>().expect(name));
-    let (first, mut coverage) = (number("RINGLOG_SEED").unwrap_or(0), Coverage::default());
-    for seed in first..first + number("RINGLOG_SEEDS").unwrap_or(36) {
+    let (first, mut coverage) = (env_number("RINGLOG_SEED").unwrap_or(0), Coverage::default());
+    for seed in first..first + env_number("RINGLOG_SEEDS").unwrap_or(36) {
         let result = catch_unwind(AssertUnwindSafe(|| simulate(seed, &mut coverage)));
         assert!(result.is_ok(), "seed {seed} fails, after {coverage:?}");
     }
