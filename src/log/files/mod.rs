@@ -151,7 +151,9 @@ impl Files {
 
     /// Closes the files of sealed segments that were opened without `O_DIRECT`.
     pub fn close_buffered(&mut self, segments: &mut Segments, wake: &mut Wakeup) {
-        let is_buffered = |one: &Segment| one.phase() == Phase::Sealed && !one.file().is_direct();
+        let is_buffered = |one: &Segment| {
+            one.phase() == Phase::Sealed && one.file().is_name_durable() && !one.file().is_direct()
+        };
         for number in segments.numbers() {
             if segments.get(number).is_some_and(is_buffered) {
                 self.detach(segments, number, wake);
