@@ -39,8 +39,8 @@ impl Storage {
         measured: &ProbeResults,
     ) -> Storage {
         let direct = direct_io::is_direct(config.io, dirs);
-        if let Some(path) = config.fetch_path.forced().filter(|it| direct && it.uses_page_cache()) {
-            tracing::warn!("--fetch-path {} needs --io buffered; using send", path.name());
+        if direct {
+            config.fetch_path.warn_if_it_needs_page_cache();
         }
         let uses_journal = flush_method::uses_journal(config.flush_method, dirs);
         let commits = dirs.first().filter(|_| uses_journal);

@@ -34,4 +34,11 @@ impl FetchPathFlag {
             FetchPathFlag::Splice => Some(SendPath::Splice),
         }
     }
+
+    /// Tells the user of direct I/O that the forced path is not used.
+    pub(crate) fn warn_if_it_needs_page_cache(self) {
+        if let Some(path) = self.forced().filter(|path| path.uses_page_cache()) {
+            tracing::warn!("--fetch-path {} needs --io buffered; using send", path.name());
+        }
+    }
 }
