@@ -1,7 +1,7 @@
 //! CRC-32C, the checksum of record batches and producer snapshots.
 //!
-//! The feature `crc-fast` selects an implementation that is faster on large batches. `ringlog-bench
-//! checksum` compares the two.
+//! The feature `crc-fast` selects an implementation that can use AVX-512. Which of the two is
+//! faster depends on the CPU: `ringlog-bench checksum` compares them.
 
 #[cfg(feature = "crc-fast")]
 mod engine {
