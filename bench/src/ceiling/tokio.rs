@@ -15,6 +15,8 @@ use crate::load::wire::{self, BATCH_AT, HEAD_LEN};
 use crate::sys;
 
 const READ_BYTES: usize = 256 << 10;
+/// The backlog of tokio-uring's own listeners.
+const BACKLOG: i32 = 1024;
 
 /// Arguments of the child process that runs this server.
 #[derive(clap::Args)]
@@ -32,7 +34,9 @@ pub fn serve(TokioServerArgs { cpu, file }: &TokioServerArgs) -> Result<(), Stri
     cpu.map_or(Ok(()), sys::pin_to).map_err(why)?;
     tokio_uring::start(async {
         let log = Rc::new(Log::create(file).await?);
-        let listener = TcpListener::from_std(sys::listen()?);
+        let listener = sys::listen()?;
+        rustix::net::listen(&listener, BACKLOG)?;
+        let listener = TcpListener::from_std(listener);
         writeln!(io::stdout(), "listening on {}", listener.local_addr()?)?;
         accept(&listener, &log).await
     })
