@@ -6,6 +6,7 @@
 
 use std::collections::VecDeque;
 
+use crate::support::seeds::seeds;
 use crate::support::{Driver, Stopped, create_topic, offset, sequenced, world};
 use ringlog::io::sim::{Prng, World};
 use ringlog::log::{AppendError, LogConfig, Waiter};
@@ -119,16 +120,9 @@ fn recover_and_check(world: &World, what: &str) {
     }
 }
 
-fn seeds() -> Vec<u64> {
-    match std::env::var("RINGLOG_SEED") {
-        Ok(seed) => vec![seed.parse().expect("a number")],
-        Err(_) => (0..12).collect(),
-    }
-}
-
 #[test]
 fn each_record_is_stored_once_and_in_order_wherever_the_run_stops() {
-    for seed in seeds() {
+    for seed in seeds(0..12) {
         for cut in 0.. {
             let what = format!("seed {seed}, cut {cut}");
             let (world, mut prng) = (world(seed), Prng::new(seed));

@@ -8,6 +8,7 @@
 
 use std::path::Path;
 
+use crate::support::seeds::seeds;
 use crate::support::{Driver, Stopped, batch, create_topic, log_dir, offset, world};
 use ringlog::format::batch::Codec;
 use ringlog::format::name::{FileKind, FileState, SegmentFile};
@@ -615,13 +616,9 @@ fn sweep(plan: &Plan, seed: u64) -> usize {
 }
 
 fn sweep_all(plans: &[Plan]) {
-    let seeds = match std::env::var("RINGLOG_SEED") {
-        Ok(seed) => vec![seed.parse().expect("RINGLOG_SEED is a number")],
-        Err(_) => vec![1, 2],
-    };
     for plan in plans {
-        for seed in &seeds {
-            let cuts = sweep(plan, *seed);
+        for seed in seeds(1..3) {
+            let cuts = sweep(plan, seed);
             println!("{} then {:?}, seed {seed}: {cuts} cuts", plan.policy, plan.then);
             assert!(cuts > 60, "a workload of {cuts} steps tests little");
         }

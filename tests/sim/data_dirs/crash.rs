@@ -19,6 +19,7 @@ use ringlog::server::control::Phase;
 use uuid::Uuid;
 
 use super::harness::{Server, with};
+use crate::support::seeds::seeds;
 
 const DIRS: [&str; 2] = ["/a", "/b"];
 
@@ -232,11 +233,7 @@ fn sweep(seed: u64) -> u64 {
 
 #[test]
 fn topics_checkpoints_and_identities_survive_every_power_cut() {
-    let seeds = match std::env::var("RINGLOG_SEED") {
-        Ok(seed) => vec![seed.parse().expect("RINGLOG_SEED is a number")],
-        Err(_) => vec![1, 2, 3],
-    };
-    for seed in seeds {
+    for seed in seeds(1..4) {
         let cuts = sweep(seed);
         println!("seed {seed}: {cuts} cuts");
         assert!(cuts > 200, "a run of {cuts} steps tests little");

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use crate::support;
+use crate::support::seeds::seeds;
 use crate::support::{Driver, batch, log_dir, offset, world};
 use ringlog::format::batch::{Codec, parse_header, reseal, write_header};
 use ringlog::format::builder::BatchBuilder;
@@ -138,13 +139,6 @@ impl Model {
     }
 }
 
-fn seeds() -> Vec<u64> {
-    match std::env::var("RINGLOG_SEED") {
-        Ok(seed) => vec![seed.parse().expect("RINGLOG_SEED is a number")],
-        Err(_) => (0..40).collect(),
-    }
-}
-
 /// A batch whose times jump back and forth.
 fn some_batch(prng: &mut Prng, model: &mut Model) -> Vec<u8> {
     let codec = Codec::ALL[prng.below(5) as usize];
@@ -263,7 +257,7 @@ fn look(driver: &mut Driver, prng: &mut Prng, model: &Model) {
 
 #[test]
 fn a_log_does_what_a_vector_does() {
-    for seed in seeds() {
+    for seed in seeds(0..40) {
         println!("seed {seed}");
         run_model(seed);
     }

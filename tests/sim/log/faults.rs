@@ -1,5 +1,6 @@
 //! One log on a simulated machine that fails: short writes, full disks, failed and slow flushes.
 
+use crate::support::seeds::seeds;
 use crate::support::{Driver, batch, log_dir, offset, world};
 use ringlog::format::batch::Codec;
 use ringlog::io::Errno;
@@ -524,11 +525,7 @@ fn run_without_space(seed: u64) {
 
 #[test]
 fn space_may_come_and_go_at_any_time() {
-    let seeds = match std::env::var("RINGLOG_SEED") {
-        Ok(seed) => vec![seed.parse().expect("RINGLOG_SEED is a number")],
-        Err(_) => (0..200).collect::<Vec<u64>>(),
-    };
-    for seed in seeds {
+    for seed in seeds(0..200) {
         run_without_space(seed);
     }
 }

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use crate::support;
+use crate::support::seeds::seeds;
 use crate::support::{Driver, log_dir, offset, params, sequenced, world};
 use ringlog::format::batch::{Attributes, Codec, assign};
 use ringlog::format::builder::BatchBuilder;
@@ -191,16 +192,9 @@ fn one_life(driver: &mut Driver, model: &mut Model, prng: &mut Prng) {
     assert_eq!(ends.len(), 0, "acks that never came");
 }
 
-fn seeds(count: u64) -> Vec<u64> {
-    match std::env::var("RINGLOG_SEED") {
-        Ok(seed) => vec![seed.parse().expect("a number")],
-        Err(_) => (0..count).collect(),
-    }
-}
-
 #[test]
 fn every_verdict_is_that_of_a_list_of_all_batches() {
-    for seed in seeds(25) {
+    for seed in seeds(0..25) {
         let (world, mut prng, mut model) = (world(seed), Prng::new(seed), Model::default());
         world.set_wall_ms(TIME);
         let config = config(["group", "os", "bytes:400", "each"][seed as usize % 4]);
