@@ -11,7 +11,7 @@ use crate::io::op::Waker;
 
 pub use super::fetch::remote::index::ChunkIndex;
 
-/// A shard's share of the cache, and its way to the download thread.
+/// A shard's share of the cache, and its channel to the download thread.
 #[derive(Clone, Debug)]
 pub struct DownloadLink {
     /// The shard bounds this queue: by its downloads in flight, and by the files that it has.
@@ -32,7 +32,7 @@ pub(crate) struct CacheKey {
     pub chunk: Option<usize>,
 }
 
-/// The download thread takes orders in sequence, so a file is gone before its room is used again.
+/// The download thread takes requests in order, so a file is unlinked before its space is reused.
 #[derive(Debug)]
 pub enum DownloadOrder {
     Get(Download, DownloadReply),
@@ -68,7 +68,7 @@ pub struct DownloadReply {
 
 impl DownloadReply {
     pub fn send(self, result: Downloaded) {
-        // The channel has room for all downloads in flight, so this fails only after a shutdown.
+        // The channel fits all downloads in flight, so this fails only after a shutdown.
         let _ = self.results.try_send((self.key, result));
         self.waker.wake();
     }

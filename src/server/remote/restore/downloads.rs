@@ -17,7 +17,7 @@ use crate::server::remote::commit::Committer;
 use crate::server::remote::extents::{Extent, PARALLEL_GETS, chunk_table, is_damage, read_extents};
 use crate::server::remote::store::{Store, StoreError};
 
-/// Where an object goes.
+/// The destination of a downloaded object.
 #[derive(Clone)]
 struct Destination {
     path: PathBuf,

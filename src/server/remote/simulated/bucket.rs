@@ -19,7 +19,7 @@ use object_store::{
 use super::machine::draw;
 use crate::server::remote::host::sleep;
 
-/// The longest way of a request or a response.
+/// The greatest one-way latency of a request or a response.
 const DELAY_US_MAX: u64 = 600;
 
 /// A bucket that outlives the simulated servers. Clones share it.

@@ -26,7 +26,7 @@ use counters::StoreOperation;
 pub(crate) use counters::StoreCounters;
 pub(crate) use error::{StoreError, StoreErrorKind};
 
-/// The size of a multipart upload's parts. S3 wants at least 5 MiB, except in the last.
+/// The size of a multipart upload's parts. S3 requires at least 5 MiB, except in the last.
 pub(crate) const PART_BYTES: usize = 8 << 20;
 /// Parts in flight per upload, so that reading one overlaps with sending another.
 const PARTS_IN_FLIGHT: usize = 2;

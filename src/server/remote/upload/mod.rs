@@ -1,10 +1,10 @@
 //! The upload thread. It copies logs to the store; no shard ever waits for it.
 //!
-//! Each partition goes round the phases in `tracked`. Three kinds of task share one tokio runtime:
+//! Each partition cycles through the phases in `tracked`. Three kinds of task share one runtime:
 //!
 //! | Task      | Job                                                                           |
 //! |-----------|-------------------------------------------------------------------------------|
-//! | `survey`  | looks at the logs once a tick, and starts jobs                                |
+//! | `survey`  | polls the logs once a tick, and starts jobs                                   |
 //! | `job`     | uploads what `plan` finds missing, through `transfer` and `scan`              |
 //! | `commits` | commits the jobs' manifests, saves them (`saved`), and lets the shards evict  |
 

@@ -1,7 +1,7 @@
-//! Tells what the cleaner has done to copied segments, where their offsets and sizes do not.
+//! Detects compaction of uploaded segments where their offsets and sizes do not show it.
 //!
-//! A pass writes a new file for each segment that it covers, even if it removes nothing. So a file
-//! with the modification time of its copy has met no pass since.
+//! A compaction pass rewrites each segment that it covers, even if it removes nothing. So a file
+//! whose modification time is unchanged since its upload has not been compacted.
 
 use super::plan::{is_copy_of, sealed_at};
 use super::scan::{LogRange, ScannedRange};

@@ -44,7 +44,7 @@ pub(super) struct KnownTopics {
 }
 
 impl UploadContext {
-    /// Nothing is uploaded while commits fail. That spares the disk, and the cleaner its pauses.
+    /// Nothing is uploaded while commits fail. That saves disk reads, and lets compaction run.
     pub fn may_upload(&self) -> bool {
         self.health.borrow().state == RemoteState::Ok
     }

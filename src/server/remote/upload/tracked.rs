@@ -81,7 +81,7 @@ pub(super) struct CopyProgress {
     pub was_settled: bool,
     /// The latest view; `None` if the log is not open or was not surveyed.
     pub view: Option<Rc<LogView>>,
-    /// The ids of this cycle's uploads, which the sweep must spare.
+    /// The ids of this cycle's uploads, which the sweep must not delete.
     pub uploads: Vec<UploadId>,
     /// The log end offset at the last interval, until the copy has reached it.
     pub due_end: Option<i64>,

@@ -1,7 +1,7 @@
 //! A shard's cache of chunks, which are files, and of chunk tables, which are in memory.
 //!
-//! Room is reserved before a download is ordered, so the cache neither overshoots nor pauses to be
-//! trimmed. A download belongs to the cache: it outlives the fetch that asked for it, and all
+//! Space is reserved before a download is requested, so the cache never exceeds its limit or stalls
+//! for eviction. A download belongs to the cache: it outlives the fetch that asked for it, and all
 //! readers share it.
 
 use std::collections::{BTreeMap, HashMap};
@@ -26,7 +26,7 @@ use crate::types::{Handle, Micros};
 const WAIT_MAX: Micros = Micros(10_000_000);
 /// The pause before a failed download is repeated.
 const RETRY_AFTER: Micros = Micros(250_000);
-/// A reader that found no room in the cache or in the queue tries again this soon.
+/// A reader that finds the cache or the queue full retries this soon.
 const ROOM_RETRY_AFTER: Micros = Micros(10_000);
 const IN_FLIGHT_MAX: usize = 64;
 /// An upper estimate of the memory of an entry without its content.
@@ -43,7 +43,7 @@ pub(in crate::shard::fetch) struct ChunkReader {
 
 #[derive(Debug)]
 pub(in crate::shard::fetch) enum Unavailable {
-    /// The task should look again when [`ChunkCache::receive`] names it, or at this time.
+    /// The task should retry when [`ChunkCache::receive`] names it, or at this time.
     Pending(Micros),
     Failed(RequestError),
 }
@@ -89,7 +89,7 @@ struct CacheEntry {
     stamp: u64,
     /// The time at which the waiting readers next get an error.
     error_at: Micros,
-    /// The last such time. Requests that began later wait anew, so that retries do not spin.
+    /// The last such time. Requests that began later wait again, so that retries do not spin.
     last_error_at: Option<Micros>,
     /// The reason for which the last download failed.
     failure: Option<String>,
@@ -167,7 +167,7 @@ impl ChunkCache {
         Some(content.clone())
     }
 
-    /// Orders a download for a reader, unless the cache or the queue is full.
+    /// Requests a download for a reader, unless the cache or the queue is full.
     pub(super) fn request<I: Io>(&mut self, cx: &mut Context<'_, I>, key: CacheKey, get: Download) {
         if self.in_flight < IN_FLIGHT_MAX
             && [Usage::Finished, Usage::Reading]
@@ -183,7 +183,7 @@ impl ChunkCache {
         self.in_flight < self.link.prefetches_max.min(IN_FLIGHT_MAX / 2)
     }
 
-    /// Orders a download if it displaces nothing that a reader still needs. Returns whether it did.
+    /// Requests a download if it evicts nothing that a reader still needs. Returns whether it did.
     pub(super) fn prefetch<I: Io>(
         &mut self,
         cx: &mut Context<'_, I>,

@@ -274,7 +274,7 @@ impl<I: Io> RemoteAccess<'_, '_, I> {
     }
 
     /// Prefetches from chunk `first` of the first segment on, and the tables that this needs.
-    /// Returns `None` if it has stopped for lack of room.
+    /// Returns `None` if it has stopped because the cache or the queue is full.
     fn prefetch(&mut self, segments: &[RemoteSegment], mut first: usize) -> Option<()> {
         let mut left = PREFETCH_CHUNKS;
         for segment in segments.iter().filter(|segment| segment.bytes > 0) {

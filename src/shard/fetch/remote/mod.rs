@@ -2,7 +2,7 @@
 //! whole batches, so a lookup yields an ordinary file range, and every send path works unchanged.
 //!
 //! A lookup never waits for the store. On a miss it requests the chunk and reports
-//! [`Unavailable::Pending`]; its task parks, and looks again when the chunk has arrived.
+//! [`Unavailable::Pending`]; its task parks, and retries when the chunk has arrived.
 //!
 //! | File           | Purpose                                                         |
 //! |----------------|-----------------------------------------------------------------|
