@@ -17,7 +17,7 @@ use super::loader::Loader;
 use super::member::join_refused;
 use super::members::{JoinCall, JoinCapacity, MemberClaim, NAME_BYTES_MAX};
 use super::offsets::Expiry;
-use super::placement::{COORDINATOR_NOT_AVAILABLE, Placement};
+use super::placement::Placement;
 use super::queries::Query;
 use super::round::{Clocks, MonotonicMs, Round, TransactionalProducer};
 use super::table::{Group, GroupTable};
@@ -37,10 +37,6 @@ use crate::throttle::log_seldom;
 
 /// Kafka's `offsets.retention.check.interval.ms`.
 const SWEEP_EVERY_MS: i64 = 600_000;
-/// The minimum interval between reloads of failed partitions.
-const RELOAD_EVERY_MS: i64 = 1000;
-/// A load blocks all groups, so the pause after it is at least this many times its duration.
-const RELOAD_PAUSE_FACTOR: i64 = 10;
 /// Serving a request with many small items takes up to this multiple of its size.
 const REQUEST_WORK_FACTOR: usize = 8;
 const EXPIRED_PER_ROUND_MAX: usize = 1024;
@@ -56,7 +52,6 @@ pub(super) struct Coordinator {
     join_delay_ms: i64,
     /// `None` until the first load.
     sweep_at: Option<MonotonicMs>,
-    reload_at: MonotonicMs,
 }
 
 impl Coordinator {
@@ -72,7 +67,6 @@ impl Coordinator {
             retention_ms: millis(config.group_retention),
             join_delay_ms: config.group_join_delay.as_millis() as i64,
             sweep_at: None,
-            reload_at: 0,
         }
     }
 
@@ -85,11 +79,11 @@ impl Coordinator {
         catalogue: &Catalogue,
         clocks: &dyn Fn() -> Clocks,
     ) -> bool {
-        let partitions = self.placement.to_load();
         let began = clocks().now;
-        if partitions.is_empty() || began < self.reload_at {
+        if self.placement.partitions.load_at().is_none_or(|due| began < due) {
             return false;
         }
+        let partitions: Vec<usize> = self.placement.partitions.to_load().collect();
         let (table, placement, budget) = (&mut self.table, &mut self.placement, self.budget);
         let has_loaded =
             Loader { table, placement, store, budget, clocks }.load(&partitions, catalogue);
@@ -97,11 +91,9 @@ impl Coordinator {
             self.purged = 0;
         }
         let now = clocks().now;
-        match self.sweep_at {
-            Some(_) => {
-                self.reload_at = now + RELOAD_EVERY_MS.max(RELOAD_PAUSE_FACTOR * (now - began))
-            }
-            None => self.schedule_sweep(now),
+        self.placement.partitions.on_load_finished(began, now);
+        if self.sweep_at.is_none() {
+            self.schedule_sweep(now);
         }
         has_loaded
     }
@@ -109,7 +101,7 @@ impl Coordinator {
     /// The partition of `__consumer_offsets` that a transaction needs for this group's offsets.
     pub(super) fn offsets_partition(&self, group: &str) -> Result<usize, Code> {
         legal(group)?;
-        self.placement.locate(group, &self.table).map_err(|_| COORDINATOR_NOT_AVAILABLE)
+        self.placement.locate(group, &self.table).map_err(|_| Code::COORDINATOR_NOT_AVAILABLE)
     }
 
     /// Does in memory what the producer's marker in this partition does at a load. Call it once the
@@ -124,7 +116,7 @@ impl Coordinator {
         let groups = self.table.iter().filter(|(_, group)| group.partition == partition);
         let waiting = groups.flat_map(|(_, group)| group.members.waiting()).collect();
         self.table.forget(partition);
-        self.placement.set_failed(partition, error);
+        self.placement.partitions.set_failed(partition, &error);
         waiting
     }
 
@@ -309,7 +301,7 @@ impl Coordinator {
                 None => {
                     let is_complete = placement.is_complete();
                     let error_code =
-                        if is_complete { Code::NONE } else { COORDINATOR_NOT_AVAILABLE };
+                        if is_complete { Code::NONE } else { Code::COORDINATOR_NOT_AVAILABLE };
                     ListGroupsResponse { error_code, ..query.list(&request, |_| true) }.into()
                 }
             },
@@ -333,7 +325,7 @@ impl Coordinator {
         work: impl FnOnce(&mut Group, &mut OffsetIndex, &mut Round<'_>) -> R,
     ) -> Result<R, Code> {
         let located = self.placement.locate(name, &self.table);
-        let partition = located.map_err(|_| COORDINATOR_NOT_AVAILABLE)?;
+        let partition = located.map_err(|_| Code::COORDINATOR_NOT_AVAILABLE)?;
         round.select(Some(partition));
         Ok(self.table.update(name, partition, |group, index| work(group, index, round)))
     }
@@ -422,7 +414,7 @@ impl Coordinator {
     ) -> OffsetCommitResponse {
         let name = request.group_id.clone();
         if self.placement.locate(&name, &self.table).is_err() {
-            return commit_refused(&request, COORDINATOR_NOT_AVAILABLE);
+            return commit_refused(&request, Code::COORDINATOR_NOT_AVAILABLE);
         }
         let available_bytes = self.budget.state_bytes().saturating_sub(self.table.bytes());
         // Pending offsets may take half of the headroom, so that known offsets can still advance.

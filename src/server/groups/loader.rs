@@ -54,13 +54,14 @@ impl Loader<'_> {
                 break;
             }
             let wanted = std::mem::take(&mut self.placement.oversized);
-            self.pass(&self.placement.loaded(), Some(&wanted));
+            self.pass(&self.placement.partitions.loaded(), Some(&wanted));
             if self.placement.oversized.len() >= wanted.len() {
                 break;
             }
         }
         self.evict_for_rebalances();
-        self.placement.infer_partitions(self.table);
+        let keys = || self.table.iter().map(|(name, group)| (&name[..], group.partition));
+        self.placement.partitions.infer_partitions(keys);
         self.follow_truncations(catalogue);
         true
     }
@@ -75,13 +76,13 @@ impl Loader<'_> {
             {
                 Ok(damaged) => {
                     has_loaded = true;
-                    self.placement.set_loaded(partition);
+                    self.placement.partitions.set_loaded(partition);
                     if wanted.is_none() {
                         log_findings(partition, damaged + counts.malformed);
                     }
                 }
                 Err(error) => {
-                    self.placement.set_failed(partition, error);
+                    self.placement.partitions.set_failed(partition, &error);
                     if counts.records > 0 || wanted.is_some() {
                         self.table.forget(partition);
                     }

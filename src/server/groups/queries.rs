@@ -9,7 +9,7 @@ use ringlog_kafka::messages::*;
 
 use super::budget::{ResponseBudget, TooLarge};
 use super::offsets::Offsets;
-use super::placement::{COORDINATOR_NOT_AVAILABLE, Placement};
+use super::placement::Placement;
 use super::table::{Group, GroupTable};
 use crate::access::{Operation::Describe, Resource};
 use crate::shard::catalogue::Catalogue;
@@ -34,7 +34,7 @@ pub(super) struct Query<'a> {
 impl<'a> Query<'a> {
     fn group(&self, name: &str) -> Result<Option<&'a Group>, Code> {
         self.rights.check(Describe, Resource::Group(name))?;
-        self.placement.locate(name, self.table).map_err(|_| COORDINATOR_NOT_AVAILABLE)?;
+        self.placement.locate(name, self.table).map_err(|_| Code::COORDINATOR_NOT_AVAILABLE)?;
         Ok(self.table.get(name))
     }
 

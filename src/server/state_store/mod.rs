@@ -3,8 +3,9 @@
 //! restart or a partition failure, [`StateStore::load`] replays the log.
 //!
 //! Partitions fail independently, and records are opaque to the store. `transport` reaches the
-//! shards and the control thread; `replay` reads a partition.
+//! shards and the control thread; `replay` reads a partition; `placement` knows which are loaded.
 
+mod placement;
 mod replay;
 #[cfg(test)]
 pub(super) mod simulated;
@@ -23,6 +24,7 @@ use crate::shard::mailbox::InternalTopic;
 use crate::types::WallMs;
 use transport::PendingResults;
 
+pub(crate) use placement::StatePlacement;
 pub(crate) use replay::{LoadedRecord, RecordKind};
 pub(crate) use transport::{
     Clocks, Mailboxes, MonotonicMs, ServerLink, Simulation, StoreTransport,

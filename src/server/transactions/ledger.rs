@@ -8,11 +8,12 @@ use ringlog_kafka::Code;
 use ringlog_kafka::stored::{TRANSACTIONS_TOPIC, TransactionRecord, TransactionStatus};
 
 use super::loader::{LoadFindings, PREDECESSOR_HEADER, StateLoader, encode_predecessor};
-use super::placement::StatePlacement;
 use super::table::TransactionTable;
 use super::transaction::{Claim, EpochChange, ProducerEpoch, Transaction};
 use crate::server::config::ServerConfig;
-use crate::server::state_store::{Clocks, MonotonicMs, NewRecord, ServerLink, StateStore};
+use crate::server::state_store::{
+    Clocks, MonotonicMs, NewRecord, ServerLink, StatePlacement, StateStore,
+};
 use crate::shard::internal::InternalError;
 use crate::shard::mailbox::ControlRequest;
 use crate::throttle::log_seldom;
@@ -86,7 +87,7 @@ impl Ledger {
     pub fn new(config: &ServerConfig, link: Rc<ServerLink>, store: StateStore) -> Ledger {
         Ledger {
             table: TransactionTable::default(),
-            placement: StatePlacement::new(store.partitions()),
+            placement: placement_in(&store),
             store,
             timeout_max_ms: config.kafka.transaction_timeout_max.as_millis() as i64,
             retention_ms: config.kafka.transactional_id_retention.as_millis() as i64,
@@ -103,7 +104,7 @@ impl Ledger {
     /// Forgets all ids, and continues with another topic.
     pub fn replace_store(&mut self, store: StateStore) {
         (self.table, self.sync_at) = Default::default();
-        self.placement = StatePlacement::new(store.partitions());
+        self.placement = placement_in(&store);
         self.store = store;
     }
 
@@ -154,7 +155,8 @@ impl Ledger {
         self.link.tell_control(ControlRequest::ProducerIdsLoaded(findings.highest_producer_id));
         self.count_early_expiries(findings.evicted);
         if !loaded.is_empty() {
-            self.placement.infer_partitions(&self.table);
+            let keys = || self.table.iter().map(|(id, one)| (&id[..], one.state_partition));
+            self.placement.infer_partitions(keys);
         }
         self.placement.on_load_finished(began, self.link.clocks().now);
         let prepared = self.table.open().filter(|(_, one)| one.is_prepared());
@@ -167,7 +169,10 @@ impl Ledger {
         if !(1..=ID_BYTES_MAX).contains(&id.len()) {
             return Err(Code::INVALID_REQUEST);
         }
-        self.table.get(id).map_or_else(|| self.placement.locate(id), |one| Ok(one.state_partition))
+        match self.table.get(id) {
+            Some(known) => Ok(known.state_partition),
+            None => self.placement.locate(id).map_err(|_| Code::COORDINATOR_NOT_AVAILABLE),
+        }
     }
 
     fn find(&self, id: &str) -> Result<&Transaction, Code> {
@@ -464,4 +469,8 @@ impl Ledger {
         let all = [timeout_at, self.expiry_at(), self.sync_at, self.placement.load_at()];
         all.into_iter().flatten().min()
     }
+}
+
+fn placement_in(store: &StateStore) -> StatePlacement {
+    StatePlacement::new(TRANSACTIONS_TOPIC, "transactions", store.partitions())
 }

@@ -18,14 +18,12 @@
 //! | `markers.rs`     | sends markers, and repeats those that fail               |
 //! | `operator.rs`    | WriteTxnMarkers: aborts of unknown transactions          |
 //! | `queries.rs`     | DescribeTransactions, ListTransactions, the metrics      |
-//! | `placement.rs`   | each id's partition, and which partitions are in memory  |
 //! | `loader.rs`      | rebuilds the ids from their records                      |
 
 mod ledger;
 mod loader;
 mod markers;
 mod operator;
-mod placement;
 mod queries;
 mod requests;
 mod table;

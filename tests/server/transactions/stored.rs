@@ -47,8 +47,8 @@ fn batches(partitions: usize, records: &[TransactionRecord]) -> Vec<Vec<Vec<u8>>
     logs
 }
 
-/// Stops the server, replaces its topic, and starts it again. Each batch is a segment.
-pub fn restarted_with(mut served: Served, logs: &[Vec<Vec<u8>>]) -> Served {
+/// Stops the server, and replaces its topic. Each batch is a segment.
+fn replace_topic(served: &mut Served, logs: &[Vec<Vec<u8>>]) {
     assert!(served.server.stop().success());
     let data = served.dir.path().join("data");
     remove_own_files(&data);
@@ -65,6 +65,10 @@ pub fn restarted_with(mut served: Served, logs: &[Vec<Vec<u8>>]) -> Served {
             std::fs::write(dir.join(format!("{offset:020}.log")), batch).unwrap();
         }
     }
+}
+
+pub fn restarted_with(mut served: Served, logs: &[Vec<Vec<u8>>]) -> Served {
+    replace_topic(&mut served, logs);
     Served::on(served.dir, served.flags)
 }
 
@@ -99,14 +103,23 @@ fn a_start_ends_what_a_broker_has_prepared_and_keeps_its_fifty_partitions() {
 fn ids_whose_partition_is_missing_are_refused_instead_of_starting_anew() {
     let producers = (0..100).map(|at| Transactor::resumed(&format!("p{at}"), Old, at, 3));
     let records: Vec<_> = producers.map(|producer| record(&producer, Empty)).collect();
-    let served = restarted_with(Served::new(&[]), &batches(50, &records)[..12]);
-    let mut peer = served.connect(0);
-    for TransactionRecord { id, .. } in &records {
-        let response = peer.ask(5, init_request(id, 1000));
-        let is_here = partition_of(id, 50) < 12;
-        let expected =
-            if is_here { (Code::NONE, 4) } else { (Code::COORDINATOR_NOT_AVAILABLE, -1) };
-        assert_eq!((response.error_code, response.producer_epoch), expected);
+    // A count other than a broker's default is inferred only if the partitions also have a gap.
+    for (count, missing) in [(50, Vec::from_iter(12..50)), (4, vec![1, 3])] {
+        let mut served = Served::new(&[]);
+        replace_topic(&mut served, &batches(count, &records));
+        for index in &missing {
+            let dir = served.dir.path().join(format!("data/{TRANSACTIONS_TOPIC}-{index}"));
+            std::fs::remove_dir_all(dir).unwrap();
+        }
+        let served = Served::on(served.dir, served.flags);
+        let mut peer = served.connect(0);
+        for TransactionRecord { id, .. } in &records {
+            let response = peer.ask(5, init_request(id, 1000));
+            let is_here = !missing.contains(&partition_of(id, count));
+            let expected =
+                if is_here { (Code::NONE, 4) } else { (Code::COORDINATOR_NOT_AVAILABLE, -1) };
+            assert_eq!((response.error_code, response.producer_epoch), expected);
+        }
     }
 }
 
