@@ -150,7 +150,7 @@ impl<I: Io> Shard<I> {
     /// Takes another thread's reply to a forwarded request. With an error, `body` is its message.
     fn forwarded_reply(&mut self, to: Waiter, error: ErrorCode, body: Vec<u8>) {
         let (request, (refs, _)) = (RequestId::of(to), &mut self.split());
-        if refs.connections.is_held_for(request) {
+        if refs.connections.is_verification(request) {
             let why = || String::from_utf8_lossy(&body).into_owned();
             let answer = (error == ErrorCode::None).then_some(&body[..]).ok_or_else(why);
             return verify::answered(refs, request.conn, answer);

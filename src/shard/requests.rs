@@ -137,7 +137,7 @@ impl<I: Io> Shard<I> {
                 parts.produce.append_native(&mut refs.cx, refs.partitions, waiter, frame)
             }
             Verification::Refused(error) => refuse(&mut refs.cx, RefusedFor::Invalid, error),
-            Verification::Held => ProduceOutcome::Backpressure(frame),
+            Verification::Pending => ProduceOutcome::Backpressure(frame),
         };
         match outcome {
             ProduceOutcome::Staged { append_time } => {

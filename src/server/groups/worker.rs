@@ -17,7 +17,9 @@ use crate::server::config::ServerConfig;
 use crate::server::state_store::{Mailboxes, ServerLink, Simulation};
 use crate::server::state_store::{StateStore, StoreLimits, StoreTransport};
 use crate::server::topic_config::INTERNAL_TOPIC_SETTINGS;
-use crate::server::transactions::{CallResult, HeldCall, OffsetsDecision, TransactionCoordinator};
+use crate::server::transactions::{
+    CallResult, OffsetsDecision, PendingCall, TransactionCoordinator,
+};
 use crate::shard::catalogue::Catalogue;
 use crate::shard::groups_mailbox::{GroupsInbox, QueuedCall};
 use crate::shard::guard::Rights;
@@ -83,7 +85,7 @@ fn new_groups(config: &ServerConfig, store: &StateStore) -> Coordinator {
 }
 
 fn serve_transactional(
-    call: HeldCall,
+    call: PendingCall,
     transactions: &mut TransactionCoordinator,
     groups: &mut Coordinator,
     catalogue: &Catalogue,
@@ -174,14 +176,14 @@ impl Worker {
         let (groups, transactions) = (&mut self.groups, &mut self.transactions);
         let clocks = self.link.clocks();
         let mut round = Round::new(clocks, &mut self.offsets_store);
-        let mut held = transactions.begin_round(clocks);
+        let mut pending = transactions.begin_round(clocks);
         for _ in 0..MAILBOX_MESSAGES_MAX {
             // Reading the catalogue after the request makes it at least as new as the client's
             // view.
             self.next = self.next.take().or_else(|| self.inbox.try_recv());
             let (catalogue, deleted) = self.updates.take();
             groups.delete_topics(deleted, &mut round);
-            for call in held.drain(..) {
+            for call in pending.drain(..) {
                 serve_transactional(call, transactions, groups, &catalogue, &mut round);
             }
             if !round.store().is_current(&catalogue) || !transactions.is_current(&catalogue) {

@@ -51,7 +51,7 @@ use requests::{Dependency, DueGrant, ProducerRequest, Served};
 
 /// A request waits this long for the end of its id's last transaction. The error that it gets
 /// instead makes clients back off.
-const HOLD_MS: i64 = 1000;
+const POSTPONE_MS: i64 = 1000;
 const OPERATOR_ABORT_POLL_MS: i64 = 10;
 
 /// The end of a producer's transaction in one partition of `__consumer_offsets`.
@@ -63,7 +63,7 @@ pub(super) struct OffsetsDecision {
 }
 
 /// A request that was put off, or is served for the first time.
-pub(super) struct HeldCall {
+pub(super) struct PendingCall {
     queued: QueuedCall,
     until: MonotonicMs,
 }
@@ -84,7 +84,7 @@ pub(super) struct TransactionCoordinator {
     markers: MarkerQueue,
     aborts: OperatorAborts,
     /// Requests that were put off, oldest first, and when some of them may get further.
-    held: Vec<HeldCall>,
+    postponed: Vec<PendingCall>,
     retry_at: Option<MonotonicMs>,
     /// The round's grants and responses, which wait for its records to be durable.
     grants: Vec<DueGrant>,
@@ -99,7 +99,7 @@ impl TransactionCoordinator {
             link,
             markers: MarkerQueue::new(),
             aborts: OperatorAborts::new(),
-            held: Vec::new(),
+            postponed: Vec::new(),
             retry_at: None,
             grants: Vec::new(),
             responses: Vec::new(),
@@ -151,7 +151,7 @@ impl TransactionCoordinator {
     }
 
     /// Completes the transactions whose markers are durable. Returns the requests to serve again.
-    pub fn begin_round(&mut self, clocks: Clocks) -> Vec<HeldCall> {
+    pub fn begin_round(&mut self, clocks: Clocks) -> Vec<PendingCall> {
         self.ledger.set_clocks(clocks);
         let mut is_due = self.retry_at.is_some_and(|at| at <= clocks.now);
         for id in self.markers.take_done(clocks.now) {
@@ -161,30 +161,30 @@ impl TransactionCoordinator {
             return Vec::new();
         }
         self.retry_at = None;
-        std::mem::take(&mut self.held)
+        std::mem::take(&mut self.postponed)
     }
 
     /// Prepares a new request for [`TransactionCoordinator::serve`].
-    pub fn admit(&self, queued: QueuedCall) -> HeldCall {
-        HeldCall { queued, until: self.ledger.clocks().now + HOLD_MS }
+    pub fn admit(&self, queued: QueuedCall) -> PendingCall {
+        PendingCall { queued, until: self.ledger.clocks().now + POSTPONE_MS }
     }
 
-    /// Serves or holds a request. A verified TxnOffsetCommit is returned for the group coordinator,
-    /// whose `offsets_partition` gives a group's partition of `__consumer_offsets`.
+    /// Serves or postpones a request. A verified TxnOffsetCommit is returned for the group
+    /// coordinator, whose `offsets_partition` gives a group's partition of `__consumer_offsets`.
     pub fn serve(
         &mut self,
-        held: HeldCall,
+        pending: PendingCall,
         catalogue: &Catalogue,
         offsets_partition: impl Fn(&str) -> Result<usize, Code>,
     ) -> Option<QueuedCall> {
-        let QueuedCall { call, rights, .. } = &held.queued;
+        let QueuedCall { call, rights, .. } = &pending.queued;
         let (caller, now) = (call.caller, self.ledger.clocks().now);
         let mut request = ProducerRequest {
             ledger: &mut self.ledger,
             catalogue,
             rights,
             version: caller.head.version,
-            may_wait: now < held.until,
+            may_wait: now < pending.until,
             grants: &mut self.grants,
             dependency: Dependency::None,
         };
@@ -196,7 +196,7 @@ impl TransactionCoordinator {
             }
             // The abort would drop these offsets from memory, though they follow it in the log.
             Request::TxnOffsetCommit(commit) if self.aborts.is_aborting(commit.producer_id) => {
-                self.hold(now + OPERATOR_ABORT_POLL_MS, held);
+                self.postpone(now + OPERATOR_ABORT_POLL_MS, pending);
                 return None;
             }
             Request::TxnOffsetCommit(commit) => {
@@ -204,16 +204,16 @@ impl TransactionCoordinator {
             }
             Request::EndTxn(end) => request.end(end),
             _ => {
-                self.serve_operator(&held.queued, catalogue);
+                self.serve_operator(&pending.queued, catalogue);
                 return None;
             }
         };
         let dependency = request.dependency;
         match served {
-            Served::Verified => return Some(held.queued),
+            Served::Verified => return Some(pending.queued),
             Served::Response(response) => self.respond(caller, &response, dependency),
-            Served::Ending => self.hold(held.until, held),
-            Served::NotDurable => self.hold(now, held),
+            Served::Ending => self.postpone(pending.until, pending),
+            Served::NotDurable => self.postpone(now, pending),
         }
         None
     }
@@ -242,9 +242,9 @@ impl TransactionCoordinator {
         self.respond(call.caller, &response, Dependency::All);
     }
 
-    fn hold(&mut self, retry_at: MonotonicMs, held: HeldCall) {
+    fn postpone(&mut self, retry_at: MonotonicMs, pending: PendingCall) {
         self.retry_at = Some(self.retry_at.map_or(retry_at, |at| at.min(retry_at)));
-        self.held.push(held);
+        self.postponed.push(pending);
     }
 
     fn respond(&mut self, caller: Caller, response: &Response, dependency: Dependency) {

@@ -7,6 +7,7 @@ use super::framing::NextFrame;
 use super::protocol::Protocol;
 use super::queue::{PendingRequest, RequestQueue, RequestState};
 use super::transport::Transport;
+use super::verification::VerificationState;
 use crate::access::Identity;
 use crate::io::buffers::{Pool, Slice};
 use crate::shard::ShardLimits;
@@ -14,7 +15,6 @@ use crate::shard::fetch::read_ahead::ReadAheadState;
 use crate::shard::histograms::Stage;
 use crate::shard::ids::ConnId;
 use crate::shard::response::{Encoding, Piece, Response};
-use crate::shard::transactions::hold::Hold;
 use crate::types::Micros;
 
 /// With this many bytes of unsent responses, no more requests are read: a peer that does not read
@@ -60,7 +60,7 @@ pub(super) struct Connection {
     /// A request under backpressure, which is retried before the next one is read.
     blocked_frame: Option<Slice>,
     /// The verification of the blocked frame's transaction.
-    hold: Option<Box<Hold>>,
+    verification: Option<Box<VerificationState>>,
     /// No request is read until the queue is empty.
     is_draining: bool,
     is_closing: bool,
@@ -80,7 +80,7 @@ impl Connection {
             timed: VecDeque::new(),
             read_ahead: ReadAheadState::default(),
             blocked_frame: None,
-            hold: None,
+            verification: None,
             is_draining: false,
             is_closing: false,
             is_scheduled: false,
@@ -160,16 +160,16 @@ impl Connection {
     }
 
     pub fn take_blocked_frame(&mut self) -> Option<Slice> {
-        if self.is_held() { None } else { self.blocked_frame.take() }
+        if self.awaits_verification() { None } else { self.blocked_frame.take() }
     }
 
-    pub fn hold(&mut self) -> &mut Option<Box<Hold>> {
-        &mut self.hold
+    pub fn verification(&mut self) -> &mut Option<Box<VerificationState>> {
+        &mut self.verification
     }
 
     /// Returns true while the blocked frame waits for the transaction coordinator.
-    pub fn is_held(&self) -> bool {
-        self.hold.as_ref().is_some_and(|hold| hold.is_waiting())
+    pub fn awaits_verification(&self) -> bool {
+        self.verification.as_ref().is_some_and(|verification| verification.is_waiting())
     }
 
     pub fn pause_until_drained(&mut self) {
@@ -231,7 +231,7 @@ impl Connection {
             matches!(oldest.state, RequestState::Produce { .. }) && oldest.received < before
         };
         self.requests.oldest_unanswered().is_some_and(is_late)
-            || self.is_blocked() && !self.is_held()
+            || self.is_blocked() && !self.awaits_verification()
     }
 
     /// Encodes the responses at the front of the queue, and passes them to the transport. Small

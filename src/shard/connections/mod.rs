@@ -14,6 +14,7 @@ pub(super) mod framing;
 pub(super) mod queue;
 pub(super) mod receive_buffer;
 pub(super) mod transport;
+pub(super) mod verification;
 
 mod accept;
 mod connection;

@@ -4,13 +4,13 @@
 use super::decoded::Cost;
 use super::framing::NextFrame;
 use super::transport::Intake;
+use super::verification::VerificationState;
 use super::{Connections, find};
 use crate::io::buffers::Slice;
 use crate::io::{Completion, Io, Op};
 use crate::shard::context::Context;
 use crate::shard::ids::{ConnId, RequestId};
 use crate::shard::label::Label;
-use crate::shard::transactions::hold::Hold;
 
 /// Most requests of one connection per iteration, for fairness.
 const REQUESTS_PER_ITERATION: usize = 64;
@@ -171,28 +171,29 @@ impl Connections {
     pub fn pause_reading<I: Io>(&mut self, cx: &mut Context<'_, I>, id: ConnId, frame: Slice) {
         let Some(connection) = self.get(id) else { return };
         connection.block_on(frame);
-        // A held frame is retried when the coordinator has answered.
-        if !connection.is_held() {
+        // An unverified frame is retried when the coordinator has answered.
+        if !connection.awaits_verification() {
             cx.metrics.count(|sum| sum.backpressure += 1);
             self.blocked.push(id);
         }
     }
 
-    pub fn take_hold(&mut self, id: ConnId) -> Option<Box<Hold>> {
-        self.get(id)?.hold().take()
+    pub fn take_verification(&mut self, id: ConnId) -> Option<Box<VerificationState>> {
+        self.get(id)?.verification().take()
     }
 
-    pub fn set_hold(&mut self, id: ConnId, hold: Box<Hold>) {
+    pub fn set_verification(&mut self, id: ConnId, verification: Box<VerificationState>) {
         if let Some(connection) = self.get(id) {
-            *connection.hold() = Some(hold);
+            *connection.verification() = Some(verification);
         }
     }
 
-    /// Returns true if `request` is the question that a held frame waits for. That has the number
-    /// of the entry which the frame will push.
-    pub fn is_held_for(&mut self, request: RequestId) -> bool {
-        self.get(request.conn)
-            .is_some_and(|one| one.is_held() && one.requests().next_sequence() == request.sequence)
+    /// Returns true if `request` is the question that a blocked frame waits for. That has the
+    /// number of the entry which the frame will push.
+    pub fn is_verification(&mut self, request: RequestId) -> bool {
+        self.get(request.conn).is_some_and(|one| {
+            one.awaits_verification() && one.requests().next_sequence() == request.sequence
+        })
     }
 
     /// Retries a connection's blocked frame in this iteration.

@@ -141,7 +141,7 @@ impl Staging {
                     parts.produce.append(&mut refs.cx, refs.partitions, append, batch)
                 }
                 Verification::Refused(error) => refuse(&mut refs.cx, RefusedFor::Invalid, error),
-                Verification::Held => ProduceOutcome::Backpressure(batch),
+                Verification::Pending => ProduceOutcome::Backpressure(batch),
             };
             match outcome {
                 ProduceOutcome::Staged { append_time } => {

@@ -4,7 +4,6 @@
 //! | File         | Purpose                                                              |
 //! |--------------|----------------------------------------------------------------------|
 //! | `verify.rs`  | asks the coordinator before a batch begins a transaction (KIP-890)   |
-//! | `hold.rs`    | the state of a connection whose batch waits for that answer          |
 //! | `markers.rs` | applies the coordinator's grants, and appends its markers            |
 //! | `native.rs`  | translates the native requests about transactions to Kafka's         |
 //!
@@ -12,7 +11,6 @@
 //! producer's grant. A batch is checked and staged in one step. So no late batch can open a
 //! transaction that nobody will end.
 
-pub(super) mod hold;
 pub(super) mod markers;
 pub(super) mod native;
 pub(super) mod verify;

@@ -8,7 +8,6 @@ use ringlog_kafka::messages::*;
 use ringlog_kafka::stored::is_internal_topic;
 use ringlog_kafka::{ApiKey, Code, RequestHead, Response};
 
-use super::hold::{Hold, Question};
 use super::native::native_error;
 use crate::errors::ErrorCode;
 use crate::format::batch::{ATTRIBUTES, Attributes, BatchHeader, parse_header};
@@ -16,6 +15,7 @@ use crate::io::Io;
 use crate::protocol::api::Api;
 use crate::protocol::produce::ProduceRequest as NativeProduce;
 use crate::shard::ShardRefs;
+use crate::shard::connections::verification::{Question, VerificationState};
 use crate::shard::error::{RequestError, parse};
 use crate::shard::guard::Rights;
 use crate::shard::ids::ConnId;
@@ -60,7 +60,7 @@ pub(in crate::shard) enum Verification {
     Passed,
     Refused(RequestError),
     /// The caller gives the frame back to its connection.
-    Held,
+    Pending,
 }
 
 /// Verifies a native produce request whose first batch is transactional.
@@ -93,8 +93,8 @@ pub(in crate::shard) fn verify<'a, I: Io>(
     next: PartitionBatches<'a>,
     later: impl Iterator<Item = PartitionBatches<'a>>,
 ) -> Verification {
-    let (rights, mut hold) = (refs.rights(conn), refs.connections.take_hold(conn));
-    let refusal = hold.as_mut().and_then(|hold| hold.refusals.remove(&next.handle));
+    let (rights, mut state) = (refs.rights(conn), refs.connections.take_verification(conn));
+    let refusal = state.as_mut().and_then(|state| state.refusals.remove(&next.handle));
     let verification = match (unverified(refs, &rights, next), refusal) {
         (None, _) => Verification::Passed,
         (Some(_), Some(code)) => Verification::Refused(refused(code)),
@@ -103,21 +103,22 @@ pub(in crate::shard) fn verify<'a, I: Io>(
             Verification::Refused(RequestError::new(ErrorCode::InvalidTopicException, why))
         }
         (Some(header), None) => {
-            let mut hold = hold.unwrap_or_default();
-            let later = later.filter(|one| !hold.refusals.contains_key(&one.handle));
+            let mut state = state.unwrap_or_default();
+            let later = later.filter(|one| !state.refusals.contains_key(&one.handle));
             let request = question(refs, &rights, claim, &header, [next].into_iter().chain(later));
-            if hold.attempts == ATTEMPTS_MAX {
+            if state.attempts == ATTEMPTS_MAX {
                 refs.connections.close_because(&mut refs.cx, conn, "its batch has got no grant");
             } else if forwarder.ask(refs, conn, HEAD, request.into()) {
-                hold.attempts += 1;
-                hold.question = Some(Question { producer_id: header.producer_id, rights });
+                state.attempts += 1;
+                state.question = Some(Question { producer_id: header.producer_id, rights });
             }
-            refs.connections.set_hold(conn, hold);
-            return Verification::Held;
+            refs.connections.set_verification(conn, state);
+            return Verification::Pending;
         }
     };
-    if let Some(hold) = hold.filter(|hold| !hold.refusals.is_empty()) {
-        refs.connections.set_hold(conn, Box::new(Hold { attempts: 0, ..*hold }));
+    if let Some(state) = state.filter(|state| !state.refusals.is_empty()) {
+        refs.connections
+            .set_verification(conn, Box::new(VerificationState { attempts: 0, ..*state }));
     }
     verification
 }
@@ -179,21 +180,21 @@ pub(in crate::shard) fn answered<I: Io>(
     conn: ConnId,
     answer: Result<&[u8], String>,
 ) {
-    let Some(mut hold) = refs.connections.take_hold(conn) else { return };
-    if let Err(why) = answer.and_then(|frame| note_answer(refs, &mut hold, frame)) {
+    let Some(mut state) = refs.connections.take_verification(conn) else { return };
+    if let Err(why) = answer.and_then(|frame| note_answer(refs, &mut state, frame)) {
         let why = format!("its transactional batch could not be verified: {why}");
         return refs.connections.close_because(&mut refs.cx, conn, &why);
     }
-    refs.connections.set_hold(conn, hold);
+    refs.connections.set_verification(conn, state);
     refs.connections.retry_now(conn);
 }
 
 fn note_answer<I: Io>(
     refs: &ShardRefs<'_, I>,
-    hold: &mut Hold,
+    state: &mut VerificationState,
     frame: &[u8],
 ) -> Result<(), String> {
-    let Question { producer_id, rights } = hold.question.take().expect("an answer is awaited");
+    let Question { producer_id, rights } = state.question.take().expect("an answer is awaited");
     let Ok(Response::AddPartitionsToTxn(response)) = HEAD.read_response(frame) else {
         unreachable!("the coordinator answers what it was asked");
     };
@@ -208,7 +209,7 @@ fn note_answer<I: Io>(
                 Code::OPERATION_NOT_ATTEMPTED => {}
                 code if is_final(code) => {
                     let handle = found.partition(result.partition_index).map(|one| one.handle);
-                    hold.refusals.extend(handle.map(|handle| (handle, code)));
+                    state.refusals.extend(handle.map(|handle| (handle, code)));
                 }
                 code => return Err(code.to_string()),
             }

@@ -9,23 +9,23 @@ use crate::shard::guard::Rights;
 use crate::types::Handle;
 
 #[derive(Debug, Default)]
-pub(in crate::shard) struct Hold {
-    pub(super) question: Option<Question>,
+pub(in crate::shard) struct VerificationState {
+    pub question: Option<Question>,
     /// How often the coordinator was asked about the batch that is next.
-    pub(super) attempts: u8,
+    pub attempts: u8,
     /// The coordinator's errors that no batch has taken yet.
-    pub(super) refusals: HashMap<Handle, Code>,
+    pub refusals: HashMap<Handle, Code>,
 }
 
 /// A request for verification that has no answer yet.
 #[derive(Debug)]
-pub(super) struct Question {
+pub(in crate::shard) struct Question {
     pub producer_id: i64,
     /// The rights by which the coordinator judges it.
     pub rights: Rights,
 }
 
-impl Hold {
+impl VerificationState {
     pub fn is_waiting(&self) -> bool {
         self.question.is_some()
     }
