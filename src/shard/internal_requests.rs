@@ -176,7 +176,7 @@ impl InternalRead {
         if self.range.is_some() {
             return self.range_read(refs, done.expect("a range has a read in flight"));
         }
-        let step = refs.partitions.with(handle, |open| self.look_up(open.log(), done));
+        let step = refs.partitions.with(handle, |open| self.look_up(open.log_mut(), done));
         let op = match step.expect("the partition is open")? {
             LookupStep::Ready(located) => return self.located(refs, located),
             LookupStep::Failed { path, errno } => {

@@ -248,7 +248,7 @@ impl<I: Io> Shard<I> {
         handle: Handle,
         work: impl FnOnce(&mut Partition) -> R,
     ) -> Option<R> {
-        self.partitions.with(handle, |partition| work(partition.log()))
+        self.partitions.with(handle, |partition| work(partition.log_mut()))
     }
 
     /// Chooses the send path by a fixed rule, without trials.

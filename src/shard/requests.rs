@@ -296,7 +296,7 @@ impl<I: Io> Shard<I> {
         work: impl FnOnce(&mut Partition) -> R,
     ) -> Result<R, RequestError> {
         let (refs, _) = &mut self.split();
-        let result = refs.partitions.with(handle, |open| work(open.log()));
+        let result = refs.partitions.with(handle, |open| work(open.log_mut()));
         result.ok_or_else(|| refs.partitions.not_open_error(&refs.cx, handle))
     }
 

@@ -97,12 +97,12 @@ pub(super) fn poll_part<I: Io>(
     }
     let polled = refs.partitions.with(handle, |open| {
         let remote = match chunks {
-            Some(cache) => ready!(poll_remote(cx, cache, fetch, next, open.log(), &mut done)),
+            Some(cache) => ready!(poll_remote(cx, cache, fetch, next, open.log_mut(), &mut done)),
             None => None,
         };
         let located = match remote {
             Some(located) => located,
-            None => ready!(poll_log(cx, reads, fetch, next, open.log(), done)),
+            None => ready!(poll_log(cx, reads, fetch, next, open.log_mut(), done)),
         };
         Poll::Ready(part_result(located, next.part, LogOffsets::of(open.log())))
     });

@@ -283,10 +283,10 @@ impl Fetches {
         let partitions = &mut *refs.partitions;
         let taken = match self.tasks.get(id) {
             Some(Task::Fetch(fetch)) => fetch.next_part().and_then(|next| {
-                partitions.with(next.part.handle, |open| fetch.opened(open.log(), file))
+                partitions.with(next.part.handle, |open| fetch.opened(open.log_mut(), file))
             }),
             Some(Task::Search(search)) => {
-                partitions.with(search.handle, |open| search.opened(open.log(), file))
+                partitions.with(search.handle, |open| search.opened(open.log_mut(), file))
             }
             None => None,
         };

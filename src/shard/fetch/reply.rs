@@ -251,7 +251,7 @@ fn load_failed<I: Io>(
 /// Reports a segment that was truncated from outside, to its log and to the client.
 fn file_ended<I: Io>(refs: &mut ShardRefs<'_, I>, fetch: &Fetch, at: usize, pos: u64) -> Response {
     let (handle, base) = (fetch.spec.parts[at].handle, fetch.records(at).0.segment);
-    let why = refs.partitions.with(handle, |partition| partition.log().file_ended(base, pos));
+    let why = refs.partitions.with(handle, |partition| partition.log_mut().file_ended(base, pos));
     read_failed(fetch, at, pos, &why.unwrap_or_else(|| "the file ends here".to_owned()))
 }
 

@@ -113,7 +113,10 @@ impl Search {
     ) -> Poll<Response> {
         let (cx, handle) = (&mut refs.cx, self.handle);
         self.retry_at = None;
-        match refs.partitions.with(handle, |open| self.poll_log(cx, chunks, id, open.log(), done)) {
+        match refs
+            .partitions
+            .with(handle, |open| self.poll_log(cx, chunks, id, open.log_mut(), done))
+        {
             Some(polled) => polled.map(|result| result.unwrap_or_else(Response::from)),
             None => Poll::Ready(refs.partitions.not_open_error(cx, handle).into()),
         }

@@ -28,7 +28,7 @@ fn with_log<I: Io, R>(
     found: Result<Handle, Code>,
     work: impl FnOnce(&mut Partition) -> R,
 ) -> Result<R, Code> {
-    refs.partitions.with(found?, |open| work(open.log())).ok_or(Code::KAFKA_STORAGE_ERROR)
+    refs.partitions.with(found?, |open| work(open.log_mut())).ok_or(Code::KAFKA_STORAGE_ERROR)
 }
 
 pub(super) fn list<I: Io>(

@@ -109,7 +109,12 @@ impl OpenPartition {
     }
 
     #[inline]
-    pub fn log(&mut self) -> &mut Partition {
+    pub fn log(&self) -> &Partition {
+        &self.log
+    }
+
+    #[inline]
+    pub fn log_mut(&mut self) -> &mut Partition {
         &mut self.log
     }
 

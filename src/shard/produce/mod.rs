@@ -143,14 +143,15 @@ impl Produce {
         let records: u64 = checked.iter().map(|batch| u64::from(batch.records)).sum();
         let old_records = older_than_retention(partition.settings(), &checked, wall);
         let staged = if is_internal(waiter) {
-            partition.log().append_unverified(AppendBatches::new(frame, checked), waiter, now, wall)
+            let batches = AppendBatches::new(frame, checked);
+            partition.log_mut().append_unverified(batches, waiter, now, wall)
         } else {
             check_client(partition, &frame, &checked, &limits)?;
             let mut batches = AppendBatches::new(frame, checked);
             if is_kafka {
                 batches.set_first_new_producer(partition.first_new_producer());
             }
-            partition.log().append(batches, level, waiter, now, wall)
+            partition.log_mut().append(batches, level, waiter, now, wall)
         };
         let staged = match staged {
             Ok(staged) => staged,
@@ -173,12 +174,8 @@ impl Produce {
         if level != AckLevel::None {
             return Ok(ProduceOutcome::Staged { append_time });
         }
-        let response = ProduceResponse {
-            base: staged.base_offset,
-            append_time,
-            level_met: AckLevel::None,
-            log_start: partition.log().log_start(),
-        };
+        let (base, log_start) = (staged.base_offset, partition.log().log_start());
+        let response = ProduceResponse { base, append_time, level_met: AckLevel::None, log_start };
         Ok(ProduceOutcome::Finished(Response::Produced { response, acked_at: now }))
     }
 

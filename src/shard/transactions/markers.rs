@@ -17,7 +17,7 @@ use crate::shard::produce::{code_of_failure, error_of_refusal};
 /// A partition that is not open needs no grant: it takes no batch.
 pub(in crate::shard) fn grant<I: Io>(refs: &mut ShardRefs<'_, I>, grants: &[PartitionGrant]) {
     for &PartitionGrant { handle, producer_id, epoch } in grants {
-        refs.partitions.with(handle, |open| open.log().grant(producer_id, epoch));
+        refs.partitions.with(handle, |open| open.log_mut().grant(producer_id, epoch));
     }
 }
 
@@ -93,14 +93,14 @@ fn stage<I: Io>(
     let (marker, events) = (Marker { producer_id, epoch, commit }, &refs.cx.events);
     let (now, wall) = (events.now(), events.wall());
     if refs.partitions.is_full_of_producers()
-        && refs.partitions.with(handle, |open| open.log().skip_marker(marker)) == Some(true)
+        && refs.partitions.with(handle, |open| open.log_mut().skip_marker(marker)) == Some(true)
     {
         return Ok(false);
     }
     let staged = refs.partitions.with(handle, |open| {
         let timestamp_type =
             if open.settings().log_append_time { LogAppendTime } else { CreateTime };
-        open.log().append_marker(marker, timestamp_type, waiter, now, wall)
+        open.log_mut().append_marker(marker, timestamp_type, waiter, now, wall)
     });
     match staged {
         Some(staged) => staged.map(|_| true).map_err(|refusal| error_of_refusal(&refusal)),
