@@ -19,6 +19,7 @@
 //! | group commit across partitions                     | `partitions/journal/`     |
 //! | a small native request, or a new one               | `requests.rs`             |
 //! | the right that a request needs                     | `guard/`                  |
+//! | Kafka's metadata: brokers, leaders, topic ids      | `brokers/`                |
 //! | Kafka's requests                                   | `kafka/`                  |
 //! | verification, grants and markers                   | `transactions/`           |
 //! | messages of other threads                          | `inbox.rs`, `mailbox.rs`  |
@@ -40,6 +41,7 @@ pub(crate) mod internal;
 pub(crate) mod security;
 pub(crate) mod upload;
 
+mod brokers;
 mod config;
 mod connections;
 mod context;
@@ -68,6 +70,7 @@ use crate::io::op::OpenHow;
 use crate::io::{FileId, Io};
 use crate::log::Partition;
 use crate::types::{Handle, Micros};
+use brokers::cluster::Cluster;
 use catalogue::Catalogue;
 use connections::Connections;
 use connections::receive_buffer::CHUNK_BYTES_MIN;
@@ -77,7 +80,6 @@ use fetch::Fetches;
 use guard::{Guard, Rights};
 use ids::ConnId;
 use internal_requests::InternalRequests;
-use kafka::cluster::Cluster;
 use kafka::forward::Forwarder;
 use mailbox::{ControlBox, ToShard};
 use metrics::ShardMetrics;

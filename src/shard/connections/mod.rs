@@ -30,12 +30,12 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use super::ShardLimits;
+use super::brokers::cluster::Cluster;
 use super::context::Context;
 use super::error::RequestError;
 use super::fetch::read_ahead::ReadAheadState;
 use super::fetch::request::FetchSpec;
 use super::ids::{ConnId, RequestId};
-use super::kafka::cluster::Cluster;
 use super::kafka::protocol::KafkaProtocol;
 use super::label::Label;
 use super::response::Response;

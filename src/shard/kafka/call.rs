@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use ringlog_kafka::{Request, RequestHead};
 
-use super::cluster::Cluster;
 use crate::log::Waiter;
+use crate::shard::brokers::cluster::Cluster;
 use crate::types::ShardId;
 
 /// A Kafka request that a shard forwards to another thread.

@@ -8,8 +8,6 @@ use ringlog_kafka::messages::*;
 use ringlog_kafka::{Code, RecordsRange, RequestHead};
 
 use super::Origin;
-use super::cluster::Cluster;
-use super::named::{Named, code};
 use super::session::{PartitionRequest, TopicKey};
 use super::session_cache::{Admission, Arrival, SessionCache};
 use crate::access::Operation::Read;
@@ -20,6 +18,8 @@ use crate::log::View;
 use crate::protocol::error::Detail;
 use crate::protocol::fetch::FetchPart;
 use crate::shard::ShardRefs;
+use crate::shard::brokers::cluster::Cluster;
+use crate::shard::brokers::named::{Named, code};
 use crate::shard::context::Context;
 use crate::shard::fetch::part::PartResult;
 use crate::shard::guard::Rights;

@@ -7,10 +7,10 @@
 use ringlog_kafka::messages::BatchIndexAndErrorMessage;
 use ringlog_kafka::{Code, RequestHead, Response};
 
-use super::named::code;
 use crate::protocol::error::MESSAGE_BYTES_MAX;
 use crate::protocol::offsets::{DeleteRecordsResponse, ListOffsetsResponse};
 use crate::protocol::produce::ProduceResponse;
+use crate::shard::brokers::named::code;
 use crate::shard::error::RequestError;
 use crate::types::Micros;
 

@@ -5,8 +5,6 @@
 //! |---------------------|-----------------------------------------------------------|
 //! | `protocol.rs`       | frames a connection's requests, and encodes its responses |
 //! | `streaming.rs`      | frames a large Produce request batch by batch             |
-//! | `cluster.rs`        | presents each shard as a broker                           |
-//! | `named.rs`          | resolves the partition that a request names               |
 //! | `produce.rs`        | Produce                                                   |
 //! | `fetch.rs`          | Fetch: its partitions, and the bytes around their records |
 //! | `session.rs`        | one fetch session: its partitions, and which have changed |
@@ -19,9 +17,6 @@
 //! | `groups_mailbox.rs` | bounds the requests that await the group coordinator      |
 //!
 //! These requests allocate their names and lists. Record batches are not copied.
-
-pub mod cluster;
-pub mod named;
 
 pub(crate) mod access;
 pub(crate) mod groups_mailbox;
@@ -62,6 +57,7 @@ use cluster::Cluster;
 use fetch::KafkaEnvelope;
 use produce::Staging;
 
+pub use super::brokers::{cluster, named};
 pub use call::{Call, Caller};
 
 /// A request with more bytes than this, records not counted, is answered before the next one of its

@@ -6,13 +6,13 @@ use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 
 use super::gather::Gather;
-use super::named::{ANY_EPOCH, NO_ID, Named, code, only_once};
 use super::{Origin, isolation, push, respond};
 use crate::access::Operation::{Delete, Describe};
 use crate::io::Io;
 use crate::log::Partition;
 use crate::protocol::offsets as native;
 use crate::shard::ShardRefs;
+use crate::shard::brokers::named::{ANY_EPOCH, NO_ID, Named, code, only_once};
 use crate::shard::connections::queue::RequestState;
 use crate::shard::error::RequestError;
 use crate::shard::fetch::Fetches;

@@ -8,7 +8,6 @@ use ringlog_kafka::messages::*;
 use ringlog_kafka::stored::is_internal_topic;
 
 use super::gather::Gather;
-use super::named::{ANY_EPOCH, Named, code};
 use super::{LIGHT_BYTES_MAX, Origin, push, push_ready};
 use crate::access::Operation::Write;
 use crate::access::Resource;
@@ -16,6 +15,7 @@ use crate::errors::ErrorCode;
 use crate::format::batch::{Codec, parse_header};
 use crate::io::Io;
 use crate::io::buffers::Slice;
+use crate::shard::brokers::named::{ANY_EPOCH, Named, code};
 use crate::shard::connections::queue::RequestState;
 use crate::shard::histograms::RefusedFor;
 use crate::shard::ids::ConnId;

@@ -5,12 +5,12 @@ use std::collections::HashSet;
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 
-use super::named::{ANY_EPOCH, NO_ID, Named, only_once};
 use crate::access::Operation::Read;
 use crate::format::snapshot::ProducerEntry;
 use crate::io::Io;
 use crate::log::Partition;
 use crate::shard::ShardRefs;
+use crate::shard::brokers::named::{ANY_EPOCH, NO_ID, Named, only_once};
 use crate::shard::guard::Rights;
 
 pub(super) fn describe<I: Io>(

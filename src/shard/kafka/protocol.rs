@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use ringlog_kafka::{ApiKey, ProduceStep};
 
-use super::cluster::Cluster;
 use super::gather::Gather;
 use super::produce::Staging;
 use super::streaming::StreamedRequest;
 use crate::io::buffers::Window;
 use crate::protocol::frame::{PREFIX, judge};
 use crate::shard::ShardLimits;
+use crate::shard::brokers::cluster::Cluster;
 use crate::shard::connections::decoded::Cost;
 use crate::shard::connections::framing::{NextFrame, close_reason};
 use crate::shard::response::{Encoding, Response};

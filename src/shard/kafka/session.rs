@@ -11,9 +11,9 @@ use std::rc::Rc;
 use ringlog_kafka::messages::{FetchPartition, FetchRequest};
 use ringlog_kafka::{Code, TopicId};
 
-use super::named::Named;
 use crate::log::View;
 use crate::protocol::fetch::FetchPart;
+use crate::shard::brokers::named::Named;
 use crate::shard::catalogue::Catalogue;
 use crate::shard::fetch::part::Observation;
 use crate::shard::partitions::Partitions;

@@ -15,12 +15,12 @@ use crate::io::Io;
 use crate::protocol::api::Api;
 use crate::protocol::produce::ProduceRequest as NativeProduce;
 use crate::shard::ShardRefs;
+use crate::shard::brokers::named::{NO_ID, Named};
 use crate::shard::connections::verification::{Question, VerificationState};
 use crate::shard::error::{RequestError, parse};
 use crate::shard::guard::Rights;
 use crate::shard::ids::ConnId;
 use crate::shard::kafka::forward::Forwarder;
-use crate::shard::kafka::named::{NO_ID, Named};
 use crate::types::{AckLevel, Handle};
 
 const HEAD: RequestHead =

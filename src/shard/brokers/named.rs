@@ -102,7 +102,7 @@ pub fn once_each<T, K: Hash + Eq>(
 
 /// Refuses a partition that the request has named before, which bounds the work and the response by
 /// the number of existing partitions.
-pub(super) fn only_once(
+pub(in crate::shard) fn only_once(
     found: Result<Handle, Code>,
     seen: &mut HashSet<Handle>,
 ) -> Result<Handle, Code> {

@@ -62,7 +62,7 @@ impl Cluster {
     }
 
     /// The leader to name beside the error NOT_LEADER_OR_FOLLOWER. Its address is added to `nodes`.
-    pub(super) fn leader(
+    pub(in crate::shard) fn leader(
         &self,
         partition: Result<&PartitionEntry, Code>,
         error: Code,
@@ -80,7 +80,7 @@ impl Cluster {
     }
 
     /// Responds to a request that needs only the catalogue.
-    pub(super) fn answer(
+    pub(in crate::shard) fn answer(
         &self,
         catalogue: &Catalogue,
         here: ShardId,
@@ -354,7 +354,7 @@ impl Cluster {
 }
 
 /// The response to a version of ApiVersions that is too new.
-pub(super) fn unknown_version() -> ApiVersionsResponse {
+pub(in crate::shard) fn unknown_version() -> ApiVersionsResponse {
     let api_keys = vec![announced(ApiKey::ApiVersions)];
     ApiVersionsResponse { error_code: Code::UNSUPPORTED_VERSION, api_keys, ..Default::default() }
 }
