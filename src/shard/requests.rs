@@ -98,7 +98,7 @@ impl<I: Io> Shard<I> {
             Ok(Api::Produce) => return self.produce(id, header, frame),
             Ok(Api::Groups) => {
                 let (refs, parts) = &mut self.split();
-                return parts.forwarder.forward_wrapped(refs, id, header, frame);
+                return kafka::wrapped::handle(refs, parts.forwarder, id, header, frame);
             }
             Ok(api @ (Api::InitProducer | Api::EndTransaction)) => {
                 return self.handle_producer(id, header, api, frame, rights);

@@ -6,20 +6,18 @@ use std::sync::mpsc::TrySendError;
 
 use ringlog_kafka::{ApiKey, ParsedRequest, Request, RequestHead, Response};
 
+use super::LIGHT_BYTES_MAX;
 use super::call::{Call, Caller};
 use super::groups_mailbox::GroupsMailbox;
-use super::{LIGHT_BYTES_MAX, producers};
 use crate::errors::ErrorCode;
 use crate::io::Io;
 use crate::io::buffers::Slice;
-use crate::protocol::api::{BODY_AT, RequestHeader};
+use crate::protocol::api::RequestHeader;
 use crate::shard::ShardRefs;
 use crate::shard::connections::queue::RequestState;
-use crate::shard::error::RequestError;
-use crate::shard::guard::{self, Rights};
+use crate::shard::guard::Rights;
 use crate::shard::ids::{ConnId, RequestId};
 use crate::shard::mailbox::{FromShard, ShardBox, ToShard};
-use crate::shard::response::Response as ShardResponse;
 
 /// Large requests of one shard that may wait in the mailboxes of other threads.
 const HEAVY_CALLS_MAX: usize = 4;
@@ -92,42 +90,8 @@ impl Forwarder {
         is_sent
     }
 
-    /// Handles a native "groups" request, whose body is a Kafka request. Returns false under
-    /// backpressure.
-    pub fn forward_wrapped<I: Io>(
-        &mut self,
-        refs: &mut ShardRefs<'_, I>,
-        conn: ConnId,
-        header: RequestHeader,
-        frame: Slice,
-    ) -> bool {
-        let items_max = refs.connections.limits().kafka_items_max;
-        let invalid = |why| RequestError::new(ErrorCode::InvalidRequest, why).into();
-        let response = match ParsedRequest::read_bounded(&frame[BODY_AT..], items_max) {
-            Ok(ParsedRequest { head, request: Request::DescribeProducers(request), .. }) => {
-                let rights = refs.rights(conn);
-                let response = producers::describe(refs, &rights, request);
-                ShardResponse::Bytes(head.respond(&response.into()).bytes)
-            }
-            Ok(received) if may_be_wrapped(received.head.api) => {
-                let Some(refusal) = guard::kafka::refusal(&refs.rights(conn), &received) else {
-                    return self.forward(refs, conn, Some(header), received, frame);
-                };
-                ShardResponse::Bytes(received.head.respond(&refusal).bytes)
-            }
-            Ok(received) => {
-                invalid(format!("groups: {:?} is not about a group", received.head.api))
-            }
-            Err(unserved) => invalid(format!("groups: {unserved}")),
-        };
-        let now = refs.cx.events.now();
-        let request = refs.connections.push(conn, Some(header), now, RequestState::Deferred);
-        refs.connections.respond(request, response);
-        true
-    }
-
     /// Returns false if the mailbox is full; `frame` is then retried soon.
-    pub(super) fn forward<I: Io>(
+    pub fn forward<I: Io>(
         &mut self,
         refs: &mut ShardRefs<'_, I>,
         conn: ConnId,
@@ -190,8 +154,4 @@ fn call<I: Io>(
         cluster: refs.connections.kafka(conn).map(|kafka| kafka.cluster()),
         counted: None,
     })
-}
-
-fn may_be_wrapped(api: ApiKey) -> bool {
-    api.is_about_groups() || api.is_about_transactions() || api.is_about_access()
 }

@@ -18,6 +18,8 @@
 //!
 //! These requests allocate their names and lists. Record batches are not copied.
 
+pub(super) mod wrapped;
+
 pub(crate) mod access;
 pub(crate) mod groups_mailbox;
 
