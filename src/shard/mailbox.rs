@@ -25,12 +25,12 @@ use crate::policy::compaction::CompactionConfig;
 use crate::policy::flush::FlushMethod;
 use crate::policy::prealloc::Prealloc;
 use crate::shard::catalogue::{Catalogue, Marks, TopicEntry};
+use crate::shard::coordinator::call::Call;
+use crate::shard::coordinator::groups_mailbox::GroupsMailbox;
 use crate::shard::counters::ShardCounters;
 use crate::shard::guard::Rights;
 use crate::shard::histograms::{Buckets, Counters, Stages};
 use crate::shard::internal::{InternalCall, InternalError};
-use crate::shard::kafka::Call;
-use crate::shard::kafka::groups_mailbox::GroupsMailbox;
 use crate::shard::upload::{Inventory, UploadCall};
 use crate::types::{Handle, Offset, ShardId};
 

@@ -21,6 +21,7 @@
 //! | the right that a request needs                     | `guard/`                  |
 //! | Kafka's metadata: brokers, leaders, topic ids      | `brokers/`                |
 //! | Kafka's requests                                   | `kafka/`                  |
+//! | requests that the coordinator answers              | `coordinator/`            |
 //! | verification, grants and markers                   | `transactions/`           |
 //! | messages of other threads                          | `inbox.rs`, `mailbox.rs`  |
 //! | appends and reads for internal topics              | `internal_requests.rs`    |
@@ -45,6 +46,7 @@ mod brokers;
 mod config;
 mod connections;
 mod context;
+mod coordinator;
 mod error;
 mod event_loop;
 mod fetch;
@@ -75,12 +77,12 @@ use catalogue::Catalogue;
 use connections::Connections;
 use connections::receive_buffer::CHUNK_BYTES_MIN;
 use context::Context;
+use coordinator::forward::Forwarder;
 use event_loop::EventLoop;
 use fetch::Fetches;
 use guard::{Guard, Rights};
 use ids::ConnId;
 use internal_requests::InternalRequests;
-use kafka::forward::Forwarder;
 use mailbox::{ControlBox, ToShard};
 use metrics::ShardMetrics;
 use partitions::{LogEvents, Partitions};
@@ -89,7 +91,7 @@ use transactions::markers::PendingMarkers;
 
 pub(crate) use config::ShardLimits;
 pub use config::{ColdReads, FetchConfig, Hello, ShardConfig};
-pub(crate) use kafka::groups_mailbox;
+pub(crate) use coordinator::groups_mailbox;
 pub use partitions::{JournalConfig, traffic};
 
 /// Receive buffers of idle connections may hold at most one part in this many of the buffer pool.

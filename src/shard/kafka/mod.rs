@@ -12,24 +12,19 @@
 //! | `offsets.rs`        | ListOffsets, DeleteRecords and other small requests       |
 //! | `producers.rs`      | DescribeProducers                                         |
 //! | `gather.rs`         | makes one response of the results of several partitions   |
-//! | `forward.rs`        | forwards requests to other threads, as a [`Call`]         |
 //! | `access.rs`         | the error responses of requests about users and ACLs      |
-//! | `groups_mailbox.rs` | bounds the requests that await the group coordinator      |
 //!
 //! These requests allocate their names and lists. Record batches are not copied.
 
 pub(super) mod wrapped;
 
 pub(crate) mod access;
-pub(crate) mod groups_mailbox;
 
 pub(super) mod fetch;
-pub(super) mod forward;
 pub(super) mod gather;
 pub(super) mod protocol;
 pub(super) mod session_cache;
 
-mod call;
 mod offsets;
 mod produce;
 mod producers;
@@ -44,6 +39,7 @@ use ringlog_kafka::{
 };
 
 use super::connections::queue::RequestState;
+use super::coordinator::forward::LIGHT_BYTES_MAX;
 use super::fetch::envelope::Envelope;
 use super::fetch::part::view;
 use super::fetch::request::{FetchSpec, WAIT_MAX};
@@ -60,11 +56,7 @@ use fetch::KafkaEnvelope;
 use produce::Staging;
 
 pub use super::brokers::{cluster, named};
-pub use call::{Call, Caller};
-
-/// A request with more bytes than this, records not counted, is answered before the next one of its
-/// connection is read. Decoded, it may be many times as large.
-const LIGHT_BYTES_MAX: usize = 4 << 10;
+pub use super::coordinator::call::{Call, Caller};
 
 /// The connection and the header of the request that is being handled.
 #[derive(Copy, Clone)]

@@ -49,7 +49,7 @@ impl KafkaProtocol {
         Arc::make_mut(&mut self.cluster).host = host;
     }
 
-    pub(super) fn cluster(&self) -> Arc<Cluster> {
+    pub fn cluster(&self) -> Arc<Cluster> {
         Arc::clone(&self.cluster)
     }
 

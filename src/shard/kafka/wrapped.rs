@@ -8,9 +8,9 @@ use crate::io::Io;
 use crate::io::buffers::Slice;
 use crate::protocol::api::{BODY_AT, RequestHeader};
 use crate::shard::connections::queue::RequestState;
+use crate::shard::coordinator::forward::Forwarder;
 use crate::shard::error::RequestError;
 use crate::shard::ids::ConnId;
-use crate::shard::kafka::forward::Forwarder;
 use crate::shard::response::Response;
 use crate::shard::{ShardRefs, guard};
 

@@ -17,10 +17,10 @@ use crate::protocol::produce::ProduceRequest as NativeProduce;
 use crate::shard::ShardRefs;
 use crate::shard::brokers::named::{NO_ID, Named};
 use crate::shard::connections::verification::{Question, VerificationState};
+use crate::shard::coordinator::forward::Forwarder;
 use crate::shard::error::{RequestError, parse};
 use crate::shard::guard::Rights;
 use crate::shard::ids::ConnId;
-use crate::shard::kafka::forward::Forwarder;
 use crate::types::{AckLevel, Handle};
 
 const HEAD: RequestHead =

@@ -6,7 +6,6 @@ use std::sync::mpsc::TrySendError;
 
 use ringlog_kafka::{ApiKey, ParsedRequest, Request, RequestHead, Response};
 
-use super::LIGHT_BYTES_MAX;
 use super::call::{Call, Caller};
 use super::groups_mailbox::GroupsMailbox;
 use crate::errors::ErrorCode;
@@ -19,6 +18,9 @@ use crate::shard::guard::Rights;
 use crate::shard::ids::{ConnId, RequestId};
 use crate::shard::mailbox::{FromShard, ShardBox, ToShard};
 
+/// A request with more bytes than this, records not counted, is answered before the next one of its
+/// connection is read. Decoded, it may be many times as large.
+pub(in crate::shard) const LIGHT_BYTES_MAX: usize = 4 << 10;
 /// Large requests of one shard that may wait in the mailboxes of other threads.
 const HEAVY_CALLS_MAX: usize = 4;
 /// A request with more bytes than this waits until no other large one is in a mailbox.
