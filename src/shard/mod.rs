@@ -14,6 +14,7 @@
 //! |----------------------------------------------------|---------------------------|
 //! | sockets, framing, encoding, backpressure           | `connections/`            |
 //! | the validation of an append, and its response      | `produce/`                |
+//! | the typed responses that connections encode        | `response/`               |
 //! | send, sendfile or splice for fetches               | `fetch/send_path.rs`      |
 //! | when logs are planned, flushed, opened, closed     | `partitions/`             |
 //! | group commit across partitions                     | `partitions/journal/`     |
@@ -58,6 +59,8 @@ mod label;
 mod metrics;
 mod partitions;
 mod produce;
+mod read_ahead;
+mod refusals;
 mod requests;
 mod response;
 mod stop;

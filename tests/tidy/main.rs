@@ -221,7 +221,7 @@ const CLOSED_STRUCTS: &[(&str, &str)] = &[
     ("src/shard/partitions/journal/files.rs", "JournalFiles"),
     ("src/shard/produce/mod.rs", "Produce"),
     ("src/shard/fetch/mod.rs", "Fetches"),
-    ("src/shard/fetch/read_ahead.rs", "ReadAheadState"),
+    ("src/shard/read_ahead.rs", "ReadAheadState"),
     ("src/shard/fetch/send_path.rs", "SendPathChooser"),
 ];
 

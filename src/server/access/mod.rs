@@ -16,8 +16,8 @@ use ringlog_kafka::{Code, Request, Response};
 use super::dirs::DataDirs;
 use super::error::{ControlError, path_error};
 use crate::access::{AccessData, AccessRules, AclBinding, SharedRules};
+use crate::shard::guard::access::access_failure;
 use crate::shard::kafka::Call;
-use crate::shard::kafka::access::access_failure;
 use crate::shard::mailbox::{ShardBox, ToShard};
 use crate::shard::security::LoginMode;
 

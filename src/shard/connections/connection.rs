@@ -11,9 +11,9 @@ use super::verification::VerificationState;
 use crate::access::Identity;
 use crate::io::buffers::{Pool, Slice};
 use crate::shard::ShardLimits;
-use crate::shard::fetch::read_ahead::ReadAheadState;
 use crate::shard::histograms::Stage;
 use crate::shard::ids::ConnId;
+use crate::shard::read_ahead::ReadAheadState;
 use crate::shard::response::{Encoding, Piece, Response};
 use crate::types::Micros;
 

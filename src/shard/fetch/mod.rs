@@ -11,7 +11,6 @@
 //! | `reply.rs`      | assembles the response from the records and `envelope.rs`  |
 //! | `send_path.rs`  | chooses send, zero-copy send, sendfile or splice           |
 //! | `disk_reads.rs` | schedules those loads within the cold-read budget          |
-//! | `read_ahead.rs` | read-ahead for lagging consumers                           |
 //! | `session.rs`    | the calls into a Kafka fetch session                       |
 //! | `search.rs`     | searches for an offset, or for aborted transactions        |
 //! | `tasks.rs`      | the table of running tasks, with their deadlines           |
@@ -21,7 +20,6 @@
 
 pub(super) mod envelope;
 pub(super) mod part;
-pub(super) mod read_ahead;
 pub(super) mod remote;
 pub(super) mod request;
 pub(super) mod search;

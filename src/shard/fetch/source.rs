@@ -15,12 +15,12 @@ use std::task::Poll;
 use super::Fetches;
 use super::disk_reads::{LoadError, RangePart, load_bytes_max};
 use super::part::Source;
-use super::read_ahead::{ReadAheadLimits, SentRange};
 use super::request::{Fetch, Phase};
 use crate::io::Io;
 use crate::io::buffers::{Pool, blocks_around};
 use crate::io::send_path::SendPath;
 use crate::log::FileRange;
+use crate::shard::read_ahead::{ReadAheadLimits, SentRange};
 use crate::shard::{ColdReads, ShardRefs};
 
 /// A range this short at the end of a log was just written, and is assumed to be cached.

@@ -5,11 +5,13 @@
 //! | `rights.rs` | the rights of one client, and its cached verdicts on topics   |
 //! | `native.rs` | the right that each native request needs                      |
 //! | `kafka.rs`  | the right that each Kafka request needs                       |
+//! | `access.rs` | the error responses of requests about users and ACLs          |
 //!
 //! Both tables are exhaustive matches, so a new request does not compile without an entry. A
 //! request is judged by the rules in force when its shard reads it, and takes its [`Rights`] along
 //! to other threads. Only a fetch, which may wait for minutes, is judged again when it resumes.
 
+pub(crate) mod access;
 pub(crate) mod kafka;
 
 pub(super) mod native;

@@ -11,17 +11,13 @@
 //! | `session_cache.rs`  | all fetch sessions: ids, epochs and eviction              |
 //! | `offsets.rs`        | ListOffsets, DeleteRecords and other small requests       |
 //! | `producers.rs`      | DescribeProducers                                         |
-//! | `gather.rs`         | makes one response of the results of several partitions   |
-//! | `access.rs`         | the error responses of requests about users and ACLs      |
+//! | `wrapped.rs`        | Kafka's requests inside native ones                       |
 //!
 //! These requests allocate their names and lists. Record batches are not copied.
 
 pub(super) mod wrapped;
 
-pub(crate) mod access;
-
 pub(super) mod fetch;
-pub(super) mod gather;
 pub(super) mod protocol;
 pub(super) mod session_cache;
 

@@ -5,7 +5,6 @@ use std::collections::HashSet;
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 
-use super::gather::Gather;
 use super::{Origin, isolation, push, respond};
 use crate::access::Operation::{Delete, Describe};
 use crate::io::Io;
@@ -18,6 +17,7 @@ use crate::shard::error::RequestError;
 use crate::shard::fetch::Fetches;
 use crate::shard::fetch::search::Search;
 use crate::shard::response::Response;
+use crate::shard::response::gather::Gather;
 use crate::types::Handle;
 
 /// Asks for the first offset that is not in remote storage yet. The native protocol lacks this.

@@ -7,7 +7,6 @@ use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::stored::is_internal_topic;
 
-use super::gather::Gather;
 use super::{LIGHT_BYTES_MAX, Origin, push, push_ready};
 use crate::access::Operation::Write;
 use crate::access::Resource;
@@ -21,6 +20,7 @@ use crate::shard::histograms::RefusedFor;
 use crate::shard::ids::ConnId;
 use crate::shard::produce::{Append, ProduceOutcome, count_refused, refuse};
 use crate::shard::response::Response;
+use crate::shard::response::gather::Gather;
 use crate::shard::transactions::verify::{
     NEEDS_ACK, PartitionBatches, TransactionClaim, Verification, verify,
 };

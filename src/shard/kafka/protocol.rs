@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use ringlog_kafka::{ApiKey, ProduceStep};
 
-use super::gather::Gather;
 use super::produce::Staging;
 use super::streaming::StreamedRequest;
 use crate::io::buffers::Window;
@@ -14,6 +13,7 @@ use crate::shard::ShardLimits;
 use crate::shard::brokers::cluster::Cluster;
 use crate::shard::connections::decoded::Cost;
 use crate::shard::connections::framing::{NextFrame, close_reason};
+use crate::shard::response::gather::Gather;
 use crate::shard::response::{Encoding, Response};
 
 #[derive(Debug)]

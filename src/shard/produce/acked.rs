@@ -1,7 +1,6 @@
 //! Turns a log's ack into the response to the produce, flush or delete records request that awaits
 //! it.
 
-use super::refusals::{code_of_failure, reason_of_failure};
 use crate::log::LogAck;
 use crate::protocol::offsets::{DeleteRecordsResponse, FlushResponse};
 use crate::protocol::produce::ProduceResponse;
@@ -9,6 +8,7 @@ use crate::shard::connections::queue::RequestState;
 use crate::shard::error::RequestError;
 use crate::shard::histograms::Stage;
 use crate::shard::metrics::ShardMetrics;
+use crate::shard::refusals::{code_of_failure, reason_of_failure};
 use crate::shard::response::Response;
 use crate::types::Offset;
 

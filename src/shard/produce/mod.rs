@@ -7,9 +7,7 @@
 pub(super) mod acked;
 
 mod reencode;
-mod refusals;
 
-use super::ShardConfig;
 use super::context::Context;
 use super::error::RequestError;
 use super::histograms::{RefusedFor, Stage};
@@ -17,6 +15,7 @@ use super::ids::is_internal;
 use super::mailbox::TopicSettings;
 use super::partitions::{OpenPartition, Partitions};
 use super::response::Response;
+use super::{ShardConfig, refusals};
 use crate::errors::ErrorCode;
 use crate::format::batch::claimed_len;
 use crate::format::reencode::differs;
@@ -28,8 +27,6 @@ use crate::protocol::api::{BODY_AT, Message};
 use crate::protocol::produce::{BATCHES_AT, ProduceRequest, ProduceResponse};
 use crate::types::{AckLevel, Handle, WallMs};
 use reencode::Reencoding;
-
-pub(super) use refusals::{code_of_failure, error as error_of_refusal};
 
 pub(super) enum ProduceOutcome {
     /// The log will ack the batches. `append_time` is their LogAppendTime, or -1.

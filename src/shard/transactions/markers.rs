@@ -12,7 +12,7 @@ use crate::shard::ids::marker_waiter;
 use crate::shard::internal::{
     InternalError, InternalReply, PartitionGrant, PartitionMarker, ReplySender,
 };
-use crate::shard::produce::{code_of_failure, error_of_refusal};
+use crate::shard::refusals::{self, code_of_failure};
 
 /// A partition that is not open needs no grant: it takes no batch.
 pub(in crate::shard) fn grant<I: Io>(refs: &mut ShardRefs<'_, I>, grants: &[PartitionGrant]) {
@@ -103,7 +103,7 @@ fn stage<I: Io>(
         open.log_mut().append_marker(marker, timestamp_type, waiter, now, wall)
     });
     match staged {
-        Some(staged) => staged.map(|_| true).map_err(|refusal| error_of_refusal(&refusal)),
+        Some(staged) => staged.map(|_| true).map_err(|refusal| refusals::error(&refusal)),
         None => Err(refs.partitions.not_open_error(&refs.cx, handle)),
     }
 }

@@ -21,25 +21,21 @@ pub(in crate::shard) struct Gather {
     /// The positions that await a result: the topic's, then the partition's within it.
     open: std::vec::IntoIter<(usize, usize)>,
     /// The producer wants no response (`acks=0`).
-    pub(super) is_silent: bool,
+    pub is_silent: bool,
     /// The request is streamed, and another `Gather` follows with more of its partitions.
-    pub(super) is_continued: bool,
+    pub is_continued: bool,
     /// The time at which the last append met its ack level.
-    pub(super) acked_at: Option<Micros>,
+    pub acked_at: Option<Micros>,
 }
 
 impl Gather {
-    pub(super) fn new(
-        head: RequestHead,
-        response: Response,
-        open: Vec<(usize, usize)>,
-    ) -> Box<Self> {
+    pub fn new(head: RequestHead, response: Response, open: Vec<(usize, usize)>) -> Box<Self> {
         let (open, is_silent, is_continued) = (open.into_iter(), false, false);
         Box::new(Gather { head, response, open, is_silent, is_continued, acked_at: None })
     }
 
     /// Puts this part of a streamed request behind the parts before it.
-    pub(super) fn behind(mut self: Box<Gather>, earlier: Gather) -> Box<Gather> {
+    pub fn behind(mut self: Box<Gather>, earlier: Gather) -> Box<Gather> {
         let (Response::Produce(mut all), Response::Produce(part)) =
             (earlier.response, &mut self.response)
         else {
@@ -71,7 +67,7 @@ impl Gather {
         self.open.next().expect("a complete response has been sent")
     }
 
-    pub(super) fn produced(&mut self, result: ProduceResponse, acked_at: Micros) {
+    pub fn produced(&mut self, result: ProduceResponse, acked_at: Micros) {
         let (topic, at) = self.next_open();
         let Response::Produce(all) = &mut self.response else { unreachable!("not Produce") };
         let one = &mut all.responses[topic].partition_responses[at];
@@ -81,7 +77,7 @@ impl Gather {
         self.acked_at = self.acked_at.max(Some(acked_at));
     }
 
-    pub(super) fn listed(&mut self, result: ListOffsetsResponse) {
+    pub fn listed(&mut self, result: ListOffsetsResponse) {
         let (topic, at) = self.next_open();
         let Response::ListOffsets(all) = &mut self.response else { unreachable!("no list") };
         let one = &mut all.topics[topic].partitions[at];
@@ -89,13 +85,13 @@ impl Gather {
         one.leader_epoch = result.leader_epoch;
     }
 
-    pub(super) fn deleted(&mut self, result: DeleteRecordsResponse) {
+    pub fn deleted(&mut self, result: DeleteRecordsResponse) {
         let (topic, at) = self.next_open();
         let Response::DeleteRecords(all) = &mut self.response else { unreachable!("no deletion") };
         all.topics[topic].partitions[at].low_watermark = result.start.get();
     }
 
-    pub(super) fn failed(&mut self, error: RequestError) {
+    pub fn failed(&mut self, error: RequestError) {
         let exact = error.kafka_code.filter(|(_, from_version)| self.head.version >= *from_version);
         let code = exact.map_or_else(|| code(error.code), |(exact, _)| exact);
         let (topic, at) = self.next_open();
@@ -121,19 +117,19 @@ impl Gather {
         }
     }
 
-    pub(super) fn is_complete(&self) -> bool {
+    pub fn is_complete(&self) -> bool {
         self.open.len() == 0 && !self.is_continued
     }
 
     /// The message of the first partition that has failed in a Produce response.
-    pub(super) fn first_error(&self) -> Option<String> {
+    pub fn first_error(&self) -> Option<String> {
         let Response::Produce(all) = &self.response else { return None };
         let mut partitions = all.responses.iter().flat_map(|topic| &topic.partition_responses);
         let failed = partitions.find(|one| one.error_code != Code::NONE)?;
         Some(failed.error_message.clone().unwrap_or(failed.error_code.to_string()))
     }
 
-    pub(super) fn frame(&self) -> Vec<u8> {
+    pub fn frame(&self) -> Vec<u8> {
         self.head.respond(&self.response).bytes
     }
 }

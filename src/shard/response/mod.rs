@@ -1,8 +1,9 @@
 //! Typed responses. The part that handles a request does not know the client's protocol: the
 //! connection's `Protocol` encodes the response once, when it is sent.
 
+pub(super) mod gather;
+
 use super::error::RequestError;
-use super::kafka::gather::Gather;
 use crate::errors::ErrorCode;
 use crate::io::buffers::SharedSlice;
 use crate::log::SharedFile;
@@ -10,6 +11,7 @@ use crate::protocol::api::{BODY_AT, Message};
 use crate::protocol::offsets::{DeleteRecordsResponse, ListOffsetsResponse};
 use crate::protocol::produce::ProduceResponse;
 use crate::types::Micros;
+use gather::Gather;
 
 #[derive(Debug)]
 pub(super) enum Response {

@@ -2,14 +2,14 @@
 
 use ringlog_kafka::stored::{GroupRecord, OFFSETS_TOPIC};
 
+use super::error::RequestError;
+use super::histograms::RefusedFor;
 use crate::errors::ErrorCode;
 use crate::format::batch::{parse_header, scan};
 use crate::format::unpack::Unpacker;
 use crate::format::validate::{BatchLimits, InvalidBatch};
 use crate::log::{AckError, AppendError};
 use crate::protocol::error::Detail;
-use crate::shard::error::RequestError;
-use crate::shard::histograms::RefusedFor;
 
 /// Most records that one error lists.
 const KEYLESS_MAX: usize = 1000;
@@ -77,7 +77,7 @@ pub(super) fn mixed_transactions() -> RequestError {
 }
 
 /// The error for an append that the log refuses.
-pub(crate) fn error(refusal: &AppendError) -> RequestError {
+pub(super) fn error(refusal: &AppendError) -> RequestError {
     let code = match refusal {
         AppendError::Poisoned
         | AppendError::NoSpace
@@ -142,7 +142,7 @@ pub(super) fn reason_of_failure(error: AckError) -> RefusedFor {
 }
 
 /// The error code for a failed ack.
-pub(crate) fn code_of_failure(error: AckError) -> ErrorCode {
+pub(super) fn code_of_failure(error: AckError) -> ErrorCode {
     match error {
         AckError::Poisoned
         | AckError::NoSpace
