@@ -5,8 +5,8 @@
 //! these files:
 //!
 //! ```text
-//! APPEND  connections/receive -> requests -> produce/mod -> the log -> produce/acked
-//!         -> connections/send
+//! APPEND  connections/receive -> requests -> produce/request -> produce/mod -> the log
+//!         -> produce/acked -> connections/send
 //! FETCH   connections/receive -> requests -> fetch/locate -> fetch/reply -> connections/send
 //! ```
 //!

@@ -16,10 +16,10 @@ use super::guard::{self, Rights};
 use super::histograms::RefusedFor;
 use super::ids::{ConnId, RequestId};
 use super::mailbox::FromShard;
-use super::produce::{ProduceOutcome, count_refused, refuse};
+use super::produce::count_refused;
+use super::produce::request::append_native;
 use super::response::Response;
 use super::transactions::native;
-use super::transactions::verify::{Verification, is_transactional, verify_native};
 use super::{Shard, kafka};
 use crate::access::Operation::Describe;
 use crate::errors::ErrorCode;
@@ -36,7 +36,6 @@ use crate::protocol::metadata::{MetadataRequest, MetadataResponse, PartitionMeta
 use crate::protocol::offsets::{
     DeleteRecordsRequest, FlushRequest, ListOffsetsRequest, RollRequest, RollResponse,
 };
-use crate::protocol::produce::BATCHES_AT;
 use crate::types::Handle;
 
 /// The random number by which clients know that two shards belong to the same process.
@@ -95,7 +94,10 @@ impl<I: Io> Shard<I> {
             return true;
         }
         match admitted {
-            Ok(Api::Produce) => return self.produce(id, header, frame),
+            Ok(Api::Produce) => {
+                let (refs, parts) = &mut self.split();
+                return append_native(refs, parts, id, header, frame);
+            }
             Ok(Api::Groups) => {
                 let (refs, parts) = &mut self.split();
                 return kafka::wrapped::handle(refs, parts.forwarder, id, header, frame);
@@ -117,36 +119,6 @@ impl<I: Io> Shard<I> {
                     refs.connections.close_because(&mut refs.cx, id, &refusal.message);
                     return false;
                 }
-            }
-        }
-        true
-    }
-
-    fn produce(&mut self, id: ConnId, header: RequestHeader, frame: Slice) -> bool {
-        let waiter = self.connections.next_waiter(id);
-        let verification = match frame.get(BATCHES_AT..) {
-            Some(batches) if is_transactional(batches) => {
-                let (refs, parts) = &mut self.split();
-                verify_native(refs, parts.forwarder, id, &frame[BODY_AT..])
-            }
-            _ => Verification::Passed,
-        };
-        let (refs, parts) = &mut self.split();
-        let outcome = match verification {
-            Verification::Passed => {
-                parts.produce.append_native(&mut refs.cx, refs.partitions, waiter, frame)
-            }
-            Verification::Refused(error) => refuse(&mut refs.cx, RefusedFor::Invalid, error),
-            Verification::Pending => ProduceOutcome::Backpressure(frame),
-        };
-        match outcome {
-            ProduceOutcome::Staged { append_time } => {
-                self.push(id, header, RequestState::Produce { append_time });
-            }
-            ProduceOutcome::Finished(response) => self.respond(id, header, response),
-            ProduceOutcome::Backpressure(frame) => {
-                refs.connections.pause_reading(&mut refs.cx, id, frame);
-                return false;
             }
         }
         true

@@ -8,6 +8,15 @@ use ringlog_kafka::Code;
 use crate::shard::guard::Rights;
 use crate::types::Handle;
 
+/// The transaction that a Produce request names for its batches.
+#[derive(Debug)]
+pub(in crate::shard) struct TransactionClaim {
+    /// Empty for a native request, whose transaction the coordinator finds by the producer id.
+    pub transactional_id: String,
+    /// Under the old protocol, the producer has added the partitions itself.
+    pub verify_only: bool,
+}
+
 #[derive(Debug, Default)]
 pub(in crate::shard) struct VerificationState {
     pub question: Option<Question>,

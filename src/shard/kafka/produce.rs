@@ -7,7 +7,7 @@ use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::stored::is_internal_topic;
 
-use super::{LIGHT_BYTES_MAX, Origin, push, push_ready};
+use super::{LIGHT_BYTES_MAX, Origin, push_ready};
 use crate::access::Operation::Write;
 use crate::access::Resource;
 use crate::errors::ErrorCode;
@@ -15,15 +15,13 @@ use crate::format::batch::{Codec, parse_header};
 use crate::io::Io;
 use crate::io::buffers::Slice;
 use crate::shard::brokers::named::{ANY_EPOCH, Named, code};
-use crate::shard::connections::queue::RequestState;
+use crate::shard::connections::verification::TransactionClaim;
 use crate::shard::histograms::RefusedFor;
 use crate::shard::ids::ConnId;
-use crate::shard::produce::{Append, ProduceOutcome, count_refused, refuse};
+use crate::shard::produce::count_refused;
+use crate::shard::produce::request::{ClientAppend, NEEDS_ACK, append};
 use crate::shard::response::Response;
 use crate::shard::response::gather::Gather;
-use crate::shard::transactions::verify::{
-    NEEDS_ACK, PartitionBatches, TransactionClaim, Verification, verify,
-};
 use crate::shard::{Parts, ShardRefs};
 use crate::types::{AckLevel, Handle};
 
@@ -126,36 +124,15 @@ impl Staging {
     ) -> bool {
         while let Some((handle, batch)) = self.left.pop_front() {
             let batch = batch.expect("a batch that waited was given back");
-            let waiter = refs.connections.next_waiter(conn);
-            let append =
-                Append { handle, level: self.level, waiter, batches_at: 0, is_kafka: true };
-            let verification = self.claim.as_ref().map_or(Verification::Passed, |claim| {
-                let later = self.left.iter().filter_map(|(handle, batch)| {
-                    Some(PartitionBatches { handle: *handle, bytes: batch.as_ref()? })
-                });
-                let next = PartitionBatches { handle, bytes: &batch };
-                verify(refs, parts.forwarder, conn, claim, next, later)
-            });
-            let outcome = match verification {
-                Verification::Passed => {
-                    parts.produce.append(&mut refs.cx, refs.partitions, append, batch)
+            let (level, claim) = (self.level, self.claim.as_deref());
+            let request = ClientAppend { conn, header: None, handle, level, claim };
+            let later = self.left.iter().filter_map(|(to, batch)| Some((*to, batch.as_deref()?)));
+            if !append(refs, parts, request, batch, later) {
+                self.left.push_front((handle, None));
+                if let Some(kafka) = refs.connections.kafka(conn) {
+                    kafka.suspend(self);
                 }
-                Verification::Refused(error) => refuse(&mut refs.cx, RefusedFor::Invalid, error),
-                Verification::Pending => ProduceOutcome::Backpressure(batch),
-            };
-            match outcome {
-                ProduceOutcome::Staged { append_time } => {
-                    push(refs, conn, RequestState::Produce { append_time });
-                }
-                ProduceOutcome::Finished(response) => push_ready(refs, conn, response),
-                ProduceOutcome::Backpressure(batch) => {
-                    self.left.push_front((handle, None));
-                    refs.connections.pause_reading(&mut refs.cx, conn, batch);
-                    if let Some(kafka) = refs.connections.kafka(conn) {
-                        kafka.suspend(self);
-                    }
-                    return false;
-                }
+                return false;
             }
         }
         if self.is_heavy {

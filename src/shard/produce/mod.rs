@@ -5,6 +5,7 @@
 //! unless the topic stores another codec: see [`reencode`].
 
 pub(super) mod acked;
+pub(super) mod request;
 
 mod reencode;
 
@@ -23,8 +24,7 @@ use crate::format::validate::{self, BatchLimits, Checked, Scratch, check_produce
 use crate::io::Io;
 use crate::io::buffers::Slice;
 use crate::log::{AppendBatches, BatchSummary, Summaries, Waiter};
-use crate::protocol::api::{BODY_AT, Message};
-use crate::protocol::produce::{BATCHES_AT, ProduceRequest, ProduceResponse};
+use crate::protocol::produce::ProduceResponse;
 use crate::types::{AckLevel, Handle, WallMs};
 use reencode::Reencoding;
 
@@ -61,30 +61,6 @@ pub(super) struct Produce {
 impl Produce {
     pub fn new() -> Produce {
         Produce { scratch: Scratch::new(), reencoding: Reencoding::default(), staged: 0 }
-    }
-
-    /// Handles a native produce frame. The log's ack will carry `waiter`.
-    pub fn append_native<I: Io>(
-        &mut self,
-        cx: &mut Context<'_, I>,
-        partitions: &mut Partitions,
-        waiter: Waiter,
-        frame: Slice,
-    ) -> ProduceOutcome {
-        let request = match ProduceRequest::parse(&frame[BODY_AT..]) {
-            Ok(request) => request,
-            Err(error) => {
-                let error = RequestError::new(ErrorCode::InvalidRequest, error.to_string());
-                return refuse(cx, RefusedFor::Invalid, error);
-            }
-        };
-        let (handle, level) = (request.handle, request.ack);
-        self.append(
-            cx,
-            partitions,
-            Append { handle, level, waiter, batches_at: BATCHES_AT, is_kafka: false },
-            frame,
-        )
     }
 
     #[inline]
@@ -187,7 +163,7 @@ impl Produce {
 }
 
 #[cold]
-pub(super) fn refuse<I: Io>(
+fn refuse<I: Io>(
     cx: &mut Context<'_, I>,
     reason: RefusedFor,
     error: RequestError,

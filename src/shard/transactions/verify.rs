@@ -10,43 +10,22 @@ use ringlog_kafka::{ApiKey, Code, RequestHead, Response};
 
 use super::native::native_error;
 use crate::errors::ErrorCode;
-use crate::format::batch::{ATTRIBUTES, Attributes, BatchHeader, parse_header};
+use crate::format::batch::{BatchHeader, parse_header};
 use crate::io::Io;
-use crate::protocol::api::Api;
-use crate::protocol::produce::ProduceRequest as NativeProduce;
 use crate::shard::ShardRefs;
 use crate::shard::brokers::named::{NO_ID, Named};
-use crate::shard::connections::verification::{Question, VerificationState};
+use crate::shard::connections::verification::{Question, TransactionClaim, VerificationState};
 use crate::shard::coordinator::forward::Forwarder;
-use crate::shard::error::{RequestError, parse};
+use crate::shard::error::RequestError;
 use crate::shard::guard::Rights;
 use crate::shard::ids::ConnId;
-use crate::types::{AckLevel, Handle};
+use crate::types::Handle;
 
 const HEAD: RequestHead =
     RequestHead { api: ApiKey::AddPartitionsToTxn, version: 5, correlation: 0 };
 
-pub(in crate::shard) const NEEDS_ACK: &str =
-    "a transactional batch needs an ack, or its transaction could commit without it";
-
 /// A grant or a right may end between the answer and the retry, but not this often in a row.
 const ATTEMPTS_MAX: u8 = 8;
-
-/// Tests the first batch, which need not be valid. All batches of an append must agree in this.
-#[inline]
-pub(in crate::shard) fn is_transactional(batches: &[u8]) -> bool {
-    matches!(batches.get(ATTRIBUTES..ATTRIBUTES + 2),
-        Some(&[high, low]) if Attributes(i16::from_be_bytes([high, low])).is_transactional())
-}
-
-/// The transaction that a Produce request names for its batches.
-#[derive(Debug)]
-pub(in crate::shard) struct TransactionClaim {
-    /// Empty for a native request, whose transaction the coordinator finds by the producer id.
-    pub transactional_id: String,
-    /// Under the old protocol, the producer has added the partitions itself.
-    pub verify_only: bool,
-}
 
 /// The batches of a request for one partition.
 #[derive(Copy, Clone)]
@@ -61,26 +40,6 @@ pub(in crate::shard) enum Verification {
     Refused(RequestError),
     /// The caller gives the frame back to its connection.
     Pending,
-}
-
-/// Verifies a native produce request whose first batch is transactional.
-#[inline(never)]
-pub(in crate::shard) fn verify_native<I: Io>(
-    refs: &mut ShardRefs<'_, I>,
-    forwarder: &mut Forwarder,
-    conn: ConnId,
-    body: &[u8],
-) -> Verification {
-    let request: NativeProduce<'_> = match parse(Api::Produce, body) {
-        Ok(request) => request,
-        Err(error) => return Verification::Refused(error),
-    };
-    if request.ack == AckLevel::None {
-        return Verification::Refused(RequestError::new(ErrorCode::InvalidRequest, NEEDS_ACK));
-    }
-    let claim = TransactionClaim { transactional_id: String::new(), verify_only: false };
-    let next = PartitionBatches { handle: request.handle, bytes: request.batches };
-    verify(refs, forwarder, conn, &claim, next, std::iter::empty())
 }
 
 /// Verifies the transactional batch `next`. The `later` ones of its request share the question.
