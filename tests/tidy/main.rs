@@ -203,7 +203,7 @@ const CLOSED_STRUCTS: &[(&str, &str)] = &[
     ("src/server/state_store/mod.rs", "StateStore"),
     ("src/server/topic_file/change_log.rs", "TopicWriter"),
     ("src/shard/internal_requests.rs", "InternalRequests"),
-    ("src/shard/kafka/protocol.rs", "KafkaProtocol"),
+    ("src/shard/connections/kafka.rs", "KafkaProtocol"),
     ("src/shard/kafka/session.rs", "Session"),
     ("src/shard/kafka/session_cache.rs", "SessionCache"),
     ("src/shard/mod.rs", "Shard"),

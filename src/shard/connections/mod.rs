@@ -9,8 +9,7 @@
 //! given their responses. The exception is `login/`, which answers a connection's requests until it
 //! has an identity.
 
-pub(super) mod decoded;
-pub(super) mod framing;
+pub(super) mod kafka;
 pub(super) mod queue;
 pub(super) mod receive_buffer;
 pub(super) mod transport;
@@ -18,12 +17,15 @@ pub(super) mod verification;
 
 mod accept;
 mod connection;
+mod decoded;
+mod framing;
 mod handshake;
 mod login;
 mod protocol;
 mod receive;
 mod send;
 mod stalled;
+mod streaming;
 mod tls;
 
 use std::collections::VecDeque;
@@ -35,7 +37,6 @@ use super::context::Context;
 use super::error::RequestError;
 use super::fetch::request::FetchSpec;
 use super::ids::{ConnId, RequestId};
-use super::kafka::protocol::KafkaProtocol;
 use super::label::Label;
 use super::read_ahead::ReadAheadState;
 use super::response::Response;
@@ -48,6 +49,7 @@ use crate::types::Micros;
 use connection::Connection;
 use decoded::{Cost, DecodedBytes};
 use handshake::Handshakes;
+use kafka::KafkaProtocol;
 use login::PendingLogins;
 use protocol::Protocol;
 use queue::{PendingRequest, RequestState};

@@ -1,15 +1,15 @@
 //! A connection's wire protocol: it frames the requests and encodes the responses. The native
-//! protocol is here, Kafka's in `kafka/protocol.rs`.
+//! protocol is here, Kafka's in `kafka.rs`.
 
 use super::decoded::Cost;
 use super::framing::{NextFrame, close_reason};
+use super::kafka::KafkaProtocol;
 use crate::io::buffers::Window;
 use crate::protocol::api::{Api, RequestHeader, ResponseHeader, encode_response};
 use crate::protocol::error::encode_error;
 use crate::protocol::frame::{Scan, scan_request};
 use crate::protocol::produce::response_frame;
 use crate::shard::ShardLimits;
-use crate::shard::kafka::protocol::KafkaProtocol;
 use crate::shard::response::{Encoding, Response};
 
 #[derive(Debug)]

@@ -3,8 +3,6 @@
 //!
 //! | File                | Purpose                                                   |
 //! |---------------------|-----------------------------------------------------------|
-//! | `protocol.rs`       | frames a connection's requests, and encodes its responses |
-//! | `streaming.rs`      | frames a large Produce request batch by batch             |
 //! | `produce.rs`        | Produce                                                   |
 //! | `fetch.rs`          | Fetch: its partitions, and the bytes around their records |
 //! | `session.rs`        | one fetch session: its partitions, and which have changed |
@@ -18,14 +16,12 @@
 pub(super) mod wrapped;
 
 pub(super) mod fetch;
-pub(super) mod protocol;
 pub(super) mod session_cache;
 
 mod offsets;
 mod produce;
 mod producers;
 mod session;
-mod streaming;
 
 use std::sync::Arc;
 
@@ -49,7 +45,6 @@ use crate::protocol::fetch::Isolation;
 use crate::types::Micros;
 use cluster::Cluster;
 use fetch::KafkaEnvelope;
-use produce::Staging;
 
 pub use super::brokers::{cluster, named};
 pub use super::coordinator::call::{Call, Caller};
@@ -73,14 +68,14 @@ pub(super) fn handle<I: Io>(
     let rights = &refs.rights(conn);
     let Some(kafka) = refs.connections.kafka(conn) else { return false };
     if let Some(staging) = kafka.take_suspended() {
-        return staging.resume(refs, parts, conn, frame);
+        return produce::resume(refs, parts, conn, staging, frame);
     }
     let cluster = kafka.cluster();
     if let Some(step) = kafka.take_produce_step() {
         let (origin, is_last) =
             (Origin { conn, head: step.head, cluster: &cluster, rights }, step.is_last());
-        let staging = Staging::new(refs, origin, step.request, frame, is_last);
-        return staging.stage_all(refs, parts, conn);
+        let staging = produce::split(refs, origin, step.request, frame, is_last);
+        return produce::stage_all(refs, parts, conn, staging);
     }
     let received =
         match ParsedRequest::read_bounded(&frame, refs.connections.limits().kafka_items_max) {
@@ -91,8 +86,8 @@ pub(super) fn handle<I: Io>(
     let is_heavy = frame.len() > LIGHT_BYTES_MAX;
     match received.request {
         Request::Produce(request) => {
-            let staging = Staging::new(refs, origin, request, frame, true);
-            return staging.stage_all(refs, parts, conn);
+            let staging = produce::split(refs, origin, request, frame, true);
+            return produce::stage_all(refs, parts, conn, staging);
         }
         Request::Fetch(request) => {
             let spec = fetch_spec(origin, request, refs.cx.config.fetch_bytes_max);

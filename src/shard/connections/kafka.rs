@@ -1,20 +1,22 @@
 //! The Kafka protocol of one connection: it frames the requests, and encodes the responses.
 
+use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
 use ringlog_kafka::{ApiKey, ProduceStep};
 
-use super::produce::Staging;
+use super::decoded::Cost;
+use super::framing::{NextFrame, close_reason};
 use super::streaming::StreamedRequest;
-use crate::io::buffers::Window;
+use super::verification::TransactionClaim;
+use crate::io::buffers::{Slice, Window};
 use crate::protocol::frame::{PREFIX, judge};
 use crate::shard::ShardLimits;
 use crate::shard::brokers::cluster::Cluster;
-use crate::shard::connections::decoded::Cost;
-use crate::shard::connections::framing::{NextFrame, close_reason};
 use crate::shard::response::gather::Gather;
 use crate::shard::response::{Encoding, Response};
+use crate::types::{AckLevel, Handle};
 
 #[derive(Debug)]
 pub(in crate::shard) struct KafkaProtocol {
@@ -26,6 +28,18 @@ pub(in crate::shard) struct KafkaProtocol {
     staging: Option<Staging>,
     /// The response that the next results in the connection's queue belong to.
     gather: Option<Box<Gather>>,
+}
+
+/// The batches of a request that are not staged yet. After backpressure the request resumes here,
+/// because starting over would duplicate batches.
+#[derive(Debug)]
+pub(in crate::shard) struct Staging {
+    pub level: AckLevel,
+    /// The blocked batch is `None` here, because its connection holds it.
+    pub left: VecDeque<(Handle, Option<Slice>)>,
+    pub is_heavy: bool,
+    /// Without it, no batch in `left` is transactional.
+    pub claim: Option<Box<TransactionClaim>>,
 }
 
 impl KafkaProtocol {
@@ -53,11 +67,11 @@ impl KafkaProtocol {
         Arc::clone(&self.cluster)
     }
 
-    pub(super) fn suspend(&mut self, staging: Staging) {
+    pub fn suspend(&mut self, staging: Staging) {
         self.staging = Some(staging);
     }
 
-    pub(super) fn take_suspended(&mut self) -> Option<Staging> {
+    pub fn take_suspended(&mut self) -> Option<Staging> {
         self.staging.take()
     }
 
@@ -66,7 +80,7 @@ impl KafkaProtocol {
     }
 
     /// The fields of the last frame, if that was a part of a streamed request.
-    pub(super) fn take_produce_step(&mut self) -> Option<ProduceStep> {
+    pub fn take_produce_step(&mut self) -> Option<ProduceStep> {
         let step = self.streamed.as_mut()?.take_step()?;
         self.streamed.take_if(|_| step.is_last());
         Some(step)
