@@ -59,6 +59,7 @@ mod label;
 mod metrics;
 mod partitions;
 mod produce;
+mod queued_fetch;
 mod read_ahead;
 mod refusals;
 mod requests;

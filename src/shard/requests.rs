@@ -10,7 +10,6 @@ use std::sync::LazyLock;
 use super::catalogue::{STATE_NOT_OPEN, TopicEntry};
 use super::connections::queue::RequestState;
 use super::error::{RequestError, parse};
-use super::fetch::request::FetchSpec;
 use super::fetch::search::Search;
 use super::guard::{self, Rights};
 use super::histograms::RefusedFor;
@@ -18,6 +17,7 @@ use super::ids::{ConnId, RequestId};
 use super::mailbox::FromShard;
 use super::produce::count_refused;
 use super::produce::request::append_native;
+use super::queued_fetch::QueuedFetch;
 use super::response::Response;
 use super::transactions::native;
 use super::{Shard, kafka};
@@ -170,9 +170,9 @@ impl<I: Io> Shard<I> {
             Api::Fetch => {
                 let request: DeferrableFetch<'_> = parse(api, body)?;
                 let bytes_max = self.config.fetch_bytes_max;
-                let spec = FetchSpec::native(&request, header.correlation, bytes_max);
+                let fetch = QueuedFetch::native(&request, header.correlation, bytes_max);
                 let (refs, parts) = &mut self.split();
-                parts.fetches.queue(refs, id, Some(header), spec);
+                parts.fetches.queue(refs, id, Some(header), fetch);
             }
             Api::ListOffsets => {
                 let request: ListOffsetsRequest = parse(api, body)?;

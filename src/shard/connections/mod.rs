@@ -35,9 +35,9 @@ use super::ShardLimits;
 use super::brokers::cluster::Cluster;
 use super::context::Context;
 use super::error::RequestError;
-use super::fetch::request::FetchSpec;
 use super::ids::{ConnId, RequestId};
 use super::label::Label;
+use super::queued_fetch::QueuedFetch;
 use super::read_ahead::ReadAheadState;
 use super::response::Response;
 use crate::access::Identity;
@@ -185,10 +185,10 @@ impl Connections {
     }
 
     /// Takes the fetch that has reached the front of a connection's queue.
-    pub fn take_queued_fetch(&mut self, conn: ConnId) -> Option<(RequestId, Box<FetchSpec>)> {
+    pub fn take_queued_fetch(&mut self, conn: ConnId) -> Option<(RequestId, Box<QueuedFetch>)> {
         let connection = self.get(conn).filter(|one| !one.is_closing())?;
-        let (sequence, spec) = connection.requests().take_queued_fetch()?;
-        Some((RequestId { conn, sequence }, spec))
+        let (sequence, fetch) = connection.requests().take_queued_fetch()?;
+        Some((RequestId { conn, sequence }, fetch))
     }
 
     /// The next task whose connection has closed.

@@ -6,7 +6,7 @@ use ringlog_kafka::RequestHead;
 
 use super::decoded::{Cost, DecodedBytes};
 use crate::protocol::api::RequestHeader;
-use crate::shard::fetch::request::FetchSpec;
+use crate::shard::queued_fetch::QueuedFetch;
 use crate::shard::response::Response;
 use crate::types::{Micros, WallMs};
 
@@ -21,7 +21,7 @@ pub(crate) enum RequestState {
     /// Awaits the checkpoint of the new log start offset.
     DeleteRecords,
     /// A fetch, which starts when it reaches the front.
-    FetchQueued(Box<FetchSpec>),
+    FetchQueued(Box<QueuedFetch>),
     /// Awaits the fetch or search with this task id.
     Task(u32),
     /// Awaits a response from another thread, or from its handler.
@@ -116,10 +116,10 @@ impl RequestQueue {
     }
 
     /// Takes the fetch out of the first entry, if one is queued there. Returns its sequence number.
-    pub fn take_queued_fetch(&mut self) -> Option<(u32, Box<FetchSpec>)> {
+    pub fn take_queued_fetch(&mut self) -> Option<(u32, Box<QueuedFetch>)> {
         let state = &mut self.entries.front_mut()?.state;
         match std::mem::replace(state, RequestState::Deferred) {
-            RequestState::FetchQueued(spec) => Some((self.base, spec)),
+            RequestState::FetchQueued(fetch) => Some((self.base, fetch)),
             other => {
                 *state = other;
                 None

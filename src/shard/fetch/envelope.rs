@@ -1,15 +1,17 @@
 //! The bytes of a fetch response around its records, in the client's protocol. They are written
 //! while the response is assembled, so that records can be read into place or sent zero-copy.
 
+use super::kafka::envelope::KafkaEnvelope;
 use super::part::PartResult;
 use crate::errors::ErrorCode;
 use crate::io::buffers::Window;
+use crate::log::View;
 use crate::protocol::error::ErrorBody;
 use crate::protocol::fetch::{FRAME_HEAD, FetchPart, PART_HEAD, PartHead, frame_head, part_head};
 use crate::protocol::frame::FRAME_BYTES_CEILING;
 use crate::shard::error::RequestError;
-use crate::shard::kafka::fetch::KafkaEnvelope;
 use crate::shard::partitions::watchers::LogOffsets;
+use crate::shard::queued_fetch::FetchProtocol;
 use crate::shard::response::Response;
 use crate::types::Handle;
 
@@ -17,12 +19,19 @@ use crate::types::Handle;
 const _: () = assert!(u16::MAX as usize * (PART_HEAD + 2048) < FRAME_BYTES_CEILING as usize);
 
 #[derive(Debug)]
-pub(in crate::shard) enum Envelope {
+pub(super) enum Envelope {
     Native { correlation: u32 },
     Kafka(Box<KafkaEnvelope>),
 }
 
 impl Envelope {
+    pub fn new(protocol: FetchProtocol, view: View) -> Envelope {
+        match protocol {
+            FetchProtocol::Native { correlation } => Envelope::Native { correlation },
+            FetchProtocol::Kafka(fetch) => Envelope::Kafka(KafkaEnvelope::new(fetch, view)),
+        }
+    }
+
     /// The state for what only Kafka has: fetch sessions, and aborted transactions in a response.
     pub fn kafka(&self) -> Option<&KafkaEnvelope> {
         if let Envelope::Kafka(kafka) = self { Some(kafka) } else { None }

@@ -146,7 +146,7 @@ fn poll_remote<I: Io>(
     if offset >= log.end_for(view) {
         return Poll::Ready(Some(Ok(Located::AtEnd)));
     }
-    let kafka = fetch.spec.envelope.kafka_mut().filter(|_| view == View::Committed);
+    let kafka = fetch.envelope.kafka_mut().filter(|_| view == View::Committed);
     let lookup = fetch.remote.get_or_insert_with(|| {
         (fetch.lookup, fetch.committed, *done) = (None, None, None);
         let lists_aborted = kafka.is_some();
@@ -196,7 +196,7 @@ fn poll_log<I: Io>(
         *awaited = Some(load);
         true
     };
-    let Some(kafka) = fetch.spec.envelope.kafka_mut().filter(|_| view == View::Committed) else {
+    let Some(kafka) = fetch.envelope.kafka_mut().filter(|_| view == View::Committed) else {
         let new = || OffsetLookup::new(offset, max_bytes, whole_first).with_view(view);
         return poll_lookup_unless(cx, id, fetch.lookup.get_or_insert_with(new), log, done, waits);
     };

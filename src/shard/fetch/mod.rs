@@ -11,6 +11,7 @@
 //! | `reply.rs`      | assembles the response from the records and `envelope.rs`  |
 //! | `send_path.rs`  | chooses send, zero-copy send, sendfile or splice           |
 //! | `disk_reads.rs` | schedules those loads within the cold-read budget          |
+//! | `kafka/`        | Kafka's envelope and fetch sessions                        |
 //! | `session.rs`    | the calls into a Kafka fetch session                       |
 //! | `search.rs`     | searches for an offset, or for aborted transactions        |
 //! | `tasks.rs`      | the table of running tasks, with their deadlines           |
@@ -18,16 +19,17 @@
 //! To add a send path, add a variant to `SendPath`. `send_path.rs` decides when it is used, and
 //! `reply.rs` makes the pieces that it needs.
 
-pub(super) mod envelope;
-pub(super) mod part;
 pub(super) mod remote;
-pub(super) mod request;
 pub(super) mod search;
 
 mod disk_reads;
+mod envelope;
+mod kafka;
 mod locate;
 mod lookup;
+mod part;
 mod reply;
+mod request;
 mod send_path;
 mod session;
 mod source;
@@ -42,16 +44,17 @@ use super::connections::queue::RequestState;
 use super::downloads::DownloadLink;
 use super::error::RequestError;
 use super::ids::{ConnId, RequestId};
-use super::kafka::session_cache::SessionCache;
 use super::label::Label;
+use super::queued_fetch::QueuedFetch;
 use super::response::Response;
 use super::{FetchConfig, ShardRefs};
 use crate::io::{Completion, Errno, FileId, Io, Op, Outcome};
 use crate::protocol::api::RequestHeader;
 use crate::types::{Handle, Micros, ShardId};
 use disk_reads::DiskReads;
+use kafka::session_cache::SessionCache;
 use remote::cache::ChunkCache;
-use request::{Fetch, FetchSpec, Phase};
+use request::{Fetch, Phase};
 use search::Search;
 use send_path::SendPathChooser;
 use tasks::{Task, Tasks};
@@ -111,19 +114,19 @@ impl Fetches {
         refs: &mut ShardRefs<'_, I>,
         conn: ConnId,
         header: Option<RequestHeader>,
-        spec: FetchSpec,
+        queued: Box<QueuedFetch>,
     ) {
         refs.cx.metrics.count(|sum| sum.fetch_requests += 1);
-        let state = RequestState::FetchQueued(Box::new(spec));
+        let state = RequestState::FetchQueued(queued);
         refs.connections.push(conn, header, refs.cx.events.now(), state);
         self.start_next(refs, conn);
     }
 
     /// Starts the fetch at the front of a connection's queue, if there is one.
     pub fn start_next<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, conn: ConnId) {
-        let Some((request, spec)) = refs.connections.take_queued_fetch(conn) else { return };
+        let Some((request, queued)) = refs.connections.take_queued_fetch(conn) else { return };
         let now = refs.cx.events.now();
-        let id = self.tasks.add(|id| Task::Fetch(Box::new(Fetch::new(id, request, spec, now))));
+        let id = self.tasks.add(|id| Task::Fetch(Box::new(Fetch::new(id, request, *queued, now))));
         self.start(refs, request, id);
     }
 

@@ -1,19 +1,10 @@
 //! One part of a fetch, which is one partition: the result of its lookup.
 
 use crate::io::buffers::SharedSlice;
-use crate::log::{FileRange, View};
-use crate::protocol::fetch::Isolation;
+use crate::log::FileRange;
 use crate::shard::error::RequestError;
 use crate::shard::partitions::watchers::LogOffsets;
 use crate::types::Handle;
-
-/// The records that a consumer may see at an isolation level.
-pub(crate) fn view(isolation: Isolation) -> View {
-    match isolation {
-        Isolation::ReadUncommitted => View::Uncommitted,
-        Isolation::ReadCommitted => View::Committed,
-    }
-}
 
 /// The result of a part's lookup. `limited` means that the log has more records than the request's
 /// limits allow.

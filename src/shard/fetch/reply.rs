@@ -32,7 +32,7 @@ impl Fetches {
         fetch: &mut Fetch,
     ) -> Poll<Response> {
         if fetch.draft.path.is_none() {
-            fetch.spec.envelope.seal(&fetch.results);
+            fetch.envelope.seal(&fetch.results);
             self.choose_sources(refs, fetch);
         }
         let has_loaded = fetch.draft.has_cold_parts;
@@ -62,7 +62,7 @@ impl Fetches {
                 }
             }
         }
-        let (len, pool) = (fetch.spec.envelope.len(&fetch.results) + copied, refs.cx.pool);
+        let (len, pool) = (fetch.envelope.len(&fetch.results) + copied, refs.cx.pool);
         let window = match copied {
             // A response that copies no records may exceed the pool's limit.
             0 => Some(pool.window_past_bound(len)),
@@ -79,7 +79,7 @@ impl Fetches {
         let Some(mut window) = window else { return self.await_memory(refs, fetch) };
         (0..fetch.results.len()).for_each(|at| note_sent(refs, fetch, at));
         refs.cx.metrics.count(|sum| sum.fetch_bytes += fetch.total_bytes());
-        fetch.spec.envelope.write_start(&fetch.results, fetch.total_bytes(), &mut window);
+        fetch.envelope.write_start(&fetch.results, fetch.total_bytes(), &mut window);
         self.assemble(refs, fetch, window, 0)
     }
 
@@ -112,7 +112,7 @@ impl Fetches {
                 at.checked_sub(1).map_or(&[][..], |last| fetch.results[last].unwritten());
             unwritten.iter().for_each(|piece| window.extend_from_slice(piece));
             let Some(result) = fetch.results.get(at) else { break };
-            fetch.spec.envelope.write_part(at, fetch.spec.parts[at].handle, result, &mut window);
+            fetch.envelope.write_part(at, fetch.spec.parts[at].handle, result, &mut window);
             match result.records().filter(|(range, _)| range.len > 0) {
                 None => {}
                 Some((_, Source::Memory(held))) => {
@@ -139,7 +139,7 @@ impl Fetches {
                 }
             }
         }
-        fetch.spec.envelope.write_end(&mut window);
+        fetch.envelope.write_end(&mut window);
         refs.cx.metrics.record_latency(Stage::Read, refs.cx.events.now().since(fetch.located));
         fetch.draft.cut(&mut window);
         let pieces = std::mem::take(&mut fetch.draft.pieces);

@@ -28,15 +28,16 @@ use std::rc::Rc;
 
 use super::disk_reads::{Load, RangePart};
 use super::envelope::Envelope;
-use super::part::{Observation, PartResult, Source, view};
+use super::part::{Observation, PartResult, Source};
 use super::remote::by_offset::RemoteLookup;
 use crate::io::buffers::{Pool, Window};
 use crate::io::send_path::SendPath;
 use crate::io::{Errno, FileId};
-use crate::log::{CommittedLookup, FileRange, OffsetLookup, Partition, View};
-use crate::protocol::fetch::{DeferrableFetch, FetchPart};
+use crate::log::{CommittedLookup, FileRange, OffsetLookup, Partition};
+use crate::protocol::fetch::FetchPart;
 use crate::shard::guard::Rights;
 use crate::shard::ids::RequestId;
+use crate::shard::queued_fetch::{FetchSpec, QueuedFetch};
 use crate::shard::response::{Piece, Response};
 use crate::types::{Handle, Micros, Offset};
 
@@ -47,39 +48,6 @@ const MISSES_MAX: u32 = 16;
 /// A direct load of a few bytes still takes a chunk of up to 16 KiB. So a response is full when it
 /// has one uncached part for this many bytes of the pool.
 const POOL_BYTES_PER_LOAD: usize = 64 << 10;
-
-/// The longest long poll.
-pub(crate) const WAIT_MAX: Micros = Micros(5 * 60 * 1_000_000);
-
-/// A fetch request of either protocol, clamped to the server's limits.
-#[derive(Debug)]
-pub(in crate::shard) struct FetchSpec {
-    pub max_bytes: u32,
-    pub min_bytes: u32,
-    pub max_wait: Micros,
-    pub view: View,
-    /// The first part may stay empty while it is being downloaded.
-    pub may_defer: bool,
-    pub parts: Vec<FetchPart>,
-    pub envelope: Envelope,
-}
-
-impl FetchSpec {
-    pub fn native(fetch: &DeferrableFetch<'_>, correlation: u32, bytes_max: usize) -> FetchSpec {
-        let request = &fetch.request;
-        let wait = Micros::from_ms(u64::from(request.max_wait_ms)).min(WAIT_MAX);
-        let parts: Vec<FetchPart> = request.parts.iter().collect();
-        FetchSpec {
-            max_bytes: (request.max_bytes as usize).min(bytes_max) as u32,
-            min_bytes: request.min_bytes,
-            max_wait: if parts.is_empty() { Micros(0) } else { wait },
-            view: view(request.isolation),
-            may_defer: fetch.may_defer,
-            parts,
-            envelope: Envelope::Native { correlation },
-        }
-    }
-}
 
 /// The part that a fetch looks up now, and its limits.
 #[derive(Copy, Clone, Debug)]
@@ -164,7 +132,8 @@ pub(super) struct Fetch {
     /// The task id.
     pub id: u32,
     pub request: RequestId,
-    pub spec: Box<FetchSpec>,
+    pub spec: FetchSpec,
+    pub envelope: Envelope,
     /// Renewed at every poll, so that a revocation also stops a fetch that is waiting.
     pub rights: Rights,
     pub phase: Phase,
@@ -199,7 +168,8 @@ pub(super) struct Fetch {
 }
 
 impl Fetch {
-    pub fn new(id: u32, request: RequestId, spec: Box<FetchSpec>, now: Micros) -> Fetch {
+    pub fn new(id: u32, request: RequestId, queued: QueuedFetch, now: Micros) -> Fetch {
+        let QueuedFetch { spec, protocol } = queued;
         Fetch {
             id,
             request,
@@ -223,17 +193,18 @@ impl Fetch {
             awaited: None,
             wait: LongPoll::default(),
             draft: Draft::default(),
+            envelope: Envelope::new(protocol, spec.view),
             spec,
         }
     }
 
     /// The id of the fetch session that supplies the parts.
     pub fn session_id(&self) -> Option<i32> {
-        self.spec.envelope.kafka()?.session_id()
+        self.envelope.kafka()?.session_id()
     }
 
     pub fn observation(&self, at: usize) -> Observation {
-        let slot = self.spec.envelope.kafka().and_then(|kafka| kafka.slot(at));
+        let slot = self.envelope.kafka().and_then(|kafka| kafka.slot(at));
         self.results[at].observation(slot.unwrap_or(at as u32), self.spec.parts[at].handle)
     }
 
@@ -244,7 +215,7 @@ impl Fetch {
         if self.session_id().is_some() {
             (self.results, self.spec.parts) = Default::default();
         }
-        if let Some(kafka) = self.spec.envelope.kafka_mut() {
+        if let Some(kafka) = self.envelope.kafka_mut() {
             kafka.clear_results();
         }
         (self.total_bytes, self.cannot_grow, self.misses) = (0, false, 0);
@@ -353,12 +324,12 @@ impl Fetch {
             || self.is_full()
             || self.total_bytes >= self.bytes_wanted()
             || now >= self.deadline && self.remote_wait.is_none()
-            || self.spec.envelope.kafka().is_some_and(|kafka| kafka.is_urgent())
+            || self.envelope.kafka().is_some_and(|kafka| kafka.is_urgent())
     }
 
     /// The response after a storage error in the partition `handle`.
     pub fn failed(&self, handle: Handle, why: &str) -> Response {
-        self.spec.envelope.failed(&self.spec.parts, &self.results, handle, why)
+        self.envelope.failed(&self.spec.parts, &self.results, handle, why)
     }
 
     /// The records of part `at`, which must have some.

@@ -5,7 +5,6 @@ use std::rc::Rc;
 use std::task::{Poll, ready};
 
 use super::lookup::{lost_index_error, poll_lookup};
-use super::part::view;
 use super::remote::by_time::TieredTimeLookup;
 use super::remote::cache::{ChunkCache, ChunkReader, Unavailable};
 use crate::errors::ErrorCode;
@@ -18,6 +17,7 @@ use crate::shard::ShardRefs;
 use crate::shard::context::Context;
 use crate::shard::error::RequestError;
 use crate::shard::ids::RequestId;
+use crate::shard::queued_fetch::view;
 use crate::shard::response::Response;
 use crate::types::{Handle, Micros, Offset};
 

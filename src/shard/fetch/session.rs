@@ -15,11 +15,11 @@ impl Fetches {
         refs: &mut ShardRefs<'_, I>,
         fetch: &mut Fetch,
     ) -> Option<Response> {
-        let kafka = fetch.spec.envelope.kafka_mut()?;
+        let kafka = fetch.envelope.kafka_mut()?;
         let parts = kafka.begin(refs, &mut self.sessions, fetch.id, &fetch.rights);
         if let Some((old_id, error)) = self.sessions.take_superseded()
             && let Some(Task::Fetch(old)) = self.tasks.get(old_id)
-            && let Some(old) = old.spec.envelope.kafka()
+            && let Some(old) = old.envelope.kafka()
         {
             let response = Response::Bytes(old.refusal(error));
             self.finish(refs.connections, old_id, response);
@@ -39,7 +39,7 @@ impl Fetches {
         fetch: &mut Fetch,
     ) -> bool {
         let is_full = fetch.is_full();
-        let Some(kafka) = fetch.spec.envelope.kafka_mut() else { return false };
+        let Some(kafka) = fetch.envelope.kafka_mut() else { return false };
         let part = kafka.next_session_part(&refs.cx, &mut self.sessions, is_full, &fetch.rights);
         fetch.spec.parts.extend(part);
         part.is_some()
@@ -54,7 +54,7 @@ impl Fetches {
     }
 
     pub(super) fn release_session(&mut self, fetch: &Fetch, has_failed: bool) {
-        if let Some(kafka) = fetch.spec.envelope.kafka() {
+        if let Some(kafka) = fetch.envelope.kafka() {
             kafka.end(&mut self.sessions, fetch.id, fetch.began, has_failed);
         }
     }

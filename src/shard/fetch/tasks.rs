@@ -133,9 +133,8 @@ impl Tasks {
 mod tests {
     use super::*;
     use crate::log::View;
-    use crate::shard::fetch::envelope::Envelope;
-    use crate::shard::fetch::request::FetchSpec;
     use crate::shard::ids::{ConnId, RequestId};
+    use crate::shard::queued_fetch::{FetchProtocol, FetchSpec, QueuedFetch};
 
     #[test]
     fn deadlines_of_fetches_that_ended_early_are_swept_out() {
@@ -149,9 +148,9 @@ mod tests {
                 view: View::Uncommitted,
                 may_defer: false,
                 parts: Vec::new(),
-                envelope: Envelope::Native { correlation: 0 },
             };
-            Task::Fetch(Box::new(Fetch::new(id, request, Box::new(spec), Micros(0))))
+            let queued = QueuedFetch { spec, protocol: FetchProtocol::Native { correlation: 0 } };
+            Task::Fetch(Box::new(Fetch::new(id, request, queued, Micros(0))))
         };
         let kept = tasks.add(fetch);
         tasks.wake_at(Micros(7), kept);

@@ -1,12 +1,9 @@
-//! The Kafka protocol. Requests about partitions become the same appends, fetches and searches as
-//! native ones. Most others are forwarded to the control thread or the coordinator.
+//! Handles Kafka's requests. Those about partitions become the same appends, fetches and searches
+//! as native ones. Most others are forwarded to the control thread or the coordinator.
 //!
 //! | File                | Purpose                                                   |
 //! |---------------------|-----------------------------------------------------------|
 //! | `produce.rs`        | Produce                                                   |
-//! | `fetch.rs`          | Fetch: its partitions, and the bytes around their records |
-//! | `session.rs`        | one fetch session: its partitions, and which have changed |
-//! | `session_cache.rs`  | all fetch sessions: ids, epochs and eviction              |
 //! | `offsets.rs`        | ListOffsets, DeleteRecords and other small requests       |
 //! | `producers.rs`      | DescribeProducers                                         |
 //! | `wrapped.rs`        | Kafka's requests inside native ones                       |
@@ -15,36 +12,26 @@
 
 pub(super) mod wrapped;
 
-pub(super) mod fetch;
-pub(super) mod session_cache;
-
 mod offsets;
 mod produce;
 mod producers;
-mod session;
 
 use std::sync::Arc;
 
-use ringlog_kafka::messages::FetchRequest;
 use ringlog_kafka::{
     ApiKey, ParsedRequest, Request, RequestError, RequestHead, Response as KafkaResponse,
 };
 
+use super::brokers::cluster::Cluster;
 use super::connections::queue::RequestState;
 use super::coordinator::forward::LIGHT_BYTES_MAX;
-use super::fetch::envelope::Envelope;
-use super::fetch::part::view;
-use super::fetch::request::{FetchSpec, WAIT_MAX};
 use super::guard::{self, Rights};
 use super::ids::{ConnId, RequestId};
+use super::queued_fetch::{KafkaFetch, QueuedFetch};
 use super::response::Response;
 use super::{Parts, ShardRefs};
 use crate::io::Io;
 use crate::io::buffers::Slice;
-use crate::protocol::fetch::Isolation;
-use crate::types::Micros;
-use cluster::Cluster;
-use fetch::KafkaEnvelope;
 
 pub use super::brokers::{cluster, named};
 pub use super::coordinator::call::{Call, Caller};
@@ -90,8 +77,9 @@ pub(super) fn handle<I: Io>(
             return produce::stage_all(refs, parts, conn, staging);
         }
         Request::Fetch(request) => {
-            let spec = fetch_spec(origin, request, refs.cx.config.fetch_bytes_max);
-            parts.fetches.queue(refs, conn, None, spec);
+            let fetch = KafkaFetch { head: received.head, cluster, request };
+            let queued = QueuedFetch::kafka(fetch, refs.cx.config.fetch_bytes_max);
+            parts.fetches.queue(refs, conn, None, queued);
         }
         Request::ListOffsets(request) => offsets::list(refs, parts.fetches, origin, request),
         Request::DeleteRecords(request) => offsets::delete_records(refs, origin, request),
@@ -111,23 +99,6 @@ pub(super) fn handle<I: Io>(
         refs.connections.pause_until_drained(conn);
     }
     true
-}
-
-fn fetch_spec(origin: Origin<'_>, request: FetchRequest, bytes_max: usize) -> FetchSpec {
-    let view = view(isolation(request.isolation_level));
-    FetchSpec {
-        max_bytes: (request.max_bytes.max(0) as usize).min(bytes_max) as u32,
-        min_bytes: request.min_bytes.max(0) as u32,
-        max_wait: Micros::from_ms(request.max_wait_ms.max(0) as u64).min(WAIT_MAX),
-        view,
-        may_defer: true,
-        parts: Vec::new(),
-        envelope: Envelope::Kafka(KafkaEnvelope::new(origin, view, request)),
-    }
-}
-
-fn isolation(level: i8) -> Isolation {
-    if level == 0 { Isolation::ReadUncommitted } else { Isolation::ReadCommitted }
 }
 
 /// Closes the connection of a request that cannot be parsed, as a Kafka broker does. Only

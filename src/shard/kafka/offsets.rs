@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 
-use super::{Origin, isolation, push, respond};
+use super::{Origin, push, respond};
 use crate::access::Operation::{Delete, Describe};
 use crate::io::Io;
 use crate::log::Partition;
@@ -16,6 +16,7 @@ use crate::shard::connections::queue::RequestState;
 use crate::shard::error::RequestError;
 use crate::shard::fetch::Fetches;
 use crate::shard::fetch::search::Search;
+use crate::shard::queued_fetch::isolation;
 use crate::shard::response::Response;
 use crate::shard::response::gather::Gather;
 use crate::types::Handle;

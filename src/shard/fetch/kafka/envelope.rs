@@ -1,13 +1,11 @@
-//! The Kafka side of a fetch. It runs in `shard/fetch/` like a native one, with the same send
-//! paths. [`KafkaEnvelope`] turns the partitions of a request or of a fetch session into parts to
-//! look up, and encodes the bytes around their records.
+//! Turns the partitions of a Kafka request or of a fetch session into parts to look up, and
+//! encodes the bytes around their records.
 
 use std::sync::Arc;
 
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{Code, RecordsRange, RequestHead};
 
-use super::Origin;
 use super::session::{PartitionRequest, TopicKey};
 use super::session_cache::{Admission, Arrival, SessionCache};
 use crate::access::Operation::Read;
@@ -24,6 +22,7 @@ use crate::shard::context::Context;
 use crate::shard::fetch::part::PartResult;
 use crate::shard::guard::Rights;
 use crate::shard::partitions::watchers::LogOffsets;
+use crate::shard::queued_fetch::KafkaFetch;
 use crate::types::{Micros, ShardId};
 
 /// From this version on, requests name topics by their ids (KIP-516).
@@ -53,7 +52,7 @@ pub(crate) struct KafkaEnvelope {
     head: RequestHead,
     view: View,
     cluster: Arc<Cluster>,
-    /// The request, until it reaches the front of its queue: a session must see requests in order.
+    /// The request, until [`KafkaEnvelope::begin`].
     request: Option<FetchRequest>,
     session_id: Option<i32>,
     /// The rank of the session's partition that was added last.
@@ -73,11 +72,14 @@ pub(crate) struct KafkaEnvelope {
 }
 
 impl KafkaEnvelope {
-    pub(super) fn new(origin: Origin<'_>, view: View, request: FetchRequest) -> Box<KafkaEnvelope> {
+    pub fn new(
+        KafkaFetch { head, cluster, request }: KafkaFetch,
+        view: View,
+    ) -> Box<KafkaEnvelope> {
         Box::new(KafkaEnvelope {
-            head: origin.head,
+            head,
             view,
-            cluster: Arc::clone(origin.cluster),
+            cluster,
             request: Some(request),
             session_id: None,
             rank: 0,

@@ -1,0 +1,12 @@
+//! What only Kafka's fetches have.
+//!
+//! | File               | Purpose                                                      |
+//! |--------------------|--------------------------------------------------------------|
+//! | `envelope.rs`      | a request's partitions, and the bytes around their records   |
+//! | `session.rs`       | one fetch session: its partitions, and which have changed    |
+//! | `session_cache.rs` | all fetch sessions: ids, epochs and eviction                 |
+
+pub(super) mod envelope;
+pub(super) mod session_cache;
+
+mod session;
