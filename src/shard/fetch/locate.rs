@@ -9,7 +9,7 @@ use super::part::{PartResult, Source};
 use super::remote::by_offset::{RemoteLookup, RemoteQuery};
 use super::remote::cache::{ChunkCache, ChunkReader, Unavailable};
 use super::remote::cursor::RemoteAccess;
-use super::request::{Fetch, NextPart, Phase};
+use super::request::{Fetch, NextPart, PartLookup, Phase};
 use crate::access::Operation::Read;
 use crate::errors::ErrorCode;
 use crate::io::{Completion, Io};
@@ -22,7 +22,7 @@ use crate::shard::error::RequestError;
 use crate::shard::histograms::Stage;
 use crate::shard::partitions::watchers::LogOffsets;
 use crate::shard::response::Response;
-use crate::types::Offset;
+use crate::types::{Micros, Offset};
 
 impl Fetches {
     pub(super) fn poll_fetch<I: Io>(
@@ -85,7 +85,7 @@ pub(super) fn poll_part<I: Io>(
 ) -> Poll<PartResult> {
     let next = fetch.next_part().expect("a part is left to look up");
     let (cx, handle) = (&mut refs.cx, next.part.handle);
-    if fetch.lookup.is_none() && fetch.committed.is_none() && fetch.remote.is_none() {
+    if matches!(fetch.lookup, PartLookup::None) {
         cx.metrics.count(|sum| sum.fetch_lookups += 1);
         if let Err(error) = fetch.rights.check_handle(Read, cx.catalogue, handle) {
             return Poll::Ready(PartResult::error(error, LogOffsets::UNKNOWN));
@@ -98,11 +98,18 @@ pub(super) fn poll_part<I: Io>(
     let polled = refs.partitions.with(handle, |open| {
         let remote = match chunks {
             Some(cache) => ready!(poll_remote(cx, cache, fetch, next, open.log_mut(), &mut done)),
-            None => None,
+            None => RemoteOutcome::IsLocal,
         };
         let located = match remote {
-            Some(located) => located,
-            None => ready!(poll_log(cx, reads, fetch, next, open.log_mut(), done)),
+            RemoteOutcome::IsLocal => {
+                ready!(poll_log(cx, reads, fetch, next, open.log_mut(), done))
+            }
+            RemoteOutcome::Finished(located) => located,
+            RemoteOutcome::Downloading { retry_at } => {
+                fetch.await_download(retry_at, cx.events.now());
+                let offsets = LogOffsets::of(open.log());
+                return Poll::Ready(PartResult::Empty { offsets, limited: false });
+            }
         };
         Poll::Ready(part_result(located, next.part, LogOffsets::of(open.log())))
     });
@@ -124,8 +131,18 @@ fn without_records(log: &Partition, next: NextPart, view: View) -> Option<PartRe
     is_empty.then_some(PartResult::Empty { offsets, limited: has_records })
 }
 
-/// Looks up a part in the remote segments. Returns `None` if it is the log's to answer. Eviction
-/// and retention may overtake a lookup of either kind, which is then dropped with `done`.
+enum RemoteOutcome {
+    /// The offset is not in a remote segment.
+    IsLocal,
+    Finished(Result<Located, RequestError>),
+    /// The part stays empty until its chunk is cached, so that it delays no other part.
+    Downloading {
+        retry_at: Micros,
+    },
+}
+
+/// Looks up a part in the remote segments. Eviction and retention may overtake a local or a remote
+/// lookup, which is then dropped with `done`.
 fn poll_remote<I: Io>(
     cx: &mut Context<'_, I>,
     cache: &mut ChunkCache,
@@ -133,26 +150,26 @@ fn poll_remote<I: Io>(
     NextPart { part, max_bytes, whole_first }: NextPart,
     log: &mut Partition,
     done: &mut Option<Completion>,
-) -> Poll<Option<Result<Located, RequestError>>> {
+) -> Poll<RemoteOutcome> {
     let offset = Offset::new(part.offset).filter(|at| log.diverged(*at, part.last_epoch).is_none());
     let is_remote = |at: &Offset| (log.log_start()..log.local_start()).contains(at);
     let Some(offset) = fetch.after_gap.or(offset).filter(is_remote) else {
-        if fetch.remote.take().is_some() {
-            *done = None;
+        if matches!(fetch.lookup, PartLookup::Remote(_)) {
+            (fetch.lookup, *done) = (PartLookup::None, None);
         }
-        return Poll::Ready(None);
+        return Poll::Ready(RemoteOutcome::IsLocal);
     };
     let view = fetch.spec.view;
     if offset >= log.end_for(view) {
-        return Poll::Ready(Some(Ok(Located::AtEnd)));
+        return Poll::Ready(RemoteOutcome::Finished(Ok(Located::AtEnd)));
     }
     let kafka = fetch.envelope.kafka_mut().filter(|_| view == View::Committed);
-    let lookup = fetch.remote.get_or_insert_with(|| {
-        (fetch.lookup, fetch.committed, *done) = (None, None, None);
+    if !matches!(fetch.lookup, PartLookup::Remote(_)) {
         let lists_aborted = kafka.is_some();
         let query = RemoteQuery { offset, max_bytes, whole_first, view, lists_aborted };
-        Box::new(RemoteLookup::new(query))
-    });
+        (fetch.lookup, *done) = (PartLookup::Remote(Box::new(RemoteLookup::new(query))), None);
+    }
+    let PartLookup::Remote(lookup) = &mut fetch.lookup else { unreachable!("it was just set") };
     let reader = ChunkReader { task: fetch.id, handle: part.handle, since: fetch.arrived };
     let access = &mut RemoteAccess { cx, cache, reader };
     Poll::Ready(match ready!(lookup.poll(access, log, done.take())) {
@@ -160,17 +177,14 @@ fn poll_remote<I: Io>(
             if let Some(kafka) = kafka.filter(|_| fetch.phase == Phase::Locating) {
                 kafka.add_aborted(fetch.results.len(), lookup.aborted());
             }
-            Some(Ok(located))
+            RemoteOutcome::Finished(Ok(located))
         }
         Ok(None) => {
-            (fetch.remote, fetch.after_gap) = (None, Some(log.local_start()));
-            None
+            (fetch.lookup, fetch.after_gap) = (PartLookup::None, Some(log.local_start()));
+            RemoteOutcome::IsLocal
         }
-        Err(Unavailable::Pending(retry_at)) => {
-            fetch.await_download(retry_at, cx.events.now());
-            Some(Ok(Located::AtEnd))
-        }
-        Err(Unavailable::Failed(error)) => Some(Err(error)),
+        Err(Unavailable::Pending(retry_at)) => RemoteOutcome::Downloading { retry_at },
+        Err(Unavailable::Failed(error)) => RemoteOutcome::Finished(Err(error)),
     })
 }
 
@@ -196,16 +210,22 @@ fn poll_log<I: Io>(
         *awaited = Some(load);
         true
     };
-    let Some(kafka) = fetch.envelope.kafka_mut().filter(|_| view == View::Committed) else {
-        let new = || OffsetLookup::new(offset, max_bytes, whole_first).with_view(view);
-        return poll_lookup_unless(cx, id, fetch.lookup.get_or_insert_with(new), log, done, waits);
+    let kafka = fetch.envelope.kafka_mut().filter(|_| view == View::Committed);
+    if matches!(fetch.lookup, PartLookup::None) {
+        fetch.lookup = if kafka.is_some() {
+            PartLookup::Committed(Box::new(CommittedLookup::new(offset, max_bytes, whole_first)))
+        } else {
+            PartLookup::Local(OffsetLookup::new(offset, max_bytes, whole_first).with_view(view))
+        };
+    }
+    let lookup = match &mut fetch.lookup {
+        PartLookup::Local(lookup) => return poll_lookup_unless(cx, id, lookup, log, done, waits),
+        PartLookup::Committed(lookup) => &mut **lookup,
+        PartLookup::None | PartLookup::Remote(_) => unreachable!("the part is local"),
     };
-    // Kafka's `read_committed` responses list the aborted transactions among their records.
-    let new = || Box::new(CommittedLookup::new(offset, max_bytes, whole_first));
-    let lookup = &mut **fetch.committed.get_or_insert_with(new);
     let located =
         ready!(poll_lookup_unless(cx, id, lookup, log, done, waits))?.map_err(lost_index_error)?;
-    if fetch.phase == Phase::Locating {
+    if let Some(kafka) = kafka.filter(|_| fetch.phase == Phase::Locating) {
         kafka.add_aborted(fetch.results.len(), lookup.aborted());
     }
     Poll::Ready(Ok(located))

@@ -80,6 +80,17 @@ pub(super) enum Phase {
     AwaitingLoads,
 }
 
+/// The lookup that is running for the [`NextPart`].
+#[derive(Debug)]
+#[expect(clippy::large_enum_variant, reason = "an ordinary fetch must not allocate")]
+pub(super) enum PartLookup {
+    None,
+    Local(OffsetLookup),
+    /// A local lookup that also lists the aborted transactions, for Kafka's `read_committed`.
+    Committed(Box<CommittedLookup>),
+    Remote(Box<RemoteLookup>),
+}
+
 /// The state of a long poll. Partitions are identified by their [`Observation::slot`].
 #[derive(Debug, Default)]
 pub(super) struct LongPoll {
@@ -153,11 +164,7 @@ pub(super) struct Fetch {
     /// The number of parts that need a direct load, and whether the pool allows no more.
     direct_loads: usize,
     has_loads_max: bool,
-    pub lookup: Option<OffsetLookup>,
-    /// Replaces `lookup` if the response lists aborted transactions.
-    pub committed: Option<Box<CommittedLookup>>,
-    /// Replaces both in a remote segment.
-    pub remote: Option<Box<RemoteLookup>>,
+    pub lookup: PartLookup,
     /// The offset at which the part's lookup continues, if the remote segments end in a gap.
     pub after_gap: Option<Offset>,
     pub remote_wait: Option<RemoteWait>,
@@ -185,9 +192,7 @@ impl Fetch {
             misses: 0,
             direct_loads: 0,
             has_loads_max: false,
-            lookup: None,
-            committed: None,
-            remote: None,
+            lookup: PartLookup::None,
             after_gap: None,
             remote_wait: None,
             awaited: None,
@@ -276,12 +281,11 @@ impl Fetch {
 
     /// Passes the result of an open to the lookup that asked for it.
     pub fn opened(&mut self, log: &mut Partition, result: Result<FileId, Errno>) {
-        if let Some(lookup) = &mut self.remote {
-            return lookup.opened(log, result);
-        }
-        match &mut self.committed {
-            Some(lookup) => lookup.opened(log, result),
-            None => self.lookup.as_mut().expect("only a lookup opens files").opened(log, result),
+        match &mut self.lookup {
+            PartLookup::None => unreachable!("only a lookup opens files"),
+            PartLookup::Local(lookup) => lookup.opened(log, result),
+            PartLookup::Committed(lookup) => lookup.opened(log, result),
+            PartLookup::Remote(lookup) => lookup.opened(log, result),
         }
     }
 
@@ -307,7 +311,7 @@ impl Fetch {
     }
 
     pub fn end_lookup(&mut self) {
-        (self.lookup, self.committed, self.remote, self.after_gap) = (None, None, None, None);
+        (self.lookup, self.after_gap) = (PartLookup::None, None);
     }
 
     pub fn total_bytes(&self) -> u64 {
