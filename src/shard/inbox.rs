@@ -1,7 +1,11 @@
 //! Handles the messages in a shard's mailbox: partitions to open, close or alter, responses to
 //! forwarded requests, internal requests, and requests for metrics.
 
+use ringlog_kafka::Response as KafkaResponse;
+
 use super::connections::queue::RequestState;
+use super::coordinator::call::Caller;
+use super::coordinator::reply::CallReply;
 use super::error::RequestError;
 use super::ids::RequestId;
 use super::internal::{InternalCall, InternalError, InternalReply, InternalRequest};
@@ -100,7 +104,12 @@ impl<I: Io> Shard<I> {
                 guard.set_rules(rules);
             }
             ToShard::Groups(mailbox) => parts.forwarder.groups_started(mailbox),
-            ToShard::Reply { to, error, body } => self.forwarded_reply(to, error, body),
+            ToShard::Reply { to, error: ErrorCode::None, body } => {
+                connections.respond(RequestId::of(to), Response::Bytes(body));
+            }
+            ToShard::Reply { to, error, body } => {
+                self.call_failed(to, RequestError::new(error, String::from_utf8_lossy(&body)));
+            }
             ToShard::Internal(call) => self.internal_call(*call),
             ToShard::Snapshot(empty) => {
                 cx.metrics.request_snapshot(partitions.begin_refresh(), empty)
@@ -113,8 +122,8 @@ impl<I: Io> Shard<I> {
         let is_stopping = matches!(self.lifecycle, Lifecycle::Stopping { .. } | Lifecycle::Ended);
         let (refs, parts) = &mut self.split();
         match request {
-            InternalRequest::Respond { to, frame } => {
-                self.large_response(to, frame);
+            InternalRequest::Respond { to, reply: answer } => {
+                self.call_answered(to, answer);
                 reply.send(Ok(InternalReply::Done));
             }
             _ if is_stopping => reply.send(Err(InternalError::stopping())),
@@ -138,31 +147,38 @@ impl<I: Io> Shard<I> {
         }
     }
 
-    /// Bounds the memory of large responses that clients request and do not read.
-    fn large_response(&mut self, to: Waiter, frame: Vec<u8>) {
+    fn call_answered(&mut self, to: Caller, reply: CallReply) {
+        let (request, (refs, _)) = (RequestId::of(to.waiter), &mut self.split());
+        let is_translated =
+            matches!(refs.connections.state_mut(request), Some(RequestState::Translated));
+        let frame = match reply {
+            CallReply::Frame(frame) => frame,
+            CallReply::Typed(response) => match *response {
+                KafkaResponse::AddPartitionsToTxn(answer)
+                    if refs.connections.is_verification(request) =>
+                {
+                    return verify::answered(refs, request.conn, Ok(answer));
+                }
+                response if is_translated => {
+                    return refs.connections.respond(request, native::response(response));
+                }
+                response => to.head.respond(&response).bytes,
+            },
+        };
+        // This bounds the memory of large responses that clients request and do not read.
         if frame.len() > RESPONSE_BYTES_ASSURED && self.pool.in_use() > self.pool.bytes_max() {
             let why = format!("no memory for a response of {} bytes now: try again", frame.len());
-            return self.forwarded_reply(to, ErrorCode::Overloaded, why.into_bytes());
+            return self.call_failed(to.waiter, RequestError::new(ErrorCode::Overloaded, why));
         }
-        self.forwarded_reply(to, ErrorCode::None, frame);
+        self.connections.respond(request, Response::Bytes(frame));
     }
 
-    /// Takes another thread's reply to a forwarded request. With an error, `body` is its message.
-    fn forwarded_reply(&mut self, to: Waiter, error: ErrorCode, body: Vec<u8>) {
+    /// Fails a forwarded request, or the verification that a connection waits for.
+    fn call_failed(&mut self, to: Waiter, error: RequestError) {
         let (request, (refs, _)) = (RequestId::of(to), &mut self.split());
         if refs.connections.is_verification(request) {
-            let why = || String::from_utf8_lossy(&body).into_owned();
-            let answer = (error == ErrorCode::None).then_some(&body[..]).ok_or_else(why);
-            return verify::answered(refs, request.conn, answer);
+            return verify::answered(refs, request.conn, Err(error.message));
         }
-        if error == ErrorCode::None {
-            let response = match refs.connections.state_mut(request) {
-                Some(RequestState::Translated(head)) => native::response(*head, &body),
-                _ => Response::Bytes(body),
-            };
-            return refs.connections.respond(request, response);
-        }
-        let error = RequestError::new(error, String::from_utf8_lossy(&body));
         refs.connections.fail(&mut refs.cx, request, error);
     }
 

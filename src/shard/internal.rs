@@ -6,9 +6,10 @@
 
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
+use super::coordinator::call::Caller;
+use super::coordinator::reply::CallReply;
 use super::error::RequestError;
 use crate::errors::ErrorCode;
-use crate::log::Waiter;
 use crate::types::Handle;
 
 #[derive(Debug)]
@@ -25,8 +26,8 @@ pub(crate) enum InternalRequest {
     /// Ends transactions. The reply comes when each marker is durable or has failed, and the shard
     /// then wakes the coordinator's thread, which does not wait for it.
     Markers(Vec<PartitionMarker>),
-    /// Passes a large response to a client. The reply confirms that the shard has taken it.
-    Respond { to: Waiter, frame: Vec<u8> },
+    /// Passes on a large or typed response. The reply confirms that the shard has taken it.
+    Respond { to: Caller, reply: CallReply },
 }
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
@@ -107,16 +108,21 @@ impl InternalCall {
     /// The receiver is disconnected if the shard ends without a reply.
     pub(crate) fn new(request: InternalRequest) -> (Box<InternalCall>, Receiver<InternalResult>) {
         let (sender, receiver) = sync_channel(1);
-        (Box::new(InternalCall { request, reply: ReplySender(sender) }), receiver)
+        (Box::new(InternalCall { request, reply: ReplySender(Some(sender)) }), receiver)
+    }
+
+    /// A request whose sender needs no reply.
+    pub(super) fn one_way(request: InternalRequest) -> Box<InternalCall> {
+        Box::new(InternalCall { request, reply: ReplySender(None) })
     }
 }
 
 #[derive(Debug)]
-pub(super) struct ReplySender(SyncSender<InternalResult>);
+pub(super) struct ReplySender(Option<SyncSender<InternalResult>>);
 
 impl ReplySender {
     pub fn send(self, result: InternalResult) {
         // A thread that has ended needs no reply.
-        let _ = self.0.try_send(result);
+        let _ = self.0.map(|sender| sender.try_send(result));
     }
 }

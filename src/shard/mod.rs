@@ -96,6 +96,7 @@ use transactions::markers::PendingMarkers;
 pub(crate) use config::ShardLimits;
 pub use config::{ColdReads, FetchConfig, Hello, ShardConfig};
 pub(crate) use coordinator::groups_mailbox;
+pub(crate) use coordinator::reply::CallReply;
 pub use partitions::{JournalConfig, traffic};
 
 /// Receive buffers of idle connections may hold at most one part in this many of the buffer pool.

@@ -20,13 +20,12 @@ use crate::server::topic_config::INTERNAL_TOPIC_SETTINGS;
 use crate::server::transactions::{
     CallResult, OffsetsDecision, PendingCall, TransactionCoordinator,
 };
+use crate::shard::CallReply;
 use crate::shard::catalogue::Catalogue;
 use crate::shard::groups_mailbox::{GroupsInbox, QueuedCall};
 use crate::shard::guard::Rights;
 use crate::shard::internal::InternalRequest;
-use crate::shard::mailbox::{
-    ControlRequest, InternalTopic, LagReport, MAILBOX_MESSAGES_MAX, ToShard,
-};
+use crate::shard::mailbox::{ControlRequest, InternalTopic, LagReport, MAILBOX_MESSAGES_MAX};
 
 pub(super) const TOPIC: InternalTopic =
     InternalTopic { name: OFFSETS_TOPIC, settings: INTERNAL_TOPIC_SETTINGS };
@@ -213,7 +212,8 @@ impl Worker {
         }
         let ended = transactions.finish_round(&self.updates.catalogue());
         end_transactions(groups, ended.decisions);
-        self.send(replies.into_iter().map(|one| (one.caller, one.result)).chain(ended.replies));
+        let replies = replies.into_iter().map(|one| (one.caller, one.result.map(CallReply::Frame)));
+        self.send(replies.chain(ended.replies));
         let purged = self.groups.take_purged_topics();
         if !purged.is_empty() {
             self.link.tell_control(ControlRequest::OffsetsDeleted(purged));
@@ -243,15 +243,11 @@ impl Worker {
     fn send(&self, replies: impl Iterator<Item = CallResult>) {
         let (shards, mut large) = (self.link.shards(), Vec::new());
         for (caller, result) in replies {
-            let to = caller.waiter;
             match result {
-                Ok(frame) if frame.len() > SMALL_RESPONSE_BYTES => {
-                    large.push((caller.shard, InternalRequest::Respond { to, frame }));
+                Ok(reply) if reply.heap_bytes() > SMALL_RESPONSE_BYTES => {
+                    large.push((caller.shard, InternalRequest::Respond { to: caller, reply }));
                 }
-                Ok(body) => {
-                    let reply = ToShard::Reply { to, error: ErrorCode::None, body };
-                    shards[usize::from(caller.shard.0)].send(reply);
-                }
+                Ok(reply) => caller.reply(shards, reply),
                 Err(error) => caller.fail(shards, error.code, &error.why),
             }
         }

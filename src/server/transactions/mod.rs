@@ -38,6 +38,7 @@ use ringlog_kafka::{Code, Request, Response};
 
 use super::config::ServerConfig;
 use super::state_store::{Clocks, MonotonicMs, ServerLink, StateStore};
+use crate::shard::CallReply;
 use crate::shard::catalogue::Catalogue;
 use crate::shard::groups_mailbox::QueuedCall;
 use crate::shard::internal::{InternalError, InternalRequest, PartitionGrant};
@@ -68,8 +69,8 @@ pub(super) struct PendingCall {
     until: MonotonicMs,
 }
 
-/// A request's response frame, or the error that stands in for it.
-pub(super) type CallResult = (Caller, Result<Vec<u8>, InternalError>);
+/// A request's response, or the error that stands in for it.
+pub(super) type CallResult = (Caller, Result<CallReply, InternalError>);
 
 /// The durable results of a round. The decisions are to be applied before the replies are sent.
 #[derive(Default)]
@@ -88,7 +89,7 @@ pub(super) struct TransactionCoordinator {
     retry_at: Option<MonotonicMs>,
     /// The round's grants and responses, which wait for its records to be durable.
     grants: Vec<DueGrant>,
-    responses: Vec<(Caller, Vec<u8>, Dependency)>,
+    responses: Vec<(Caller, CallReply, Dependency)>,
     response_bytes: usize,
 }
 
@@ -248,10 +249,9 @@ impl TransactionCoordinator {
     }
 
     fn respond(&mut self, caller: Caller, response: &Response, dependency: Dependency) {
-        let mut frame = caller.head.respond(response).bytes;
-        frame.shrink_to_fit();
-        self.response_bytes += frame.len();
-        self.responses.push((caller, frame, dependency));
+        let reply = CallReply::new(caller.head, response);
+        self.response_bytes += reply.heap_bytes();
+        self.responses.push((caller, reply, dependency));
     }
 
     /// The memory of the round's grants and responses.
@@ -287,13 +287,13 @@ impl TransactionCoordinator {
                 self.queue_markers(id);
             }
             self.response_bytes = 0;
-            round.replies.extend(self.responses.drain(..).map(|(caller, frame, dependency)| {
-                (caller, failure_of(dependency, &failures).map_or(Ok(frame), Err))
+            round.replies.extend(self.responses.drain(..).map(|(caller, reply, dependency)| {
+                (caller, failure_of(dependency, &failures).map_or(Ok(reply), Err))
             }));
         }
         self.markers.send(&self.link, catalogue, self.ledger.clocks().now);
         for (caller, response) in self.aborts.take_finished(&mut round.decisions) {
-            round.replies.push((caller, Ok(caller.head.respond(&response.into()).bytes)));
+            round.replies.push((caller, Ok(CallReply::new(caller.head, &response.into()))));
         }
         round
     }

@@ -23,6 +23,7 @@ use crate::server::config::{Flags, ServerConfig};
 use crate::server::state_store::simulated::SimulatedServer;
 use crate::server::state_store::{Clocks, Mailboxes, ServerLink, Simulation};
 use crate::server::state_store::{StateStore, StoreLimits, StoreTransport};
+use crate::shard::CallReply;
 use crate::shard::catalogue::{Catalogue, TopicEntry};
 use crate::shard::groups_mailbox::GroupsMailbox;
 use crate::shard::guard::Rights;
@@ -177,9 +178,10 @@ impl Fixture {
     /// The last reply, if one has come. An error closes the client's connection.
     fn receive<R: ApiRequest>(&self) -> Option<Result<R::Response, InternalError>> {
         let (caller, result) = self.replies.borrow_mut().pop()?;
-        Some(
-            result.map(|frame| caller.head.read_response(&frame).unwrap().try_into().ok().unwrap()),
-        )
+        Some(result.map(|reply| {
+            let CallReply::Frame(frame) = reply else { panic!("a client's reply is encoded") };
+            caller.head.read_response(&frame).unwrap().try_into().ok().unwrap()
+        }))
     }
 
     fn init(&self, id: &str) -> Result<ProducerEpoch, Code> {

@@ -219,7 +219,7 @@ impl Connection {
             && !self
                 .requests
                 .states()
-                .any(|one| matches!(one, Produce { .. } | Flush | Deferred | Translated(_)));
+                .any(|one| matches!(one, Produce { .. } | Flush | Deferred | Translated));
         self.transport.unsent_bytes() > 0
             || has_partial && (self.transport.is_receiving() || is_stuck)
     }

@@ -2,8 +2,6 @@
 
 use std::collections::VecDeque;
 
-use ringlog_kafka::RequestHead;
-
 use super::decoded::{Cost, DecodedBytes};
 use crate::protocol::api::RequestHeader;
 use crate::shard::queued_fetch::QueuedFetch;
@@ -26,8 +24,8 @@ pub(crate) enum RequestState {
     Task(u32),
     /// Awaits a response from another thread, or from its handler.
     Deferred,
-    /// A native request that awaits the response to the Kafka request with this head.
-    Translated(RequestHead),
+    /// A native request that awaits the response to its translation into Kafka's protocol.
+    Translated,
     Ready(Response),
 }
 

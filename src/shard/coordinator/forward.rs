@@ -8,6 +8,7 @@ use ringlog_kafka::{ApiKey, ParsedRequest, Request, RequestHead, Response};
 
 use super::call::{Call, Caller};
 use super::groups_mailbox::GroupsMailbox;
+use super::reply::CallReply;
 use crate::errors::ErrorCode;
 use crate::io::Io;
 use crate::io::buffers::Slice;
@@ -16,6 +17,7 @@ use crate::shard::ShardRefs;
 use crate::shard::connections::queue::RequestState;
 use crate::shard::guard::Rights;
 use crate::shard::ids::{ConnId, RequestId};
+use crate::shard::internal::{InternalCall, InternalRequest};
 use crate::shard::mailbox::{FromShard, ShardBox, ToShard};
 
 /// A request with more bytes than this, records not counted, is answered before the next one of its
@@ -28,17 +30,26 @@ const SHARED_BYTES_MAX: usize = 32 << 10;
 
 impl Caller {
     pub fn respond(self, shards: &[ShardBox], response: &Response) {
-        self.send(shards, ErrorCode::None, self.head.respond(response).bytes);
+        self.reply(shards, CallReply::new(self.head, response));
+    }
+
+    pub(crate) fn reply(self, shards: &[ShardBox], reply: CallReply) {
+        shards[usize::from(self.shard.0)].send(match reply {
+            CallReply::Frame(body) => {
+                ToShard::Reply { to: self.waiter, error: ErrorCode::None, body }
+            }
+            reply => ToShard::Internal(InternalCall::one_way(InternalRequest::Respond {
+                to: self,
+                reply,
+            })),
+        });
     }
 
     /// Fails the request. A native client gets the error; a Kafka client is disconnected, and
     /// retries.
     pub fn fail(self, shards: &[ShardBox], error: ErrorCode, why: &str) {
-        self.send(shards, error, why.into());
-    }
-
-    fn send(self, shards: &[ShardBox], error: ErrorCode, body: Vec<u8>) {
-        shards[usize::from(self.shard.0)].send(ToShard::Reply { to: self.waiter, error, body });
+        let reply = ToShard::Reply { to: self.waiter, error, body: why.into() };
+        shards[usize::from(self.shard.0)].send(reply);
     }
 }
 
@@ -84,10 +95,10 @@ impl Forwarder {
         request: ParsedRequest,
         frame: Slice,
     ) -> bool {
-        let (entry, head) = (RequestId::of(refs.connections.next_waiter(conn)), request.head);
+        let entry = RequestId::of(refs.connections.next_waiter(conn));
         let is_sent = self.forward(refs, conn, Some(header), request, frame);
         if let Some(state) = refs.connections.state_mut(entry) {
-            *state = RequestState::Translated(head);
+            *state = RequestState::Translated;
         }
         is_sent
     }

@@ -6,8 +6,10 @@
 //! | `call.rs`           | a forwarded request and its return address     |
 //! | `forward.rs`        | sends it, or applies backpressure              |
 //! | `groups_mailbox.rs` | bounds the requests that await the coordinator |
+//! | `reply.rs`          | the response, encoded or typed                 |
 
 pub(crate) mod groups_mailbox;
 
 pub(super) mod call;
 pub(super) mod forward;
+pub(super) mod reply;

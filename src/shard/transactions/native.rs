@@ -2,12 +2,13 @@
 //! requests of Kafka's newer transaction protocol, so the coordinator knows only one protocol.
 
 use ringlog_kafka::messages::{EndTxnRequest, InitProducerIdRequest};
-use ringlog_kafka::{ApiKey, Code, ParsedRequest, Request, RequestHead, Response as KafkaResponse};
+use ringlog_kafka::{ApiKey, Code, ParsedRequest, Request, Response as KafkaResponse};
 
 use crate::errors::ErrorCode;
 use crate::protocol::api::Api;
 use crate::protocol::offsets::{InitProducerRequest, InitProducerResponse};
 use crate::protocol::transactions::EndTransactionRequest;
+use crate::shard::coordinator::reply::own_head;
 use crate::shard::error::{RequestError, parse};
 use crate::shard::response::Response;
 
@@ -41,8 +42,7 @@ pub(in crate::shard) fn request(
         };
         (ApiKey::EndTxn, request.into())
     };
-    let head = RequestHead { api, version: 5, correlation: 0 };
-    Ok(Some(ParsedRequest { head, client_id: String::new(), request }))
+    Ok(Some(ParsedRequest { head: own_head(api), client_id: String::new(), request }))
 }
 
 fn checked_id(id: &str) -> Result<String, RequestError> {
@@ -53,11 +53,11 @@ fn checked_id(id: &str) -> Result<String, RequestError> {
     Err(RequestError::new(ErrorCode::InvalidRequest, why))
 }
 
-/// Translates the coordinator's response to the request with this head.
-pub(in crate::shard) fn response(head: RequestHead, frame: &[u8]) -> Response {
-    let (code, producer_id, epoch) = match head.read_response(frame) {
-        Ok(KafkaResponse::InitProducerId(r)) => (r.error_code, r.producer_id, r.producer_epoch),
-        Ok(KafkaResponse::EndTxn(r)) => (r.error_code, r.producer_id, r.producer_epoch),
+/// Translates the coordinator's response.
+pub(in crate::shard) fn response(response: KafkaResponse) -> Response {
+    let (code, producer_id, epoch) = match response {
+        KafkaResponse::InitProducerId(r) => (r.error_code, r.producer_id, r.producer_epoch),
+        KafkaResponse::EndTxn(r) => (r.error_code, r.producer_id, r.producer_epoch),
         _ => unreachable!("the coordinator answers what it was asked"),
     };
     match code {

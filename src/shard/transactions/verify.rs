@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use ringlog_kafka::messages::*;
 use ringlog_kafka::stored::is_internal_topic;
-use ringlog_kafka::{ApiKey, Code, RequestHead, Response};
+use ringlog_kafka::{ApiKey, Code};
 
 use super::native::native_error;
 use crate::errors::ErrorCode;
@@ -16,13 +16,11 @@ use crate::shard::ShardRefs;
 use crate::shard::brokers::named::{NO_ID, Named};
 use crate::shard::connections::verification::{Question, TransactionClaim, VerificationState};
 use crate::shard::coordinator::forward::Forwarder;
+use crate::shard::coordinator::reply::own_head;
 use crate::shard::error::RequestError;
 use crate::shard::guard::Rights;
 use crate::shard::ids::ConnId;
 use crate::types::Handle;
-
-const HEAD: RequestHead =
-    RequestHead { api: ApiKey::AddPartitionsToTxn, version: 5, correlation: 0 };
 
 /// A grant or a right may end between the answer and the retry, but not this often in a row.
 const ATTEMPTS_MAX: u8 = 8;
@@ -67,7 +65,12 @@ pub(in crate::shard) fn verify<'a, I: Io>(
             let request = question(refs, &rights, claim, &header, [next].into_iter().chain(later));
             if state.attempts == ATTEMPTS_MAX {
                 refs.connections.close_because(&mut refs.cx, conn, "its batch has got no grant");
-            } else if forwarder.ask(refs, conn, HEAD, request.into()) {
+            } else if forwarder.ask(
+                refs,
+                conn,
+                own_head(ApiKey::AddPartitionsToTxn),
+                request.into(),
+            ) {
                 state.attempts += 1;
                 state.question = Some(Question { producer_id: header.producer_id, rights });
             }
@@ -137,10 +140,10 @@ fn question<'a, I: Io>(
 pub(in crate::shard) fn answered<I: Io>(
     refs: &mut ShardRefs<'_, I>,
     conn: ConnId,
-    answer: Result<&[u8], String>,
+    answer: Result<AddPartitionsToTxnResponse, String>,
 ) {
     let Some(mut state) = refs.connections.take_verification(conn) else { return };
-    if let Err(why) = answer.and_then(|frame| note_answer(refs, &mut state, frame)) {
+    if let Err(why) = answer.and_then(|response| note_answer(refs, &mut state, &response)) {
         let why = format!("its transactional batch could not be verified: {why}");
         return refs.connections.close_because(&mut refs.cx, conn, &why);
     }
@@ -151,12 +154,9 @@ pub(in crate::shard) fn answered<I: Io>(
 fn note_answer<I: Io>(
     refs: &ShardRefs<'_, I>,
     state: &mut VerificationState,
-    frame: &[u8],
+    response: &AddPartitionsToTxnResponse,
 ) -> Result<(), String> {
     let Question { producer_id, rights } = state.question.take().expect("an answer is awaited");
-    let Ok(Response::AddPartitionsToTxn(response)) = HEAD.read_response(frame) else {
-        unreachable!("the coordinator answers what it was asked");
-    };
     if response.error_code != Code::NONE {
         return Err(response.error_code.to_string());
     }

@@ -12,7 +12,7 @@ use ringlog::shard::kafka::Caller;
 use ringlog::shard::mailbox::{FromShard, ToShard};
 use ringlog::types::{AckLevel, Micros};
 use ringlog_kafka::messages::*;
-use ringlog_kafka::{Code, Request, Response};
+use ringlog_kafka::{ApiKey, Code, Request, RequestHead, Response};
 
 use super::SEED;
 use super::harness::{Setup, SimShard, Wire, batch};
@@ -292,6 +292,30 @@ fn a_native_batch_adds_its_partition_and_cannot_hide_behind_another() {
         assert_eq!(scene.served.response(&mut scene.wire).header.error, error.code());
     }
     assert_eq!(scene.ends(), (0, 1));
+}
+
+#[test]
+fn a_client_may_use_the_correlation_id_of_the_shards_own_requests() {
+    let mut scene = Scene::new(true);
+    scene.produce(12, &[(0, &record(0))]);
+    let own = scene.question().caller.head;
+    let exchanges: [(_, Request, Response); 2] = [
+        (
+            own.api,
+            AddPartitionsToTxnRequest::default().into(),
+            AddPartitionsToTxnResponse::default().into(),
+        ),
+        (ApiKey::EndTxn, EndTxnRequest::default().into(), EndTxnResponse::default().into()),
+    ];
+    scene.wire = scene.served.connect();
+    for (api, request, response) in exchanges {
+        let head = RequestHead { api, ..own };
+        scene.wire.raw(&head.request("test", &request).bytes);
+        let (caller, _) = scene.forwarded().expect("it is forwarded");
+        let expected = head.respond(&response).bytes;
+        scene.respond(caller, response);
+        assert_eq!(scene.next(), Some(expected));
+    }
 }
 
 #[test]
