@@ -25,6 +25,8 @@
 //! | index files and producer snapshots of rolled segments | `seal/` |
 //! | how a fetch finds its bytes | `lookup/` |
 //! | the response to a full disk or a failed write | `health.rs`, `partition/rollback.rs` |
+//! | the list of segments, and their indexes in memory | `segments/` |
+//! | when the cleaner may swap segments | `swap_gate.rs` |
 //! | crash recovery | `recovery/` |
 //!
 //! Every part may read the list of segments, but changes only its own state: the fields are
@@ -52,6 +54,7 @@ mod remote;
 mod retention;
 mod seal;
 mod segments;
+mod swap_gate;
 mod write;
 
 pub use acks::{AckTimes, LogAck, Waiter};

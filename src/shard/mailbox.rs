@@ -271,7 +271,7 @@ pub enum CompactionOrder {
         new: Vec<NewSegment>,
         to: SyncSender<bool>,
     },
-    /// Ends a hold. `are_named` says that the new segments' file names are durable.
+    /// Ends the swap. `are_named` says that the new segments' file names are durable.
     Release {
         are_named: bool,
     },

@@ -171,6 +171,7 @@ const CLOSED_STRUCTS: &[(&str, &str)] = &[
     ("src/log/write/mod.rs", "Writer"),
     ("src/log/durable/mod.rs", "Durable"),
     ("src/log/durable/progress.rs", "Progress"),
+    ("src/log/swap_gate.rs", "SwapGate"),
     ("src/log/acks.rs", "Acks"),
     ("src/log/files/mod.rs", "Files"),
     ("src/log/files/log_file.rs", "LogFile"),

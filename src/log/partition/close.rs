@@ -41,7 +41,7 @@ impl Partition {
 
     /// Advances the shutdown once no operation is in flight.
     pub(super) fn plan_close(&mut self, now: Micros, out: &mut OpSink) {
-        if self.in_flight > 0 || self.is_held || !out.is_empty() {
+        if self.in_flight > 0 || self.swap_gate.is_running() || !out.is_empty() {
             return;
         }
         match self.common.closing {

@@ -1,6 +1,6 @@
 //! Lets the cleaner replace sealed segments while the log is open.
 //!
-//! Once it has written the new segments, the cleaner calls `hold`, which stops the log from
+//! Once it has written the new segments, the cleaner calls `begin_swap`, which stops the log from
 //! renaming or deleting sealed segments; `exchange`, which swaps the new segments in while their
 //! files still have temporary names; and `release`.
 
@@ -15,6 +15,7 @@ use crate::log::durable::marks::Mark;
 use crate::log::lookup::isolation::View;
 use crate::log::segments::index::SegmentIndex;
 use crate::log::segments::segment::{Phase, Segment, SegmentInit};
+use crate::log::swap_gate::{SwapGate, SwapRefusal};
 use crate::policy::compaction::{CleanerOffsets, CleanerSegment as Candidate};
 use crate::types::{Offset, WallMs};
 
@@ -66,18 +67,16 @@ impl Partition {
     fn may_compact(&self) -> bool {
         self.health.is_open()
             && !self.lookup.has_damage()
-            && !self.has_temp_names
+            && !self.swap_gate.is_interrupted()
             && !self.remote.has_evicted(self.log_start())
     }
 
-    /// Returns true if the topic's settings were set since [`Partition::take_new_settings`].
-    pub(crate) fn has_new_settings(&self) -> bool {
-        self.has_new_settings
+    pub(crate) fn swap_gate(&self) -> &SwapGate {
+        &self.swap_gate
     }
 
-    /// Returns [`Partition::has_new_settings`] and resets it.
-    pub(crate) fn take_new_settings(&mut self) -> bool {
-        std::mem::take(&mut self.has_new_settings)
+    pub(crate) fn swap_gate_mut(&mut self) -> &mut SwapGate {
+        &mut self.swap_gate
     }
 
     /// The last batch of each known producer.
@@ -85,14 +84,23 @@ impl Partition {
         self.producers.last_batches().collect()
     }
 
-    /// Pins these sealed segments until [`Partition::release`]. Returns false if one has changed or
-    /// is gone, or if the log is closing, damaged or busy.
-    pub fn hold(&mut self, old: &[OldSegment]) -> bool {
-        let is_quiet = self.common.closing == CloseState::Open
+    /// Reserves these sealed segments for the cleaner until [`Partition::release`]. `journaled` is
+    /// the first segment that a journal replay would write to.
+    pub(crate) fn begin_swap(
+        &mut self,
+        old: &[OldSegment],
+        journaled: Option<Offset>,
+    ) -> Result<(), SwapRefusal> {
+        let is_unchanged = self.common.closing == CloseState::Open
             && self.may_compact()
-            && self.reindexer.is_idle();
-        self.is_held = is_quiet && !self.is_held && self.position_of(old).is_some();
-        self.is_held
+            && self.reindexer.is_idle()
+            && self.position_of(old).is_some();
+        self.swap_gate.begin_swap(old, journaled, !is_unchanged)
+    }
+
+    /// Begins a swap in a log without a journal. Returns false if that is refused.
+    pub fn hold(&mut self, old: &[OldSegment]) -> bool {
+        self.begin_swap(old, None).is_ok()
     }
 
     /// The number of the first of these segments, if all are present, sealed and unchanged.
@@ -108,10 +116,12 @@ impl Partition {
         (first..).zip(old).all(is_same).then_some(first)
     }
 
-    /// Replaces the held segments with new ones, each with its open `.log` file. Readers of the old
-    /// segments keep their files, and lookups in progress restart.
+    /// Replaces the `old` segments with new ones, each with its open `.log` file. Readers of the
+    /// old segments keep their files, and lookups in progress restart.
     pub fn exchange(&mut self, old: &[OldSegment], new: Vec<(NewSegment, FileId)>) -> bool {
-        let Some(from) = self.position_of(old).filter(|_| self.is_held) else { return false };
+        let Some(from) = self.position_of(old).filter(|_| self.swap_gate.is_running()) else {
+            return false;
+        };
         if !self.segments.has_numbers_for(old.len(), new.len()) {
             return false;
         }
@@ -156,11 +166,10 @@ impl Partition {
         })
     }
 
-    /// Ends a hold. `are_named` is true if all sealed segments durably have their final file names.
+    /// Ends a swap. `are_named` is true if all sealed segments durably have their final file names.
     /// Otherwise none may be deleted or replaced until recovery has finished the renames.
     pub fn release(&mut self, are_named: bool) {
-        self.is_held = false;
-        self.has_temp_names |= !are_named;
+        self.swap_gate.end_swap(are_named);
         if are_named {
             self.files.note_final_names(&mut self.segments);
             let active = self.segments.active_number();

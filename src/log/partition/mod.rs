@@ -36,6 +36,7 @@ use super::remote::RemoteTier;
 use super::retention::Retention;
 use super::seal::{Reindexer, Sealer};
 use super::segments::Segments;
+use super::swap_gate::SwapGate;
 use super::write::{WriteConditions, Writer};
 use crate::format::checkpoint::EpochCache;
 use crate::format::remote::Manifest;
@@ -100,12 +101,7 @@ pub struct Partition {
     counters: LogCounters,
     /// The number of operations in flight.
     in_flight: usize,
-    /// The cleaner is renaming sealed segments, so none may be deleted and the log may not close.
-    is_held: bool,
-    /// Compacted segments keep temporary names until the next recovery, so none may be deleted.
-    has_temp_names: bool,
-    /// The cleaner has not been told yet that its copy of the topic's settings may be outdated.
-    has_new_settings: bool,
+    swap_gate: SwapGate,
 }
 
 /// The result of recovery, from which [`Partition::recovered`] builds a partition.
@@ -156,9 +152,7 @@ impl Partition {
             health: Health::new(found.read_only),
             counters: LogCounters::default(),
             in_flight: 0,
-            is_held: false,
-            has_temp_names: false,
-            has_new_settings: true,
+            swap_gate: SwapGate::default(),
             segments,
             producers,
             common: Common { dir, config, pool, closing: CloseState::Open, wake: Wakeup::new() },
@@ -188,7 +182,7 @@ impl Partition {
             prealloc.plan_next_file(segments, files, health.is_open(), cx);
         }
         // Retention also runs on a read-only log, because it may free the missing space.
-        let may_change_closed = !self.is_held && !self.has_temp_names;
+        let may_change_closed = self.swap_gate.is_idle();
         if !health.is_poisoned() && may_change_closed {
             let decision = retention.decide(segments, remote, durable.high(), cx);
             if let Some(wall) = decision.and_then(|decision| decision.roll_time(segments))

@@ -40,7 +40,6 @@ impl Partition {
     /// Replaces all settings but the flush policy, for which there is [`Partition::set_policy`].
     pub fn set_config(&mut self, config: LogConfig) {
         self.common.config = LogConfig { flush: self.common.config.flush, ..config };
-        self.has_new_settings = true;
         self.drop_remote_if_disabled();
     }
 

@@ -129,7 +129,7 @@ impl Partition {
             mode: self.common.config.tiering.mode,
             is_compacted: self.common.config.compacted,
             has_damage: self.lookup.has_damage(),
-            is_swapping: self.is_held || self.has_temp_names || is_resealing,
+            is_swapping: !self.swap_gate.is_idle() || is_resealing,
             log_start: start.get(),
             local_start: self.local_start().get(),
             epochs: self.retention.epochs().to_vec(),

@@ -2,8 +2,8 @@
 //! swaps in the segments that the cleaner has written.
 //!
 //! The cleaner works with a copy of the topic's settings. Config changes and the cleaner's requests
-//! share one mailbox, so the shard knows when that copy is stale: it then holds and exchanges no
-//! segments, and drops the next `Look`, which makes the cleaner fetch the settings again.
+//! share one mailbox, so the shard knows when that copy is stale: it then swaps no segments,
+//! and drops the next `Look`, which makes the cleaner fetch the settings again.
 
 use std::sync::mpsc::SyncSender;
 
@@ -16,7 +16,7 @@ use crate::io::{Errno, FileId, Io};
 use crate::log::ClosedSegments;
 use crate::shard::context::Context;
 use crate::shard::mailbox::{CompactionOrder, LogToCompact};
-use crate::types::Handle;
+use crate::types::{Handle, Offset};
 
 impl Partitions {
     /// Handles a request from the cleaner. If the partition is not open here, the reply channel is
@@ -29,39 +29,38 @@ impl Partitions {
     ) {
         match order {
             CompactionOrder::Look { wants_producers, to } => {
-                let named = self.first_journaled_segment(handle);
+                let journaled = self.first_journaled_segment(handle);
                 let looked = self.with(handle, |partition| {
-                    // The cleaner skips a log whose segments it could not swap anyway.
-                    let named = if partition.upload.is_pinned { 0 } else { named };
-                    let log = &mut partition.log;
-                    (!log.take_new_settings()).then(|| LogToCompact {
-                        closed: before(log.closed_segments(), named),
-                        producers: if wants_producers { log.last_batches() } else { Vec::new() },
-                    })
+                    let log = partition.log_mut();
+                    let end = log.swap_gate_mut().begin_pass(journaled).ok()?;
+                    let producers = if wants_producers { log.last_batches() } else { Vec::new() };
+                    Some(LogToCompact { closed: before(log.closed_segments(), end), producers })
                 });
                 answer(&to, looked.flatten());
             }
             CompactionOrder::Hold { old, to } => {
-                let named = self.first_journaled_segment(handle);
-                let is_free = old.iter().all(|segment| segment.base < named);
-                let held = self.with(handle, |partition| {
-                    let is_free = is_free && !partition.upload.is_pinned;
-                    let log = &mut partition.log;
-                    let is_held = is_free && !log.has_new_settings() && log.hold(&old);
-                    partition.upload.swaps += u64::from(is_held);
-                    is_held
+                let journaled = self.first_journaled_segment(handle);
+                let has_begun = self.with(handle, |partition| {
+                    let begun = partition.log_mut().begin_swap(&old, journaled);
+                    if let Err(why) = begun {
+                        tracing::debug!("{} is not compacted this time: {why}", partition.name());
+                    }
+                    begun.is_ok()
                 });
-                answer(&to, held);
+                answer(&to, has_begun);
             }
             CompactionOrder::Exchange { old, new, to } => {
                 let dir = self.with(handle, |partition| {
-                    (!partition.log.has_new_settings()).then(|| partition.spec.dir.clone())
+                    partition.log().swap_gate().check_settings().ok()?;
+                    Some(partition.spec.dir.clone())
                 });
                 let Some(dir) = dir.flatten() else { return };
                 // These files were just renamed, so opening them does not wait for the disk.
                 let opened = cx.events.run_blocking(cx.pool, |b| open_all(b, &dir, new));
                 let exchanged = match opened {
-                    Ok(new) => self.with(handle, |partition| partition.log.exchange(&old, new)),
+                    Ok(new) => {
+                        self.with(handle, |partition| partition.log_mut().exchange(&old, new))
+                    }
                     Err(errno) => {
                         tracing::warn!("{}: {errno}; not compacted this time", dir.display());
                         Some(false)
@@ -74,7 +73,7 @@ impl Partitions {
                 if let Some(slot) = self.find_any(handle)
                     && let Some(partition) = self.get(slot)
                 {
-                    partition.log.release(are_named);
+                    partition.log_mut().release(are_named);
                     self.schedule(slot);
                 }
             }
@@ -88,10 +87,8 @@ impl Partitions {
     }
 
     /// The base offset of the first segment that a journal replay would write to.
-    fn first_journaled_segment(&self, handle: Handle) -> i64 {
-        let partition = self.find(handle).and_then(|slot| self.slots[slot as usize].as_ref());
-        let named = partition.and_then(|partition| self.journals.first_named_segment(partition));
-        named.map_or(i64::MAX, |base| base.get())
+    fn first_journaled_segment(&self, handle: Handle) -> Option<Offset> {
+        self.journals.first_named_segment(self.slots[self.find(handle)? as usize].as_ref()?)
     }
 }
 

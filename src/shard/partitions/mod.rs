@@ -200,6 +200,7 @@ impl Partitions {
             partition.log.set_config(settings.log.clone());
             // A change of the policy flushes the log. No request waits for that flush.
             partition.log.set_policy(settings.log.flush, NOBODY, now);
+            partition.log.swap_gate_mut().note_new_settings();
             partition.settings = settings;
         });
     }

@@ -19,13 +19,9 @@ use crate::types::{Handle, Micros};
 /// Each partition warns at most this often of records older than `retention.ms`.
 const OLD_RECORDS_WARNED_EVERY: Micros = Micros(60_000_000);
 
-/// What the upload thread has asked of a partition, and what it needs to know of the cleaner.
+/// What the upload thread has asked of a partition.
 #[derive(Default)]
 pub(super) struct UploadFlags {
-    /// Compacted segments are being uploaded, so the cleaner may not swap any.
-    pub is_pinned: bool,
-    /// The number of the cleaner's segment swaps.
-    pub swaps: u64,
     /// The lag exceeds `--remote-lag-max`.
     pub is_throttled: bool,
 }
@@ -75,10 +71,11 @@ pub(crate) struct OpenPartition {
 impl OpenPartition {
     pub(super) fn new(
         spec: Box<PartitionSpec>,
-        log: Partition,
+        mut log: Partition,
         now: Micros,
         retain_at: Micros,
     ) -> OpenPartition {
+        log.swap_gate_mut().note_new_settings();
         OpenPartition {
             handle: spec.handle,
             settings: spec.settings.clone(),

@@ -95,6 +95,7 @@ impl Partitions {
             tracing::info!("{} takes appends again", partition.name());
         }
         log.inherit_refusals(&mut partition.log);
+        log.swap_gate_mut().inherit(partition.log.swap_gate());
         partition.log = log;
         self.uploads.apply_refusal(partition);
         partition.closing = Closing::No;

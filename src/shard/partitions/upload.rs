@@ -59,7 +59,7 @@ impl Partitions {
 fn apply(partition: &mut OpenPartition, order: LogOrder, now: Micros, wall: WallMs) {
     let log = &mut partition.log;
     match order {
-        LogOrder::Pin(is_pinned) => partition.upload.is_pinned = is_pinned,
+        LogOrder::Pin(is_pinned) => log.swap_gate_mut().set_uploading(is_pinned),
         LogOrder::Throttle(is_throttled) => partition.upload.is_throttled = is_throttled,
         _ if partition.closing != Closing::No => {}
         LogOrder::Flush => log.flush(NOBODY, now),
@@ -79,6 +79,6 @@ fn view(partition: &OpenPartition, now: Micros) -> LogView {
         manifest: log.remote_manifest().cloned(),
         has_had_manifest: log.has_had_manifest(),
         is_direct: log.config().direct,
-        swaps: partition.upload.swaps,
+        swaps: log.swap_gate().swaps(),
     }
 }
