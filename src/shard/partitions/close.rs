@@ -126,9 +126,9 @@ impl Partitions {
     }
 
     pub(super) fn remove(&mut self, slot: u32, handle: Handle) {
-        self.retire_counts(slot);
         if let Some(partition) = self.slots[slot as usize].take() {
-            self.open_files.change(partition.files_counted, 0);
+            self.totals.retire(slot, partition.log());
+            self.open_files.count(slot, 0);
         }
         self.free.push(slot);
         if self.by_index[handle_index(handle)] == slot + 1 {

@@ -19,15 +19,17 @@ mod open_partition;
 mod parallel_recovery;
 mod plan;
 mod reopen;
+mod scheduler;
 mod totals;
 mod upload;
 
-use std::cmp::Reverse;
-use std::collections::{BinaryHeap, HashMap};
+use std::collections::HashMap;
 use std::sync::Arc;
 
+use super::ShardLimits;
 use super::catalogue::{Owner, handle_index};
 use super::context::Context;
+use super::counters::ShardCounters;
 use super::error::RequestError;
 use super::mailbox::{Closed, Recovered, TopicSettings};
 use crate::errors::ErrorCode;
@@ -41,8 +43,8 @@ use flushes::Flushes;
 use journal::Journals;
 use log_memory::LogMemory;
 use open_files::OpenFiles;
-
 use parallel_recovery::ParallelRecovery;
+use scheduler::Scheduler;
 use totals::Totals;
 use upload::Uploads;
 
@@ -52,6 +54,9 @@ pub(super) use totals::TotalsRefresh;
 
 /// The waiter of a flush that no request asked for. Its ack is dropped.
 const NOBODY: Waiter = Waiter(u64::MAX);
+
+/// The open partitions. The parts keep their own state for each in tables with the same index.
+type Slots = [Option<OpenPartition>];
 
 /// The events that planning the logs produces for other parts. The allocations are reused.
 #[derive(Default)]
@@ -82,9 +87,7 @@ pub(super) struct Partitions {
     free: Vec<u32>,
     /// By handle index, the partition's slot + 1, or 0 if it is not open here.
     by_index: Vec<u32>,
-    /// The slots to plan next, without duplicates.
-    scheduled: Vec<u32>,
-    deadlines: BinaryHeap<Reverse<(Micros, u32)>>,
+    scheduler: Scheduler,
     /// Partitions that cannot be served here, and why.
     offline: HashMap<Handle, Arc<str>>,
     early_batches: EarlyBatches,
@@ -141,9 +144,8 @@ impl Partitions {
         work: impl FnOnce(&mut OpenPartition) -> R,
     ) -> Option<R> {
         let slot = self.find(handle)?;
-        let partition = self.get(slot)?;
-        partition.used = true;
-        let result = work(partition);
+        let result = work(self.get(slot)?);
+        self.open_files.mark_used(slot);
         self.schedule_if_work(slot);
         Some(result)
     }
@@ -178,20 +180,59 @@ impl Partitions {
 
     /// Schedules a partition for the next [`Partitions::plan`].
     fn schedule(&mut self, slot: u32) {
-        self.mark_changed(slot);
-        let Some(partition) = self.get(slot) else { return };
-        if !std::mem::replace(&mut partition.is_scheduled, true) {
-            self.scheduled.push(slot);
-        }
+        self.totals.mark_changed(slot);
+        self.scheduler.schedule(slot);
     }
 
     /// Updates a partition's accounting, and schedules it if its log has work.
     fn schedule_if_work(&mut self, slot: u32) {
-        self.count_files(slot);
-        self.mark_changed(slot);
-        if self.get(slot).is_some_and(|partition| partition.log.has_work()) {
-            self.schedule(slot);
+        let Some(partition) = &self.slots[slot as usize] else { return };
+        self.open_files.count(slot, partition.log().files_in_use());
+        self.totals.mark_changed(slot);
+        if partition.log().has_work() {
+            self.scheduler.schedule(slot);
         }
+    }
+
+    pub fn has_too_many_files(&self, files_max: usize) -> bool {
+        self.open_files.total() + self.journals.open_files() > files_max
+    }
+
+    pub fn set_limits(&mut self, limits: &ShardLimits) {
+        self.memory.set_limits(limits);
+    }
+
+    /// Returns true if the producer table is full, so that no marker may add to it.
+    pub fn is_full_of_producers(&self) -> bool {
+        self.memory.is_full_of_producers()
+    }
+
+    /// Refuses the batches of unknown producers while the producer table is full.
+    #[inline]
+    pub fn admit_producers(&mut self, handle: Handle, batches: &[u8]) -> Result<(), RequestError> {
+        if self.is_full_of_producers()
+            && let Some(slot) = self.find(handle)
+            && let Some(partition) = &mut self.slots[slot as usize]
+        {
+            return self.memory.refuse_new_producers(partition.log_mut(), batches);
+        }
+        Ok(())
+    }
+
+    pub fn begin_refresh(&self) -> TotalsRefresh {
+        self.totals.begin_refresh()
+    }
+
+    /// Updates a part of the totals. Returns true if the refresh is finished.
+    pub fn step_refresh(&mut self, refresh: TotalsRefresh) -> bool {
+        self.totals.step_refresh(refresh, &self.slots)
+    }
+
+    /// The totals as of the last refresh.
+    pub fn totals(&self) -> ShardCounters {
+        let mut counters = *self.totals.counters();
+        self.journals.add_gauges(&mut counters);
+        counters
     }
 
     /// Applies a topic's new settings.

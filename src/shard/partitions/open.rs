@@ -78,7 +78,6 @@ impl Partitions {
                 self.uploads.apply_refusal(&mut partition);
                 partition.publish();
                 let slot = self.add(partition);
-                self.count_files(slot);
                 self.schedule(slot);
                 Ok(producer_id)
             }
@@ -96,8 +95,11 @@ impl Partitions {
             self.slots.push(None);
             self.slots.len() as u32 - 1
         });
+        self.scheduler.add(slot);
+        self.totals.add(slot);
+        self.open_files.add(slot);
+        self.open_files.count(slot, partition.log().files_in_use());
         self.slots[slot as usize] = Some(partition);
-        self.totals.reserve(self.slots.len());
         if self.by_index.len() <= index {
             self.by_index.resize(index + 1, 0);
         }

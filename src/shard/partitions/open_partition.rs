@@ -8,7 +8,6 @@ use ringlog_kafka::stored::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use super::Closing;
 use super::journal::JournalLink;
 use super::reopen::Reopen;
-use super::totals::PartitionTotals;
 use super::traffic::Traffic;
 use super::watchers::Watchers;
 use crate::log::{Partition, PartitionState};
@@ -42,26 +41,14 @@ pub(crate) struct OpenPartition {
     traffic: Traffic,
     /// Records appended. Unlike the log's own counter, this survives a reopen.
     records_in: u64,
-    /// The partition's share of the shard's totals, which is stale while `is_changed`.
-    pub(super) share: PartitionTotals,
-    pub(super) is_changed: bool,
     pub(super) watchers: Watchers,
     pub(super) reopen: Reopen,
     pub(super) upload: UploadFlags,
-    /// The number of open files at the last count.
-    pub(super) files_counted: usize,
-    /// The reference bit of the clock algorithm in `open_files`.
-    pub(super) used: bool,
     /// The time of the next retention pass.
     pub(super) retain_at: Micros,
     /// The earliest time for the next warning of records older than `retention.ms`.
     old_records_warned: Micros,
-    pub(super) is_scheduled: bool,
     pub(super) closing: Closing,
-    /// The earliest of the partition's deadlines in the heap.
-    pub(super) deadline_queued: Micros,
-    /// The time of the retention pass in the heap.
-    pub(super) retain_queued: Micros,
     /// The control thread knows that a write or flush failed.
     pub(super) is_poison_reported: bool,
     /// The number of the log's operations in flight.
@@ -86,19 +73,12 @@ impl OpenPartition {
             link: None,
             traffic: Traffic::default(),
             records_in: 0,
-            share: PartitionTotals::default(),
-            is_changed: false,
             watchers: Watchers::new(&log),
             reopen: Reopen::new(now, None),
             upload: UploadFlags::default(),
-            files_counted: 0,
-            used: false,
             retain_at,
             old_records_warned: Micros(0),
-            is_scheduled: false,
             closing: Closing::No,
-            deadline_queued: Micros::NEVER,
-            retain_queued: Micros::NEVER,
             is_poison_reported: false,
             in_flight: 0,
             log,

@@ -1,8 +1,6 @@
 //! Drives the logs: submits the operations that each plans, delivers their completions, and
 //! collects the acks.
 
-use std::cmp::Reverse;
-
 use super::flush_queue::Client;
 use super::{Closing, LogEvents, Partitions};
 use crate::io::{Completion, Errno, Io, Op, Outcome};
@@ -10,11 +8,12 @@ use crate::log::{LocalTag, PartitionState};
 use crate::shard::context::Context;
 use crate::shard::label::Label;
 use crate::shard::mailbox::FromShard;
-
 use crate::types::Micros;
 
 /// The control thread is told of a full disk at most this often.
 const DISK_FULL_REPORT_INTERVAL: Micros = Micros(1_000_000);
+/// Most partitions that one iteration examines for files to close.
+const FILE_VISITS_MAX: usize = 1024;
 
 impl Partitions {
     /// Handles the completion of a log's operation.
@@ -73,46 +72,35 @@ impl Partitions {
     }
 
     pub fn has_work(&self) -> bool {
-        !self.scheduled.is_empty() || self.is_checking_memory()
+        self.scheduler.scheduled() > 0 || self.memory.is_checking()
     }
 
     /// The earliest deadline of any log or journal.
     pub fn next_deadline(&self) -> Micros {
-        let logs = self.deadlines.peek().map_or(Micros::NEVER, |Reverse((at, _))| *at);
-        logs.min(self.journals.next_deadline())
+        self.scheduler.next_deadline().min(self.journals.next_deadline())
     }
 
     /// Schedules the partitions whose deadline has passed.
     pub fn schedule_due(&mut self, now: Micros) {
-        while let Some(Reverse((at, slot))) = self.deadlines.peek().copied()
-            && at <= now
-        {
-            self.deadlines.pop();
-            if let Some(partition) = self.get(slot) {
-                if partition.deadline_queued <= now {
-                    partition.deadline_queued = Micros::NEVER;
-                }
-                self.schedule(slot);
-            }
+        while let Some(slot) = self.scheduler.pop_due(now) {
+            self.schedule(slot);
         }
     }
 
     /// Plans every scheduled partition, and submits the resulting operations.
     pub fn plan<I: Io>(&mut self, cx: &mut Context<'_, I>, log_events: &mut LogEvents) {
         self.bound_open_files(cx.config.files_max);
-        self.bound_log_memory(cx.events.now(), cx.events.wall());
-        let mut scheduled = std::mem::take(&mut self.scheduled);
+        let (now, wall) = (cx.events.now(), cx.events.wall());
+        self.memory.check(&mut self.slots, &mut self.totals, &mut self.scheduler, now, wall);
         let lacks_descriptors = self.has_too_many_files(cx.config.files_max);
-        for slot in scheduled.drain(..) {
+        // Those that are scheduled meanwhile wait for the next iteration, which does not sleep.
+        for _ in 0..self.scheduler.scheduled() {
+            let Some(slot) = self.scheduler.pop_scheduled() else { break };
             self.plan_one(cx, slot, lacks_descriptors, log_events);
         }
         self.journals.plan(cx, &mut self.slots, lacks_descriptors);
         self.schedule_journaled();
         self.flushes.submit_queued(cx.events, cx.metrics);
-        // Partitions that were scheduled meanwhile wait for the next iteration, which does not
-        // sleep.
-        scheduled.append(&mut self.scheduled);
-        self.scheduled = scheduled;
     }
 
     fn plan_one<I: Io>(
@@ -126,7 +114,6 @@ impl Partitions {
         let Some(partition) = self.slots.get_mut(slot as usize).and_then(Option::as_mut) else {
             return;
         };
-        partition.is_scheduled = false;
         partition.retain_if_due(now, wall, cx.config.retention_interval);
         self.journals.before_plan(cx, partition, slot, lacks_descriptors);
         partition.log.plan(now, &mut self.ops);
@@ -142,26 +129,23 @@ impl Partitions {
         // A plan may leave work that no completion will trigger.
         self.schedule_if_work(slot);
         self.report(cx, slot, log_events);
-        self.queue_deadline(slot);
         self.begin_reopen(cx, slot);
         self.step_closing(cx, slot, log_events);
     }
 
-    /// Queues the partition's next deadline. It must follow [`Partitions::report`], which may move
-    /// it.
-    fn queue_deadline(&mut self, slot: u32) {
-        let Some(partition) = self.slots[slot as usize].as_mut() else { return };
-        // The retention pass has an entry of its own. Otherwise it would be queued again after
-        // every earlier deadline, and the heap would grow for minutes.
-        if std::mem::replace(&mut partition.retain_queued, partition.retain_at)
-            != partition.retain_at
-        {
-            self.deadlines.push(Reverse((partition.retain_at, slot)));
-        }
-        let deadline = partition.log.next_deadline().min(partition.reopen_deadline());
-        if deadline < partition.deadline_queued {
-            partition.deadline_queued = deadline;
-            self.deadlines.push(Reverse((deadline, slot)));
+    /// Closes the files of the least recently used partitions while too many are open.
+    fn bound_open_files(&mut self, files_max: usize) {
+        let mut visits = FILE_VISITS_MAX.min(2 * self.slots.len());
+        while self.has_too_many_files(files_max) && visits > 0 {
+            visits -= 1;
+            let Some(slot) = self.open_files.visit_next() else { continue };
+            let Some(partition) = &mut self.slots[slot as usize] else { continue };
+            let log = partition.log_mut();
+            if !log.close_idle() {
+                log.close_sealed(0);
+            }
+            self.open_files.count(slot, log.files_in_use());
+            self.schedule(slot);
         }
     }
 
@@ -172,7 +156,7 @@ impl Partitions {
         slot: u32,
         log_events: &mut LogEvents,
     ) {
-        let Some(partition) = self.get(slot) else { return };
+        let Some(partition) = &mut self.slots[slot as usize] else { return };
         partition.publish();
         partition.watchers.notify_if_changed(&partition.log, &mut log_events.woken);
         let handle = partition.handle;
@@ -185,6 +169,8 @@ impl Partitions {
         if partition.log.start_to_save(cx.events.now()).is_some() {
             cx.control.send(FromShard::SaveStart { shard: cx.config.id, handle });
         }
+        let deadline = partition.log.next_deadline().min(partition.reopen_deadline());
+        self.scheduler.set_deadlines(slot, deadline, partition.retain_at);
         if *partition.log.state() == PartitionState::NoSpace {
             self.report_disk_full(cx);
         }

@@ -84,8 +84,8 @@ impl Partitions {
         partition.watchers.notify(&mut log_events.woken);
         log_events.replaced.push((handle, "the partition is being reopened: try again".into()));
         let Ok(mut log) = self.open_log(cx, &spec) else { return self.remove(slot, handle) };
-        self.retire_counts(slot);
         let Some(partition) = &mut self.slots[slot as usize] else { return };
+        self.totals.retire(slot, partition.log());
         let usable = cx.events.io().usable_bytes(&spec.dir);
         partition.reopen = match log.state() {
             PartitionState::ReadOnly => partition.reopen.after_failure(now, usable),

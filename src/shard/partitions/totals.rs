@@ -5,7 +5,7 @@
 use std::collections::VecDeque;
 use std::sync::atomic::Ordering::Relaxed;
 
-use super::Partitions;
+use super::Slots;
 use crate::log::{LogCounters, Partition};
 use crate::shard::counters::ShardCounters;
 
@@ -22,7 +22,7 @@ pub(crate) struct TotalsRefresh {
 
 /// One partition's contribution to the totals.
 #[derive(Copy, Clone, Debug, Default)]
-pub(super) struct PartitionTotals {
+struct PartitionTotals {
     log: LogCounters,
     now: Gauges,
 }
@@ -38,8 +38,15 @@ struct Gauges {
     index_bytes: usize,
 }
 
+#[derive(Copy, Clone, Debug, Default)]
+struct SlotTotals {
+    share: PartitionTotals,
+    is_changed: bool,
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Totals {
+    slots: Vec<SlotTotals>,
     counters: ShardCounters,
     index_bytes: usize,
     /// The slots whose share is stale, oldest first and without duplicates.
@@ -91,9 +98,53 @@ impl PartitionTotals {
 }
 
 impl Totals {
-    /// Reserves capacity for this many slots, so that marking one as changed never allocates.
-    pub fn reserve(&mut self, slots: usize) {
-        self.changed.reserve(slots.saturating_sub(self.changed.len()));
+    /// Prepares a slot, and reserves capacity so that marking it as changed never allocates.
+    pub fn add(&mut self, slot: u32) {
+        self.slots.resize(self.slots.len().max(slot as usize + 1), SlotTotals::default());
+        self.changed.reserve(self.slots.len() - self.changed.len());
+    }
+
+    /// Marks a partition's share as stale.
+    pub fn mark_changed(&mut self, slot: u32) {
+        if !std::mem::replace(&mut self.slots[slot as usize].is_changed, true) {
+            self.changed.push_back(slot);
+        }
+    }
+
+    pub fn begin_refresh(&self) -> TotalsRefresh {
+        TotalsRefresh { until: self.visited + self.changed.len() as u64 }
+    }
+
+    /// Updates one slice of the stale shares. Returns true if the refresh is finished.
+    pub fn step_refresh(&mut self, refresh: TotalsRefresh, partitions: &Slots) -> bool {
+        for _ in 0..REFRESH_SLICE {
+            if self.visited >= refresh.until {
+                break;
+            }
+            let Some(slot) = self.changed.pop_front() else { return true };
+            self.visited += 1;
+            let known = &mut self.slots[slot as usize];
+            known.is_changed = false;
+            let Some(partition) = &partitions[slot as usize] else { continue };
+            partition.marks.scraped_last_stable.store(partition.log.last_stable().get(), Relaxed);
+            partition.marks.scraped_committed_end.store(partition.log.committed_end(), Relaxed);
+            let new = PartitionTotals::of(partition.log());
+            let old = std::mem::replace(&mut known.share, new);
+            self.replace(&old, &new);
+        }
+        self.visited >= refresh.until
+    }
+
+    /// Removes a closed log's gauges from the totals, and keeps its counters.
+    pub fn retire(&mut self, slot: u32, log: &Partition) {
+        let old = std::mem::take(&mut self.slots[slot as usize]).share;
+        self.replace(&old, &PartitionTotals { log: log.counters(), now: Gauges::default() });
+        self.changed.retain(|one| *one != slot);
+    }
+
+    /// The totals as of the last refresh.
+    pub fn counters(&self) -> &ShardCounters {
+        &self.counters
     }
 
     /// Memory of all indexes, as of the last refresh.
@@ -104,56 +155,5 @@ impl Totals {
     fn replace(&mut self, old: &PartitionTotals, new: &PartitionTotals) {
         self.index_bytes = self.index_bytes - old.now.index_bytes + new.now.index_bytes;
         self.counters.replace(&old.counters(), &new.counters());
-    }
-}
-
-impl Partitions {
-    /// Marks a partition's share as stale.
-    pub(super) fn mark_changed(&mut self, slot: u32) {
-        if let Some(partition) = self.get(slot)
-            && !std::mem::replace(&mut partition.is_changed, true)
-        {
-            self.totals.changed.push_back(slot);
-        }
-    }
-
-    pub fn begin_refresh(&self) -> TotalsRefresh {
-        TotalsRefresh { until: self.totals.visited + self.totals.changed.len() as u64 }
-    }
-
-    /// Updates one slice of the stale shares. Returns true if the refresh is finished.
-    pub fn step_refresh(&mut self, refresh: TotalsRefresh) -> bool {
-        for _ in 0..REFRESH_SLICE {
-            if self.totals.visited >= refresh.until {
-                break;
-            }
-            let Some(slot) = self.totals.changed.pop_front() else { return true };
-            self.totals.visited += 1;
-            let Some(partition) = self.get(slot) else { continue };
-            partition.is_changed = false;
-            partition.marks.scraped_last_stable.store(partition.log.last_stable().get(), Relaxed);
-            partition.marks.scraped_committed_end.store(partition.log.committed_end(), Relaxed);
-            let new = PartitionTotals::of(&partition.log);
-            let old = std::mem::replace(&mut partition.share, new);
-            self.totals.replace(&old, &new);
-        }
-        self.totals.visited >= refresh.until
-    }
-
-    /// The totals as of the last refresh.
-    pub fn totals(&self) -> ShardCounters {
-        let mut counters = self.totals.counters;
-        self.journals.add_gauges(&mut counters);
-        counters
-    }
-
-    /// Removes a closing partition's gauges from the totals, and keeps its counters.
-    pub(super) fn retire_counts(&mut self, slot: u32) {
-        let Some(partition) = self.get(slot) else { return };
-        partition.is_changed = false;
-        let left = PartitionTotals { log: partition.log.counters(), now: Gauges::default() };
-        let old = std::mem::take(&mut partition.share);
-        self.totals.replace(&old, &left);
-        self.totals.changed.retain(|one| *one != slot);
     }
 }
