@@ -220,6 +220,7 @@ const CLOSED_STRUCTS: &[(&str, &str)] = &[
     ("src/shard/partitions/totals.rs", "Totals"),
     ("src/shard/partitions/open_files.rs", "OpenFiles"),
     ("src/shard/partitions/log_memory.rs", "LogMemory"),
+    ("src/shard/partitions/open_partition.rs", "OpenPartition"),
     ("src/shard/partitions/flushes.rs", "Flushes"),
     ("src/shard/partitions/journal/mod.rs", "Journals"),
     ("src/shard/partitions/journal/commit.rs", "Committer"),
@@ -278,6 +279,18 @@ const METHODS_STAND_IN: &[(&str, &str, &[&str])] = &[
             "src/shard/requests.rs",
             "src/shard/inbox.rs",
             "src/shard/stop.rs",
+        ],
+    ),
+    (
+        "src/shard/",
+        "Partitions",
+        &[
+            "src/shard/partitions/mod.rs",
+            "src/shard/partitions/open.rs",
+            "src/shard/partitions/plan.rs",
+            "src/shard/partitions/close.rs",
+            "src/shard/partitions/compact.rs",
+            "src/shard/partitions/upload.rs",
         ],
     ),
 ];

@@ -36,9 +36,8 @@ impl Partitions {
             return;
         };
         if let Some(partition) = self.get(slot) {
-            partition.closing = Closing::Deleted;
-            partition.log.close(cx.events.now());
-            partition.watchers.notify(&mut log_events.woken);
+            partition.close(Closing::Deleted, cx.events.now());
+            partition.notify_watchers(&mut log_events.woken);
         }
         self.schedule(slot);
     }
@@ -49,11 +48,10 @@ impl Partitions {
         self.offline.insert(handle, why);
         let Some(slot) = self.find(handle) else { return };
         if let Some(partition) = self.get(slot) {
-            if partition.closing == Closing::Stop {
+            if partition.closing() == Closing::Stop {
                 return;
             }
-            partition.closing = Closing::Offline;
-            partition.log.close_without_flushing(now);
+            partition.close(Closing::Offline, now);
         }
         self.schedule(slot);
     }
@@ -75,8 +73,7 @@ impl Partitions {
             && let Some(slot) = self.stopping.left.pop()
         {
             if let Some(partition) = self.get(slot) {
-                partition.closing = Closing::Stop;
-                partition.log.close(now);
+                partition.close(Closing::Stop, now);
                 self.stopping.closing += 1;
                 self.schedule(slot);
             }
@@ -91,11 +88,11 @@ impl Partitions {
         log_events: &mut LogEvents,
     ) {
         let Some(partition) = self.get(slot) else { return };
-        if !partition.log.is_closed() || partition.in_flight > 0 {
+        if !partition.is_closed() {
             return;
         }
-        let (handle, clean) = (partition.handle, partition.log.closed_clean());
-        match partition.closing {
+        let (handle, clean) = (partition.handle(), partition.log().closed_clean());
+        match partition.closing() {
             Closing::No => {}
             Closing::Reopen => self.reopen(cx, slot, log_events),
             Closing::Offline => self.finish_offline(slot, handle, log_events),
@@ -118,8 +115,8 @@ impl Partitions {
 
     fn finish_offline(&mut self, slot: u32, handle: Handle, log_events: &mut LogEvents) {
         let Some(partition) = self.get(slot) else { return };
-        partition.marks.set_offline();
-        partition.watchers.notify(&mut log_events.woken);
+        partition.spec().marks.set_offline();
+        partition.notify_watchers(&mut log_events.woken);
         self.remove(slot, handle);
         let why = self.offline.get(&handle).map_or("offline".into(), Arc::clone);
         log_events.replaced.push((handle, why));

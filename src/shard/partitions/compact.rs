@@ -52,7 +52,7 @@ impl Partitions {
             CompactionOrder::Exchange { old, new, to } => {
                 let dir = self.with(handle, |partition| {
                     partition.log().swap_gate().check_settings().ok()?;
-                    Some(partition.spec.dir.clone())
+                    Some(partition.spec().dir.clone())
                 });
                 let Some(dir) = dir.flatten() else { return };
                 // These files were just renamed, so opening them does not wait for the disk.

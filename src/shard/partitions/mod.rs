@@ -47,6 +47,7 @@ use parallel_recovery::ParallelRecovery;
 use scheduler::Scheduler;
 use totals::Totals;
 use upload::Uploads;
+use watchers::{Watch, Watcher};
 
 pub use journal::JournalConfig;
 pub(super) use open_partition::OpenPartition;
@@ -66,7 +67,7 @@ pub(super) struct LogEvents {
     /// Partitions whose log was replaced or closed, and why. Running lookups in them must fail.
     pub replaced: Vec<(Handle, Arc<str>)>,
     /// The watchers of partitions that have changed.
-    pub woken: Vec<watchers::Watcher>,
+    pub woken: Vec<Watcher>,
 }
 
 /// The reason for which a partition is being closed.
@@ -118,14 +119,14 @@ impl Partitions {
     fn find(&self, handle: Handle) -> Option<u32> {
         let slot = self.find_any(handle)?;
         let partition = self.slots[slot as usize].as_ref()?;
-        (partition.closing != Closing::Deleted).then_some(slot)
+        (partition.closing() != Closing::Deleted).then_some(slot)
     }
 
     /// Like `find`, but includes the closing partition of a deleted topic.
     fn find_any(&self, handle: Handle) -> Option<u32> {
         let slot = self.by_index.get(handle_index(handle))?.checked_sub(1)?;
         let partition = self.slots[slot as usize].as_ref()?;
-        (partition.handle == handle).then_some(slot)
+        (partition.handle() == handle).then_some(slot)
     }
 
     fn get(&mut self, slot: u32) -> Option<&mut OpenPartition> {
@@ -150,12 +151,32 @@ impl Partitions {
         Some(result)
     }
 
+    /// Registers a watcher. Returns false instead if the partition has changed already, or is gone.
+    /// `is_running` says whether the fetch with an id still exists.
+    pub fn watch(&mut self, watch: Watch, is_running: impl Fn(u32) -> bool) -> bool {
+        let partition = self.find(watch.handle).and_then(|slot| self.get(slot));
+        partition.is_some_and(|partition| partition.watch(watch, is_running))
+    }
+
+    pub fn unwatch(&mut self, handle: Handle, watcher: Watcher) {
+        if let Some(partition) = self.find(handle).and_then(|slot| self.get(slot)) {
+            partition.unwatch(watcher);
+        }
+    }
+
+    /// The log of an open partition. Unlike [`Partitions::with`], this does not count as a use that
+    /// keeps its files open.
+    #[inline]
+    pub fn log(&self, handle: Handle) -> Option<&Partition> {
+        self.slots[self.find(handle)? as usize].as_ref().map(OpenPartition::log)
+    }
+
     pub fn log_even_if_deleted(&self, handle: Handle) -> Option<&Partition> {
-        Some(&self.slots[self.find_any(handle)? as usize].as_ref()?.log)
+        self.slots[self.find_any(handle)? as usize].as_ref().map(OpenPartition::log)
     }
 
     pub fn topic_and_index(&self, handle: Handle) -> Option<(&str, u32)> {
-        let spec = &self.slots[self.find(handle)? as usize].as_ref()?.spec;
+        let spec = self.slots[self.find(handle)? as usize].as_ref()?.spec();
         Some((&spec.topic, spec.index))
     }
 
@@ -237,13 +258,7 @@ impl Partitions {
 
     /// Applies a topic's new settings.
     pub fn alter(&mut self, handle: Handle, settings: TopicSettings, now: Micros) {
-        self.with(handle, |partition| {
-            partition.log.set_config(settings.log.clone());
-            // A change of the policy flushes the log. No request waits for that flush.
-            partition.log.set_policy(settings.log.flush, NOBODY, now);
-            partition.log.swap_gate_mut().note_new_settings();
-            partition.settings = settings;
-        });
+        self.with(handle, |partition| partition.alter(settings, now));
     }
 
     /// Makes the journal the flush method of the partitions that are opened from now on.
@@ -258,8 +273,8 @@ impl Partitions {
     /// Reports the checkpoint of a log start offset to its log; `None` if it failed.
     pub fn start_saved(&mut self, handle: Handle, saved: Option<Offset>, now: Micros) {
         self.with(handle, |partition| {
-            if *partition.log.state() != PartitionState::ReadOnly {
-                partition.log.start_saved(saved, now);
+            if *partition.log().state() != PartitionState::ReadOnly {
+                partition.log_mut().start_saved(saved, now);
             }
         });
     }
@@ -267,7 +282,7 @@ impl Partitions {
     /// Unlinks the files of deleted segments without the usual delay, because a disk is full.
     pub fn remove_now(&mut self) {
         for slot in self.slots_in_use() {
-            if self.get(slot).is_some_and(|partition| partition.log.remove_now()) {
+            if self.get(slot).is_some_and(|partition| partition.log_mut().remove_now()) {
                 self.schedule(slot);
             }
         }
@@ -279,7 +294,7 @@ impl Partitions {
         let mut why = None;
         for slot in self.slots_in_use() {
             let partition = self.get(slot).expect("it was just listed");
-            if let Some(told) = partition.log.open_file_ended(file, pos) {
+            if let Some(told) = partition.log_mut().open_file_ended(file, pos) {
                 why = Some(told);
                 self.schedule(slot);
             }

@@ -6,7 +6,7 @@
 use super::open_partition::OpenPartition;
 use super::parallel_recovery::ParallelRecovery;
 use super::reopen::Reopen;
-use super::{Partitions, handle_index};
+use super::{LogEvents, Partitions, handle_index};
 use crate::io::Io;
 use crate::log::{OpenError, OpenReport, Partition, PartitionState};
 use crate::shard::context::Context;
@@ -72,9 +72,8 @@ impl Partitions {
                 let is_read_only = *log.state() == PartitionState::ReadOnly;
                 let usable = is_read_only.then(|| cx.events.io().usable_bytes(&spec.dir)).flatten();
                 let retain_at = first_retention_pass(handle, now, cx.config.retention_interval);
-                let mut partition = OpenPartition::new(spec, log, now, retain_at);
-                partition.reopen = Reopen::new(now, usable);
-                partition.link = self.journals.link(&partition.spec, shard.0);
+                let (link, reopen) = (self.journals.link(&spec, shard.0), Reopen::new(now, usable));
+                let mut partition = OpenPartition::new(spec, log, link, reopen, retain_at);
                 self.uploads.apply_refusal(&mut partition);
                 partition.publish();
                 let slot = self.add(partition);
@@ -90,7 +89,7 @@ impl Partitions {
     }
 
     fn add(&mut self, partition: OpenPartition) -> u32 {
-        let index = handle_index(partition.handle);
+        let index = handle_index(partition.handle());
         let slot = self.free.pop().unwrap_or_else(|| {
             self.slots.push(None);
             self.slots.len() as u32 - 1
@@ -107,8 +106,45 @@ impl Partitions {
         slot
     }
 
+    /// Closes a read-only partition that is due to be reopened.
+    pub(super) fn begin_reopen<I: Io>(&mut self, cx: &mut Context<'_, I>, slot: u32) {
+        let now = cx.events.now();
+        let Some(partition) = self.get(slot).filter(|one| now >= one.check_space_at()) else {
+            return;
+        };
+        let usable = cx.events.io().usable_bytes(&partition.spec().dir);
+        if partition.close_to_reopen(now, usable) {
+            self.schedule(slot);
+        } else {
+            self.report_disk_full(cx);
+        }
+    }
+
+    /// Recovers the closed partition under the same handle. Waiting fetches start over; running
+    /// lookups hold positions in the old log, and fail.
+    pub(super) fn reopen<I: Io>(
+        &mut self,
+        cx: &mut Context<'_, I>,
+        slot: u32,
+        log_events: &mut LogEvents,
+    ) {
+        let now = cx.events.now();
+        let Some(partition) = self.get(slot) else { return };
+        let (spec, handle) = (partition.spec_to_reopen(), partition.handle());
+        partition.notify_watchers(&mut log_events.woken);
+        log_events.replaced.push((handle, "the partition is being reopened: try again".into()));
+        let Ok(log) = self.open_log(cx, &spec) else { return self.remove(slot, handle) };
+        let Some(partition) = &mut self.slots[slot as usize] else { return };
+        self.totals.retire(slot, partition.log());
+        partition.replace_log(log, now, cx.events.io().usable_bytes(&spec.dir));
+        self.uploads.apply_refusal(partition);
+        // The readers that were notified above must see the new leader epoch.
+        partition.publish();
+        self.schedule(slot);
+    }
+
     /// Recovers the log of a partition. An error is logged and shown as the partition's state.
-    pub(super) fn open_log<I: Io>(
+    fn open_log<I: Io>(
         &mut self,
         cx: &mut Context<'_, I>,
         spec: &PartitionSpec,

@@ -1,65 +1,62 @@
-//! One open partition: its log, its settings, and the shard's bookkeeping for it.
+//! One open partition: its log, its settings, its watchers, and its way from open to closed.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
 use ringlog_kafka::stored::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 
-use super::Closing;
 use super::journal::JournalLink;
 use super::reopen::Reopen;
 use super::traffic::Traffic;
-use super::watchers::Watchers;
-use crate::log::{Partition, PartitionState};
+use super::watchers::{LogOffsets, Watch, Watcher, Watchers};
+use super::{Closing, NOBODY};
+use crate::io::{Errno, Io, Op, Outcome};
+use crate::log::{AppendRefusal, LocalTag, OpSink, Partition, PartitionState};
 use crate::shard::catalogue::{Marks, MarksNow, STATE_POISONED};
-use crate::shard::mailbox::{PartitionSpec, TopicSettings};
+use crate::shard::context::Context;
+use crate::shard::mailbox::{FromShard, PartitionSpec, TopicSettings};
 use crate::types::{Handle, Micros};
 
 /// Each partition warns at most this often of records older than `retention.ms`.
 const OLD_RECORDS_WARNED_EVERY: Micros = Micros(60_000_000);
 
-/// What the upload thread has asked of a partition.
-#[derive(Default)]
-pub(super) struct UploadFlags {
-    /// The lag exceeds `--remote-lag-max`.
-    pub is_throttled: bool,
-}
-
 pub(crate) struct OpenPartition {
-    pub(super) handle: Handle,
-    pub(super) log: Partition,
+    handle: Handle,
+    log: Partition,
     /// `None` if the flush method is not the journal.
-    pub(super) link: Option<JournalLink>,
-    pub(super) settings: TopicSettings,
+    link: Option<JournalLink>,
+    settings: TopicSettings,
     /// Only the server appends here.
     is_closed_to_clients: bool,
     /// Clients may append only the records of groups here.
     holds_groups: bool,
     /// Kept for reopening.
-    pub(super) spec: Box<PartitionSpec>,
-    pub(super) marks: Arc<Marks>,
+    spec: Box<PartitionSpec>,
+    marks: Arc<Marks>,
     traffic: Traffic,
     /// Records appended. Unlike the log's own counter, this survives a reopen.
     records_in: u64,
-    pub(super) watchers: Watchers,
-    pub(super) reopen: Reopen,
-    pub(super) upload: UploadFlags,
+    watchers: Watchers,
+    reopen: Reopen,
+    /// The upload lag exceeds `--remote-lag-max`.
+    is_throttled: bool,
     /// The time of the next retention pass.
-    pub(super) retain_at: Micros,
+    retain_at: Micros,
     /// The earliest time for the next warning of records older than `retention.ms`.
     old_records_warned: Micros,
-    pub(super) closing: Closing,
+    closing: Closing,
     /// The control thread knows that a write or flush failed.
-    pub(super) is_poison_reported: bool,
+    is_poison_reported: bool,
     /// The number of the log's operations in flight.
-    pub(super) in_flight: u32,
+    in_flight: u32,
 }
 
 impl OpenPartition {
     pub(super) fn new(
         spec: Box<PartitionSpec>,
         mut log: Partition,
-        now: Micros,
+        link: Option<JournalLink>,
+        reopen: Reopen,
         retain_at: Micros,
     ) -> OpenPartition {
         log.swap_gate_mut().note_new_settings();
@@ -70,12 +67,12 @@ impl OpenPartition {
             is_closed_to_clients: spec.topic == TRANSACTIONS_TOPIC,
             holds_groups: spec.topic == OFFSETS_TOPIC,
             spec,
-            link: None,
+            link,
             traffic: Traffic::default(),
             records_in: 0,
             watchers: Watchers::new(&log),
-            reopen: Reopen::new(now, None),
-            upload: UploadFlags::default(),
+            reopen,
+            is_throttled: false,
             retain_at,
             old_records_warned: Micros(0),
             closing: Closing::No,
@@ -93,6 +90,24 @@ impl OpenPartition {
     #[inline]
     pub fn log_mut(&mut self) -> &mut Partition {
         &mut self.log
+    }
+
+    pub(super) fn handle(&self) -> Handle {
+        self.handle
+    }
+
+    pub(super) fn spec(&self) -> &PartitionSpec {
+        &self.spec
+    }
+
+    pub(super) fn link(&self) -> Option<&JournalLink> {
+        self.link.as_ref()
+    }
+
+    /// The log and its state in the journal, if that is its flush method.
+    #[inline]
+    pub(super) fn journaled(&mut self) -> Option<(&mut Partition, &mut JournalLink)> {
+        Some((&mut self.log, self.link.as_mut()?))
     }
 
     pub fn settings(&self) -> &TopicSettings {
@@ -137,19 +152,150 @@ impl OpenPartition {
         may
     }
 
-    pub(super) fn waits_for_space(&self) -> bool {
-        self.closing == Closing::No && *self.log.state() == PartitionState::ReadOnly
-    }
-
-    pub(super) fn reopen_deadline(&self) -> Micros {
-        if self.waits_for_space() { self.reopen.check_at } else { Micros::NEVER }
-    }
-
     pub(super) fn retain_if_due(&mut self, now: Micros, wall: i64, interval: Micros) {
         if now >= self.retain_at {
             self.retain_at = now.plus(interval);
             self.log.retain(wall);
         }
+    }
+
+    pub(super) fn retain_at(&self) -> Micros {
+        self.retain_at
+    }
+
+    /// The next deadline other than that of the retention pass.
+    pub(super) fn next_deadline(&self) -> Micros {
+        self.log.next_deadline().min(self.check_space_at())
+    }
+
+    /// Fills the empty `ops`. Each must come back through [`OpenPartition::on_done`].
+    pub(super) fn plan(&mut self, now: Micros, ops: &mut OpSink) {
+        self.log.plan(now, ops);
+        self.in_flight += ops.len() as u32;
+    }
+
+    pub(super) fn on_done(
+        &mut self,
+        local: LocalTag,
+        op: Op,
+        result: Result<Outcome, Errno>,
+        now: Micros,
+    ) {
+        self.in_flight -= 1;
+        self.log.on_done(local, op, result, now);
+    }
+
+    pub(super) fn alter(&mut self, settings: TopicSettings, now: Micros) {
+        self.log.set_config(settings.log.clone());
+        // A change of the policy flushes the log. No request waits for that flush.
+        self.log.set_policy(settings.log.flush, NOBODY, now);
+        self.log.swap_gate_mut().note_new_settings();
+        self.settings = settings;
+    }
+
+    /// Takes effect at the next [`OpenPartition::apply_refusal`].
+    pub(super) fn set_throttled(&mut self, is_throttled: bool) {
+        self.is_throttled = is_throttled;
+    }
+
+    /// Tells the log whether to refuse appends. A log that was just opened does not know.
+    pub(super) fn apply_refusal(&mut self, is_fenced: bool) {
+        let lag = self.is_throttled.then_some(AppendRefusal::Lag);
+        self.log.refuse_appends(is_fenced.then_some(AppendRefusal::Fenced).or(lag));
+    }
+
+    pub(super) fn watch(&mut self, watch: Watch, is_running: impl Fn(u32) -> bool) -> bool {
+        let is_unchanged = LogOffsets::of(&self.log) == watch.offsets;
+        if is_unchanged {
+            self.log.note_reader();
+            self.watchers.add(watch.watcher, is_running);
+        }
+        is_unchanged
+    }
+
+    pub(super) fn unwatch(&mut self, watcher: Watcher) {
+        self.watchers.remove(watcher);
+    }
+
+    pub(super) fn notify_watchers(&mut self, woken: &mut Vec<Watcher>) {
+        self.watchers.notify(woken);
+    }
+
+    pub(super) fn closing(&self) -> Closing {
+        self.closing
+    }
+
+    /// Begins to close the log. Nothing more is written to a data directory that has failed.
+    pub(super) fn close(&mut self, reason: Closing, now: Micros) {
+        self.closing = reason;
+        if reason == Closing::Offline {
+            self.log.close_without_flushing(now);
+        } else {
+            self.log.close(now);
+        }
+    }
+
+    /// Returns true if the log is closed, and no operation or journal commit refers to it.
+    pub(super) fn is_closed(&self) -> bool {
+        self.log.is_closed()
+            && self.in_flight == 0
+            && !self.link().is_some_and(JournalLink::is_committing)
+    }
+
+    /// The time at which a read-only partition next checks the free space.
+    pub(super) fn check_space_at(&self) -> Micros {
+        let waits = self.closing == Closing::No && *self.log.state() == PartitionState::ReadOnly;
+        if waits { self.reopen.check_at } else { Micros::NEVER }
+    }
+
+    /// Closes a read-only log if the `usable` bytes justify a reopen, and returns true then.
+    pub(super) fn close_to_reopen(&mut self, now: Micros, usable: Option<u64>) -> bool {
+        let is_due = self.reopen.is_due(now, usable);
+        if is_due {
+            self.close(Closing::Reopen, now);
+        }
+        is_due
+    }
+
+    pub(super) fn spec_to_reopen(&self) -> PartitionSpec {
+        let (recovery_point, settings) = (Some(self.log.recovery_point()), self.settings.clone());
+        PartitionSpec { clean: false, recovery_point, settings, ..self.spec().clone() }
+    }
+
+    /// Continues with the reopened `log`.
+    pub(super) fn replace_log(&mut self, mut log: Partition, now: Micros, usable: Option<u64>) {
+        self.reopen = match log.state() {
+            PartitionState::ReadOnly => self.reopen.after_failure(now, usable),
+            _ => Reopen::new(now, usable),
+        };
+        if *log.state() == PartitionState::Open {
+            tracing::info!("{} takes appends again", self.name());
+        }
+        log.inherit_refusals(&mut self.log);
+        log.swap_gate_mut().inherit(self.log.swap_gate());
+        (self.log, self.closing) = (log, Closing::No);
+    }
+
+    /// Publishes the offsets, fires the watchers, and tells the control thread what it must know.
+    pub(super) fn report<I: Io>(&mut self, cx: &mut Context<'_, I>, woken: &mut Vec<Watcher>) {
+        self.publish();
+        self.watchers.notify_if_changed(&self.log, woken);
+        let handle = self.handle;
+        let is_poisoned = matches!(self.log.state(), PartitionState::Poisoned { .. });
+        if is_poisoned && !self.is_poison_reported && self.closing == Closing::No {
+            self.is_poison_reported = true;
+            cx.control.send(FromShard::Poisoned { handle });
+        }
+        // The control thread reads the log start offset from the marks, which were published above.
+        if self.log.start_to_save(cx.events.now()).is_some() {
+            cx.control.send(FromShard::SaveStart { shard: cx.config.id, handle });
+        }
+    }
+
+    /// Publishes the offsets that only the metrics need.
+    pub(super) fn publish_for_metrics(&self) {
+        self.marks.scraped_last_stable.store(self.log.last_stable().get(), Relaxed);
+        self.marks.scraped_committed_end.store(self.log.committed_end(), Relaxed);
     }
 
     /// Publishes the offsets and gauges for other threads.

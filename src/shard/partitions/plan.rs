@@ -2,7 +2,7 @@
 //! collects the acks.
 
 use super::flush_queue::Client;
-use super::{Closing, LogEvents, Partitions};
+use super::{LogEvents, Partitions};
 use crate::io::{Completion, Errno, Io, Op, Outcome};
 use crate::log::{LocalTag, PartitionState};
 use crate::shard::context::Context;
@@ -66,8 +66,7 @@ impl Partitions {
         now: Micros,
     ) {
         let Some(partition) = self.get(slot) else { return };
-        partition.in_flight -= 1;
-        partition.log.on_done(local, op, result, now);
+        partition.on_done(local, op, result, now);
         self.schedule(slot);
     }
 
@@ -116,14 +115,13 @@ impl Partitions {
         };
         partition.retain_if_due(now, wall, cx.config.retention_interval);
         self.journals.before_plan(cx, partition, slot, lacks_descriptors);
-        partition.log.plan(now, &mut self.ops);
+        partition.plan(now, &mut self.ops);
         self.journals.after_plan(partition, slot, now);
-        partition.log.drain_acks(&mut self.acks);
-        let log_start = partition.log.log_start();
+        partition.log_mut().drain_acks(&mut self.acks);
+        let log_start = partition.log().log_start();
         log_events.acks.extend(self.acks.drain(..).map(|ack| (ack, log_start)));
-        partition.in_flight += self.ops.len() as u32;
         for (local, op) in self.ops.drain() {
-            let client = || Client::of(partition.log.first_flush_waiter());
+            let client = || Client::of(partition.log().first_flush_waiter());
             self.flushes.submit(cx.events, op, Label::Log { slot, local }, client);
         }
         // A plan may leave work that no completion will trigger.
@@ -149,29 +147,12 @@ impl Partitions {
         }
     }
 
-    /// Publishes the offsets, fires the watchers, and reports problems to the control thread.
-    pub(super) fn report<I: Io>(
-        &mut self,
-        cx: &mut Context<'_, I>,
-        slot: u32,
-        log_events: &mut LogEvents,
-    ) {
+    /// Reports the results of a plan, then queues the next deadline, which the report may move.
+    fn report<I: Io>(&mut self, cx: &mut Context<'_, I>, slot: u32, log_events: &mut LogEvents) {
         let Some(partition) = &mut self.slots[slot as usize] else { return };
-        partition.publish();
-        partition.watchers.notify_if_changed(&partition.log, &mut log_events.woken);
-        let handle = partition.handle;
-        let is_poisoned = matches!(partition.log.state(), PartitionState::Poisoned { .. });
-        if is_poisoned && !partition.is_poison_reported && partition.closing == Closing::No {
-            partition.is_poison_reported = true;
-            cx.control.send(FromShard::Poisoned { handle });
-        }
-        // The control thread reads the log start offset from the marks, which were published above.
-        if partition.log.start_to_save(cx.events.now()).is_some() {
-            cx.control.send(FromShard::SaveStart { shard: cx.config.id, handle });
-        }
-        let deadline = partition.log.next_deadline().min(partition.reopen_deadline());
-        self.scheduler.set_deadlines(slot, deadline, partition.retain_at);
-        if *partition.log.state() == PartitionState::NoSpace {
+        partition.report(cx, &mut log_events.woken);
+        self.scheduler.set_deadlines(slot, partition.next_deadline(), partition.retain_at());
+        if *partition.log().state() == PartitionState::NoSpace {
             self.report_disk_full(cx);
         }
     }

@@ -3,7 +3,6 @@
 //! counters in the totals, but not its gauges.
 
 use std::collections::VecDeque;
-use std::sync::atomic::Ordering::Relaxed;
 
 use super::Slots;
 use crate::log::{LogCounters, Partition};
@@ -126,8 +125,7 @@ impl Totals {
             let known = &mut self.slots[slot as usize];
             known.is_changed = false;
             let Some(partition) = &partitions[slot as usize] else { continue };
-            partition.marks.scraped_last_stable.store(partition.log.last_stable().get(), Relaxed);
-            partition.marks.scraped_committed_end.store(partition.log.committed_end(), Relaxed);
+            partition.publish_for_metrics();
             let new = PartitionTotals::of(partition.log());
             let old = std::mem::replace(&mut known.share, new);
             self.replace(&old, &new);

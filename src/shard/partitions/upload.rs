@@ -5,7 +5,6 @@ use std::sync::mpsc::Sender;
 use std::time::Duration;
 
 use super::{Closing, NOBODY, OpenPartition, Partitions};
-use crate::log::AppendRefusal;
 use crate::shard::upload::{LogOrder, LogView, UploadOrder};
 use crate::types::{Micros, WallMs};
 
@@ -17,10 +16,8 @@ pub(super) struct Uploads {
 }
 
 impl Uploads {
-    /// Tells a log whether to refuse appends. A log that was just opened does not know.
     pub fn apply_refusal(&self, partition: &mut OpenPartition) {
-        let lag = partition.upload.is_throttled.then_some(AppendRefusal::Lag);
-        partition.log.refuse_appends(self.is_fenced.then_some(AppendRefusal::Fenced).or(lag));
+        partition.apply_refusal(self.is_fenced);
     }
 
     pub fn report_closed(&self, partition: &OpenPartition, now: Micros) {
@@ -37,7 +34,7 @@ impl Partitions {
             UploadOrder::Survey { handles, to } => {
                 let slots = handles.iter().filter_map(|handle| self.find(*handle));
                 let open = slots.filter_map(|slot| self.slots[slot as usize].as_ref());
-                let open = open.filter(|partition| partition.closing == Closing::No);
+                let open = open.filter(|partition| partition.closing() == Closing::No);
                 let _ = to.send(open.map(|partition| view(partition, now)).collect());
             }
             UploadOrder::ReportClosed(to) => self.uploads.closed = Some(to),
@@ -57,11 +54,11 @@ impl Partitions {
 }
 
 fn apply(partition: &mut OpenPartition, order: LogOrder, now: Micros, wall: WallMs) {
-    let log = &mut partition.log;
+    let (closing, log) = (partition.closing(), partition.log_mut());
     match order {
         LogOrder::Pin(is_pinned) => log.swap_gate_mut().set_uploading(is_pinned),
-        LogOrder::Throttle(is_throttled) => partition.upload.is_throttled = is_throttled,
-        _ if partition.closing != Closing::No => {}
+        LogOrder::Throttle(is_throttled) => partition.set_throttled(is_throttled),
+        _ if closing != Closing::No => {}
         LogOrder::Flush => log.flush(NOBODY, now),
         // A log that cannot roll is asked again after its next tail piece.
         LogOrder::Roll => drop(log.roll(wall)),
@@ -70,10 +67,10 @@ fn apply(partition: &mut OpenPartition, order: LogOrder, now: Micros, wall: Wall
 }
 
 fn view(partition: &OpenPartition, now: Micros) -> LogView {
-    let log = &partition.log;
+    let log = partition.log();
     let state = log.to_copy();
     LogView {
-        handle: partition.handle,
+        handle: partition.handle(),
         lag: Duration::from_micros(state.uncopied_since.map_or(0, |since| now.since(since).0)),
         state,
         manifest: log.remote_manifest().cloned(),

@@ -2,7 +2,6 @@
 //! with a partition, and gets it back when the offsets that readers see have moved, or when the log
 //! is closed or replaced. So readers never poll partitions in which nothing happens.
 
-use super::Partitions;
 use crate::log::{Partition, View};
 use crate::types::Handle;
 
@@ -78,7 +77,7 @@ impl Watchers {
 
     /// Fetches that end leave their watchers behind. These are dropped when the list is full, which
     /// takes amortized constant time.
-    fn add(&mut self, watcher: Watcher, is_running: impl Fn(u32) -> bool) {
+    pub fn add(&mut self, watcher: Watcher, is_running: impl Fn(u32) -> bool) {
         if self.list.len() == self.list.capacity() {
             self.list.retain(|one| match *one {
                 Watcher::Fetch { id, .. } => is_running(id),
@@ -89,38 +88,10 @@ impl Watchers {
         self.list.push(watcher);
     }
 
-    fn remove(&mut self, watcher: Watcher) {
+    pub fn remove(&mut self, watcher: Watcher) {
         self.list.retain(|one| *one != watcher);
         if self.list.len() < self.list.capacity() / 4 {
             self.list.shrink_to(2 * self.list.len());
-        }
-    }
-}
-
-impl Partitions {
-    /// The log of an open partition. Unlike [`Partitions::with`], this does not count as a use that
-    /// keeps its files open.
-    #[inline]
-    pub(crate) fn log(&self, handle: Handle) -> Option<&Partition> {
-        self.slots[self.find(handle)? as usize].as_ref().map(|partition| &partition.log)
-    }
-
-    /// Registers a watcher. Returns false instead if the partition has changed already, or is gone.
-    /// `is_running` says whether the fetch with an id still exists.
-    pub fn watch(&mut self, watch: Watch, is_running: impl Fn(u32) -> bool) -> bool {
-        let partition = self.find(watch.handle).and_then(|slot| self.get(slot));
-        let Some(partition) = partition.filter(|one| LogOffsets::of(&one.log) == watch.offsets)
-        else {
-            return false;
-        };
-        partition.log.note_reader();
-        partition.watchers.add(watch.watcher, is_running);
-        true
-    }
-
-    pub(crate) fn unwatch(&mut self, handle: Handle, watcher: Watcher) {
-        if let Some(partition) = self.find(handle).and_then(|slot| self.get(slot)) {
-            partition.watchers.remove(watcher);
         }
     }
 }

@@ -155,7 +155,7 @@ impl Committer {
     ) -> Option<usize> {
         let (mut len, mut len_max) = (COMMIT_HEAD_BYTES as u64, None);
         while let Some(&slot) = self.waiting.front() {
-            if let Some((log, link, _)) = linked(slots, slot, self.journal)
+            if let Some((log, link)) = linked(slots, slot, self.journal)
                 && link.is_waiting
             {
                 if let Some(offer) = log.journal_offer(now) {
@@ -185,7 +185,7 @@ impl Committer {
     ) -> u64 {
         let mut appends = 0;
         for &slot in &self.in_flight {
-            let (log, link, in_flight) = linked(slots, slot, self.journal).expect("it was chosen");
+            let (log, link) = linked(slots, slot, self.journal).expect("it was chosen");
             let offer = log.journal_offer(now).expect("it was chosen");
             let head = EntryHead {
                 partition: link.key.expect("a log waits only with a key"),
@@ -197,7 +197,7 @@ impl Committer {
             window.extend_from_slice(&head.encode());
             log.accept_offer(&offer, now, |bytes| window.extend_from_slice(bytes));
             link.pin(files, &offer);
-            *in_flight += 1;
+            link.entries_in_flight += 1;
             appends += offer.appends as u64;
         }
         appends
@@ -228,8 +228,8 @@ impl Committer {
         (self.tries, self.last.at) = (0, now);
         self.delay.answered(self.last.appends, now);
         for slot in self.in_flight.drain(..) {
-            let (log, _, in_flight) = linked(slots, slot, self.journal).expect("it is in flight");
-            *in_flight -= 1;
+            let (log, link) = linked(slots, slot, self.journal).expect("it is in flight");
+            link.entries_in_flight -= 1;
             if result.is_ok() {
                 log.on_committed(now);
             } else {

@@ -28,6 +28,8 @@ pub(in crate::shard::partitions) struct JournalLink {
     pub(super) is_dirty: bool,
     /// The number of offered appends that the group commit delay knows of.
     pub(super) appends_counted: usize,
+    /// The log's entries in the commit that is being written.
+    pub(super) entries_in_flight: u32,
     /// The log's end when it was last planned.
     staged_end: Option<Offset>,
     /// One for each file with entries of the log, oldest first.
@@ -39,6 +41,10 @@ pub(in crate::shard::partitions) struct JournalLink {
 impl JournalLink {
     pub(super) fn new(journal: usize, stagger: u8) -> JournalLink {
         JournalLink { journal, stagger, ..JournalLink::default() }
+    }
+
+    pub fn is_committing(&self) -> bool {
+        self.entries_in_flight > 0
     }
 
     /// Returns true if the log's end has advanced since the last call.

@@ -18,6 +18,7 @@ mod link;
 
 use std::collections::VecDeque;
 
+use super::Slots;
 use super::open_partition::OpenPartition;
 use crate::format::journal::{FILE_BYTES_MAX, PartitionKey};
 use crate::io::{Completion, Errno, Io};
@@ -89,18 +90,15 @@ impl JournalConfig {
     }
 }
 
-type Slots = [Option<OpenPartition>];
-
-/// A partition's log, its link and its count of operations in flight, if it uses this journal. A
-/// slot in a queue may have been given to another partition since.
+/// A partition's log and its link, if it uses this journal. A slot in a queue may have been
+/// given to another partition since.
 #[inline]
 fn linked(
     slots: &mut Slots,
     slot: u32,
     journal: usize,
-) -> Option<(&mut Partition, &mut JournalLink, &mut u32)> {
-    let OpenPartition { log, link, in_flight, .. } = slots[slot as usize].as_mut()?;
-    Some((log, link.as_mut().filter(|link| link.journal == journal)?, in_flight))
+) -> Option<(&mut Partition, &mut JournalLink)> {
+    slots[slot as usize].as_mut()?.journaled().filter(|(_, link)| link.journal == journal)
 }
 
 struct Journal {
@@ -182,13 +180,18 @@ impl Journals {
         slot: u32,
         lacks_descriptors: bool,
     ) {
-        let (Some(config), Some(link)) = (&self.config, &mut partition.link) else { return };
-        if link.key.is_none() {
-            link.key = key_of(&partition.spec, cx.catalogue);
+        if partition.link().is_some_and(|link| link.key.is_none())
+            && let Some(key) = key_of(partition.spec(), cx.catalogue)
+            && let Some((_, link)) = partition.journaled()
+        {
+            link.key = Some(key);
         }
+        let (Some(config), Some((log, link))) = (&self.config, partition.journaled()) else {
+            return;
+        };
         let (journal, now) = (&mut self.journals[link.journal], cx.events.now());
         if let Some(after) = config.sole_writer_after
-            && link.has_new_appends(partition.log.staged_end())
+            && link.has_new_appends(log.staged_end())
         {
             journal.last_writer = Some(match journal.last_writer {
                 None => (slot, now),
@@ -211,13 +214,13 @@ impl Journals {
             write_behind,
             stagger: link.stagger,
         };
-        partition.log.set_journal(is_usable.then_some(mode));
+        log.set_journal(is_usable.then_some(mode));
     }
 
     /// Queues a log that was just planned for what it needs: a commit, a write, a checkpoint.
     #[inline]
     pub fn after_plan(&mut self, partition: &mut OpenPartition, slot: u32, now: Micros) {
-        let OpenPartition { log, link: Some(link), .. } = partition else { return };
+        let Some((log, link)) = partition.journaled() else { return };
         let journal = &mut self.journals[link.journal];
         if let Some(offer) = log.journal_offer(now) {
             let counted = std::mem::replace(&mut link.appends_counted, offer.appends);
@@ -238,15 +241,15 @@ impl Journals {
 
     /// Releases the pins of a partition whose topic was deleted. A replay drops its entries.
     pub fn forget(&mut self, partition: &mut OpenPartition) {
-        if let Some(link) = &mut partition.link {
-            link.unpin(&mut self.journals[link.journal].files, partition.log.staged_end());
+        if let Some((log, link)) = partition.journaled() {
+            link.unpin(&mut self.journals[link.journal].files, log.staged_end());
         }
     }
 
     /// The oldest segment of a partition that a replay would write to. Compaction reuses the names
     /// of segments, so it must leave this one and all later ones alone.
     pub fn first_named_segment(&self, partition: &OpenPartition) -> Option<Offset> {
-        let link = partition.link.as_ref()?;
+        let link = partition.link()?;
         link.first_named_segment(&self.journals[link.journal].files)
     }
 
@@ -348,7 +351,7 @@ impl Journal {
             }
             Planned::Full => {
                 while let Some(slot) = self.committer.pop() {
-                    let Some((log, link, _)) = linked(slots, slot, self.index) else { continue };
+                    let Some((log, link)) = linked(slots, slot, self.index) else { continue };
                     (link.is_waiting, link.appends_counted) = (false, 0);
                     log.flush_in_place();
                     changed.push(slot);
@@ -372,7 +375,7 @@ impl Journal {
         for _ in 0..WRITES_PER_ITERATION {
             let is_due = now >= self.deferred_deadline();
             let Some((slot, _)) = self.deferred.pop_front_if(|_| is_due) else { return };
-            if let Some((log, link, _)) = linked(slots, slot, self.index) {
+            if let Some((log, link)) = linked(slots, slot, self.index) {
                 link.is_deferred = false;
                 self.excess_bytes = self.excess_bytes.saturating_sub(log.deferred_bytes());
                 log.write_deferred();
@@ -390,7 +393,7 @@ impl Journal {
     ) {
         let now = cx.events.now();
         self.flushing.retain(|&slot| {
-            let Some((log, link, _)) = linked(slots, slot, self.index) else { return false };
+            let Some((log, link)) = linked(slots, slot, self.index) else { return false };
             if !log.is_checkpointing() {
                 link.is_dirty = link.is_pinning();
                 // A log that cannot flush now stays out of the queue until it is planned again.
@@ -403,7 +406,7 @@ impl Journal {
         });
         let is_urgent = is_urgent || self.files.is_exhausted() || self.files.is_draining();
         self.pacer.begin_due(now, is_urgent, self.flushing.len(), |slot| {
-            let Some((log, link, _)) = linked(slots, slot, self.index) else { return false };
+            let Some((log, link)) = linked(slots, slot, self.index) else { return false };
             link.is_dirty = link.is_pinning() && log.can_checkpoint();
             if link.is_dirty {
                 log.checkpoint();
