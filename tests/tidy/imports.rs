@@ -1,4 +1,4 @@
-//! Builds the graph of imports between the files of each crate, and checks that it has no cycle.
+//! Checks that the imports between the files of a crate, and between its folders, form no cycle.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -6,6 +6,23 @@ use super::{CRATE_DIRS, Source, product_files, report};
 
 /// A module path inside a crate; empty for the crate root.
 type ModulePath = Vec<String>;
+
+/// The imports that close a cycle between folders, and are tolerated. This list may only shrink.
+const BACK_IMPORTS: [(&str, &str); 10] = [
+    ("src/log/files/", "src/log/prealloc/"),
+    ("src/log/lookup/", "src/log/partition/"),
+    ("src/log/recovery/", "src/log/partition/"),
+    ("src/log/segments/", "src/log/durable/"),
+    ("src/log/segments/", "src/log/files/"),
+    ("src/log/segments/", "src/log/prealloc/"),
+    ("src/log/segments/", "src/log/retention/"),
+    ("src/log/write/", "src/log/durable/"),
+    ("src/server/config/", "src/server/tuning/"),
+    ("src/server/remote/", "src/server/control/"),
+];
+
+/// What each file or folder imports from.
+type ImportGraph = BTreeMap<String, BTreeSet<String>>;
 
 /// The file of a module, and the paths that its code names.
 struct Module {
@@ -92,7 +109,7 @@ fn resolve(
 
 /// Returns the files that each file of a crate imports from, other than its ancestors and
 /// descendants.
-fn import_graph(crate_dir: &str) -> BTreeMap<String, BTreeSet<String>> {
+fn import_graph(crate_dir: &str) -> ImportGraph {
     let mut modules = BTreeMap::new();
     for source in product_files(crate_dir) {
         let name = &source.path[crate_dir.len() + 1..source.path.len() - ".rs".len()];
@@ -111,10 +128,7 @@ fn import_graph(crate_dir: &str) -> BTreeMap<String, BTreeSet<String>> {
 }
 
 /// Returns the shortest chain of imports that leads from `start` back to it.
-fn cycle_through<'g>(
-    graph: &'g BTreeMap<String, BTreeSet<String>>,
-    start: &'g str,
-) -> Option<Vec<&'g str>> {
+fn cycle_through<'g>(graph: &'g ImportGraph, start: &'g str) -> Option<Vec<&'g str>> {
     let (mut queue, mut seen) = (VecDeque::from([vec![start]]), BTreeSet::new());
     while let Some(chain) = queue.pop_front() {
         for next in &graph[*chain.last()?] {
@@ -129,19 +143,51 @@ fn cycle_through<'g>(
     None
 }
 
-#[test]
-fn imports_between_files_form_no_cycle() {
-    let mut faults = BTreeSet::new();
-    for crate_dir in CRATE_DIRS {
-        let graph = import_graph(crate_dir);
-        for mut cycle in graph.keys().filter_map(|file| cycle_through(&graph, file)) {
-            let first = (0..cycle.len()).min_by_key(|at| cycle[*at]).unwrap();
-            cycle.rotate_left(first);
-            faults.insert(format!("{} -> {}", cycle.join(" -> "), cycle[0]));
+fn cycles(graph: &ImportGraph) -> BTreeSet<String> {
+    let describe = |mut cycle: Vec<&str>| {
+        let first = (0..cycle.len()).min_by_key(|at| cycle[*at]).unwrap();
+        cycle.rotate_left(first);
+        format!("{} -> {}", cycle.join(" -> "), cycle[0])
+    };
+    graph.keys().filter_map(|start| cycle_through(graph, start)).map(describe).collect()
+}
+
+/// The two folders with the same parent that contain these files, one each.
+fn sibling_folders(one: &str, other: &str) -> Option<(String, String)> {
+    let shared = one.bytes().zip(other.bytes()).take_while(|(a, b)| a == b).count();
+    let parent_len = one[..shared].rfind('/')? + 1;
+    let folder = |file: &str| Some(file[..=parent_len + file[parent_len..].find('/')?].to_owned());
+    folder(one).zip(folder(other))
+}
+
+/// Returns the siblings that each folder imports from. The files beside them are left out, because
+/// those are what the folders share.
+fn folder_graph(crate_dir: &str) -> ImportGraph {
+    let mut folders = ImportGraph::new();
+    for (file, imported) in import_graph(crate_dir) {
+        for (from, to) in imported.iter().filter_map(|other| sibling_folders(&file, other)) {
+            folders.entry(to.clone()).or_default();
+            folders.entry(from).or_default().insert(to);
         }
     }
+    folders
+}
+
+#[test]
+fn imports_between_files_form_no_cycle() {
+    let faults = CRATE_DIRS.iter().flat_map(|dir| cycles(&import_graph(dir)));
+    report("import cycles: move the shared items to the parent or a new file", faults.collect());
+}
+
+#[test]
+fn imports_between_folders_form_no_cycle() {
+    let mut graph: ImportGraph = CRATE_DIRS.iter().flat_map(|dir| folder_graph(dir)).collect();
+    for (from, to) in BACK_IMPORTS {
+        let exists = graph.get_mut(from).is_some_and(|imported| imported.remove(to));
+        assert!(exists, "{from} no longer imports from {to}: remove that from BACK_IMPORTS");
+    }
     report(
-        "import cycles: move the shared items to the parent or a new file",
-        Vec::from_iter(faults),
+        "import cycles: move the shared items to the lower folder or the parent",
+        Vec::from_iter(cycles(&graph)),
     );
 }
