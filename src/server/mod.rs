@@ -1,8 +1,25 @@
 //! Everything that exists once per server; appends and fetches are in `shard`.
 //!
-//! `run` starts the threads and stops them. The control thread (`control`) coordinates `topics`,
-//! `dirs`, `producer_ids` and `metrics`, and serves admin requests, Kafka's through `kafka`. The
-//! group coordinator (`groups`) and the log cleaner (`cleaner`) have their own threads.
+//! `run.rs` starts the threads and stops them.
+//!
+//! | Folder | Responsibility |
+//! |---|---|
+//! | `config/` | flags, the settings file, the memory budget |
+//! | `control/` | the control thread: dispatches messages and admin requests |
+//! | `topics/` | creates, grows, alters and deletes topics; publishes the catalogue |
+//! | `topic_file/` | `ringlog-topics.toml` and its change log |
+//! | `topic_config/` | topic settings: names, bounds, defaults |
+//! | `dirs/` | data directories: placement, checkpoints, journal replay, failures |
+//! | `access/` | `ringlog-access.toml`, and the requests that manage users and ACLs |
+//! | `login/` | the login threads (TLS handshakes, password hashes), and certificates |
+//! | `metrics/` | collects the shards' metrics; the Prometheus page and the health checks |
+//! | `tuning/` | the rules behind `auto`, calibration, the file descriptor budget |
+//! | `kafka/` | Kafka's admin requests |
+//! | `groups/` | the consumer group coordinator |
+//! | `transactions/` | the transaction coordinator, on the groups' thread |
+//! | `state_store/` | a thread's state in a compacted internal topic |
+//! | `cleaner/` | the log cleaner thread |
+//! | `remote/` | tiered storage: its threads |
 
 pub(crate) mod access;
 mod cleaner;

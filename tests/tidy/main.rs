@@ -630,15 +630,28 @@ fn nothing_is_left_for_later() {
 fn every_part_is_on_the_map_and_every_cargo_call_names_its_workspace() {
     let map = fs::read_to_string(root().join("ARCHITECTURE.md")).expect("ARCHITECTURE.md");
     let mut faults = Vec::new();
-    // The parts of the log and the shard are where newcomers go. The inside of other folders is
-    // explained by their first file.
-    for source in files(&["src", "wire/src", "client/src"], "rs") {
+    // The inside of a layer is explained by its `mod.rs`.
+    for source in files(&["src"], "rs") {
         let Some((folder, _)) = source.path.rsplit_once('/') else { continue };
-        let is_deep = ["src/log/", "src/shard/", "wire/src/", "client/src/"];
-        let depth = if is_deep.iter().any(|part| folder.starts_with(part)) { 3 } else { 2 };
-        let folder = folder.split('/').take(depth).collect::<Vec<_>>().join("/");
+        let folder = folder.split('/').take(2).collect::<Vec<_>>().join("/");
+        if let [_, "log" | "shard" | "server", part, "mod.rs"] =
+            Vec::from_iter(source.path.split('/'))[..]
+        {
+            let layer = fs::read_to_string(root().join(&folder).join("mod.rs")).expect("mod.rs");
+            if !layer
+                .lines()
+                .any(|line| line.starts_with("//!") && line.contains(&format!("{part}/")))
+            {
+                faults.push(format!("{folder}/mod.rs has no line on `{part}/`"));
+            }
+        }
         if !folder.ends_with("src") && !map.contains(&format!("| `{folder}/` |")) {
             faults.push(format!("ARCHITECTURE.md has no line on `{folder}/`"));
+        }
+    }
+    for path in map.split('`').filter(|word| word.ends_with(".rs") && word.contains('/')) {
+        if !["", "src"].iter().any(|dir| root().join(dir).join(path).exists()) {
+            faults.push(format!("ARCHITECTURE.md names {path}, which does not exist"));
         }
     }
     faults.sort();
