@@ -49,12 +49,15 @@ pub struct EncodedFrame {
 
 impl EncodedFrame {
     /// The whole frame, with the batches copied from their places in `source`.
-    pub fn filled_from(mut self, source: &[u8]) -> Vec<u8> {
-        for (pos, records) in self.gaps.into_iter().rev() {
-            let batches = source.get(records.range()).unwrap_or_default();
-            self.bytes.splice(pos..pos, batches.iter().copied());
+    pub fn filled_from(self, source: &[u8]) -> Vec<u8> {
+        let (mut frame, mut copied) = (Vec::with_capacity(self.bytes.len()), 0);
+        for (pos, records) in self.gaps {
+            frame.extend_from_slice(self.bytes.get(copied..pos).unwrap_or_default());
+            frame.extend_from_slice(source.get(records.range()).unwrap_or_default());
+            copied = pos;
         }
-        self.bytes
+        frame.extend_from_slice(self.bytes.get(copied..).unwrap_or_default());
+        frame
     }
 }
 

@@ -143,7 +143,7 @@ pub fn produce(
         timeout_ms: TIMEOUT_MS,
         topic_data: vec![topic],
     };
-    // `EncodedFrame::filled_from` would move the rest of the frame once for each of many batches.
+    // `EncodedFrame::filled_from` would allocate a frame, and the batches would be copied twice.
     let EncodedFrame { bytes, gaps } = encode(request, correlation);
     let mut copied = 0;
     for (pos, records) in gaps {
