@@ -228,6 +228,7 @@ fn open(
         threads: ThreadArgs { shards, ..common.threads },
         write_bytes_max,
         log_bytes_max: logs.bytes_max,
+        is_smoke: common.smoke,
     };
     let mut testbed = Testbed::open(dir, settings)?;
     testbed.observe_idle(Duration::from_millis(if common.smoke { 50 } else { 300 }));

@@ -48,6 +48,7 @@ pub struct TestbedConfig {
     pub threads: ThreadArgs,
     pub write_bytes_max: u64,
     pub log_bytes_max: u64,
+    pub is_smoke: bool,
 }
 
 /// A trial can be disturbed by other programs' CPU use and writes, and by host stalls.
@@ -93,7 +94,10 @@ impl Testbed {
         let cores = Cores::choose(&watched);
         let ring = sys::ring_available().map_err(|error| error.to_string());
         let env = Env::collect(&device, cores, ring);
-        let servers = Servers::new(device.dir().to_path_buf(), cores.server, server_flags);
+        let mut servers = Servers::new(device.dir().to_path_buf(), cores.server, server_flags);
+        if settings.is_smoke {
+            servers.ignore_calibration();
+        }
         let pool = FixturePool::new(servers);
         Ok(Self {
             write_limit: WriteLimit::new(settings.write_bytes_max, &device),
