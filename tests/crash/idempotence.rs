@@ -122,7 +122,7 @@ fn recover_and_check(world: &World, what: &str) {
 
 #[test]
 fn each_record_is_stored_once_and_in_order_wherever_the_run_stops() {
-    for seed in seeds(0..12) {
+    for seed in seeds(0..4) {
         for cut in 0.. {
             let what = format!("seed {seed}, cut {cut}");
             let (world, mut prng) = (world(seed), Prng::new(seed));

@@ -3,12 +3,12 @@
 //!
 //! Under every policy, no durably acked record is lost, and none is duplicated or invented. Under a
 //! durable policy, no record that a reader saw is lost. A bounded policy loses at most its bound.
-//! The recovered log accepts appends and survives a clean restart. `RINGLOG_SEED=n` replays one
-//! seed, and `scripts/crash_sweep.sh` tries new ones.
+//! The recovered log accepts appends and survives a clean restart. By default only a sample of the
+//! steps is tried. `RINGLOG_SEED=n` tries all for one seed, and `scripts/crash_sweep.sh` for many.
 
 use std::path::Path;
 
-use crate::support::seeds::seeds;
+use crate::support::seeds::{seeds, stride};
 use crate::support::{Driver, Stopped, batch, create_topic, log_dir, offset, world};
 use ringlog::format::batch::Codec;
 use ringlog::format::name::{FileKind, FileState, SegmentFile};
@@ -92,6 +92,17 @@ impl Plan {
     /// Recycling needs more rounds, until a new segment reuses a deleted file.
     fn rounds(&self) -> u32 {
         if self.recycles() { 20 } else { 6 }
+    }
+
+    /// The short sweep omits steps where runs are long, or many plans are alike.
+    fn stride(&self) -> usize {
+        match self.ahead {
+            Some((Prealloc::Recycle, ..)) => 11,
+            Some(_) => 4,
+            None if self.alters => 4,
+            None if self.policy.promises_durable() => 1,
+            None => 2,
+        }
     }
 
     fn value_bytes_max(&self) -> u64 {
@@ -567,7 +578,7 @@ fn sweep(plan: &Plan, seed: u64) -> usize {
         assert!(!plan.recycles() || history.recycled > 0, "{plan:?} seed {seed}");
         world.ops()
     };
-    for n in 0..steps {
+    for n in (0..steps).step_by(stride(plan.stride())) {
         let mut prng = Prng::new(seed.wrapping_mul(31).wrapping_add(n));
         let cut = CUTS[prng.below(CUTS.len() as u64) as usize];
         let what = format!("{plan:?} seed {seed} step {n} {cut:?}");
@@ -617,7 +628,7 @@ fn sweep(plan: &Plan, seed: u64) -> usize {
 
 fn sweep_all(plans: &[Plan]) {
     for plan in plans {
-        for seed in seeds(1..3) {
+        for seed in seeds(1..2) {
             let cuts = sweep(plan, seed);
             println!("{} then {:?}, seed {seed}: {cuts} cuts", plan.policy, plan.then);
             assert!(cuts > 60, "a workload of {cuts} steps tests little");

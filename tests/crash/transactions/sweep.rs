@@ -4,6 +4,7 @@
 //!
 //! One seed sweeps every flush policy, each with one protocol, and with or without a journal. Four
 //! consecutive seeds have all combinations: `RINGLOG_SEEDS=4`. `RINGLOG_SEED=n` begins with seed n.
+//! Without either, each policy is cut at a third of the steps.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::rc::Rc;
@@ -16,7 +17,7 @@ use super::client::{Client, Network, Role, Tasks, alteration, outwait, until};
 use super::consumer::{Consumer, read_everything};
 use super::history::{History, Outcome};
 use super::producer::{LONG_TIMEOUT, NewBatch, Producer, Protocol, SHORT_TIMEOUT};
-use crate::support::seeds::seeds;
+use crate::support::seeds::{seeds, stride};
 use crate::support::simulated::{Options, Server, tiny_journal};
 
 #[derive(Copy, Clone, Debug)]
@@ -146,6 +147,7 @@ fn run(case: Case, cut: Cut) -> bool {
 
 /// `first_mode` chooses the protocol and the journal for seed 0.
 fn sweep(policy: &'static str, first_mode: u64, do_producers_survive: bool) {
+    let stride = stride(3);
     for seed in seeds(0..1) {
         let mode = seed + first_mode;
         let protocol = [Protocol::V1, Protocol::V2][(mode % 2) as usize];
@@ -156,9 +158,12 @@ fn sweep(policy: &'static str, first_mode: u64, do_producers_survive: bool) {
             let result = catch_unwind(AssertUnwindSafe(|| run(case, *cut)));
             result.unwrap_or_else(|_| panic!("{case:?} fails with the cut {cut:?}"))
         };
-        let after_ops = (1..).map(Cut::AfterOp).take_while(is_cut).count();
-        let after_responses = (1..).map(Cut::AfterResponse).take_while(is_cut).count();
-        println!("{case:?}: {after_ops} cuts after ops, {after_responses} after responses");
+        let last_cut = |kind: fn(u64) -> Cut| {
+            let steps = (1 + first_mode % stride as u64..).step_by(stride);
+            steps.take_while(|nth| is_cut(&kind(*nth))).last().unwrap_or(0)
+        };
+        let (after_ops, after_responses) = (last_cut(Cut::AfterOp), last_cut(Cut::AfterResponse));
+        println!("{case:?}: cuts up to op {after_ops} and response {after_responses}");
         assert!(after_ops > 50 && after_responses > 20, "{case:?} tests little");
     }
 }

@@ -19,7 +19,7 @@ use ringlog::server::control::Phase;
 use uuid::Uuid;
 
 use super::harness::{Server, with};
-use crate::support::seeds::seeds;
+use crate::support::seeds::{seeds, stride};
 
 const DIRS: [&str; 2] = ["/a", "/b"];
 
@@ -192,14 +192,14 @@ fn check_still_usable(mut server: Server, what: &str) {
     assert!(server.catalogue.topics().is_empty(), "{what}: deleted topics came back");
 }
 
-/// Stops the run after each of its steps, and returns how many steps there are.
+/// Stops the run after each of its steps or a sample, and returns how many steps there are.
 fn sweep(seed: u64) -> u64 {
     let steps = {
         let world = World::new(seed);
         run_workload(&world, &mut History::default()).expect("nothing stops the first run");
         world.ops()
     };
-    for n in 0..steps {
+    for n in (0..steps).step_by(stride(3)) {
         let mut prng = Prng::new(seed.wrapping_mul(31).wrapping_add(n));
         let cut = prng.below(4);
         let what = format!("seed {seed} step {n} cut {cut}");
@@ -233,7 +233,7 @@ fn sweep(seed: u64) -> u64 {
 
 #[test]
 fn topics_checkpoints_and_identities_survive_every_power_cut() {
-    for seed in seeds(1..4) {
+    for seed in seeds(1..2) {
         let cuts = sweep(seed);
         println!("seed {seed}: {cuts} cuts");
         assert!(cuts > 200, "a run of {cuts} steps tests little");
