@@ -231,11 +231,15 @@ fn memory_and_descriptors_hardly_grow_with_sealed_segments() {
         }
     };
     let idle = server.descriptors();
-    produce(500);
-    settled(idle + 40);
+    let mut grow = |segments: usize| {
+        for _ in 0..segments / 100 {
+            produce(100);
+            settled(idle + 40);
+        }
+    };
+    grow(500);
     let (few, before) = (segments(), server.resident_bytes());
-    produce(2_500);
-    settled(idle + 40);
+    grow(2_500);
     let (many, after) = (segments(), server.resident_bytes());
     assert!(many >= few + 1_000, "{few}, then {many} segments");
     let each = after.saturating_sub(before) / (many - few) as u64;

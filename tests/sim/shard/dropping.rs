@@ -17,7 +17,8 @@ use ringlog::types::{AckLevel, Handle};
 use super::harness::{DATA_DIR, ID, Setup, SimShard, Wire, batch};
 use super::{SEED, ask, part};
 
-const ROUNDS: u32 = 1000;
+/// The simulated disk slows down with each removed directory, so a seed has few rounds.
+const ROUNDS: u32 = 100;
 
 fn open_one(server: &mut SimShard, setup: &Setup, round: u32) -> (Handle, PathBuf) {
     let dir = PathBuf::from(DATA_DIR).join(format!("gone-{round}"));
@@ -46,10 +47,14 @@ fn remove(server: &SimShard, dir: &Path) {
 /// nothing.
 #[test]
 fn deleting_a_topic_during_its_flushes_fails_nobody() {
+    (SEED..SEED + 10).for_each(delete_during_flushes);
+}
+
+fn delete_during_flushes(seed: u64) {
     let setup = Setup::default().flush("group").log(|log| log.segment_bytes = 300);
-    let mut server = SimShard::create(SEED, &setup);
+    let mut server = SimShard::create(seed, &setup);
     let mut wire = server.connect();
-    let mut prng = Prng::new(SEED);
+    let mut prng = Prng::new(seed);
     let steady = server.handles[0];
     for round in 0..ROUNDS {
         let (handle, dir) = open_one(&mut server, &setup, round);
@@ -65,7 +70,7 @@ fn deleting_a_topic_during_its_flushes_fails_nobody() {
         for _ in 0..=sent {
             let header = server.response(&mut wire).header;
             let fine = [ErrorCode::None.code(), ErrorCode::StaleHandle.code()];
-            assert!(fine.contains(&header.error), "round {round}: error {}", header.error);
+            assert!(fine.contains(&header.error), "seed {seed}, round {round}: {header:?}");
         }
         let gone = |one: &FromShard| match one {
             FromShard::Dropped { handle: gone, .. } => *gone == handle,

@@ -273,12 +273,13 @@ impl SimShard {
     }
 
     pub fn response(&mut self, wire: &mut Wire) -> Response {
-        for _ in 0..200_000 {
+        // The steps grow after 50 ms, which makes long polls cheap.
+        for step_us in [50; 1000].into_iter().chain([500; 19_900]) {
             self.turns(2);
             if let Some(response) = wire.poll() {
                 return response;
             }
-            self.world.advance(Micros(50));
+            self.world.advance(Micros(step_us));
         }
         panic!("no response within ten virtual seconds");
     }
