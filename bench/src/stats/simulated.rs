@@ -126,9 +126,14 @@ fn equal_things_are_seldom_called_different() {
 }
 
 #[test]
-fn an_equal_p99_is_seldom_called_different_and_a_far_longer_one_is_found() {
-    let (equal, longer) = (share_of_p99(1.0), share_of_p99(4.0));
+fn an_equal_p99_is_seldom_called_different() {
+    let equal = share_of_p99(1.0);
     assert!(equal <= 10.0, "{equal} of 100 equal pairs are called different");
+}
+
+#[test]
+fn a_far_longer_p99_is_found() {
+    let longer = share_of_p99(4.0);
     assert!(longer >= 80.0, "{longer} of 100 find a p99 that is four times as long");
 }
 

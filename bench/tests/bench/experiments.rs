@@ -45,33 +45,18 @@ fn json(output: &Output) -> Value {
     serde_json::from_slice(&output.stdout).unwrap()
 }
 
+/// Compares two policies at two rates, and under another load.
+fn flush(dir: &Path, more: &[&str]) -> Output {
+    let terms = "flush --seconds 1 --seed 5 --rate 500 --rates 1000 --connections 2 --p99 5s";
+    let arms = ["--arm", "g=--flush group", "--arm", "i=--flush interval:10ms"];
+    let also = ["--also", "--record 100 --batch 4"];
+    bench(dir, &[&Vec::from_iter(terms.split(' '))[..], &arms, &also, more].concat())
+}
+
 #[test]
 fn flush_compares_policies_and_answers() {
     let dir = folder();
-    let terms = [
-        "flush",
-        "--rounds",
-        "2",
-        "--seconds",
-        "1",
-        "--seed",
-        "5",
-        "--rate",
-        "500",
-        "--rates",
-        "1000",
-        "--connections",
-        "2",
-        "--p99",
-        "5s",
-        "--arm",
-        "g=--flush group",
-        "--arm",
-        "i=--flush interval:10ms",
-        "--also",
-        "--record 100 --batch 4",
-    ];
-    let run = |more: &[&str]| bench(dir.path(), &[&terms[..], more].concat());
+    let run = |more: &[&str]| flush(dir.path(), &[&["--rounds", "2"], more].concat());
     // A machine that is busy with other work may not keep up even with this small load. Then the
     // question is asked again, a few times.
     let mut times = 0;
@@ -104,6 +89,12 @@ fn flush_compares_policies_and_answers() {
     let log = fs::read_to_string(out.join("latencies.hlog")).unwrap();
     assert!(log.lines().filter(|line| line.starts_with("Tag=g_")).count() >= 4, "{log}");
     assert!(fs::read_to_string(out.join("README.md")).unwrap().contains("--seed 5"));
+}
+
+#[test]
+fn flush_prints_a_table_and_refuses_wrong_arms() {
+    let dir = folder();
+    let run = |more: &[&str]| flush(dir.path(), &[&["--rounds", "1"], more].concat());
     let table = String::from_utf8(run(&["--poisson", "--verbose"]).stdout).unwrap();
     let answer = table.split("To use it").next().unwrap();
     assert!(answer.lines().all(|line| line.chars().count() <= 100), "{answer}");

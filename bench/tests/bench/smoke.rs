@@ -69,9 +69,13 @@ fn the_answer_is_short_and_says_beforehand_where_and_how_much_it_writes() {
     assert!(answer.lines().count() <= 30 && answer.contains("limited by"), "{answer}");
     let said = stderr(&output);
     assert!(["directory", "device", "writes"].iter().all(|word| said.contains(word)), "{said}");
+}
+
+#[test]
+fn the_verbose_answer_has_every_row() {
     let (all, _dir) = quick(&["--engine", "syscall", "--verbose", "--passes", "1"]);
     let all = String::from_utf8(all.stdout).unwrap();
-    assert!(all.contains("min hot sendfile") && all.len() > answer.len(), "{all}");
+    assert!(all.contains("min hot sendfile") && all.lines().count() > ROWS, "{all}");
 }
 
 #[test]
