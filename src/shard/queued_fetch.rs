@@ -20,7 +20,7 @@ pub(super) struct QueuedFetch {
     pub protocol: FetchProtocol,
 }
 
-/// What a fetch asks for, clamped to the server's limits.
+/// Holds a fetch's partitions, sizes and wait time, clamped to the server's limits.
 #[derive(Debug)]
 pub(super) struct FetchSpec {
     pub max_bytes: u32,

@@ -21,7 +21,7 @@ const BACK_IMPORTS: [(&str, &str); 10] = [
     ("src/server/remote/", "src/server/control/"),
 ];
 
-/// What each file or folder imports from.
+/// Maps each file or folder to those that it imports from.
 type ImportGraph = BTreeMap<String, BTreeSet<String>>;
 
 /// The file of a module, and the paths that its code names.

@@ -30,7 +30,7 @@ struct Unloaded {
 
 pub(crate) struct StatePlacement {
     topic: &'static str,
-    /// What the topic stores, in the plural, for messages.
+    /// Log messages call the topic's contents by this plural, such as "consumer groups".
     contents: &'static str,
     /// The topic's local partition count, and the count that keys are hashed over.
     partitions: usize,

@@ -1,4 +1,4 @@
-//! What only Kafka's fetches have.
+//! A Kafka fetch runs like a native one. This module adds its encoding and its fetch sessions.
 //!
 //! | File               | Purpose                                                      |
 //! |--------------------|--------------------------------------------------------------|
