@@ -19,3 +19,4 @@ mod signals;
 #[path = "../support/mod.rs"]
 mod support;
 mod transactions;
+mod tuning;
