@@ -35,7 +35,7 @@ enum Cut {
 
 const CUTS: [Cut; 4] = [Cut::Power, Cut::KillServePower, Cut::PowerTwice, Cut::Kill];
 
-/// Crashes the same workload after each of its steps. Returns the number of steps.
+/// Crashes the same workload after each of its steps, or a sample. Returns the number of steps.
 fn sweep(plan: &Plan, seed: u64) -> usize {
     let mut ready_bytes = 0;
     let steps = {
@@ -97,9 +97,10 @@ fn sweep(plan: &Plan, seed: u64) -> usize {
 fn sweep_all(plans: &[Plan]) {
     for plan in plans {
         for seed in seeds(1..2) {
-            let cuts = sweep(plan, seed);
+            let steps = sweep(plan, seed);
+            let cuts = steps.div_ceil(stride(plan.stride()));
             println!("{} then {:?}, seed {seed}: {cuts} cuts", plan.policy, plan.then);
-            assert!(cuts > 60, "a workload of {cuts} steps tests little");
+            assert!(steps > 60 && cuts > 20, "{cuts} cuts in {steps} steps test little");
         }
     }
 }

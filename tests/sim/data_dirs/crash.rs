@@ -234,9 +234,9 @@ fn sweep(seed: u64) -> u64 {
 #[test]
 fn topics_checkpoints_and_identities_survive_every_power_cut() {
     for seed in seeds(1..2) {
-        let cuts = sweep(seed);
-        println!("seed {seed}: {cuts} cuts");
-        assert!(cuts > 200, "a run of {cuts} steps tests little");
+        let steps = sweep(seed);
+        println!("seed {seed}: {steps} steps");
+        assert!(steps > 200, "a run of {steps} steps tests little");
     }
 }
 
