@@ -2,6 +2,9 @@
 //!
 //! The feature `crc-fast` selects an implementation that can use AVX-512. Which of the two is
 //! faster depends on the CPU: `ringlog-bench checksum` compares them.
+//!
+//! `crc32c` and `Crc32c::update` are not inlined, because each caller would compile its own copy of
+//! the SIMD loops.
 
 #[cfg(feature = "crc-fast")]
 mod engine {
@@ -54,7 +57,6 @@ mod engine {
 }
 
 /// CRC-32C (Castagnoli) of one slice.
-#[inline]
 pub fn crc32c(bytes: &[u8]) -> u32 {
     engine::whole(bytes)
 }
@@ -68,7 +70,6 @@ impl Crc32c {
         Crc32c(engine::CrcState::new())
     }
 
-    #[inline]
     pub fn update(&mut self, bytes: &[u8]) {
         self.0.update(bytes);
     }
