@@ -69,5 +69,7 @@ macro_rules! face {
 /// Runs a scenario in a runtime of tokio. The blocking API must work there, too.
 pub fn run(scenario: impl Future<Output = ()>) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    // With one type for all scenarios, tokio's scheduler is compiled once.
+    let scenario: std::pin::Pin<Box<dyn Future<Output = ()>>> = Box::pin(scenario);
     runtime.expect("a runtime").block_on(scenario);
 }
