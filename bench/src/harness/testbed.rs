@@ -94,10 +94,12 @@ impl Testbed {
         let cores = Cores::choose(&watched);
         let ring = sys::ring_available().map_err(|error| error.to_string());
         let env = Env::collect(&device, cores, ring);
-        let mut servers = Servers::new(device.dir().to_path_buf(), cores.server, server_flags);
-        if settings.is_smoke {
-            servers.ignore_calibration();
-        }
+        let servers = Servers::new(
+            device.dir().to_path_buf(),
+            cores.server,
+            server_flags,
+            !settings.is_smoke,
+        );
         let pool = FixturePool::new(servers);
         Ok(Self {
             write_limit: WriteLimit::new(settings.write_bytes_max, &device),

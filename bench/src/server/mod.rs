@@ -23,19 +23,20 @@ pub struct Servers {
     running: Vec<(ServerSpec, Rc<ServerUnderTest>)>,
     /// Number of servers started so far. Each has its own data directory.
     started: usize,
+    /// False lets trials begin while a new server calibrates, for a run whose results mean nothing.
+    /// The calibration has the lowest priority, so it takes long on a busy machine.
     awaits_calibration: bool,
 }
 
 impl Servers {
     /// The servers keep their data below `dir`, and run on core `cpu`.
-    pub fn new(dir: PathBuf, cpu: Option<usize>, flags: Vec<(&'static str, &'static str)>) -> Self {
-        Self { dir, cpu, flags, running: Vec::new(), started: 0, awaits_calibration: true }
-    }
-
-    /// Lets trials begin while a new server calibrates, for a run whose results mean nothing. The
-    /// calibration has the lowest priority, so it takes long on a busy machine.
-    pub fn ignore_calibration(&mut self) {
-        self.awaits_calibration = false;
+    pub fn new(
+        dir: PathBuf,
+        cpu: Option<usize>,
+        flags: Vec<(&'static str, &'static str)>,
+        awaits_calibration: bool,
+    ) -> Self {
+        Self { dir, cpu, flags, running: Vec::new(), started: 0, awaits_calibration }
     }
 
     /// The server for a target. It is started if it does not run yet.
@@ -47,7 +48,8 @@ impl Servers {
         let data_dir = self.new_dir(target);
         let target = self.complete(target);
         let server = Rc::new(ServerUnderTest::start(&target, &data_dir, self.cpu)?);
-        let measures = flag_value(&target.flags, "--fetch-path").is_none_or(|path| path == "auto");
+        let measures = flag_value(&target.flags, "--fetch-path").is_none_or(|path| path == "auto")
+            && flag_value(&target.flags, "--autotune") != Some("off");
         if target.is_managed() && !target.tokio_uring && measures && self.awaits_calibration {
             await_calibration(&data_dir);
         }
