@@ -55,7 +55,9 @@ impl TailCounts {
 
     fn add(&mut self, other: &Self) {
         self.records += other.records;
-        self.above.iter_mut().zip(&other.above).for_each(|(sum, more)| *sum += more);
+        // The counts fall with the limit, so only zeros follow a zero.
+        let counts = other.above.iter().take_while(|count| **count > 0);
+        self.above.iter_mut().zip(counts).for_each(|(sum, more)| *sum += more);
     }
 
     /// The p99, interpolated between the two limits around it on a logarithmic scale.
