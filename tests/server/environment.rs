@@ -227,19 +227,17 @@ fn memory_and_descriptors_hardly_grow_with_sealed_segments() {
     // Rolled segments are sealed and their files closed in the background.
     let settled = |few: usize| {
         while let Some(open) = Some(server.descriptors()).filter(|open| *open > few) {
+            // Listing thousands of descriptors without a pause would take a core from the server.
+            std::thread::sleep(std::time::Duration::from_millis(200));
             wait_until(&format!("one of {open} files is closed"), || server.descriptors() < open);
         }
     };
     let idle = server.descriptors();
-    let mut grow = |segments: usize| {
-        for _ in 0..segments / 100 {
-            produce(100);
-            settled(idle + 40);
-        }
-    };
-    grow(500);
+    produce(500);
+    settled(idle + 40);
     let (few, before) = (segments(), server.resident_bytes());
-    grow(2_500);
+    produce(2_500);
+    settled(idle + 40);
     let (many, after) = (segments(), server.resident_bytes());
     assert!(many >= few + 1_000, "{few}, then {many} segments");
     let each = after.saturating_sub(before) / (many - few) as u64;
