@@ -1,5 +1,5 @@
 //! Transactions in logs that use the journal. The test takes the coordinator's place, and calls the
-//! logs directly. `RINGLOG_SEED=n` begins with seed n, and `RINGLOG_SEEDS=n` runs n of them.
+//! logs directly. `RINGLOG_SEED=n` begins with seed n, and `RINGLOG_SEEDS=n` runs at least n.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -131,7 +131,12 @@ impl Simulation {
 #[test]
 fn read_committed_equals_the_model_when_markers_go_through_the_journal() {
     let (first, mut replays) = (env_number("RINGLOG_SEED").unwrap_or(0), 0);
-    for seed in first..first + env_number("RINGLOG_SEEDS").unwrap_or(16) {
+    let end = first + env_number("RINGLOG_SEEDS").unwrap_or(16);
+    // A replay is rare, so some ranges of seeds have too few, and are extended.
+    for seed in first..end + 100 {
+        if seed >= end && replays >= 8 {
+            break;
+        }
         let world = World::new(seed);
         let load = |partition| (TxnLoad::new(&world, seed << 8 | partition), 0);
         let loads = (0..PARTITIONS as u64).map(load).collect();
