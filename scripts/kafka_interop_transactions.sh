@@ -156,7 +156,8 @@ finish_ongoing() { # SERVER_BEFORE
 cut_last_batch() { # TOPIC NAME PATTERN_OF_THE_BATCH
   local log last
   log=$(grep -l -- "$2" data/"$1"-*/*.log | grep -v /ledger-0/)
-  last=$("$ringlog" dump --records "$log" 2>>server.log | tr -d '\0' | tac | sed '/^baseOffset/q' | tac)
+  last=$("$ringlog" dump --records "$log" 2>>server.log | tr -d '\0' |
+    tac | sed -n '0,/^baseOffset/p' | tac)
   [[ $last =~ $3 ]] || fail "the last batch of $log is not the expected one: $last"
   [[ $last =~ position:\ ([0-9]+) ]]
   truncate -s "${BASH_REMATCH[1]}" "$log"
