@@ -130,11 +130,13 @@ impl Simulation {
 
 #[test]
 fn read_committed_equals_the_model_when_markers_go_through_the_journal() {
+    const MIN_REPLAYS: u64 = 8;
     let (first, mut replays) = (env_number("RINGLOG_SEED").unwrap_or(0), 0);
     let end = first + env_number("RINGLOG_SEEDS").unwrap_or(16);
-    // A replay is rare, so some ranges of seeds have too few, and are extended.
-    for seed in first..end + 100 {
-        if seed >= end && replays >= 8 {
+    // A replay is rare. The default seeds have enough, but a chosen range may need extending.
+    let extension = if env_number("RINGLOG_SEED").is_some() { 100 } else { 0 };
+    for seed in first..end + extension {
+        if seed >= end && replays >= MIN_REPLAYS {
             break;
         }
         let world = World::new(seed);
@@ -145,5 +147,5 @@ fn read_committed_equals_the_model_when_markers_go_through_the_journal() {
         assert!(catch_unwind(run).is_ok(), "seed {seed} fails");
         replays += simulation.replays;
     }
-    assert!(replays >= 8, "only {replays} starts have needed the journal");
+    assert!(replays >= MIN_REPLAYS, "only {replays} starts have needed the journal");
 }
