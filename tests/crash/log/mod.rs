@@ -35,9 +35,9 @@ enum Cut {
 
 const CUTS: [Cut; 4] = [Cut::Power, Cut::KillServePower, Cut::PowerTwice, Cut::Kill];
 
-/// Crashes the same workload after each of its steps, or a sample. Returns the number of steps.
-fn sweep(plan: &Plan, seed: u64) -> usize {
-    let mut ready_bytes = 0;
+/// Crashes the same workload after each of its steps, or a sample.
+fn sweep(plan: &Plan, seed: u64) {
+    let (mut ready_bytes, mut cuts) = (0, 0);
     let steps = {
         let world = world(seed);
         let mut history = History::default();
@@ -85,22 +85,21 @@ fn sweep(plan: &Plan, seed: u64) -> usize {
             }
         };
         ready_bytes += driver.as_ref().map_or(0, |driver| driver.report.ready_bytes);
+        cuts += 1;
         if n % 3 == 0 {
             check_still_usable(driver.unwrap(), plan, &mut history, &what);
         }
     }
     let is_ahead = plan.ahead.is_some_and(|(prealloc, ..)| prealloc != Prealloc::None);
     assert!(!is_ahead || ready_bytes > 0, "{plan:?}: no cut found space that was made ready");
-    steps as usize
+    println!("{} then {:?}, seed {seed}: {cuts} cuts", plan.policy, plan.then);
+    assert!(steps > 60 && cuts > 20, "{cuts} cuts in {steps} steps test little");
 }
 
 fn sweep_all(plans: &[Plan]) {
     for plan in plans {
         for seed in seeds(1..2) {
-            let steps = sweep(plan, seed);
-            let cuts = steps.div_ceil(stride(plan.stride()));
-            println!("{} then {:?}, seed {seed}: {cuts} cuts", plan.policy, plan.then);
-            assert!(steps > 60 && cuts > 20, "{cuts} cuts in {steps} steps test little");
+            sweep(plan, seed);
         }
     }
 }
