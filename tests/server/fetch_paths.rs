@@ -8,10 +8,11 @@ use std::time::Duration;
 
 use crate::support::engines::{engines, flag_of};
 use crate::support::log_capture::warnings;
+use crate::support::one_shard::{client, flags_for};
 use crate::support::simulated::on_ext4;
 use crate::support::wait::wait_until;
 use clap::ValueEnum;
-use ringlog::client::{Backoff, Client, Options, Producer, ProducerOptions};
+use ringlog::client::{Client, Producer, ProducerOptions};
 use ringlog::format::batch;
 use ringlog::io::Io;
 use ringlog::io::blocking::BlockingFs;
@@ -29,22 +30,6 @@ use ringlog::types::{Handle, ShardId};
 
 const VALUES: usize = 60;
 const VALUE_BYTES: usize = 100_000;
-
-pub fn flags_for(dir: &Path, engine: EngineFlag, path: FetchPathFlag) -> Flags {
-    Flags {
-        data_dir: Some(vec![dir.join("data")]),
-        listen: Some("127.0.0.1:0".parse().unwrap()),
-        engine: Some(engine),
-        shards: Some(1),
-        fetch_path: Some(path),
-        ..Flags::default()
-    }
-}
-
-pub fn client(server: &Running) -> Client {
-    let address = server.addresses[0].to_string();
-    Client::connect(&address, Options::default(), Backoff::default()).unwrap()
-}
 
 /// Produces some megabytes into several segments. Returns the bytes of all batches, one after the
 /// other.

@@ -6,7 +6,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use crate::fetch_paths::{client, flags_for};
+use crate::support::one_shard::{client, flags_for};
 use ringlog::client::{Producer, ProducerOptions};
 use ringlog::server::config::{EngineFlag, FetchPathFlag, Flags};
 use ringlog::server::start;

@@ -2,7 +2,8 @@
 
 use std::path::Path;
 
-use ringlog::server::config::{AutotuneFlag, Flags};
+use ringlog::client::{Backoff, Client, Options};
+use ringlog::server::config::{AutotuneFlag, EngineFlag, FetchPathFlag, Flags};
 use ringlog::server::{Running, start};
 
 /// Serves a data directory on a free port. The server does not calibrate, which would load the
@@ -16,4 +17,21 @@ pub fn serve(dir: &Path) -> Running {
         ..Flags::default()
     };
     start(flags).unwrap()
+}
+
+/// The flags for a server with this engine and send path, and its data below `dir`.
+pub fn flags_for(dir: &Path, engine: EngineFlag, path: FetchPathFlag) -> Flags {
+    Flags {
+        data_dir: Some(vec![dir.join("data")]),
+        listen: Some("127.0.0.1:0".parse().unwrap()),
+        engine: Some(engine),
+        shards: Some(1),
+        fetch_path: Some(path),
+        ..Flags::default()
+    }
+}
+
+pub fn client(server: &Running) -> Client {
+    let address = server.addresses[0].to_string();
+    Client::connect(&address, Options::default(), Backoff::default()).unwrap()
 }
