@@ -709,3 +709,10 @@ fn public_and_crate_wide_types_have_unique_names() {
     }
     report("types that share a name", faults);
 }
+
+/// Later versions of `idna_adapter` compile ICU's tables, for host names that the flags refuse.
+#[test]
+fn the_build_does_not_compile_icu() {
+    let lock = fs::read_to_string(root().join("Cargo.lock")).expect("Cargo.lock");
+    assert!(!lock.contains("name = \"icu_"), "run `cargo update idna_adapter --precise 1.1.0`");
+}
