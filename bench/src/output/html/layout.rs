@@ -36,7 +36,7 @@ pub struct DataExtent {
 }
 
 /// A label of the x axis, and the position of its grid line.
-pub struct Tick {
+pub struct AxisTick {
     pub line: f64,
     pub x: f64,
     pub text: Vec<String>,
@@ -60,7 +60,7 @@ pub(super) struct ChartLayout {
     pub caption_at: f64,
     /// The y positions of the horizontal grid lines, with their labels.
     pub rows: Vec<(f64, String)>,
-    pub ticks: Vec<Tick>,
+    pub ticks: Vec<AxisTick>,
 }
 
 impl ChartLayout {
@@ -228,8 +228,8 @@ fn ticks(
     x_axis: &Axis,
     size: ChartSize,
     unit: f64,
-) -> Vec<Tick> {
-    let mut ticks: Vec<Tick> = Vec::new();
+) -> Vec<AxisTick> {
+    let mut ticks: Vec<AxisTick> = Vec::new();
     let widest =
         |text: &[String]| text.iter().map(|text| width(text, size.font)).fold(0.0, f64::max);
     let mut add = |value: f64, apart: f64, is_asked: bool| {
@@ -241,10 +241,11 @@ fn ticks(
         };
         let (line, half) = (x_axis.at(value), widest(&text) / 2.0);
         let x = line.min(size.width - half).max(half);
-        let is_clear =
-            |other: &Tick| (other.x - x).abs() >= apart.max(half + widest(&other.text) / 2.0 + GAP);
+        let is_clear = |other: &AxisTick| {
+            (other.x - x).abs() >= apart.max(half + widest(&other.text) / 2.0 + GAP)
+        };
         if ticks.iter().all(is_clear) {
-            ticks.push(Tick { line, x, text, is_asked });
+            ticks.push(AxisTick { line, x, text, is_asked });
         }
     };
     if let Some(asked) = asked(curves) {
