@@ -15,5 +15,8 @@ trap 'rm -rf "$context"' EXIT
 mkdir -p "$context"/{root/usr/bin,data}
 strip -o "$context/root/usr/bin/ringlog" "$ringlog"
 ldd "$ringlog" | grep -o '/[^ ]*' | xargs cp --dereference --parents --target-directory "$context/root"
+# An object store behind https needs these.
+install -D -m 644 "${SSL_CERT_FILE:-/etc/ssl/certs/ca-certificates.crt}" \
+  "$context/root/etc/ssl/certs/ca-certificates.crt"
 cp packaging/container/Containerfile "$context"
 "${BUILDER:-buildah}" build --file "$context/Containerfile" --tag "${1:-ringlog}" "$context"
