@@ -7,7 +7,9 @@ use std::rc::Rc;
 use ringlog_kafka::Code;
 use ringlog_kafka::stored::{TRANSACTIONS_TOPIC, TransactionRecord, TransactionStatus};
 
-use super::loader::{LoadFindings, PREDECESSOR_HEADER, StateLoader, encode_predecessor};
+use super::loader::{
+    LoadFindings, OUTDATED_HEADER, PREDECESSOR_HEADER, StateLoader, TAKEOVER_ID, encode_predecessor,
+};
 use super::table::TransactionTable;
 use super::transaction::{Claim, EpochChange, ProducerEpoch, Transaction};
 use crate::server::config::ServerConfig;
@@ -20,6 +22,8 @@ use crate::throttle::log_seldom;
 
 /// The id's last transaction is still ending, so the request should be tried again after that.
 pub(super) const ENDING: Code = Code::CONCURRENT_TRANSACTIONS;
+/// The id's state is outdated. On this error, clients abort and ask for a new producer id.
+pub(super) const OUTDATED: Code = Code::UNKNOWN_PRODUCER_ID;
 /// The longest string in a record's key.
 const ID_BYTES_MAX: usize = i16::MAX as usize;
 /// A record that nothing waits for is held this long for another one to share its flush.
@@ -161,12 +165,30 @@ impl Ledger {
         self.placement.on_load_finished(began, self.link.clocks().now);
         let prepared = self.table.open().filter(|(_, one)| one.is_prepared());
         let prepared = prepared.filter(|(_, one)| loaded.contains(&one.state_partition));
-        prepared.map(|(id, _)| Rc::clone(id)).collect()
+        let prepared = prepared.map(|(id, _)| Rc::clone(id)).collect();
+        findings.taken_over.iter().for_each(|id| self.outdate(id));
+        prepared
+    }
+
+    /// Marks an id whose later steps a lost server may have acked, and aborts its transaction. The
+    /// mark is logged, because compaction removes the record of the takeover.
+    fn outdate(&mut self, id: &str) {
+        let Some(mut transaction) = self.table.get(id).filter(|it| !it.is_outdated).cloned() else {
+            return;
+        };
+        let is_ongoing = transaction.status == TransactionStatus::Ongoing;
+        transaction.is_outdated = true;
+        if is_ongoing {
+            self.table.insert(id, transaction);
+            self.decide(id, false, EpochChange::Keep, false);
+        } else {
+            self.write(id, transaction);
+        }
     }
 
     /// The partition that has, or would get, an id's records.
     pub fn locate(&self, id: &str) -> Result<usize, Code> {
-        if !(1..=ID_BYTES_MAX).contains(&id.len()) {
+        if !(1..=ID_BYTES_MAX).contains(&id.len()) || id == TAKEOVER_ID {
             return Err(Code::INVALID_REQUEST);
         }
         match self.table.get(id) {
@@ -200,6 +222,12 @@ impl Ledger {
         }
         let producer = match self.table.get(id) {
             None => self.new_producer()?,
+            Some(known) if held.map_or(known.is_outdated, |held| known.is_outdated_for(held)) => {
+                if known.is_prepared() {
+                    return Err(ENDING);
+                }
+                self.new_producer()?
+            }
             Some(known) => {
                 let claim = held.map(|held| known.identify(held)).transpose();
                 let (claim, current) = (claim.map_err(|_| Code::PRODUCER_FENCED)?, known.current());
@@ -235,7 +263,9 @@ impl Ledger {
         addition: Addition,
     ) -> Result<&Transaction, Code> {
         let known = self.find(id)?;
-        if known.identify(producer)? != Claim::Current {
+        if known.is_outdated_for(producer) {
+            return Err(OUTDATED);
+        } else if known.identify(producer)? != Claim::Current {
             return Err(Code::PRODUCER_FENCED);
         } else if known.is_prepared() {
             return Err(ENDING);
@@ -272,11 +302,21 @@ impl Ledger {
         let known = self.find(id)?;
         let (current, decision) = (known.current(), known.decision());
         let is_repeat = decision == Some(commit);
-        if known.identify(producer)? == Claim::Predecessor {
+        if known.is_outdated_for(producer) {
+            let decided_for = known.predecessor.or((!raises_epoch).then_some(current));
+            return match commit {
+                true if is_repeat && decided_for == Some(producer) => Ok(current),
+                true => Err(OUTDATED),
+                false if raises_epoch => self.init(id, known.timeout_ms, Some(producer)),
+                false => Ok(producer),
+            };
+        } else if known.identify(producer)? == Claim::Predecessor {
             // The old protocol cannot tell a producer its new epoch. But Flink repeats a commit
             // with it, from a producer that does nothing else.
             return match decision {
                 _ if is_repeat && (commit || raises_epoch) && current.is_usable() => Ok(current),
+                // The abort of an outdated id is repeated.
+                None if !commit && raises_epoch && producer.id != current.id => Ok(current),
                 Some(true) if raises_epoch => Err(Code::INVALID_TXN_STATE),
                 _ => Err(Code::PRODUCER_FENCED),
             };
@@ -423,7 +463,9 @@ impl Ledger {
         let predecessor = empty.and_then(|one| one.predecessor).map(encode_predecessor);
         let header = predecessor.as_deref().map(|bytes| (PREDECESSOR_HEADER, Some(bytes)));
         let (key, value, timestamp) = (&record.key(), record.value(), self.clocks.wall);
-        let (value, headers) = (value.as_deref(), header.as_slice());
+        let outdated = transaction.filter(|one| one.is_outdated).map(|_| (OUTDATED_HEADER, None));
+        let (value, headers) =
+            (value.as_deref(), &Vec::from_iter(header.into_iter().chain(outdated)));
         self.store.put(partition, NewRecord { key, value, headers, timestamp });
         self.sync_at.get_or_insert(self.clocks.now + IDLE_SYNC_DELAY_MS);
     }

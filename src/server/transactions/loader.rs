@@ -4,6 +4,7 @@
 //! could commit a part of a transaction. So those ids are forgotten. Their producers get new
 //! producer ids, and a transaction that they left open is for an operator to abort.
 
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use ringlog_kafka::stored::{TRANSACTIONS_TOPIC, TransactionRecord};
@@ -17,6 +18,11 @@ use crate::shard::internal::InternalError;
 /// A record header with the producer id and epoch that InitProducerId has replaced, big-endian. It
 /// lets a producer repeat that request after a restart. Brokers ignore it.
 pub(super) const PREDECESSOR_HEADER: &[u8] = b"last";
+
+/// A record header without a value, for [`Transaction::is_outdated`].
+pub(super) const OUTDATED_HEADER: &[u8] = b"outdated";
+/// A restore appends a tombstone for this id: the states before it may be outdated.
+pub(in crate::server) const TAKEOVER_ID: &str = "\0ringlog takeover";
 
 pub(super) fn encode_predecessor(ProducerEpoch { id, epoch }: ProducerEpoch) -> Vec<u8> {
     [&id.to_be_bytes()[..], &epoch.to_be_bytes()].concat()
@@ -34,6 +40,8 @@ pub(super) struct LoadFindings {
     pub highest_producer_id: Option<i64>,
     /// Finished ids that did not fit into memory.
     pub evicted: u64,
+    /// The ids whose last record precedes a takeover.
+    pub taken_over: BTreeSet<Rc<str>>,
 }
 
 pub(super) struct StateLoader<'a> {
@@ -109,6 +117,11 @@ impl<'a> StateLoader<'a> {
         else {
             return self.unreadable += 1;
         };
+        if id == TAKEOVER_ID {
+            let own = self.table.iter().filter(|(_, one)| one.state_partition == self.partition);
+            return self.findings.taken_over.extend(own.map(|(id, _)| Rc::clone(id)));
+        }
+        self.findings.taken_over.remove(id.as_str());
         let loaded = self.parse(record);
         // Only a change of the topic's partition count puts an id into two partitions.
         let elsewhere = self.table.get(&id).filter(|one| one.state_partition != self.partition);
@@ -135,9 +148,14 @@ impl<'a> StateLoader<'a> {
         let parsed = TransactionRecord::parse(record.key, record.value).map_err(drop)?;
         let Some(stored) = parsed.and_then(|parsed| parsed.value) else { return Ok(None) };
         let mut loaded = Transaction::from_stored(self.partition, stored, self.clocks).ok_or(())?;
-        let headers = record.headers.into_iter().flatten();
-        for header in headers.filter(|header| header.key == PREDECESSOR_HEADER) {
-            loaded.predecessor = header.value.and_then(decode_predecessor);
+        for header in record.headers.into_iter().flatten() {
+            match header.key {
+                PREDECESSOR_HEADER => {
+                    loaded.predecessor = header.value.and_then(decode_predecessor)
+                }
+                OUTDATED_HEADER => loaded.is_outdated = true,
+                _ => {}
+            }
         }
         Ok(Some(loaded))
     }

@@ -46,6 +46,7 @@ use crate::shard::kafka::Caller;
 use crate::shard::mailbox::TransactionReport;
 use crate::types::ShardId;
 use ledger::{Ledger, SyncResult};
+pub(super) use loader::TAKEOVER_ID;
 use markers::MarkerQueue;
 use operator::OperatorAborts;
 use requests::{Dependency, DueGrant, ProducerRequest, Served};

@@ -5,7 +5,7 @@ use ringlog_kafka::messages::*;
 use ringlog_kafka::stored::{OFFSETS_TOPIC, is_internal_topic};
 use ringlog_kafka::{Code, Response};
 
-use super::ledger::{Addition, ENDING, Ledger};
+use super::ledger::{Addition, ENDING, Ledger, OUTDATED};
 use super::markers::find_partition;
 use super::transaction::ProducerEpoch;
 use crate::access::{Operation, Resource};
@@ -141,10 +141,11 @@ impl ProducerRequest<'_> {
         let code = match is_added {
             Ok(true) if self.ledger.is_growing(id) => return Served::NotDurable,
             Ok(true) => return Served::Verified,
-            Ok(false) if self.version >= 4 => Code::TRANSACTION_ABORTABLE,
+            Ok(false) | Err(OUTDATED) if self.version >= 4 => Code::TRANSACTION_ABORTABLE,
             Ok(false) => Code::INVALID_TXN_STATE,
             Err(ENDING) if self.may_wait => return Served::Ending,
             // These are the codes that clients expect of this request.
+            Err(OUTDATED) => Code::ILLEGAL_GENERATION,
             Err(ENDING) => Code::COORDINATOR_LOAD_IN_PROGRESS,
             Err(Code::PRODUCER_FENCED) => Code::INVALID_PRODUCER_EPOCH,
             Err(code) => code,

@@ -88,6 +88,9 @@ pub(super) struct Transaction {
     pub since: MonotonicMs,
     /// The markers of a prepared transaction that are not durable yet.
     pub markers_left: usize,
+    /// A server that is lost may have acked later steps. The producer must get a new id before it
+    /// continues, or it could commit a transaction of which a part is missing.
+    pub is_outdated: bool,
 }
 
 impl Transaction {
@@ -112,6 +115,7 @@ impl Transaction {
             updated_at: clocks.wall,
             since: clocks.now,
             markers_left: 0,
+            is_outdated: false,
         }
     }
 
@@ -213,6 +217,12 @@ impl Transaction {
         } else {
             Err(Code::INVALID_PRODUCER_ID_MAPPING)
         }
+    }
+
+    /// True if the state is outdated, and the lost server may have known this producer as its own.
+    pub fn is_outdated_for(&self, claimed: ProducerEpoch) -> bool {
+        let oldest = self.predecessor.unwrap_or(self.producer);
+        self.is_outdated && (claimed.id, claimed.epoch) >= (oldest.id, oldest.epoch)
     }
 
     pub fn contains(&self, topic: &str, index: i32) -> bool {

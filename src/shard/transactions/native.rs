@@ -78,6 +78,11 @@ pub(super) fn native_error(code: Code) -> RequestError {
             ErrorCode::InvalidTxnState,
             "the producer has no ongoing transaction that allows this: abort, and begin again",
         ),
+        Code::UNKNOWN_PRODUCER_ID => (
+            ErrorCode::InvalidTxnState,
+            "this server has replaced a lost one, and may lack a part of the transaction: abort, \
+             and begin again",
+        ),
         Code::INVALID_PRODUCER_ID_MAPPING => (
             ErrorCode::InvalidProducerIdMapping,
             "the transactional id has expired, or has another producer id: start a new producer",

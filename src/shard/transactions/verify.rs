@@ -185,6 +185,7 @@ fn is_final(code: Code) -> bool {
             | Code::INVALID_PRODUCER_EPOCH
             | Code::INVALID_PRODUCER_ID_MAPPING
             | Code::INVALID_TXN_STATE
+            | Code::UNKNOWN_PRODUCER_ID
             | Code::TRANSACTION_ABORTABLE
             | Code::TRANSACTIONAL_ID_AUTHORIZATION_FAILED
             | Code::TOPIC_AUTHORIZATION_FAILED
@@ -196,6 +197,10 @@ fn is_final(code: Code) -> bool {
 fn refused(code: Code) -> RequestError {
     match code {
         Code::TRANSACTION_ABORTABLE => native_error(code).with_kafka_code(code, 11),
+        // Java would send the batch again. On this code all clients abort, and ask for a new id.
+        Code::UNKNOWN_PRODUCER_ID => {
+            native_error(code).with_kafka_code(Code::OUT_OF_ORDER_SEQUENCE_NUMBER, 0)
+        }
         _ => native_error(code),
     }
 }
