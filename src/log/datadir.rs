@@ -24,6 +24,8 @@ const MARKER: &str = ".kafka_cleanshutdown";
 pub const META: &str = "meta.properties";
 /// The cache of tiered storage, in Kafka as here. It holds no log.
 pub(crate) const REMOTE_CACHE_DIR: &str = "remote-log-index-cache";
+/// The file that a data directory holds while a restore into it is unfinished.
+pub(crate) const UNFINISHED_MARKER: &str = "ringlog-restoring";
 /// Kafka's KRaft metadata topic, whose directories ringlog leaves alone.
 const METADATA_TOPIC: &str = "__cluster_metadata";
 const TEXT_BYTES_MAX: usize = 64 << 20;

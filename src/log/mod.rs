@@ -73,6 +73,7 @@ pub use lookup::committed::CommittedLookup;
 pub use lookup::isolation::View;
 pub use lookup::reader::LookupStep;
 pub use op_sink::{LocalTag, OpSink};
+pub(crate) use partition::SegmentPrefix;
 pub use partition::{ClosedSegments, LogCounters, Partition, Staged};
 #[doc(hidden)]
 pub use partition::{CopyState, LocalSegment};

@@ -9,8 +9,9 @@ pub(crate) enum SwapRefusal {
     NewSettings,
     #[error("segments are being uploaded")]
     Uploading,
-    /// A replay writes to a segment by its name, which the compacted copy would have.
-    #[error("the journal has entries for these segments")]
+    /// A replay writes to a segment by its name, which the compacted copy would have. The remote
+    /// journal reads it by position.
+    #[error("the local or the remote journal needs these segments")]
     Journaled,
     #[error("an earlier swap has not finished")]
     EarlierSwap,
@@ -36,6 +37,8 @@ pub(crate) struct SwapGate {
     is_uploading: bool,
     /// The number of swaps that have begun, by which the upload thread notices them.
     swaps: u64,
+    /// They have replaced no record at or after this offset.
+    swapped_to: i64,
 }
 
 impl SwapGate {
@@ -53,7 +56,7 @@ impl SwapGate {
     }
 
     /// Begins a pass of the cleaner, and returns the base offset from which no segment may be
-    /// swapped. `journaled` is the first segment that a journal replay would write to. After a
+    /// swapped. `journaled` is the first segment that one of the journals needs. After a
     /// refusal, the cleaner must fetch the settings again.
     pub fn begin_pass(&mut self, journaled: Option<Offset>) -> Result<i64, SwapRefusal> {
         if std::mem::take(&mut self.has_new_settings) {
@@ -108,6 +111,14 @@ impl SwapGate {
 
     pub(super) fn is_interrupted(&self) -> bool {
         self.state == SwapState::Interrupted
+    }
+
+    pub(super) fn note_swapped(&mut self, end: Offset) {
+        self.swapped_to = self.swapped_to.max(end.get());
+    }
+
+    pub fn swapped_to(&self) -> i64 {
+        self.swapped_to
     }
 
     pub fn swaps(&self) -> u64 {

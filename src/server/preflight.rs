@@ -7,7 +7,7 @@ use super::access::{self, ACCESS_FILE_NAME};
 use super::config::ServerConfig;
 use super::login::Certificates;
 use super::remote::commit::{self, STATE_FILE};
-use super::remote::restore::UNFINISHED_MARKER;
+use crate::log::datadir::UNFINISHED_MARKER;
 use crate::tools::findings::{Finding, FindingKind, Reporter};
 use crate::tools::verify;
 

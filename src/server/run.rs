@@ -260,11 +260,10 @@ fn serve(
     drop((calibrating, cleaner));
     threads.join();
     drop(downloader);
-    if let Some(uploader) = uploader {
-        uploader.finish(control.inventory(0));
-    }
+    // After a failure the bucket stays at its last cut, because some logs can no longer be read.
+    control.failure().map_or(Ok(()), |why| Err(RunError::Failed(why)))?;
     // Dropping `control` releases the directory locks.
-    control.failure().map_or(Ok(()), |why| Err(RunError::Failed(why)))
+    uploader.map_or(Ok(()), |it| it.finish(control.inventory(0)).map_err(RunError::Failed))
 }
 
 /// Waits for messages or a timer, and handles them. Returns false if all senders are gone.

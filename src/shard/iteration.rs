@@ -23,6 +23,7 @@ impl<I: Io> Shard<I> {
     /// Fails if the I/O engine is broken; the shard must then exit.
     pub fn tick(&mut self) -> Result<(), Errno> {
         self.reap()?;
+        self.partitions.take_cut_if_due();
         self.dispatch_completions();
         self.read_inbox();
         self.step_snapshot();

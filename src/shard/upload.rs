@@ -2,17 +2,51 @@
 //! shards.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::Sender;
 
-use tokio::sync::oneshot;
+use tokio::sync::{Notify, oneshot};
 
-use crate::format::remote::Manifest;
-use crate::log::CopyState;
+use crate::format::checkpoint::EpochStart;
+use crate::format::remote::{Manifest, NodeState};
+use crate::log::{CopyState, SegmentPrefix};
 use crate::policy::tiering::TieringMode;
 use crate::shard::catalogue::TopicEntry;
-use crate::types::Handle;
+use crate::types::{Handle, Offset};
+
+/// Makes all shards note their logs' durable ends, as one consistent cut.
+///
+/// A shard looks at the number after it has reaped completions, and before it dispatches them. So
+/// every append in a cut was on the disk before the number rose, and whatever had been acked or
+/// read before that append is in the cut too, on any shard.
+#[derive(Debug, Default)]
+pub(crate) struct CutSignal {
+    number: AtomicU64,
+    wanted: Notify,
+}
+
+impl CutSignal {
+    #[inline]
+    pub fn number(&self) -> u64 {
+        self.number.load(Ordering::SeqCst)
+    }
+
+    pub fn begin_cut(&self) {
+        self.number.fetch_add(1, Ordering::SeqCst);
+    }
+
+    /// Asks for a tick before its interval has passed.
+    pub fn request_tick(&self) {
+        self.wanted.notify_one();
+    }
+
+    pub async fn tick_requested(&self) {
+        self.wanted.notified().await;
+    }
+}
 
 /// A request from the upload thread to a shard.
 #[derive(Debug)]
@@ -20,13 +54,30 @@ pub struct UploadCall(pub(crate) UploadOrder);
 
 #[derive(Debug)]
 pub(crate) enum UploadOrder {
-    /// Asks for views of these logs. Those that are not open are left out.
+    /// Asks for views of these logs. Like all answers here, one is `None` if its log is not open.
     Survey {
         handles: Vec<Handle>,
-        to: oneshot::Sender<Vec<LogView>>,
+        to: oneshot::Sender<Vec<Option<LogView>>>,
     },
-    /// At shutdown, the shard sends a view of each log that it has closed, for the last commit.
-    ReportClosed(Sender<LogView>),
+    /// At shutdown, the shard sends each log that it has closed to `closed`, for the last tick.
+    Attach {
+        closed: Sender<ClosedLog>,
+        signal: Arc<CutSignal>,
+    },
+    /// Asks for each log's part of the last cut, from the given offset on.
+    Cut {
+        logs: Vec<(Handle, i64)>,
+        to: oneshot::Sender<Vec<Option<LogCut>>>,
+    },
+    /// Asks for the end of each range, as far as its file does not have it yet.
+    Unwritten {
+        ranges: Vec<UnwrittenRange>,
+        to: oneshot::Sender<Vec<Option<Vec<u8>>>>,
+    },
+    /// Flushes the copied logs whose flush policy may not do that before the next tick.
+    FlushCopied,
+    /// [`LogOrder::Copied`] for many logs.
+    Copied(Vec<(Handle, Offset)>),
     /// Another server owns the bucket. All logs refuse appends, also those that are opened later.
     Fence,
     Log(Handle, LogOrder),
@@ -35,13 +86,47 @@ pub(crate) enum UploadOrder {
 #[derive(Debug)]
 pub(crate) enum LogOrder {
     Flush,
-    Roll,
+    /// Rolls the active segment if it begins before this offset.
+    RollBefore(i64),
+    /// The bucket has the records before this offset, so the cleaner may compact them.
+    Copied(Offset),
+    /// Nothing is copied until a restart, so the cleaner need not wait for that.
+    Halted,
     /// While this is set, the cleaner may not swap segments.
     Pin(bool),
     /// While this is set, the log refuses appends because of `--remote-lag-max`.
     Throttle(bool),
     /// This manifest is committed and saved, so the log may evict its segments.
     Committed(Arc<Manifest>),
+}
+
+#[derive(Debug)]
+pub(crate) struct UnwrittenRange {
+    pub handle: Handle,
+    /// The base offset of the segment.
+    pub segment: i64,
+    pub bytes: Range<u64>,
+}
+
+/// A log's part of a cut. All but the segments are as of the request.
+#[derive(Clone, Debug)]
+pub(crate) struct LogCut {
+    pub mode: TieringMode,
+    pub log_start: i64,
+    pub epochs: Vec<EpochStart>,
+    /// The whole segments before `last`.
+    pub earlier: Vec<SegmentPrefix>,
+    pub last: SegmentPrefix,
+    /// The cleaner has changed no record at or after this offset in this run.
+    pub compacted_to: i64,
+    pub has_unwritten: bool,
+    pub is_direct: bool,
+}
+
+#[derive(Debug)]
+pub(crate) struct ClosedLog {
+    pub view: LogView,
+    pub cut: LogCut,
 }
 
 /// The state of a log at one moment.
@@ -61,13 +146,16 @@ pub(crate) struct LogView {
     pub swaps: u64,
 }
 
-/// What the control thread knows and a root needs.
+/// What the control thread knows and a tick needs.
 #[derive(Debug, Default)]
 pub(crate) struct Inventory {
     pub cluster_id: String,
+    pub node: NodeState,
     pub next_producer_id: i64,
     /// This grows with every change of a topic.
     pub revision: u64,
+    /// This grows with every change of the users or ACLs.
+    pub access_generation: u64,
     /// `None` if the requester has this revision already.
     pub topics: Option<Vec<InventoryTopic>>,
 }

@@ -2,16 +2,11 @@
 //! producer expires here, because only a server knows the expiration time.
 
 use std::collections::BTreeMap;
-use std::io;
-use std::path::Path;
 
-use super::partition::{Listing, read_small};
-use super::source;
-use super::walk::{Item, ScannedBatch, Walk};
+use super::walk::ScannedBatch;
 use crate::format::batch::NO_SEQUENCE;
 use crate::format::marker::Marker;
-use crate::format::name::FileKind;
-use crate::format::snapshot::{self, ProducerEntry, render};
+use crate::format::snapshot::{ProducerEntry, render};
 use crate::format::txn_index::AbortedTxn;
 
 #[derive(Debug, Default)]
@@ -82,43 +77,14 @@ impl Producers {
         })
     }
 
+    pub fn entries(&self) -> impl Iterator<Item = &ProducerEntry> {
+        self.entries.values()
+    }
+
     /// Encodes the state as a snapshot file.
     pub fn snapshot(&self) -> Vec<u8> {
         render(&self.entries.values().copied().collect::<Vec<_>>())
     }
-}
-
-/// The producers whose transactions are open at the end of the log in `dir`, by its newest snapshot
-/// and the batches after it. A corrupt snapshot is an error of the kind `InvalidData`, unless
-/// `skips_corrupt` is set.
-pub(crate) fn open_transactions(dir: &Path, skips_corrupt: bool) -> io::Result<Vec<ProducerEntry>> {
-    let listing = Listing::read(dir)?;
-    let (mut producers, mut end) = (Producers::default(), 0);
-    if let Some(offset) = listing.snapshots.keys().next_back() {
-        let path = listing.path(*offset, FileKind::Snapshot);
-        match snapshot::parse(&read_small(&path)?.unwrap_or_default()) {
-            Ok(entries) => (producers, end) = (Producers::from_snapshot(entries), *offset),
-            Err(_) if skips_corrupt => {}
-            Err(why) => {
-                let why = format!("the producer snapshot at offset {offset} is corrupt: {why}");
-                return Err(io::Error::new(io::ErrorKind::InvalidData, why));
-            }
-        }
-    }
-    let bases = listing.log_bases();
-    for base in &bases[bases.partition_point(|base| *base <= end).saturating_sub(1)..] {
-        let mut walk = Walk::new(source::open(listing.path(*base, FileKind::Log))?)?;
-        while let Some(item) = walk.next_item()? {
-            if let Item::Batch(batch) = item
-                && batch.fault.is_none()
-                && batch.header.base_offset >= end
-            {
-                end = batch.header.next_offset();
-                producers.apply(&batch);
-            }
-        }
-    }
-    Ok(producers.entries.into_values().filter(|it| it.current_txn_first_offset >= 0).collect())
 }
 
 /// Returns true if a batch is the marker that aborts a transaction.

@@ -23,10 +23,9 @@ Examples:
     ringlog serve --remote s3://logs/prod --data-dir d
 
 It fences the server that owns the prefix: that one refuses appends from its
-next commit on. Topics, settings and group offsets return. Sealed segments stay
-in the bucket, except those of compacted topics. Topics that were not copied
-return empty. Transactions that are open at the end of a copy are aborted. If
-it is interrupted, run it again.")]
+next tick on. Topics, settings, group offsets, transactions, users and ACLs
+return. Sealed segments stay in the bucket, except those of compacted topics.
+Topics that were not copied return empty. If it is interrupted, run it again.")]
 pub struct RemoteRestoreArgs {
     /// The new data directory. It must be empty or not exist.
     #[arg(long, value_name = "DIR")]
@@ -53,11 +52,22 @@ pub fn run(args: &RemoteRestoreArgs) -> Result<(), Failure> {
     for damage in &report.damage {
         eprint_line(&format!("ringlog: accepted: {}", escaped(damage)));
     }
-    eprint_line(&format!(
-        "ringlog: a bucket holds no users or ACLs. If the old server had logins, copy its \
-         {ACCESS_FILE_NAME} from a backup into {}, and start this one with the same --login",
-        data_dir.display()
-    ));
+    eprint_line(&match report.has_access {
+        true => {
+            "ringlog: the users and ACLs are restored: start with the old server's --login".into()
+        }
+        false => format!(
+            "ringlog: the bucket holds no users or ACLs. If the old server had logins, copy its \
+             {ACCESS_FILE_NAME} from a backup into {}, and start this one with the same --login",
+            data_dir.display()
+        ),
+    });
+    if report.outside_cut > 0 {
+        eprint_line(&format!(
+            "ringlog: partitions whose copies end at another moment than the rest: {}",
+            report.outside_cut
+        ));
+    }
     if report.abort_markers > 0 {
         eprint_line(&format!(
             "ringlog: open transactions were aborted (markers: {}). The old server may have \
@@ -98,5 +108,5 @@ fn as_json(report: &RestoreReport) -> serde_json::Value {
     });
     json!({"partitions": partitions.collect::<Vec<_>>(),
         "downloaded_bytes": report.downloaded_bytes, "abort_markers": report.abort_markers,
-        "damage": report.damage})
+        "outside_cut": report.outside_cut, "damage": report.damage})
 }

@@ -16,8 +16,9 @@ Examples:
   ringlog remote verify --remote s3://logs/prod
   ringlog remote verify --remote s3://logs/prod --deep
 
-It checks the root, the manifests and the chunk tables, and that each object
-exists with the right size. It is read-only, so the server may be running.
+It checks the root, the manifests, the chunk tables and the journal, and that
+each object exists with the right size. It is read-only, so the server may be
+running.
 
 Exit codes: 0 if everything is valid, 1 for findings, 2 for bad usage.")]
 pub struct RemoteVerifyArgs {
@@ -33,7 +34,8 @@ pub struct RemoteVerifyArgs {
 
 pub fn run(args: &RemoteVerifyArgs) -> Result<(), Failure> {
     let report = with_store(&args.store, async |store| verify_bucket(store, args.deep).await)??;
-    let BucketReport { partitions, segments, tail_pieces, unreferenced, .. } = report;
+    let BucketReport { partitions, segments, tail_pieces, tail_segments, unreferenced, .. } =
+        report;
     for (key, fault) in &report.findings {
         print_line(&match (args.json, fault.contains(key)) {
             (true, _) => json!({"type": "finding", "key": key, "fault": fault}).to_string(),
@@ -45,12 +47,13 @@ pub fn run(args: &RemoteVerifyArgs) -> Result<(), Failure> {
     print_line(&if args.json {
         let totals = json!({"type": "totals", "partitions": partitions, "segments": segments,
             "tail_pieces": tail_pieces, "bytes": report.bytes, "unreferenced": unreferenced,
-            "findings": findings});
+            "tail_segments": tail_segments, "findings": findings});
         totals.to_string()
     } else {
         format!(
             "partitions: {partitions}, segments: {segments}, tail pieces: {tail_pieces}, {}; \
-             unreferenced objects: {unreferenced}; findings: {findings}",
+             segments in the journal: {tail_segments}; unreferenced objects: {unreferenced}; \
+             findings: {findings}",
             bytes(report.bytes)
         )
     })?;

@@ -9,14 +9,13 @@ use crate::format::checksum::crc32c;
 
 /// Size limit for reading a document.
 pub const DOCUMENT_BYTES_MAX: usize = 256 << 20;
-const VERSION: u32 = 1;
 
 /// The reason why bytes are not a valid document.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum DocumentError {
     #[error("it is not a ringlog {0} document, or it is truncated")]
     Envelope(&'static str),
-    #[error("it has version {0}, but this ringlog reads only version {VERSION}; upgrade ringlog")]
+    #[error("it has version {0}, which this ringlog cannot read; upgrade ringlog")]
     Version(u32),
     #[error("it is damaged: its CRC-32C is {computed:08x}, not {stored:08x}")]
     Checksum { stored: u32, computed: u32 },
@@ -28,20 +27,22 @@ pub enum DocumentError {
 pub trait Document: Serialize + DeserializeOwned {
     /// The name of the envelope's field that holds the value.
     const KIND: &'static str;
+    /// The version that is written. All earlier ones are read.
+    const VERSION: u32 = 1;
 
     /// Checks the rules that readers rely on, and describes the first violation.
     fn validate(&self) -> Result<(), String>;
 
     fn render(&self) -> Vec<u8> {
         let body = serde_json::to_string(self).expect("a document's maps have string keys");
-        let (crc, kind) = (crc32c(body.as_bytes()), Self::KIND);
-        format!("{{\"version\":{VERSION},\"crc32c\":\"{crc:08x}\",\"{kind}\":{body}}}\n").into()
+        let (version, crc, kind) = (Self::VERSION, crc32c(body.as_bytes()), Self::KIND);
+        format!("{{\"version\":{version},\"crc32c\":\"{crc:08x}\",\"{kind}\":{body}}}\n").into()
     }
 
     fn parse(bytes: &[u8]) -> Result<Self, DocumentError> {
         let envelope = || DocumentError::Envelope(Self::KIND);
         let (version, rest) = split_version(bytes).ok_or_else(envelope)?;
-        if version != VERSION {
+        if !(1..=Self::VERSION).contains(&version) {
             return Err(DocumentError::Version(version));
         }
         let (stored, body) = split_body(rest, Self::KIND).ok_or_else(envelope)?;

@@ -57,7 +57,7 @@ impl TryFrom<String> for UploadId {
 }
 
 /// The common start of a partition's keys: `TOPIC-TOPICID/PARTITION`.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct PartitionPrefix(String);
 
 impl PartitionPrefix {

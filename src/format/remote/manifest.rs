@@ -21,7 +21,7 @@ pub struct Manifest {
     pub epochs: Vec<EpochStart>,
     /// The sealed segments, oldest first.
     pub segments: Vec<RemoteSegment>,
-    /// The records after the last sealed segment, oldest first. Only a restore reads them.
+    /// The records after the last sealed segment, oldest first. Only version 0.3.0 wrote them.
     pub tail: Vec<TailPiece>,
 }
 
@@ -175,6 +175,16 @@ impl Manifest {
     }
 }
 
+pub(super) fn validate_epochs(epochs: &[EpochStart]) -> Result<(), String> {
+    let rises =
+        |(a, b): (&EpochStart, &EpochStart)| a.epoch < b.epoch && a.start_offset <= b.start_offset;
+    let is_negative = epochs.first().is_some_and(|it| it.epoch < 0 || it.start_offset < 0);
+    if is_negative || !pairs(epochs).all(rises) {
+        return Err("the leader epochs are negative or out of order".into());
+    }
+    Ok(())
+}
+
 impl Document for Manifest {
     const KIND: &'static str = "manifest";
 
@@ -182,13 +192,7 @@ impl Document for Manifest {
         if self.log_start < 0 {
             return Err("the log start offset is negative".into());
         }
-        let rises = |(a, b): (&EpochStart, &EpochStart)| {
-            a.epoch < b.epoch && a.start_offset <= b.start_offset
-        };
-        let is_negative = self.epochs.first().is_some_and(|it| it.epoch < 0 || it.start_offset < 0);
-        if is_negative || !pairs(&self.epochs).all(rises) {
-            return Err("the leader epochs are negative or out of order".into());
-        }
+        validate_epochs(&self.epochs)?;
         let mut seen = BTreeSet::new();
         if let Some(upload) = self.uploads().find(|upload| !seen.insert(*upload)) {
             return Err(format!("upload {upload} is named twice"));

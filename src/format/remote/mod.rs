@@ -5,11 +5,14 @@
 //! PREFIX/TOPIC-TOPICID/PARTITION/UPLOAD/    holds one of:
 //!   a manifest:    manifest
 //!   a segment:     BASE.{log,index,timeindex,txnindex} END.snapshot chunks
-//!   a tail piece:  OFFSET.log
+//!   a tail piece:  OFFSET.log                 from version 0.3.0
+//! PREFIX/journal/SEQUENCE                   a tick, or a fence
+//! PREFIX/journal/SEQUENCE-ID-{N,access}     a large tick's records; the users and ACLs
 //! ```
 //!
-//! The [`Root`] names each partition's [`Manifest`], which names its segments and tail pieces. A
-//! [`ChunkTable`] divides a segment into the ranges in which it is downloaded. All three are
+//! The [`Root`] names each partition's [`Manifest`], which names its sealed segments. A
+//! [`ChunkTable`] divides a segment into the ranges in which it is downloaded. The later records
+//! are in the journal (`tick`), of which the root is a checkpoint (`state`). All of these are
 //! [`Document`]s: versioned JSON with a CRC-32C.
 
 mod chunks;
@@ -17,6 +20,8 @@ mod document;
 mod key;
 mod manifest;
 mod root;
+mod state;
+mod tick;
 
 pub use chunks::{CHUNK_BYTES, ChunkRow, ChunkTable};
 pub use document::{DOCUMENT_BYTES_MAX, Document, DocumentError};
@@ -24,3 +29,8 @@ pub use key::{PartitionPrefix, ROOT_KEY, UploadId, upload_of_key};
 pub(crate) use manifest::COMPACTED_FILE;
 pub use manifest::{Manifest, RemoteSegment, SAVED_MANIFEST_FILE, SavedManifest, TailPiece};
 pub use root::{Root, RootTopic};
+pub(crate) use state::{BucketState, LogTail, TailSegment, merged};
+pub(crate) use tick::{
+    AccessCopy, CutStatus, FENCE, JOURNAL_DIR, NodeState, TICK_OBJECT_BYTES, TailChange, Tick,
+    TickCatalogue, TickExtent, sequence_of_key, tick_key,
+};

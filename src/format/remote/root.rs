@@ -1,4 +1,4 @@
-//! The root object, which describes the whole server. Overwriting it is the commit.
+//! The topics and their manifests. With the state of the journal, this is the root object.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -62,20 +62,24 @@ impl Document for Root {
         if self.next_producer_id < 0 {
             return Err("the next producer id is negative".into());
         }
-        let (mut names, mut ids) = (BTreeSet::new(), BTreeSet::new());
-        for topic in &self.topics {
-            let name = &topic.name;
-            check_topic(name).map_err(|why| format!("topic {name}: {why}"))?;
-            if topic.uuid().is_nil() {
-                return Err(format!("topic {name} has no valid id"));
-            }
-            if !names.insert(name) || !ids.insert(topic.uuid()) {
-                return Err(format!("topic {name} repeats the name or the id of another"));
-            }
-            if topic.partitions.is_empty() {
-                return Err(format!("topic {name} has no partitions"));
-            }
-        }
-        Ok(())
+        validate_topics(&self.topics)
     }
+}
+
+pub(super) fn validate_topics(topics: &[RootTopic]) -> Result<(), String> {
+    let (mut names, mut ids) = (BTreeSet::new(), BTreeSet::new());
+    for topic in topics {
+        let name = &topic.name;
+        check_topic(name).map_err(|why| format!("topic {name}: {why}"))?;
+        if topic.uuid().is_nil() {
+            return Err(format!("topic {name} has no valid id"));
+        }
+        if !names.insert(name) || !ids.insert(topic.uuid()) {
+            return Err(format!("topic {name} repeats the name or the id of another"));
+        }
+        if topic.partitions.is_empty() {
+            return Err(format!("topic {name} has no partitions"));
+        }
+    }
+    Ok(())
 }

@@ -85,7 +85,7 @@ impl Partition {
     }
 
     /// Reserves these sealed segments for the cleaner until [`Partition::release`]. `journaled` is
-    /// the first segment that a journal replay would write to.
+    /// the first segment that one of the journals needs.
     pub(crate) fn begin_swap(
         &mut self,
         old: &[OldSegment],
@@ -127,6 +127,7 @@ impl Partition {
         }
         let next = self.segments.next_base(from + old.len() as u32 - 1);
         let next = next.expect("a closed segment has another one behind it");
+        self.swap_gate.note_swapped(next);
         let wall = self.segments.active().created();
         let bases = new.iter().skip(1).filter_map(|(one, _)| Offset::new(one.base));
         let ends: Vec<Offset> = bases.chain([next]).collect();

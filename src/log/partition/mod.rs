@@ -17,6 +17,7 @@ mod transactions;
 pub use accessors::LogCounters;
 pub use append::Staged;
 pub use compacted::ClosedSegments;
+pub(crate) use tiered::SegmentPrefix;
 pub use tiered::{CopyState, LocalSegment};
 
 use std::path::PathBuf;
@@ -219,7 +220,7 @@ impl Partition {
                 self.reindexer.plan(segments, cx);
             }
         }
-        if cx.config.tiering.copies() || remote.manifest().is_some() {
+        if cx.config.tiering.copies() || remote.has_any_copy() {
             remote.note_staged(retention.start(), durable.staged(), now);
         }
         producers.expire(cx);

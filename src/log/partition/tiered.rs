@@ -1,6 +1,7 @@
 //! The log's side of tiered storage: what the uploader should copy, what it has committed, and
 //! which offsets are only in the store.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use super::Partition;
@@ -24,6 +25,14 @@ pub struct LocalSegment {
     /// The number of entries in the `.txnindex` file.
     pub aborted: u64,
     pub damage: Vec<Damage>,
+}
+
+/// The first `bytes` of a segment, which end with a whole batch before the offset `end`.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct SegmentPrefix {
+    pub base: i64,
+    pub end: i64,
+    pub bytes: u64,
 }
 
 /// A log as the uploader sees it.
@@ -140,6 +149,63 @@ impl Partition {
             unsealed_bytes: staged.filter(|mark| mark.end > start).map(|mark| mark.pos).sum(),
             uncopied_since: self.uncopied_since(),
         }
+    }
+
+    /// The durable part of the last segment that would survive a crash.
+    pub(crate) fn durable_prefix(&self) -> SegmentPrefix {
+        let end = self.durable.durable();
+        let newest = self.segments.numbers().rev();
+        let survives =
+            |one: &&Segment| one.base() < end || one.base() == end && one.file().is_name_durable();
+        let found = newest.filter_map(|number| self.segments.get(number)).find(survives);
+        let base = found.map_or(end, Segment::base);
+        let bytes = found.filter(|_| base < end).map_or(0, |one| one.progress().durable().pos);
+        SegmentPrefix { base: base.get(), end: end.get(), bytes }
+    }
+
+    /// The whole segments that end after `from` and precede the one with the base offset `until`.
+    pub(crate) fn segments_between(&self, from: i64, until: i64) -> Vec<SegmentPrefix> {
+        if from >= until {
+            return Vec::new();
+        }
+        let all = (self.segments.floor(offset(from))..).map_while(|number| {
+            let (one, end) = (self.segments.get(number)?, self.segments.next_base(number)?);
+            let bytes = one.progress().staged().pos;
+            Some(SegmentPrefix { base: one.base().get(), end: end.get(), bytes })
+        });
+        all.take_while(|one| one.end <= until).collect()
+    }
+
+    /// Returns true if some durable records may be only in the local journal and in memory.
+    pub(crate) fn has_unwritten(&self) -> bool {
+        self.tail.has_unwritten()
+    }
+
+    /// Copies the last bytes of a durable range, as far as the segment's file does not have them
+    /// yet.
+    pub(crate) fn copy_unwritten(&self, base: i64, range: Range<u64>) -> Vec<u8> {
+        let number = self.segments.floor(offset(base));
+        let segment = self.segments.get(number).filter(|one| one.base().get() == base);
+        let from = segment.map_or(range.end, |one| one.progress().written().pos.max(range.start));
+        let mut bytes = Vec::with_capacity(range.end.saturating_sub(from) as usize);
+        if from < range.end {
+            self.tail.read(number, from..range.end).for_each(|part| bytes.extend_from_slice(&part));
+        }
+        bytes
+    }
+
+    pub(crate) fn leader_epochs(&self) -> &[EpochStart] {
+        self.retention.epochs()
+    }
+
+    /// Notes that the bucket has the records before `end`.
+    pub(crate) fn set_copied_end(&mut self, end: Offset) {
+        self.remote.set_tail_end(end);
+    }
+
+    /// The base offset of the segment that holds `offset`, or will.
+    pub(crate) fn segment_base_of(&self, offset: Offset) -> Offset {
+        self.segments.get(self.segments.floor(offset)).map_or(offset, Segment::base)
     }
 
     /// Returns true if `segment` may be offered as sealed. It must then be offered after every

@@ -36,6 +36,8 @@ pub(super) struct RemoteTier {
     evicted_end: Offset,
     /// The base and end offsets of the evicted segments whose `.txnindex` is still on disk.
     txn_indexes: VecDeque<(Offset, Offset)>,
+    /// The offset up to which the remote journal continues the manifest, once that is known.
+    tail_end: Option<Offset>,
     refusal: Option<AppendRefusal>,
     uncopied: UncopiedTimes,
 }
@@ -62,12 +64,21 @@ impl RemoteTier {
 
     /// Drops the manifest, whose objects are about to be deleted.
     pub fn forget(&mut self) {
-        (self.manifest, self.evicted_end) = (None, Offset::ZERO);
+        (self.manifest, self.tail_end, self.evicted_end) = (None, None, Offset::ZERO);
         self.uncopied = UncopiedTimes::default();
     }
 
     pub fn manifest(&self) -> Option<&Arc<Manifest>> {
         self.manifest.as_ref()
+    }
+
+    pub fn set_tail_end(&mut self, end: Offset) {
+        self.tail_end = Some(end);
+    }
+
+    #[inline]
+    pub fn has_any_copy(&self) -> bool {
+        self.manifest.is_some() || self.tail_end.is_some()
     }
 
     pub fn was_saved(&self) -> bool {
@@ -145,7 +156,8 @@ impl RemoteTier {
     }
 
     fn first_uncopied(&self, start: Offset) -> Offset {
-        self.manifest.as_ref().map_or(start, |manifest| offset(manifest.end()).max(start))
+        let sealed_end = self.manifest.as_ref().map(|manifest| offset(manifest.end()));
+        sealed_end.max(self.tail_end).map_or(start, |end| end.max(start))
     }
 }
 

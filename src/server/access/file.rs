@@ -17,7 +17,7 @@ use crate::server::error::{ControlError, path_error};
 
 pub(crate) const ACCESS_FILE_NAME: &str = "ringlog-access.toml";
 /// This bounds the memory of the rules too. It holds about 100,000 ACLs.
-const FILE_BYTES_MAX: usize = 16 << 20;
+pub(in crate::server) const FILE_BYTES_MAX: usize = 16 << 20;
 const VERSION: u32 = 1;
 const HEADER: &str =
     "# Users and ACLs. Keep this file secret. Change it with `ringlog user` and `ringlog acl`.\n";
@@ -89,7 +89,7 @@ pub(super) fn save(dir: &Path, data: &AccessData) -> Result<(), ControlError> {
         return Err(path_error(&path, why));
     }
     let temporary = path.with_added_extension("tmp");
-    let replaced = write_private(&temporary, &text)
+    let replaced = write_private(&temporary, text.as_bytes())
         .and_then(|()| fs::rename(&temporary, &path))
         .and_then(|()| File::open(dir)?.sync_all());
     replaced.map_err(|error| {
@@ -98,11 +98,11 @@ pub(super) fn save(dir: &Path, data: &AccessData) -> Result<(), ControlError> {
     })
 }
 
-fn write_private(path: &Path, text: &str) -> io::Result<()> {
+pub(in crate::server) fn write_private(path: &Path, bytes: &[u8]) -> io::Result<()> {
     // A leftover would keep its mode and its owner.
     let _may_be_absent = fs::remove_file(path);
     let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
-    file.write_all(text.as_bytes())?;
+    file.write_all(bytes)?;
     file.sync_all()
 }
 

@@ -22,6 +22,7 @@ use crate::shard::mailbox::{ShardBox, ToShard};
 use crate::shard::security::LoginMode;
 
 pub(crate) use file::{ACCESS_FILE_NAME, check_file};
+pub(super) use file::{FILE_BYTES_MAX as ACCESS_BYTES_MAX, write_private};
 
 /// The users and ACLs of a data directory, whose lock the owner holds. The command line uses it on
 /// a stopped server.
@@ -145,6 +146,10 @@ impl AccessService {
             publish(&store.rules, &shared, shards);
         }
         Ok(AccessService { store, shared })
+    }
+
+    pub(super) fn generation(&self) -> u64 {
+        self.store.as_ref().map_or(0, |store| store.rules.generation())
     }
 
     pub(super) fn handle(&mut self, call: &Call, shards: &[ShardBox]) {

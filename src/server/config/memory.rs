@@ -15,7 +15,7 @@
 //!
 //! With TLS a connection takes four times the memory, so there is one for 512 KiB.
 //!
-//! With `--remote`, upload buffers first take 48 to 112 MiB, and the table splits the rest.
+//! With `--remote`, upload buffers first take 60 to 148 MiB, and the table splits the rest.
 //!
 //! Each share is an upper bound, and most are capped on large machines. Unused memory serves as
 //! page cache. A flag overrides its own share and changes no other.
@@ -42,8 +42,9 @@ const COMPACTION_KEYS_BYTES_MAX: u64 = 128 * MIB;
 const CONNECTIONS_MAX: u64 = 8192;
 const DOWNLOADS_MAX: u64 = 32;
 const LARGE_UPLOADS_MAX: u64 = 3;
-/// A multipart upload holds four parts: one being read, one queued, and two being sent.
-const LARGE_UPLOAD_BYTES: u64 = 32 * MIB;
+/// A multipart upload holds four parts: one being read, one queued, and two being sent. Three
+/// objects of the remote journal go with it.
+const LARGE_UPLOAD_BYTES: u64 = 44 * MIB;
 /// Each of the 16 upload jobs may hold an object of up to 1 MiB instead.
 const SMALL_UPLOADS_BYTES: u64 = 16 * MIB;
 

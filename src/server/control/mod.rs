@@ -30,6 +30,7 @@ use super::remote::RemoteMonitor;
 use super::topics::{FinishedChange, ReplyTo, TopicFile, Topics};
 use crate::access::SharedRules;
 use crate::errors::ErrorCode;
+use crate::format::remote::NodeState;
 use crate::io::Io;
 use crate::io::probe::ProbeResults;
 use crate::io::sim::World;
@@ -143,8 +144,10 @@ impl<I: Io> Control<I> {
         let revision = self.topics.revision();
         Inventory {
             cluster_id: self.cx.dirs.cluster_id().to_string(),
+            node: NodeState { id: self.cx.dirs.node_id(), generation: self.topics.generation() },
             next_producer_id: self.cx.producer_ids.next(),
             revision,
+            access_generation: self.access.generation(),
             topics: (revision != known).then(|| self.topics.inventory(&self.cx.dirs)),
         }
     }

@@ -21,10 +21,9 @@ use crate::io::blocking::BlockingFs;
 use crate::io::op::OpenHow;
 use crate::io::process::lock::{DirLock, LockError, WithoutLocks};
 use crate::io::{Errno, Io};
-use crate::log::datadir::{DataDir, DataDirError};
+use crate::log::datadir::{DataDir, DataDirError, UNFINISHED_MARKER};
 use crate::server::config::ServerConfig;
 use crate::server::error::{ControlError, path_error};
-use crate::server::remote::restore::UNFINISHED_MARKER;
 use crate::server::topic_file::{self, TopicFile, change_log, random_id};
 
 /// Locks a directory. Returns `None` if locks are unavailable, as in the simulator.

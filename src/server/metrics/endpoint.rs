@@ -189,7 +189,10 @@ async fn serve_request(
         Err(rejection) => http::Response::rejection(rejection),
         Ok((request, login)) => match request.resource {
             Resource::Liveness => http::Response::health(request, true),
-            Resource::Readiness => http::Response::health(request, cache.readiness.get()),
+            Resource::Readiness => {
+                let is_fenced = cache.remote.as_ref().is_some_and(RemoteMonitor::is_fenced);
+                http::Response::health(request, cache.readiness.get() && !is_fenced)
+            }
             // The users are not known before the server is ready.
             Resource::Metrics if !cache.readiness.get() => http::Response::page(request, None),
             Resource::Metrics => {

@@ -19,7 +19,12 @@ pub(super) fn encode(
     gauge(encoder, "remote_lag_seconds", help, status.lag_ms() as f64 / 1e3)?;
     let help = "Bytes of records that wait for their upload.";
     gauge(encoder, "remote_pending_bytes", help, status.pending_bytes())?;
-    counter(encoder, "remote_commits", "Commits of the root object.", status.commits)?;
+    counter(
+        encoder,
+        "remote_commits",
+        "Ticks of the remote journal, and commits of the root.",
+        status.commits,
+    )?;
 
     let (mut requests, mut bytes) = (Vec::new(), BTreeMap::<_, u64>::new());
     for row in monitor.counters().rows() {

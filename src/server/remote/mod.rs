@@ -8,6 +8,7 @@ pub(crate) mod commit;
 pub(super) mod download;
 mod extents;
 mod host;
+mod reader;
 pub(crate) mod restore;
 #[cfg(feature = "unstable-internals")]
 pub(crate) mod simulated;

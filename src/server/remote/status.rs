@@ -1,6 +1,7 @@
 //! The state of tiered storage, which the upload thread publishes for Stats requests and metrics.
 
 use std::cmp::Reverse;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use super::store::StoreCounters;
@@ -90,11 +91,17 @@ pub(crate) struct RemoteMonitor {
     url: Arc<str>,
     status: Arc<Mutex<Arc<RemoteStatus>>>,
     counters: Arc<StoreCounters>,
+    is_fenced: Arc<AtomicBool>,
 }
 
 impl RemoteMonitor {
     pub fn new(url: &str) -> RemoteMonitor {
-        RemoteMonitor { url: url.into(), status: Arc::default(), counters: Arc::default() }
+        RemoteMonitor {
+            url: url.into(),
+            status: Arc::default(),
+            counters: Arc::default(),
+            is_fenced: Arc::default(),
+        }
     }
 
     pub fn url(&self) -> &str {
@@ -107,6 +114,15 @@ impl RemoteMonitor {
 
     pub fn publish(&self, status: RemoteStatus) {
         *self.status.lock().unwrap_or_else(PoisonError::into_inner) = Arc::new(status);
+    }
+
+    /// Notes that the prefix is another server's, so that this one refuses all appends.
+    pub fn set_fenced(&self) {
+        self.is_fenced.store(true, Ordering::Relaxed);
+    }
+
+    pub fn is_fenced(&self) -> bool {
+        self.is_fenced.load(Ordering::Relaxed)
     }
 
     pub fn counters(&self) -> &Arc<StoreCounters> {

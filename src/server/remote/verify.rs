@@ -8,24 +8,27 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use futures_util::{StreamExt, stream};
 
 use super::extents::{Extent, PARALLEL_GETS, chunk_table, is_damage, read_extents};
+use super::reader::{
+    BucketView, ObjectFault, StoredManifest, WantedTicks, read_records, wanted_objects,
+};
+use super::restore::read_access;
 use super::store::{Store, StoreError};
 use crate::format::index::{OFFSET_ENTRY_LEN, TIME_ENTRY_LEN};
 use crate::format::name::{FileKind, SegmentFile};
 use crate::format::remote::{
-    Manifest, PartitionPrefix, ROOT_KEY, RemoteSegment, Root, UploadId, upload_of_key,
+    Manifest, PartitionPrefix, RemoteSegment, sequence_of_key, tick_key, upload_of_key,
 };
 use crate::format::snapshot;
 use crate::format::txn_index::{self, TXN_ENTRY_LEN};
-
-/// How often the root is read again because the owner has replaced a manifest under the reader.
-const ROOT_READS_MAX: usize = 8;
 
 #[derive(Debug, Default)]
 pub(crate) struct BucketReport {
     pub partitions: usize,
     pub segments: usize,
     pub tail_pieces: usize,
-    /// The size of the segments and tail pieces.
+    /// The number of segments that only the journal has.
+    pub tail_segments: usize,
+    /// The size of all those.
     pub bytes: u64,
     /// Objects that the root does not name: uploads in progress, or orphans that await the sweep.
     pub unreferenced: usize,
@@ -33,21 +36,19 @@ pub(crate) struct BucketReport {
     pub findings: BTreeMap<String, String>,
 }
 
-/// The manifest of each partition that has a copy, or the reason why it cannot be read.
-type Manifests = BTreeMap<PartitionPrefix, (UploadId, Result<Manifest, StoreError>)>;
-
-/// Checks the manifests and chunk tables, and that every object exists with the right size. With
-/// `is_deep`, also reads every object. An error means that the check could not be completed.
+/// Checks the manifests, chunk tables and ticks, and that every object exists with the right size.
+/// With `is_deep`, also reads every object. An error means that the check could not be completed.
 pub(crate) async fn verify_bucket(
     store: &Store,
     is_deep: bool,
 ) -> Result<BucketReport, StoreError> {
-    let manifests = read_manifests(store).await?;
-    let listed = store.list().await?.into_iter().map(|object| (object.key, object.bytes));
+    let mut view = BucketView::default();
+    view.refresh(store).await?;
+    let listed = store.list("").await?.into_iter().map(|object| (object.key, object.bytes));
     let mut check = BucketCheck { store, sizes: listed.collect(), report: BucketReport::default() };
     let mut segments = Vec::new();
     let mut extents = Vec::new();
-    for (prefix, (upload, manifest)) in &manifests {
+    for (prefix, StoredManifest { upload, manifest }) in &view.manifests {
         check.report.partitions += 1;
         match manifest {
             Ok(manifest) => {
@@ -63,53 +64,34 @@ pub(crate) async fn verify_bucket(
         extents.retain(|extent| !check.report.findings.contains_key(&extent.key));
         check.contents(&extents).await?;
     }
-    let named = named_keys(&manifests);
+    check.journal(&view, is_deep).await?;
+    let named = named_keys(&view);
     let is_unreferenced = |key: &&String| upload_of_key(key).is_some() && !named.contains(*key);
     let mut report = check.report;
     report.unreferenced = check.sizes.keys().filter(is_unreferenced).count();
     if !report.findings.is_empty() {
-        let still_named = named_keys(&read_manifests(store).await?);
-        report.findings.retain(|key, _| still_named.contains(key));
+        view.refresh(store).await?;
+        let still_named = named_keys(&view);
+        report.findings.retain(|key, _| still_named.contains(key) || is_needed_tick(&view, key));
     }
     Ok(report)
 }
 
-async fn read_manifests(store: &Store) -> Result<Manifests, StoreError> {
-    let mut manifests = Manifests::new();
-    for _ in 0..ROOT_READS_MAX {
-        let root: Root = store.get_document(ROOT_KEY).await?;
-        let named: BTreeMap<PartitionPrefix, UploadId> = root.manifests().collect();
-        manifests
-            .retain(|prefix, (upload, read)| read.is_ok() || named.get(prefix) == Some(upload));
-        let unread: Vec<_> =
-            named.into_iter().filter(|it| !manifests.contains_key(&it.0)).collect();
-        let gets = unread.into_iter().map(|(prefix, upload)| async move {
-            let manifest = store.get_document::<Manifest>(&prefix.manifest(upload)).await;
-            (prefix, upload, manifest)
-        });
-        let mut results = stream::iter(gets).buffer_unordered(PARALLEL_GETS);
-        let mut has_failed = false;
-        while let Some((prefix, upload, manifest)) = results.next().await {
-            match manifest {
-                Err(error) if !is_damage(&error) => return Err(error),
-                _ => has_failed |= manifest.is_err(),
-            }
-            manifests.insert(prefix, (upload, manifest));
-        }
-        if !has_failed {
-            break;
-        }
-    }
-    Ok(manifests)
-}
-
-fn named_keys(manifests: &Manifests) -> HashSet<String> {
-    let mut keys = HashSet::new();
-    for (prefix, (upload, manifest)) in manifests {
+fn named_keys(view: &BucketView) -> HashSet<String> {
+    let mut keys = HashSet::from_iter(view.head.journal.access.map(|copy| copy.key()));
+    for (prefix, StoredManifest { upload, manifest }) in &view.manifests {
         keys.insert(prefix.manifest(*upload));
         keys.extend(manifest.iter().flat_map(|manifest| manifest.keys(prefix)));
     }
     keys
+}
+
+/// Returns true for an object of a tick that a restore would read.
+fn is_needed_tick(view: &BucketView, key: &str) -> bool {
+    sequence_of_key(key).is_some_and(|at| {
+        at >= view.checkpoint.journal.next
+            || view.head.journal.needed_ticks().iter().any(|it| it.contains(&at))
+    })
 }
 
 struct BucketCheck<'a> {
@@ -188,6 +170,41 @@ impl BucketCheck<'_> {
             }
         }
         Ok(extents)
+    }
+
+    async fn journal(&mut self, view: &BucketView, is_deep: bool) -> Result<(), StoreError> {
+        let (journal, mut wanted) = (&view.head.journal, WantedTicks::new());
+        for (prefix, tail) in &journal.tails {
+            self.report.partitions += usize::from(!view.manifests.contains_key(prefix));
+            self.report.tail_segments += tail.segments.len();
+            self.report.bytes += tail.bytes();
+            wanted.insert(
+                prefix.clone(),
+                tail.segments.iter().map(|it| (it.base, it.ticks.clone())).collect(),
+            );
+        }
+        if let Some(damage) = view.ticks.damage() {
+            self.note(tick_key(damage.sequence), damage.error.to_string());
+        }
+        if let (Some(copy), Err(error)) = (journal.access, read_access(self.store, view).await) {
+            self.note_error(copy.key(), error)?;
+        }
+        let mut objects = wanted_objects(self.store, &view.ticks, &wanted);
+        while let Some(found) = objects.next().await {
+            match found.map(|it| (self.sizes.get(&it.key()).copied(), it)) {
+                Ok((Some(bytes), found)) if bytes >= found.object_bytes_min() => {}
+                Ok((Some(_), found)) => self.note(found.key(), "it is truncated".into()),
+                Ok((None, found)) => self.note(found.key(), "it is missing".into()),
+                Err(ObjectFault { key, error }) => self.note_error(key, error)?,
+            }
+        }
+        if !is_deep {
+            return Ok(());
+        }
+        read_records(self.store, &view.ticks, &wanted, |read| {
+            read.map_or_else(|fault| self.note_error(fault.key, fault.error), |_| Ok(()))
+        })
+        .await
     }
 
     async fn contents(&mut self, extents: &[Extent]) -> Result<(), StoreError> {

@@ -236,6 +236,11 @@ impl Topics {
         self.file().topics.iter().filter_map(describe).collect()
     }
 
+    /// The generation of new partitions' handles.
+    pub fn generation(&self) -> u32 {
+        self.file().generation
+    }
+
     /// The partitions that the log cleaner may compact.
     pub fn compacted_logs(&self, dirs: &DataDirs) -> Vec<ToCompact> {
         let (file, mut logs) = (self.file(), Vec::new());

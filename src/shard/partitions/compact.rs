@@ -86,9 +86,12 @@ impl Partitions {
         }
     }
 
-    /// The base offset of the first segment that a journal replay would write to.
+    /// The base offset of the first segment that a journal replay would write to, or that the
+    /// remote journal has yet to read.
     fn first_journaled_segment(&self, handle: Handle) -> Option<Offset> {
-        self.journals.first_named_segment(self.slots[self.find(handle)? as usize].as_ref()?)
+        let partition = self.slots[self.find(handle)? as usize].as_ref()?;
+        let local = self.journals.first_named_segment(partition);
+        local.into_iter().chain(partition.first_uncopied_segment()).min()
     }
 }
 

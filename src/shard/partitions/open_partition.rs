@@ -11,14 +11,26 @@ use super::traffic::Traffic;
 use super::watchers::{LogOffsets, Watch, Watcher, Watchers};
 use super::{Closing, NOBODY};
 use crate::io::{Errno, Io, Op, Outcome};
-use crate::log::{AppendRefusal, LocalTag, OpSink, Partition, PartitionState};
+use crate::log::{AppendRefusal, LocalTag, OpSink, Partition, PartitionState, SegmentPrefix};
 use crate::shard::catalogue::{Marks, MarksNow, STATE_POISONED};
 use crate::shard::context::Context;
 use crate::shard::mailbox::{FromShard, PartitionSpec, TopicSettings};
-use crate::types::{Handle, Micros};
+use crate::types::{Handle, Micros, Offset};
 
 /// Each partition warns at most this often of records older than `retention.ms`.
 const OLD_RECORDS_WARNED_EVERY: Micros = Micros(60_000_000);
+
+/// What the shard knows of a partition's copy in the bucket. It survives a reopen of the log.
+pub(super) struct RemoteCopy {
+    /// The log's durable end at the last cut, or when it was opened.
+    pub cut: SegmentPrefix,
+    /// The bucket has the records before this offset.
+    end: Offset,
+    /// The upload lag exceeds `--remote-lag-max`. [`OpenPartition::apply_refusal`] acts on this.
+    pub is_throttled: bool,
+    /// Nothing is copied until a restart.
+    pub is_halted: bool,
+}
 
 pub(crate) struct OpenPartition {
     handle: Handle,
@@ -38,8 +50,7 @@ pub(crate) struct OpenPartition {
     records_in: u64,
     watchers: Watchers,
     reopen: Reopen,
-    /// The upload lag exceeds `--remote-lag-max`.
-    is_throttled: bool,
+    copy: RemoteCopy,
     /// The time of the next retention pass.
     retain_at: Micros,
     /// The earliest time for the next warning of records older than `retention.ms`.
@@ -72,7 +83,12 @@ impl OpenPartition {
             records_in: 0,
             watchers: Watchers::new(&log),
             reopen,
-            is_throttled: false,
+            copy: RemoteCopy {
+                cut: log.durable_prefix(),
+                end: Offset::ZERO,
+                is_throttled: false,
+                is_halted: false,
+            },
             retain_at,
             old_records_warned: Micros(0),
             closing: Closing::No,
@@ -193,14 +209,37 @@ impl OpenPartition {
         self.settings = settings;
     }
 
-    /// Takes effect at the next [`OpenPartition::apply_refusal`].
-    pub(super) fn set_throttled(&mut self, is_throttled: bool) {
-        self.is_throttled = is_throttled;
+    /// The internal topics are always copied, because a restore needs them.
+    pub(super) fn is_copied(&self) -> bool {
+        let tiering = &self.log.config().tiering;
+        tiering.copies() || tiering.has_store && (self.holds_groups || self.is_closed_to_clients)
+    }
+
+    pub(super) fn copy(&self) -> &RemoteCopy {
+        &self.copy
+    }
+
+    pub(super) fn copy_mut(&mut self) -> &mut RemoteCopy {
+        &mut self.copy
+    }
+
+    pub(super) fn take_cut(&mut self) {
+        self.copy.cut = self.log.durable_prefix();
+    }
+
+    pub(super) fn set_copied(&mut self, end: Offset) {
+        self.copy.end = end;
+        self.log.set_copied_end(end);
+    }
+
+    /// The base offset of the first segment that the remote journal has yet to read.
+    pub(super) fn first_uncopied_segment(&self) -> Option<Offset> {
+        (self.is_copied() && !self.copy.is_halted).then(|| self.log.segment_base_of(self.copy.end))
     }
 
     /// Tells the log whether to refuse appends. A log that was just opened does not know.
     pub(super) fn apply_refusal(&mut self, is_fenced: bool) {
-        let lag = self.is_throttled.then_some(AppendRefusal::Lag);
+        let lag = self.copy.is_throttled.then_some(AppendRefusal::Lag);
         self.log.refuse_appends(is_fenced.then_some(AppendRefusal::Fenced).or(lag));
     }
 
@@ -274,6 +313,9 @@ impl OpenPartition {
         log.inherit_refusals(&mut self.log);
         log.swap_gate_mut().inherit(self.log.swap_gate());
         (self.log, self.closing) = (log, Closing::No);
+        if self.is_copied() {
+            self.log.set_copied_end(self.copy.end);
+        }
     }
 
     /// Publishes the offsets, fires the watchers, and tells the control thread what it must know.

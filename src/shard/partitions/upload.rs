@@ -1,18 +1,25 @@
 //! The shard's side of uploads: it describes logs to the upload thread (in `server`), and applies
 //! what that thread reports.
 
+use std::sync::Arc;
 use std::sync::mpsc::Sender;
 use std::time::Duration;
 
 use super::{Closing, NOBODY, OpenPartition, Partitions};
-use crate::shard::upload::{LogOrder, LogView, UploadOrder};
-use crate::types::{Micros, WallMs};
+use crate::log::SegmentPrefix;
+use crate::shard::upload::{
+    ClosedLog, CutSignal, LogCut, LogOrder, LogView, UnwrittenRange, UploadOrder,
+};
+use crate::types::{Handle, Micros, WallMs};
 
 /// What a shard remembers of the upload thread.
 #[derive(Default)]
 pub(super) struct Uploads {
     is_fenced: bool,
-    closed: Option<Sender<LogView>>,
+    closed: Option<Sender<ClosedLog>>,
+    signal: Option<Arc<CutSignal>>,
+    /// The number of the last cut that this shard has taken.
+    cut_number: u64,
 }
 
 impl Uploads {
@@ -22,47 +29,98 @@ impl Uploads {
 
     pub fn report_closed(&self, partition: &OpenPartition, now: Micros) {
         if let Some(closed) = &self.closed {
+            let cut = describe_cut(partition, 0, partition.log().durable_prefix());
             // The send fails only if the upload thread has exited.
-            let _ = closed.send(view(partition, now));
+            let _ = closed.send(ClosedLog { view: view(partition, now), cut });
         }
     }
 }
 
 impl Partitions {
+    /// Notes each log's durable end if the upload thread has begun a cut. Call this between reaping
+    /// completions and dispatching them: [`CutSignal`] says why.
+    #[inline]
+    pub fn take_cut_if_due(&mut self) {
+        let Some(signal) = &self.uploads.signal else { return };
+        let number = signal.number();
+        if std::mem::replace(&mut self.uploads.cut_number, number) != number {
+            self.slots.iter_mut().flatten().for_each(OpenPartition::take_cut);
+        }
+    }
+
     pub fn upload(&mut self, order: UploadOrder, now: Micros, wall: WallMs) {
         match order {
-            UploadOrder::Survey { handles, to } => {
-                let slots = handles.iter().filter_map(|handle| self.find(*handle));
-                let open = slots.filter_map(|slot| self.slots[slot as usize].as_ref());
-                let open = open.filter(|partition| partition.closing() == Closing::No);
-                let _ = to.send(open.map(|partition| view(partition, now)).collect());
+            UploadOrder::Attach { closed, signal } => {
+                (self.uploads.closed, self.uploads.signal) = (Some(closed), Some(signal));
             }
-            UploadOrder::ReportClosed(to) => self.uploads.closed = Some(to),
+            UploadOrder::Survey { handles, to } => {
+                let open = |handle| self.partition(handle).filter(|it| it.closing() == Closing::No);
+                let _ = to.send(handles.into_iter().map(|it| Some(view(open(it)?, now))).collect());
+            }
+            UploadOrder::Cut { logs, to } => {
+                self.take_cut_if_due();
+                let describe = |(handle, from)| {
+                    self.partition(handle).map(|one| describe_cut(one, from, one.copy().cut))
+                };
+                let _ = to.send(logs.into_iter().map(describe).collect());
+            }
+            UploadOrder::Unwritten { ranges, to } => {
+                let copy = |UnwrittenRange { handle, segment, bytes }| {
+                    Some(self.log(handle)?.copy_unwritten(segment, bytes))
+                };
+                let _ = to.send(ranges.into_iter().map(copy).collect());
+            }
+            UploadOrder::FlushCopied => self.flush_copied(now),
+            UploadOrder::Copied(ends) => {
+                for (handle, end) in ends {
+                    self.apply_order(handle, LogOrder::Copied(end), now, wall);
+                }
+            }
             UploadOrder::Fence => {
                 self.uploads.is_fenced = true;
                 self.slots.iter_mut().flatten().for_each(|one| self.uploads.apply_refusal(one));
             }
-            UploadOrder::Log(handle, order) => {
-                let Some(slot) = self.find(handle) else { return };
-                let Some(partition) = &mut self.slots[slot as usize] else { return };
-                apply(partition, order, now, wall);
-                self.uploads.apply_refusal(partition);
+            UploadOrder::Log(handle, order) => self.apply_order(handle, order, now, wall),
+        }
+    }
+
+    fn partition(&self, handle: Handle) -> Option<&OpenPartition> {
+        self.slots[self.find(handle)? as usize].as_ref()
+    }
+
+    fn flush_copied(&mut self, now: Micros) {
+        for slot in self.slots_in_use() {
+            let partition = self.get(slot).expect("it was just listed");
+            let is_wanted = partition.is_copied() && partition.closing() == Closing::No;
+            let log = partition.log_mut();
+            if is_wanted && !log.policy().promises_durable() && log.durable_end() < log.staged_end()
+            {
+                log.flush(NOBODY, now);
                 self.schedule(slot);
             }
         }
     }
-}
 
-fn apply(partition: &mut OpenPartition, order: LogOrder, now: Micros, wall: WallMs) {
-    let (closing, log) = (partition.closing(), partition.log_mut());
-    match order {
-        LogOrder::Pin(is_pinned) => log.swap_gate_mut().set_uploading(is_pinned),
-        LogOrder::Throttle(is_throttled) => partition.set_throttled(is_throttled),
-        _ if closing != Closing::No => {}
-        LogOrder::Flush => log.flush(NOBODY, now),
-        // A log that cannot roll is asked again after its next tail piece.
-        LogOrder::Roll => drop(log.roll(wall)),
-        LogOrder::Committed(manifest) => log.set_remote(manifest, wall),
+    fn apply_order(&mut self, handle: Handle, order: LogOrder, now: Micros, wall: WallMs) {
+        let Some(slot) = self.find(handle) else { return };
+        let Some(partition) = &mut self.slots[slot as usize] else { return };
+        let (closing, log) = (partition.closing(), partition.log_mut());
+        match order {
+            LogOrder::Pin(is_pinned) => log.swap_gate_mut().set_uploading(is_pinned),
+            LogOrder::Throttle(is_throttled) => partition.copy_mut().is_throttled = is_throttled,
+            LogOrder::Copied(end) => partition.set_copied(end),
+            LogOrder::Halted => partition.copy_mut().is_halted = true,
+            _ if closing != Closing::No => {}
+            LogOrder::Flush => log.flush(NOBODY, now),
+            // A log that cannot roll is asked again after the next survey.
+            LogOrder::RollBefore(end) if log.segment_base_of(log.staged_end()).get() < end => {
+                _ = log.roll(wall);
+            }
+            LogOrder::RollBefore(_) => {}
+            LogOrder::Committed(manifest) => log.set_remote(manifest, wall),
+        }
+        self.uploads.apply_refusal(partition);
+        self.schedule(slot);
     }
 }
 
@@ -77,5 +135,19 @@ fn view(partition: &OpenPartition, now: Micros) -> LogView {
         has_had_manifest: log.has_had_manifest(),
         is_direct: log.config().direct,
         swaps: log.swap_gate().swaps(),
+    }
+}
+
+fn describe_cut(partition: &OpenPartition, from: i64, last: SegmentPrefix) -> LogCut {
+    let log = partition.log();
+    LogCut {
+        mode: log.config().tiering.mode,
+        log_start: log.log_start().get(),
+        epochs: log.leader_epochs().to_vec(),
+        earlier: log.segments_between(from, last.base),
+        last,
+        compacted_to: log.swap_gate().swapped_to(),
+        has_unwritten: log.has_unwritten(),
+        is_direct: log.config().direct,
     }
 }

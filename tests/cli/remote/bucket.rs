@@ -3,14 +3,13 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use ringlog::format::remote::{Document, Root, SAVED_MANIFEST_FILE, UploadId, upload_of_key};
+use ringlog::format::remote::{SAVED_MANIFEST_FILE, UploadId, upload_of_key};
 
 use super::history::{History, LOCAL_BYTES, wait_for_state};
 use super::site::{Site, URL, wait_until};
+use super::stored::{ROOT, edit_root, parse_root};
 use crate::support::process::Server;
 use crate::support::s3::{Fault, Request};
-
-const ROOT: &str = "prefix/root";
 
 /// Starts a server with the topic `t`, of which some segments are evicted.
 fn tiered(site: &Site, args: &[&str]) -> (Server, History) {
@@ -176,13 +175,10 @@ fn objects_are_deleted_only_after_the_commit_that_drops_them_and_no_key_is_reuse
     let (server, _) = tiered(&site, &[]);
     let old = uploads_in_bucket(&site);
     site.s3.inject(|request| request.is_commit().then_some(Fault::Status(403)));
-    wait_for_state(&server, "denied");
-    let deletions = || site.s3.count(|one| !one.request.deleted_keys().is_empty());
-    let (before, denied) = (deletions(), || site.s3.count(|one| one.fault.is_some()));
+    let copy = super::stored::BucketCopy::last(&site);
     server.client().delete_topic("t").unwrap();
-    let attempts = denied();
-    wait_until(&server, "two more commits fail", || denied() >= attempts + 2);
-    assert_eq!(deletions(), before);
+    wait_until(&server, "several commits fail", || site.s3.count(|one| one.fault.is_some()) > 5);
+    assert!(copy.manifest.uploads().all(|upload| uploads_in_bucket(&site).contains(&upload)));
 
     site.s3.heal();
     let mut history = History::tiered(&server, "t");
@@ -191,7 +187,7 @@ fn objects_are_deleted_only_after_the_commit_that_drops_them_and_no_key_is_reuse
     history.wait_until_tiered(&site, "a", &server);
     let mut keys = BTreeSet::new();
     for request in site.s3.log().into_iter().map(|one| one.request) {
-        if request.method == "PUT" && !request.is_commit() && !request.key.contains("/probe-") {
+        if request.method == "PUT" && request.key.contains("/t-") {
             assert!(keys.insert(request.key.clone()), "{} is written twice", request.key);
         }
     }
@@ -200,7 +196,7 @@ fn objects_are_deleted_only_after_the_commit_that_drops_them_and_no_key_is_reuse
 /// Stops the server, and adds an object that no manifest names. Returns its key.
 fn add_orphan(site: &Site, mut server: Server) -> String {
     assert!(server.stop().success());
-    let root = Root::parse(&site.s3.get(ROOT).unwrap()).unwrap();
+    let root = parse_root(&site.s3.get(ROOT).unwrap());
     let orphan = format!("prefix/{}", root.topics[0].prefix(0).chunks(UploadId(1)));
     site.s3.put(&orphan, vec![1]);
     orphan
@@ -216,19 +212,19 @@ fn the_sweep_deletes_orphans_and_nothing_of_another_layout() {
     let server = site.serve("a", &[]);
     wait_until(&server, "the orphan is gone", || site.s3.get(&orphan).is_none());
     assert!(foreign.iter().all(|key| site.s3.get(key).is_some()));
-    assert_eq!(history.assert_bucket_is_a_prefix(&site.s3).end(), history.end());
+    assert_eq!(history.assert_bucket_is_a_prefix(&site.s3).1, history.end());
 }
 
 #[test]
 fn a_server_that_is_replaced_during_its_sweep_deletes_nothing() {
     let site = Site::new();
     let successors = add_orphan(&site, tiered(&site, &[]).0);
-    let is_listing = |request: &Request| request.query.contains_key("list-type");
+    let is_listing =
+        |request: &Request| request.query.get("prefix").is_some_and(|it| it == "prefix/");
     site.s3.inject(move |request| is_listing(request).then_some(Fault::Pause));
     let server = site.serve("a", &[]);
     wait_until(&server, "it lists", || site.s3.count(|one| one.fault.is_some()) > 0);
-    let root = Root::parse(&site.s3.get(ROOT).unwrap()).unwrap();
-    site.s3.put(ROOT, Root { commit: UploadId(2), ..root }.render());
+    edit_root(&site, |root| root["commit"] = UploadId(2).to_string().into());
     site.s3.heal();
     wait_for_state(&server, "fenced");
     assert!(site.s3.get(&successors).is_some());
@@ -315,5 +311,5 @@ fn an_emptied_partition_directory_does_not_replace_its_copy() {
     }
     let server = site.serve("a", &[]);
     wait_for_failure(&server, "to continue from the copy");
-    assert_eq!(history.assert_bucket_is_a_prefix(&site.s3).end(), history.end());
+    assert_eq!(history.assert_bucket_is_a_prefix(&site.s3).1, history.end());
 }

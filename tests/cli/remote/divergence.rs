@@ -1,22 +1,18 @@
 //! A log that differs from its copy: compaction replaces the copy, and a loss leaves it alone.
 
 use std::os::unix::fs::FileExt;
-use std::sync::mpsc::channel;
 
 use ringlog::format::builder::BatchBuilder;
 use ringlog::format::name::{FileKind, file_name};
 use ringlog::format::remote::SAVED_MANIFEST_FILE;
 
 use super::site::{Site, wait_until};
+use super::stored::BucketCopy;
 use super::upload::{
-    BucketCopy, EVICT, alter, copied_site, create, fill, put, roll, send, try_put, wait_for,
+    EVICT, UNCLEANED, alter, copied_site, create, fill, put, roll, send, try_put, wait_for,
 };
 use crate::support::process::Server;
 use crate::support::s3::Fault;
-
-/// A compacted topic whose records are too young for the cleaner.
-const UNCLEANED: [(&str, &str); 2] =
-    [("cleanup.policy", "compact"), ("min.compaction.lag.ms", "9000000000000")];
 
 /// Starts the server while no commit can succeed, and appends `keys` before the first does.
 fn outgrow_copy(site: &Site, keys: &str) -> Server {
@@ -99,7 +95,7 @@ fn a_segment_whose_files_are_all_lost_is_not_taken_for_compacted_away() {
 fn a_compaction_that_the_copy_has_missed_is_no_difference() {
     for policy in ["compact", "delete"] {
         let site = copied_site(&UNCLEANED, "a|b|b|c");
-        site.s3.inject(|request| request.is_commit().then_some(Fault::Status(400)));
+        site.s3.inject(|request| request.key.ends_with(".log").then_some(Fault::Status(400)));
         let server = site.serve("a", &["--compaction-interval", "10ms"]);
         fill(&server, "c|");
         alter(&server, &[("min.compaction.lag.ms", "0"), ("min.cleanable.dirty.ratio", "0")]);
@@ -112,25 +108,20 @@ fn a_compaction_that_the_copy_has_missed_is_no_difference() {
     }
 }
 
-/// Without the file, a directory that is compacted after a crash looks like an emptied one.
+/// No manifest was ever saved, so only the cleaner's file tells this log from an emptied one.
 #[test]
-fn a_manifest_is_saved_before_the_first_commit_of_a_copy() {
+fn a_log_that_is_compacted_while_only_the_journal_has_it_continues_its_copy() {
     let site = Site::new();
-    let (path, (to, seen)) = (site.path("a/t-0").join(SAVED_MANIFEST_FILE), channel());
-    site.s3.inject(move |request| {
-        if request.method == "PUT"
-            && request.key.contains("/t-")
-            && request.key.contains("manifest")
-        {
-            _ = to.send(path.exists());
-        }
-        None
-    });
+    site.s3.inject(|request| request.key.ends_with(".log").then_some(Fault::Status(400)));
+    let server = site.serve("a", &["--compaction-interval", "10ms"]);
+    create(&server, &[("cleanup.policy", "compact")]);
+    fill(&server, "aba|");
+    wait_until(&server, "a pass ends", || !server.lines("compacted up to offset 3").is_empty());
+    server.kill();
+    assert_eq!(BucketCopy::last(&site).keys().join(""), "aba", "the cleaner waits for the tick");
+    site.s3.heal();
     let server = site.serve("a", &[]);
-    create(&server, &[]);
-    put(&server, "a");
-    wait_for(&server, "the record is copied", |it| it.copied_end == 1);
-    assert_eq!(seen.try_recv(), Ok(true));
+    wait_until(&server, "it is copied", || BucketCopy::last(&site).keys().join("") == "ba");
 }
 
 #[test]
@@ -154,9 +145,8 @@ fn a_segment_that_compaction_changes_at_the_same_size_is_copied_again() {
     alter(&server, &[("min.compaction.lag.ms", "0")]);
     wait_until(&server, "a pass ends", || !server.lines("compacted up to offset 6").is_empty());
     put(&server, "b");
-    wait_for(&server, "the record is copied", |it| it.copied_end == 7);
+    wait_until(&server, "it is copied", || BucketCopy::last(&site).keys().join("") == "-x-y-zpab");
     let copy = BucketCopy::last(&site);
-    assert_eq!(copy.keys().join(""), "-x-y-zpab");
     assert_eq!(copy.manifest.segments[0].bytes, before[0].bytes);
     assert_eq!(copy.manifest.segments[1].upload, before[1].upload, "an unchanged copy stays");
 }
@@ -172,7 +162,7 @@ fn a_segment_that_is_lost_from_the_disk_stays_in_the_bucket() {
 }
 
 #[test]
-fn a_segment_that_rots_before_its_upload_does_not_replace_its_tail_pieces() {
+fn a_segment_that_rots_before_its_upload_does_not_replace_its_ticks() {
     let site = copied_site(&[], "ab");
     let server = site.serve("a", &[]);
     put(&server, "c");

@@ -5,8 +5,6 @@ use std::time::Duration;
 use ringlog::client::{Client, Error};
 use ringlog::format::batch::{self, Codec};
 use ringlog::format::builder::BatchBuilder;
-use ringlog::format::name::FileKind;
-use ringlog::format::remote::{Document, Manifest, Root};
 use ringlog::io::sim::Prng;
 use ringlog::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
 use ringlog::protocol::offsets::special;
@@ -15,6 +13,7 @@ use ringlog::protocol::stats::{RemoteRequest, RemoteResponse};
 use ringlog::types::AckLevel;
 
 use super::site::{Site, wait_until};
+use super::stored::BucketCopy;
 use crate::support::process::Server;
 use crate::support::s3::S3;
 
@@ -166,36 +165,24 @@ impl History {
         part.bytes.to_vec()
     }
 
-    /// Checks the bucket: its manifest names only objects that exist, and its segments and tail
-    /// pieces are a prefix of the acked batches. Returns the manifest.
+    /// Checks the bucket: its manifest names only objects that exist, and its segments and ticks
+    /// are a prefix of the acked batches. Returns the end of the segments, and that of all.
     #[track_caller]
-    pub fn assert_bucket_is_a_prefix(&self, s3: &S3) -> Manifest {
-        let objects = s3.objects();
-        let get = |key: &str| {
-            objects.get(&format!("prefix/{key}")).unwrap_or_else(|| panic!("{key} is missing"))
+    pub fn assert_bucket_is_a_prefix(&self, s3: &S3) -> (i64, i64) {
+        let Some(copy) = BucketCopy::read(s3.objects(), self.topic, self.partition) else {
+            return (0, 0);
         };
-        let root = objects.get("prefix/root").map(|bytes| Root::parse(bytes).unwrap());
-        let topics = root.map_or(Vec::new(), |root| root.topics);
-        let topic = topics.iter().find(|topic| topic.name == self.topic);
-        let found = topic.and_then(|topic| {
-            Some((topic.prefix(self.partition), topic.partitions[self.partition as usize]?))
-        });
-        let Some((prefix, upload)) = found else { return Manifest::default() };
-        let manifest = Manifest::parse(get(&prefix.manifest(upload))).unwrap();
-        manifest.keys(&prefix).iter().for_each(|key| _ = get(key));
-        let segments = manifest.segments.iter().map(|one| one.key(&prefix, FileKind::Log));
-        let keys = segments.chain(manifest.tail.iter().map(|piece| piece.key(&prefix)));
-        let copied: Vec<u8> = keys.flat_map(|key| get(&key).to_vec()).collect();
+        let (copied, manifest) = (copy.bytes(), &copy.manifest);
         assert_eq!(without_epochs(&copied).len(), copied.len(), "an object ends in a batch");
         assert!(self.bytes.starts_with(&without_epochs(&copied)), "other records: {manifest:?}");
-        manifest
+        (manifest.segments_end().unwrap_or(0), copy.end())
     }
 
     /// Checks that each segment that is gone from the data directory `name` has a committed copy.
     #[track_caller]
     pub fn assert_evicted_are_copied(&self, site: &Site, name: &str) {
         let first_local = self.local_segments(site, name)[0];
-        let copied = self.assert_bucket_is_a_prefix(&site.s3).segments_end().unwrap_or(0);
+        let copied = self.assert_bucket_is_a_prefix(&site.s3).0;
         assert!(first_local <= copied, "offsets {copied} to {first_local} have no copy");
     }
 
@@ -207,16 +194,14 @@ impl History {
     #[track_caller]
     pub fn wait_until_tiered(&self, site: &Site, name: &str, server: &Server) {
         wait_until(server, "all is copied and the old segments are evicted", || {
-            let manifest = self.assert_bucket_is_a_prefix(&site.s3);
+            let ends = self.assert_bucket_is_a_prefix(&site.s3);
             let local = self.local_segments(site, name);
             // As in Kafka, a segment stays if the rest would be smaller than the limit.
             let rest = local.get(1).map_or(0, |base| {
                 let second = batch::scan(&self.bytes).find(|one| one.header.base_offset == *base);
                 second.map_or(0, |second| self.bytes.len() - second.pos)
             });
-            manifest.end() == self.end()
-                && manifest.segments_end().unwrap_or(0) == local[local.len() - 1]
-                && rest <= LOCAL_BYTES
+            ends == (local[local.len() - 1], self.end()) && rest <= LOCAL_BYTES
         });
         self.assert_evicted_are_copied(site, name);
     }

@@ -4,8 +4,9 @@ use std::fs;
 
 use ringlog::format::remote::{Document, Manifest, SAVED_MANIFEST_FILE, upload_of_key};
 
-use super::history::{History, LOCAL_BYTES, SEGMENT_BYTES, wait_for_state};
+use super::history::{History, LOCAL_BYTES, wait_for_state};
 use super::site::{Site, wait_until};
+use super::stored::has_records;
 use crate::support::s3::{Fault, Request};
 
 /// Gives `fault` to the first write that `is_step` accepts, and lets all later writes hang.
@@ -68,8 +69,7 @@ where
 
 #[test]
 fn a_kill_at_the_upload_of_a_segment_loses_nothing() {
-    // Unlike a tail piece, a segment is nearly full.
-    kill_at(LOCAL_BYTES, || |put| put.key.ends_with(".log") && put.body.len() > SEGMENT_BYTES / 4);
+    kill_at(LOCAL_BYTES, || |put| put.key.ends_with(".log"));
 }
 
 #[test]
@@ -83,8 +83,8 @@ fn a_kill_at_the_upload_of_a_chunk_table_loses_nothing() {
 }
 
 #[test]
-fn a_kill_at_the_upload_of_a_tail_piece_loses_nothing() {
-    kill_at(1, || |put| put.key.ends_with(".log"));
+fn a_kill_at_the_upload_of_a_tick_loses_nothing() {
+    kill_at(1, || |put| put.is_tick() && has_records(&put.body, "t"));
 }
 
 #[test]
@@ -104,7 +104,8 @@ fn a_kill_at_the_deletion_of_dropped_objects_loses_nothing() {
 
 #[test]
 fn a_kill_at_the_probe_or_the_first_commit_does_not_lock_the_server_out() {
-    let steps: [fn(&Request) -> bool; 2] = [Request::is_write, Request::is_commit];
+    let steps: [fn(&Request) -> bool; 3] =
+        [Request::is_write, Request::is_commit, Request::is_tick];
     let cases = steps.map(|step| [(step, Fault::Hang), (step, Fault::ApplyAndHang)]);
     for (step, fault) in cases.concat() {
         let site = Site::new();

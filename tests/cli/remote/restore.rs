@@ -5,14 +5,14 @@ use std::fs;
 use std::process::Stdio;
 use std::time::Duration;
 
-use ringlog::format::remote::{Document, Root};
 use serde_json::Value;
 
+use super::history::wait_for_state;
 use super::site::{Site, URL, wait_until};
+use super::stored::{ROOT, has_records, parse_root, tick_key};
 use crate::support::process::Server;
 use crate::support::s3::Fault;
 
-const ROOT: &str = "prefix/root";
 const TIERED: &str = "--config remote.storage.enable=true";
 
 fn try_ask(server: &Server, words: &str) -> (i32, String, String) {
@@ -20,7 +20,7 @@ fn try_ask(server: &Server, words: &str) -> (i32, String, String) {
     crate::run(&words.split(' ').chain(server).collect::<Vec<_>>())
 }
 
-fn ask(server: &Server, words: &str) -> String {
+pub fn ask(server: &Server, words: &str) -> String {
     let (code, out, error) = try_ask(server, words);
     assert_eq!(code, 0, "{words}: {error}\n{}", server.log_text());
     out
@@ -39,10 +39,10 @@ fn status(server: &Server) -> Value {
 
 /// Waits until the bucket has all that the server had at the call.
 pub fn wait_for_copy(site: &Site, server: &Server) {
-    let commits = site.s3.commits();
+    let ticks = site.s3.ticks();
     wait_until(server, "all is copied", || {
         let is_copied = |one: &Value| one["copied_end"] == one["end"];
-        site.s3.commits() > commits + 1
+        site.s3.ticks() > ticks + 1
             && status(server)["partitions"].as_array().unwrap().iter().all(is_copied)
     });
 }
@@ -50,6 +50,7 @@ pub fn wait_for_copy(site: &Site, server: &Server) {
 /// A server with evicted segments and a tail, a compacted topic, an uncopied one, and a group.
 fn filled(site: &Site) -> Server {
     let server = site.serve("old", &["--topic-default", "retention.ms=-1"]);
+    wait_for_state(&server, "ok");
     let evicted = "--config local.retention.bytes=0 --config file.delete.delay.ms=0";
     ask(&server, &format!("topic create events --partitions 2 {TIERED} {evicted}"));
     ask(&server, &format!("topic create prices {TIERED} --config cleanup.policy=compact"));
@@ -63,7 +64,11 @@ fn filled(site: &Site) -> Server {
         }
     }
     wait_for_copy(site, &server);
-    // This becomes a second tail piece.
+    wait_until(&server, "the segments are copied", || {
+        let is_sealed = |one: &&Value| one["segments_end"] == 20;
+        status(&server)["partitions"].as_array().unwrap().iter().filter(is_sealed).count() == 2
+    });
+    // This goes into another tick.
     assert_eq!(produce(site, &server, "events --partition 0"), 0);
     server.client().delete_records("events", 0, 3).unwrap();
     ask(&server, "consume events --group billing --count 7");
@@ -93,15 +98,9 @@ pub fn restore(site: &Site, name: &str, flags: &[&str]) -> (i32, String, String)
     site.run(&[&["remote", "restore", "--data-dir", dir.to_str().unwrap()], flags].concat())
 }
 
-/// Sets the interval that the root declares, by which a restore judges whether its owner is alive.
-fn declare_interval(site: &Site, interval_ms: u64) {
-    let root = Root::parse(&site.s3.get(ROOT).unwrap()).unwrap();
-    site.s3.put(ROOT, Root { interval_ms, ..root }.render());
-}
-
 fn key_of(site: &Site, topic: &str, name: &str) -> String {
     let is_it = |key: &String| key.starts_with(&format!("prefix/{topic}-")) && key.ends_with(name);
-    let root = Root::parse(&site.s3.get(ROOT).unwrap()).unwrap();
+    let root = parse_root(&site.s3.get(ROOT).unwrap());
     let manifests = root.manifests().map(|(prefix, id)| format!("prefix/{}", prefix.manifest(id)));
     let manifests: Vec<_> = manifests.map(|key| site.s3.get(&key).unwrap()).collect();
     let manifests = String::from_utf8(manifests.concat()).unwrap();
@@ -124,14 +123,15 @@ fn the_bucket_alone_restores_records_settings_and_group_offsets_twice() {
     let row: Vec<_> = row.split_whitespace().collect();
     assert_eq!([row[1], row[3], row[4], row[5]], ["3", "20", "40", "40"], "{shown}");
     assert!(shown.starts_with(&format!("{URL}: ok")) && !shown.contains("prices"), "{shown}");
-    for (lost, new) in [("old", "new"), ("new", "newer")] {
+    for (lost, new, end) in [("old", "new", 40), ("new", "newer", 50)] {
         let saved = contents(&server);
         server.kill();
         fs::remove_dir_all(site.path(lost)).unwrap();
         std::thread::sleep(Duration::from_millis(200));
         let (code, _, error) = restore(&site, new, &[]);
         assert_eq!(code, 0, "{error}");
-        assert_eq!(site.local_segments(&format!("{new}/events-0")), [20]);
+        let local = site.local_segments(&format!("{new}/events-0"));
+        assert!(local[0] >= 20 && local.ends_with(&[end]), "{local:?}");
         // These defaults would delete every record, if the topics had none of their own.
         server = site.serve(new, &["--topic-default", "retention.ms=1"]);
         assert_eq!(contents(&server), saved, "{}", server.log_text());
@@ -150,22 +150,19 @@ fn a_group_resumes_at_the_restored_end_and_no_producer_id_is_reused() {
     let site = Site::new();
     let server = filled(&site);
     // From now on only the group's offsets reach the bucket.
-    site.s3.inject(|request| {
-        let is_records = request.key.contains("/events-") && request.key.ends_with(".log");
-        (request.is_write() && is_records).then_some(Fault::Status(400))
-    });
+    ask(&server, "topic alter events --config remote.log.copy.disable=true");
     for topic in ["events --partition 0", "scratch"] {
         assert_eq!(produce(&site, &server, topic), 0);
     }
     for topic in ["events", "scratch"] {
         ask(&server, &format!("consume {topic} --group billing"));
     }
-    let commits = site.s3.commits();
+    let ticks = site.s3.ticks();
     wait_until(&server, "the offsets are copied", || {
         let status = try_ask(&server, "remote status __consumer_offsets --json").1;
         let is_copied = |one: &Value| one["copied_end"] == one["end"];
         let status: Value = status.parse().unwrap();
-        site.s3.commits() > commits + 1
+        site.s3.ticks() > ticks + 1
             && status["partitions"].as_array().unwrap().iter().all(is_copied)
     });
     let last_batch = |dir: &str| {
@@ -198,7 +195,7 @@ fn a_restore_fences_a_live_server_only_by_force_and_never_overwrites_a_directory
     let (code, _, error) = restore(&site, "new", &[]);
     assert!(code == 1 && error.contains("has no root"), "{error}");
     let slow = site.serve("old", &["--remote-interval", "1h"]);
-    wait_until(&slow, "the commit after the claim", || site.s3.commits() >= 2);
+    wait_until(&slow, "the tick after the fence", || site.s3.ticks() >= 2);
     let (code, _, error) = restore(&site, "new", &[]);
     assert!(code == 1 && error.contains("--force"), "{error}");
     slow.kill();
@@ -222,7 +219,9 @@ fn partition_files(site: &Site, name: &str) -> BTreeMap<String, Vec<u8>> {
         let name = path.strip_prefix(site.path(name)).unwrap().display().to_string();
         (name, fs::read(path).unwrap())
     };
-    files.map(|entry| read(entry.unwrap().path())).collect()
+    // Each restore has another leader epoch.
+    let paths = files.map(|entry| entry.unwrap().path());
+    paths.filter(|path| !path.ends_with("leader-epoch-checkpoint")).map(read).collect()
 }
 
 #[test]
@@ -231,7 +230,11 @@ fn a_restore_that_is_killed_at_any_request_is_repeated_and_never_served_in_part(
     let server = filled(&site);
     let saved = contents(&server);
     server.kill();
-    declare_interval(&site, 3_600_000);
+    // By this interval, a restore judges whether the owner is alive.
+    let slow =
+        site.serve("old", &["--topic-default", "retention.ms=-1", "--remote-interval", "1h"]);
+    wait_for_state(&slow, "ok");
+    slow.kill();
     assert_eq!(restore(&site, "whole", &["--force"]).0, 0);
     let whole = partition_files(&site, "whole");
     let faults = [Fault::Hang, Fault::ApplyAndHang];
@@ -257,7 +260,8 @@ fn a_restore_that_is_killed_at_any_request_is_repeated_and_never_served_in_part(
             assert!(step > 10, "only {step} requests");
             break name;
         }
-        was_commit = site.s3.log()[requests + step].request.is_commit();
+        let request = &site.s3.log()[requests + step].request;
+        was_commit = request.is_commit() || request.is_tick();
         site.s3.heal();
         let has_fenced = site.s3.commits() > commits;
         if has_fenced {
@@ -287,13 +291,16 @@ fn verify_names_each_damaged_object_and_a_restore_passes_one_only_on_request() {
         keys
     };
     assert_eq!(findings(&["--deep"]), [""; 0]);
-    let [segment, piece] = [10, 30].map(|at| key_of(&site, "events", &format!("{at:020}.log")));
+    let segment = key_of(&site, "events", &format!("{:020}.log", 10));
+    let mut ticks = (0..site.s3.ticks() as u64).map(tick_key);
+    let tick =
+        ticks.rfind(|key| site.s3.get(key).is_some_and(|it| has_records(&it, "events"))).unwrap();
     let table = key_of(&site, "prices", "chunks");
-    [&segment, &piece, &table].into_iter().for_each(|key| flip_a_bit(&site, key));
+    [&segment, &tick, &table].into_iter().for_each(|key| flip_a_bit(&site, key));
     let index = key_of(&site, "events", ".timeindex");
     site.s3.remove(&index);
     assert_eq!(findings(&[]), [index.clone(), table.clone()]);
-    let mut all = [segment, piece, index, table];
+    let mut all = [segment, tick, index, table];
     all.sort();
     assert_eq!(findings(&["--deep"]), all);
 

@@ -1,8 +1,6 @@
 //! Transactions in a tiered topic: eviction, an outage and a restore.
 
-use ringlog::protocol::offsets::special::{EARLIEST, LATEST};
 use ringlog_client::Isolation;
-use ringlog_kafka::stored::TRANSACTIONS_TOPIC;
 
 use super::restore::{restore, wait_for_copy};
 use super::site::{Site, wait_until};
@@ -10,7 +8,6 @@ use crate::aborted::{assert_committed, producer, read, roll, send};
 use crate::support::process::Server;
 use crate::support::s3::Fault;
 
-/// With this default, `__transaction_state` may be copied too.
 const COPY_ALL: [&str; 2] = ["--topic-default", "remote.storage.enable=true"];
 const EVICTED: [(&str, &str); 2] = [("local.retention.bytes", "0"), ("file.delete.delay.ms", "0")];
 
@@ -71,7 +68,7 @@ fn a_transaction_ends_while_the_lag_bound_refuses_records() {
 /// The bucket has the coordinator's commit of a later transaction, but of the partition only the
 /// records of one that was then aborted.
 #[test]
-fn a_restore_aborts_what_is_open_whatever_the_coordinator_did_later() {
+fn a_restore_aborts_what_is_open_outside_the_cut_whatever_the_coordinator_did_later() {
     let compacted = [("cleanup.policy", "compact")];
     for (configs, has_tail) in [(&EVICTED[..], true), (&EVICTED[..], false), (&compacted[..], true)]
     {
@@ -87,25 +84,20 @@ fn a_restore_aborts_what_is_open_whatever_the_coordinator_did_later() {
             send(&mut two, "c1");
         }
         wait_for_copy(&site, &server);
-        site.s3.inject(|request| {
-            let is_records = request.key.contains("/t-") && request.key.ends_with(".log");
-            (request.is_write() && is_records).then_some(Fault::Status(400))
-        });
+        super::upload::alter(&server, &[("remote.log.copy.disable", "true")]);
         one.abort().unwrap();
         send(&mut one, "d1");
         one.commit().unwrap();
-        let commits = site.s3.commits();
-        wait_until(&server, "the state is copied", || site.s3.commits() > commits + 2);
+        let ticks = site.s3.ticks();
+        wait_until(&server, "the state is copied", || site.s3.ticks() > ticks + 2);
         drop((one, two));
         server.kill();
-        site.s3.heal();
 
         let (code, _, told) = restore(&site, "new", &["--force"]);
         assert!(code == 0 && told.contains("aborted (markers: 2)"), "{told}");
         let wanted = if has_tail { "b1 e1" } else { "e1" };
         let server = site.serve("new", &COPY_ALL);
-        let offset = |at| server.client().list_offsets(TRANSACTIONS_TOPIC, 0, at).unwrap().0;
-        assert!(offset(EARLIEST) > 0 && offset(EARLIEST) == offset(LATEST), "no id may resume");
+        super::upload::alter(&server, &[("remote.log.copy.disable", "false")]);
         let mut one = producer(&server, "one");
         send(&mut one, "e1");
         one.commit().unwrap();

@@ -1,6 +1,5 @@
 //! What is uploaded, and when.
 
-use std::collections::BTreeMap;
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::os::unix::fs::FileExt;
@@ -11,23 +10,26 @@ use ringlog::format::batch::{self, Codec};
 use ringlog::format::builder::BatchBuilder;
 use ringlog::format::checksum::crc32c;
 use ringlog::format::name::{FileKind, file_name};
-use ringlog::format::record::records;
-use ringlog::format::remote::{
-    CHUNK_BYTES, ChunkTable, Document, Manifest, PartitionPrefix, Root, SAVED_MANIFEST_FILE,
-    TailPiece, UploadId,
-};
+use ringlog::format::remote::{CHUNK_BYTES, ChunkTable, Document, SAVED_MANIFEST_FILE};
 use ringlog::protocol::produce::ProduceRequest;
 use ringlog::protocol::stats::{CopiedPartition, RemoteRequest, RemoteResponse};
 use ringlog::types::AckLevel;
 
+use super::history::wait_for_state;
+use super::restore::wait_for_copy;
 use super::site::{Site, wait_until};
+use super::stored::{BucketCopy, has_records, parse_root};
 use crate::support::process::{Server, free_address};
 use crate::support::s3::Fault;
 
 const ENABLE: &str = "remote.storage.enable";
 pub(super) const EVICT: (&str, &str) = ("local.retention.bytes", "1");
+/// A compacted topic whose records are too young for the cleaner.
+pub(super) const UNCLEANED: [(&str, &str); 2] =
+    [("cleanup.policy", "compact"), ("min.compaction.lag.ms", "9000000000000")];
 
 pub(super) fn create(server: &Server, configs: &[(&str, &str)]) {
+    wait_for_state(server, "ok");
     let common = [(ENABLE, "true"), ("retention.ms", "-1"), ("file.delete.delay.ms", "0")];
     server.client().create_topic("t", 1, &[&common, configs].concat()).unwrap();
 }
@@ -84,118 +86,22 @@ pub(super) fn copied_site(configs: &[(&str, &str)], keys: &str) -> Site {
     create(&server, configs);
     fill(&server, keys);
     let end = keys.replace('|', "").len() as i64;
-    wait_for(&server, "all is copied", |it| it.copied_end == end && it.pending_bytes == 0);
+    let sealed = keys[..keys.rfind('|').unwrap_or(0)].replace('|', "").len() as i64;
+    wait_for(&server, "all is copied", |it| (it.segments_end, it.copied_end) == (sealed, end));
     assert!(server.stop().success());
     site
 }
 
-/// A committed copy of the topic's partition, with all objects that were ever uploaded.
-pub(super) struct BucketCopy {
-    prefix: PartitionPrefix,
-    pub manifest: Manifest,
-    objects: BTreeMap<String, Vec<u8>>,
-}
-
-impl BucketCopy {
-    /// The copy that each commit so far has named, in order.
-    fn history(site: &Site) -> Vec<BucketCopy> {
-        let (mut objects, mut copies) = (BTreeMap::new(), Vec::new());
-        for request in site.s3.log().into_iter().filter_map(|it| it.status.and(Some(it.request))) {
-            if request.is_commit() {
-                let root = Root::parse(&request.body).unwrap();
-                let found = root.manifests().find(|(it, _)| it.to_string().starts_with("t-"));
-                let Some((prefix, id)) = found else { continue };
-                let manifest: &Vec<u8> = &objects[&prefix.manifest(id)];
-                let manifest = Manifest::parse(manifest).unwrap();
-                copies.push(BucketCopy { prefix, manifest, objects: objects.clone() });
-            } else if request.method == "PUT" {
-                objects.insert(request.key["prefix/".len()..].to_owned(), request.body.to_vec());
-            }
-        }
-        copies
-    }
-
-    pub fn last(site: &Site) -> BucketCopy {
-        BucketCopy::history(site).pop().expect("a commit with the topic's manifest")
-    }
-
-    /// The key of each record, with a `-` in front for a tombstone.
-    pub fn keys(&self) -> Vec<String> {
-        let segments = self.manifest.segments.iter().map(|it| it.key(&self.prefix, FileKind::Log));
-        let names = segments.chain(self.manifest.tail.iter().map(|it| it.key(&self.prefix)));
-        let bytes: Vec<u8> = names.flat_map(|name| self.objects[&name].clone()).collect();
-        let all = batch::scan(&bytes).flat_map(|one| records(one.payload(), &one.header));
-        let text = |key: Option<&[u8]>| String::from_utf8(key.unwrap().to_vec()).unwrap();
-        all.map(Result::unwrap)
-            .map(|it| it.value.map_or("-", |_| "").to_owned() + &text(it.key))
-            .collect()
-    }
-}
-
-fn is_segment_upload(key: &str) -> bool {
-    key.ends_with(".log")
-}
-
 fn wait_for_upload_request(site: &Site, server: &Server) {
-    wait_until(server, "an upload begins", || {
-        site.s3.count(|it| it.fault.is_some() && is_segment_upload(&it.request.key)) > 0
-    });
+    wait_until(server, "an upload begins", || site.s3.count(|it| it.fault.is_some()) > 0);
 }
 
-fn pause_uploads(site: &Site) {
-    site.s3.inject(|request| is_segment_upload(&request.key).then_some(Fault::Pause));
+fn pause_records(site: &Site) {
+    site.s3.inject(|it| (it.is_tick() && has_records(&it.body, "t")).then_some(Fault::Pause));
 }
 
 fn topic_objects(site: &Site) -> Vec<String> {
     site.s3.keys().into_iter().filter(|key| key.starts_with("prefix/t-")).collect()
-}
-
-#[test]
-fn a_quiet_partition_is_flushed_and_copied_in_pieces_that_its_sealed_segment_replaces() {
-    let site = Site::new();
-    let server = site.serve("a", &["--flush", "os"]);
-    create(&server, &[]);
-    for (end, key) in (1..).zip(["a", "b", "c"]) {
-        put(&server, key);
-        wait_for(&server, "the record is copied", |it| it.copied_end == end);
-    }
-    let copy = BucketCopy::last(&site);
-    assert_eq!((copy.manifest.tail.len(), copy.keys().join("")), (3, "abc".into()));
-    for piece in &copy.manifest.tail {
-        assert_eq!(piece.crc, crc32c(&copy.objects[&piece.key(&copy.prefix)]));
-    }
-    assert_eq!(site.local_segments("a/t-0"), [0], "a tail piece rolls nothing");
-    roll(&server);
-    wait_for(&server, "the segment is copied", |it| it.segments_end == 3 && it.pending_bytes == 0);
-    let copy = BucketCopy::last(&site);
-    assert_eq!((copy.manifest.tail.len(), copy.keys().join("")), (0, "abc".into()));
-    wait_until(&server, "the pieces are deleted", || {
-        topic_objects(&site).iter().filter(|key| is_segment_upload(key)).count() == 1
-    });
-}
-
-#[test]
-fn a_segment_rolls_at_256_tail_pieces() {
-    let site = Site::new();
-    let mut server = site.serve("a", &[]);
-    create(&server, &[]);
-    put(&server, "a");
-    wait_for(&server, "the record is copied", |it| it.copied_end == 1);
-    assert!(server.stop().success());
-    // Empty pieces stand in for 253 commits.
-    let root = Root::parse(&site.s3.get("prefix/root").unwrap()).unwrap();
-    let (prefix, id) = root.manifests().next().unwrap();
-    let mut manifest = BucketCopy::last(&site).manifest;
-    let empty = (1..=253).map(|id| TailPiece { upload: UploadId(id), ..TailPiece::default() });
-    manifest.tail.splice(0..0, empty);
-    site.s3.put(&format!("prefix/{}", prefix.manifest(id)), manifest.render());
-
-    let server = site.serve("a", &[]);
-    put(&server, "b");
-    wait_for(&server, "the 255th piece is copied", |it| it.copied_end == 2);
-    put(&server, "c");
-    wait_for(&server, "the sealed segment is copied", |it| it.segments_end == 3);
-    assert_eq!(site.local_segments("a/t-0"), [0, 3]);
 }
 
 #[test]
@@ -205,7 +111,7 @@ fn retention_shrinks_the_manifest_and_the_bucket() {
     alter(&server, &[("retention.bytes", "1")]);
     wait_until(&server, "only the tail is left", || {
         let copy = BucketCopy::last(&site);
-        copy.manifest.segments.is_empty() && copy.keys() == ["d"] && topic_objects(&site).len() == 2
+        copy.manifest.segments.is_empty() && copy.keys() == ["d"] && topic_objects(&site).len() == 1
     });
 }
 
@@ -226,7 +132,7 @@ fn a_hung_upload_shows_as_lag_and_the_bound_refuses_appends_until_it_ends() {
     let (site, metrics) = (Site::new(), free_address());
     let server = site.serve("a", &["--remote-lag-max", "200ms", "--metrics", &metrics]);
     create(&server, &[]);
-    pause_uploads(&site);
+    pause_records(&site);
     put(&server, "a");
     wait_for(&server, "the lag shows", |it| it.lag_ms > 200 && it.pending_bytes > 0);
     let refusal = try_put(&server, "b", Some(b"")).unwrap_err().to_string();
@@ -265,15 +171,16 @@ fn neither_damage_nor_missing_side_files_block_an_upload() {
     // One batch gets a wrong base offset, and one a length, which no checksum covers.
     log.write_all_at(&[0x7f], len + 4).unwrap();
     log.write_all_at(&[0x7f], 3 * len + 8).unwrap();
+    wait_for_copy(&site, &server);
     alter(&server, &[("remote.log.copy.disable", "false")]);
     wait_for(&server, "the segment is copied", |it| it.segments_end == 5);
 
-    let BucketCopy { prefix, manifest, objects } = BucketCopy::last(&site);
-    let segment = manifest.segments[0];
+    let copy = BucketCopy::last(&site);
+    let (prefix, segment) = (copy.prefix.clone(), copy.manifest.segments[0]);
     assert!(!segment.has_snapshot);
-    let bytes = &objects[&segment.key(&prefix, FileKind::Log)];
+    let bytes = copy.object(&segment.key(&prefix, FileKind::Log));
     assert_eq!(*bytes, std::fs::read(file(0, FileKind::Log)).unwrap());
-    let table = ChunkTable::parse(&objects[&prefix.chunks(segment.upload)]).unwrap();
+    let table = ChunkTable::parse(copy.object(&prefix.chunks(segment.upload))).unwrap();
     let rows = table.rows.iter().map(|row| (row.first_offset, row.position, row.is_damaged));
     assert!(rows.eq((0..5).map(|at| (at as i64, at * len, at % 2 == 1))), "{table:?}");
 }
@@ -287,11 +194,11 @@ fn a_large_segment_goes_up_in_parts_and_its_chunks_are_whole_batches() {
     roll(&server);
     wait_for(&server, "the segment is copied", |it| it.segments_end == 10);
     assert_eq!(site.s3.count(|it| it.request.query.contains_key("partNumber")), 2);
-    let BucketCopy { prefix, manifest, objects } = BucketCopy::last(&site);
-    let segment = manifest.segments[0];
+    let copy = BucketCopy::last(&site);
+    let (prefix, segment) = (copy.prefix.clone(), copy.manifest.segments[0]);
     let bytes = site.s3.get(&format!("prefix/{}", segment.key(&prefix, FileKind::Log))).unwrap();
     assert!(bytes == std::fs::read(site.path("a/t-0").join(file_name(0, FileKind::Log))).unwrap());
-    let table = ChunkTable::parse(&objects[&prefix.chunks(segment.upload)]).unwrap();
+    let table = ChunkTable::parse(copy.object(&prefix.chunks(segment.upload))).unwrap();
     assert!(table.rows.len() == 2 && table.rows[1].position >= CHUNK_BYTES, "{table:?}");
     for (at, row) in table.rows.iter().enumerate() {
         let range = table.range(at).unwrap();
@@ -321,15 +228,17 @@ fn a_compacted_topic_is_mirrored_and_no_commit_brings_a_deleted_key_back() {
     let site = Site::new();
     let server = site.serve("a", &["--compaction-interval", "10ms"]);
     let eager = [("min.cleanable.dirty.ratio", "0"), ("delete.retention.ms", "0")];
-    create(&server, &[&eager[..], &[EVICT, ("cleanup.policy", "compact")]].concat());
+    create(&server, &[&eager[..], &[EVICT], &UNCLEANED].concat());
     put(&server, "gone");
     put(&server, "kept");
     roll(&server);
     wait_for(&server, "the value is copied", |it| it.segments_end == 2);
     // The cleaner removes the value and its tombstone while the tombstone's upload is under way.
-    pause_uploads(&site);
+    site.s3.inject(|request| request.key.ends_with(".log").then_some(Fault::Pause));
     try_put(&server, "gone", None).unwrap();
+    roll(&server);
     wait_for_upload_request(&site, &server);
+    alter(&server, &[("min.compaction.lag.ms", "0")]);
     wait_until(&server, "the key is compacted away", || {
         put(&server, "filler");
         roll(&server);
@@ -341,9 +250,9 @@ fn a_compacted_topic_is_mirrored_and_no_commit_brings_a_deleted_key_back() {
     let end = server.client().flush("t", 0).unwrap().get();
     wait_until(&server, "the copy is compacted", || {
         let copy = BucketCopy::last(&site);
-        copy.manifest.end() == end && copy.keys() == ["kept", "filler"]
+        copy.end() == end && copy.keys() == ["kept", "filler"]
     });
-    for copy in BucketCopy::history(&site).iter().filter(|copy| copy.manifest.end() > 2) {
+    for copy in BucketCopy::history(&site).iter().filter(|copy| copy.end() > 2) {
         let keys = copy.keys();
         let last = keys.iter().rfind(|key| key.ends_with("gone"));
         assert!(last.is_none_or(|key| key == "-gone"), "{keys:?}");
@@ -356,8 +265,8 @@ fn an_upload_for_a_deleted_topic_never_reaches_its_successor() {
     let site = Site::new();
     let server = site.serve("a", &[]);
     create(&server, &[]);
-    put(&server, "old");
-    wait_for(&server, "the record is copied", |it| it.copied_end == 1);
+    fill(&server, "o|p");
+    wait_for(&server, "the segment is copied", |it| it.segments_end == 1);
     let old = topic_objects(&site);
     // The commit of a sealed segment is under way, so its manifest is yet to be saved.
     let mut has_manifest = false;
@@ -374,7 +283,9 @@ fn an_upload_for_a_deleted_topic_never_reaches_its_successor() {
     assert!(!old.is_empty() && !site.path("a/t-0").join(SAVED_MANIFEST_FILE).exists());
     alter(&server, &[("remote.log.copy.disable", "false")]);
     put(&server, "new");
-    wait_until(&server, "the record is copied", || BucketCopy::last(&site).keys() == ["new"]);
+    wait_until(&server, "the record is copied", || {
+        BucketCopy::read(site.s3.objects(), "t", 0).is_some_and(|it| it.keys() == ["new"])
+    });
 }
 
 #[test]
@@ -389,8 +300,7 @@ fn switching_tiering_off_and_on_during_a_commit_evicts_nothing_whose_copy_is_del
     wait_for(&server, "the segments are copied", |it| it.segments_end == 2);
     let old = topic_objects(&site);
     site.s3.inject(|request| {
-        let drops =
-            request.is_commit() && Root::parse(&request.body).unwrap().manifests().count() == 0;
+        let drops = request.is_commit() && parse_root(&request.body).manifests().count() == 0;
         drops.then_some(Fault::Pause)
     });
     alter(&server, &[(ENABLE, "false"), ("remote.log.delete.on.disable", "true")]);
@@ -406,7 +316,9 @@ fn switching_tiering_off_and_on_during_a_commit_evicts_nothing_whose_copy_is_del
     assert!(
         copy.manifest.keys(&copy.prefix).iter().all(|it| keys.contains(&format!("prefix/{it}")))
     );
-    assert!(old.iter().all(|key| !keys.contains(key)));
+    wait_until(&server, "the old copy is deleted", || {
+        old.iter().all(|key| site.s3.get(key).is_none())
+    });
 
     alter(&server, &[(ENABLE, "false")]);
     wait_until(&server, "the copy is deleted", || topic_objects(&site).is_empty());
@@ -415,13 +327,6 @@ fn switching_tiering_off_and_on_during_a_commit_evicts_nothing_whose_copy_is_del
 
 #[test]
 fn a_clean_stop_commits_all_records_and_a_restart_continues_the_tail() {
-    let mut attempts = (0..10).filter_map(|_| copied_by_two_clean_stops());
-    assert_eq!(attempts.next().expect("every attempt has left records behind"), ["a", "b"]);
-}
-
-/// Returns the keys in the bucket. `None` means that the machine was so slow that the timeout of
-/// the last commit has expired.
-fn copied_by_two_clean_stops() -> Option<Vec<String>> {
     let site = Site::new();
     for key in ["a", "b"] {
         let mut server = site.serve("a", &["--remote-interval", "1h", "--flush", "os"]);
@@ -429,25 +334,19 @@ fn copied_by_two_clean_stops() -> Option<Vec<String>> {
             create(&server, &[]);
         }
         put(&server, key);
-        let began = Instant::now();
-        assert!(server.stop().success());
-        let is_copied = |copy: &BucketCopy| copy.keys().last().is_some_and(|last| last == key);
-        if !BucketCopy::history(&site).last().is_some_and(is_copied) {
-            assert!(began.elapsed() >= Duration::from_secs(3), "{}", server.log_text());
-            return None;
-        }
+        assert!(server.stop().success(), "{}", server.log_text());
     }
-    Some(BucketCopy::last(&site).keys())
+    assert_eq!(BucketCopy::last(&site).keys(), ["a", "b"]);
 }
 
 #[test]
-fn a_hung_store_does_not_keep_the_server_from_stopping() {
+fn a_hung_store_does_not_keep_the_server_from_stopping_and_the_exit_code_tells() {
     let site = Site::new();
     let mut server = site.serve("a", &[]);
     create(&server, &[]);
-    pause_uploads(&site);
+    pause_records(&site);
     put(&server, "a");
     wait_for_upload_request(&site, &server);
-    assert!(server.stop().success());
+    assert_eq!(server.stop().code(), Some(1));
     assert!(server.log_text().contains("bytes that are not copied"), "{}", server.log_text());
 }

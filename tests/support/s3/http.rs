@@ -48,9 +48,14 @@ impl Request {
         !matches!(self.method.as_str(), "GET" | "HEAD")
     }
 
-    /// True for a PUT of the root, which is the commit.
+    /// True for a PUT of the root.
     pub fn is_commit(&self) -> bool {
         self.method == "PUT" && self.key.ends_with("/root")
+    }
+
+    /// True for a PUT of a tick or a fence.
+    pub fn is_tick(&self) -> bool {
+        self.key.contains("/journal/") && self.headers.contains_key("if-none-match")
     }
 
     /// The keys that a DELETE or a bulk delete names.

@@ -114,6 +114,11 @@ impl S3 {
         self.count(|exchange| exchange.request.is_commit() && exchange.status == Some(200))
     }
 
+    /// The number of successful PUTs of a tick or a fence.
+    pub fn ticks(&self) -> usize {
+        self.count(|exchange| exchange.request.is_tick() && exchange.status == Some(200))
+    }
+
     pub fn keys(&self) -> Vec<String> {
         self.state().bucket.keys()
     }

@@ -1,42 +1,51 @@
-//! Commits to the bucket, fences, and deletes what no commit needs.
+//! Commits the root, and fences other servers.
 //!
 //! A commit uploads the changed manifests, saves the new root on disk as *pending*, and overwrites
 //! the root with `If-Match`. After any unclear answer the bucket's root decides: the pending one
 //! means success, its predecessor means "send it again", and any other means another owner. No
 //! clock or lease is involved. Objects are deleted only after a commit that does not name them.
+//!
+//! Ticks are written without the root, so each start and each takeover has three steps. It *claims*
+//! the root, which ends the old owner's commits. It writes a *fence* at the journal's end, which
+//! ends that owner's ticks. It *confirms* by another commit, which proves that nobody has claimed
+//! the root meanwhile, and so that the fence has not taken the place of a deleted tick.
 
 mod error;
 mod ownership;
 mod probe;
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 
 use super::host::host;
+use super::reader::{
+    BucketView, Manifests, READ_AHEAD, StoredManifest, TickReader, read_manifests,
+};
 use super::store::{ETag, Store, StoreError, StoreErrorKind};
 use crate::format::remote::{
-    Document, Manifest, PartitionPrefix, ROOT_KEY, Root, UploadId, upload_of_key,
+    BucketState, Document, FENCE, Manifest, PartitionPrefix, ROOT_KEY, UploadId, sequence_of_key,
+    tick_key, upload_of_key,
 };
 use ownership::Ownership;
 
 pub(crate) use error::CommitError;
 pub(crate) use ownership::{STATE_FILE, check_state_file};
-pub(crate) use probe::probe;
+pub(crate) use probe::{is_probe_key, probe};
 
-/// Manifests that are uploaded or downloaded at once.
+/// Manifests that are uploaded at once.
 const MANIFESTS_IN_FLIGHT: usize = 16;
 /// How often one call sends a root that gets 409 or 412 although its predecessor is in place.
 const SENDS_MAX: usize = 3;
+/// How often a fence may lose the race for a sequence number. The old owner gives up sooner, at its
+/// next commit.
+const FENCES_MAX: usize = 100;
 /// Limit on the keys that wait for deletion. The sweep finds those beyond it.
 const DROPPED_MAX: usize = 100_000;
 
 type CommitResult<T> = Result<T, CommitError>;
-
-/// Manifests with the ids under which they were uploaded.
-type Manifests = BTreeMap<PartitionPrefix, (UploadId, Arc<Manifest>)>;
 
 pub(crate) struct Committer {
     store: Store,
@@ -45,7 +54,7 @@ pub(crate) struct Committer {
     fenced: Option<String>,
     /// The committed root's version. `None` while it is uncertain which root the bucket has.
     tag: Option<ETag>,
-    root: Root,
+    state: BucketState,
     manifests: Manifests,
     /// Keys that a commit has dropped, and that are not deleted yet.
     dropped: Vec<String>,
@@ -86,23 +95,24 @@ impl Committer {
         }
     }
 
-    /// Makes `data_dir` the owner of the prefix if its root is still `seen`, which fences the
-    /// previous owner. No server starts on the directory before `finish_restore`: it would commit
-    /// an incomplete list of topics, and delete the others. The caller has run `probe`.
+    /// Claims the root for `data_dir`, if it is still the one that was `seen`. A `fence` and a
+    /// commit must follow. No server starts on the directory before `finish_restore`: it would
+    /// commit an incomplete list of topics, and delete the others. The caller has run `probe`.
     pub(crate) async fn take_over(
         store: Store,
         data_dir: &Path,
-        seen: &Root,
+        seen: &BucketView,
     ) -> CommitResult<Committer> {
         let ownership = Ownership {
             url: store.url().to_string(),
-            committed: Some(seen.commit),
-            pending: Some(stamped(seen.clone())),
+            committed: Some(seen.checkpoint.root.commit),
+            pending: Some(stamped(claimed(seen.checkpoint.clone()))),
             fenced_by: None,
             is_restoring: true,
         };
         ownership.save(data_dir)?;
         let mut committer = Committer::new(store, data_dir, ownership);
+        committer.manifests.clone_from(&seen.manifests);
         committer.sync().await?;
         Ok(committer)
     }
@@ -111,7 +121,7 @@ impl Committer {
     /// written. Empty if there is no such restore.
     pub(crate) fn unfinished_restore(data_dir: &Path) -> CommitResult<Vec<UploadId>> {
         let saved = Ownership::load(data_dir)?.filter(|it| it.is_restoring).unwrap_or_default();
-        Ok(saved.committed.into_iter().chain(saved.pending.map(|root| root.commit)).collect())
+        Ok(saved.committed.into_iter().chain(saved.pending.map(|it| it.root.commit)).collect())
     }
 
     pub(crate) fn finish_restore(&mut self) -> CommitResult<()> {
@@ -126,7 +136,7 @@ impl Committer {
             data_dir: data_dir.to_path_buf(),
             ownership,
             tag: None,
-            root: Root::default(),
+            state: BucketState::default(),
             manifests: Manifests::new(),
             dropped: Vec::new(),
         }
@@ -138,12 +148,42 @@ impl Committer {
     }
 
     /// The committed root, as of the last successful `sync` or `commit`.
-    pub(crate) fn root(&self) -> &Root {
-        &self.root
+    pub(crate) fn state(&self) -> &BucketState {
+        &self.state
     }
 
-    pub(crate) fn manifest(&self, prefix: &PartitionPrefix) -> Option<&Arc<Manifest>> {
-        self.manifests.get(prefix).map(|(_, manifest)| manifest)
+    /// Fails if the partition's manifest is missing or corrupt.
+    pub(crate) fn manifest(
+        &self,
+        prefix: &PartitionPrefix,
+    ) -> Result<Option<Arc<Manifest>>, StoreError> {
+        self.manifests.get(prefix).map(|it| it.manifest.clone()).transpose()
+    }
+
+    /// Claims the root again, which this directory has written in an earlier run.
+    pub(crate) async fn claim(&mut self) -> CommitResult<()> {
+        self.sync().await?;
+        self.commit(claimed(self.state.clone()), Vec::new()).await
+    }
+
+    /// Ends the journal of the claimed root with a fence. Returns the state to confirm, and whether
+    /// the old owner had stopped cleanly.
+    pub(crate) async fn fence(&self, ticks: &mut TickReader) -> CommitResult<(BucketState, bool)> {
+        let mut state = self.state.clone();
+        ticks.restart();
+        for _ in 0..FENCES_MAX {
+            ticks.advance(&self.store, &mut state, READ_AHEAD).await?;
+            match self.store.put_if(&tick_key(state.journal.next), FENCE.into(), None).await {
+                Err(error) if error.kind == StoreErrorKind::Precondition => continue,
+                written => written?,
+            };
+            let had_ended = state.journal.has_ended;
+            state.skip();
+            state.journal.is_claimed = false;
+            return Ok((state, had_ended));
+        }
+        let url = self.store.url();
+        Err(CommitError::Refused(format!("another server keeps writing to {url}; stop it")))
     }
 
     /// Finds out what is committed, after a start or a failed commit. It completes a pending
@@ -154,10 +194,10 @@ impl Committer {
         }
         let mut sends = 0;
         while self.tag.is_none() {
-            let found = self.store.get_versioned::<Root>(ROOT_KEY).await?;
-            let id = found.as_ref().map(|(root, _)| root.commit);
+            let found = self.store.get_versioned::<BucketState>(ROOT_KEY).await?;
+            let id = found.as_ref().map(|(state, _)| state.root.commit);
             let pending = self.ownership.pending.clone();
-            let has_landed = pending.as_ref().is_some_and(|root| Some(root.commit) == id);
+            let has_landed = pending.as_ref().is_some_and(|state| Some(state.root.commit) == id);
             if !has_landed && id != self.ownership.committed {
                 return Err(self.on_foreign_root(id));
             }
@@ -176,85 +216,58 @@ impl Committer {
         Ok(())
     }
 
-    /// Commits `root` with the `changed` manifests. A partition that is `Some` in `root` gets its
-    /// changed manifest, or else keeps its committed one; the id given there is ignored.
+    /// Commits `root` with the `changed` manifests, where `None` drops one. All other partitions
+    /// keep their committed ones; the ids in `root` are ignored.
     ///
     /// After an error, the next `sync` may still complete the commit.
     pub(crate) async fn commit(
         &mut self,
-        mut root: Root,
-        changed: Vec<(PartitionPrefix, Arc<Manifest>)>,
+        mut root: BucketState,
+        changed: Vec<(PartitionPrefix, Option<Arc<Manifest>>)>,
     ) -> CommitResult<()> {
         self.sync().await?;
-        let changed: Manifests =
-            changed.into_iter().map(|(prefix, it)| (prefix, (UploadId::random(), it))).collect();
-        for topic in &mut root.topics {
+        let (mut manifests, mut puts) = (self.manifests.clone(), Vec::new());
+        for (prefix, manifest) in changed {
+            manifests.remove(&prefix);
+            let Some(manifest) = manifest else { continue };
+            manifest.validate().map_err(|why| self.unreadable(&prefix, &why))?;
+            let upload = UploadId::random();
+            let (store, key) = (self.store.clone(), prefix.manifest(upload));
+            manifests.insert(prefix, StoredManifest { upload, manifest: Ok(manifest.clone()) });
+            puts.push(async move { store.put(&key, manifest.render().into()).await });
+        }
+        for topic in &mut root.root.topics {
             for number in 0..topic.partitions.len() {
                 let prefix = topic.prefix(number as u32);
-                let id = changed.get(&prefix).or(self.manifests.get(&prefix)).map(|it| it.0);
-                topic.partitions[number] = topic.partitions[number].and(id);
+                let stored = manifests.get(&prefix);
+                topic.partitions[number] = stored.map(|it| it.upload);
+                stored
+                    .iter()
+                    .flat_map(|it| &it.manifest)
+                    .for_each(|it| root.journal.trim(&prefix, it));
             }
         }
-        self.check(&root, &changed)?;
-        let puts: Vec<_> = changed
-            .iter()
-            .map(|(prefix, (id, manifest))| {
-                let (store, key, manifest) =
-                    (self.store.clone(), prefix.manifest(*id), manifest.clone());
-                async move { store.put(&key, manifest.render().into()).await }
-            })
-            .collect();
+        root.validate().map_err(|why| self.unreadable(&ROOT_KEY, &why))?;
         stream::iter(puts).buffer_unordered(MANIFESTS_IN_FLIGHT).try_collect::<()>().await?;
         let root = self.save_pending(root)?;
         let current = self.tag.take();
         match self.store.put_if(ROOT_KEY, root.render().into(), current.as_ref()).await {
-            Ok(tag) => self.adopt(root, tag, changed).await,
+            Ok(tag) => self.adopt(root, tag, manifests).await,
             Err(error) if error.kind == StoreErrorKind::Precondition => self.sync().await,
             Err(error) => Err(error.into()),
         }
     }
 
-    /// Deletes the objects that commits have dropped. Call it after the logs have learnt of them.
-    pub(crate) async fn delete_dropped(&mut self) -> CommitResult<()> {
-        if self.dropped.is_empty() {
-            return Ok(());
-        }
-        // A pending root might name an upload again.
-        self.sync().await?;
-        let live = self.live_uploads();
-        self.dropped.retain(|key| upload_of_key(key).is_some_and(|id| !live.contains(&id)));
-        self.store.delete(self.dropped.clone()).await?;
-        self.dropped.clear();
-        Ok(())
-    }
-
-    /// Deletes the objects of our layout that belong neither to the root nor to the `uncommitted`
-    /// uploads, and returns their number. The commit after the listing proves that the listed
-    /// objects are not a successor's.
-    pub(crate) async fn sweep(
-        &mut self,
-        uncommitted: impl FnOnce() -> HashSet<UploadId>,
-    ) -> CommitResult<usize> {
-        self.sync().await?;
-        let listed = self.store.list().await?;
-        let mut live = uncommitted();
-        live.extend(self.live_uploads());
-        let is_orphan = |key: &String| {
-            upload_of_key(key).map_or(probe::is_probe_key(key), |id| !live.contains(&id))
-        };
-        let orphans: Vec<String> = listed.into_iter().map(|it| it.key).filter(is_orphan).collect();
-        let count = orphans.len();
-        if count > 0 {
-            self.commit(self.root.clone(), Vec::new()).await?;
-            self.store.delete(orphans).await?;
-        }
-        Ok(count)
+    /// The keys that commits have dropped. A later commit may have named their uploads again.
+    pub(crate) fn take_dropped(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.dropped)
     }
 
     /// Checks that the prefix is unused and the store is fit, and returns an empty first root.
-    async fn prepare_claim(&mut self) -> CommitResult<Root> {
-        let listed = self.store.list().await?;
-        if let Some(object) = listed.iter().find(|object| upload_of_key(&object.key).is_some()) {
+    async fn prepare_claim(&mut self) -> CommitResult<BucketState> {
+        let listed = self.store.list("").await?;
+        let is_ours = |key| upload_of_key(key).is_some() || sequence_of_key(key).is_some();
+        if let Some(object) = listed.iter().find(|object| is_ours(&object.key)) {
             return Err(CommitError::Occupied(format!(
                 "{} has no root, but it has another server's objects, such as {}; put its root \
                  back, or restart with another prefix. Appends are refused",
@@ -263,32 +276,17 @@ impl Committer {
             )));
         }
         probe::probe(&self.store).await?;
-        self.save_pending(Root::default())
+        self.save_pending(BucketState::default())
     }
 
-    /// Refuses a commit that could not be read back, or would replace another cluster's topics.
-    fn check(&self, root: &Root, changed: &Manifests) -> CommitResult<()> {
-        let (url, owner) = (self.store.url(), &self.root.cluster_id);
-        if !owner.is_empty() && *owner != root.cluster_id {
-            return Err(CommitError::Refused(format!(
-                "{url} belongs to cluster {owner:?}, but the data directory to {:?}; run `ringlog \
-                 remote restore` into an empty directory",
-                root.cluster_id
-            )));
-        }
-        let invalid = |what: &dyn std::fmt::Display, why| {
-            CommitError::Refused(format!(
-                "cannot commit {what} to {url}: {why}; please report this"
-            ))
-        };
-        root.validate().map_err(|why| invalid(&ROOT_KEY, why))?;
-        changed.iter().try_for_each(|(prefix, (_, manifest))| {
-            manifest.validate().map_err(|why| invalid(prefix, why))
-        })
+    /// The refusal of a commit that could not be read back.
+    fn unreadable(&self, what: &dyn std::fmt::Display, why: &str) -> CommitError {
+        let url = self.store.url();
+        CommitError::Refused(format!("cannot commit {what} to {url}: {why}; please report this"))
     }
 
     /// Gives `root` a new id, and saves it durably. Only then may it be sent.
-    fn save_pending(&mut self, root: Root) -> CommitResult<Root> {
+    fn save_pending(&mut self, root: BucketState) -> CommitResult<BucketState> {
         let root = stamped(root);
         let ownership = Ownership { pending: Some(root.clone()), ..self.ownership.clone() };
         ownership.save(&self.data_dir)?;
@@ -298,31 +296,20 @@ impl Committer {
 
     /// Makes a root of ours, which the bucket is known to have, the committed one. Manifests that
     /// are neither in `known` nor already committed are downloaded.
-    async fn adopt(&mut self, root: Root, tag: ETag, known: Manifests) -> CommitResult<()> {
-        let (mut manifests, mut gets) = (Manifests::new(), Vec::new());
-        for (prefix, id) in root.manifests() {
-            let candidates = [known.get(&prefix), self.manifests.get(&prefix)];
-            if let Some(manifest) = candidates.into_iter().flatten().find(|it| it.0 == id) {
-                manifests.insert(prefix, manifest.clone());
-                continue;
-            }
-            let store = self.store.clone();
-            gets.push(async move {
-                let manifest = store.get_document(&prefix.manifest(id)).await?;
-                Ok::<_, StoreError>((prefix, (id, Arc::new(manifest))))
-            });
-        }
-        let gets = stream::iter(gets).buffer_unordered(MANIFESTS_IN_FLIGHT);
-        manifests.extend(gets.try_collect::<Vec<_>>().await?);
-        let ownership =
-            Ownership { committed: Some(root.commit), pending: None, ..self.ownership.clone() };
+    async fn adopt(&mut self, root: BucketState, tag: ETag, known: Manifests) -> CommitResult<()> {
+        let manifests = read_manifests(&self.store, &root.root, &[&known, &self.manifests]).await?;
+        let ownership = Ownership {
+            committed: Some(root.root.commit),
+            pending: None,
+            ..self.ownership.clone()
+        };
         if self.ownership.committed.is_none() {
             // From now on, a missing root is an error and not a first start.
             ownership.save(&self.data_dir)?;
         }
         self.dropped.extend(dropped_keys(&self.manifests, &manifests));
         self.dropped.truncate(DROPPED_MAX);
-        (self.ownership, self.root, self.manifests) = (ownership, root, manifests);
+        (self.ownership, self.state, self.manifests) = (ownership, root, manifests);
         self.tag = Some(tag);
         Ok(())
     }
@@ -353,13 +340,28 @@ impl Committer {
         CommitError::Fenced(self.fenced.insert(fenced_message(url, found)).clone())
     }
 
-    fn live_uploads(&self) -> HashSet<UploadId> {
-        self.manifests.values().flat_map(|(id, manifest)| manifest.uploads().chain([*id])).collect()
+    /// The uploads that the root names, as far as its manifests can be read.
+    pub(crate) fn live_uploads(&self) -> HashSet<UploadId> {
+        let manifests = self.manifests.values().flat_map(|it| &it.manifest);
+        manifests
+            .flat_map(|it| it.uploads())
+            .chain(self.manifests.values().map(|it| it.upload))
+            .collect()
+    }
+
+    pub(crate) fn has_lost_manifests(&self) -> bool {
+        self.manifests.values().any(|it| it.manifest.is_err())
     }
 }
 
-fn stamped(root: Root) -> Root {
-    Root { commit: UploadId::random(), committed_ms: host().wall_ms(), ..root }
+fn stamped(mut state: BucketState) -> BucketState {
+    (state.root.commit, state.root.committed_ms) = (UploadId::random(), host().wall_ms());
+    state
+}
+
+fn claimed(mut state: BucketState) -> BucketState {
+    state.journal.is_claimed = true;
+    state
 }
 
 fn fenced_message(url: &str, by: UploadId) -> String {
@@ -372,12 +374,13 @@ fn fenced_message(url: &str, by: UploadId) -> String {
 /// The keys that `old` names and `new` does not.
 fn dropped_keys(old: &Manifests, new: &Manifests) -> Vec<String> {
     let mut keys = Vec::new();
-    for (prefix, (id, manifest)) in old {
-        let successor = new.get(prefix);
-        if successor.is_some_and(|it| it.0 == *id) {
+    for (prefix, StoredManifest { upload: id, manifest }) in old {
+        let (successor, Ok(manifest)) = (new.get(prefix), manifest) else { continue };
+        if successor.is_some_and(|it| it.upload == *id || it.manifest.is_err()) {
             continue;
         }
-        let kept: HashSet<UploadId> = successor.iter().flat_map(|it| it.1.uploads()).collect();
+        let kept: HashSet<UploadId> =
+            successor.iter().flat_map(|it| &it.manifest).flat_map(|it| it.uploads()).collect();
         let segments = manifest.segments.iter().filter(|it| !kept.contains(&it.upload));
         keys.extend(segments.flat_map(|segment| segment.keys(prefix)));
         let pieces = manifest.tail.iter().filter(|it| !kept.contains(&it.upload));

@@ -5,7 +5,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 use super::error::CommitError;
-use crate::format::remote::{DOCUMENT_BYTES_MAX, Document, Root, UploadId};
+use crate::format::remote::{BucketState, DOCUMENT_BYTES_MAX, Document, UploadId};
 use crate::server::remote::host::host;
 use crate::server::remote::store::{StoreError, StoreErrorKind};
 
@@ -19,7 +19,7 @@ pub(super) struct Ownership {
     pub committed: Option<UploadId>,
     /// The root that was to replace it. Only the bucket knows whether it has, so the file needs
     /// no second write after a commit.
-    pub pending: Option<Root>,
+    pub pending: Option<BucketState>,
     /// The id of the foreign root that fenced this directory.
     pub fenced_by: Option<UploadId>,
     /// True from a takeover until the restore has written everything.
@@ -28,9 +28,11 @@ pub(super) struct Ownership {
 
 impl Document for Ownership {
     const KIND: &'static str = "ownership";
+    /// A server that reads only version 1 would send the pending root without its journal.
+    const VERSION: u32 = 2;
 
     fn validate(&self) -> Result<(), String> {
-        self.pending.as_ref().map_or(Ok(()), Root::validate)
+        self.pending.as_ref().map_or(Ok(()), BucketState::validate)
     }
 }
 

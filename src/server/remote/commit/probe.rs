@@ -11,7 +11,7 @@ const KEY_START: &str = "probe-";
 const RACERS: usize = 3;
 
 /// Returns true for an object that an interrupted probe may have left.
-pub(super) fn is_probe_key(key: &str) -> bool {
+pub(crate) fn is_probe_key(key: &str) -> bool {
     key.strip_prefix(KEY_START).and_then(UploadId::parse).is_some()
 }
 

@@ -14,7 +14,7 @@ use tokio::sync::Semaphore;
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
 use super::host::{blocking, host};
-use super::store::{Store, StoreCounters, StoreError, StoreErrorKind};
+use super::store::{Hedge, Store, StoreCounters, StoreError, StoreErrorKind};
 use crate::format::checksum::crc32c;
 use crate::format::remote::ChunkTable;
 use crate::io::process::affinity;
@@ -106,7 +106,7 @@ pub(super) fn prepare(
 
 /// The descriptors that the thread needs: sockets, files being written, and the runtime's own.
 pub(in crate::server) fn descriptors_max(config: &ServerConfig) -> u64 {
-    config.remote().map_or(0, |_| (config.memory.downloads_max + 2 * BLOCKING_THREADS_MAX) as u64)
+    config.remote().map_or(0, |_| 2 * (config.memory.downloads_max + BLOCKING_THREADS_MAX) as u64)
 }
 
 pub(super) fn remove_cache(dir: &Path) {
@@ -121,15 +121,16 @@ fn warn_unless_missing(path: &Path, removed: std::io::Result<()>) {
 
 /// Runs up to `downloads_max` downloads at once, in the order in which they were asked for.
 async fn serve(store: Store, mut orders: UnboundedReceiver<DownloadOrder>, downloads_max: usize) {
-    let permits = Arc::new(Semaphore::new(downloads_max));
+    let shared = Arc::new((store, Semaphore::new(downloads_max), Hedge::default()));
     while let Some(order) = orders.recv().await {
         match order {
             DownloadOrder::Remove(path) => warn_unless_missing(&path, host().remove(&path)),
             DownloadOrder::Get(download, reply) => {
-                let (store, permits) = (store.clone(), Arc::clone(&permits));
+                let shared = Arc::clone(&shared);
                 tokio::spawn(async move {
+                    let (store, permits, hedge) = &*shared;
                     let _permit = permits.acquire().await;
-                    reply.send(get_checked(&store, &download).await);
+                    reply.send(get_checked(store, hedge, &download).await);
                 });
             }
         }
@@ -137,9 +138,9 @@ async fn serve(store: Store, mut orders: UnboundedReceiver<DownloadOrder>, downl
 }
 
 /// Downloads a damaged object a second time, because the network may have damaged it.
-async fn get_checked(store: &Store, download: &Download) -> Downloaded {
-    let result = match get(store, download).await {
-        Err(error) if error.kind == StoreErrorKind::Invalid => get(store, download).await,
+async fn get_checked(store: &Store, hedge: &Hedge, download: &Download) -> Downloaded {
+    let result = match get(store, hedge, download).await {
+        Err(error) if error.kind == StoreErrorKind::Invalid => get(store, hedge, download).await,
         result => result,
     };
     result.unwrap_or_else(|error| {
@@ -151,10 +152,10 @@ async fn get_checked(store: &Store, download: &Download) -> Downloaded {
     })
 }
 
-async fn get(store: &Store, download: &Download) -> Result<Downloaded, StoreError> {
+async fn get(store: &Store, hedge: &Hedge, download: &Download) -> Result<Downloaded, StoreError> {
     match download.clone() {
         Download::Table { object, segment_bytes } => {
-            let table: ChunkTable = store.get_document(&object).await?;
+            let table: ChunkTable = hedge.run(|| store.get_document(&object)).await?;
             if table.bytes != segment_bytes {
                 let bytes = table.bytes;
                 return Err(invalid(format!("it is for {bytes} bytes, not for {segment_bytes}")));
@@ -162,7 +163,7 @@ async fn get(store: &Store, download: &Download) -> Result<Downloaded, StoreErro
             Ok(Downloaded::Table(table))
         }
         Download::Chunk { object, range, crc, path } => {
-            let chunk = store.get_range(&object, range.clone()).await?;
+            let chunk = hedge.run(|| store.get_range(&object, range.clone())).await?;
             let saved = blocking(move || save(&chunk, range, crc, path)).await;
             saved.map_err(|error| local(error.to_string()))?.map(Downloaded::Chunk)
         }

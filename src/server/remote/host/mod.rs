@@ -40,6 +40,21 @@ pub(super) trait Host: Sync {
     /// Writes a file without a flush, and creates its directory if necessary.
     fn write(&self, path: &Path, bytes: &[u8]) -> io::Result<()>;
 
+    /// Creates a file that only its owner can read.
+    fn write_secret(&self, path: &Path, bytes: &[u8]) -> io::Result<()>;
+
+    /// This and `set_len` create the file if necessary.
+    fn write_at(&self, path: &Path, position: u64, bytes: &[u8]) -> io::Result<()>;
+
+    fn set_len(&self, path: &Path, len: u64) -> io::Result<()>;
+
+    fn set_modified(&self, path: &Path, time: WallMs) -> io::Result<()>;
+
+    fn create_dir(&self, path: &Path) -> io::Result<()>;
+
+    /// The names in a directory.
+    fn list(&self, path: &Path) -> io::Result<Vec<String>>;
+
     fn remove(&self, path: &Path) -> io::Result<()>;
 
     fn remove_dir_all(&self, path: &Path) -> io::Result<()>;
@@ -76,6 +91,9 @@ pub(super) trait LocalDir {
     fn unlink(&self, name: &str) -> io::Result<()>;
 
     fn sync(&self) -> io::Result<()>;
+
+    /// Calls `syncfs` on the directory's file system.
+    fn sync_fs(&self) -> io::Result<()>;
 }
 
 #[cfg(feature = "unstable-internals")]

@@ -16,6 +16,7 @@ use crate::io::Errno;
 use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
+use crate::server::access::write_private;
 use crate::tools::source::{self, ReadAt};
 use crate::types::WallMs;
 
@@ -63,6 +64,32 @@ impl Host for System {
         std::fs::write(path, bytes)
     }
 
+    fn write_secret(&self, path: &Path, bytes: &[u8]) -> io::Result<()> {
+        write_private(path, bytes)
+    }
+
+    fn write_at(&self, path: &Path, position: u64, bytes: &[u8]) -> io::Result<()> {
+        open_to_write(path)?.write_all_at(bytes, position)
+    }
+
+    fn set_len(&self, path: &Path, len: u64) -> io::Result<()> {
+        open_to_write(path)?.set_len(len)
+    }
+
+    fn set_modified(&self, path: &Path, time: WallMs) -> io::Result<()> {
+        open_to_write(path)?.set_modified(UNIX_EPOCH + Duration::from_millis(time.max(0) as u64))
+    }
+
+    fn create_dir(&self, path: &Path) -> io::Result<()> {
+        std::fs::create_dir(path)
+    }
+
+    fn list(&self, path: &Path) -> io::Result<Vec<String>> {
+        std::fs::read_dir(path)?
+            .map(|it| Ok(it?.file_name().to_string_lossy().into_owned()))
+            .collect()
+    }
+
     fn remove(&self, path: &Path) -> io::Result<()> {
         std::fs::remove_file(path)
     }
@@ -70,6 +97,10 @@ impl Host for System {
     fn remove_dir_all(&self, path: &Path) -> io::Result<()> {
         std::fs::remove_dir_all(path)
     }
+}
+
+fn open_to_write(path: &Path) -> io::Result<File> {
+    File::options().write(true).create(true).truncate(false).open(path)
 }
 
 fn wall_ms(time: SystemTime) -> WallMs {
@@ -148,5 +179,9 @@ impl LocalDir for OpenDir {
 
     fn sync(&self) -> io::Result<()> {
         self.0.sync_all()
+    }
+
+    fn sync_fs(&self) -> io::Result<()> {
+        Ok(rustix::fs::syncfs(&self.0)?)
     }
 }

@@ -1,104 +1,157 @@
-//! Writes the files of a restored data directory that follow from the root and the manifests.
-//! Nothing here is flushed: the restore ends with one `syncfs`.
+//! Writes the files that turn a replica into a data directory. Nothing here is flushed: the restore
+//! ends with one `syncfs`.
 
 use std::collections::BTreeMap;
-use std::fs;
+use std::ops::Range;
 use std::path::Path;
 
-use super::transactions::restored_part;
-use super::{RestoredTopic, failed, now_ms};
-use crate::format::checkpoint::{EpochCache, OffsetRow, render_offsets};
+use ringlog_kafka::stored::TRANSACTIONS_TOPIC;
+
+use super::error::{DamagePolicy, failed};
+use super::layout::{epochs, has_coordinator};
+use super::replica::Replica;
+use super::replica_log::ReplicaLog;
+use super::transactions::{abort_marker, segment_of, takeover_record};
+use crate::format::checkpoint::{EpochCache, EpochStart, OffsetRow, render_offsets};
 use crate::format::identity::{MetaProperties, render_partition_metadata};
-use crate::format::name::{FileKind, dir_name, file_name};
-use crate::format::remote::{Document, Manifest, RootTopic, SAVED_MANIFEST_FILE, SavedManifest};
+use crate::format::name::{FileKind, file_name};
+use crate::format::remote::{
+    BucketState, Document, LogTail, Manifest, RootTopic, SAVED_MANIFEST_FILE, SavedManifest,
+};
 use crate::log::METADATA_NAME;
 use crate::log::datadir::{Checkpoint, META};
+use crate::server::access::ACCESS_FILE_NAME;
 use crate::server::producer_ids;
-use crate::server::remote::commit::Committer;
+use crate::server::remote::host::{host, if_found};
+use crate::server::remote::reader::BucketView;
+use crate::server::remote::store::StoreError;
 use crate::server::topic_file::{self, StoredTopic, TopicFile, random_id};
 
 const EPOCHS_FILE: &str = "leader-epoch-checkpoint";
-/// The old server may have raised its leader epochs after its last commit, once per restart. The
-/// new epoch must be above those too, or their consumers would not detect the truncation.
-const EPOCH_MARGIN: i32 = 1000;
-/// The number of producer ids that the old server may have handed out after its last commit.
+/// The number of producer ids that the old server may have handed out after its last tick.
 const PRODUCER_ID_MARGIN: i64 = 1 << 32;
 
-/// All partitions get one leader epoch, because those without a copy have left no record of theirs.
-pub(super) fn new_epoch(committer: &Committer) -> i32 {
-    let manifests = committer.root().manifests().filter_map(|(it, _)| committer.manifest(&it));
-    let newest = manifests.filter_map(|it| it.epochs.last().map(|start| start.epoch)).max();
-    newest.unwrap_or(0).saturating_add(EPOCH_MARGIN)
+#[derive(Debug, Default)]
+pub(crate) struct RestoreReport {
+    pub topics: Vec<RestoredTopic>,
+    pub downloaded_bytes: u64,
+    /// The number of copies that are not a part of the consistent cut.
+    pub outside_cut: usize,
+    /// The number of abort markers that were appended, one per transaction and partition.
+    pub abort_markers: usize,
+    /// The bucket had the users and ACLs.
+    pub has_access: bool,
+    /// The errors that were passed over.
+    pub damage: Vec<String>,
 }
 
-pub(super) fn write(
-    dir: &Path,
+#[derive(Debug)]
+pub(crate) struct RestoredTopic {
+    pub name: String,
+    /// The log start and end offset of each partition, or `None` if it had no copy.
+    pub partitions: Vec<Option<Range<i64>>>,
+}
+
+/// Seals each log's tail, and begins a segment after it. So a start scans no restored record.
+pub(super) fn write_logs(
+    replica: &mut Replica,
     url: &str,
-    committer: &Committer,
-) -> Result<Vec<RestoredTopic>, String> {
-    let root = committer.root();
-    let epoch = new_epoch(committer);
-    let (mut restored, mut starts, mut ends) = (Vec::new(), Vec::new(), Vec::new());
-    for topic in &root.topics {
+    view: &BucketView,
+    was_handed_over: bool,
+    damage: &mut DamagePolicy,
+) -> Result<RestoreReport, StoreError> {
+    let (mut report, state) = (RestoreReport::default(), &view.head);
+    let (has_coordinator, epoch) = (has_coordinator(state), state.journal.leader_epoch);
+    let (no_manifest, no_tail, mut coordinator_logs) =
+        (Manifest::default(), LogTail::default(), Vec::new());
+    for topic in &state.root.topics {
         let mut partitions = Vec::new();
-        for index in 0..topic.partitions.len() as u32 {
-            let manifest = restored_part(committer, topic, index);
-            let manifest = manifest.as_deref();
-            let partition = index as i32;
-            let log_dir = dir.join(dir_name(&topic.name, partition));
-            write_partition(&log_dir, topic, manifest, epoch)?;
+        for prefix in (0..topic.partitions.len() as u32).map(|index| topic.prefix(index)) {
+            let (manifest, tail) = (view.manifest(&prefix)?, state.journal.tails.get(&prefix));
+            let (log, is_in_cut) = (replica.log(&prefix), tail.is_some_and(|tail| tail.is_in_cut));
+            let mut open = log.seal(damage)?;
+            open.retain(|_| !is_in_cut || !has_coordinator);
+            report.abort_markers += open.len();
+            write_active(log, open.iter().map(abort_marker).collect(), epoch)?;
+            write_epochs(
+                log,
+                epochs(manifest.map_or(&no_manifest, |it| it), tail.unwrap_or(&no_tail)),
+                epoch,
+            )?;
+            log.write(METADATA_NAME, render_partition_metadata(topic.uuid()))?;
             if let Some(manifest) = manifest {
-                let saved = SavedManifest::new(url, manifest);
-                write_file(&log_dir.join(SAVED_MANIFEST_FILE), saved.render())?;
-                let row = |offset| OffsetRow { topic: topic.name.clone(), partition, offset };
-                starts.push(row(manifest.log_start));
-                ends.push(row(manifest.end()));
+                log.write(SAVED_MANIFEST_FILE, SavedManifest::new(url, manifest).render())?;
             }
-            partitions.push(manifest.map(|it| it.log_start..it.end()));
+            let has_copy = manifest.is_some() || tail.is_some();
+            report.outside_cut += usize::from(has_copy && !is_in_cut);
+            partitions.push(has_copy.then(|| log.offsets()));
+            coordinator_logs
+                .extend((has_coordinator && topic.name == TRANSACTIONS_TOPIC).then_some(prefix));
         }
-        restored.push(RestoredTopic { name: topic.name.clone(), partitions });
+        report.topics.push(RestoredTopic { name: topic.name.clone(), partitions });
+    }
+    if !was_handed_over || report.outside_cut > 0 || !damage.accepted.is_empty() {
+        for prefix in &coordinator_logs {
+            write_active(replica.log(prefix), vec![takeover_record()], epoch)?;
+        }
+    }
+    Ok(report)
+}
+
+fn write_active(log: &ReplicaLog, batches: Vec<Vec<u8>>, epoch: i32) -> Result<(), StoreError> {
+    let end = log.offsets().end;
+    log.write(&file_name(end, FileKind::Log), segment_of(batches, end, epoch))
+}
+
+/// Lets `epoch` start at the restored end. The group coordinator lowers committed offsets to that
+/// point, as after any truncation.
+fn write_epochs(log: &ReplicaLog, older: &[EpochStart], epoch: i32) -> Result<(), StoreError> {
+    let mut epochs = EpochCache::new();
+    for start in older {
+        epochs.assign(start.epoch, start.start_offset);
+    }
+    epochs.assign(epoch, log.offsets().end);
+    log.write(EPOCHS_FILE, epochs.render())
+}
+
+pub(super) fn write_server_files(
+    dir: &Path,
+    BucketState { root, journal }: &BucketState,
+    report: &RestoreReport,
+    access: Option<&[u8]>,
+) -> Result<(), StoreError> {
+    let (mut starts, mut ends) = (Vec::new(), Vec::new());
+    for topic in &report.topics {
+        for (partition, offsets) in (0..).zip(&topic.partitions) {
+            let row = |offset| OffsetRow { topic: topic.name.clone(), partition, offset };
+            starts.extend(offsets.as_ref().map(|it| row(it.start)));
+            ends.extend(offsets.as_ref().map(|it| row(it.end)));
+        }
     }
     write_file(&dir.join(Checkpoint::LogStart.file_name()), render_offsets(&starts))?;
     // Below the recovery point, invalid bytes count as damage, and never as a torn tail to cut.
     write_file(&dir.join(Checkpoint::RecoveryPoint.file_name()), render_offsets(&ends))?;
     let meta = MetaProperties {
         version: 1,
-        node_id: Some(1),
+        node_id: Some(journal.node.id),
         cluster_id: Some(root.cluster_id.clone()),
         directory_id: Some(random_id()),
     };
     write_file(&dir.join(META), meta.render("written by ringlog"))?;
     // A new server starts its ids at the time in microseconds, so both bounds hold independently.
     let next_id = root.next_producer_id.saturating_add(PRODUCER_ID_MARGIN);
-    let next_id = next_id.max(now_ms().saturating_mul(1000));
+    let next_id = next_id.max(host().wall_ms().saturating_mul(1000));
     write_file(&dir.join(producer_ids::FILE_NAME), producer_ids::render(next_id))?;
     let mut file = TopicFile::default();
+    file.generation = journal.node.generation;
     file.topics = root.topics.iter().map(stored_topic).collect();
     write_file(&dir.join(topic_file::FILE_NAME), file.render())?;
-    Ok(restored)
-}
-
-/// Creates a partition's directory, in which `epoch` starts at the restored end. The coordinator
-/// lowers committed offsets to that point, as after any truncation.
-fn write_partition(
-    dir: &Path,
-    topic: &RootTopic,
-    manifest: Option<&Manifest>,
-    epoch: i32,
-) -> Result<(), String> {
-    fs::create_dir_all(dir).map_err(failed("creating", dir))?;
-    write_file(&dir.join(METADATA_NAME), render_partition_metadata(topic.uuid()))?;
-    let end = manifest.map_or(0, Manifest::end);
-    let mut epochs = EpochCache::new();
-    for start in manifest.iter().flat_map(|manifest| &manifest.epochs) {
-        epochs.assign(start.epoch, start.start_offset);
-    }
-    epochs.assign(epoch, end);
-    write_file(&dir.join(EPOCHS_FILE), epochs.render())?;
-    if manifest.is_none_or(|manifest| manifest.tail.is_empty()) {
-        write_file(&dir.join(file_name(end, FileKind::Log)), [])?;
-    }
-    Ok(())
+    let path = dir.join(ACCESS_FILE_NAME);
+    let written = match access {
+        Some(bytes) => host().write_secret(&path, bytes),
+        None => if_found(host().remove(&path)).map(drop),
+    };
+    written.map_err(failed("writing", &path))
 }
 
 /// The effective settings become the topic's own, so that the new server's defaults delete nothing.
@@ -124,6 +177,6 @@ fn stored_topic(topic: &RootTopic) -> StoredTopic {
     }
 }
 
-fn write_file(path: &Path, bytes: impl AsRef<[u8]>) -> Result<(), String> {
-    fs::write(path, bytes).map_err(failed("writing", path))
+fn write_file(path: &Path, bytes: impl AsRef<[u8]>) -> Result<(), StoreError> {
+    host().write(path, bytes.as_ref()).map_err(failed("writing", path))
 }

@@ -1,29 +1,38 @@
 //! Builds a data directory from a bucket alone, for a server that replaces a lost one.
 //!
-//! 1. Write [`UNFINISHED_MARKER`]. No server starts on a directory that has it.
-//! 2. Commit the root under a new id, which fences the old server.
-//! 3. Download what a server needs locally (`downloads`), and write the rest (`metadata`).
-//! 4. Abort the transactions that are open at the end of each copy (`transactions`).
-//! 5. Call `syncfs`, and remove the marker.
+//! A `replica` downloads the files that the `layout` asks for. Its `takeover` then fences the old
+//! server, and writes the `metadata`. A standby has the same two steps, but repeats the first.
 //!
 //! An interrupted restore is repeated from the start. It recognizes its own root by the id.
 
 mod downloads;
+mod error;
+mod layout;
 mod metadata;
+mod replica;
+mod replica_log;
+mod takeover;
 mod transactions;
 
-use std::fs::{self, File};
 use std::path::Path;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
+
+use futures_util::future::join;
 
 use super::commit::{CommitError, Committer, probe};
+use super::host::host;
+use super::reader::BucketView;
 use super::store::{Store, StoreError, StoreErrorKind};
-use crate::format::name::{PartitionDir, is_of_system};
-use crate::format::remote::{ROOT_KEY, Root};
+use crate::format::name::is_of_system;
+use crate::format::remote::{BucketState, ROOT_KEY};
 use crate::io::process::lock::{DirLock, LOCK_FILE, WithoutLocks};
+use crate::log::datadir::UNFINISHED_MARKER;
 
-/// The file that a data directory holds while a restore into it is unfinished.
-pub(crate) const UNFINISHED_MARKER: &str = "ringlog-restoring";
+pub(super) use error::{DamagePolicy, failed};
+pub(crate) use metadata::RestoreReport;
+pub(super) use replica::Replica;
+pub(super) use takeover::{Takeover, read_access};
+
 /// How often a takeover is tried against an owner that keeps committing.
 const TAKEOVERS_MAX: usize = 20;
 
@@ -35,57 +44,59 @@ pub(crate) struct RestoreOptions<'a> {
     pub accept_damage: bool,
 }
 
-#[derive(Debug)]
-pub(crate) struct RestoreReport {
-    pub topics: Vec<RestoredTopic>,
-    pub downloaded_bytes: u64,
-    /// The number of abort markers that were appended, one per transaction and partition.
-    pub abort_markers: usize,
-    /// The errors that [`RestoreOptions::accept_damage`] has passed over.
-    pub damage: Vec<String>,
-}
-
-#[derive(Debug)]
-pub(crate) struct RestoredTopic {
-    pub name: String,
-    /// The log start and end offset of each partition, or `None` if it had no copy.
-    pub partitions: Vec<Option<std::ops::Range<i64>>>,
-}
-
 /// The error says what happened and what to do.
 pub(crate) async fn restore(
     store: &Store,
     options: &RestoreOptions<'_>,
 ) -> Result<RestoreReport, String> {
     let dir = options.data_dir;
-    fs::create_dir_all(dir).map_err(failed("creating", dir))?;
-    // `syncfs` only reports write-back errors that occur after its descriptor was opened.
-    let handle = File::open(dir).map_err(failed("opening", dir))?;
-    let sync = || rustix::fs::syncfs(&handle).map_err(|e| failed("syncing", dir)(e.into()));
-    let marker = dir.join(UNFINISHED_MARKER);
-    require_empty(dir)?;
-    let _lock = DirLock::acquire(dir, WithoutLocks::Proceed).map_err(|error| error.to_string())?;
-    require_empty(dir)?;
-    let mut committer = take_over(store, options, &sync).await?;
-    let filled = async {
-        remove_partitions(dir)?;
-        let topics = metadata::write(dir, store.url(), &committer)?;
-        let (downloaded_bytes, damage) = downloads::run(store, &committer, options).await?;
-        let abort_markers =
-            transactions::abort_open(options, &topics, metadata::new_epoch(&committer))?;
-        sync()?;
-        fs::remove_file(&marker).map_err(failed("removing", &marker))?;
-        committer.finish_restore().map_err(|error| error.to_string())?;
-        Ok(RestoreReport { topics, downloaded_bytes, abort_markers, damage })
+    let _lock = lock_empty(dir)?;
+    let own_roots = Committer::unfinished_restore(dir).map_err(|error| error.to_string())?;
+    let refresh = async |view: &mut BucketView| {
+        view.refresh(store).await.map_err(|error| no_root(store, &error))?;
+        require_topics(store, &view.head)?;
+        let is_allowed = options.force || own_roots.contains(&view.checkpoint.root.commit);
+        if is_allowed { Ok(()) } else { require_silent_owner(store, &view.head) }
     };
-    filled.await.map_err(|why: String| {
-        format!("{why}\nThe old server is fenced, and the restore is unfinished: run it again")
-    })
+    let (mut view, mut last_refusal) = (BucketView::default(), String::new());
+    refresh(&mut view).await?;
+    let mut replica = Replica::begin(dir).map_err(|error| error.to_string())?;
+    let unfinished = |error: CommitError| {
+        format!(
+            "{error}\nThe restore is unfinished, and may have fenced the old server: run it again"
+        )
+    };
+    let (probed, updated) =
+        join(probe(store), replica.update(store, &view, &mut DamagePolicy::default())).await;
+    probed.map_err(|error| error.to_string())?;
+    // A live owner may have deleted objects, so only the update after the fence judges the bucket.
+    if let Some(error) = updated.err().filter(|error| error.kind == StoreErrorKind::Local) {
+        return Err(error.to_string());
+    }
+    let mut damage = DamagePolicy { accepts: options.accept_damage, accepted: Vec::new() };
+    for _ in 0..TAKEOVERS_MAX {
+        refresh(&mut view).await?;
+        match Takeover::begin(store, &mut view, &mut replica, &mut damage).await {
+            Ok(takeover) => {
+                return takeover.finish(store, &view, replica, damage).map_err(unfinished);
+            }
+            Err(CommitError::Refused(why)) => last_refusal = why,
+            Err(error) => return Err(unfinished(error)),
+        }
+    }
+    Err(last_refusal)
+}
+
+fn lock_empty(dir: &Path) -> Result<DirLock, String> {
+    std::fs::create_dir_all(dir).map_err(|error| failed("creating", dir)(error).message)?;
+    require_empty(dir)?;
+    let lock = DirLock::acquire(dir, WithoutLocks::Proceed).map_err(|error| error.to_string())?;
+    require_empty(dir).map(|()| lock)
 }
 
 /// Fails unless `dir` is empty or holds an unfinished restore.
 fn require_empty(dir: &Path) -> Result<(), String> {
-    let names = names_in(dir)?;
+    let names = host().list(dir).map_err(|error| failed("listing", dir)(error).message)?;
     let found = names.iter().find(|name| *name != LOCK_FILE && !is_of_system(name));
     let is_unfinished = names.iter().any(|name| name == UNFINISHED_MARKER)
         || Committer::unfinished_restore(dir).is_ok_and(|roots| !roots.is_empty());
@@ -99,41 +110,15 @@ fn require_empty(dir: &Path) -> Result<(), String> {
     }
 }
 
-async fn take_over(
-    store: &Store,
-    options: &RestoreOptions<'_>,
-    sync: &impl Fn() -> Result<(), String>,
-) -> Result<Committer, String> {
-    let (dir, mut last_refusal) = (options.data_dir, String::new());
-    let accepted = Committer::unfinished_restore(dir).map_err(|error| error.to_string())?;
-    let read_root = async || {
-        let root: Root = store.get_document(ROOT_KEY).await.map_err(|e| no_root(store, &e))?;
-        if root.cluster_id.is_empty() {
-            let url = store.url();
-            return Err(format!(
-                "{url} has nothing to restore: a server has claimed it, but committed no topics. \
-                 If that server is gone, delete {url}/{ROOT_KEY} to use the prefix again"
-            ));
-        }
-        if !options.force && !accepted.contains(&root.commit) {
-            require_silent_owner(store, &root)?;
-        }
-        Ok::<_, String>(root)
-    };
-    read_root().await?;
-    probe(store).await.map_err(|error| error.to_string())?;
-    let marker = dir.join(UNFINISHED_MARKER);
-    File::create(&marker).map_err(failed("creating", &marker))?;
-    sync()?;
-    // A live owner commits up to once a second, so nothing slow may precede the conditional PUT.
-    for _ in 0..TAKEOVERS_MAX {
-        match Committer::take_over(store.clone(), dir, &read_root().await?).await {
-            Ok(committer) => return Ok(committer),
-            Err(CommitError::Refused(why)) => last_refusal = why,
-            Err(error) => return Err(format!("{error}\nThe restore is unfinished: run it again")),
-        }
+fn require_topics(store: &Store, state: &BucketState) -> Result<(), String> {
+    let url = store.url();
+    if state.root.cluster_id.is_empty() {
+        return Err(format!(
+            "{url} has nothing to restore: a server has claimed it, but committed no topics. If \
+             that server is gone, delete {url}/{ROOT_KEY} and {url}/journal to use the prefix again"
+        ));
     }
-    Err(last_refusal)
+    Ok(())
 }
 
 fn no_root(store: &Store, error: &StoreError) -> String {
@@ -145,11 +130,15 @@ fn no_root(store: &Store, error: &StoreError) -> String {
     }
 }
 
-/// A live owner commits once per interval, so a root younger than two suggests one.
-fn require_silent_owner(store: &Store, root: &Root) -> Result<(), String> {
-    let age_ms = u64::try_from(now_ms().saturating_sub(root.committed_ms)).unwrap_or(0);
+/// A live owner writes a tick once per interval, so one younger than two suggests that there is
+/// one.
+fn require_silent_owner(
+    store: &Store,
+    state @ BucketState { root, .. }: &BucketState,
+) -> Result<(), String> {
+    let age_ms = u64::try_from(host().wall_ms().saturating_sub(root.committed_ms)).unwrap_or(0);
     let silence_ms = root.interval_ms.saturating_mul(2);
-    if age_ms >= silence_ms {
+    if age_ms >= silence_ms || state.is_handed_over() {
         return Ok(());
     }
     let shown = |ms| humantime::format_duration(Duration::from_millis(ms));
@@ -160,30 +149,4 @@ fn require_silent_owner(store: &Store, root: &Root) -> Result<(), String> {
         shown(age_ms),
         shown(silence_ms)
     ))
-}
-
-/// Removes what an interrupted restore has downloaded. Its other files are overwritten.
-fn remove_partitions(dir: &Path) -> Result<(), String> {
-    for name in names_in(dir)? {
-        let path = dir.join(&name);
-        if PartitionDir::parse(&name).is_ok() && !is_of_system(&name) && path.is_dir() {
-            fs::remove_dir_all(&path).map_err(failed("removing", &path))?;
-        }
-    }
-    Ok(())
-}
-
-fn names_in(dir: &Path) -> Result<Vec<String>, String> {
-    let name = |entry: fs::DirEntry| entry.file_name().to_string_lossy().into_owned();
-    let names = fs::read_dir(dir).and_then(|all| all.map(|entry| entry.map(name)).collect());
-    names.map_err(failed("listing", dir))
-}
-
-fn now_ms() -> i64 {
-    SystemTime::UNIX_EPOCH.elapsed().map_or(0, |time| time.as_millis() as i64)
-}
-
-/// Returns a function that adds the action and the path to an error.
-fn failed(what: &str, path: &Path) -> impl FnOnce(std::io::Error) -> String {
-    move |error| format!("{what} {}: {error}", path.display())
 }

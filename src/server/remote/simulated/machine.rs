@@ -11,11 +11,11 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::BoxFuture;
 
-use crate::io::Errno;
 use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
 use crate::io::op::OpenHow;
 use crate::io::sim::{Prng, SimIo, World};
+use crate::io::{Errno, FileId};
 use crate::server::remote::host::{Host, INJECTED, LocalDir, LocalFile};
 use crate::tools::source::ReadAt;
 use crate::types::{Micros, WallMs};
@@ -95,6 +95,16 @@ fn write(path: &Path, bytes: &[u8], is_flushed: bool) -> io::Result<()> {
     })
 }
 
+fn change(
+    path: &Path,
+    work: impl FnOnce(&mut BlockingFs<'_, SimIo>, FileId) -> Result<(), Errno>,
+) -> io::Result<()> {
+    with_fs(|fs| {
+        let file = fs.open(path, OpenHow { write: true, create: true, ..OpenHow::default() })?;
+        work(fs, file).and(fs.close(file))
+    })
+}
+
 /// Stands for the host that its thread has entered.
 struct Entered;
 
@@ -161,6 +171,31 @@ impl Host for Entered {
         }
     }
 
+    fn write_secret(&self, path: &Path, bytes: &[u8]) -> io::Result<()> {
+        write(path, bytes, true)
+    }
+
+    fn write_at(&self, path: &Path, position: u64, bytes: &[u8]) -> io::Result<()> {
+        change(path, |fs, file| fs.write_at(file, position, bytes))
+    }
+
+    fn set_len(&self, path: &Path, len: u64) -> io::Result<()> {
+        change(path, |fs, file| fs.truncate(file, len))
+    }
+
+    /// The simulated file system has no such call, and the file only counts as younger.
+    fn set_modified(&self, _: &Path, _: WallMs) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn create_dir(&self, path: &Path) -> io::Result<()> {
+        with_fs(|fs| fs.create_dir(path))
+    }
+
+    fn list(&self, path: &Path) -> io::Result<Vec<String>> {
+        Ok(with_fs(|fs| fs.list(path))?.into_iter().map(|entry| entry.name).collect())
+    }
+
     fn remove(&self, path: &Path) -> io::Result<()> {
         with_fs(|fs| fs.unlink(path))
     }
@@ -220,5 +255,9 @@ impl LocalDir for PathBuf {
 
     fn sync(&self) -> io::Result<()> {
         with_fs(|fs| fs.sync_dir(self))
+    }
+
+    fn sync_fs(&self) -> io::Result<()> {
+        with_fs(|fs| fs.sync_fs_at(self))
     }
 }

@@ -31,7 +31,7 @@ pub struct SimulatedTiering {
     host: Rc<SimulatedHost>,
     link: DownloadLink,
     downloads: JoinHandle<()>,
-    uploads: JoinHandle<()>,
+    uploads: JoinHandle<Result<(), String>>,
     stop: Option<oneshot::Sender<Inventory>>,
 }
 
@@ -77,7 +77,9 @@ impl SimulatedTiering {
         let Some(stop) = self.stop.take() else { return };
         self.downloads.abort();
         self.host.enter(|| remove_cache(&self.link.dir));
-        assert!(stop.send(control.inventory(0)).is_ok(), "the upload thread has panicked");
+        if control.failure().is_none() {
+            assert!(stop.send(control.inventory(0)).is_ok(), "the upload thread has panicked");
+        }
     }
 
     pub fn has_ended(&self) -> bool {

@@ -14,8 +14,6 @@ use super::error::{StoreError, StoreErrorKind};
 use crate::server::config::remote::{CredentialSource, StoreLocation};
 use crate::tools::partition::read_small;
 
-/// Time limit for one attempt of a request, including its body.
-const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(30);
 /// The library retries only briefly, so that the callers learn of an outage, report it, and retry
 /// at their own pace.
 const RETRIES: usize = 3;
@@ -45,7 +43,8 @@ pub(super) fn build(location: &StoreLocation) -> Result<Arc<dyn ObjectStore>, St
     })?;
     let is_http = location.endpoint.as_ref().is_some_and(|url| url.starts_with("http://"));
     let options = ClientOptions::new()
-        .with_timeout(ATTEMPT_TIMEOUT)
+        // `Store` sets the deadlines, which depend on the bytes in flight.
+        .with_timeout_disabled()
         .with_allow_http(is_http)
         .with_no_system_certificates(is_http && keys.is_some());
     let retry =
@@ -65,7 +64,14 @@ pub(super) fn build(location: &StoreLocation) -> Result<Arc<dyn ObjectStore>, St
         Some(keys) => builder.with_credentials(Arc::new(StaticCredentialProvider::new(keys))),
         None => with_role(builder),
     };
-    Ok(Arc::new(builder.build()?))
+    let client = builder.build().map_err(|error| {
+        let mut error = StoreError::from(error);
+        if error.message.contains("certificate") {
+            error.message += "; install ca-certificates, or name a PEM file in SSL_CERT_FILE";
+        }
+        error
+    })?;
+    Ok(Arc::new(client))
 }
 
 fn with_role(mut builder: AmazonS3Builder) -> AmazonS3Builder {

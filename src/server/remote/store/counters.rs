@@ -1,6 +1,6 @@
 //! Counts of requests and bytes, shared by the threads that use the store.
 
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 
 use super::error::StoreErrorKind;
 
@@ -21,6 +21,17 @@ pub(super) enum StoreOperation {
 pub(crate) struct StoreCounters {
     requests: [[AtomicU64; RESULTS.len()]; OPERATIONS.len()],
     bytes: [AtomicU64; OPERATIONS.len()],
+    in_flight_bytes: AtomicU64,
+    has_versions: AtomicBool,
+}
+
+/// Counts bytes as being in flight until it is dropped.
+pub(super) struct BytesInFlight<'a>(&'a AtomicU64, u64);
+
+impl Drop for BytesInFlight<'_> {
+    fn drop(&mut self) {
+        self.0.fetch_sub(self.1, Relaxed);
+    }
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -47,6 +58,24 @@ impl StoreCounters {
 
     pub(super) fn count_bytes(&self, operation: StoreOperation, bytes: usize) {
         self.bytes[operation as usize].fetch_add(bytes as u64, Relaxed);
+    }
+
+    pub(super) fn begin_transfer(&self, bytes: usize) -> BytesInFlight<'_> {
+        self.in_flight_bytes.fetch_add(bytes as u64, Relaxed);
+        BytesInFlight(&self.in_flight_bytes, bytes as u64)
+    }
+
+    pub(super) fn in_flight_bytes(&self) -> u64 {
+        self.in_flight_bytes.load(Relaxed)
+    }
+
+    pub(crate) fn uploaded_bytes(&self) -> u64 {
+        self.bytes[StoreOperation::Put as usize].load(Relaxed)
+    }
+
+    /// Notes that the bucket has versioning. Returns true the first time.
+    pub(super) fn note_versioning(&self) -> bool {
+        !self.has_versions.swap(true, Relaxed)
     }
 
     /// Returns a row for each operation and result.

@@ -6,6 +6,7 @@
 mod client;
 mod counters;
 mod error;
+mod hedge;
 
 use std::io;
 use std::ops::Range;
@@ -16,7 +17,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt, TryStreamExt, stream};
 use object_store::path::Path;
-use object_store::{GetOptions, MultipartUpload, ObjectStore, PutMode, UpdateVersion};
+use object_store::{GetOptions, MultipartUpload, ObjectStore, PutMode, PutPayload, UpdateVersion};
 
 use super::host::timeout;
 use crate::format::remote::{DOCUMENT_BYTES_MAX, Document};
@@ -25,13 +26,17 @@ use counters::StoreOperation;
 
 pub(crate) use counters::StoreCounters;
 pub(crate) use error::{StoreError, StoreErrorKind};
+pub(crate) use hedge::Hedge;
 
 /// The size of a multipart upload's parts. S3 requires at least 5 MiB, except in the last.
 pub(crate) const PART_BYTES: usize = 8 << 20;
 /// Parts in flight per upload, so that reading one overlaps with sending another.
 const PARTS_IN_FLIGHT: usize = 2;
-/// Time limit for a request with all its attempts.
-const DEADLINE: Duration = Duration::from_secs(60);
+/// Time limit for a request with all its attempts, on an idle line.
+const DEADLINE: Duration = Duration::from_secs(30);
+/// All requests share the line, and the library reports no progress. So a deadline is extended by
+/// the time that the bytes in flight take at this rate, 1 Mbit/s.
+const BYTES_PER_SECOND_MIN: u64 = 125_000;
 /// A listing that takes longer is given up, because a faulty store could page for ever.
 const LIST_DEADLINE: Duration = Duration::from_secs(1800);
 /// S3's limit for one DeleteObjects request.
@@ -84,6 +89,11 @@ impl Store {
         Ok(self.read(key, None).await?.0)
     }
 
+    /// Reads the first bytes of an object, or all of a shorter one.
+    pub(crate) async fn get_head(&self, key: &str, bytes_max: u64) -> StoreResult<Bytes> {
+        Ok(self.read(key, Some(0..bytes_max)).await?.0)
+    }
+
     /// Reads exactly this range. An object that ends before it is an error.
     pub(crate) async fn get_range(&self, key: &str, range: Range<u64>) -> StoreResult<Bytes> {
         if range.is_empty() {
@@ -114,7 +124,7 @@ impl Store {
     }
 
     pub(crate) async fn put(&self, key: &str, bytes: Bytes) -> StoreResult<()> {
-        self.write(key, bytes, PutMode::Overwrite).await.map(drop)
+        self.write(key, bytes.into(), PutMode::Overwrite).await.map(drop)
     }
 
     /// Writes an object only if it has the version `current` (`If-Match`) or, with `None`, if it
@@ -122,7 +132,7 @@ impl Store {
     pub(crate) async fn put_if(
         &self,
         key: &str,
-        bytes: Bytes,
+        bytes: PutPayload,
         current: Option<&ETag>,
     ) -> StoreResult<ETag> {
         let mode = current.map_or(PutMode::Create, |tag| {
@@ -159,11 +169,11 @@ impl Store {
         sent
     }
 
-    /// Lists all objects under the prefix.
-    pub(crate) async fn list(&self) -> StoreResult<Vec<ListedObject>> {
+    /// Lists all objects in a folder of the prefix, or for "" in all.
+    pub(crate) async fn list(&self, folder: &str) -> StoreResult<Vec<ListedObject>> {
         let (client, prefix) = (self.client()?, self.path(""));
         let start = if prefix.as_ref().is_empty() { String::new() } else { format!("{prefix}/") };
-        let objects = client.list(Some(&prefix)).try_filter_map(|object| {
+        let objects = client.list(Some(&self.path(folder))).try_filter_map(|object| {
             let key = object.location.as_ref().strip_prefix(&start).map(str::to_string);
             std::future::ready(Ok(key.map(|key| ListedObject { key, bytes: object.size })))
         });
@@ -193,7 +203,9 @@ impl Store {
         let download = async {
             let response = client.get_opts(&path, options).await?;
             let tag = response.meta.e_tag.clone();
+            let expected = (expected as u64).min(response.meta.size) as usize;
             let (mut body, mut bytes) = (response.into_stream(), Vec::with_capacity(expected));
+            let _transfer = self.counters.begin_transfer(expected);
             while bytes.len() as u64 <= bytes_max {
                 let Some(piece) = body.try_next().await? else { break };
                 bytes.extend_from_slice(&piece);
@@ -208,11 +220,24 @@ impl Store {
         Ok((bytes.into(), tag))
     }
 
-    async fn write(&self, key: &str, bytes: Bytes, mode: PutMode) -> StoreResult<Option<String>> {
-        let (client, path, len) = (self.client()?, self.path(key), bytes.len());
-        let put = client.put_opts(&path, bytes.into(), mode.into());
+    async fn write(
+        &self,
+        key: &str,
+        bytes: PutPayload,
+        mode: PutMode,
+    ) -> StoreResult<Option<String>> {
+        let (client, path, len) = (self.client()?, self.path(key), bytes.content_length());
+        let _transfer = self.counters.begin_transfer(len);
+        let put = client.put_opts(&path, bytes, mode.into());
         let written = self.request(StoreOperation::Put, key, put).await?;
         self.counters.count_bytes(StoreOperation::Put, len);
+        if written.version.is_some_and(|id| id != "null") && self.counters.note_versioning() {
+            tracing::warn!(
+                "the bucket of {} has versioning, so it keeps all that ringlog deletes, unless a \
+                 lifecycle rule expires its noncurrent versions",
+                self.url()
+            );
+        }
         Ok(written.e_tag)
     }
 
@@ -225,6 +250,7 @@ impl Store {
         let requests = parts.map_ok(|part| {
             let (len, put) = (part.len(), upload.put_part(part.into()));
             async move {
+                let _transfer = self.counters.begin_transfer(len);
                 self.request(StoreOperation::Put, key, put).await?;
                 self.counters.count_bytes(StoreOperation::Put, len);
                 Ok(())
@@ -251,10 +277,16 @@ impl Store {
         key: &str,
         request: impl Future<Output = object_store::Result<T>>,
     ) -> StoreResult<T> {
-        let result = match timeout(deadline, request).await {
+        let (mut request, mut extension) = (pin!(request), Duration::ZERO);
+        let mut answer = timeout(deadline, &mut request).await;
+        if answer.is_none() {
+            extension = Duration::from_secs(self.counters.in_flight_bytes() / BYTES_PER_SECOND_MIN);
+            answer = timeout(extension, request).await;
+        }
+        let result = match answer {
             Some(result) => result.map_err(StoreError::from),
             None => {
-                let why = format!("no answer within {} s", deadline.as_secs());
+                let why = format!("no answer within {} s", (deadline + extension).as_secs());
                 Err(StoreError::new(StoreErrorKind::Unreachable, why))
             }
         };
@@ -285,7 +317,7 @@ impl Store {
         tag.map(ETag).ok_or_else(|| self.invalid(key, "the store sent no ETag; use another store"))
     }
 
-    fn invalid(&self, key: &str, why: impl std::fmt::Display) -> StoreError {
+    pub(super) fn invalid(&self, key: &str, why: impl std::fmt::Display) -> StoreError {
         StoreError::new(StoreErrorKind::Invalid, format!("{}/{key}: {why}", self.url()))
     }
 }

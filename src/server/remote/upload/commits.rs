@@ -1,146 +1,191 @@
-//! Commits the staged manifests, saves them, tells the shards, and only then deletes what the
-//! commit dropped.
+//! Commits the root: a checkpoint of the journal, with the staged manifests. It then settles those,
+//! and only then hands over for deletion what the commit has dropped.
 
 use std::rc::Rc;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures_util::StreamExt;
 use futures_util::stream::iter;
 
-use super::divergence::{self, Continuity};
-use super::plan::first_local;
-use super::shared::{UploadContext, state_of};
-use super::tracked::{CopyPhase, Tracked, backoff, conflict};
-use crate::format::remote::{Manifest, SAVED_MANIFEST_FILE, SavedManifest};
-use crate::policy::tiering::TieringMode;
+use super::garbage::NeededTicks;
+use super::settle::settle;
+use super::shared::{Health, Revision, UploadContext};
+use super::tracked::{CopyPhase, Membership, Tracked, backoff};
+use crate::format::remote::{BucketState, Manifest};
 use crate::server::remote::commit::{CommitError, Committer};
-use crate::server::remote::host::now;
+use crate::server::remote::host::{now, sleep, timeout};
+use crate::server::remote::reader::TickReader;
 use crate::server::remote::status::RemoteState;
-use crate::server::remote::store::StoreError;
-use crate::shard::upload::{LogOrder, LogView};
 
-const SWEEP_INTERVAL: Duration = Duration::from_secs(3600);
+/// The root is committed after this many ticks, which bounds what a start reads.
+const CHECKPOINT_TICKS: u64 = 32;
 /// The number of manifests that are saved at once.
 const SAVES_MAX: usize = 8;
+/// The pause until the control thread is asked again, while the server starts.
+const START_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-pub(super) struct CommitLoop {
+struct CommitLoop {
     cx: Rc<UploadContext>,
     committer: Committer,
+    has_fenced: bool,
     /// The revision of the topics in the last commit.
-    revision: u64,
-    /// The time at which even an idle server commits, to notice a new owner.
-    heartbeat_at: Instant,
-    sweep_at: Instant,
-    failures: u32,
-    /// The shards refuse appends until a restart, so the prefix is not claimed if it becomes free.
-    is_occupied: bool,
+    revision: Option<Revision>,
+    /// The keys of a sweep's listing, after which a commit has succeeded.
+    listed: Vec<String>,
+}
+
+/// Returns only if the prefix turns out to be another server's. A commit is never cancelled, except
+/// by the end of the thread.
+pub(super) async fn run(cx: Rc<UploadContext>, committer: Committer) {
+    let mut commits = CommitLoop {
+        cx: Rc::clone(&cx),
+        committer,
+        has_fenced: false,
+        revision: None,
+        listed: Vec::new(),
+    };
+    while !cx.refresh().await {
+        sleep(START_POLL_INTERVAL.min(cx.poll)).await;
+    }
+    let mut failures = 0;
+    while !cx.monitor.is_fenced() {
+        let began = now();
+        let pause = match commits.step().await {
+            Ok(has_committed) => {
+                failures = 0;
+                let spacing = (began + cx.poll).saturating_duration_since(now());
+                if has_committed { spacing } else { Duration::ZERO }
+            }
+            Err(error) => {
+                report(&cx, error);
+                failures += u32::from(failures < u32::MAX);
+                backoff(cx.poll, failures - 1)
+            }
+        };
+        cx.link.while_open(sleep(pause)).await;
+        if pause.is_zero() || cx.link.is_closed() {
+            timeout(cx.poll, cx.wake_commits.notified()).await;
+        }
+    }
+}
+
+fn report(cx: &UploadContext, error: CommitError) {
+    let state = match &error {
+        CommitError::Store(error) => Health::of(error).state,
+        CommitError::Refused(_) | CommitError::Occupied(_) => RemoteState::Failed,
+        CommitError::Fenced(_) => RemoteState::Fenced,
+    };
+    if matches!(error, CommitError::Occupied(_) | CommitError::Fenced(_)) {
+        cx.link.fence();
+        cx.monitor.set_fenced();
+        // This error is final, so it is logged even if another one had the same state.
+        cx.commit_health.take();
+    }
+    cx.report_commit(Health { state, error: error.to_string() });
 }
 
 impl CommitLoop {
-    pub fn new(cx: Rc<UploadContext>, committer: Committer) -> CommitLoop {
-        let (heartbeat_at, sweep_at) = (now(), now() + cx.interval);
-        CommitLoop {
-            cx,
-            committer,
-            revision: 0,
-            heartbeat_at,
-            sweep_at,
-            failures: 0,
-            is_occupied: false,
-        }
-    }
-
-    /// Commits if there is a reason to. Returns the pause before the next call.
-    pub async fn step(&mut self) -> Duration {
-        if self.is_occupied || self.cx.health.borrow().state == RemoteState::Fenced {
-            return self.cx.interval;
-        }
-        let (state, error) = match self.try_step().await {
-            Ok(()) => {
-                self.failures = 0;
-                return self.cx.tick;
-            }
-            Err(CommitError::Store(error)) => (state_of(&error), error.to_string()),
-            Err(error @ CommitError::Refused(_)) => (RemoteState::Failed, error.to_string()),
-            Err(CommitError::Occupied(why)) => {
-                self.cx.link.fence();
-                self.is_occupied = true;
-                (RemoteState::Failed, why)
-            }
-            Err(error @ CommitError::Fenced(_)) => {
-                self.cx.link.fence();
-                (RemoteState::Fenced, error.to_string())
-            }
+    /// Commits if there is a reason to, and returns true then.
+    async fn step(&mut self) -> Result<bool, CommitError> {
+        let has_committed = if self.has_fenced {
+            self.commit().await?
+        } else {
+            self.fence().await.map(|()| false)?
         };
-        self.report(state, error);
-        self.failures = self.failures.saturating_add(1);
-        backoff(self.cx.tick, self.failures - 1)
+        self.cx.report_commit(Health::OK);
+        if self.settle_all().await {
+            self.hand_over_garbage();
+        }
+        self.cx.owns_journal.set(true);
+        Ok(has_committed)
     }
 
-    async fn try_step(&mut self) -> Result<(), CommitError> {
-        self.commit().await?;
-        if !self.cx.may_upload() || !self.settle_all().await {
-            return Ok(());
-        }
-        let mut cleaned = self.committer.delete_dropped().await;
-        if cleaned.is_ok() && self.is_sweep_due() {
-            self.sweep_at = now() + SWEEP_INTERVAL;
-            cleaned = self.committer.sweep(|| self.cx.uncommitted()).await.map(drop);
-        }
-        // A store that refuses only deletions must not stop the uploads.
-        if let Err(CommitError::Store(error)) = cleaned {
-            tracing::warn!("unused objects stay in {} for now: {error}", self.cx.url);
-            return Ok(());
-        }
-        cleaned
-    }
-
-    async fn commit(&mut self) -> Result<(), CommitError> {
-        let cx = Rc::clone(&self.cx);
-        let staged = cx.partitions().into_iter().filter_map(|partition| {
-            let CopyPhase::Staged(manifest) = partition.progress.borrow().phase.clone() else {
-                return None;
-            };
-            Some((partition, manifest))
-        });
-        let mut staged: Vec<_> = staged.collect();
-        // The inventory comes second, so that it covers the producer ids in the staged records.
-        if !cx.refresh().await {
-            return Ok(());
-        }
-        let is_due = now() >= self.heartbeat_at && !cx.link.is_closed();
-        let has_news = !staged.is_empty() || cx.topics.borrow().revision != self.revision;
-        if !is_due && !has_news && cx.may_upload() {
-            return Ok(());
-        }
+    /// Takes the journal over from this directory's last run, whose PUTs may still be on their way.
+    async fn fence(&mut self) -> Result<(), CommitError> {
         self.committer.sync().await?;
-        let (revision, mut root) = {
-            let known = cx.topics.borrow();
-            staged.retain(|(partition, _)| known.partitions.contains_key(&partition.id.prefix));
-            (known.revision, known.root.clone())
-        };
-        root.interval_ms = cx.interval.as_millis() as u64;
-        let mut changed = Vec::new();
-        for (Tracked { id, .. }, manifest) in staged.iter().map(|(one, new)| (&**one, new)) {
-            match manifest {
-                Some(manifest) => changed.push((id.prefix.clone(), Arc::clone(manifest))),
-                None => (root.topics.iter_mut().filter(|topic| topic.name == id.topic.name))
-                    .for_each(|topic| topic.partitions[id.entry.index as usize] = None),
-            }
+        self.check_cluster(self.committer.state())?;
+        self.committer.claim().await?;
+        let mut ticks = TickReader::default();
+        let (head, _) = self.committer.fence(&mut ticks).await?;
+        self.check_cluster(&head)?;
+        if let Some(damage) = ticks.damage() {
+            tracing::warn!("{}; the records from this tick on are uploaded again", damage.error);
         }
-        let began = now();
-        self.committer.commit(root, changed).await?;
-        (self.revision, self.heartbeat_at) =
-            (revision, began + cx.interval.saturating_sub(cx.tick));
-        for (partition, _) in staged {
+        self.committer.commit(head, Vec::new()).await?;
+        self.cx.head.replace(self.committer.state().clone());
+        self.has_fenced = true;
+        Ok(())
+    }
+
+    /// Refuses to replace another cluster's topics.
+    fn check_cluster(&self, state: &BucketState) -> Result<(), CommitError> {
+        let (owner, own) = (&state.root.cluster_id, &self.cx.topics.borrow().catalogue.cluster_id);
+        if owner.is_empty() || owner == own {
+            return Ok(());
+        }
+        Err(CommitError::Refused(format!(
+            "{} belongs to cluster {owner:?}, but the data directory to {own:?}; run `ringlog \
+             remote restore` into an empty directory",
+            self.cx.url
+        )))
+    }
+
+    async fn commit(&mut self) -> Result<bool, CommitError> {
+        let cx = Rc::clone(&self.cx);
+        self.committer.sync().await?;
+        let staged =
+            cx.partitions().into_iter().filter_map(|one| Some((self.ready_manifest(&one)?, one)));
+        let staged: Vec<_> = staged.collect();
+        let (revision, proofs) = (cx.journaled_revision.get(), cx.proofs.borrow().len());
+        let has_listing = cx.garbage.borrow().listed.is_some();
+        let is_due = cx.head.borrow().journal.next
+            >= self.committer.state().journal.next + CHECKPOINT_TICKS
+            || revision != self.revision
+            || cx.is_tick_advancing.take()
+            || cx.commit_health.borrow().state != RemoteState::Ok;
+        if staged.is_empty() && proofs == 0 && !has_listing && !is_due {
+            return Ok(false);
+        }
+        let changed =
+            staged.iter().map(|(manifest, one)| (one.id.prefix.clone(), manifest.clone()));
+        let head = cx.head.borrow().clone();
+        self.committer.commit(head, changed.collect()).await?;
+        self.revision = revision;
+        for (manifest, partition) in staged {
+            manifest.inspect(|it| cx.head.borrow_mut().journal.trim(&partition.id.prefix, it));
             let mut progress = partition.progress.borrow_mut();
-            progress.phase = CopyPhase::Unsettled;
+            if matches!(progress.phase, CopyPhase::Staged(_)) {
+                progress.phase = CopyPhase::Unsettled;
+            }
             progress.uploads.clear();
         }
-        cx.health.borrow_mut().commits += 1;
-        self.report(RemoteState::Ok, String::new());
-        Ok(())
+        cx.proofs.borrow_mut().drain(..proofs).for_each(|proof| _ = proof.send(()));
+        let mut garbage = cx.garbage.borrow_mut();
+        garbage.needed = Some(NeededTicks::of(self.committer.state()));
+        if let Some(listed) = garbage.listed.take_if(|_| has_listing) {
+            self.listed = listed;
+        }
+        cx.commits.update(|count| count + 1);
+        Ok(true)
+    }
+
+    /// Returns a partition's staged manifest, unless that would be ahead of the last cut.
+    fn ready_manifest(&self, partition: &Tracked) -> Option<Option<Arc<Manifest>>> {
+        let (progress, head) = (partition.progress.borrow(), self.cx.head.borrow());
+        let CopyPhase::Staged(manifest) = &progress.phase else { return None };
+        let in_cut = head.journal.tails.get(&partition.id.prefix).filter(|tail| tail.is_in_cut);
+        // A failed write may have rolled the log back.
+        let needs_end = progress.staged_needs_end.min(partition.id.entry.marks.now().staged);
+        let is_ready = match progress.membership {
+            Membership::Inside => in_cut.is_some_and(|tail| tail.end >= needs_end),
+            Membership::Outside => in_cut.is_none() && self.cx.is_announced(&partition.id),
+            _ => false,
+        };
+        if !is_ready {
+            self.cx.link.signal().request_tick();
+        }
+        is_ready.then(|| manifest.clone())
     }
 
     /// Returns true if no saved manifest of an open log names what the last commit dropped.
@@ -148,117 +193,28 @@ impl CommitLoop {
         let mut unsettled = self.cx.partitions();
         unsettled.retain(|one| matches!(one.progress.borrow().phase, CopyPhase::Unsettled));
         let settling = iter(&unsettled).map(|partition| async move {
-            let committed = self.committer.manifest(&partition.id.prefix).cloned();
-            let settled = settle(&self.cx, partition, committed).await;
-            settled.map_err(|error| partition.fail(error, self.cx.tick)).is_ok()
+            let settled =
+                settle(&self.cx, partition, self.committer.manifest(&partition.id.prefix)).await;
+            settled.map_err(|error| partition.fail(error, self.cx.poll)).is_ok()
         });
         let settled: Vec<bool> = settling.buffer_unordered(SAVES_MAX).collect().await;
         !settled.contains(&false)
     }
 
-    /// A halted log may rely on objects that the root does not name.
-    fn is_sweep_due(&self) -> bool {
-        let is_halted =
-            |one: &Rc<Tracked>| matches!(one.progress.borrow().phase, CopyPhase::Halted);
-        now() >= self.sweep_at
-            && !self.cx.link.is_closed()
-            && !self.cx.partitions().iter().any(is_halted)
-    }
-
-    fn report(&self, state: RemoteState, error: String) {
-        let (mut health, url) = (self.cx.health.borrow_mut(), &self.cx.url);
-        match state {
-            _ if state == health.state && !self.is_occupied => {}
-            RemoteState::Ok => tracing::info!("copying to {url}"),
-            RemoteState::Fenced | RemoteState::Failed => tracing::error!("{error}"),
-            _ => tracing::warn!("nothing is copied for now: {error}"),
+    fn hand_over_garbage(&mut self) {
+        let (mut keys, listed) = (self.committer.take_dropped(), std::mem::take(&mut self.listed));
+        // A halted log may rely on objects that the root does not name.
+        let is_in_doubt = || {
+            self.committer.has_lost_manifests()
+                || self.cx.partitions().iter().any(|it| it.is_halted())
+        };
+        if !listed.is_empty() && !is_in_doubt() {
+            keys.extend(listed);
         }
-        (health.state, health.error) = (state, error);
-        drop(health);
-        self.cx.publish();
-    }
-}
-
-/// Saves a partition's committed manifest and sends it to the shard.
-async fn settle(
-    cx: &UploadContext,
-    partition: &Tracked,
-    committed: Option<Arc<Manifest>>,
-) -> Result<(), StoreError> {
-    let (id, was_settled) = (&partition.id, partition.progress.borrow().was_settled);
-    let before = partition.progress.borrow().committed.clone();
-    if was_settled {
-        // A change of the tail alone is not worth two flushes: only a restore reads the pieces.
-        if before.as_ref().map(|it| &it.segments) != committed.as_ref().map(|it| &it.segments) {
-            id.save(&cx.url, committed.as_deref()).await?;
-        }
-    } else {
-        // A partition that is offline keeps its copy as it is.
-        let Some(view) = cx.link.view(&id.entry).await else { return Ok(()) };
-        if let Err(why) = check_first(&view, committed.as_deref()) {
-            if let Some(copy) = committed.as_ref().filter(|_| !view.has_had_manifest) {
-                let (saved, false_start) =
-                    (SavedManifest::new(&cx.url, copy), Some(view.state.log_start));
-                id.replace_saved(Some(SavedManifest { false_start, ..saved })).await?;
-            }
-            partition.progress.borrow_mut().phase = CopyPhase::Halted;
-            return Err(conflict(why));
-        }
-        if let Some(copy) = committed.as_ref().filter(|_| view.state.mode != TieringMode::Delete) {
-            match divergence::check(cx, id, &view, copy).await? {
-                Continuity::Continues => {}
-                Continuity::Unknown => return Ok(()),
-                Continuity::Diverges(why) => {
-                    partition.progress.borrow_mut().phase = CopyPhase::Halted;
-                    return Err(conflict(why));
-                }
-                Continuity::Replaced(rest) => {
-                    tracing::warn!("{}: the log replaces its copy", id.dir.display());
-                    partition.progress.borrow_mut().phase = CopyPhase::Staged(Some(Arc::new(rest)));
-                    return Ok(());
-                }
-            }
-        }
-        if view.manifest != committed {
-            id.save(&cx.url, committed.as_deref()).await?;
+        if !keys.is_empty() {
+            let mut live = self.committer.live_uploads();
+            live.extend(self.cx.uncommitted());
+            self.cx.garbage.borrow_mut().add(keys, &live);
         }
     }
-    if let Some(manifest) = &committed {
-        cx.link.order(&id.entry, LogOrder::Committed(Arc::clone(manifest)));
-    }
-    partition.succeed();
-    let mut progress = partition.progress.borrow_mut();
-    (progress.phase, progress.committed, progress.was_settled) = (CopyPhase::Idle, committed, true);
-    Ok(())
-}
-
-/// Checks, once a run, that the log and the root agree on the evicted segments. Otherwise the next
-/// commit would drop their only copy.
-fn check_first(view: &LogView, committed: Option<&Manifest>) -> Result<(), String> {
-    let (log, first_local) = (&view.state, first_local(&view.state));
-    let end = committed.map_or(0, Manifest::end);
-    if log.log_start < log.local_start && end < first_local {
-        return Err(format!(
-            "the records before offset {first_local} are evicted, but the root does not have them: \
-             was this partition's directory moved here from another server?"
-        ));
-    }
-    let first = committed.and_then(|copy| copy.segments.first());
-    let is_lost = !view.has_had_manifest && log.mode != TieringMode::Delete;
-    if is_lost && first.is_some_and(|first| first.end <= log.log_start) {
-        return Err(format!(
-            "{SAVED_MANIFEST_FILE} was missing, and is restored from the bucket: restart the \
-             server to serve the records before offset {}",
-            log.log_start
-        ));
-    }
-    let segments_end = committed.and_then(Manifest::segments_end).unwrap_or(0);
-    if is_lost && log.staged_end < segments_end {
-        return Err(format!(
-            "the log ends at offset {}, but its copy at {segments_end}: stop the server and move \
-             the partition's .log files away, to continue from the copy",
-            log.staged_end
-        ));
-    }
-    Ok(())
 }

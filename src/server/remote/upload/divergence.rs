@@ -11,7 +11,7 @@ use super::shared::UploadContext;
 use super::tracked::{Identity, REPLACE_FILE, explain};
 use super::transfer::on_disk;
 use crate::format::name::{FileKind, file_name};
-use crate::format::remote::{COMPACTED_FILE, Manifest};
+use crate::format::remote::{COMPACTED_FILE, LogTail, Manifest, TailPiece};
 use crate::log::CopyState;
 use crate::server::remote::extents::{chunk_table, is_damage};
 use crate::server::remote::host::{host, if_found};
@@ -34,13 +34,14 @@ pub(super) async fn check(
     cx: &UploadContext,
     id: &Identity,
     view: &LogView,
-    copy: &Manifest,
+    committed: Option<&Manifest>,
+    tail: Option<&LogTail>,
 ) -> Result<Continuity, StoreError> {
+    let copy = &with_tail(committed.cloned().unwrap_or_default(), tail);
     let compacted_to = on_disk(id.dir.join(COMPACTED_FILE), |path| Ok(read_offset(path)));
     id.compacted_to.set(compacted_to.await?);
-    let request = on_disk(id.dir.join(REPLACE_FILE), |path| if_found(host().remove(path)));
     let planned = plan(id, copy, view, &[]).map(drop);
-    if request.await?.is_some() || (planned.is_err() && copy.uploads().next().is_none()) {
+    if take_replace_request(id).await? || (planned.is_err() && copy.uploads().next().is_none()) {
         return Ok(Continuity::Replaced(evicted_part(copy, &view.state)));
     }
     if let Err(why) = planned {
@@ -57,6 +58,46 @@ pub(super) async fn check(
         return Ok(Continuity::Unknown);
     }
     Ok(Continuity::Diverges(explain(difference)))
+}
+
+/// Decides about a log whose manifest the bucket has lost. Its saved one has the evicted segments.
+pub(super) async fn check_lost(
+    id: &Identity,
+    view: &LogView,
+    error: &StoreError,
+) -> Result<Continuity, StoreError> {
+    if !take_replace_request(id).await? {
+        return Ok(Continuity::Diverges(format!(
+            "{error}. Put the manifest back and restart the server; or, to upload the log again, \
+             first create {REPLACE_FILE} in the partition's directory"
+        )));
+    }
+    let saved = view.manifest.clone().unwrap_or_default();
+    Ok(Continuity::Replaced(evicted_part(&saved, &view.state)))
+}
+
+async fn take_replace_request(id: &Identity) -> Result<bool, StoreError> {
+    Ok(on_disk(id.dir.join(REPLACE_FILE), |path| if_found(host().remove(path))).await?.is_some())
+}
+
+/// Adds the journal's last extent to a manifest, in the form of a tail piece.
+fn with_tail(mut manifest: Manifest, tail: Option<&LogTail>) -> Manifest {
+    let Some(tail) = tail.filter(|tail| tail.end > manifest.end()) else { return manifest };
+    let piece = tail.segments.last().map(|last| TailPiece {
+        segment_base: last.base,
+        position: last.last_position,
+        base: last.base,
+        end: last.end,
+        bytes: last.bytes - last.last_position,
+        crc: last.last_crc,
+        ..TailPiece::default()
+    });
+    manifest.tail.extend(piece);
+    Manifest {
+        log_start: manifest.log_start.max(tail.log_start),
+        epochs: tail.epochs.clone(),
+        ..manifest
+    }
 }
 
 /// A file that is missing or damaged counts as 0, which excuses no difference.
@@ -98,11 +139,11 @@ async fn ends_alike(
         }
         _ => return Ok(true),
     };
-    // A directory without a saved manifest has not seen this copy committed, and the cleaner leaves
-    // a log with evicted segments alone.
+    // An emptied directory has neither a saved manifest nor the cleaner's file, and the cleaner
+    // leaves a log with evicted segments alone.
     let has_excuse = id.may_be_compacted(view, base)
         && base < log.tail.base
-        && view.manifest.is_some()
+        && (view.manifest.is_some() || base < id.compacted_to.get())
         && log.local_start == log.log_start;
     if has_excuse && !rewritten::is_uncompacted(cx, id, view, base).await? {
         return Ok(true);

@@ -1,29 +1,26 @@
 //! One partition's uploads for one commit: from a view of its log to a staged manifest.
 
-use std::cell::Cell;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::time::Duration;
 
 use super::plan::{UploadPlan, first_local, plan, trimmed};
 use super::rewritten;
 use super::shared::UploadContext;
-use super::tracked::{CopyPhase, Tracked, conflict, explain};
+use super::tracked::{CopyPhase, Membership, Tracked, conflict, explain};
 use super::transfer::UploadRoute;
-use crate::format::remote::{Document, Manifest, TailPiece, UploadId};
+use crate::format::remote::{Document, Manifest, UploadId};
 use crate::policy::tiering::TieringMode;
-use crate::server::remote::host::{now, sleep};
+use crate::server::remote::host::now;
 use crate::server::remote::store::StoreError;
 use crate::shard::upload::{LogOrder, LogView};
 
-/// The active segment rolls at this many tail pieces, which bounds a manifest and a restore.
-const PIECES_MAX: usize = 256;
-/// A job waits this long for a flush, and then uploads what is durable.
-const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
-const FLUSH_POLL_INTERVAL: Duration = Duration::from_millis(5);
-
-/// Starts a job if the partition is idle and has work.
-pub(super) fn start_if_due(cx: &Rc<UploadContext>, partition: &Rc<Tracked>) {
+/// Starts a job if the partition is idle and has work. A rewrite waits until `are_rewrites_due`,
+/// once an interval, so that a compaction pass can end first.
+pub(super) fn start_if_due(
+    cx: &Rc<UploadContext>,
+    partition: &Rc<Tracked>,
+    are_rewrites_due: bool,
+) {
     let mut progress = partition.progress.borrow_mut();
     let is_waiting = progress.retry_at.is_some_and(|at| cx.link.is_closed() || now() < at);
     if is_waiting || !matches!(progress.phase, CopyPhase::Idle) {
@@ -33,7 +30,12 @@ pub(super) fn start_if_due(cx: &Rc<UploadContext>, partition: &Rc<Tracked>) {
         return;
     };
     let (log, none) = (&view.state, Manifest::default());
-    let is_trimmed = committed.as_ref().is_some_and(|copy| copy.log_start < log.log_start);
+    // The ticks carry the log start offset too, so their logs need a manifest only to drop a
+    // segment.
+    let is_trimmed = committed.as_ref().is_some_and(|copy| match progress.membership {
+        Membership::Inside => copy.segments.first().is_some_and(|first| first.end <= log.log_start),
+        _ => copy.log_start < log.log_start,
+    });
     // A log forgets its manifest when it is reopened, or when tiering is switched off and on.
     if let Some(copy) = &committed
         && log.mode != TieringMode::Delete
@@ -50,10 +52,9 @@ pub(super) fn start_if_due(cx: &Rc<UploadContext>, partition: &Rc<Tracked>) {
             let planned = plan(&partition.id, copy, &view, &[]);
             let ready = planned.as_ref().ok().and_then(Option::as_ref);
             is_rewrite = ready.is_some_and(|plan| plan.is_rewrite);
-            progress.due_end.take_if(|end| copy.end() >= *end && !is_rewrite);
-            // A rewrite waits for the interval, so that a compaction pass can end first.
             let has_segments = ready.is_some_and(|plan| !plan.segments.is_empty());
-            progress.due_end.is_some()
+            let may_be_stale = view.swaps != progress.checked_swaps && !copy.segments.is_empty();
+            (are_rewrites_due && (is_rewrite || may_be_stale))
                 || planned.is_err()
                 || (!is_rewrite && (has_segments || is_trimmed))
         }
@@ -71,7 +72,7 @@ pub(super) fn start_if_due(cx: &Rc<UploadContext>, partition: &Rc<Tracked>) {
 /// segments, so that the copy advances however often the cleaner runs.
 async fn run(cx: Rc<UploadContext>, partition: Rc<Tracked>, pins: bool) {
     let _permit = cx.jobs.acquire().await;
-    let job = UploadJob { cx: &cx, partition: &partition, is_halted: Cell::new(false) };
+    let job = UploadJob { cx: &cx, partition: &partition };
     let mut staged = Ok(None);
     if cx.may_upload() {
         pins.then(|| job.order(LogOrder::Pin(true)));
@@ -79,9 +80,13 @@ async fn run(cx: Rc<UploadContext>, partition: Rc<Tracked>, pins: bool) {
         pins.then(|| job.order(LogOrder::Pin(false)));
     }
     let phase = staged.unwrap_or_else(|error| {
-        partition.fail(error, cx.tick);
-        job.is_halted.get().then_some(CopyPhase::Halted)
+        partition.fail(error, cx.poll);
+        None
     });
+    if partition.is_halted() {
+        return;
+    }
+    cx.wake_commits.notify_one();
     let mut progress = partition.progress.borrow_mut();
     if phase.is_none() {
         progress.uploads.clear();
@@ -95,14 +100,12 @@ async fn run(cx: Rc<UploadContext>, partition: Rc<Tracked>, pins: bool) {
 struct UploadJob<'a> {
     cx: &'a UploadContext,
     partition: &'a Tracked,
-    /// The job's error needs an operator, and each retry would upload a segment in vain.
-    is_halted: Cell<bool>,
 }
 
 impl UploadJob<'_> {
     /// Returns `None` if there is nothing to commit.
     async fn stage(&self) -> Result<Option<CopyPhase>, StoreError> {
-        let Some(view) = self.flushed_view().await else { return Ok(None) };
+        let Some(view) = self.view().await else { return Ok(None) };
         let committed = self.partition.progress.borrow().committed.clone();
         let manifest = match (self.partition.id.mode(view.state.mode), &committed) {
             (TieringMode::Copy, _) => {
@@ -120,27 +123,14 @@ impl UploadJob<'_> {
         manifest
             .validate()
             .map_err(|why| conflict(format!("the log and its copy differ: {why}")))?;
-        if committed.is_none() {
-            // After a crash right behind the first commit, this file tells the directory from an
-            // emptied one. A full disk must not prevent the copy.
-            let _ = self.partition.id.save(&self.cx.url, Some(&Manifest::default())).await;
-        }
-        Ok(Some(CopyPhase::Staged(Some(Arc::new(manifest)))))
-    }
-
-    /// Returns a view in which the records that are due are durable, if the disk is quick enough.
-    async fn flushed_view(&self) -> Option<Rc<LogView>> {
-        let due_end = self.partition.progress.borrow().due_end.unwrap_or(0);
-        let (began, mut view) = (now(), self.view().await?);
-        let is_behind = |view: &LogView| view.state.tail.end < due_end.min(view.state.staged_end);
-        if is_behind(&view) && !self.cx.link.is_closed() {
+        // The cleaner has acted on all markers in the log, so the cut must have them too.
+        let is_compacted = self.partition.id.may_be_compacted(&view, view.state.log_start);
+        if is_compacted && view.state.tail.end < view.state.staged_end {
             self.order(LogOrder::Flush);
-            while is_behind(&view) && now() < began + FLUSH_TIMEOUT {
-                sleep(FLUSH_POLL_INTERVAL).await;
-                view = self.view().await?;
-            }
         }
-        Some(view)
+        self.partition.progress.borrow_mut().staged_needs_end =
+            if is_compacted { view.state.staged_end } else { manifest.segments_end().unwrap_or(0) };
+        Ok(Some(CopyPhase::Staged(Some(Arc::new(manifest)))))
     }
 
     /// Switches tiering off. The log has let go of the copy, and so must its saved manifest before
@@ -148,10 +138,11 @@ impl UploadJob<'_> {
     async fn forget(&self, view: &LogView) -> CopyPhase {
         let empty = Manifest { log_start: view.state.log_start, ..Manifest::default() };
         let Err(error) = self.partition.id.save(&self.cx.url, Some(&empty)).await else {
+            self.partition.progress.borrow_mut().membership = Membership::Dropping;
             return CopyPhase::Staged(None);
         };
         // It is unknown which manifest the file has now.
-        self.partition.fail(error, self.cx.tick);
+        self.partition.fail(error, self.cx.poll);
         self.partition.progress.borrow_mut().was_settled = false;
         CopyPhase::Unsettled
     }
@@ -171,15 +162,21 @@ impl UploadJob<'_> {
         // that retention deletes are reused for new segments.
         let after = self.view().await.filter(|after| after.swaps == view.swaps);
         let Some(after) = after else { return Ok(None) };
-        // Damage must not replace the tail pieces or the segments that have those records intact.
-        let copied = first_local(&after.state).max(committed.log_start)..committed.end();
+        // Damage must not replace the ticks or the segments that have those records intact.
+        let tail_end =
+            self.cx.head.borrow().journal.tails.get(&self.partition.id.prefix).map(|it| it.end);
+        let copied = first_local(&after.state).max(committed.log_start)
+            ..committed.end().max(tail_end.unwrap_or(0));
         if let Some(offset) = damage.iter().find(|offset| copied.contains(offset)) {
-            self.is_halted.set(true);
+            // Each retry would upload the segment in vain.
+            self.cx.halt(self.partition);
             return Err(conflict(explain(format!("the log is damaged at offset {offset}"))));
         }
         if let Err(error) = uploaded {
             let oldest = plan.segments.first().map_or(view.state.tail.base, |first| first.base);
-            if plan.is_rewrite || manifest.segments.len() == plan.kept.segments.len() {
+            if self.partition.id.may_be_compacted(view, oldest)
+                || manifest.segments.len() == plan.kept.segments.len()
+            {
                 let is_expired = first_local(&after.state) > oldest;
                 return if is_expired { Ok(None) } else { Err(error) };
             }
@@ -191,9 +188,7 @@ impl UploadJob<'_> {
         let mut manifest = trimmed(manifest, after.state.log_start);
         let (end, epochs) = (manifest.end(), view.state.epochs.iter());
         manifest.epochs = epochs.filter(|one| one.start_offset <= end).copied().collect();
-        if manifest.tail.len() >= PIECES_MAX && after.state.tail.base == view.state.tail.base {
-            self.order(LogOrder::Roll);
-        }
+        self.partition.progress.borrow_mut().checked_swaps = view.swaps;
         Ok(Some(manifest))
     }
 
@@ -211,13 +206,6 @@ impl UploadJob<'_> {
             let (row, damaged) = transfers.segment(route, segment, self.new_id()).await?;
             manifest.segments.push(row);
             damage.extend(damaged);
-        }
-        let is_due = self.partition.progress.borrow().due_end.is_some();
-        // The tail may commit a transaction whose records have replaced others in these segments.
-        let is_needed = plan.is_rewrite || (view.state.is_compacted && !plan.segments.is_empty());
-        if let Some(piece) = plan.piece.filter(|_| is_due || is_needed) {
-            let piece = TailPiece { upload: self.new_id(), ..piece };
-            manifest.tail.push(transfers.piece(route, piece).await?);
         }
         Ok(())
     }

@@ -4,15 +4,19 @@ use std::cell::RefCell;
 use std::collections::HashMap;
 use std::pin::pin;
 use std::rc::Rc;
+use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, channel};
 
-use futures_util::future::{Either, select};
+use futures_util::future::{Either, join_all, select};
 use tokio::sync::{Notify, oneshot};
 
 use crate::shard::catalogue::PartitionEntry;
 use crate::shard::mailbox::{ControlRequest, FromShard, ShardBox, ToShard};
-use crate::shard::upload::{Inventory, LogOrder, LogView, UploadCall, UploadOrder};
-use crate::types::{Handle, ShardId};
+use crate::shard::upload::{
+    ClosedLog, CutSignal, Inventory, LogCut, LogOrder, LogView, UnwrittenRange, UploadCall,
+    UploadOrder,
+};
+use crate::types::{Handle, Offset, ShardId};
 
 /// The number of logs in one request, which bounds the time that a shard spends on it.
 const SURVEY_LOGS_MAX: usize = 128;
@@ -22,14 +26,18 @@ pub(super) type Views = HashMap<Handle, Rc<LogView>>;
 pub(super) struct UploadMailboxes {
     control: SyncSender<FromShard>,
     shards: Vec<ShardBox>,
-    closed: Receiver<LogView>,
+    closed: Receiver<ClosedLog>,
+    signal: Arc<CutSignal>,
 }
 
 impl UploadMailboxes {
     pub fn attach(control: SyncSender<FromShard>, shards: Vec<ShardBox>) -> UploadMailboxes {
         let (to, closed) = channel();
-        shards.iter().for_each(|shard| send(shard, UploadOrder::ReportClosed(to.clone())));
-        UploadMailboxes { control, shards, closed }
+        let signal = Arc::<CutSignal>::default();
+        for shard in &shards {
+            send(shard, UploadOrder::Attach { closed: to.clone(), signal: Arc::clone(&signal) });
+        }
+        UploadMailboxes { control, shards, closed, signal }
     }
 
     pub fn fence(&self) {
@@ -45,17 +53,26 @@ pub(super) struct UploadLink {
     mailboxes: UploadMailboxes,
     /// The views of the closed logs, once the shards have exited.
     closed: RefCell<Option<Views>>,
+    closed_cuts: RefCell<HashMap<Handle, LogCut>>,
     closing: Notify,
 }
 
 impl UploadLink {
     pub fn new(mailboxes: UploadMailboxes) -> UploadLink {
-        UploadLink { mailboxes, closed: RefCell::default(), closing: Notify::new() }
+        UploadLink {
+            mailboxes,
+            closed: RefCell::default(),
+            closed_cuts: RefCell::default(),
+            closing: Notify::new(),
+        }
     }
 
     /// Answers all further surveys from the views that the shards sent when they closed their logs.
     pub fn close(&self) {
-        let views = self.mailboxes.closed.try_iter().map(|view| (view.handle, Rc::new(view)));
+        let views = self.mailboxes.closed.try_iter().map(|ClosedLog { view, cut }| {
+            self.closed_cuts.borrow_mut().insert(view.handle, cut);
+            (view.handle, Rc::new(view))
+        });
         self.closed.replace(Some(views.collect()));
         self.closing.notify_waiters();
     }
@@ -96,21 +113,77 @@ impl UploadLink {
     }
 
     /// Returns the views of those logs that are open.
-    pub async fn survey(&self, mut logs: Vec<(ShardId, Handle)>) -> Views {
+    pub async fn survey(&self, logs: Vec<(ShardId, Handle)>) -> Views {
         if let Some(closed) = &*self.closed.borrow() {
             let found = logs.iter().filter_map(|(_, handle)| closed.get(handle));
             return found.map(|view| (view.handle, Rc::clone(view))).collect();
         }
-        logs.sort_by_key(|(shard, _)| shard.0);
-        let mut views = Views::new();
-        for part in logs.chunk_by(|a, b| a.0 == b.0).flat_map(|all| all.chunks(SURVEY_LOGS_MAX)) {
-            let (to, answer) = oneshot::channel();
-            let handles = part.iter().map(|(_, handle)| *handle).collect();
-            send(self.shard(part[0].0), UploadOrder::Survey { handles, to });
-            let answered = answer.await.unwrap_or_default();
-            views.extend(answered.into_iter().map(|view| (view.handle, Rc::new(view))));
+        let views = self.ask(logs, |handles, to| UploadOrder::Survey { handles, to }).await;
+        views.into_iter().flatten().map(|view| (view.handle, Rc::new(view))).collect()
+    }
+
+    pub fn signal(&self) -> &CutSignal {
+        &self.mailboxes.signal
+    }
+
+    pub fn flush_copied(&self) {
+        self.mailboxes.shards.iter().for_each(|shard| send(shard, UploadOrder::FlushCopied));
+    }
+
+    pub fn tell_copied(&self, mut ends: Vec<(ShardId, Handle, Offset)>) {
+        ends.sort_by_key(|(shard, ..)| shard.0);
+        for part in ends.chunk_by(|a, b| a.0 == b.0) {
+            let ends = part.iter().map(|(_, handle, end)| (*handle, *end)).collect();
+            send(self.shard(part[0].0), UploadOrder::Copied(ends));
         }
-        views
+    }
+
+    /// Returns each log's part of the last cut from the given offset on, if the log is open.
+    pub async fn cuts(
+        &self,
+        logs: impl Iterator<Item = (&PartitionEntry, i64)>,
+    ) -> Vec<Option<LogCut>> {
+        if self.is_closed() {
+            return logs
+                .map(|(log, _)| self.closed_cuts.borrow().get(&log.handle).cloned())
+                .collect();
+        }
+        let logs = logs.map(|(log, from)| (log.shard, (log.handle, from))).collect();
+        self.ask(logs, |logs, to| UploadOrder::Cut { logs, to }).await
+    }
+
+    /// Returns the bytes at the end of each range that its file lacks, if its log is open.
+    pub async fn unwritten(&self, ranges: Vec<(ShardId, UnwrittenRange)>) -> Vec<Option<Vec<u8>>> {
+        self.ask(ranges, |ranges, to| UploadOrder::Unwritten { ranges, to }).await
+    }
+
+    /// Asks all shards at once, and each in portions. The answers are in the questions' order.
+    async fn ask<Q, A>(
+        &self,
+        questions: Vec<(ShardId, Q)>,
+        order: impl Fn(Vec<Q>, oneshot::Sender<Vec<Option<A>>>) -> UploadOrder,
+    ) -> Vec<Option<A>> {
+        let answers = RefCell::new(Vec::from_iter(questions.iter().map(|_| None)));
+        let mut by_shard = Vec::from_iter(self.mailboxes.shards.iter().map(|_| Vec::new()));
+        for (index, (shard, question)) in questions.into_iter().enumerate() {
+            by_shard[usize::from(shard.0)].push((index, question));
+        }
+        let ask_one = async |(shard, mut left): (&ShardBox, Vec<(usize, Q)>)| {
+            while !left.is_empty() && !self.is_closed() {
+                let part = left.drain(left.len().saturating_sub(SURVEY_LOGS_MAX)..);
+                let ((indexes, part), (to, answer)): ((Vec<_>, _), _) =
+                    (part.unzip(), oneshot::channel());
+                send(shard, order(part, to));
+                let answered =
+                    self.while_open(answer).await.and_then(Result::ok).unwrap_or_default();
+                indexes
+                    .into_iter()
+                    .zip(answered)
+                    .for_each(|(at, one)| answers.borrow_mut()[at] = one);
+            }
+        };
+        join_all(self.mailboxes.shards.iter().zip(by_shard).map(ask_one)).await;
+        answers.into_inner()
     }
 
     fn shard(&self, shard: ShardId) -> &ShardBox {

@@ -1,59 +1,63 @@
 //! The upload thread. It copies logs to the store; no shard ever waits for it.
 //!
-//! Each partition cycles through the phases in `tracked`. Three kinds of task share one runtime:
+//! Each partition cycles through the phases in `tracked`. Five kinds of task share one runtime:
 //!
-//! | Task      | Job                                                                           |
-//! |-----------|-------------------------------------------------------------------------------|
-//! | `survey`  | polls the logs once a tick, and starts jobs                                   |
-//! | `job`     | uploads what `plan` finds missing, through `transfer` and `scan`              |
-//! | `commits` | commits the jobs' manifests, saves them (`saved`), and lets the shards evict  |
+//! | Task        | Job                                                                        |
+//! |-------------|----------------------------------------------------------------------------|
+//! | `journal`   | writes the new records of all logs, one tick after the other               |
+//! | `survey`    | polls the logs, lets them `catch_up` with the journal, and starts jobs     |
+//! | `job`       | uploads the sealed segments that `plan` finds, through `transfer`, `scan`  |
+//! | `commits`   | commits the jobs' manifests in the root; after `settle`, shards may evict  |
+//! | `deletions` | deletes the `garbage`                                                      |
 
+mod catch_up;
 mod commits;
+mod deletions;
 mod divergence;
+mod drain;
+mod garbage;
 mod job;
+mod journal;
 mod link;
 mod plan;
 mod rewritten;
 mod saved;
 mod scan;
+mod settle;
 mod shared;
 mod survey;
 mod tracked;
 mod transfer;
 
-use std::cell::RefCell;
-use std::path::Path;
+use std::cell::{Cell, RefCell};
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::mpsc::SyncSender;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use tokio::sync::{Semaphore, oneshot};
+use tokio::sync::{Notify, Semaphore, oneshot};
 use tokio::task::{LocalSet, spawn_local};
 
 use super::commit::Committer;
-use super::host::{sleep, timeout};
-use super::status::{RemoteMonitor, RemoteState, RemoteStatus};
+use super::status::{RemoteMonitor, RemoteState};
 use super::store::Store;
 use crate::io::process::affinity;
 use crate::server::config::remote::RemoteConfig;
 use crate::shard::mailbox::{FromShard, ShardBox};
 use crate::shard::upload::Inventory;
-use commits::CommitLoop;
 use link::{UploadLink, UploadMailboxes};
-use shared::UploadContext;
-use tracked::CopyPhase;
+use shared::{Health, UploadContext};
 use transfer::Transfers;
 
-const TICK_MAX: Duration = Duration::from_secs(1);
+const POLL_MAX: Duration = Duration::from_secs(1);
 const JOBS_MAX: usize = 16;
-/// File descriptors for the jobs' files and connections, the commits, and the tokio runtime.
-pub(in crate::server) const DESCRIPTORS_MAX: u64 = 6 * JOBS_MAX as u64 + 32;
-/// A shutdown waits this long for the last uploads and their commit.
-const LAST_COMMIT_TIMEOUT: Duration = Duration::from_secs(3);
-const LAST_COMMIT_POLL_INTERVAL: Duration = Duration::from_millis(5);
-/// A shutdown then waits this long for blocking work, such as a name lookup.
+/// For each multipart upload that the memory allows, it allows this many objects of a tick.
+const TICK_OBJECTS_PER_UPLOAD: usize = 3;
+/// File descriptors for the jobs' files and connections, the ticks, the commits and the runtime.
+pub(in crate::server) const DESCRIPTORS_MAX: u64 = 6 * JOBS_MAX as u64 + 64;
+/// A shutdown waits this long for blocking work, such as a name lookup.
 const BLOCKING_TIMEOUT: Duration = Duration::from_millis(500);
 
 pub(in crate::server) struct UploadParams<'a> {
@@ -70,7 +74,7 @@ pub(in crate::server) struct UploadParams<'a> {
 /// Dropping this stops the thread without a last commit.
 pub(in crate::server) struct Uploader {
     stop: Option<oneshot::Sender<Inventory>>,
-    thread: Option<JoinHandle<()>>,
+    thread: Option<JoinHandle<Result<(), String>>>,
 }
 
 impl Uploader {
@@ -84,8 +88,9 @@ impl Uploader {
         let runtime = runtime.thread_name("upload-disk").enable_all().build().map_err(failed)?;
         let body = move || {
             affinity::lower_priority();
-            LocalSet::new().block_on(&runtime, work.run());
+            let drained = LocalSet::new().block_on(&runtime, work.run());
             runtime.shutdown_timeout(BLOCKING_TIMEOUT);
+            drained
         };
         let thread =
             std::thread::Builder::new().name("upload".into()).spawn(body).map_err(failed)?;
@@ -93,9 +98,11 @@ impl Uploader {
     }
 
     /// Copies the rest of the logs, which the shards have closed, and stops the thread.
-    pub fn finish(mut self, last: Inventory) {
+    pub fn finish(mut self, last: Inventory) -> Result<(), String> {
         // The send fails only if the thread has panicked.
         let _ = self.stop.take().map(|stop| stop.send(last));
+        let joined = self.thread.take().and_then(|thread| thread.join().ok());
+        joined.unwrap_or_else(|| Err("the upload thread panicked".into()))
     }
 }
 
@@ -116,7 +123,8 @@ pub(super) struct UploadThread {
     store: Store,
     committer: Committer,
     mailboxes: UploadMailboxes,
-    health: RemoteStatus,
+    first_dir: PathBuf,
+    health: Health,
     stopped: oneshot::Receiver<Inventory>,
 }
 
@@ -129,10 +137,11 @@ impl UploadThread {
         let UploadParams { config, first_dir, large_max, monitor, control, shards } = params;
         let committer = Committer::open(store.clone(), first_dir).map_err(|e| e.to_string())?;
         let mailboxes = UploadMailboxes::attach(control, shards);
-        let mut health = RemoteStatus::default();
+        let mut health = Health::default();
         if let Some(why) = committer.fenced() {
             tracing::error!("{why}");
             mailboxes.fence();
+            monitor.set_fenced();
             (health.state, health.error) = (RemoteState::Fenced, why.to_owned());
         }
         let (stop, stopped) = oneshot::channel();
@@ -143,64 +152,55 @@ impl UploadThread {
             store,
             committer,
             mailboxes,
+            first_dir: first_dir.into(),
             health,
             stopped,
         };
         Ok((thread, stop))
     }
 
-    pub async fn run(self) {
+    pub async fn run(self) -> Result<(), String> {
         let cx = UploadContext {
             url: self.store.url().to_owned(),
             interval: self.config.interval,
-            tick: TICK_MAX.min(self.config.interval / 4),
+            poll: POLL_MAX.min(self.config.interval / 4),
             lag_max: self.config.lag_max,
             link: UploadLink::new(self.mailboxes),
             transfers: Transfers::new(self.store, self.large_max, self.config.rate),
             jobs: Semaphore::new(JOBS_MAX),
             monitor: self.monitor,
             topics: RefCell::default(),
-            health: RefCell::new(self.health),
+            first_dir: self.first_dir,
+            tick_objects_max: TICK_OBJECTS_PER_UPLOAD * self.large_max,
+            head: RefCell::default(),
+            journaled_revision: Cell::default(),
+            owns_journal: Cell::default(),
+            has_drained: Cell::default(),
+            is_tick_advancing: Cell::default(),
+            wake_commits: Notify::new(),
+            proofs: RefCell::default(),
+            garbage: RefCell::default(),
+            commits: Cell::default(),
+            commit_health: RefCell::new(self.health),
+            journal_health: RefCell::default(),
+            deletion_health: RefCell::new(Health::OK),
         };
-        run(Rc::new(cx), self.committer, self.stopped).await;
+        run(Rc::new(cx), self.committer, self.stopped).await
     }
 }
 
-async fn run(cx: Rc<UploadContext>, committer: Committer, stopped: oneshot::Receiver<Inventory>) {
-    let surveys = spawn_local(survey::run(Rc::clone(&cx)));
-    let commits = spawn_local(commit_until_closed(Rc::clone(&cx), committer));
-    let Ok(last) = stopped.await else { return };
-    surveys.abort();
+async fn run(
+    cx: Rc<UploadContext>,
+    committer: Committer,
+    stopped: oneshot::Receiver<Inventory>,
+) -> Result<(), String> {
+    let background =
+        [spawn_local(survey::run(Rc::clone(&cx))), spawn_local(deletions::run(Rc::clone(&cx)))];
+    spawn_local(commits::run(Rc::clone(&cx), committer));
+    let journal = spawn_local(journal::run(Rc::clone(&cx)));
+    let Ok(last) = stopped.await else { return Ok(()) };
+    background.iter().for_each(|task| task.abort());
     cx.link.close();
     cx.update(last);
-    let is_up = matches!(cx.health.borrow().state, RemoteState::Ok | RemoteState::Starting);
-    if is_up {
-        let _late = timeout(LAST_COMMIT_TIMEOUT, commits).await;
-    }
-    cx.publish();
-    let pending = cx.monitor.status().pending_bytes();
-    if pending > 0 {
-        tracing::warn!("stopping with {pending} bytes that are not copied to {} yet", cx.url);
-    }
-}
-
-/// A commit is never cancelled, except by the end of the thread.
-async fn commit_until_closed(cx: Rc<UploadContext>, committer: Committer) {
-    let mut commits = CommitLoop::new(Rc::clone(&cx), committer);
-    while !cx.link.is_closed() {
-        let pause = commits.step().await;
-        cx.link.while_open(sleep(pause)).await;
-    }
-    cx.partitions().iter().for_each(|partition| partition.progress.borrow_mut().retry_at = None);
-    loop {
-        commits.step().await;
-        survey::survey(&cx, true).await;
-        let is_busy = cx.partitions().iter().any(|partition| {
-            matches!(partition.progress.borrow().phase, CopyPhase::Uploading | CopyPhase::Staged(_))
-        });
-        if !is_busy || !cx.may_upload() {
-            return;
-        }
-        sleep(LAST_COMMIT_POLL_INTERVAL).await;
-    }
+    drain::run(&cx, || journal.is_finished()).await
 }

@@ -1,7 +1,7 @@
 //! Compares a log with its committed manifest, and decides what to keep and what to upload.
 //!
-//! A manifest is the evicted segments followed by a mirror of the local log. Each that is committed
-//! is a prefix of the log as it was at one moment.
+//! A manifest is the evicted segments followed by a mirror of the sealed ones. Each that is
+//! committed is a prefix of the log as it was at one moment.
 
 use super::tracked::{Identity, explain};
 use crate::format::remote::{Manifest, RemoteSegment, TailPiece};
@@ -16,8 +16,6 @@ pub(super) struct UploadPlan<'a> {
     /// The part of the committed manifest that stays.
     pub kept: Manifest,
     pub segments: Vec<&'a LocalSegment>,
-    /// The active segment's durable batches that no piece has. Its id and checksum are not set.
-    pub piece: Option<TailPiece>,
     /// The uploads replace committed segments, so either all of them are committed or none: a mix
     /// of old and compacted segments could lose a tombstone and keep its value.
     pub is_rewrite: bool,
@@ -84,10 +82,12 @@ pub(super) fn plan<'a>(
     }
     let is_kept = |base| kept.segments.binary_search_by_key(&base, |row| row.base).is_ok();
     let mut segments: Vec<_> = log.sealed.iter().filter(|one| !is_kept(one.base)).collect();
-    let count = if is_rewrite { segments.len() } else { fitting_one_job(&segments) };
-    let piece = next_piece(&kept.tail, &log.tail).filter(|_| count == segments.len());
+    // A compacted segment may end inside one that the journal has.
+    let is_whole =
+        is_rewrite || segments.first().is_some_and(|it| id.may_be_compacted(view, it.base));
+    let count = if is_whole { segments.len() } else { fitting_one_job(&segments) };
     segments.truncate(count);
-    Ok(Some(UploadPlan { kept, segments, piece, is_rewrite }))
+    Ok(Some(UploadPlan { kept, segments, is_rewrite }))
 }
 
 pub(super) fn sealed_at(log: &CopyState, base: i64) -> Option<&LocalSegment> {
@@ -105,12 +105,4 @@ fn fitting_one_job(segments: &[&LocalSegment]) -> usize {
         bytes - segment.bytes < JOB_BYTES_MAX
     };
     segments.iter().take(JOB_SEGMENTS_MAX).take_while(fits).count()
-}
-
-fn next_piece(pieces: &[TailPiece], active: &LocalSegment) -> Option<TailPiece> {
-    let (base, position) =
-        pieces.last().map_or((active.base, 0), |last| (last.end, last.position + last.bytes));
-    let bytes = active.bytes.checked_sub(position).filter(|bytes| *bytes > 0)?;
-    let (segment_base, end) = (active.base, active.end);
-    Some(TailPiece { segment_base, position, base, end, bytes, ..TailPiece::default() })
 }

@@ -1,52 +1,170 @@
-//! The state that the upload thread's tasks share: the topics, and the result of the last commit.
+//! The state that the upload thread's tasks share: the topics, the bucket, and how each task fares.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, HashSet};
+use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::Semaphore;
+use tokio::sync::{Notify, Semaphore};
 use uuid::Uuid;
 
+use super::garbage::Garbage;
 use super::link::UploadLink;
-use super::tracked::{Identity, Tracked};
+use super::tracked::{CopyPhase, Identity, Membership, Tracked};
 use super::transfer::Transfers;
 use crate::format::identity::render_uuid;
-use crate::format::remote::{PartitionPrefix, Root, RootTopic, UploadId};
+use crate::format::remote::{BucketState, PartitionPrefix, RootTopic, TickCatalogue, UploadId};
+use crate::policy::tiering::TieringMode;
 use crate::server::remote::status::{RemoteMonitor, RemoteState, RemoteStatus};
 use crate::server::remote::store::{StoreError, StoreErrorKind};
-use crate::shard::upload::Inventory;
+use crate::shard::upload::{Inventory, LogOrder};
+use crate::types::Offset;
 
 pub(super) struct UploadContext {
     pub url: String,
-    /// The time between tail pieces, and between the commits of an idle server.
+    pub first_dir: PathBuf,
+    /// The greatest time between ticks.
     pub interval: Duration,
-    /// The time between surveys, and the least between commits.
-    pub tick: Duration,
+    /// The time between surveys, and the least between commits of the root.
+    pub poll: Duration,
     pub lag_max: Option<Duration>,
+    /// The number of a large tick's objects that are in memory at once.
+    pub tick_objects_max: usize,
     pub link: UploadLink,
     pub transfers: Transfers,
     pub jobs: Semaphore,
     pub monitor: RemoteMonitor,
     pub topics: RefCell<KnownTopics>,
-    /// The result of the last commit. Its list of partitions is empty.
-    pub health: RefCell<RemoteStatus>,
+    /// The bucket after the last tick. Its ids of manifests are not kept up to date.
+    pub head: RefCell<BucketState>,
+    /// The revision that the ticks of this run have written.
+    pub journaled_revision: Cell<Option<Revision>>,
+    /// This run has fenced the journal, and has compared the logs with their copies.
+    pub owns_journal: Cell<bool>,
+    /// The shutdown waits for no more segments.
+    pub has_drained: Cell<bool>,
+    /// An overdue tick is still uploading. A commit of the root then shows that the server lives.
+    pub is_tick_advancing: Cell<bool>,
+    pub wake_commits: Notify,
+    /// Each is answered after a commit that began later.
+    pub proofs: RefCell<Vec<tokio::sync::oneshot::Sender<()>>>,
+    pub garbage: RefCell<Garbage>,
+    /// The number of ticks and roots that this run has written.
+    pub commits: Cell<u64>,
+    pub commit_health: RefCell<Health>,
+    pub journal_health: RefCell<Health>,
+    pub deletion_health: RefCell<Health>,
+}
+
+/// The result of a task's last attempt.
+#[derive(Clone, Default)]
+pub(super) struct Health {
+    pub state: RemoteState,
+    pub error: String,
+}
+
+/// The counts of the changes to the topics, and to the users and ACLs.
+#[derive(Copy, Clone, Default, PartialEq, Eq)]
+pub(super) struct Revision {
+    /// Zero until the first inventory has come.
+    pub topics: u64,
+    pub access: u64,
 }
 
 #[derive(Default)]
 pub(super) struct KnownTopics {
-    /// Zero until the first inventory has come.
-    pub revision: u64,
-    /// The next root, in which every partition keeps its copy if it has one.
-    pub root: Root,
+    pub revision: Revision,
+    pub next_producer_id: i64,
+    pub catalogue: TickCatalogue,
     pub partitions: BTreeMap<PartitionPrefix, Rc<Tracked>>,
 }
 
+impl Health {
+    pub const OK: Health = Health { state: RemoteState::Ok, error: String::new() };
+
+    pub fn of(error: &StoreError) -> Health {
+        let state = match error.kind {
+            StoreErrorKind::Unreachable => RemoteState::Unreachable,
+            StoreErrorKind::Denied => RemoteState::Denied,
+            _ => RemoteState::Failed,
+        };
+        Health { state, error: error.to_string() }
+    }
+}
+
 impl UploadContext {
-    /// Nothing is uploaded while commits fail. That saves disk reads, and lets compaction run.
+    /// No segment is uploaded while commits fail or the store is down. That saves disk reads.
     pub fn may_upload(&self) -> bool {
-        self.health.borrow().state == RemoteState::Ok
+        let is_down = matches!(
+            self.journal_health.borrow().state,
+            RemoteState::Unreachable | RemoteState::Denied
+        );
+        self.commit_health.borrow().state == RemoteState::Ok && !is_down
+    }
+
+    pub fn may_write_ticks(&self) -> bool {
+        self.owns_journal.get() && !self.monitor.is_fenced()
+    }
+
+    /// Returns once a new commit of the root has succeeded, so never on a fenced server.
+    pub async fn prove_ownership(&self) {
+        let (to, proof) = tokio::sync::oneshot::channel();
+        self.proofs.borrow_mut().push(to);
+        self.wake_commits.notify_one();
+        proof.await.expect("the sender lives as long as the context");
+    }
+
+    /// Returns false if the partition's topic has been deleted.
+    pub fn knows(&self, partition: &Tracked) -> bool {
+        self.topics.borrow().partitions.contains_key(&partition.id.prefix)
+    }
+
+    /// Returns true if a tick or an earlier root has announced the partition.
+    pub fn is_announced(&self, Identity { topic, entry, .. }: &Identity) -> bool {
+        let head = self.head.borrow();
+        let found = head.root.topics.iter().find(|it| it.name == topic.name);
+        found.is_some_and(|it| {
+            it.uuid().into_bytes() == topic.id && (entry.index as usize) < it.partitions.len()
+        })
+    }
+
+    /// A log that is younger than this run or the last tick is in the cut from its first record on.
+    pub fn include_if_new(&self, partition: &Tracked) {
+        let mut progress = partition.progress.borrow_mut();
+        if progress.membership == Membership::Unchecked
+            && progress.mode == TieringMode::Copy
+            && (partition.id.is_new || self.head.borrow().journal.has_ticks)
+            && !self.is_announced(&partition.id)
+        {
+            progress.membership = Membership::Inside;
+        }
+    }
+
+    /// Leaves a partition's copy as it is until a restart.
+    pub fn halt(&self, partition: &Tracked) {
+        partition.progress.borrow_mut().phase = CopyPhase::Halted;
+        partition.leave_cut();
+        self.link.order(&partition.id.entry, LogOrder::Halted);
+    }
+
+    /// Tells the shards how far the journal has their logs.
+    pub fn tell_copied_ends(&self) {
+        let (head, known) = (self.head.borrow(), self.topics.borrow());
+        let news = known.partitions.iter().filter_map(|(prefix, partition)| {
+            let (entry, mut progress) = (&partition.id.entry, partition.progress.borrow_mut());
+            let end = match head.journal.tails.get(prefix) {
+                Some(tail) if !tail.is_in_cut || progress.membership != Membership::Inside => {
+                    return None;
+                }
+                tail => tail.map(|tail| tail.end),
+            };
+            let is_new = std::mem::replace(&mut progress.told_end, end) != end;
+            is_new
+                .then(|| (entry.shard, entry.handle, end.and_then(Offset::new).unwrap_or_default()))
+        });
+        self.link.tell_copied(news.collect());
     }
 
     pub fn partitions(&self) -> Vec<Rc<Tracked>> {
@@ -59,7 +177,7 @@ impl UploadContext {
 
     /// Fetches the topics from the control thread. Returns false if they may be stale.
     pub async fn refresh(&self) -> bool {
-        let known = self.topics.borrow().revision;
+        let known = self.topics.borrow().revision.topics;
         let Some(inventory) = self.link.inventory(known).await else {
             return self.link.is_closed();
         };
@@ -69,12 +187,14 @@ impl UploadContext {
 
     pub fn update(&self, inventory: Inventory) {
         let known = &mut *self.topics.borrow_mut();
-        known.root.cluster_id = inventory.cluster_id;
-        known.root.next_producer_id = known.root.next_producer_id.max(inventory.next_producer_id);
-        let is_newer = inventory.revision > known.revision;
+        known.catalogue.cluster_id = inventory.cluster_id;
+        known.next_producer_id = known.next_producer_id.max(inventory.next_producer_id);
+        known.revision.access = known.revision.access.max(inventory.access_generation);
+        let is_newer = inventory.revision > known.revision.topics;
         let Some(topics) = inventory.topics.filter(|_| is_newer) else { return };
-        known.revision = inventory.revision;
-        known.root.topics.clear();
+        let is_new = std::mem::replace(&mut known.revision.topics, inventory.revision) > 0;
+        known.catalogue.node = inventory.node;
+        known.catalogue.topics.clear();
         let mut before = std::mem::take(&mut known.partitions);
         for topic in topics {
             let (name, uuid) = (topic.entry.name.clone(), Uuid::from_bytes(topic.entry.id));
@@ -83,36 +203,66 @@ impl UploadContext {
                 let partition = before.remove(&prefix).unwrap_or_else(|| {
                     let (topic, entry) = (Arc::clone(&topic.entry), entry.clone());
                     let (prefix, dir) = (prefix.clone(), dir.unwrap_or_default());
-                    let id = Identity { topic, entry, prefix, dir, compacted_to: 0.into() };
+                    let id = Identity { topic, entry, prefix, dir, is_new, compacted_to: 0.into() };
                     Rc::new(Tracked { id, progress: RefCell::default() })
                 });
                 partition.progress.borrow_mut().mode = partition.id.mode(topic.mode);
                 known.partitions.insert(prefix, partition);
             }
-            let partitions = vec![Some(UploadId::default()); topic.entry.partitions.len()];
+            let partitions = vec![None; topic.entry.partitions.len()];
             let (id, settings) = (render_uuid(uuid), topic.settings);
-            known.root.topics.push(RootTopic { name, id, settings, partitions });
+            known.catalogue.topics.push(RootTopic { name, id, settings, partitions });
         }
     }
 
-    /// While commits succeed, the first partition's error stands for the server.
-    pub fn publish(&self) {
-        let (health, all) = (self.health.borrow(), self.partitions());
-        let failed = all.iter().filter(|_| health.state == RemoteState::Ok).find_map(|one| {
-            let (progress, id) = (one.progress.borrow(), &one.id);
-            let error = progress.error.as_ref()?;
-            Some((state_of(error), format!("{}-{}: {error}", id.topic.name, id.entry.index)))
-        });
-        let (state, error) = failed.unwrap_or_else(|| (health.state, health.error.clone()));
-        let partitions = all.iter().filter_map(|one| one.status()).collect();
-        self.monitor.publish(RemoteStatus { state, error, commits: health.commits, partitions });
+    pub fn report_commit(&self, health: Health) {
+        self.report(&self.commit_health, health);
     }
-}
 
-pub(super) fn state_of(error: &StoreError) -> RemoteState {
-    match error.kind {
-        StoreErrorKind::Unreachable => RemoteState::Unreachable,
-        StoreErrorKind::Denied => RemoteState::Denied,
-        _ => RemoteState::Failed,
+    pub fn report_journal(&self, health: Health) {
+        self.report(&self.journal_health, health);
+    }
+
+    fn report(&self, of_task: &RefCell<Health>, health: Health) {
+        let before = self.health().state;
+        of_task.replace(health);
+        let Health { state, error } = self.health();
+        match state {
+            _ if state == before => return,
+            RemoteState::Starting => {}
+            RemoteState::Ok => tracing::info!("copying to {}", self.url),
+            RemoteState::Fenced | RemoteState::Failed => tracing::error!("{error}"),
+            _ => tracing::warn!("copying is interrupted: {error}"),
+        }
+        self.publish();
+    }
+
+    /// The state of the commits or, if they succeed, of the ticks.
+    pub fn health(&self) -> Health {
+        let commits = self.commit_health.borrow().clone();
+        if commits.state == RemoteState::Ok {
+            self.journal_health.borrow().clone()
+        } else {
+            commits
+        }
+    }
+
+    /// While commits and ticks succeed, the first partition's error stands for the server.
+    pub fn publish(&self) {
+        let (mut health, all, head) = (self.health(), self.partitions(), self.head.borrow());
+        if health.state == RemoteState::Ok {
+            let failed = all.iter().find_map(|one| {
+                let (Health { state, error }, id) =
+                    (Health::of(one.progress.borrow().error.as_ref()?), &one.id);
+                Some(Health {
+                    state,
+                    error: format!("{}-{}: {error}", id.topic.name, id.entry.index),
+                })
+            });
+            health = failed.unwrap_or_else(|| self.deletion_health.borrow().clone());
+        }
+        let rows = all.iter().filter_map(|one| one.status(head.journal.tails.get(&one.id.prefix)));
+        let (Health { state, error }, commits) = (health, self.commits.get());
+        self.monitor.publish(RemoteStatus { state, error, commits, partitions: rows.collect() });
     }
 }

@@ -6,11 +6,11 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use ringlog_kafka::stored::OFFSETS_TOPIC;
+use ringlog_kafka::stored::is_internal_topic;
 
 use super::saved;
 use super::transfer::on_disk;
-use crate::format::remote::{Manifest, PartitionPrefix, SavedManifest, UploadId};
+use crate::format::remote::{LogTail, Manifest, PartitionPrefix, SavedManifest, UploadId};
 use crate::policy::tiering::TieringMode;
 use crate::protocol::stats::CopiedPartition;
 use crate::server::remote::host::now;
@@ -29,15 +29,17 @@ pub(super) struct Identity {
     pub prefix: PartitionPrefix,
     /// Empty if the partition is offline.
     pub dir: PathBuf,
+    /// The partition was created during this run.
+    pub is_new: bool,
     /// Passes of earlier runs may have changed the segments before this offset. It is read once,
     /// before the log is first compared with its copy.
     pub compacted_to: Cell<i64>,
 }
 
 impl Identity {
-    /// Group offsets are always copied, because a restore needs them.
+    /// Group offsets and transactions are always copied, because a restore needs them.
     pub fn mode(&self, of_topic: TieringMode) -> TieringMode {
-        if self.topic.name == OFFSETS_TOPIC { TieringMode::Copy } else { of_topic }
+        if is_internal_topic(&self.topic.name) { TieringMode::Copy } else { of_topic }
     }
 
     /// Returns true if the cleaner may have replaced the segment at `base` since it was copied.
@@ -70,6 +72,29 @@ pub(super) enum CopyPhase {
     Halted,
 }
 
+/// A log's place in the remote journal.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
+pub(super) enum Membership {
+    /// The log has not been compared with its copy yet.
+    #[default]
+    Unchecked,
+    /// It is not copied, or is catching up by its sealed segments.
+    Outside,
+    /// The next cut will include it.
+    Joining,
+    Inside,
+    /// The next tick gives its tail up. Until then, its manifest must stay.
+    Dropping,
+}
+
+/// One round of catching up.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct CatchUpGoal {
+    /// The offset that the sealed segments are to reach.
+    pub end: i64,
+    pub backlog_bytes: u64,
+}
+
 /// The part of a partition's state that changes.
 #[derive(Default)]
 pub(super) struct CopyProgress {
@@ -83,8 +108,14 @@ pub(super) struct CopyProgress {
     pub view: Option<Rc<LogView>>,
     /// The ids of this cycle's uploads, which the sweep must not delete.
     pub uploads: Vec<UploadId>,
-    /// The log end offset at the last interval, until the copy has reached it.
-    pub due_end: Option<i64>,
+    pub membership: Membership,
+    pub goal: Option<CatchUpGoal>,
+    /// The staged manifest would be ahead of the cut until the journal has reached this offset.
+    pub staged_needs_end: i64,
+    /// The end of the copy as the shard knows it.
+    pub told_end: Option<i64>,
+    /// The number of the cleaner's swaps that a job has compared with the copy.
+    pub checked_swaps: u64,
     pub is_throttled: bool,
     pub error: Option<StoreError>,
     pub failures: u32,
@@ -98,12 +129,12 @@ pub(super) struct Tracked {
 
 impl Tracked {
     /// Records an error, and logs it unless it continues a series.
-    pub fn fail(&self, error: StoreError, tick: Duration) {
+    pub fn fail(&self, error: StoreError, pause: Duration) {
         let mut progress = self.progress.borrow_mut();
         if progress.error.as_ref().is_none_or(|last| last.kind != error.kind) {
             tracing::warn!("{}-{} is not copied: {error}", self.id.topic.name, self.id.entry.index);
         }
-        progress.retry_at = Some(now() + backoff(tick, progress.failures));
+        progress.retry_at = Some(now() + backoff(pause, progress.failures));
         progress.failures = progress.failures.saturating_add(1);
         progress.error = Some(error);
     }
@@ -113,17 +144,34 @@ impl Tracked {
         (progress.error, progress.failures, progress.retry_at) = (None, 0, None);
     }
 
+    pub fn is_halted(&self) -> bool {
+        matches!(self.progress.borrow().phase, CopyPhase::Halted)
+    }
+
+    pub fn leave_cut(&self) {
+        let membership = &mut self.progress.borrow_mut().membership;
+        if *membership != Membership::Dropping {
+            *membership = Membership::Outside;
+        }
+    }
+
     /// Returns `None` if the partition is not open, or is not copied and has no copy.
-    pub fn status(&self) -> Option<PartitionStatus> {
+    pub fn status(&self, tail: Option<&LogTail>) -> Option<PartitionStatus> {
         let progress = self.progress.borrow();
         let view = progress.view.as_ref()?;
         let (log, none) = (&view.state, Manifest::default());
         let is_copied = self.id.mode(log.mode) == TieringMode::Copy;
         let saved = view.manifest.as_deref().filter(|_| !progress.was_settled);
         let copy = progress.committed.as_deref().or(saved);
-        let copy = copy.or((is_copied || progress.error.is_some()).then_some(&none))?;
+        let copy =
+            copy.or((is_copied || tail.is_some() || progress.error.is_some()).then_some(&none))?;
         let segments_end = copy.segments_end().unwrap_or(copy.log_start);
-        let tail_bytes: u64 = copy.tail.iter().map(|piece| piece.bytes).sum();
+        let pieces_bytes: u64 = copy.tail.iter().map(|piece| piece.bytes).sum();
+        let journaled = tail.iter().flat_map(|tail| &tail.segments);
+        let journaled = journaled.filter(|it| {
+            it.end > log.log_start || it.base >= log.tail.base && log.unsealed_bytes > 0
+        });
+        let tail_bytes = pieces_bytes + journaled.map(|segment| segment.bytes).sum::<u64>();
         let uncopied = log.sealed.iter().filter(|segment| segment.end > segments_end);
         let uncopied = uncopied.map(|segment| segment.bytes).sum::<u64>() + log.unsealed_bytes;
         let row = CopiedPartition {
@@ -132,7 +180,7 @@ impl Tracked {
             log_start: log.log_start,
             local_start: log.local_start,
             segments_end,
-            copied_end: copy.end(),
+            copied_end: copy.end().max(tail.map_or(0, |tail| tail.end)),
             end: log.staged_end,
             remote_bytes: copy.segments.iter().map(|one| one.bytes).sum::<u64>() + tail_bytes,
             pending_bytes: if is_copied { uncopied.saturating_sub(tail_bytes) } else { 0 },
@@ -144,9 +192,9 @@ impl Tracked {
     }
 }
 
-/// The pause after a failure that follows `failures` others: from one tick up to sixteen.
-pub(super) fn backoff(tick: Duration, failures: u32) -> Duration {
-    tick * (1 << failures.min(4))
+/// The pause after a failure that follows `failures` others: from `least` up to sixteen times that.
+pub(super) fn backoff(least: Duration, failures: u32) -> Duration {
+    least * (1 << failures.min(4))
 }
 
 /// Adds the operator's choices to the description of a difference.

@@ -1,4 +1,4 @@
-//! Uploads one segment or one tail piece, within the limits on memory and rate.
+//! Uploads one segment, within the limits on memory and rate.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -13,9 +13,7 @@ use tokio::sync::{Semaphore, mpsc};
 
 use super::scan::{LogRange, ScannedRange, scan};
 use crate::format::name::{FileKind, file_name};
-use crate::format::remote::{
-    ChunkTable, Document, PartitionPrefix, RemoteSegment, TailPiece, UploadId,
-};
+use crate::format::remote::{ChunkTable, Document, PartitionPrefix, RemoteSegment, UploadId};
 use crate::log::LocalSegment;
 use crate::server::remote::host::{blocking, host, if_found, now, sleep};
 use crate::server::remote::store::{Store, StoreError, StoreErrorKind};
@@ -38,12 +36,18 @@ pub(super) struct Transfers {
     store: Store,
     large: Semaphore,
     pacer: Pacer,
+    journal_pacer: Pacer,
 }
 
 impl Transfers {
     pub fn new(store: Store, large_max: usize, rate_bytes: Option<u64>) -> Transfers {
-        let pacer = Pacer { rate_bytes, free_at: Arc::new(Mutex::new(now())) };
-        Transfers { store, large: Semaphore::new(large_max), pacer }
+        let pacer = || Pacer { rate_bytes, free_at: Arc::new(Mutex::new(now())) };
+        Transfers {
+            store,
+            large: Semaphore::new(large_max),
+            pacer: pacer(),
+            journal_pacer: pacer(),
+        }
     }
 
     pub fn store(&self) -> &Store {
@@ -112,19 +116,11 @@ impl Transfers {
         Ok((RemoteSegment { modified_ms: scanned.modified_ms, ..row }, damage))
     }
 
-    /// Returns the piece with its checksum.
-    pub async fn piece(
-        &self,
-        route: UploadRoute<'_>,
-        piece: TailPiece,
-    ) -> Result<TailPiece, StoreError> {
-        let range = LogRange {
-            path: route.dir.join(file_name(piece.segment_base, FileKind::Log)),
-            bytes: piece.position..piece.position + piece.bytes,
-            offsets: piece.base..piece.end,
-            is_direct: route.is_direct,
-        };
-        Ok(TailPiece { crc: self.range(piece.key(route.prefix), range).await?.crc, ..piece })
+    /// Waits until the journal may send these bytes. It has priority: segments get what it leaves
+    /// of the rate.
+    pub async fn pace_journal(&self, bytes: usize) {
+        self.pacer.reserve(bytes);
+        self.journal_pacer.wait(bytes).await;
     }
 
     async fn range(&self, key: String, range: LogRange) -> Result<ScannedRange, StoreError> {
@@ -164,15 +160,19 @@ struct Pacer {
 }
 
 impl Pacer {
+    /// Returns the time at which the bytes may be sent, if there is a limit.
+    fn reserve(&self, bytes: usize) -> Option<Instant> {
+        let rate = self.rate_bytes.filter(|rate| *rate > 0)?;
+        let mut free_at = self.free_at.lock().unwrap_or_else(PoisonError::into_inner);
+        let at = now().max(*free_at);
+        *free_at = at + Duration::from_secs_f64(bytes as f64 / rate as f64);
+        Some(at)
+    }
+
     async fn wait(&self, bytes: usize) {
-        let Some(rate) = self.rate_bytes.filter(|rate| *rate > 0) else { return };
-        let turn = {
-            let mut free_at = self.free_at.lock().unwrap_or_else(PoisonError::into_inner);
-            let turn = now().max(*free_at);
-            *free_at = turn + Duration::from_secs_f64(bytes as f64 / rate as f64);
-            turn
-        };
-        sleep(turn.saturating_duration_since(now())).await;
+        if let Some(at) = self.reserve(bytes) {
+            sleep(at.saturating_duration_since(now())).await;
+        }
     }
 }
 

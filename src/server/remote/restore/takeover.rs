@@ -1,0 +1,88 @@
+//! Makes a replica the owner of its bucket: fences the old server, and completes the directory.
+
+use super::error::DamagePolicy;
+use super::metadata::{self, RestoreReport};
+use super::replica::Replica;
+use crate::format::checksum::crc32c;
+use crate::server::remote::commit::{CommitError, Committer};
+use crate::server::remote::reader::BucketView;
+use crate::server::remote::store::{Store, StoreError};
+
+/// The old server may have raised its leader epochs after its last tick, once per restart. The new
+/// epoch must be above those too, or their consumers would not detect the truncation.
+const EPOCH_MARGIN: i32 = 1000;
+/// Likewise for the generation of handles, so that no handle of the old server names a partition
+/// here.
+const GENERATION_MARGIN: u32 = 100;
+
+/// A bucket that is ours, and whose records the replica has.
+pub(crate) struct Takeover {
+    committer: Committer,
+    /// The old server had stopped cleanly.
+    was_handed_over: bool,
+    access: Option<bytes::Bytes>,
+}
+
+impl Takeover {
+    /// Fails with `Refused` if the root is no longer the view's. After any error but one of the
+    /// disk, it may be repeated with a refreshed view.
+    pub async fn begin(
+        store: &Store,
+        view: &mut BucketView,
+        replica: &mut Replica,
+        damage: &mut DamagePolicy,
+    ) -> Result<Takeover, CommitError> {
+        let mut committer = Committer::take_over(store.clone(), replica.dir(), view).await?;
+        let (mut head, was_handed_over) = committer.fence(&mut view.ticks).await?;
+        // The confirmation gives up the ticks after a damaged one.
+        view.ticks.damage().map_or(Ok(()), |it| damage.on_error(it.error.clone()))?;
+        // All logs get one epoch, because those without a copy have left no record of theirs.
+        let manifests = view.manifests.values().flat_map(|it| &it.manifest).map(|it| &it.epochs);
+        let epochs = manifests.chain(head.journal.tails.values().map(|tail| &tail.epochs));
+        let newest = epochs.flatten().map(|it| it.epoch).fold(head.journal.leader_epoch, i32::max);
+        head.journal.leader_epoch = newest.saturating_add(EPOCH_MARGIN);
+        head.journal.node.generation = head.journal.node.generation.wrapping_add(GENERATION_MARGIN);
+        committer.commit(head, Vec::new()).await?;
+        (view.checkpoint, view.head) = (committer.state().clone(), committer.state().clone());
+        replica.update(store, view, damage).await?;
+        let access = read_access(store, view)
+            .await
+            .or_else(|error| damage.on_error(error).map(|()| None))?;
+        Ok(Takeover { committer, was_handed_over, access })
+    }
+
+    /// Sends no request.
+    pub fn finish(
+        mut self,
+        store: &Store,
+        view: &BucketView,
+        mut replica: Replica,
+        mut damage: DamagePolicy,
+    ) -> Result<RestoreReport, CommitError> {
+        let mut report = metadata::write_logs(
+            &mut replica,
+            store.url(),
+            view,
+            self.was_handed_over,
+            &mut damage,
+        )?;
+        metadata::write_server_files(replica.dir(), &view.head, &report, self.access.as_deref())?;
+        (report.downloaded_bytes, report.damage) = (replica.downloaded_bytes(), damage.accepted);
+        report.has_access = self.access.is_some();
+        replica.finish()?;
+        self.committer.finish_restore().map(|()| report)
+    }
+}
+
+/// Downloads the file of users and ACLs, if the old server had one.
+pub(in crate::server::remote) async fn read_access(
+    store: &Store,
+    view: &BucketView,
+) -> Result<Option<bytes::Bytes>, StoreError> {
+    let Some(copy) = view.head.journal.access else { return Ok(None) };
+    let bytes = store.get(&copy.key()).await?;
+    if (bytes.len() as u64, crc32c(&bytes)) != (copy.bytes, copy.crc) {
+        return Err(store.invalid(&copy.key(), "the users and ACLs have a wrong CRC-32C"));
+    }
+    Ok(Some(bytes))
+}

@@ -1,0 +1,72 @@
+//! Copies the rest of the closed logs at a clean shutdown.
+
+use std::rc::Rc;
+use std::time::Duration;
+
+use super::shared::UploadContext;
+use super::survey::survey;
+use super::tracked::{CopyPhase, Membership, Tracked};
+use crate::policy::tiering::TieringMode;
+use crate::server::remote::host::{now, sleep};
+use crate::server::remote::status::RemoteState;
+
+/// Logs that are catching up get this long for their sealed segments.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
+/// The last tick is given up when no upload has succeeded for this long.
+const STALL_TIMEOUT: Duration = Duration::from_secs(8);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
+/// Fails if records remain that only this server has, and that it would have copied.
+pub(super) async fn run(
+    cx: &Rc<UploadContext>,
+    has_ended: impl Fn() -> bool,
+) -> Result<(), String> {
+    cx.partitions().iter().for_each(|partition| partition.progress.borrow_mut().retry_at = None);
+    cx.wake_commits.notify_one();
+    let (began, counters) = (now(), cx.monitor.counters());
+    let (mut progress_at, mut uploaded) = (began, counters.uploaded_bytes());
+    let is_hopeless = || {
+        cx.monitor.is_fenced() || !cx.owns_journal.get() && cx.health().state == RemoteState::Failed
+    };
+    while !has_ended() && !is_hopeless() && now() < progress_at + STALL_TIMEOUT {
+        if !cx.has_drained.get() {
+            survey(cx, true).await;
+            let is_busy =
+                !cx.owns_journal.get() || cx.partitions().iter().any(|it| is_catching_up(it));
+            cx.has_drained.set(!is_busy || now() >= began + CATCH_UP_TIMEOUT);
+        }
+        sleep(POLL_INTERVAL).await;
+        // Before the journal is ours, only attempts to get it are uploaded.
+        if std::mem::replace(&mut uploaded, counters.uploaded_bytes()) != uploaded
+            && cx.may_upload()
+        {
+            progress_at = now();
+        }
+    }
+    survey(cx, false).await;
+    let head = cx.head.borrow();
+    let pending = |it: &Rc<Tracked>| it.status(head.journal.tails.get(&it.id.prefix));
+    let (mut all, mut copyable) = (0, 0);
+    for partition in cx.partitions() {
+        let row = pending(&partition).map(|it| it.row).filter(|it| it.copied_end < it.end);
+        let bytes = row.map_or(0, |row| row.pending_bytes);
+        all += bytes;
+        copyable += if partition.is_halted() || cx.monitor.is_fenced() { 0 } else { bytes };
+    }
+    let message = format!("stopped with {all} bytes that are not copied to {}", cx.url);
+    if copyable > 0 {
+        return Err(format!(
+            "{message}. They are safe on the disk, and the next start copies them"
+        ));
+    } else if all > 0 {
+        tracing::warn!("{message}");
+    }
+    Ok(())
+}
+
+fn is_catching_up(partition: &Tracked) -> bool {
+    let progress = partition.progress.borrow();
+    let is_working = !matches!(progress.phase, CopyPhase::Idle | CopyPhase::Halted);
+    let is_copied = progress.mode == TieringMode::Copy && progress.view.is_some();
+    is_copied && is_working && progress.membership != Membership::Inside
+}

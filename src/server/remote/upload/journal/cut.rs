@@ -1,0 +1,154 @@
+//! Takes a consistent cut, and compares each log's part of it with its tail in the bucket.
+
+use std::rc::Rc;
+
+use super::TickError;
+use crate::format::remote::{CutStatus, LogTail, TailChange, TickExtent};
+use crate::policy::tiering::TieringMode;
+use crate::server::remote::upload::shared::UploadContext;
+use crate::server::remote::upload::tracked::{Membership, Tracked, conflict, explain};
+use crate::shard::upload::LogCut;
+
+/// A log's change, whose extents have no place in an object and no checksum yet.
+pub(super) struct Draft {
+    pub partition: Rc<Tracked>,
+    pub change: TailChange,
+    pub has_unwritten: bool,
+    pub is_direct: bool,
+}
+
+/// A log that the tick may change.
+struct Candidate {
+    partition: Rc<Tracked>,
+    membership: Membership,
+    /// The offset at which its copy ends.
+    copied_end: i64,
+}
+
+/// Returns the logs that have changed.
+pub(super) async fn take(cx: &UploadContext) -> Result<Vec<Draft>, TickError> {
+    let was_closed = cx.link.is_closed();
+    // A log that joins from now on may have copied segments that lie beyond this cut.
+    for partition in cx.partitions() {
+        let membership = &mut partition.progress.borrow_mut().membership;
+        if *membership == Membership::Joining {
+            *membership = Membership::Inside;
+        }
+    }
+    cx.link.signal().begin_cut();
+    // The inventory comes second, so that it has the topics and producer ids of the cut's records.
+    if !cx.refresh().await {
+        return Err(TickError::Outdated);
+    }
+    let revision = cx.topics.borrow().revision;
+    let mut candidates = Vec::new();
+    for partition in cx.partitions() {
+        candidates.extend(candidate(cx, partition)?);
+    }
+    let cuts =
+        cx.link.cuts(candidates.iter().map(|it| (&it.partition.id.entry, it.copied_end))).await;
+    if was_closed != cx.link.is_closed() || revision != cx.topics.borrow().revision {
+        return Err(TickError::Outdated);
+    }
+    let mut drafts = Vec::new();
+    for (candidate, cut) in candidates.into_iter().zip(cuts) {
+        drafts.extend(draft(cx, candidate, cut)?);
+    }
+    Ok(drafts)
+}
+
+fn candidate(cx: &UploadContext, partition: Rc<Tracked>) -> Result<Option<Candidate>, TickError> {
+    cx.include_if_new(&partition);
+    let (head, mut progress) = (cx.head.borrow(), partition.progress.borrow_mut());
+    let tail = head.journal.tails.get(&partition.id.prefix);
+    match (progress.membership, tail) {
+        (Membership::Unchecked, Some(tail)) if tail.is_in_cut => return Err(TickError::Outdated),
+        (Membership::Unchecked, _) => return Ok(None),
+        (Membership::Dropping, None) => progress.membership = Membership::Outside,
+        _ => {}
+    }
+    let sealed_end = progress.committed.as_ref().and_then(|manifest| manifest.segments_end());
+    let copied_end = tail.map(|tail| tail.end).max(sealed_end).unwrap_or(0);
+    let (membership, partition) = (progress.membership, Rc::clone(&partition));
+    let is_wanted = membership == Membership::Inside || tail.is_some();
+    Ok(is_wanted.then_some(Candidate { partition, membership, copied_end }))
+}
+
+fn draft(
+    cx: &UploadContext,
+    candidate: Candidate,
+    cut: Option<LogCut>,
+) -> Result<Option<Draft>, TickError> {
+    let Candidate { partition, membership, copied_end } = candidate;
+    let (head, none, id) = (cx.head.borrow(), LogTail::default(), &partition.id);
+    let tail = head.journal.tails.get(&id.prefix).unwrap_or(&none);
+    let mut change = TailChange {
+        log: id.prefix.clone(),
+        status: CutStatus::Excluded,
+        log_start: tail.log_start,
+        end: tail.end,
+        active: 0,
+        epochs: Vec::new(),
+        extents: Vec::new(),
+    };
+    let is_inside = membership == Membership::Inside;
+    match &cut {
+        _ if membership == Membership::Dropping => change.status = CutStatus::Dropped,
+        // The log is being deleted or closed.
+        None if is_inside && id.entry.marks.if_open().is_some() => return Err(TickError::Outdated),
+        // An offline log that was copied to its end lacks nothing.
+        None if is_inside && id.entry.marks.now().durable <= copied_end => return Ok(None),
+        Some(cut) if !partition.is_halted() => {
+            (change.log_start, change.active) =
+                (tail.log_start.max(cut.log_start.min(cut.last.end)), cut.last.base);
+            match id.mode(cut.mode) {
+                TieringMode::Delete => change.status = CutStatus::Dropped,
+                TieringMode::Copy if is_inside && cut.last.end < copied_end => {
+                    let lost =
+                        format!("the log ends at {}, but its copy at {copied_end}", cut.last.end);
+                    cx.halt(&partition);
+                    partition.fail(conflict(explain(lost)), cx.poll);
+                }
+                TieringMode::Copy if is_inside => extend(&mut change, tail, copied_end, cut),
+                _ => {}
+            }
+        }
+        _ => {}
+    }
+    if is_inside && change.status != CutStatus::Included {
+        partition.leave_cut();
+    }
+    let (has_unwritten, is_direct) =
+        cut.map_or((false, false), |cut| (cut.has_unwritten, cut.is_direct));
+    Ok((!tail.includes(&change)).then_some(Draft { partition, change, has_unwritten, is_direct }))
+}
+
+/// Adds the cut's new bytes. If the files do not continue the copy, the log stays excluded, and
+/// catches up by its sealed segments.
+fn extend(change: &mut TailChange, tail: &LogTail, copied_end: i64, cut: &LogCut) {
+    if cut.compacted_to > copied_end.max(change.log_start) {
+        return;
+    }
+    let undeleted = cut.earlier.iter().filter(|segment| segment.end > change.log_start);
+    let mut extents = Vec::new();
+    for segment in undeleted.chain([&cut.last]).filter(|it| it.end > copied_end && it.bytes > 0) {
+        let position = match tail.segments.last().filter(|last| last.base == segment.base) {
+            Some(last) if last.bytes < segment.bytes => last.bytes,
+            None if segment.base >= copied_end => 0,
+            _ => return,
+        };
+        let (end, bytes) = (segment.end, segment.bytes - position);
+        extents.push(TickExtent {
+            segment: segment.base,
+            end,
+            position,
+            bytes,
+            ..TickExtent::default()
+        });
+    }
+    (change.status, change.end, change.extents) = (CutStatus::Included, cut.last.end, extents);
+    let epochs = cut.epochs.iter().filter(|epoch| epoch.start_offset <= cut.last.end);
+    if !epochs.clone().eq(&tail.epochs) {
+        change.epochs = epochs.copied().collect();
+    }
+}

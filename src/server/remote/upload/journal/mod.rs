@@ -1,0 +1,199 @@
+//! Writes the remote journal: one tick after the other, each a consistent cut of the copied logs.
+//!
+//! | File      | Job                                                      |
+//! |-----------|----------------------------------------------------------|
+//! | `cut`     | asks the shards for the cut, and finds each log's change |
+//! | `records` | divides the changes' bytes into objects, and reads them  |
+//! | `put`     | uploads an object until the store has it                 |
+
+mod cut;
+mod put;
+mod records;
+
+use std::rc::Rc;
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use futures_util::{StreamExt, TryStreamExt, stream};
+
+use super::shared::{Health, UploadContext};
+use super::tracked::{Membership, backoff, conflict};
+use super::transfer::on_disk;
+use crate::format::checksum::crc32c;
+use crate::format::remote::{AccessCopy, CutStatus, Document, Tick, TickCatalogue, UploadId};
+use crate::server::access::{ACCESS_BYTES_MAX, ACCESS_FILE_NAME};
+use crate::server::remote::host::{host, now, sleep, timeout};
+use crate::server::remote::store::StoreError;
+use cut::Draft;
+use put::JournalPuts;
+
+/// The least time from one tick's start to the next, which bounds the rate of PUTs.
+const SPACING_MAX: Duration = Duration::from_millis(50);
+
+/// The reason why no tick was written.
+enum TickError {
+    /// The server or the bucket has changed meanwhile, and the next attempt will see that.
+    Outdated,
+    Failed(StoreError),
+}
+
+impl From<StoreError> for TickError {
+    fn from(error: StoreError) -> TickError {
+        TickError::Failed(error)
+    }
+}
+
+struct JournalWriter<'a> {
+    cx: &'a UploadContext,
+    puts: JournalPuts<'a>,
+    /// The time of the next periodic tick, which even an idle server writes as its heartbeat.
+    due_at: Instant,
+    /// The logs have been asked to flush for that tick.
+    is_flushed: bool,
+    /// The generation of the users and ACLs that this run has uploaded.
+    access_generation: Option<u64>,
+}
+
+/// Returns after the last tick of a shutdown.
+pub(super) async fn run(cx: Rc<UploadContext>) {
+    let spacing = SPACING_MAX.min(cx.poll);
+    let (puts, due_at) = (JournalPuts::new(&cx), now());
+    let mut writer =
+        JournalWriter { cx: &cx, puts, due_at, is_flushed: false, access_generation: None };
+    let mut failures = 0;
+    loop {
+        let (began, is_closed) = (now(), cx.link.is_closed());
+        let written =
+            if cx.may_write_ticks() { writer.write().await } else { Err(TickError::Outdated) };
+        match written {
+            Ok(true) => return,
+            Ok(false) => {
+                failures = 0;
+                writer.wait().await;
+            }
+            Err(TickError::Outdated) => {}
+            Err(TickError::Failed(error)) => {
+                cx.report_journal(Health::of(&error));
+                if is_closed {
+                    return;
+                }
+                cx.link.while_open(sleep(backoff(cx.poll, failures))).await;
+                failures = failures.saturating_add(1);
+            }
+        }
+        if now() < began + spacing {
+            sleep((began + spacing).saturating_duration_since(now())).await;
+        }
+    }
+}
+
+impl JournalWriter<'_> {
+    /// Waits until a tick is due or requested.
+    async fn wait(&mut self) {
+        let link = &self.cx.link;
+        let until = |at: Instant| {
+            timeout(at.saturating_duration_since(now()), link.signal().tick_requested())
+        };
+        if !self.is_flushed {
+            let flush_at = self.due_at.checked_sub(self.cx.poll).unwrap_or(self.due_at);
+            if now() < flush_at && link.while_open(until(flush_at)).await != Some(None) {
+                return;
+            }
+            link.flush_copied();
+            self.is_flushed = true;
+        }
+        link.while_open(until(self.due_at)).await;
+    }
+
+    /// Writes a tick if one is due or has news. Returns true if it is the last one.
+    async fn write(&mut self) -> Result<bool, TickError> {
+        let (cx, began) = (self.cx, now());
+        // Uploads that end during the shutdown may still let their logs join.
+        let is_last = cx.link.is_closed() && cx.has_drained.get();
+        let mut drafts = cut::take(cx).await?;
+        let (revision, next_producer_id) = {
+            let known = cx.topics.borrow();
+            (known.revision, known.next_producer_id)
+        };
+        let mut tick = Tick {
+            sequence: cx.head.borrow().journal.next,
+            id: UploadId::random(),
+            time_ms: host().wall_ms(),
+            interval_ms: cx.interval.as_millis() as u64,
+            next_producer_id,
+            is_last,
+            ..Tick::default()
+        };
+        if cx.journaled_revision.get() != Some(revision) {
+            tick.catalogue = Some(self.catalogue(&tick, revision.access).await?);
+        }
+        if began >= self.due_at || is_last || tick.catalogue.is_some() || !drafts.is_empty() {
+            self.upload(&mut tick, &mut drafts).await?;
+        }
+        if began >= self.due_at {
+            (self.due_at, self.is_flushed) = (began + cx.interval, false);
+        }
+        cx.journaled_revision.set(Some(revision));
+        self.access_generation = Some(revision.access);
+        for Draft { partition, change, .. } in &drafts {
+            if change.status == CutStatus::Dropped {
+                partition.progress.borrow_mut().membership = Membership::Outside;
+            }
+        }
+        cx.tell_copied_ends();
+        cx.report_journal(Health::OK);
+        cx.wake_commits.notify_one();
+        Ok(is_last)
+    }
+
+    async fn catalogue(&self, tick: &Tick, generation: u64) -> Result<TickCatalogue, StoreError> {
+        let mut catalogue = self.cx.topics.borrow().catalogue.clone();
+        if self.access_generation == Some(generation) {
+            catalogue.access = self.cx.head.borrow().journal.access;
+            return Ok(catalogue);
+        }
+        let load = |path: &_| host().load(path, ACCESS_BYTES_MAX).map_err(std::io::Error::other);
+        if let Some(file) = on_disk(self.cx.first_dir.join(ACCESS_FILE_NAME), load).await? {
+            let (bytes, crc) = (file.len() as u64, crc32c(&file));
+            let copy = AccessCopy { sequence: tick.sequence, id: tick.id, bytes, crc };
+            self.puts.put(&copy.key(), file.into()).await;
+            catalogue.access = Some(copy);
+        }
+        Ok(catalogue)
+    }
+
+    async fn upload(&self, tick: &mut Tick, drafts: &mut [Draft]) -> Result<(), TickError> {
+        let (cx, objects) = (self.cx, records::pack(drafts));
+        let reads = objects.iter().map(|object| async {
+            let mut read = records::read(cx, drafts, object).await?;
+            cx.transfers.pace_journal(read.bytes.len()).await;
+            if object.number > 0 {
+                self.puts
+                    .put(&tick.object_key(object.number), std::mem::take(&mut read.bytes))
+                    .await;
+                cx.is_tick_advancing.set(now() > self.due_at + cx.interval / 2);
+            }
+            Ok::<_, TickError>(read)
+        });
+        let read: Vec<_> =
+            stream::iter(reads).buffer_unordered(cx.tick_objects_max).try_collect().await?;
+        let inline = read.first().map_or_else(Bytes::new, |only| only.bytes.clone());
+        records::finish(drafts, read);
+        // The directory of a deleted topic may have become another topic's during the reads.
+        if !cx.refresh().await || !drafts.iter().all(|draft| cx.knows(&draft.partition)) {
+            return Err(TickError::Outdated);
+        }
+        tick.logs = drafts.iter().map(|draft| draft.change.clone()).collect();
+        let bug =
+            |why| conflict(format!("tick {} is invalid: {why}; please report this", tick.sequence));
+        tick.validate().and_then(|()| cx.head.borrow().check(tick)).map_err(bug)?;
+        if !self.puts.append(tick, inline).await? {
+            // The fence's writer has claimed the root before. If that is still ours, it has lost.
+            cx.prove_ownership().await;
+            cx.head.borrow_mut().skip();
+            return Err(TickError::Outdated);
+        }
+        cx.commits.update(|count| count + 1);
+        Ok(cx.head.borrow_mut().apply(tick).map_err(bug)?)
+    }
+}

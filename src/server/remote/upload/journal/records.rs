@@ -1,0 +1,187 @@
+//! Divides a tick's bytes into objects, and reads them from the segments and the shards' memory.
+
+use std::io;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use bytes::Bytes;
+
+use super::TickError;
+use super::cut::Draft;
+use crate::format::checksum::crc32c;
+use crate::format::name::{FileKind, file_name};
+use crate::format::remote::{TICK_OBJECT_BYTES, TickExtent};
+use crate::format::stored;
+use crate::server::remote::host::{blocking, host};
+use crate::server::remote::store::{StoreError, StoreErrorKind};
+use crate::server::remote::upload::shared::UploadContext;
+use crate::shard::catalogue::{Marks, STATE_POISONED};
+use crate::shard::upload::UnwrittenRange;
+use crate::tools::source::read_full;
+
+/// The index of a draft, and that of one of its extents.
+type ExtentIndex = (usize, usize);
+
+/// The extents of one object.
+#[derive(Default)]
+pub(super) struct PackedObject {
+    /// As in [`TickExtent::object`].
+    pub number: u32,
+    extents: Vec<ExtentIndex>,
+    bytes: u64,
+}
+
+pub(super) struct ReadObject {
+    pub bytes: Bytes,
+    /// Each extent's CRC-32C, or `None` if retention has deleted its segment.
+    checksums: Vec<(ExtentIndex, Option<u32>)>,
+}
+
+/// Gives each extent its place. Only one that is larger than an object is split.
+pub(super) fn pack(drafts: &mut [Draft]) -> Vec<PackedObject> {
+    let total: u64 = drafts.iter().flat_map(|it| &it.change.extents).map(|it| it.bytes).sum();
+    let (first, mut objects) = (u32::from(total > TICK_OBJECT_BYTES), Vec::<PackedObject>::new());
+    for (index, Draft { change, .. }) in drafts.iter_mut().enumerate() {
+        for whole in std::mem::take(&mut change.extents) {
+            for position in whole.in_segment().step_by(TICK_OBJECT_BYTES as usize) {
+                let bytes = TICK_OBJECT_BYTES.min(whole.in_segment().end - position);
+                let mut object = objects
+                    .pop_if(|last| last.bytes + bytes <= TICK_OBJECT_BYTES)
+                    .unwrap_or_default();
+                object.number = first + objects.len() as u32;
+                object.extents.push((index, change.extents.len()));
+                change.extents.push(TickExtent {
+                    position,
+                    bytes,
+                    object: object.number,
+                    at: object.bytes,
+                    ..whole
+                });
+                object.bytes += bytes;
+                objects.push(object);
+            }
+        }
+    }
+    objects
+}
+
+/// All that a blocking thread needs to read an extent.
+struct ExtentRead {
+    index: ExtentIndex,
+    extent: TickExtent,
+    path: PathBuf,
+    marks: Arc<Marks>,
+    is_direct: bool,
+    /// The extent's last bytes, which the file does not have yet.
+    unwritten: Vec<u8>,
+}
+
+pub(super) async fn read(
+    cx: &UploadContext,
+    drafts: &[Draft],
+    object: &PackedObject,
+) -> Result<ReadObject, TickError> {
+    let all =
+        || object.extents.iter().map(|&at| (at, &drafts[at.0], drafts[at.0].change.extents[at.1]));
+    let ranges = all().filter(|(_, draft, _)| draft.has_unwritten).map(|(_, draft, extent)| {
+        let entry = &draft.partition.id.entry;
+        (
+            entry.shard,
+            UnwrittenRange {
+                handle: entry.handle,
+                segment: extent.segment,
+                bytes: extent.in_segment(),
+            },
+        )
+    });
+    let mut unwritten = cx.link.unwritten(ranges.collect()).await.into_iter();
+    let reads = all().map(|(index, draft, extent)| {
+        let (id, is_direct) = (&draft.partition.id, draft.is_direct);
+        let unwritten = if draft.has_unwritten { unwritten.next()?? } else { Vec::new() };
+        let path = id.dir.join(file_name(extent.segment, FileKind::Log));
+        Some(ExtentRead {
+            index,
+            extent,
+            path,
+            marks: Arc::clone(&id.entry.marks),
+            is_direct,
+            unwritten,
+        })
+    });
+    let reads: Vec<_> = reads.collect::<Option<_>>().ok_or(TickError::Outdated)?;
+    let len = object.bytes as usize;
+    let work = move || {
+        let mut bytes = vec![0; len];
+        let checksums = reads.iter().map(|one| Ok((one.index, one.run(&mut bytes)?)));
+        let checksums = checksums.collect::<Result<_, StoreError>>()?;
+        Ok::<_, StoreError>(ReadObject { bytes: bytes.into(), checksums })
+    };
+    let read = blocking(work).await.map_err(|_| TickError::Outdated)?;
+    if read.is_err() && cx.refresh().await && !all().all(|(_, draft, _)| cx.knows(&draft.partition))
+    {
+        return Err(TickError::Outdated);
+    }
+    Ok(read?)
+}
+
+impl ExtentRead {
+    /// Fills the extent's place in `object`, and returns its checksum.
+    fn run(&self, object: &mut [u8]) -> Result<Option<u32>, StoreError> {
+        let bytes = &mut object[self.extent.at as usize..][..self.extent.bytes as usize];
+        let (written, unwritten) = bytes.split_at_mut(bytes.len() - self.unwritten.len());
+        unwritten.copy_from_slice(&self.unwritten);
+        let mut read = if written.is_empty() { Ok(()) } else { self.read_file(written) };
+        // The file of a deleted segment may be recycled, even while it is read.
+        let marks = self.marks.now();
+        if marks.first_base > self.extent.segment && marks.start >= self.extent.end {
+            bytes.fill(0);
+            return Ok(None);
+        }
+        // After a failed flush the kernel may drop pages, whose records only the local journal has.
+        if read.is_ok() && marks.state >= STATE_POISONED && !are_whole_batches(bytes) {
+            read =
+                Err(io::Error::other("a failed flush may have left it incomplete until a restart"));
+        }
+        read.map(|()| Some(crc32c(bytes))).map_err(|error| {
+            let why = format!(
+                "{}: {error}. The bucket stays at its last consistent cut; to continue without \
+                 this topic, set its remote.log.copy.disable=true",
+                self.path.display()
+            );
+            StoreError::new(StoreErrorKind::Local, why)
+        })
+    }
+
+    fn read_file(&self, into: &mut [u8]) -> io::Result<()> {
+        let file = host().open(&self.path)?;
+        // A buffered read that races with a direct write can leave a stale page in the cache.
+        let drop_cache = || if self.is_direct { file.drop_cache() } else { Ok(()) };
+        drop_cache()?;
+        let read = read_full(&file, into, self.extent.position);
+        drop_cache()?;
+        if read? < into.len() { Err(io::ErrorKind::UnexpectedEof.into()) } else { Ok(()) }
+    }
+}
+
+fn are_whole_batches(bytes: &[u8]) -> bool {
+    let valid = stored::scan(bytes).take_while(|batch| batch.crc_ok());
+    valid.map(|batch| batch.bytes.len()).sum::<usize>() == bytes.len()
+}
+
+/// Enters the checksums. A log whose segment was deleted starts after it instead.
+pub(super) fn finish(drafts: &mut [Draft], objects: Vec<ReadObject>) {
+    for ((draft, extent), crc) in objects.into_iter().flat_map(|object| object.checksums) {
+        let change = &mut drafts[draft].change;
+        let extent = &mut change.extents[extent];
+        match crc {
+            Some(crc) => extent.crc = crc,
+            None => {
+                change.log_start = change.log_start.max(extent.end);
+                change.active = change.active.max(extent.end);
+            }
+        }
+    }
+    for Draft { change, .. } in drafts {
+        change.extents.retain(|it| it.end > change.log_start || it.segment >= change.active);
+    }
+}
