@@ -73,8 +73,8 @@ pub use lookup::committed::CommittedLookup;
 pub use lookup::isolation::View;
 pub use lookup::reader::LookupStep;
 pub use op_sink::{LocalTag, OpSink};
-pub(crate) use partition::SegmentPrefix;
 pub use partition::{ClosedSegments, LogCounters, Partition, Staged};
+pub(crate) use partition::{CopiedEnd, SegmentPrefix};
 #[doc(hidden)]
 pub use partition::{CopyState, LocalSegment};
 pub use producers::PRODUCER_WINDOW_MAX;

@@ -36,6 +36,9 @@ macro_rules! marks {
             pub(crate) scraped_committed_end: AtomicI64,
             /// The next producer id at the time when the partition was assigned to its shard.
             pub(crate) first_new_producer: AtomicI64,
+            /// The topic has `remote.acks`. The control thread sets this before it has the shard
+            /// open or alter the partition.
+            pub(crate) remote_acks: AtomicBool,
             /// The fields hold an open log's values. Otherwise they are placeholders or stale.
             is_open: AtomicBool,
         }
@@ -129,6 +132,12 @@ pub struct TopicEntry {
     /// The topic's config overrides, as name and value.
     pub configs: Vec<(String, String)>,
     pub partitions: Vec<PartitionEntry>,
+}
+
+impl TopicEntry {
+    pub(crate) fn has_remote_acks(&self) -> bool {
+        self.partitions.first().is_some_and(|first| first.marks.remote_acks.load(Ordering::Relaxed))
+    }
 }
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]

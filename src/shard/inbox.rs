@@ -11,6 +11,7 @@ use super::ids::RequestId;
 use super::internal::{InternalCall, InternalError, InternalReply, InternalRequest};
 use super::internal_requests::{InternalRead, epoch_ends};
 use super::mailbox::{CalibrationUpdate, ControlRequest, FromShard, MAILBOX_MESSAGES_MAX, ToShard};
+use super::remote_acks::HeldResponse;
 use super::response::Response;
 use super::transactions::{markers, native, verify};
 use super::{Lifecycle, Shard, ShardRefs};
@@ -126,6 +127,11 @@ impl<I: Io> Shard<I> {
                 self.call_answered(to, answer);
                 reply.send(Ok(InternalReply::Done));
             }
+            InternalRequest::RespondWhenCopied { to, reply: answer } => {
+                let response = HeldResponse::Coordinator(to, answer);
+                parts.remote_acks.hold(response, refs.partitions, refs.cx.events.now());
+                reply.send(Ok(InternalReply::Done));
+            }
             _ if is_stopping => reply.send(Err(InternalError::stopping())),
             InternalRequest::Append { handle, batch } => {
                 parts.internal.append(refs, handle, &batch, reply);
@@ -147,7 +153,7 @@ impl<I: Io> Shard<I> {
         }
     }
 
-    fn call_answered(&mut self, to: Caller, reply: CallReply) {
+    pub(super) fn call_answered(&mut self, to: Caller, reply: CallReply) {
         let (request, (refs, _)) = (RequestId::of(to.waiter), &mut self.split());
         let is_translated =
             matches!(refs.connections.state_mut(request), Some(RequestState::Translated));

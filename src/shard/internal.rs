@@ -28,6 +28,8 @@ pub(crate) enum InternalRequest {
     Markers(Vec<PartitionMarker>),
     /// Passes on a large or typed response. The reply confirms that the shard has taken it.
     Respond { to: Caller, reply: CallReply },
+    /// The same, for a response that must wait until the bucket has the internal topics' records.
+    RespondWhenCopied { to: Caller, reply: CallReply },
 }
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]

@@ -67,7 +67,9 @@ impl InternalRequests {
             let append =
                 Append { handle, level: AckLevel::Durable, waiter, batches_at: 0, is_kafka: false };
             match produce.append(&mut refs.cx, refs.partitions, append, batch) {
-                ProduceOutcome::Staged { .. } => drop(self.staged.insert(waiter, reply)),
+                ProduceOutcome::Staged { .. } | ProduceOutcome::ForgottenDuplicate => {
+                    drop(self.staged.insert(waiter, reply))
+                }
                 ProduceOutcome::Backpressure(batch) => {
                     self.queued.push_back(QueuedAppend { handle, batch, reply })
                 }

@@ -4,7 +4,9 @@
 
 use super::ids::{RequestId, is_internal};
 use super::label::Label;
+use super::partitions::UncopiedAck;
 use super::produce::acked;
+use super::remote_acks::HeldResponse;
 use super::{Lifecycle, Parts, Shard};
 use crate::io::{Completion, Errno, Io, Wait};
 use crate::types::Micros;
@@ -31,6 +33,9 @@ impl<I: Io> Shard<I> {
         self.stage_internal_appends();
         self.handle_requests();
         self.plan_logs();
+        if !self.log_events.uncopied.is_empty() || !self.remote_acks.is_empty() {
+            self.step_remote_acks();
+        }
         self.send_responses();
         self.submit_disk_reads();
         self.step_stop();
@@ -69,6 +74,7 @@ impl<I: Io> Shard<I> {
             .next_deadline()
             .min(self.fetches.next_deadline())
             .min(self.connections.next_login_deadline())
+            .min(self.remote_acks.next_deadline())
             .min(stop)
             .min(self.trim_at)
     }
@@ -149,6 +155,31 @@ impl<I: Io> Shard<I> {
             internal.log_replaced(handle, &why);
         }
         fetches.notify(refs, &mut log_events.woken);
+    }
+
+    /// Holds back the new acks of topics with `remote.acks`, and releases what a tick has covered.
+    #[inline(never)]
+    fn step_remote_acks(&mut self) {
+        let now = self.events.now();
+        for ack in self.log_events.uncopied.drain(..) {
+            self.remote_acks.hold(HeldResponse::Ack(ack), &mut self.partitions, now);
+        }
+        for covered in self.remote_acks.take_covered(&self.partitions) {
+            match covered {
+                HeldResponse::Coordinator(to, reply) => self.call_answered(to, reply),
+                HeldResponse::Ack(UncopiedAck { mut ack, log_start, .. }) => {
+                    let request = RequestId::of(ack.waiter);
+                    ack.stamps.settled = now;
+                    if let Some(state) = self.connections.state_mut(request) {
+                        let response = acked::response(&ack, log_start, state, &mut self.metrics);
+                        self.connections.respond(request, response);
+                    }
+                }
+            }
+        }
+        let is_stopping = !matches!(self.lifecycle, Lifecycle::Serving);
+        let (refs, parts) = &mut self.split();
+        parts.remote_acks.expire(refs, is_stopping);
     }
 
     /// Sends the responses that are ready. Any that become ready meanwhile wait for the next

@@ -26,6 +26,7 @@
 //! | verification, grants and markers                   | `transactions/`           |
 //! | messages of other threads                          | `inbox.rs`, `mailbox.rs`  |
 //! | appends and reads for internal topics              | `internal_requests.rs`    |
+//! | responses that wait for the bucket                 | `remote_acks.rs`          |
 //! | counters and latencies                             | `histograms.rs`           |
 //!
 //! Each folder is a part with private fields. [`Shard`] owns the parts and runs them in order.
@@ -62,6 +63,7 @@ mod produce;
 mod queued_fetch;
 mod read_ahead;
 mod refusals;
+mod remote_acks;
 mod requests;
 mod response;
 mod stop;
@@ -91,6 +93,7 @@ use mailbox::{ControlBox, ToShard};
 use metrics::ShardMetrics;
 use partitions::{LogEvents, Partitions};
 use produce::Produce;
+use remote_acks::RemoteAcks;
 use transactions::markers::PendingMarkers;
 
 pub(crate) use config::ShardLimits;
@@ -128,6 +131,7 @@ pub struct Shard<I: Io> {
     forwarder: Forwarder,
     internal: InternalRequests,
     markers: PendingMarkers,
+    remote_acks: RemoteAcks,
     log_events: LogEvents,
     config: ShardConfig,
     pool: Pool,
@@ -162,6 +166,7 @@ struct Parts<'a> {
     forwarder: &'a mut Forwarder,
     internal: &'a mut InternalRequests,
     markers: &'a mut PendingMarkers,
+    remote_acks: &'a mut RemoteAcks,
     log_events: &'a mut LogEvents,
 }
 
@@ -197,6 +202,7 @@ impl<I: Io> Shard<I> {
             forwarder: Forwarder::default(),
             internal: InternalRequests::default(),
             markers: PendingMarkers::default(),
+            remote_acks: RemoteAcks::default(),
             log_events: LogEvents::default(),
             config,
             pool,
@@ -293,6 +299,7 @@ impl<I: Io> Shard<I> {
             forwarder: &mut self.forwarder,
             internal: &mut self.internal,
             markers: &mut self.markers,
+            remote_acks: &mut self.remote_acks,
             log_events: &mut self.log_events,
         };
         (refs, parts)

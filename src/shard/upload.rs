@@ -12,10 +12,10 @@ use tokio::sync::{Notify, oneshot};
 
 use crate::format::checkpoint::EpochStart;
 use crate::format::remote::{Manifest, NodeState};
-use crate::log::{CopyState, SegmentPrefix};
+use crate::log::{CopiedEnd, CopyState, SegmentPrefix};
 use crate::policy::tiering::TieringMode;
 use crate::shard::catalogue::TopicEntry;
-use crate::types::{Handle, Offset};
+use crate::types::Handle;
 
 /// Makes all shards note their logs' durable ends, as one consistent cut.
 ///
@@ -76,8 +76,11 @@ pub(crate) enum UploadOrder {
     },
     /// Flushes the copied logs whose flush policy may not do that before the next tick.
     FlushCopied,
-    /// [`LogOrder::Copied`] for many logs.
-    Copied(Vec<(Handle, Offset)>),
+    /// Follows each tick, with a [`LogOrder::Copied`] for each log that it has changed.
+    Copied {
+        tick: WrittenTick,
+        ends: Vec<(Handle, CopiedEnd)>,
+    },
     /// Another server owns the bucket. All logs refuse appends, also those that are opened later.
     Fence,
     Log(Handle, LogOrder),
@@ -88,8 +91,8 @@ pub(crate) enum LogOrder {
     Flush,
     /// Rolls the active segment if it begins before this offset.
     RollBefore(i64),
-    /// The bucket has the records before this offset, so the cleaner may compact them.
-    Copied(Offset),
+    /// The bucket has the records up to here, so the cleaner may compact them.
+    Copied(CopiedEnd),
     /// Nothing is copied until a restart, so the cleaner need not wait for that.
     Halted,
     /// While this is set, the cleaner may not swap segments.
@@ -98,6 +101,14 @@ pub(crate) enum LogOrder {
     Throttle(bool),
     /// This manifest is committed and saved, so the log may evict its segments.
     Committed(Arc<Manifest>),
+}
+
+#[derive(Copy, Clone, Debug, Default)]
+pub(crate) struct WrittenTick {
+    /// The number of its cut.
+    pub cut: u64,
+    /// The cut has all partitions of the internal topics.
+    pub has_internal_topics: bool,
 }
 
 #[derive(Debug)]

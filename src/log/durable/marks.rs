@@ -66,6 +66,10 @@ impl Watermarks {
         self.durable = to;
     }
 
+    pub fn raise_high(&mut self, to: Offset) {
+        self.high = self.high.max(to.min(self.durable));
+    }
+
     /// Advances the high watermark. It never moves back, even if the flush policy changes.
     pub fn advance_high(&mut self, durable_only: bool) {
         let to = if durable_only { self.durable } else { self.written };

@@ -38,6 +38,8 @@ pub(super) struct Durable {
     /// The journal waits until the records before this offset are flushed.
     checkpoint_until: Offset,
     old_policy: Option<OldPolicy>,
+    /// Only [`Durable::reveal`] advances the high watermark.
+    is_high_held: bool,
     /// The number of flushes submitted since the log was opened.
     flushes: u64,
     /// Delays a group commit for the producers that the previous one has acked.
@@ -55,6 +57,7 @@ impl Durable {
             in_place_until: end.end,
             checkpoint_until: end.end,
             old_policy: None,
+            is_high_held: false,
             flushes: 0,
             commit_delay: GroupCommitDelay::default(),
         }
@@ -196,9 +199,31 @@ impl Durable {
         // If a policy promises durability, readers must not see records that a crash could lose.
         let durable_only =
             configured.promises_durable() || self.policy(configured).promises_durable();
-        advance_visible(segments, durable_only);
-        self.marks.advance_high(durable_only);
+        if !self.is_high_held {
+            advance_visible(segments, durable_only);
+            self.marks.advance_high(durable_only);
+        }
         self.durable_point
+    }
+
+    pub fn hold_high(&mut self, is_held: bool) {
+        self.is_high_held = is_held;
+    }
+
+    /// Lets readers see the durable records before `until`, whose segments may be sealed by now.
+    pub fn reveal(&mut self, segments: &mut Segments, until: Mark) {
+        for number in segments.floor(self.marks.high())..=segments.floor(until.end) {
+            let segment = segments.get_mut(number).expect("it lies between two segments");
+            if segment.base() < until.end {
+                let durable = segment.progress().durable();
+                segment.progress_mut().advance_visible(if durable.end <= until.end {
+                    durable
+                } else {
+                    until
+                });
+            }
+        }
+        self.marks.raise_high(until.end);
     }
 
     /// Rolls back the offsets that are neither written nor journaled. Returns the new end offset.

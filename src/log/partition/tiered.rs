@@ -35,6 +35,14 @@ pub(crate) struct SegmentPrefix {
     pub bytes: u64,
 }
 
+/// The end of the records that the bucket has.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct CopiedEnd {
+    pub end: Offset,
+    /// Its position in its segment, unless it is that segment's end.
+    pub position: u64,
+}
+
 /// A log as the uploader sees it.
 #[derive(Clone, Debug)]
 pub struct CopyState {
@@ -198,9 +206,34 @@ impl Partition {
         self.retention.epochs()
     }
 
-    /// Notes that the bucket has the records before `end`.
-    pub(crate) fn set_copied_end(&mut self, end: Offset) {
+    pub(crate) fn set_copied_end(&mut self, CopiedEnd { end, position }: CopiedEnd) {
         self.remote.set_tail_end(end);
+        self.reveal(Mark { end, pos: position });
+    }
+
+    /// Lets the high watermark wait for the copy from now on, or no longer.
+    pub(crate) fn show_only_copied(&mut self, is_on: bool) {
+        if !is_on {
+            self.reveal(Mark { end: self.durable.durable(), pos: self.durable_prefix().bytes });
+            self.remote.set_unconfirmed_end(Offset::ZERO);
+        }
+        self.durable.hold_high(is_on);
+    }
+
+    /// The same for a log that was just opened, whose last records the bucket may lack.
+    pub(crate) fn show_only_copied_from_start(&mut self) {
+        self.remote.set_unconfirmed_end(self.durable.high());
+        self.durable.hold_high(true);
+    }
+
+    /// Returns true if readers must wait until a tick has confirmed the recovered records.
+    pub(crate) fn is_unconfirmed(&self) -> bool {
+        self.remote.is_unconfirmed()
+    }
+
+    fn reveal(&mut self, until: Mark) {
+        self.durable.reveal(&mut self.segments, until);
+        self.producers.transactions_mut().advance(self.durable.high());
     }
 
     /// The base offset of the segment that holds `offset`, or will.

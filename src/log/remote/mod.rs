@@ -38,6 +38,8 @@ pub(super) struct RemoteTier {
     txn_indexes: VecDeque<(Offset, Offset)>,
     /// The offset up to which the remote journal continues the manifest, once that is known.
     tail_end: Option<Offset>,
+    /// Recovery has put the high watermark here, although readers may see only copied records.
+    unconfirmed_end: Offset,
     refusal: Option<AppendRefusal>,
     uncopied: UncopiedTimes,
 }
@@ -74,6 +76,14 @@ impl RemoteTier {
 
     pub fn set_tail_end(&mut self, end: Offset) {
         self.tail_end = Some(end);
+    }
+
+    pub fn set_unconfirmed_end(&mut self, end: Offset) {
+        self.unconfirmed_end = end;
+    }
+
+    pub fn is_unconfirmed(&self) -> bool {
+        self.tail_end.unwrap_or_default() < self.unconfirmed_end
     }
 
     #[inline]

@@ -317,6 +317,11 @@ impl ServerConfig {
             size_within("compaction-rate", flags.compaction_rate, 64 * MIB, (MIB, 1024 * GIB))?;
         let producer_expiration = millis("producer-expiration", flags.producer_expiration, DAY)?;
         let topic_defaults = topic_defaults(&flags)?;
+        if topic_defaults.get("remote.acks").is_some_and(|it| it == "true")
+            && flags.remote.is_none()
+        {
+            return Err(ConfigError::TopicDefault("remote.acks=true needs --remote".into()));
+        }
         let defaults = TopicDefaults::new(LogConfig::default(), &topic_defaults);
         let defaults = defaults.map_err(ConfigError::TopicDefault)?.settings();
         let in_flight_max = within("in-flight-max", flags.in_flight_max.unwrap_or(256), 1..=65536)?;

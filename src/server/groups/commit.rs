@@ -78,6 +78,9 @@ pub(super) fn commit(
         } else {
             offsets.insert(&topic.name, topic.id, offset, index);
         }
+        if topic.has_remote_acks() && rules.producer.is_none() {
+            round.await_copy();
+        }
         taken.insert((topic.name.as_str(), one.partition_index), (stored, log_epoch));
         Ok(())
     };

@@ -33,6 +33,7 @@ pub(super) struct TransactionalProducer {
 pub(super) struct Reply {
     pub caller: Caller,
     pub result: Result<Vec<u8>, InternalError>,
+    pub awaits_copy: bool,
     /// The partition whose flush the reply depends on; `None` means all.
     partition: Option<usize>,
 }
@@ -50,11 +51,21 @@ pub(super) struct Round<'a> {
     partition: Option<usize>,
     replies: Vec<Reply>,
     bytes: usize,
+    /// The next response concerns a topic with `remote.acks`.
+    awaits_copy: bool,
 }
 
 impl<'a> Round<'a> {
     pub fn new(Clocks { now, wall }: Clocks, store: &'a mut StateStore) -> Round<'a> {
-        Round { now, wall, store, partition: None, replies: Vec::new(), bytes: 0 }
+        Round {
+            now,
+            wall,
+            store,
+            partition: None,
+            replies: Vec::new(),
+            bytes: 0,
+            awaits_copy: false,
+        }
     }
 
     pub fn store(&self) -> &StateStore {
@@ -70,18 +81,29 @@ impl<'a> Round<'a> {
         self.partition = partition;
     }
 
+    /// Makes the next response wait until the bucket has the round's records.
+    pub fn await_copy(&mut self) {
+        self.awaits_copy = true;
+    }
+
     pub fn respond(&mut self, caller: Caller, response: impl Into<Response>) {
         let mut frame = caller.head.respond(&response.into()).bytes;
         frame.shrink_to_fit();
         self.bytes += size_of::<Reply>() + frame.len();
-        self.replies.push(Reply { caller, result: Ok(frame), partition: self.partition });
+        let awaits_copy = std::mem::take(&mut self.awaits_copy);
+        self.replies.push(Reply {
+            caller,
+            result: Ok(frame),
+            awaits_copy,
+            partition: self.partition,
+        });
     }
 
     /// Fails a request; see [`Caller::fail`].
     pub fn fail(&mut self, caller: Caller, code: ErrorCode, why: String) {
         self.bytes += size_of::<Reply>() + why.len();
         let result = Err(InternalError { code, why });
-        self.replies.push(Reply { caller, result, partition: self.partition });
+        self.replies.push(Reply { caller, result, awaits_copy: false, partition: self.partition });
     }
 
     pub fn write_offset(

@@ -1,6 +1,7 @@
 //! The coordinator thread's loop: takes requests from the mailbox, runs rounds of the groups and
 //! the transactions together, and sends the responses.
 
+use std::collections::HashSet;
 use std::rc::Rc;
 use std::sync::mpsc::RecvTimeoutError;
 use std::time::Duration;
@@ -12,6 +13,7 @@ use super::budget::{Budget, ROUND_BYTES};
 use super::coordinator::Coordinator;
 use super::round::{Round, RoundResult, not_stored};
 use crate::errors::ErrorCode;
+use crate::log::Waiter;
 use crate::protocol::produce::BATCHES_AT;
 use crate::server::config::ServerConfig;
 use crate::server::state_store::{Mailboxes, ServerLink, Simulation};
@@ -26,6 +28,7 @@ use crate::shard::groups_mailbox::{GroupsInbox, QueuedCall};
 use crate::shard::guard::Rights;
 use crate::shard::internal::InternalRequest;
 use crate::shard::mailbox::{ControlRequest, InternalTopic, LagReport, MAILBOX_MESSAGES_MAX};
+use crate::types::ShardId;
 
 pub(super) const TOPIC: InternalTopic =
     InternalTopic { name: OFFSETS_TOPIC, settings: INTERNAL_TOPIC_SETTINGS };
@@ -131,7 +134,7 @@ impl Worker {
     pub fn step(&mut self) -> i64 {
         let catalogue = self.updates.catalogue();
         self.follow_replaced_topics(&catalogue);
-        let has_prepared = self.transactions.load();
+        let has_prepared = self.transactions.load(&catalogue);
         let has_groups = self.groups.load(&self.offsets_store, &catalogue, &|| self.link.clocks());
         if has_prepared || has_groups {
             end_transactions(&mut self.groups, self.transactions.open_decisions());
@@ -212,8 +215,10 @@ impl Worker {
         }
         let ended = transactions.finish_round(&self.updates.catalogue());
         end_transactions(groups, ended.decisions);
+        let commits = replies.iter().filter(|one| one.awaits_copy).map(|one| one.caller);
+        let held = commits.chain(ended.awaiting_copy).map(|it| (it.shard, it.waiter)).collect();
         let replies = replies.into_iter().map(|one| (one.caller, one.result.map(CallReply::Frame)));
-        self.send(replies.chain(ended.replies));
+        self.send(replies.chain(ended.replies), &held);
         let purged = self.groups.take_purged_topics();
         if !purged.is_empty() {
             self.link.tell_control(ControlRequest::OffsetsDeleted(purged));
@@ -240,17 +245,24 @@ impl Worker {
         }
     }
 
-    fn send(&self, replies: impl Iterator<Item = CallResult>) {
-        let (shards, mut large) = (self.link.shards(), Vec::new());
+    /// The shards hold the replies to the `held` requests until the bucket has the round.
+    fn send(&self, replies: impl Iterator<Item = CallResult>, held: &HashSet<(ShardId, Waiter)>) {
+        let (shards, mut awaited) = (self.link.shards(), Vec::new());
         for (caller, result) in replies {
             match result {
+                Ok(reply) if held.contains(&(caller.shard, caller.waiter)) => {
+                    awaited.push((
+                        caller.shard,
+                        InternalRequest::RespondWhenCopied { to: caller, reply },
+                    ));
+                }
                 Ok(reply) if reply.heap_bytes() > SMALL_RESPONSE_BYTES => {
-                    large.push((caller.shard, InternalRequest::Respond { to: caller, reply }));
+                    awaited.push((caller.shard, InternalRequest::Respond { to: caller, reply }));
                 }
                 Ok(reply) => caller.reply(shards, reply),
                 Err(error) => caller.fail(shards, error.code, &error.why),
             }
         }
-        self.link.exchange(large);
+        self.link.exchange(awaited);
     }
 }

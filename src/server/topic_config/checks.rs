@@ -81,6 +81,12 @@ pub(super) fn check_conflicts(
         let (low, high) = (shown(values, low), shown(values, high));
         return Err(format!("{low} is above {high}: no record could meet both"));
     }
+    if values.is_on("remote.acks") && values.tiering_mode() != TieringMode::Copy {
+        let disable = "remote.log.copy.disable";
+        let other =
+            shown(values, if values.is_on(disable) { disable } else { "remote.storage.enable" });
+        return Err(format!("{} needs the copy that {other} stops", shown(values, "remote.acks")));
+    }
     if !values.is_on("remote.storage.enable") {
         return Ok(());
     }
@@ -106,6 +112,11 @@ pub(super) fn check_tiering_change(
 ) -> Result<(), String> {
     let (enable, deletes) = ("remote.storage.enable", after.tiering_mode() == TieringMode::Delete);
     if before.is_on(enable) && !after.is_on(enable) && !deletes {
+        if before.is_on("remote.acks") {
+            return Err(format!(
+                "remote.acks has implied the copy: to keep it, also set {enable}=true"
+            ));
+        }
         return Err(format!(
             "{}: to delete the topic's copies, and the records that are only there, also set \
              remote.log.delete.on.disable=true; to stop copying and keep them, set \

@@ -58,6 +58,21 @@ impl Values {
         })
     }
 
+    /// `remote.acks` implies the copy, and a flush policy that acks durably: only durable records
+    /// are copied.
+    pub fn apply_remote_acks(&mut self) {
+        if !self.is_on("remote.acks") {
+            return;
+        }
+        let (source, enable) = (self.source("remote.acks"), "remote.storage.enable");
+        if !self.is_on(enable) && self.source(enable) != ConfigSource::Topic {
+            self.0.insert(enable, (Value::Flag(true), source));
+        }
+        if !self.flush().promises_durable() {
+            self.0.insert("flush.policy", (Value::Policy(FlushPolicy::default()), source));
+        }
+    }
+
     pub fn is_on(&self, name: &str) -> bool {
         *self.get(name) == Value::Flag(true)
     }

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use ringlog_kafka::stored::is_internal_topic;
+
 use super::checks::KAFKAS_FLUSH;
 use super::effective::{Layer, Values};
 use super::table::{SETTINGS, Setting, find};
@@ -41,7 +43,9 @@ fn merge(server: &Layer, topic: &Layer) -> Values {
     if let Some((policy, source)) = flush.or_else(servers) {
         values.insert("flush.policy", (Value::Policy(policy), source));
     }
-    Values(values)
+    let mut values = Values(values);
+    values.apply_remote_acks();
+    values
 }
 
 /// A setting as `ringlog topic describe` shows it.
@@ -71,12 +75,19 @@ impl SettingRow {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct EffectiveSettings {
     pub settings: TopicSettings,
+    /// The topic asks for `remote.acks`, and is copied.
+    remote_acks: bool,
     pub rows: Vec<SettingRow>,
     /// Notices about values that are invalid or have no effect.
     pub notices: Vec<String>,
 }
 
 impl EffectiveSettings {
+    /// The coordinator's responses wait by the topics that they concern, not by its own.
+    pub fn has_remote_acks(&self, topic: &str) -> bool {
+        self.remote_acks && !is_internal_topic(topic)
+    }
+
     /// The overrides that give a topic these settings whatever a server's defaults are.
     pub fn to_restore(&self) -> BTreeMap<String, String> {
         let rows = self.rows.iter().zip(SETTINGS.iter());
@@ -172,6 +183,9 @@ impl TopicDefaults {
         let mut values = merge(&self.given, &topic);
         let notices: Vec<String> = values.cap_batch_size().into_iter().collect();
         checks::check_conflicts(&self.given, &topic, &values)?;
+        if values.is_on("remote.acks") && !self.has_store() {
+            return Err("remote.acks=true needs a server with --remote".into());
+        }
         Ok(self.effective(&topic, &values, notices))
     }
 
@@ -208,7 +222,9 @@ impl TopicDefaults {
             default,
             given: topic.get(name).map(Value::to_string),
         });
-        EffectiveSettings { settings: values.settings(&self.base), rows: rows.collect(), notices }
+        let settings = values.settings(&self.base);
+        let remote_acks = values.is_on("remote.acks") && settings.log.tiering.copies();
+        EffectiveSettings { settings, remote_acks, rows: rows.collect(), notices }
     }
 
     /// Like `resolve`, but skips invalid overrides with a notice. One bad setting, from an edited

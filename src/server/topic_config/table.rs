@@ -87,6 +87,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     time("min.compaction.lag.ms", 0, "0"),
     number("min.insync.replicas", 1, I32_MAX, "1").but(REPLICAS),
     flag("preallocate", "false"),
+    flag("remote.acks", "false"),
     size("remote.copy.lag.bytes", -1, i64::MAX, "0").but(COPY_LAG),
     time("remote.copy.lag.ms", -1, "0").but(COPY_LAG),
     flag("remote.log.copy.disable", "false"),

@@ -1,5 +1,7 @@
 //! Changes a topic's settings: durably in the topic file first, then on the shards.
 
+use std::sync::atomic::Ordering::Relaxed;
+
 use super::{Topics, adoption, window};
 use crate::io::Io;
 use crate::policy::FlushPolicy;
@@ -54,6 +56,7 @@ impl Topics {
         self.store.alter(&mut cx.disk, &topic, sets_policy).map_err(storage_error)?;
         log_weaker_acks(&topic, flush_before, effective.settings.log.flush);
         for partition in &entry.partitions {
+            partition.marks.remote_acks.store(effective.has_remote_acks(name), Relaxed);
             let settings = Box::new(effective.settings.clone());
             cx.send(partition.shard, ToShard::Alter(partition.handle, settings));
         }

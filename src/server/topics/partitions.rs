@@ -10,10 +10,10 @@ use crate::log::Visibility;
 use crate::policy::place::shard_of;
 use crate::server::context::Context;
 use crate::server::dirs::Unservable;
-use crate::server::topic_config::TopicDefaults;
+use crate::server::topic_config::{EffectiveSettings, TopicDefaults};
 use crate::server::topic_file::{StoredTopic, TopicFile, topic_id};
 use crate::shard::catalogue::{self, Catalogue, PartitionEntry, STATE_NAMES, TopicEntry};
-use crate::shard::mailbox::{PartitionSpec, ToShard, TopicSettings};
+use crate::shard::mailbox::{PartitionSpec, ToShard};
 use crate::types::{Handle, ShardId};
 
 /// Messages that tell shards to open partitions, or why those stay offline.
@@ -52,13 +52,14 @@ impl PartitionTable {
         topic: &StoredTopic,
         first_new: Option<u32>,
     ) -> (TopicEntry, OpenOrders) {
-        let (name, settings) = (&topic.name, resolve_and_log(file, defaults, topic));
+        let (name, effective) = (&topic.name, resolve_and_log(file, defaults, topic));
         let (mut partitions, mut orders) = (Vec::new(), Vec::new());
         for index in first_new.unwrap_or(0)..topic.partitions {
             let handle = catalogue::handle(self.allocate_index(), file.generation);
             let shard = shard_of(name, index, cx.shards.len() as u16);
             let entry = PartitionEntry { index, handle, shard, marks: Arc::default() };
             entry.marks.first_new_producer.store(cx.producer_ids.next(), Relaxed);
+            entry.marks.remote_acks.store(effective.has_remote_acks(name), Relaxed);
             let unservable = self.unservable.get(&(name.clone(), index)).cloned();
             let order = match unservable.map_or_else(|| cx.dirs.locate(file, topic, index), Err) {
                 Ok(dir) => ToShard::Open(Box::new(PartitionSpec {
@@ -66,7 +67,7 @@ impl PartitionTable {
                     dir: dir.log_dir(name, index),
                     topic: name.clone(),
                     index,
-                    settings: settings.clone(),
+                    settings: effective.settings.clone(),
                     clean: first_new.is_some() || dir.was_clean(),
                     unflushed_max: topic.unflushed_bytes,
                     shown: if topic.shows_durable {
@@ -146,7 +147,7 @@ fn resolve_and_log(
     file: &TopicFile,
     defaults: &TopicDefaults,
     topic: &StoredTopic,
-) -> TopicSettings {
+) -> EffectiveSettings {
     let name = &topic.name;
     let resolved = defaults.resolve(&topic.configs).unwrap_or_else(|why| {
         tracing::error!("topic {name:?}: {why}; serving it with its other settings");
@@ -157,5 +158,5 @@ fn resolve_and_log(
     if let Some(notice) = adoption::pause_notice(file, topic) {
         tracing::warn!("topic {name:?}: {notice}");
     }
-    resolved.settings
+    resolved
 }

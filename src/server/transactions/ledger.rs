@@ -16,6 +16,7 @@ use crate::server::config::ServerConfig;
 use crate::server::state_store::{
     Clocks, MonotonicMs, NewRecord, ServerLink, StatePlacement, StateStore,
 };
+use crate::shard::catalogue::Catalogue;
 use crate::shard::internal::InternalError;
 use crate::shard::mailbox::ControlRequest;
 use crate::throttle::log_seldom;
@@ -138,7 +139,7 @@ impl Ledger {
 
     /// Loads the partitions that are not in memory, if that is due. Returns the prepared
     /// transactions in them.
-    pub fn load(&mut self) -> Vec<Rc<str>> {
+    pub fn load(&mut self, catalogue: &Catalogue) -> Vec<Rc<str>> {
         let Some(due) = self.placement.load_at() else { return Vec::new() };
         let began = self.link.clocks().now;
         if began < due {
@@ -166,7 +167,16 @@ impl Ledger {
         let prepared = self.table.open().filter(|(_, one)| one.is_prepared());
         let prepared = prepared.filter(|(_, one)| loaded.contains(&one.state_partition));
         let prepared = prepared.map(|(id, _)| Rc::clone(id)).collect();
-        findings.taken_over.iter().for_each(|id| self.outdate(id));
+        for (id, is_partial) in findings.taken_over {
+            let is_whole = |it: &&Transaction| {
+                it.status == TransactionStatus::Ongoing && it.is_all_remote(catalogue)
+            };
+            // It is logged again, so that a later load does not judge it by other settings.
+            match self.table.get(&id).filter(is_whole).filter(|_| !is_partial).cloned() {
+                Some(whole) => drop(self.write(&id, whole)),
+                None => self.outdate(&id),
+            }
+        }
         prepared
     }
 

@@ -4,7 +4,7 @@
 //! could commit a part of a transaction. So those ids are forgotten. Their producers get new
 //! producer ids, and a transaction that they left open is for an operator to abort.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use ringlog_kafka::stored::{TRANSACTIONS_TOPIC, TransactionRecord};
@@ -23,6 +23,8 @@ pub(super) const PREDECESSOR_HEADER: &[u8] = b"last";
 pub(super) const OUTDATED_HEADER: &[u8] = b"outdated";
 /// A restore appends a tombstone for this id: the states before it may be outdated.
 pub(in crate::server) const TAKEOVER_ID: &str = "\0ringlog takeover";
+/// That tombstone has this header if some copies were damaged, or outside the consistent cut.
+pub(in crate::server) const PARTIAL_HEADER: &[u8] = b"partial";
 
 pub(super) fn encode_predecessor(ProducerEpoch { id, epoch }: ProducerEpoch) -> Vec<u8> {
     [&id.to_be_bytes()[..], &epoch.to_be_bytes()].concat()
@@ -40,8 +42,8 @@ pub(super) struct LoadFindings {
     pub highest_producer_id: Option<i64>,
     /// Finished ids that did not fit into memory.
     pub evicted: u64,
-    /// The ids whose last record precedes a takeover.
-    pub taken_over: BTreeSet<Rc<str>>,
+    /// The ids whose last record precedes a takeover, and whether a copy was incomplete at one.
+    pub taken_over: BTreeMap<Rc<str>, bool>,
 }
 
 pub(super) struct StateLoader<'a> {
@@ -119,7 +121,11 @@ impl<'a> StateLoader<'a> {
         };
         if id == TAKEOVER_ID {
             let own = self.table.iter().filter(|(_, one)| one.state_partition == self.partition);
-            return self.findings.taken_over.extend(own.map(|(id, _)| Rc::clone(id)));
+            let is_partial =
+                record.headers.into_iter().flatten().any(|it| it.key == PARTIAL_HEADER);
+            return own.for_each(|(id, _)| {
+                *self.findings.taken_over.entry(Rc::clone(id)).or_default() |= is_partial
+            });
         }
         self.findings.taken_over.remove(id.as_str());
         let loaded = self.parse(record);

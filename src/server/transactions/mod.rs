@@ -46,7 +46,7 @@ use crate::shard::kafka::Caller;
 use crate::shard::mailbox::TransactionReport;
 use crate::types::ShardId;
 use ledger::{Ledger, SyncResult};
-pub(super) use loader::TAKEOVER_ID;
+pub(super) use loader::{PARTIAL_HEADER, TAKEOVER_ID};
 use markers::MarkerQueue;
 use operator::OperatorAborts;
 use requests::{Dependency, DueGrant, ProducerRequest, Served};
@@ -78,6 +78,8 @@ pub(super) type CallResult = (Caller, Result<CallReply, InternalError>);
 pub(super) struct TransactionRound {
     pub decisions: Vec<OffsetsDecision>,
     pub replies: Vec<CallResult>,
+    /// Their replies, from either coordinator, must wait for the bucket.
+    pub awaiting_copy: Vec<Caller>,
 }
 
 pub(super) struct TransactionCoordinator {
@@ -92,6 +94,7 @@ pub(super) struct TransactionCoordinator {
     grants: Vec<DueGrant>,
     responses: Vec<(Caller, CallReply, Dependency)>,
     response_bytes: usize,
+    awaiting_copy: Vec<Caller>,
 }
 
 impl TransactionCoordinator {
@@ -106,6 +109,7 @@ impl TransactionCoordinator {
             grants: Vec::new(),
             responses: Vec::new(),
             response_bytes: 0,
+            awaiting_copy: Vec::new(),
         }
     }
 
@@ -126,8 +130,8 @@ impl TransactionCoordinator {
 
     /// Loads what is not in memory, and queues the markers of its prepared transactions again.
     /// Returns true if there are any.
-    pub fn load(&mut self) -> bool {
-        let prepared = self.ledger.load();
+    pub fn load(&mut self, catalogue: &Catalogue) -> bool {
+        let prepared = self.ledger.load(catalogue);
         prepared.iter().for_each(|id| self.queue_markers(id));
         !prepared.is_empty()
     }
@@ -189,6 +193,7 @@ impl TransactionCoordinator {
             may_wait: now < pending.until,
             grants: &mut self.grants,
             dependency: Dependency::None,
+            awaits_copy: false,
         };
         let served = match &call.request {
             Request::InitProducerId(init) => request.init(init),
@@ -211,6 +216,7 @@ impl TransactionCoordinator {
             }
         };
         let dependency = request.dependency;
+        self.awaiting_copy.extend(request.awaits_copy.then_some(caller));
         match served {
             Served::Verified => return Some(pending.queued),
             Served::Response(response) => self.respond(caller, &response, dependency),
@@ -276,7 +282,8 @@ impl TransactionCoordinator {
     /// Waits until the round's records are durable, then sends its grants and markers. The groups'
     /// round must have finished, so that a marker follows its transaction's offsets.
     pub fn finish_round(&mut self, catalogue: &Catalogue) -> TransactionRound {
-        let mut round = TransactionRound::default();
+        let awaiting_copy = std::mem::take(&mut self.awaiting_copy);
+        let mut round = TransactionRound { awaiting_copy, ..TransactionRound::default() };
         if self.needs_sync() {
             let SyncResult { failures, decided } = self.ledger.sync();
             if !failures.is_empty() {

@@ -50,6 +50,8 @@ pub(super) struct ProducerRequest<'a> {
     pub may_wait: bool,
     pub grants: &'a mut Vec<DueGrant>,
     pub dependency: Dependency,
+    /// The response must wait until the bucket has the id's state.
+    pub awaits_copy: bool,
 }
 
 impl ProducerRequest<'_> {
@@ -58,6 +60,14 @@ impl ProducerRequest<'_> {
         let own = Dependency::One(partition);
         let is_first = self.dependency == Dependency::None || self.dependency == own;
         self.dependency = if is_first { own } else { Dependency::All };
+    }
+
+    /// Call this after the change. A finished id no longer tells which topics it has concerned.
+    fn note_topics(&mut self, id: &str) {
+        self.awaits_copy |= match self.ledger.table().get(id).filter(|it| !it.is_finished()) {
+            Some(open) => open.remote_acks(self.catalogue).any(|is_remote| is_remote),
+            None => self.catalogue.topics().iter().any(|topic| topic.has_remote_acks()),
+        };
     }
 
     /// Versions before `fenced_from` have another code for a fenced producer.
@@ -87,6 +97,7 @@ impl ProducerRequest<'_> {
             _ => Err(Code::INVALID_REQUEST),
         };
         self.depend_on(id);
+        self.note_topics(id);
         let (producer_id, producer_epoch) = result.map_or((-1, -1), |new| (new.id, new.epoch));
         let error_code = self.code(result, 4);
         let response =
@@ -99,6 +110,7 @@ impl ProducerRequest<'_> {
         let producer = ProducerEpoch { id: request.producer_id, epoch: request.producer_epoch };
         let result = self.ledger.end(id, producer, request.committed, self.version >= 5);
         self.depend_on(id);
+        self.note_topics(id);
         let (producer_id, producer_epoch) = result.map_or((-1, -1), |next| (next.id, next.epoch));
         let error_code = self.code(result, 2);
         let response =
@@ -119,6 +131,7 @@ impl ProducerRequest<'_> {
             self.ledger.add(id, producer, &partitions, Addition::Explicit).map(drop)
         });
         self.depend_on(id);
+        self.note_topics(id);
         let error_code = self.code(added, 2);
         self.respond(error_code, AddOffsetsToTxnResponse { throttle_time_ms: 0, error_code })
     }
@@ -138,6 +151,7 @@ impl ProducerRequest<'_> {
             Ok(transaction.contains(OFFSETS_TOPIC, index as i32))
         });
         self.depend_on(id);
+        self.note_topics(id);
         let code = match is_added {
             Ok(true) if self.ledger.is_growing(id) => return Served::NotDurable,
             Ok(true) => return Served::Verified,
@@ -224,6 +238,12 @@ impl ProducerRequest<'_> {
         } else {
             id.and_then(|id| self.ledger.add(id, producer, &found, addition))
         };
+        // The ack of the batch covers its verification, if that ack waits too.
+        self.awaits_copy |= added.is_ok_and(|open| match addition {
+            Addition::VerifyOnly => false,
+            Addition::Implicit if open.is_all_remote(catalogue) => false,
+            _ => open.remote_acks(catalogue).any(|is_remote| is_remote),
+        });
         let added = added.map_err(|code| match code {
             Code::PRODUCER_FENCED if self.version < 2 => Code::INVALID_PRODUCER_EPOCH,
             code => code,

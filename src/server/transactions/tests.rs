@@ -135,7 +135,7 @@ impl Fixture {
     fn round(&self, call: Option<Call>) {
         let (mut coordinator, catalogue) =
             (self.coordinator.borrow_mut(), &self.catalogue.borrow());
-        coordinator.load();
+        coordinator.load(catalogue);
         let mut calls = coordinator.begin_round(self.machine.clocks());
         let (mailbox, inbox) = GroupsMailbox::new(1 << 20);
         call.into_iter().for_each(|call| mailbox.try_send(call.into(), Rights::All).unwrap());

@@ -14,6 +14,7 @@ use ringlog_kafka::stored::TransactionStatus::{self, *};
 use ringlog_kafka::stored::{OFFSETS_TOPIC, StoredTransaction};
 
 use crate::server::state_store::{Clocks, MonotonicMs};
+use crate::shard::catalogue::Catalogue;
 use crate::types::WallMs;
 
 /// The last epoch that a producer gets. The one above it is kept for fencing that producer.
@@ -227,6 +228,18 @@ impl Transaction {
 
     pub fn contains(&self, topic: &str, index: i32) -> bool {
         self.partitions.get(topic).is_some_and(|indexes| indexes.contains(&index))
+    }
+
+    /// For each of the transaction's topics, other than that of the offsets, whether it has
+    /// `remote.acks`.
+    pub fn remote_acks<'a>(&'a self, catalogue: &'a Catalogue) -> impl Iterator<Item = bool> + 'a {
+        let names = self.partitions.keys().filter(|name| &name[..] != OFFSETS_TOPIC);
+        names.map(|name| catalogue.topic(name).is_some_and(|topic| topic.has_remote_acks()))
+    }
+
+    /// True if no step of the transaction is acked before the bucket has it.
+    pub fn is_all_remote(&self, catalogue: &Catalogue) -> bool {
+        self.remote_acks(catalogue).min() == Some(true)
     }
 
     pub fn partition_count(&self) -> usize {

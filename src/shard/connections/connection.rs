@@ -212,14 +212,13 @@ impl Connection {
     /// Returns true if buffers wait here for the peer, not for the disk: unread responses, or a
     /// partial frame. A partial frame that waits for memory counts only if `is_stuck`.
     pub fn waits_for_peer(&self, is_stuck: bool) -> bool {
-        use RequestState::{Deferred, Flush, Produce, Translated};
+        use RequestState::{Deferred, Flush, ForgottenDuplicate, Produce, Translated};
         let has_partial = self.transport.input().awaits_rest()
             && !self.is_blocked()
             && !self.is_paused()
-            && !self
-                .requests
-                .states()
-                .any(|one| matches!(one, Produce { .. } | Flush | Deferred | Translated));
+            && !self.requests.states().any(|one| {
+                matches!(one, Produce { .. } | ForgottenDuplicate | Flush | Deferred | Translated)
+            });
         self.transport.unsent_bytes() > 0
             || has_partial && (self.transport.is_receiving() || is_stuck)
     }

@@ -16,6 +16,8 @@ pub(crate) enum RequestState {
     },
     /// Awaits the flush of everything that was staged before it.
     Flush,
+    /// Awaits the same, for a repeated batch whose offset the log has forgotten.
+    ForgottenDuplicate,
     /// Awaits the checkpoint of the new log start offset.
     DeleteRecords,
     /// A fetch, which starts when it reaches the front.

@@ -24,6 +24,9 @@ use crate::shard::partitions::watchers::LogOffsets;
 use crate::shard::response::Response;
 use crate::types::{Micros, Offset};
 
+const CONFIRMATION_TIMEOUT: Micros = Micros(10_000_000);
+const CONFIRMATION_POLL_INTERVAL: Micros = Micros(20_000);
+
 impl Fetches {
     pub(super) fn poll_fetch<I: Io>(
         &mut self,
@@ -151,6 +154,9 @@ fn poll_remote<I: Io>(
     log: &mut Partition,
     done: &mut Option<Completion>,
 ) -> Poll<RemoteOutcome> {
+    if log.is_unconfirmed() && matches!(fetch.lookup, PartLookup::None) {
+        return Poll::Ready(await_confirmation(fetch.arrived, cx.events.now()));
+    }
     let offset = Offset::new(part.offset).filter(|at| log.diverged(*at, part.last_epoch).is_none());
     let is_remote = |at: &Offset| (log.log_start()..log.local_start()).contains(at);
     let Some(offset) = fetch.after_gap.or(offset).filter(is_remote) else {
@@ -186,6 +192,17 @@ fn poll_remote<I: Io>(
         Err(Unavailable::Pending(retry_at)) => RemoteOutcome::Downloading { retry_at },
         Err(Unavailable::Failed(error)) => RemoteOutcome::Finished(Err(error)),
     })
+}
+
+/// After a start, a log with `remote.acks` is read only once the bucket has all its records: a
+/// standby may have taken over without some of them.
+fn await_confirmation(since: Micros, now: Micros) -> RemoteOutcome {
+    if now.since(since) < CONFIRMATION_TIMEOUT {
+        return RemoteOutcome::Downloading { retry_at: now.plus(CONFIRMATION_POLL_INTERVAL) };
+    }
+    let why = "the topic has remote.acks, and the bucket has not confirmed its records since the \
+               server's start: see `ringlog remote status`";
+    RemoteOutcome::Finished(Err(RequestError::storage(why)))
 }
 
 fn poll_log<I: Io>(

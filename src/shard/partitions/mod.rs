@@ -52,6 +52,7 @@ use watchers::{Watch, Watcher};
 pub use journal::JournalConfig;
 pub(super) use open_partition::OpenPartition;
 pub(super) use totals::TotalsRefresh;
+pub(super) use upload::UncopiedAck;
 
 /// The waiter of a flush that no request asked for. Its ack is dropped.
 const NOBODY: Waiter = Waiter(u64::MAX);
@@ -64,6 +65,8 @@ type Slots = [Option<OpenPartition>];
 pub(super) struct LogEvents {
     /// Each ack, with the log start offset of its partition.
     pub acks: Vec<(LogAck, Offset)>,
+    /// The acks that must wait for the bucket.
+    pub uncopied: Vec<UncopiedAck>,
     /// Partitions whose log was replaced or closed, and why. Running lookups in them must fail.
     pub replaced: Vec<(Handle, Arc<str>)>,
     /// The watchers of partitions that have changed.

@@ -11,7 +11,9 @@ use super::traffic::Traffic;
 use super::watchers::{LogOffsets, Watch, Watcher, Watchers};
 use super::{Closing, NOBODY};
 use crate::io::{Errno, Io, Op, Outcome};
-use crate::log::{AppendRefusal, LocalTag, OpSink, Partition, PartitionState, SegmentPrefix};
+use crate::log::{
+    AppendRefusal, CopiedEnd, LocalTag, OpSink, Partition, PartitionState, SegmentPrefix,
+};
 use crate::shard::catalogue::{Marks, MarksNow, STATE_POISONED};
 use crate::shard::context::Context;
 use crate::shard::mailbox::{FromShard, PartitionSpec, TopicSettings};
@@ -24,8 +26,9 @@ const OLD_RECORDS_WARNED_EVERY: Micros = Micros(60_000_000);
 pub(super) struct RemoteCopy {
     /// The log's durable end at the last cut, or when it was opened.
     pub cut: SegmentPrefix,
-    /// The bucket has the records before this offset.
-    end: Offset,
+    pub copied: CopiedEnd,
+    /// Acks and readers wait for the copy.
+    has_remote_acks: bool,
     /// The upload lag exceeds `--remote-lag-max`. [`OpenPartition::apply_refusal`] acts on this.
     pub is_throttled: bool,
     /// Nothing is copied until a restart.
@@ -71,6 +74,10 @@ impl OpenPartition {
         retain_at: Micros,
     ) -> OpenPartition {
         log.swap_gate_mut().note_new_settings();
+        let has_remote_acks = spec.marks.remote_acks.load(Relaxed);
+        if has_remote_acks {
+            log.show_only_copied_from_start();
+        }
         OpenPartition {
             handle: spec.handle,
             settings: spec.settings.clone(),
@@ -85,7 +92,8 @@ impl OpenPartition {
             reopen,
             copy: RemoteCopy {
                 cut: log.durable_prefix(),
-                end: Offset::ZERO,
+                copied: CopiedEnd::default(),
+                has_remote_acks,
                 is_throttled: false,
                 is_halted: false,
             },
@@ -207,12 +215,19 @@ impl OpenPartition {
         self.log.set_policy(settings.log.flush, NOBODY, now);
         self.log.swap_gate_mut().note_new_settings();
         self.settings = settings;
+        self.copy.has_remote_acks = self.marks.remote_acks.load(Relaxed);
+        self.log.show_only_copied(self.copy.has_remote_acks);
     }
 
     /// The internal topics are always copied, because a restore needs them.
     pub(super) fn is_copied(&self) -> bool {
         let tiering = &self.log.config().tiering;
         tiering.copies() || tiering.has_store && (self.holds_groups || self.is_closed_to_clients)
+    }
+
+    #[inline]
+    pub fn has_remote_acks(&self) -> bool {
+        self.copy.has_remote_acks
     }
 
     pub(super) fn copy(&self) -> &RemoteCopy {
@@ -227,14 +242,15 @@ impl OpenPartition {
         self.copy.cut = self.log.durable_prefix();
     }
 
-    pub(super) fn set_copied(&mut self, end: Offset) {
-        self.copy.end = end;
+    pub(super) fn set_copied(&mut self, end: CopiedEnd) {
+        self.copy.copied = end;
         self.log.set_copied_end(end);
     }
 
     /// The base offset of the first segment that the remote journal has yet to read.
     pub(super) fn first_uncopied_segment(&self) -> Option<Offset> {
-        (self.is_copied() && !self.copy.is_halted).then(|| self.log.segment_base_of(self.copy.end))
+        (self.is_copied() && !self.copy.is_halted)
+            .then(|| self.log.segment_base_of(self.copy.copied.end))
     }
 
     /// Tells the log whether to refuse appends. A log that was just opened does not know.
@@ -314,7 +330,10 @@ impl OpenPartition {
         log.swap_gate_mut().inherit(self.log.swap_gate());
         (self.log, self.closing) = (log, Closing::No);
         if self.is_copied() {
-            self.log.set_copied_end(self.copy.end);
+            self.log.set_copied_end(self.copy.copied);
+        }
+        if self.copy.has_remote_acks {
+            self.log.show_only_copied_from_start();
         }
     }
 

@@ -6,11 +6,12 @@ use std::sync::mpsc::Sender;
 use std::time::Duration;
 
 use super::{Closing, NOBODY, OpenPartition, Partitions};
-use crate::log::SegmentPrefix;
+use crate::log::{LogAck, SegmentPrefix};
+use crate::shard::ids::is_internal;
 use crate::shard::upload::{
-    ClosedLog, CutSignal, LogCut, LogOrder, LogView, UnwrittenRange, UploadOrder,
+    ClosedLog, CutSignal, LogCut, LogOrder, LogView, UnwrittenRange, UploadOrder, WrittenTick,
 };
-use crate::types::{Handle, Micros, WallMs};
+use crate::types::{AckLevel, Handle, Micros, Offset, WallMs};
 
 /// What a shard remembers of the upload thread.
 #[derive(Default)]
@@ -20,11 +21,56 @@ pub(super) struct Uploads {
     signal: Option<Arc<CutSignal>>,
     /// The number of the last cut that this shard has taken.
     cut_number: u64,
+    /// This shard has asked for a tick after the cut with this number.
+    requested_after: Option<u64>,
+    last_tick: WrittenTick,
+}
+
+/// An ack that is due once the bucket has its log up to `end`.
+pub(in crate::shard) struct UncopiedAck {
+    pub ack: LogAck,
+    pub log_start: Offset,
+    pub handle: Handle,
+    pub end: Offset,
 }
 
 impl Uploads {
     pub fn apply_refusal(&self, partition: &mut OpenPartition) {
         partition.apply_refusal(self.is_fenced);
+    }
+
+    /// Takes the clients' durable acks out of `acks`. It also asks for a tick for records that
+    /// nobody waits for but readers.
+    #[inline(never)]
+    pub fn divert_acks(
+        &mut self,
+        partition: &OpenPartition,
+        acks: &mut Vec<LogAck>,
+        to: &mut Vec<UncopiedAck>,
+    ) {
+        let (handle, log) = (partition.handle(), partition.log());
+        let (log_start, end) = (log.log_start(), log.durable_end());
+        let waits = |ack: &mut LogAck| {
+            ack.level == AckLevel::Durable && ack.result.is_ok() && !is_internal(ack.waiter)
+        };
+        to.extend(acks.extract_if(.., waits).map(|ack| UncopiedAck {
+            ack,
+            log_start,
+            handle,
+            end,
+        }));
+        if end.get() > partition.copy().cut.end {
+            self.request_tick();
+        }
+    }
+
+    fn request_tick(&mut self) -> u64 {
+        let Some(signal) = &self.signal else { return 0 };
+        let number = signal.number();
+        if self.requested_after.replace(number) != Some(number) {
+            signal.request_tick();
+        }
+        number
     }
 
     pub fn report_closed(&self, partition: &OpenPartition, now: Micros) {
@@ -46,6 +92,24 @@ impl Partitions {
         if std::mem::replace(&mut self.uploads.cut_number, number) != number {
             self.slots.iter_mut().flatten().for_each(OpenPartition::take_cut);
         }
+    }
+
+    /// Asks for a tick. Returns the number of the last cut that has begun.
+    pub fn request_tick(&mut self) -> u64 {
+        self.uploads.request_tick()
+    }
+
+    pub fn last_tick(&self) -> WrittenTick {
+        self.uploads.last_tick
+    }
+
+    pub fn is_fenced(&self) -> bool {
+        self.uploads.is_fenced
+    }
+
+    /// Returns true if the bucket has a log's records before `end`.
+    pub fn has_copy(&self, handle: Handle, end: Offset) -> bool {
+        self.partition(handle).is_some_and(|partition| partition.copy().copied.end >= end)
     }
 
     pub fn upload(&mut self, order: UploadOrder, now: Micros, wall: WallMs) {
@@ -71,7 +135,8 @@ impl Partitions {
                 let _ = to.send(ranges.into_iter().map(copy).collect());
             }
             UploadOrder::FlushCopied => self.flush_copied(now),
-            UploadOrder::Copied(ends) => {
+            UploadOrder::Copied { tick, ends } => {
+                self.uploads.last_tick = tick;
                 for (handle, end) in ends {
                     self.apply_order(handle, LogOrder::Copied(end), now, wall);
                 }

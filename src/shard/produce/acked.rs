@@ -1,6 +1,7 @@
 //! Turns a log's ack into the response to the produce, flush or delete records request that awaits
 //! it.
 
+use crate::errors::ErrorCode;
 use crate::log::LogAck;
 use crate::protocol::offsets::{DeleteRecordsResponse, FlushResponse};
 use crate::protocol::produce::ProduceResponse;
@@ -12,6 +13,7 @@ use crate::shard::refusals::{code_of_failure, reason_of_failure};
 use crate::shard::response::Response;
 use crate::types::Offset;
 
+#[inline(always)]
 pub(in crate::shard) fn response(
     ack: &LogAck,
     log_start: Offset,
@@ -30,6 +32,7 @@ pub(in crate::shard) fn response(
         RequestState::DeleteRecords => {
             return Response::Deleted(DeleteRecordsResponse { start: base });
         }
+        RequestState::ForgottenDuplicate => return forgotten_duplicate(),
         RequestState::Produce { append_time } => append_time,
         _ => -1,
     };
@@ -38,4 +41,10 @@ pub(in crate::shard) fn response(
     metrics.record_latency(Stage::Flush, stamps.settled.since(stamps.written));
     let response = ProduceResponse { base, append_time, level_met: ack.level, log_start };
     Response::Produced { response, acked_at: stamps.settled }
+}
+
+/// Kafka's clients take this error for an ack without an offset.
+#[cold]
+fn forgotten_duplicate() -> Response {
+    RequestError::new(ErrorCode::DuplicateSequenceNumber, "the log has this batch already").into()
 }

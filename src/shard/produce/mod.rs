@@ -23,7 +23,7 @@ use crate::format::reencode::differs;
 use crate::format::validate::{self, BatchLimits, Checked, Scratch, check_produce};
 use crate::io::Io;
 use crate::io::buffers::Slice;
-use crate::log::{AppendBatches, BatchSummary, Summaries, Waiter};
+use crate::log::{AppendBatches, AppendError, BatchSummary, Summaries, Waiter};
 use crate::protocol::produce::ProduceResponse;
 use crate::types::{AckLevel, Handle, WallMs};
 use reencode::Reencoding;
@@ -31,6 +31,8 @@ use reencode::Reencoding;
 pub(super) enum ProduceOutcome {
     /// The log will ack the batches. `append_time` is their LogAppendTime, or -1.
     Staged { append_time: WallMs },
+    /// The log has the batch, but not its offset. It will ack a flush.
+    ForgottenDuplicate,
     /// The request has failed, or needs no ack.
     Finished(Response),
     /// The partition has too much unflushed data. The frame is unchanged, and must be retried.
@@ -94,8 +96,7 @@ impl Produce {
         if !partition.log().can_accept(frame.len() - batches_at) {
             return Ok(ProduceOutcome::Backpressure(frame));
         }
-        let (now, wall) = (cx.events.now(), cx.events.wall());
-        let settings = partition.settings();
+        let (now, wall, settings) = (cx.events.now(), cx.events.wall(), partition.settings());
         let limits = limits_of(cx.config, settings, wall);
         let append_time = if settings.log_append_time { wall } else { -1 };
         let bytes = (frame.len() - batches_at) as u64;
@@ -128,6 +129,10 @@ impl Produce {
         };
         let staged = match staged {
             Ok(staged) => staged,
+            Err(why) if is_kafka && is_forgotten_duplicate(partition, &why, records) => {
+                partition.log_mut().flush(waiter, now);
+                return Ok(ProduceOutcome::ForgottenDuplicate);
+            }
             Err(why) => return Ok(refuse(cx, refusals::reason(&why), refusals::error(&why))),
         };
         // A duplicate reports the append time of its original.
@@ -160,6 +165,17 @@ impl Produce {
             cx.metrics.record_latency_n(Stage::Parse, took, staged);
         }
     }
+}
+
+/// A producer snapshot has only a producer's last batch, but with `remote.acks` a takeover or a
+/// stop usually leaves several unacked. After OUT_OF_ORDER_SEQUENCE_NUMBER, Kafka's clients would
+/// send them again under a new epoch.
+#[cold]
+fn is_forgotten_duplicate(partition: &OpenPartition, why: &AppendError, records: u64) -> bool {
+    let &AppendError::OutOfOrder { first, next, is_current: true, .. } = why else { return false };
+    // Sequences wrap at 2^31, so after a gap the distance lies in the upper half.
+    let distance = (next.wrapping_sub(first) & i32::MAX) as u64;
+    partition.has_remote_acks() && (records..i32::MAX as u64 / 2).contains(&distance)
 }
 
 #[cold]

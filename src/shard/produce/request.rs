@@ -101,6 +101,9 @@ fn queue<I: Io>(
         ProduceOutcome::Staged { append_time } => {
             refs.connections.push(conn, header, now, RequestState::Produce { append_time });
         }
+        ProduceOutcome::ForgottenDuplicate => {
+            refs.connections.push(conn, header, now, RequestState::ForgottenDuplicate);
+        }
         ProduceOutcome::Finished(response) => {
             let request = refs.connections.push(conn, header, now, RequestState::Deferred);
             refs.connections.respond(request, response);

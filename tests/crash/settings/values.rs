@@ -33,6 +33,8 @@ pub const VALUES: &[(&str, &[&str])] = &[
     ("min.compaction.lag.ms", &["0", "300", "100000"]),
     ("min.insync.replicas", &["2"]),
     ("preallocate", &["true", "false"]),
+    // The mix has the other value, because it needs a store and another promise.
+    ("remote.acks", &["false"]),
     ("remote.copy.lag.bytes", &["1"]),
     ("remote.copy.lag.ms", &["1"]),
     ("remote.log.copy.disable", &["true"]),

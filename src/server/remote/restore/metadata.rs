@@ -90,9 +90,10 @@ pub(super) fn write_logs(
         }
         report.topics.push(RestoredTopic { name: topic.name.clone(), partitions });
     }
-    if !was_handed_over || report.outside_cut > 0 || !damage.accepted.is_empty() {
+    let is_partial = report.outside_cut > 0 || !damage.accepted.is_empty();
+    if !was_handed_over || is_partial {
         for prefix in &coordinator_logs {
-            write_active(replica.log(prefix), vec![takeover_record()], epoch)?;
+            write_active(replica.log(prefix), vec![takeover_record(is_partial)], epoch)?;
         }
     }
     Ok(report)

@@ -12,7 +12,7 @@ use crate::format::builder::BatchBuilder;
 use crate::format::marker::Marker;
 use crate::format::snapshot::ProducerEntry;
 use crate::server::remote::host::host;
-use crate::server::transactions::TAKEOVER_ID;
+use crate::server::transactions::{PARTIAL_HEADER, TAKEOVER_ID};
 
 pub(super) fn abort_marker(producer: &ProducerEntry) -> Vec<u8> {
     let epoch = producer.producer_epoch.saturating_add(1);
@@ -21,10 +21,15 @@ pub(super) fn abort_marker(producer: &ProducerEntry) -> Vec<u8> {
 }
 
 /// The record which tells the coordinator that the old server may have acked more than its log has.
-pub(super) fn takeover_record() -> Vec<u8> {
+pub(super) fn takeover_record(is_partial: bool) -> Vec<u8> {
     let (key, mut builder) =
         (TransactionRecord { id: TAKEOVER_ID.into(), value: None }.key(), BatchBuilder::new());
-    builder.append(Some(&key), None, &[], host().wall_ms());
+    builder.append(
+        Some(&key),
+        None,
+        is_partial.then_some((PARTIAL_HEADER, None)).as_slice(),
+        host().wall_ms(),
+    );
     builder.finish(Codec::None, None).expect("one short record fits a batch").to_vec()
 }
 

@@ -10,13 +10,14 @@ use std::sync::mpsc::{Receiver, SyncSender, channel};
 use futures_util::future::{Either, join_all, select};
 use tokio::sync::{Notify, oneshot};
 
+use crate::log::CopiedEnd;
 use crate::shard::catalogue::PartitionEntry;
 use crate::shard::mailbox::{ControlRequest, FromShard, ShardBox, ToShard};
 use crate::shard::upload::{
     ClosedLog, CutSignal, Inventory, LogCut, LogOrder, LogView, UnwrittenRange, UploadCall,
-    UploadOrder,
+    UploadOrder, WrittenTick,
 };
-use crate::types::{Handle, Offset, ShardId};
+use crate::types::{Handle, ShardId};
 
 /// The number of logs in one request, which bounds the time that a shard spends on it.
 const SURVEY_LOGS_MAX: usize = 128;
@@ -130,11 +131,15 @@ impl UploadLink {
         self.mailboxes.shards.iter().for_each(|shard| send(shard, UploadOrder::FlushCopied));
     }
 
-    pub fn tell_copied(&self, mut ends: Vec<(ShardId, Handle, Offset)>) {
-        ends.sort_by_key(|(shard, ..)| shard.0);
-        for part in ends.chunk_by(|a, b| a.0 == b.0) {
-            let ends = part.iter().map(|(_, handle, end)| (*handle, *end)).collect();
-            send(self.shard(part[0].0), UploadOrder::Copied(ends));
+    pub fn tell_copied(
+        &self,
+        tick: WrittenTick,
+        ends: impl Iterator<Item = (ShardId, Handle, CopiedEnd)>,
+    ) {
+        let mut by_shard = vec![Vec::new(); self.mailboxes.shards.len()];
+        ends.for_each(|(shard, handle, end)| by_shard[usize::from(shard.0)].push((handle, end)));
+        for (shard, ends) in self.mailboxes.shards.iter().zip(by_shard) {
+            send(shard, UploadOrder::Copied { tick, ends });
         }
     }
 

@@ -43,7 +43,6 @@ use tokio::task::{LocalSet, spawn_local};
 use super::commit::Committer;
 use super::status::{RemoteMonitor, RemoteState};
 use super::store::Store;
-use crate::io::process::affinity;
 use crate::server::config::remote::RemoteConfig;
 use crate::shard::mailbox::{FromShard, ShardBox};
 use crate::shard::upload::Inventory;
@@ -87,7 +86,6 @@ impl Uploader {
         let mut runtime = tokio::runtime::Builder::new_current_thread();
         let runtime = runtime.thread_name("upload-disk").enable_all().build().map_err(failed)?;
         let body = move || {
-            affinity::lower_priority();
             let drained = LocalSet::new().block_on(&runtime, work.run());
             runtime.shutdown_timeout(BLOCKING_TIMEOUT);
             drained

@@ -7,6 +7,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use ringlog_kafka::stored::is_internal_topic;
 use tokio::sync::{Notify, Semaphore};
 use uuid::Uuid;
 
@@ -16,10 +17,11 @@ use super::tracked::{CopyPhase, Identity, Membership, Tracked};
 use super::transfer::Transfers;
 use crate::format::identity::render_uuid;
 use crate::format::remote::{BucketState, PartitionPrefix, RootTopic, TickCatalogue, UploadId};
+use crate::log::CopiedEnd;
 use crate::policy::tiering::TieringMode;
 use crate::server::remote::status::{RemoteMonitor, RemoteState, RemoteStatus};
 use crate::server::remote::store::{StoreError, StoreErrorKind};
-use crate::shard::upload::{Inventory, LogOrder};
+use crate::shard::upload::{Inventory, LogOrder, WrittenTick};
 use crate::types::Offset;
 
 pub(super) struct UploadContext {
@@ -149,22 +151,32 @@ impl UploadContext {
         self.link.order(&partition.id.entry, LogOrder::Halted);
     }
 
-    /// Tells the shards how far the journal has their logs.
+    /// Tells the shards how far the journal has their logs, after a tick for the last cut.
     pub fn tell_copied_ends(&self) {
         let (head, known) = (self.head.borrow(), self.topics.borrow());
+        let is_included = |it: &Tracked| {
+            it.progress.borrow().membership == Membership::Inside
+                && head.journal.tails.get(&it.id.prefix).is_some_and(|tail| tail.is_in_cut)
+        };
+        let mut internal =
+            known.partitions.values().filter(|it| is_internal_topic(&it.id.topic.name));
+        let has_internal_topics = internal.all(|it| is_included(it));
         let news = known.partitions.iter().filter_map(|(prefix, partition)| {
-            let (entry, mut progress) = (&partition.id.entry, partition.progress.borrow_mut());
-            let end = match head.journal.tails.get(prefix) {
-                Some(tail) if !tail.is_in_cut || progress.membership != Membership::Inside => {
-                    return None;
-                }
-                tail => tail.map(|tail| tail.end),
-            };
-            let is_new = std::mem::replace(&mut progress.told_end, end) != end;
-            is_new
-                .then(|| (entry.shard, entry.handle, end.and_then(Offset::new).unwrap_or_default()))
+            let (entry, tail) = (&partition.id.entry, head.journal.tails.get(prefix));
+            if partition.progress.borrow().told_end == tail.map(|it| it.end)
+                || tail.is_some() && !is_included(partition)
+            {
+                return None;
+            }
+            partition.progress.borrow_mut().told_end = tail.map(|it| it.end);
+            let end = tail.and_then(|it| Offset::new(it.end)).unwrap_or_default();
+            let position = tail.and_then(|it| it.segments.last()).map_or(0, |last| last.bytes);
+            Some((entry.shard, entry.handle, CopiedEnd { end, position }))
         });
-        self.link.tell_copied(news.collect());
+        self.link.tell_copied(
+            WrittenTick { cut: self.link.signal().number(), has_internal_topics },
+            news,
+        );
     }
 
     pub fn partitions(&self) -> Vec<Rc<Tracked>> {
