@@ -60,6 +60,9 @@ fn executor(wakers: Wakers) -> Result<(Executor, EpollNet)> {
 impl Client {
     /// Connects to a server, at the address of any shard. Fails at once if nothing listens there,
     /// unless [`wait_for_server`](ClientBuilder::wait_for_server) is used.
+    ///
+    /// With the addresses of a server and its standby, separated by a comma, the client uses the
+    /// one that serves, also after a failover.
     pub fn connect(address: &str) -> Result<Client> {
         Client::builder().connect(address)
     }

@@ -36,6 +36,9 @@ fn failed(about: About<'_>) -> impl FnOnce(Cause) -> Error + '_ {
 impl Client {
     /// Connects to a server, at the address of any shard. Fails at once if nothing listens there,
     /// unless [`wait_for_server`](ClientBuilder::wait_for_server) is used.
+    ///
+    /// With the addresses of a server and its standby, separated by a comma, the client uses the
+    /// one that serves, also after a failover.
     pub async fn connect(address: &str) -> Result<Client> {
         Client::builder().connect(address).await
     }

@@ -28,6 +28,7 @@ pub struct Endpoint<'a> {
     pub bootstrap: &'a str,
     pub options: &'a Options,
     pub security: &'a Security,
+    pub hello_timeout: Duration,
 }
 
 pub struct Link<S> {
@@ -51,7 +52,7 @@ impl<S: Stream> Link<S> {
         endpoint: Endpoint<'_>,
         mut tell: impl FnMut(&str),
     ) -> Result<Link<S>, Error> {
-        let Endpoint { address, bootstrap, options, security } = endpoint;
+        let Endpoint { address, bootstrap, options, security, hello_timeout: timeout } = endpoint;
         let failed = |error: io::Error| Error::io(address, "connecting", error);
         let login = security.token(address).map_err(|error| failed(error.into()))?;
         let socket = net.dial(address, options.connect_timeout).await.map_err(failed)?;
@@ -67,7 +68,6 @@ impl<S: Stream> Link<S> {
         };
         let token = login.as_deref().or(options.token.as_deref());
         link.queue(&HelloRequest { client: &options.client_name, token })?;
-        let timeout = options.request_timeout;
         let mut answer = net.round_trip(&mut link, timeout.min(HELLO_WARN_AFTER)).await?;
         if answer.is_none() && timeout > HELLO_WARN_AFTER {
             tell(&format!(

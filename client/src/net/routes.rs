@@ -50,19 +50,28 @@ impl fmt::Display for ServerId {
 
 #[derive(Clone, Debug)]
 pub(crate) struct Routes {
-    bootstrap: String,
+    /// The addresses of the server and its standbys. The first one has answered last.
+    addresses: Vec<String>,
     id: ServerId,
     /// The latest hello response from the bootstrap address.
     info: ServerInfo,
 }
 
 impl Routes {
-    pub(crate) fn new(bootstrap: &str, info: &ServerInfo, id: ServerId) -> Routes {
-        Routes { bootstrap: bootstrap.to_owned(), id, info: info.clone() }
+    pub(crate) fn new(addresses: Vec<String>, info: &ServerInfo, id: ServerId) -> Routes {
+        Routes { addresses, id, info: info.clone() }
     }
 
     pub(crate) fn bootstrap(&self) -> &str {
-        &self.bootstrap
+        &self.addresses[0]
+    }
+
+    pub(crate) fn has_standby(&self) -> bool {
+        self.addresses.len() > 1
+    }
+
+    pub(crate) fn addresses_mut(&mut self) -> &mut [String] {
+        &mut self.addresses
     }
 
     pub(crate) fn info(&self) -> &ServerInfo {
@@ -78,7 +87,7 @@ impl Routes {
                  and the server's data directory. To use the new server, start the client again",
                 self.id
             );
-            return Err(WrongServer(text).at(&self.bootstrap));
+            return Err(WrongServer(text).at(self.bootstrap()));
         }
         let has_changed = run_id(info) != run_id(&self.info) || info.shards != self.info.shards;
         self.info = info.clone();
@@ -92,7 +101,7 @@ impl Routes {
             Error::Server(ServerError {
                 api: Api::Hello,
                 number: ErrorCode::NotOwner.code(),
-                message: format!("the server at {} has no shard {shard}", self.bootstrap),
+                message: format!("the server at {} has no shard {shard}", self.bootstrap()),
                 detail: Detail::None,
             })
         })
@@ -136,11 +145,11 @@ impl Routes {
             "shard {shard} was not reached, because the server's addresses change with each \
              connection. Name the address of one shard, not that of a load balancer"
         );
-        Error::io(&self.bootstrap, "connecting", io::Error::other(text))
+        Error::io(self.bootstrap(), "connecting", io::Error::other(text))
     }
 
     fn origin(&self, shard: ShardId) -> String {
-        format!("the server at {} names this address for its shard {shard}", self.bootstrap)
+        format!("the server at {} names this address for its shard {shard}", self.bootstrap())
     }
 }
 

@@ -1,6 +1,7 @@
 //! A client's view of one server: shard addresses, the metadata cache and a connection pool. It
 //! routes and retries single requests, and opens the connections of producers and consumers.
 
+use std::io::ErrorKind;
 use std::time::Duration;
 
 use super::Net;
@@ -29,8 +30,17 @@ pub struct SessionConfig {
 }
 
 impl SessionConfig {
-    fn endpoint<'a>(&'a self, address: &'a str, bootstrap: &'a str) -> Endpoint<'a> {
-        Endpoint { address, bootstrap, options: &self.options, security: &self.security }
+    fn endpoint<'a>(
+        &'a self,
+        address: &'a str,
+        bootstrap: &'a str,
+        has_standby: bool,
+    ) -> Endpoint<'a> {
+        let SessionConfig { options, security, .. } = self;
+        // A server that hangs must not use up the time in which its standby could be reached.
+        let hello_timeout =
+            if has_standby { options.connect_timeout } else { options.request_timeout };
+        Endpoint { address, bootstrap, options, security, hello_timeout }
     }
 }
 
@@ -84,8 +94,9 @@ impl<N: Net> Session<N> {
         settings: SessionConfig,
         tell: impl FnMut(&str),
     ) -> Result<Session<N>, Error> {
-        let (link, id) = dial(&net, settings.endpoint(address, address), tell).await?;
-        let routes = Routes::new(address, link.info(), id);
+        let mut addresses: Vec<_> = address.split(',').map(|one| one.trim().to_owned()).collect();
+        let (link, id) = dial_any(&net, &settings, &mut addresses, tell).await?;
+        let routes = Routes::new(addresses, link.info(), id);
         let (retries, metadata) = Default::default();
         Ok(Session { net, settings, retries, routes, links: vec![link], metadata })
     }
@@ -166,8 +177,13 @@ impl<N: Net> Session<N> {
             }
             // The server may have restarted with other ports, which the bootstrap address
             // advertises.
-            let (link, id) = self.dial(self.address()).await?;
+            let (settings, addresses) = (&self.settings, self.routes.addresses_mut());
+            let (link, id) = dial_any(&self.net, settings, addresses, settings.tell).await?;
             let has_changed = self.routes.update(link.info(), &id)?;
+            if has_changed && self.routes.has_standby() {
+                // A machine that has died does not close its connections.
+                self.close_pooled();
+            }
             if link.shard() == shard {
                 return Ok(link);
             }
@@ -180,13 +196,11 @@ impl<N: Net> Session<N> {
     }
 
     async fn dial_shard(&self, shard: ShardId) -> Result<Link<N::Stream>, Error> {
-        let (link, id) = self.dial(self.routes.address_of(shard)?).await?;
+        let (address, has_standby) = (self.routes.address_of(shard)?, self.routes.has_standby());
+        let endpoint = self.settings.endpoint(address, self.address(), has_standby);
+        let (link, id) = dial(&self.net, endpoint, self.settings.tell).await?;
         self.routes.check(shard, link.info(), &id)?;
         Ok(link)
-    }
-
-    async fn dial(&self, address: &str) -> Result<(Link<N::Stream>, ServerId), Error> {
-        dial(&self.net, self.settings.endpoint(address, self.address()), self.settings.tell).await
     }
 
     /// Takes the connection to a shard out of the pool, or opens one.
@@ -359,6 +373,31 @@ fn require_authorized(response: &MetadataResponse<'_>) -> Result<(), Error> {
     };
     let message = format!("no permission for topic {}", topic.name.escape_debug());
     Err(Error::Server(ServerError { api: Api::Metadata, number, message, detail: Detail::None }))
+}
+
+/// Tries the addresses in turn, and rotates the one that answers to the front. A standby refuses
+/// connections, so any other error says more.
+async fn dial_any<N: Net>(
+    net: &N,
+    settings: &SessionConfig,
+    addresses: &mut [String],
+    mut tell: impl FnMut(&str),
+) -> Result<(Link<N::Stream>, ServerId), Error> {
+    let mut failures = Vec::new();
+    for (at, address) in addresses.iter().enumerate() {
+        match dial(net, settings.endpoint(address, address, addresses.len() > 1), &mut tell).await {
+            Ok(opened) => {
+                addresses.rotate_left(at);
+                return Ok(opened);
+            }
+            Err(error) => failures.push(error),
+        }
+    }
+    Err(failures.into_iter().min_by_key(is_refused).expect("there is an address"))
+}
+
+fn is_refused(error: &Error) -> bool {
+    matches!(error, Error::Io { source, .. } if source.kind() == ErrorKind::ConnectionRefused)
 }
 
 /// Opens a connection and reads the server's identity.

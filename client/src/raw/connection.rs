@@ -53,7 +53,13 @@ impl Connection {
         security: &Security,
         tell: &mut dyn FnMut(&str),
     ) -> Result<Connection, Error> {
-        let endpoint = Endpoint { address, bootstrap: address, options, security };
+        let endpoint = Endpoint {
+            address,
+            bootstrap: address,
+            options,
+            security,
+            hello_timeout: options.request_timeout,
+        };
         block_on(Link::open(&BlockingNet, endpoint, tell)).map(Connection::new)
     }
 

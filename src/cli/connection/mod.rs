@@ -36,7 +36,7 @@ const PASSWORD_FILE_HINT: &str =
 
 #[derive(Args, Clone, Debug)]
 pub struct ServerArgs {
-    /// Address of the server (of any shard).
+    /// Address of the server (of any shard). Add its standby after a comma.
     #[arg(
         long = "server",
         id = "server",
@@ -55,9 +55,10 @@ pub struct ServerArgs {
 
 /// Requires HOST:PORT. A bare host would fail later with a less helpful message.
 fn address(text: &str) -> Result<String, String> {
-    match text.rsplit_once(':') {
-        Some((host, port)) if !host.is_empty() && port.parse::<u16>().is_ok() => Ok(text.into()),
-        _ => Err("give HOST:PORT, for example 127.0.0.1:7440".into()),
+    let is_valid = |(host, port): (&str, &str)| !host.is_empty() && port.parse::<u16>().is_ok();
+    match text.split(',').all(|one| one.trim().rsplit_once(':').is_some_and(is_valid)) {
+        true => Ok(text.into()),
+        false => Err("give HOST:PORT, for example 127.0.0.1:7440".into()),
     }
 }
 
@@ -164,7 +165,8 @@ impl ServerArgs {
     }
 
     fn is_local(&self) -> bool {
-        let host = self.address.rsplit_once(':').map_or("", |(host, _)| host);
+        let first = self.address.split(',').next().unwrap_or_default();
+        let host = first.rsplit_once(':').map_or("", |(host, _)| host);
         let ip = host.trim_matches(['[', ']']).parse::<IpAddr>();
         ip.map_or(host == "localhost", |ip| ip.is_loopback())
     }
@@ -190,10 +192,12 @@ mod tests {
 
     #[test]
     fn an_address_has_a_host_and_a_port() {
-        for good in ["127.0.0.1:7440", "[::1]:1", "log.example:65535"] {
+        for good in ["127.0.0.1:7440", "[::1]:1", "log.example:65535", "a:1, b:2"] {
             assert_eq!(address(good).as_deref(), Ok(good));
         }
-        for bad in ["", "7440", ":7440", "host", "host:", "host:port", "host:70000"] {
+        for bad in
+            ["", "7440", ":7440", "host", "host:", "host:port", "host:70000", "a,b:1", "a:1,"]
+        {
             assert!(address(bad).is_err(), "{bad}");
         }
     }
