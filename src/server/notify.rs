@@ -37,6 +37,12 @@ impl Notifier {
         send(channel.as_ref(), "READY=1\nSTATUS=serving");
     }
 
+    /// A standby counts as started, because it may wait for ever.
+    pub(super) fn standing_by(&self) {
+        let channel = self.channel.lock().unwrap_or_else(PoisonError::into_inner);
+        send(channel.as_ref(), "READY=1\nSTATUS=standby");
+    }
+
     /// Reports that a clean shutdown has begun. This is the last report.
     pub(super) fn stopping(&self) {
         let channel = self.channel.lock().unwrap_or_else(PoisonError::into_inner).take();

@@ -21,6 +21,7 @@ use super::notify::Notifier;
 use super::remote::RemoteMonitor;
 use super::remote::commit::Committer;
 use super::remote::download::{self, Downloader};
+use super::remote::standby::stand_by;
 use super::remote::upload::{self, UploadParams, Uploader};
 use super::shard_threads::{ShardThreads, ShardTuning};
 use super::tuning::calibration;
@@ -102,15 +103,18 @@ impl ServerFlags {
     pub fn run(self) -> Result<(), RunError> {
         let notifier = Arc::new(Notifier::starting());
         let on_signal = Arc::clone(&notifier);
-        let running = launch(self, |control| {
+        let on_standby = (self.standby == Some(true)).then(|| Arc::clone(&notifier));
+        let running = launch(self, move |control| {
             signal::on_stop(move |stop| {
                 tracing::info!("stopping: {stop}");
                 on_signal.stopping();
                 // This fails only if the control thread has already exited.
                 let _ = control.send(FromShard::StopAsked);
             })
+            .map(|()| on_standby.iter().for_each(|notifier| notifier.standing_by()))
             .map_err(|errno| RunError::Failed(format!("watching for SIGTERM: {errno}")))
         })?;
+        let Some(running) = running else { return Ok(()) };
         let mut out = std::io::stdout().lock();
         for address in &running.addresses {
             let _unread = writeln!(out, "listening on {address}"); // the log has it too
@@ -126,18 +130,20 @@ impl ServerFlags {
         running.wait()
     }
 
-    /// Starts a server on background threads. Returns when it accepts connections.
+    /// Starts a server on background threads. Returns when it accepts connections, which a standby
+    /// does only after its takeover.
     pub fn start(self) -> Result<RunningServer, RunError> {
-        launch(self, |_| Ok(()))
+        launch(self, |_| Ok(()))?.ok_or_else(exited_in_startup)
     }
 }
 
 /// Calls `before_listening` before the addresses are announced, because a supervisor may send a
-/// signal as soon as it sees them.
+/// signal as soon as it sees them. A standby calls it before it waits, and returns `None` if it is
+/// stopped.
 fn launch(
     flags: ServerFlags,
     before_listening: impl FnOnce(SyncSender<FromShard>) -> Result<(), RunError> + Send + 'static,
-) -> Result<RunningServer, RunError> {
+) -> Result<Option<RunningServer>, RunError> {
     let cores = affinity::allowed_cores().map_err(|e| RunError::Failed(e.to_string()))?;
     let config = ServerConfig::fitted(flags, &cores)?;
     for warning in config.contradictions().into_iter().chain(config.exposures()) {
@@ -168,13 +174,14 @@ fn launch(
         .map_err(|e| RunError::Failed(format!("starting the control thread: {e}")))?;
     match is_ready.recv() {
         Ok((addresses, kafka)) => {
-            Ok(RunningServer { addresses, kafka, metrics, control: to_control, thread })
+            Ok(Some(RunningServer { addresses, kafka, metrics, control: to_control, thread }))
         }
-        Err(_) => Err(match thread.join() {
-            Ok(Err(error)) => error,
-            _ => RunError::Failed("the control thread exited during startup".to_string()),
-        }),
+        Err(_) => thread.join().map_err(|_| exited_in_startup())?.map(|()| None),
     }
+}
+
+fn exited_in_startup() -> RunError {
+    RunError::Failed("the control thread exited during startup".to_string())
 }
 
 /// Raises the resource limits, and warns if one is too low for the settings.
@@ -213,6 +220,15 @@ fn serve(
     switch_user(&config)?;
     let mut chosen = choose_engine(&config)?;
     let descriptors = descriptors(&config)?;
+    let mut before_listening = Some(before_listening);
+    let mut watch_signals = || before_listening.take().map_or(Ok(()), |it| it(sender.clone()));
+    if let Some((_, monitor)) = config.remote().filter(|it| it.is_standby).zip(remote.as_ref()) {
+        watch_signals()?;
+        let is_stopped = || messages.try_iter().any(|it| matches!(it, FromShard::StopAsked));
+        if !stand_by(&config, monitor, rules, is_stopped).map_err(RunError::Failed)? {
+            return Ok(());
+        }
+    }
     let mut io = SyscallIo::new(SyscallOptions::inline())
         .map_err(|e| RunError::Engine(format!("the control thread's engine: {e}")))?;
     let mut blocking = BlockingFs::new(&mut io, Pool::new(64 << 20));
@@ -238,17 +254,15 @@ fn serve(
     control.load_access(rules.clone())?;
     let uploader = start_uploader(&mut control, remote, &sender, &mailboxes)?;
     control.open_all();
-    let (mut before_listening, mut calibrating, mut cleaner) = (Some(before_listening), None, None);
+    let (mut calibrating, mut cleaner) = (None, None);
     let mut next_checkpoint = Instant::now() + control.config().checkpoint_interval;
     while control.phase() != Phase::Ended {
         if !step(&mut control, messages, &mut next_checkpoint) {
             break;
         }
         readiness.set(control.phase() == Phase::Serving);
-        if control.phase() == Phase::Serving
-            && let Some(begin) = before_listening.take()
-        {
-            begin(sender.clone())?;
+        if control.phase() == Phase::Serving && cleaner.is_none() {
+            watch_signals()?;
             let _ = ready.send(announce(&threads));
             calibrating = calibration.take().map(|pending| pending.start(sender.clone()));
             cleaner = Some(Cleaner::start(control.config(), sender.clone(), mailboxes.clone()));

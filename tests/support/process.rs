@@ -46,19 +46,32 @@ impl Server {
         args: &[&str],
         confine: impl Fn(&mut Command),
     ) -> Server {
+        let mut server = Server::spawn(address, dir, shards, args, confine);
+        server.await_listening(shards);
+        server
+    }
+
+    /// Like [`Self::start_at`], but returns before the server has addresses.
+    pub fn spawn(
+        address: &str,
+        dir: &Path,
+        shards: usize,
+        args: &[&str],
+        confine: impl Fn(&mut Command),
+    ) -> Server {
         let log = dir.with_extension("log");
         let count = shards.to_string();
         let mut command = ringlog(&["serve", "--listen", address, "--shards", &count]);
         command.args(args).arg("--data-dir").arg(dir);
         command.stdout(Stdio::piped()).stderr(std::fs::File::create(&log).unwrap());
         confine(&mut command);
-        let mut child = command.spawn().unwrap();
-        let lines = BufReader::new(child.stdout.take().unwrap()).lines().take(shards);
-        let addresses =
-            lines.map(|line| line.unwrap().replace("listening on ", "")).collect::<Vec<_>>();
-        let server = Server { child, addresses, log };
-        assert_eq!(server.addresses.len(), shards, "{}", server.log_text());
-        server
+        Server { child: command.spawn().unwrap(), addresses: Vec::new(), log }
+    }
+
+    pub fn await_listening(&mut self, shards: usize) {
+        let lines = BufReader::new(self.child.stdout.take().unwrap()).lines().take(shards);
+        self.addresses = lines.map(|line| line.unwrap().replace("listening on ", "")).collect();
+        assert_eq!(self.addresses.len(), shards, "{}", self.log_text());
     }
 
     /// Ends the server with SIGKILL, as a crash does.

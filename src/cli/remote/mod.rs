@@ -1,5 +1,7 @@
-//! `ringlog remote`: tiered storage. `status` asks a server; `verify` and `restore` use the bucket.
+//! `ringlog remote`: tiered storage. `status` and `promote` ask a server; `verify` and `restore`
+//! use the bucket.
 
+mod promote;
 mod restore;
 mod status;
 mod verify;
@@ -33,6 +35,8 @@ enum RemoteCommand {
     Verify(verify::RemoteVerifyArgs),
     /// Build a data directory from the bucket, and fence the old server.
     Restore(restore::RemoteRestoreArgs),
+    /// Make the standby on this machine take over.
+    Promote(promote::RemotePromoteArgs),
 }
 
 pub fn run(args: &RemoteArgs) -> Result<(), Failure> {
@@ -40,6 +44,7 @@ pub fn run(args: &RemoteArgs) -> Result<(), Failure> {
         RemoteCommand::Status(args) => status::run(args),
         RemoteCommand::Verify(args) => verify::run(args),
         RemoteCommand::Restore(args) => restore::run(args),
+        RemoteCommand::Promote(args) => promote::run(args),
     }
 }
 

@@ -12,7 +12,8 @@ use base64::engine::general_purpose::STANDARD;
 use serde::{Deserialize, Serialize};
 
 use crate::access::{AccessData, AclBinding, Operation, PatternType, Permission, ResourcePattern};
-use crate::access::{ResourceType, ScramHash, ScramVerifier, check_user_name};
+use crate::access::{AccessRules, ResourceType, ScramHash, ScramVerifier, check_user_name};
+use crate::format::checksum::crc32c;
 use crate::server::error::{ControlError, path_error};
 
 pub(crate) const ACCESS_FILE_NAME: &str = "ringlog-access.toml";
@@ -79,6 +80,12 @@ pub(super) fn load(dir: &Path) -> Result<Option<AccessData>, ControlError> {
 /// Checks the contents of the file.
 pub(crate) fn check_file(bytes: &[u8]) -> Result<(), String> {
     parse(bytes).map(drop)
+}
+
+/// Returns `None` if the contents are invalid.
+pub(in crate::server) fn rules_of_file(bytes: &[u8]) -> Option<AccessRules> {
+    // Cached logins are valid for one generation, and those of a running server count from zero.
+    parse(bytes).ok().map(|data| AccessRules::new(data, u64::MAX - u64::from(crc32c(bytes))))
 }
 
 /// Replaces the file atomically and durably.

@@ -22,7 +22,7 @@ use crate::shard::mailbox::{ShardBox, ToShard};
 use crate::shard::security::LoginMode;
 
 pub(crate) use file::{ACCESS_FILE_NAME, check_file};
-pub(super) use file::{FILE_BYTES_MAX as ACCESS_BYTES_MAX, write_private};
+pub(super) use file::{FILE_BYTES_MAX as ACCESS_BYTES_MAX, rules_of_file, write_private};
 
 /// The users and ACLs of a data directory, whose lock the owner holds. The command line uses it on
 /// a stopped server.

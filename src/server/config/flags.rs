@@ -316,6 +316,15 @@ flags! {
 
     // The rows above are the fields of a released struct. New ones go below, each under a subject.
     @added
+    "Tiered storage":
+    /// Follow the server that owns --remote, and serve only after a takeover. A directory that is
+    /// the owner serves at once, so give this to both machines [default: false]
+    standby: bool, "RINGLOG_STANDBY"
+        [num_args = 0..=1, default_missing_value = "true", value_name = "BOOL"];
+    /// Take over when the owner has stopped, or has written nothing for this long. An owner that
+    /// cannot write for this long stops. At least three intervals [default: 0s, only by `ringlog
+    /// remote promote`]
+    standby_after: TimeSpan, "RINGLOG_STANDBY_AFTER" [value_name = "TIME"];
 }
 
 impl Flags {

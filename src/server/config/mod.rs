@@ -303,10 +303,11 @@ impl ServerConfig {
 
     /// Like [`ServerConfig::resolve`], with defaults scaled to a memory limit.
     pub(crate) fn resolve_within(
-        ServerFlags { base: flags }: ServerFlags,
+        all: ServerFlags,
         allowed: &[usize],
         limit_bytes: u64,
     ) -> Result<ServerConfig, ConfigError> {
+        let (remote, flags) = (RemoteConfig::resolve(&all)?, all.base);
         let shards = flags.shards.map(|shards| within("shards", shards, 1..=64)).transpose()?;
         let cores = resolve_cores(flags.cores.as_deref(), shards, allowed)?;
         let memory = MemoryBudget::split(&flags, limit_bytes, cores.len() as u64)?;
@@ -318,7 +319,7 @@ impl ServerConfig {
         let producer_expiration = millis("producer-expiration", flags.producer_expiration, DAY)?;
         let topic_defaults = topic_defaults(&flags)?;
         if topic_defaults.get("remote.acks").is_some_and(|it| it == "true")
-            && flags.remote.is_none()
+            && remote.location.url.is_empty()
         {
             return Err(ConfigError::TopicDefault("remote.acks=true needs --remote".into()));
         }
@@ -329,7 +330,7 @@ impl ServerConfig {
             |given: Option<TimeSpan>, secs| given.map_or(Duration::from_secs(secs), |t| t.0);
         Ok(ServerConfig {
             kafka: KafkaConfig::resolve(&flags, cores.len() as u16)?,
-            remote: RemoteConfig::resolve(&flags)?,
+            remote,
             security: SecurityConfig::resolve(&flags)?,
             data_dirs: resolve_data_dirs(flags.data_dir.unwrap_or_default())?,
             listen: flags

@@ -7,7 +7,10 @@ use std::time::Duration;
 use serde::{Serialize, Serializer};
 
 use super::units::{ByteSize, TimeSpan};
-use super::{ConfigError, DAY, Flags, GIB, MIB, as_duration, as_size, size_within, within};
+use super::{ConfigError, DAY, GIB, MIB, ServerFlags, as_duration, as_size, size_within, within};
+
+/// An owner writes once per interval, so a shorter silence than this many says nothing.
+pub(crate) const SILENT_INTERVALS_MIN: u32 = 3;
 
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct RemoteConfig {
@@ -22,6 +25,10 @@ pub(crate) struct RemoteConfig {
     pub rate: Option<u64>,
     #[serde(rename = "remote-cache", serialize_with = "as_size")]
     pub cache_bytes: u64,
+    #[serde(rename = "standby")]
+    pub is_standby: bool,
+    #[serde(rename = "standby-after", serialize_with = "as_duration_or_zero")]
+    pub standby_after: Option<Duration>,
 }
 
 /// The address of a bucket's prefix, and the way to log in.
@@ -86,7 +93,9 @@ impl StoreArgs {
 }
 
 impl RemoteConfig {
-    pub(super) fn resolve(flags: &Flags) -> Result<RemoteConfig, ConfigError> {
+    pub(super) fn resolve(
+        all @ ServerFlags { base: flags, .. }: &ServerFlags,
+    ) -> Result<RemoteConfig, ConfigError> {
         let store = StoreArgs {
             remote: flags.remote.clone().unwrap_or_default(),
             remote_endpoint: flags.remote_endpoint.clone(),
@@ -105,13 +114,39 @@ impl RemoteConfig {
         let rate =
             rate.map(|size| within("remote-rate", size, ByteSize(MIB)..=ByteSize(GIB << 10)));
         let cache_bounds = (MIB, GIB << 20);
-        Ok(RemoteConfig {
+        let config = RemoteConfig {
             location: store.resolve()?,
             interval: interval.0,
             lag_max: lag_max.map(|span| span.0),
             rate: rate.transpose()?.map(|size| size.0),
             cache_bytes: size_within("remote-cache", flags.remote_cache, 4 * GIB, cache_bounds)?,
-        })
+            is_standby: all.standby.unwrap_or(false),
+            standby_after: all.standby_after.map(|span| span.0).filter(|after| !after.is_zero()),
+        };
+        config.check_standby().map(|()| config)
+    }
+
+    fn check_standby(&self) -> Result<(), ConfigError> {
+        let wrong = |name, given: &dyn ToString, why: &str| {
+            Err(ConfigError::Address { name, given: given.to_string(), why: why.into() })
+        };
+        if self.is_standby && self.location.url.is_empty() {
+            return wrong("standby", &true, "it needs --remote, the bucket to follow");
+        }
+        let least = TimeSpan(SILENT_INTERVALS_MIN * self.interval);
+        match self.standby_after.map(TimeSpan) {
+            Some(after) if !self.is_standby => wrong("standby-after", &after, "it needs --standby"),
+            Some(after) if after < least => {
+                let why = format!(
+                    "it must be at least three times --remote-interval, the owner's heartbeat, \
+                     which is {}; shorten that",
+                    TimeSpan(self.interval)
+                );
+                wrong("standby-after", &after, &why)
+            }
+            Some(after) => within("standby-after", after, least..=TimeSpan(366 * DAY)).map(drop),
+            None => Ok(()),
+        }
     }
 }
 

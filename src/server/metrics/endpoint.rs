@@ -16,6 +16,7 @@ use tokio::time::{sleep, timeout};
 use super::guard::{PageGuard, Scraper};
 use super::http::{self, HttpSocket, Resource};
 use super::prometheus;
+use super::remote::StandbyPage;
 use super::transactions::StableOffsetStalls;
 use crate::io::process::affinity;
 use crate::server::error::RunError;
@@ -194,7 +195,9 @@ async fn serve_request(
                 http::Response::health(request, cache.readiness.get() && !is_fenced)
             }
             // The users are not known before the server is ready.
-            Resource::Metrics if !cache.readiness.get() => http::Response::page(request, None),
+            Resource::Metrics if !cache.readiness.get() && cache.standby().is_none() => {
+                http::Response::page(request, None)
+            }
             Resource::Metrics => {
                 awaits_page.store(true, Ordering::Relaxed);
                 let response = match cache.guard.admit(scraper, login).await {
@@ -228,6 +231,10 @@ struct Pages {
 }
 
 impl PageCache {
+    fn standby(&self) -> Option<StandbyPage> {
+        self.remote.as_ref().and_then(StandbyPage::of)
+    }
+
     /// Returns `None` if the control thread does not answer.
     async fn page(&self) -> Option<Arc<str>> {
         let mut pages = self.pages.lock().await;
@@ -245,6 +252,9 @@ impl PageCache {
     }
 
     async fn render(&self, stalls: &mut StableOffsetStalls) -> Option<Arc<str>> {
+        if let Some(page) = self.standby() {
+            return Some(prometheus::with_process(page, self.started).into());
+        }
         let ((to_lag, lag), (to_metrics, metrics)) = (oneshot::channel(), oneshot::channel());
         // Blocking on a full mailbox would stall all connections.
         self.control.try_send(ControlRequest::Lag(to_lag).into()).ok()?;

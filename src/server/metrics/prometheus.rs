@@ -37,15 +37,12 @@ pub(super) fn text(
     tls_expiry: Option<i64>,
     started: SystemTime,
 ) -> String {
+    with_process(Page { metrics, counters, lag, stall, remote, tls_expiry }, started)
+}
+
+pub(super) fn with_process(page: impl Collector, started: SystemTime) -> String {
     let mut registry = Registry::default();
-    registry.sub_registry_with_prefix("ringlog").register_collector(Box::new(Page {
-        metrics,
-        counters,
-        lag,
-        stall,
-        remote,
-        tls_expiry,
-    }));
+    registry.sub_registry_with_prefix("ringlog").register_collector(Box::new(page));
     let process = Box::new(ProcessMetrics { started });
     registry.sub_registry_with_prefix("process").register_collector(process);
     let mut text = String::new();

@@ -1,11 +1,36 @@
-//! The metrics of uploads and of the object store. Those of remote reads are the shards' counters.
+//! The metrics of uploads, of a standby and of the object store. Those of remote reads are the
+//! shards' counters.
 
 use std::collections::BTreeMap;
 
+use prometheus_client::collector::Collector;
 use prometheus_client::encoding::DescriptorEncoder;
 
 use super::family::{counter, counters, gauge, gauges};
-use crate::server::remote::{RemoteMonitor, RemoteState};
+use crate::server::remote::{RemoteMonitor, RemoteState, StandbyStatus};
+
+/// All metrics of a standby, which has no shards.
+#[derive(Debug)]
+pub(super) struct StandbyPage(RemoteMonitor, StandbyStatus);
+
+impl StandbyPage {
+    pub fn of(monitor: &RemoteMonitor) -> Option<StandbyPage> {
+        monitor.standby().map(|status| StandbyPage(monitor.clone(), status))
+    }
+}
+
+impl Collector for StandbyPage {
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> std::fmt::Result {
+        let (StandbyPage(monitor, status), encoder) = (self, &mut encoder);
+        let help = "Time since the standby last had all that the bucket had.";
+        gauge(encoder, "standby_lag_seconds", help, status.caught_up_at.elapsed().as_secs_f64())?;
+        let help = "Time since the standby last saw a write of the owner.";
+        gauge(encoder, "standby_silence_seconds", help, status.heard_at.elapsed().as_secs_f64())?;
+        let help = "Partitions that have no copy, or whose copy ends before the last tick.";
+        gauge(encoder, "standby_unprotected_partitions", help, status.unprotected as u64)?;
+        encode_requests(encoder, monitor)
+    }
+}
 
 pub(super) fn encode(
     encoder: &mut DescriptorEncoder<'_>,
@@ -25,7 +50,13 @@ pub(super) fn encode(
         "Ticks of the remote journal, and commits of the root.",
         status.commits,
     )?;
+    encode_requests(encoder, monitor)
+}
 
+fn encode_requests(
+    encoder: &mut DescriptorEncoder<'_>,
+    monitor: &RemoteMonitor,
+) -> std::fmt::Result {
     let (mut requests, mut bytes) = (Vec::new(), BTreeMap::<_, u64>::new());
     for row in monitor.counters().rows() {
         requests.push(([("operation", row.operation), ("result", row.result)], row.requests));

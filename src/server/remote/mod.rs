@@ -2,7 +2,8 @@
 //!
 //! A server with `--remote` has two more threads, `upload` and `download`, each with its own client
 //! of the `store`. `commit` makes uploads visible, and fences. `restore` and `verify` run without a
-//! server. `host` is their seam for the simulator, and `simulated` its other side.
+//! server, and `standby` before it. `host` is their seam for the simulator, and `simulated` its
+//! other side.
 
 pub(crate) mod commit;
 pub(super) mod download;
@@ -12,9 +13,10 @@ mod reader;
 pub(crate) mod restore;
 #[cfg(feature = "unstable-internals")]
 pub(crate) mod simulated;
+pub(crate) mod standby;
 mod status;
 pub(crate) mod store;
 pub(super) mod upload;
 pub(crate) mod verify;
 
-pub(super) use status::{RemoteMonitor, RemoteState};
+pub(super) use status::{RemoteMonitor, RemoteState, StandbyStatus};

@@ -3,7 +3,9 @@
 use std::cmp::Reverse;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Instant;
 
+use super::host::now;
 use super::store::StoreCounters;
 use crate::access::{Operation, Resource};
 use crate::protocol::stats::{CopiedPartition, PARTITIONS_MAX, RemoteResponse};
@@ -85,6 +87,16 @@ impl RemoteStatus {
     }
 }
 
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct StandbyStatus {
+    /// The replica has all that the bucket had at this time.
+    pub caught_up_at: Instant,
+    /// The time at which a new tick or root was last seen.
+    pub heard_at: Instant,
+    /// The number of partitions of which a takeover may lose more than the last ticks.
+    pub unprotected: usize,
+}
+
 /// The latest status and the store's counters, shared among threads.
 #[derive(Clone)]
 pub(crate) struct RemoteMonitor {
@@ -92,6 +104,7 @@ pub(crate) struct RemoteMonitor {
     status: Arc<Mutex<Arc<RemoteStatus>>>,
     counters: Arc<StoreCounters>,
     is_fenced: Arc<AtomicBool>,
+    standby: Arc<Mutex<Option<StandbyStatus>>>,
 }
 
 impl RemoteMonitor {
@@ -101,6 +114,7 @@ impl RemoteMonitor {
             status: Arc::default(),
             counters: Arc::default(),
             is_fenced: Arc::default(),
+            standby: Arc::default(),
         }
     }
 
@@ -123,6 +137,20 @@ impl RemoteMonitor {
 
     pub fn is_fenced(&self) -> bool {
         self.is_fenced.load(Ordering::Relaxed)
+    }
+
+    /// Returns `None` unless the server is a standby at the moment.
+    pub fn standby(&self) -> Option<StandbyStatus> {
+        *self.standby.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn update_standby(&self, change: impl FnOnce(&mut StandbyStatus)) {
+        let first = StandbyStatus { caught_up_at: now(), heard_at: now(), unprotected: 0 };
+        change(self.standby.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(first));
+    }
+
+    pub fn end_standby(&self) {
+        self.standby.lock().unwrap_or_else(PoisonError::into_inner).take();
     }
 
     pub fn counters(&self) -> &Arc<StoreCounters> {

@@ -1,5 +1,6 @@
 //! Tiered storage through the real program, against the S3 mock.
 
+mod acks;
 mod bucket;
 mod divergence;
 mod fencing;
@@ -12,6 +13,7 @@ mod reads;
 pub mod restore;
 mod round_trip;
 pub mod site;
+mod standby;
 mod stored;
 mod transactions;
 mod upload;

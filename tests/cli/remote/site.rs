@@ -41,6 +41,12 @@ impl Site {
         Server::start(&self.path(name), shards, args, |command| self.add_store(command.envs(QUICK)))
     }
 
+    /// Starts a server with two shards and `--standby`, and does not wait for it.
+    pub fn stand_by(&self, name: &str, address: &str, args: &[&str]) -> Server {
+        let args = [args, &["--standby"]].concat();
+        Server::spawn(address, &self.path(name), 2, &args, |it| self.add_store(it.envs(QUICK)))
+    }
+
     /// Like [`Self::serve`], without `--remote`.
     pub fn serve_local(&self, name: &str, args: &[&str]) -> Server {
         Server::start(&self.path(name), 1, args, |command| {

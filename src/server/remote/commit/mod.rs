@@ -147,6 +147,10 @@ impl Committer {
         self.fenced.as_deref()
     }
 
+    pub(crate) fn fenced_by(&self) -> Option<UploadId> {
+        self.ownership.fenced_by
+    }
+
     /// The committed root, as of the last successful `sync` or `commit`.
     pub(crate) fn state(&self) -> &BucketState {
         &self.state

@@ -34,7 +34,7 @@ pub(super) use replica::Replica;
 pub(super) use takeover::{Takeover, read_access};
 
 /// How often a takeover is tried against an owner that keeps committing.
-const TAKEOVERS_MAX: usize = 20;
+pub(super) const TAKEOVERS_MAX: usize = 20;
 
 pub(crate) struct RestoreOptions<'a> {
     pub data_dir: &'a Path,
@@ -110,7 +110,7 @@ fn require_empty(dir: &Path) -> Result<(), String> {
     }
 }
 
-fn require_topics(store: &Store, state: &BucketState) -> Result<(), String> {
+pub(super) fn require_topics(store: &Store, state: &BucketState) -> Result<(), String> {
     let url = store.url();
     if state.root.cluster_id.is_empty() {
         return Err(format!(
@@ -132,7 +132,7 @@ fn no_root(store: &Store, error: &StoreError) -> String {
 
 /// A live owner writes a tick once per interval, so one younger than two suggests that there is
 /// one.
-fn require_silent_owner(
+pub(super) fn require_silent_owner(
     store: &Store,
     state @ BucketState { root, .. }: &BucketState,
 ) -> Result<(), String> {

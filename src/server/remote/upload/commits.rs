@@ -77,8 +77,12 @@ fn report(cx: &UploadContext, error: CommitError) {
         CommitError::Fenced(_) => RemoteState::Fenced,
     };
     if matches!(error, CommitError::Occupied(_) | CommitError::Fenced(_)) {
-        cx.link.fence();
         cx.monitor.set_fenced();
+        // A client gives up after a refusal, but reconnects after a stop.
+        if cx.steps_down {
+            return cx.wake_step_down.notify_one();
+        }
+        cx.link.fence();
         // This error is final, so it is logged even if another one had the same state.
         cx.commit_health.take();
     }

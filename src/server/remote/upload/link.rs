@@ -97,6 +97,11 @@ impl UploadLink {
         self.mailboxes.fence();
     }
 
+    /// Returns false if the control thread's mailbox is full.
+    pub fn stop_server(&self) -> bool {
+        self.mailboxes.control.try_send(FromShard::StopAsked).is_ok()
+    }
+
     /// Returns `None` if the control thread's mailbox is full, or it is not serving.
     pub async fn inventory(&self, known: u64) -> Option<Inventory> {
         let (to, answer) = oneshot::channel();

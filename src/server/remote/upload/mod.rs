@@ -1,6 +1,6 @@
 //! The upload thread. It copies logs to the store; no shard ever waits for it.
 //!
-//! Each partition cycles through the phases in `tracked`. Five kinds of task share one runtime:
+//! Each partition cycles through the phases in `tracked`. These tasks share one runtime:
 //!
 //! | Task        | Job                                                                        |
 //! |-------------|----------------------------------------------------------------------------|
@@ -9,6 +9,7 @@
 //! | `job`       | uploads the sealed segments that `plan` finds, through `transfer`, `scan`  |
 //! | `commits`   | commits the jobs' manifests in the root; after `settle`, shards may evict  |
 //! | `deletions` | deletes the `garbage`                                                      |
+//! | `step_down` | with `--standby`, stops a server that has lost the bucket                  |
 
 mod catch_up;
 mod commits;
@@ -25,6 +26,7 @@ mod saved;
 mod scan;
 mod settle;
 mod shared;
+mod step_down;
 mod survey;
 mod tracked;
 mod transfer;
@@ -176,6 +178,8 @@ impl UploadThread {
             has_drained: Cell::default(),
             is_tick_advancing: Cell::default(),
             wake_commits: Notify::new(),
+            steps_down: self.config.is_standby,
+            wake_step_down: Notify::new(),
             proofs: RefCell::default(),
             garbage: RefCell::default(),
             commits: Cell::default(),
@@ -183,20 +187,27 @@ impl UploadThread {
             journal_health: RefCell::default(),
             deletion_health: RefCell::new(Health::OK),
         };
-        run(Rc::new(cx), self.committer, self.stopped).await
+        run(Rc::new(cx), self.committer, self.config.standby_after, self.stopped).await
     }
 }
 
 async fn run(
     cx: Rc<UploadContext>,
     committer: Committer,
+    standby_after: Option<Duration>,
     stopped: oneshot::Receiver<Inventory>,
 ) -> Result<(), String> {
     let background =
         [spawn_local(survey::run(Rc::clone(&cx))), spawn_local(deletions::run(Rc::clone(&cx)))];
     spawn_local(commits::run(Rc::clone(&cx), committer));
     let journal = spawn_local(journal::run(Rc::clone(&cx)));
+    let step_down =
+        cx.steps_down.then(|| spawn_local(step_down::run(Rc::clone(&cx), standby_after)));
     let Ok(last) = stopped.await else { return Ok(()) };
+    if let Some(task) = step_down {
+        task.abort();
+        task.await.ok().map_or(Ok(()), Err)?;
+    }
     background.iter().for_each(|task| task.abort());
     cx.link.close();
     cx.update(last);

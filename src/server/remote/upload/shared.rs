@@ -50,6 +50,9 @@ pub(super) struct UploadContext {
     /// An overdue tick is still uploading. A commit of the root then shows that the server lives.
     pub is_tick_advancing: Cell<bool>,
     pub wake_commits: Notify,
+    /// The server stops when it is fenced, instead of refusing appends.
+    pub steps_down: bool,
+    pub wake_step_down: Notify,
     /// Each is answered after a commit that began later.
     pub proofs: RefCell<Vec<tokio::sync::oneshot::Sender<()>>>,
     pub garbage: RefCell<Garbage>,

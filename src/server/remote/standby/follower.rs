@@ -1,0 +1,242 @@
+//! Keeps a replica at the head of the journal, and decides when it takes over.
+//!
+//! The owner's silence is measured by this machine's monotonic clock, and only while the store
+//! answers promptly: an outage silences a live owner too. A wrong decision is safe, because the
+//! takeover fences the owner.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tokio::sync::mpsc::Receiver;
+
+use super::former::contents;
+use super::promotion::Promotion;
+use super::{POLL_MAX, Standby};
+use crate::format::remote::{AccessCopy, BucketState, UploadId};
+use crate::server::access::rules_of_file;
+use crate::server::config::remote::SILENT_INTERVALS_MIN;
+use crate::server::remote::commit::{CommitError, Committer, probe};
+use crate::server::remote::host::{now, timeout};
+use crate::server::remote::reader::BucketView;
+use crate::server::remote::restore::{
+    DamagePolicy, Replica, TAKEOVERS_MAX, Takeover, read_access, require_silent_owner,
+    require_topics,
+};
+use crate::server::remote::store::{StoreError, StoreErrorKind};
+use crate::throttle::log_seldom;
+
+/// While ticks arrive, only one in this many polls reads the root.
+const POLLS_PER_ROOT: u32 = 16;
+
+pub(super) struct Follower<'a> {
+    standby: &'a Standby,
+    view: BucketView,
+    /// `None` until the bucket has topics.
+    replica: Option<Replica>,
+    access: Option<AccessCopy>,
+    /// The root and the next sequence number that were last seen.
+    position: Option<(UploadId, u64)>,
+    silent_since: Instant,
+    /// The start of the last poll that has read the root.
+    checked_at: Instant,
+    polls_until_root: u32,
+    is_following: bool,
+}
+
+impl<'a> Follower<'a> {
+    pub fn new(standby: &'a Standby) -> Follower<'a> {
+        Follower {
+            standby,
+            view: BucketView::default(),
+            replica: None,
+            access: None,
+            position: None,
+            silent_since: now(),
+            checked_at: now(),
+            polls_until_root: 0,
+            is_following: false,
+        }
+    }
+
+    pub async fn run(mut self, mut promotions: Receiver<Promotion>) -> Result<(), String> {
+        let mut promotion: Option<Promotion> = None;
+        loop {
+            let began = now();
+            let stepped = self.step(promotion.as_ref()).await;
+            if let Some(promotion) = promotion {
+                promotion.answer(stepped.as_ref().err().map(ToString::to_string).as_deref());
+            }
+            match stepped {
+                Ok(true) => return Ok(()),
+                Ok(false) => {}
+                Err(CommitError::Store(error)) if error.kind == StoreErrorKind::Local => {
+                    return Err(error.to_string());
+                }
+                Err(CommitError::Store(error)) => {
+                    log_seldom!(warn, "the standby cannot follow: {error}");
+                    (self.polls_until_root, self.silent_since, self.is_following) =
+                        (0, now(), false);
+                }
+                Err(refusal) => log_seldom!(warn, "{refusal}"),
+            }
+            let next = began + POLL_MAX.min(self.interval());
+            let next = self.deadline().filter(|at| *at > began).map_or(next, |at| at.min(next));
+            promotion =
+                timeout(next.saturating_duration_since(now()), promotions.recv()).await.flatten();
+            promotion.take_if(|it| it.is_abandoned());
+        }
+    }
+
+    /// The owner's interval, or ours while that is unknown.
+    fn interval(&self) -> Duration {
+        match self.view.head.root.interval_ms {
+            0 => self.standby.config.interval,
+            ms => Duration::from_millis(ms.clamp(10, u32::MAX.into())),
+        }
+    }
+
+    fn silence_max(&self) -> Option<Duration> {
+        Some(self.standby.config.standby_after?.max(SILENT_INTERVALS_MIN * self.interval()))
+    }
+
+    fn deadline(&self) -> Option<Instant> {
+        Some(self.silent_since + self.silence_max()?)
+    }
+
+    /// Returns true if the directory now owns the bucket.
+    async fn step(&mut self, promotion: Option<&Promotion>) -> Result<bool, CommitError> {
+        let (store, began) = (&self.standby.store, now());
+        let is_forced = promotion.is_some_and(|it| it.is_forced);
+        match self.poll(promotion.is_some()).await {
+            Err(error) if error.kind == StoreErrorKind::NotFound && self.position.is_none() => {
+                return self.claim_unused(is_forced).await.map(|()| true);
+            }
+            polled => polled?,
+        }
+        require_topics(store, &self.view.head).map_err(CommitError::Refused)?;
+        self.update().await?;
+        self.report(began);
+        let own_roots = Committer::unfinished_restore(&self.standby.dirs[0])?;
+        let reason = match (promotion, self.deadline()) {
+            _ if own_roots.contains(&self.view.checkpoint.root.commit) => {
+                "its takeover is unfinished"
+            }
+            (Some(_), _) if is_forced => "it is promoted by force",
+            (Some(_), _) => {
+                require_silent_owner(store, &self.view.head).map_err(CommitError::Refused)?;
+                "it is promoted"
+            }
+            (None, Some(_)) if self.view.head.is_handed_over() => "the owner has stopped",
+            (None, Some(deadline)) if self.checked_at >= deadline => "the owner is silent",
+            _ => return Ok(false),
+        };
+        tracing::warn!("the standby takes {} over, because {reason}", store.url());
+        self.take_over(if is_forced { TAKEOVERS_MAX } else { 1 }).await.map(|()| true)
+    }
+
+    async fn poll(&mut self, needs_root: bool) -> Result<(), StoreError> {
+        let (store, began) = (&self.standby.store, now());
+        // The next tick may be missing because it is deleted already, which only the root tells.
+        let is_overdue = began >= self.silent_since + 2 * self.interval();
+        let mut needs_root = needs_root || is_overdue || self.polls_until_root == 0;
+        if !needs_root {
+            self.polls_until_root -= 1;
+            self.view.ticks.advance(store, &mut self.view.head, 1).await?;
+            needs_root = self.view.head.is_handed_over() || self.view.ticks.damage().is_some();
+        }
+        if needs_root {
+            self.view.refresh(store).await?;
+            (self.checked_at, self.polls_until_root) = (began, POLLS_PER_ROOT);
+        }
+        let position = (self.view.checkpoint.root.commit, self.view.head.journal.next);
+        if self.position.replace(position) != Some(position) {
+            self.silent_since = now();
+            self.standby.monitor.update_standby(|status| status.heard_at = now());
+        } else if self.silence_max().is_some_and(|most| now() > began + most / 2) {
+            self.silent_since = now();
+        }
+        self.view.ticks.damage().map_or(Ok(()), |damage| Err(damage.error.clone()))
+    }
+
+    async fn update(&mut self) -> Result<(), CommitError> {
+        let Standby { store, dirs, rules, .. } = self.standby;
+        let replica = match &mut self.replica {
+            Some(replica) => replica,
+            none => {
+                // A failover is too late to learn that these keys may not write.
+                probe(store).await?;
+                none.insert(Replica::begin(&dirs[0])?)
+            }
+        };
+        replica.update(store, &self.view, &mut DamagePolicy::default()).await?;
+        if self.access != self.view.head.journal.access {
+            let file = read_access(store, &self.view).await?;
+            rules.publish(Arc::new(file.and_then(|it| rules_of_file(&it)).unwrap_or_default()));
+            self.access = self.view.head.journal.access;
+        }
+        Ok(())
+    }
+
+    fn report(&mut self, caught_up_at: Instant) {
+        let Standby { store, monitor, .. } = self.standby;
+        if !std::mem::replace(&mut self.is_following, true) {
+            let silence = self.silence_max().map(humantime::format_duration);
+            let when =
+                silence.map_or("when it is promoted".into(), |it| format!("after {it} of silence"));
+            tracing::info!("the standby follows {}, and takes over {when}", store.url());
+        }
+        let unprotected = outside_cut(&self.view.head).count();
+        monitor
+            .update_standby(|it| (it.caught_up_at, it.unprotected) = (caught_up_at, unprotected));
+    }
+
+    /// A typo in `--remote` must not make a standby serve an empty cluster, so this needs a person.
+    async fn claim_unused(&self, is_forced: bool) -> Result<(), CommitError> {
+        let Standby { store, dirs, .. } = self.standby;
+        if !is_forced || !contents(&dirs[0])?.is_empty() {
+            return Err(CommitError::Refused(format!(
+                "{} has no owner yet: check --remote. To begin a new cluster, give a standby with \
+                 an empty directory `ringlog remote promote --force`",
+                store.url()
+            )));
+        }
+        Committer::open(store.clone(), &dirs[0])?.claim().await
+    }
+
+    async fn take_over(&mut self, mut attempts: usize) -> Result<(), CommitError> {
+        let (store, mut damage) = (&self.standby.store, DamagePolicy::default());
+        let replica = self.replica.as_mut().expect("it was just updated");
+        self.polls_until_root = 0;
+        let takeover = loop {
+            attempts -= 1;
+            match Takeover::begin(store, &mut self.view, replica, &mut damage).await {
+                Err(CommitError::Refused(_)) if attempts > 0 => self.view.refresh(store).await?,
+                Err(CommitError::Refused(_)) => {
+                    let why =
+                        format!("no takeover: another server has just written to {}", store.url());
+                    return Err(CommitError::Refused(why));
+                }
+                begun => break begun?,
+            }
+        };
+        let replica = self.replica.take().expect("it was just updated");
+        takeover.finish(store, &self.view, replica, damage)?;
+        let mut topics: Vec<_> = outside_cut(&self.view.head).collect();
+        topics.dedup();
+        for topic in topics {
+            tracing::warn!(
+                "topic {topic} was not copied, or not up to date, so it may lack records"
+            );
+        }
+        Ok(())
+    }
+}
+
+/// The topic of each partition that has no copy, or whose copy ends before the last tick.
+fn outside_cut(state: &BucketState) -> impl Iterator<Item = &str> {
+    state.root.topics.iter().flat_map(move |topic| {
+        let tails =
+            (0..topic.partitions.len() as u32).map(|it| state.journal.tails.get(&topic.prefix(it)));
+        tails.filter(|tail| !tail.is_some_and(|it| it.is_in_cut)).map(|_| topic.name.as_str())
+    })
+}

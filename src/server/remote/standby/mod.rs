@@ -1,0 +1,92 @@
+//! `--standby`: the server follows the bucket until it owns it, and only then starts to serve.
+//!
+//! | File        | Job                                                                       |
+//! |-------------|---------------------------------------------------------------------------|
+//! | `former`    | lets a used directory claim the bucket again, or else sets its data aside |
+//! | `follower`  | keeps a replica up to date, and decides when it takes over                |
+//! | `promotion` | the Unix socket of `ringlog remote promote`                               |
+
+mod follower;
+mod former;
+pub(crate) mod promotion;
+
+use std::path::PathBuf;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::{Either, select};
+use tokio::sync::mpsc::{Receiver, channel};
+
+use super::RemoteMonitor;
+use super::host::sleep;
+use super::restore::failed;
+use super::store::Store;
+use crate::access::SharedRules;
+use crate::io::process::lock::{DirLock, WithoutLocks};
+use crate::server::config::ServerConfig;
+use crate::server::config::remote::RemoteConfig;
+use follower::Follower;
+use promotion::{Promotion, PromotionSocket};
+
+const STOP_POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// The greatest time between two looks at the bucket.
+const POLL_MAX: Duration = Duration::from_secs(1);
+
+pub(super) struct Standby {
+    pub store: Store,
+    pub config: RemoteConfig,
+    /// The replica is in the first one.
+    pub dirs: Vec<PathBuf>,
+    pub monitor: RemoteMonitor,
+    /// The owner's users and ACLs guard the metrics page.
+    pub rules: SharedRules,
+}
+
+impl Standby {
+    /// Returns when the directories own the bucket.
+    pub async fn run(&self, promotions: Receiver<Promotion>) -> Result<(), String> {
+        self.monitor.update_standby(|_| {});
+        if !former::reclaim(self).await? {
+            Follower::new(self).run(promotions).await?;
+        }
+        self.monitor.end_standby();
+        Ok(())
+    }
+}
+
+/// Returns true when the server may start, or false once it `is_stopped`.
+pub(in crate::server) fn stand_by(
+    server: &ServerConfig,
+    monitor: &RemoteMonitor,
+    rules: &SharedRules,
+    is_stopped: impl Fn() -> bool,
+) -> Result<bool, String> {
+    let (config, dirs) = (server.remote().expect("--standby needs it"), server.data_dirs.clone());
+    let store =
+        Store::open(&config.location, Arc::clone(monitor.counters())).map_err(|e| e.to_string())?;
+    std::fs::create_dir_all(&dirs[0])
+        .map_err(|error| failed("creating", &dirs[0])(error).message)?;
+    let without_locks =
+        if server.allow_unlocked { WithoutLocks::Proceed } else { WithoutLocks::Refuse };
+    let locks =
+        dirs.iter().filter(|dir| dir.is_dir()).map(|dir| DirLock::acquire(dir, without_locks));
+    let _locks = locks.collect::<Result<Vec<_>, _>>().map_err(|error| error.to_string())?;
+    let standby = Standby { store, config, dirs, monitor: monitor.clone(), rules: rules.clone() };
+    let runtime =
+        tokio::runtime::Builder::new_current_thread().thread_name("standby").enable_all().build();
+    let runtime = runtime.map_err(|error| format!("starting the standby: {error}"))?;
+    let (to_follower, promotions) = channel(1);
+    runtime.block_on(async {
+        let _socket = PromotionSocket::listen(&standby.dirs[0], to_follower)?;
+        let stopped = async {
+            while !is_stopped() {
+                sleep(STOP_POLL_INTERVAL).await;
+            }
+        };
+        match select(pin!(standby.run(promotions)), pin!(stopped)).await {
+            Either::Left((ended, _)) => ended.map(|()| true),
+            Either::Right(_) => Ok(false),
+        }
+    })
+}

@@ -1,0 +1,115 @@
+//! `remote.acks`: nobody learns of a record or a commit before the bucket has it.
+
+use std::thread::{ScopedJoinHandle, scope};
+
+use ringlog_client::Isolation::{ReadCommitted, ReadUncommitted};
+use ringlog_client::blocking::Client;
+
+use super::restore::{ask, restore};
+use super::site::{Site, wait_until};
+use super::stored::has_records;
+use super::upload::{alter, create};
+use crate::aborted::{assert_committed, producer, read, send};
+use crate::support::process::Server;
+use crate::support::s3::Fault;
+
+pub(super) const REMOTE_ACKS: (&str, &str) = ("remote.acks", "true");
+
+/// Starts a server that writes a tick only when a request waits for one.
+fn serve(site: &Site) -> Server {
+    let server = site.serve("a", &["--remote-interval", "1h"]);
+    create(&server, &[REMOTE_ACKS]);
+    server.client().create_topic("local", 1, &[]).unwrap();
+    server
+}
+
+pub(super) fn append(server: &Server, topic: &str, records: &str) {
+    let client = Client::connect(&server.addresses[0]).unwrap();
+    send(&mut client.producer(topic).open().unwrap(), records);
+}
+
+fn hold_ticks_of(site: &Site, topic: &'static str, fault: fn() -> Fault) {
+    site.s3.inject(move |it| (it.is_tick() && has_records(&it.body, topic)).then(fault));
+}
+
+/// Appends to another topic of the same shard stand for the time in which it could have ended.
+fn assert_waits<T>(site: &Site, server: &Server, request: &ScopedJoinHandle<'_, T>) {
+    wait_until(server, "its tick is held", || site.s3.count(|it| it.fault.is_some()) > 0);
+    append(server, "local", "a b c d e f g h");
+    assert!(!request.is_finished());
+}
+
+#[test]
+fn an_ack_and_the_readers_wait_for_the_bucket_but_other_topics_do_not() {
+    let site = Site::new();
+    let server = serve(&site);
+    append(&server, "t", "a1");
+    hold_ticks_of(&site, "t", || Fault::Pause);
+    scope(|threads| {
+        assert_waits(&site, &server, &threads.spawn(|| append(&server, "t", "a2")));
+        assert_eq!(read(&server, ReadUncommitted), "a1");
+        site.s3.heal();
+    });
+    assert_eq!(read(&server, ReadUncommitted), "a1 a2");
+    server.kill();
+    assert_eq!(restore(&site, "b", &["--force"]).0, 0);
+    assert_eq!(read(&site.serve("b", &[]), ReadUncommitted), "a1 a2");
+}
+
+#[test]
+fn the_commit_of_a_transaction_waits_for_the_bucket() {
+    let site = Site::new();
+    let server = serve(&site);
+    let mut producer = producer(&server, "one");
+    send(&mut producer, "a1");
+    hold_ticks_of(&site, "__transaction_state", || Fault::Pause);
+    scope(|threads| {
+        assert_waits(&site, &server, &threads.spawn(move || producer.commit().unwrap()));
+        assert_eq!(read(&server, ReadCommitted), "");
+        site.s3.heal();
+    });
+    server.kill();
+    assert_eq!(restore(&site, "b", &["--force"]).0, 0);
+    assert_committed(&site.serve("b", &[]), "a1");
+}
+
+#[test]
+fn an_offset_commit_waits_for_the_bucket() {
+    let site = Site::new();
+    let server = serve(&site);
+    append(&server, "t", "a1");
+    hold_ticks_of(&site, "__consumer_offsets", || Fault::Pause);
+    scope(|threads| {
+        assert_waits(&site, &server, &threads.spawn(|| ask(&server, "consume t --group g")));
+        site.s3.heal();
+    });
+    server.kill();
+    assert_eq!(restore(&site, "b", &["--force"]).0, 0);
+    assert_eq!(ask(&site.serve("b", &[]), "consume t --group g"), "");
+}
+
+#[test]
+fn a_restart_shows_no_record_that_the_bucket_lacks_until_the_setting_is_off() {
+    let site = Site::new();
+    let server = serve(&site);
+    site.s3.inject(|it| it.is_write().then_some(Fault::Down));
+    super::upload::put(&server, "a");
+    server.kill();
+    let server = site.serve("a", &[]);
+    scope(|threads| {
+        let reader = threads.spawn(|| read(&server, ReadUncommitted));
+        assert_waits(&site, &server, &reader);
+        alter(&server, &[("remote.acks", "false")]);
+        assert_eq!(reader.join().unwrap(), "value");
+    });
+}
+
+#[test]
+fn a_server_without_a_bucket_refuses_the_setting() {
+    let site = Site::new();
+    let refusal =
+        site.serve_local("a", &[]).client().create_topic("t", 1, &[REMOTE_ACKS]).map(drop);
+    assert!(refusal.unwrap_err().to_string().contains("--remote"));
+    let flags = ["serve", "--check", "--data-dir=d", "--topic-default=remote.acks=true"];
+    assert!(crate::run(&flags).2.contains("needs --remote"));
+}

@@ -1,0 +1,200 @@
+//! A standby follows the bucket and takes over, and the clients move with it.
+
+use std::io::{Read, Write};
+use std::net::TcpStream;
+
+use ringlog::format::remote::SAVED_MANIFEST_FILE;
+use ringlog_client::Isolation::ReadUncommitted;
+use ringlog_client::blocking::Client;
+
+use super::acks::{REMOTE_ACKS, append};
+use super::history::{History, wait_for_state};
+use super::restore::{restore, wait_for_copy};
+use super::site::{Site, wait_until};
+use super::stored::FENCE;
+use super::upload::{create, fill};
+use crate::aborted::{assert_committed, read, send};
+use crate::support::process::{Server, free_address};
+use crate::support::s3::Fault;
+
+const ANY_PORT: &str = "127.0.0.1:0";
+const SOON: [&str; 2] = ["--standby-after", "2s"];
+
+fn await_line(server: &Server, part: &str) {
+    wait_until(server, part, || !server.lines(part).is_empty());
+}
+
+fn following(site: &Site, name: &str, address: &str, args: &[&str]) -> Server {
+    let standby = site.stand_by(name, address, args);
+    await_line(&standby, "the standby follows");
+    standby
+}
+
+fn serving(mut standby: Server) -> Server {
+    await_line(&standby, "listening on");
+    standby.await_listening(2);
+    standby
+}
+
+fn promote(site: &Site, name: &str, flags: &[&str]) -> Result<(), String> {
+    let dir = format!("--data-dir={}", site.path(name).display());
+    let (code, _, error) = crate::run(&[&["remote", "promote", &dir], flags].concat());
+    if code == 0 { Ok(()) } else { Err(error) }
+}
+
+/// Begins a cluster as a pair of machines with the same flags does.
+fn first_owner(site: &Site, address: &str, args: &[&str]) -> Server {
+    let owner = site.stand_by("a", address, args);
+    await_line(&owner, "has no owner yet");
+    assert!(promote(site, "a", &[]).unwrap_err().contains("--force"));
+    promote(site, "a", &["--force"]).unwrap();
+    serving(owner)
+}
+
+fn get(address: &str, path: &str) -> String {
+    let (mut socket, mut response) = (TcpStream::connect(address).unwrap(), String::new());
+    socket.write_all(format!("GET {path} HTTP/1.1\r\n\r\n").as_bytes()).unwrap();
+    socket.read_to_string(&mut response).unwrap();
+    response
+}
+
+#[test]
+fn a_transaction_continues_on_the_standby_of_a_killed_owner_and_after_a_hand_over_back() {
+    let (site, a, b) = (Site::new(), free_address(), free_address());
+    let owner = first_owner(&site, &a, &[]);
+    create(&owner, &[REMOTE_ACKS]);
+    let standby = following(&site, "b", &b, &SOON);
+    let client = Client::connect(&format!("{b},{a}")).unwrap();
+    let mut producer = client.producer("t").transactional_id("one").open().unwrap();
+    send(&mut producer, "a1");
+    owner.kill();
+    send(&mut producer, "a2");
+    producer.commit().unwrap();
+    let returned = following(&site, "a", &a, &["--standby-after", "1h"]);
+    send(&mut producer, "a3");
+    assert!(serving(standby).stop().success());
+    producer.commit().unwrap();
+    assert_committed(&serving(returned), "a1 a2 a3");
+}
+
+#[test]
+fn a_transaction_whose_records_the_takeover_may_have_lost_cannot_commit() {
+    let (site, b) = (Site::new(), free_address());
+    let owner = site.serve("a", &[]);
+    create(&owner, &[]);
+    let standby = following(&site, "b", &b, &[]);
+    let client = Client::connect(&format!("{},{b}", owner.addresses[0])).unwrap();
+    let mut producer = client.producer("t").transactional_id("one").open().unwrap();
+    send(&mut producer, "a1");
+    wait_for_copy(&site, &owner);
+    site.s3.inject(|it| (it.is_tick() && it.body != FENCE).then_some(Fault::Down));
+    send(&mut producer, "a2");
+    owner.kill();
+    promote(&site, "b", &["--force"]).unwrap();
+    producer.commit().unwrap_err();
+    producer.abort().unwrap();
+    send(&mut producer, "b1");
+    producer.commit().unwrap();
+    assert_committed(&serving(standby), "b1");
+}
+
+#[test]
+fn a_fenced_owner_stops_and_as_a_standby_keeps_only_what_the_bucket_may_lack() {
+    let site = Site::new();
+    let mut owner = first_owner(&site, ANY_PORT, &["--remote-interval", "2s"]);
+    create(&owner, &[]);
+    fill(&owner, "ab|c");
+    wait_for_copy(&site, &owner);
+    wait_until(&owner, "the segment is committed", || {
+        site.path("a/t-0").join(SAVED_MANIFEST_FILE).exists()
+    });
+    let _standby = following(&site, "b", ANY_PORT, &[]);
+    assert!(promote(&site, "b", &[]).unwrap_err().contains("may be alive"));
+    promote(&site, "b", &["--force"]).unwrap();
+    await_line(&owner, "Start this server again");
+    assert_eq!(owner.child.wait().unwrap().code(), Some(1));
+    assert!(promote(&site, "b", &[]).unwrap_err().contains("no standby runs"));
+    let mut returned = following(&site, "a", ANY_PORT, &[]);
+    let line = returned.lines("is now in").remove(0);
+    let aside = line.split(' ').find(|word| word.contains("ringlog-fenced.")).unwrap();
+    assert_eq!(site.local_segments(&format!("{}/t-0", aside.trim_end_matches(':'))), [2]);
+    assert!(returned.stop().success());
+}
+
+#[test]
+fn an_outage_stops_the_owner_but_is_no_reason_for_a_takeover() {
+    let site = Site::new();
+    let mut owner = first_owner(&site, ANY_PORT, &SOON);
+    create(&owner, &[]);
+    let standby = following(&site, "b", ANY_PORT, &SOON);
+    site.s3.inject(|_| Some(Fault::Status(403)));
+    append(&owner, "t", "a1");
+    await_line(&owner, "Start this server again");
+    owner.child.wait().unwrap();
+    let owner = site.stand_by("a", ANY_PORT, &SOON);
+    await_line(&owner, "waiting for the store");
+    site.s3.heal();
+    let owner = serving(owner);
+    wait_for_copy(&site, &owner);
+    assert_eq!((read(&owner, ReadUncommitted), standby.lines("because")), ("a1".into(), vec![]));
+}
+
+#[test]
+fn a_standby_that_fell_behind_the_deletions_and_dies_in_its_takeover_completes_it() {
+    let site = Site::new();
+    let mut owner = site.serve("a", &[]);
+    let mut history = History::tiered(&owner, "t");
+    history.append(&owner, 1);
+    let standby = following(&site, "b", ANY_PORT, &[]);
+    standby.signal("STOP");
+    history.append(&owner, 100_000);
+    history.wait_until_tiered(&site, "a", &owner);
+    assert!(owner.stop().success());
+    site.s3.inject(|it| (it.body == FENCE).then_some(Fault::ApplyAndHang));
+    standby.signal("CONT");
+    std::thread::scope(|threads| {
+        threads.spawn(|| promote(&site, "b", &[]).unwrap_err());
+        wait_until(&standby, "it fences", || site.s3.count(|it| it.fault.is_some()) > 0);
+        standby.kill();
+    });
+    site.s3.heal();
+    history.assert_served(&serving(site.stand_by("b", ANY_PORT, &[])));
+}
+
+#[test]
+fn only_the_owner_is_ready_and_a_standby_has_metrics() {
+    let (site, a, b) = (Site::new(), free_address(), free_address());
+    let owner = site.serve("a", &["--metrics", &a]);
+    owner.client().create_topic("uncopied", 3, &[]).unwrap();
+    let standby = following(&site, "b", ANY_PORT, &["--metrics", &b]);
+    let status = |address, path| get(address, path)[9..12].to_owned();
+    assert_eq!(
+        [status(&a, "/readyz"), status(&b, "/readyz"), status(&b, "/healthz")],
+        ["200", "503", "200"]
+    );
+    wait_until(&standby, "it counts the topic", || {
+        get(&b, "/metrics").contains("\nringlog_standby_unprotected_partitions 3\n")
+    });
+    assert!(restore(&site, "b", &["--force"]).2.contains("is in use"));
+    promote(&site, "b", &["--force"]).unwrap();
+    let standby = serving(standby);
+    wait_for_state(&owner, "fenced");
+    assert_eq!([status(&a, "/readyz"), status(&b, "/readyz")], ["503", "200"]);
+    assert_eq!(standby.lines("topic uncopied was not copied").len(), 1);
+}
+
+#[test]
+fn a_standby_leaves_the_data_of_another_cluster_alone() {
+    let site = Site::new();
+    site.serve_local("other", &[]).client().create_topic("t", 1, &[]).unwrap();
+    wait_for_state(&site.serve("a", &[]), "ok");
+    await_line(&site.stand_by("other", ANY_PORT, &[]), "give a standby empty directories");
+    assert!(site.serve_local("other", &[]).client().partition("t", 0).is_ok());
+    for (flags, error) in [
+        (&["--standby-after=1h"][..], "needs --standby"),
+        (&["--standby", "--standby-after=10s"], "three times --remote-interval"),
+    ] {
+        let (code, _, found) = site.run(&[&["serve", "--check", "--data-dir=d"], flags].concat());
+        assert!(code == 2 && found.contains(error), "{found}");
+    }
+}
