@@ -43,7 +43,8 @@ pub enum Command {
         after_help = "Examples:\n  ringlog-bench flush --rate 50000 --p99 5ms\n  ringlog-bench \
                             flush --max-loss bounded --budget 5min --out results/flush\n  \
                             ringlog-bench flush --arm \"mine=--flush group:100us --io direct\" \
-                            --arm \"os=--flush os\""
+                            --arm \"os=--flush os\"\n  ringlog-bench flush --remote \
+                            s3://logs/bench --max-loss remote --p99 300ms"
     )]
     Flush(Box<FlushArgs>),
     /// Measure what cold reads cost, which other work they slow down, and how long catching up

@@ -1,6 +1,7 @@
 //! The commands. Each defines an experiment (the cases to measure and the comparisons to decide),
 //! and builds a report from its trials. [`run_experiment`] runs any experiment.
 
+mod bucket;
 pub mod ceiling;
 pub mod compare;
 mod conditions;

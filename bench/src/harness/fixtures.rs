@@ -218,7 +218,7 @@ impl FixturePool {
                         ProduceMode::OpenLoop(plan, warm_up)
                     }
                 };
-                let (server, drains) = (self.servers.of(target)?, target.loss() != Loss::None);
+                let (server, drains) = (self.servers.of(target)?, target.loss() > Loss::None);
                 let batches = batches::from_spec(records)?;
                 let topic = self.topic(target, *partitions, &batches)?;
                 let appends = ProduceDriver::new(server, topic, drains, load, *logins);

@@ -125,5 +125,5 @@ pub fn sustained(
     let (load, is_used) = (load.clone(), false.into());
     let driver = SustainedDriver { server: server.clone(), topics, load, production, is_used };
     let mode = ProduceMode::Sustained(Rc::new(driver));
-    Ok(ProduceDriver::new(server, first, target.loss() != Loss::None, mode, None))
+    Ok(ProduceDriver::new(server, first, target.loss() > Loss::None, mode, None))
 }

@@ -31,6 +31,18 @@ pub struct BucketSpec {
     pub region: Option<String>,
 }
 
+impl BucketSpec {
+    /// The flags with which `ringlog serve` uses this prefix.
+    pub fn server_flags(&self) -> String {
+        let BucketSpec { url, endpoint, region } = self;
+        let optional = [("endpoint", endpoint), ("region", region)];
+        let flag = |(name, value): (&str, &Option<String>)| {
+            value.as_ref().map(|value| format!(" --remote-{name}={value}"))
+        };
+        format!("--remote={url}{}", optional.into_iter().filter_map(flag).collect::<String>())
+    }
+}
+
 pub struct SegmentObject {
     pub base_offset: i64,
     pub bytes: u64,
@@ -40,7 +52,7 @@ pub struct SegmentObject {
 
 /// A new, empty prefix below the URL that the user named.
 pub struct BenchPrefix {
-    spec: BucketSpec,
+    pub spec: BucketSpec,
     prefix: Path,
     store: AmazonS3,
     runtime: Runtime,
@@ -69,16 +81,6 @@ impl BenchPrefix {
 
     pub fn url(&self) -> &str {
         &self.spec.url
-    }
-
-    /// The flags with which `ringlog serve` uses this prefix.
-    pub fn server_flags(&self) -> String {
-        let BucketSpec { url, endpoint, region } = &self.spec;
-        let optional = [("endpoint", endpoint), ("region", region)];
-        let flag = |(name, value): (&str, &Option<String>)| {
-            value.as_ref().map(|value| format!(" --remote-{name}={value}"))
-        };
-        format!("--remote={url}{}", optional.into_iter().filter_map(flag).collect::<String>())
     }
 
     fn list(&self) -> io::Result<Vec<ObjectMeta>> {
@@ -137,8 +139,14 @@ impl BenchPrefix {
         self.runtime.block_on(gets).map(|bytes| bytes.len()).map_err(io::Error::other)
     }
 
-    /// Deletes every object below the prefix.
-    pub fn remove(&self) -> io::Result<()> {
+    /// Deletes every object below the prefix, or asks the user to.
+    pub fn remove(&self) {
+        if let Err(error) = self.try_remove() {
+            note!("ringlog-bench: delete the objects left in {}: {error}", self.url());
+        }
+    }
+
+    fn try_remove(&self) -> io::Result<()> {
         let keys = self.list()?.into_iter().map(|object| Ok(object.location));
         let deleted = self.store.delete_stream(stream::iter(keys).boxed());
         self.runtime.block_on(deleted.try_collect::<Vec<_>>()).map(drop).map_err(io::Error::other)

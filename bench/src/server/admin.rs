@@ -80,9 +80,9 @@ pub fn alter_topic(addr: ServerAddr, name: &str, settings: &[(&str, &str)]) -> i
 }
 
 /// Fails if a server with `--remote` cannot use its store.
-pub fn check_uploads(addr: ServerAddr) -> io::Result<()> {
+pub fn has_begun_uploads(addr: ServerAddr) -> io::Result<bool> {
     call(addr, &RemoteRequest { topic: "" }, |status: RemoteResponse<'_>| match status.state {
-        "starting" | "ok" => Ok(()),
+        state @ ("starting" | "ok") => Ok(state == "ok"),
         state => Err(io::Error::other(format!("uploads are {state}: {}", status.error))),
     })?
 }

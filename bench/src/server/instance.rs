@@ -251,8 +251,8 @@ impl ServerUnderTest {
         admin::delete_topic(self.addr, topic)
     }
 
-    pub fn check_uploads(&self) -> io::Result<()> {
-        admin::check_uploads(self.addr)
+    pub fn has_begun_uploads(&self) -> io::Result<bool> {
+        admin::has_begun_uploads(self.addr)
     }
 
     /// The traffic with the object store of a server that was started here with `--metrics`.

@@ -10,9 +10,11 @@ pub mod target;
 use std::io;
 use std::path::PathBuf;
 use std::rc::Rc;
+use std::time::Duration;
 
+use crate::sys;
 use instance::{ServerUnderTest, await_calibration, copy_calibration};
-use target::{ServerSpec, flag_value};
+use target::{Loss, ServerSpec, flag_value};
 
 /// The servers of a run. Targets with the same server flags share one.
 pub struct Servers {
@@ -52,6 +54,10 @@ impl Servers {
             && flag_value(&target.flags, "--autotune") != Some("off");
         if target.is_managed() && !target.tokio_uring && measures && self.awaits_calibration {
             await_calibration(&data_dir);
+        }
+        // A first start probes the store, and remote acks would wait for that.
+        while target.loss() == Loss::Remote && !sys::stopped() && !server.has_begun_uploads()? {
+            std::thread::sleep(Duration::from_millis(10));
         }
         self.running.push((key, server.clone()));
         Ok(server)

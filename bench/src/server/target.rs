@@ -7,6 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use super::security::SecuritySpec;
 
+pub const REMOTE_ACKS: &str = "remote.acks=true";
+
 // No doc comment: clap would show it as the help text of every command that takes these flags.
 #[derive(Args, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -129,6 +131,11 @@ impl ServerSpec {
         match (&self.kafka, self.setting("flush.messages"), self.setting("flush.policy")) {
             (Some(_), Some("1"), _) => Loss::None,
             (Some(_), ..) => Loss::Unbounded,
+            _ if self.flags.contains(REMOTE_ACKS)
+                || self.setting("remote.acks") == Some("true") =>
+            {
+                Loss::Remote
+            }
             (None, _, Some(policy)) => Loss::of_policy(policy),
             (None, ..) => flag_value(&self.flags, "--flush").map_or(Loss::None, Loss::of_policy),
         }
@@ -139,6 +146,8 @@ impl ServerSpec {
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ValueEnum)]
 #[serde(rename_all = "lowercase")]
 pub enum Loss {
+    /// No acked record, even if the machine is lost; it needs --remote
+    Remote,
     /// No acked record
     None,
     /// At most as much as the flush policy names
@@ -160,7 +169,7 @@ impl Loss {
     /// Describes the most that a power cut can lose under a policy.
     pub fn most_of(policy: &str) -> String {
         match (Self::of_policy(policy), policy.split_once(':')) {
-            (Self::None, _) => "nothing".to_string(),
+            (Self::Remote | Self::None, _) => "nothing".to_string(),
             (Self::Bounded, Some(("interval", time))) => format!("the last {time}"),
             (Self::Bounded, Some(("records", count))) => format!("{count} records"),
             (Self::Bounded, Some((_, size))) => format!("the last {size}"),
@@ -171,6 +180,7 @@ impl Loss {
 
     pub fn words(self) -> &'static str {
         match self {
+            Self::Remote => "the loss of the machine takes nothing",
             Self::None => "a power cut takes nothing",
             Self::Bounded => "a power cut takes a bounded part",
             Self::Unbounded => "a power cut takes what was not written back",

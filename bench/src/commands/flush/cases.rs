@@ -8,7 +8,7 @@ use super::policy::Policy;
 use crate::commands::PEAK_TRIAL;
 use crate::harness::testbed::{MANY_PARTITIONS, TrialSpan};
 use crate::harness::workload::{Case, ProduceWorkload, RestartWorkload, Workload};
-use crate::server::target::ServerSpec;
+use crate::server::target::{Loss, ServerSpec};
 use crate::trials::scheduler::{PlannedCase, TrialPlan};
 
 /// The number of trials for a case about which nothing is left to decide.
@@ -24,7 +24,10 @@ const SEGMENT_BYTES_MIN: f64 = 4.0 * 1048576.0;
 const PEAK_TRIAL_SHARE: f64 = 0.25;
 
 pub fn policies(flags: &FlushArgs) -> Vec<Policy> {
-    if flags.arms.is_empty() { Policy::built_in(flags.partitions) } else { flags.arms.clone() }
+    let mut all =
+        if flags.arms.is_empty() { Policy::built_in(flags.partitions) } else { flags.arms.clone() };
+    all.extend(flags.remote.as_ref().map(|remote| remote.advised.clone()));
+    all
 }
 
 pub fn trial_seconds(flags: &FlushArgs) -> f64 {
@@ -67,7 +70,8 @@ pub fn plan(flags: &FlushArgs) -> Result<TrialPlan, String> {
         for load in &flags.also {
             cases.push(PlannedCase::new(other_load(flags, policy, load)?, span, FEW_TRIALS));
         }
-        if is_long(flags) {
+        // A restart needs a second server, which cannot share the prefix.
+        if is_long(flags) && policy.loss() != Loss::Remote {
             cases.push(PlannedCase::new(restart(policy), span, 1));
         }
     }
@@ -109,6 +113,8 @@ fn produce(
     rate: Option<f64>,
     topic_config: Vec<String>,
 ) -> Case {
+    let remote = flags.remote.as_ref().filter(|remote| remote.advised == *policy);
+    let policy = remote.map_or(policy, |remote| &remote.measured);
     let target = ServerSpec { topic_config, ..ServerSpec::with_flags(&policy.flags) };
     let produce = ProduceWorkload::new(flags.records.clone(), target, rate, flags.shape);
     let (poisson, partitions) = (flags.poisson, flags.partitions);

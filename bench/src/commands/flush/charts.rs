@@ -114,7 +114,7 @@ impl Painter<'_> {
             let seen = candidate.exposure.map(|exposure| exposure.records);
             // Without a flush, the records seen are all that a trial sent, however long it was.
             let (value, text) = match loss {
-                Loss::None => (0.0, "none".to_string()),
+                Loss::Remote | Loss::None => (0.0, "none".to_string()),
                 Loss::Bounded => (seen?, rounded(seen?)),
                 Loss::Unbounded => (bounded_max.max(1.0) * 1.5, "no limit".to_string()),
             };

@@ -1,7 +1,7 @@
 //! Judges the trials of a case: their latency with and without host stalls, and their backlog.
 
 use crate::harness::workload::Case;
-use crate::metrics::row::TrialRow;
+use crate::server::target::Loss;
 use crate::trials::Trial;
 use crate::trials::trial_set::TrialSet;
 
@@ -10,6 +10,9 @@ const STALL_SHARE_MIN: f64 = 0.2;
 
 /// The share of a trial's records that may lack an ack at its end without proving an overload.
 const BACKLOG_SHARE_MAX: f64 = 0.1;
+
+/// With remote acks, the records of about this many seconds always wait for a tick and its PUT.
+const REMOTE_BACKLOG_S: f64 = 0.15;
 
 /// A percentile of all trials together.
 #[derive(Copy, Clone, Debug, PartialEq)]
@@ -42,10 +45,12 @@ impl Percentile {
 /// Returns true if the server kept up in most trials. One slow sync at the end of a short trial
 /// leaves a small backlog too, so that is left to the p99 limit.
 pub fn keeps_up(trials: &[&Trial]) -> bool {
-    let has_small_backlog = |row: &TrialRow| {
-        let due = |offered: f64| offered * row.seconds;
-        row.open.as_ref().is_some_and(|it| (it.behind as f64) < due(it.offered) * BACKLOG_SHARE_MAX)
+    let has_small_backlog = |Trial { case, row }: &Trial| {
+        let is_remote = case.workload.target().is_some_and(|it| it.loss() == Loss::Remote);
+        let seconds =
+            row.seconds * BACKLOG_SHARE_MAX + if is_remote { REMOTE_BACKLOG_S } else { 0.0 };
+        row.open.as_ref().is_some_and(|it| (it.behind as f64) < it.offered * seconds)
     };
-    let good = trials.iter().filter(|trial| trial.kept_up() || has_small_backlog(&trial.row));
+    let good = trials.iter().filter(|trial| trial.kept_up() || has_small_backlog(trial));
     good.count() * 2 > trials.len()
 }

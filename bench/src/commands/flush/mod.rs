@@ -24,9 +24,11 @@ use std::rc::Rc;
 use clap::Args;
 use serde_json::{Value, json};
 
+use super::bucket::BucketArgs;
 use super::flags::{CommonArgs, LimitArgs, TimeArgs};
 use super::{CommandOutput, Experiment, RunResults, run_experiment, schedule};
 use crate::harness::workload::ConnectionArgs;
+use crate::load::bucket::BenchPrefix;
 use crate::load::records::RecordSpec;
 use crate::report::RunReport;
 use crate::server::target::Loss;
@@ -75,6 +77,10 @@ pub struct FlushArgs {
     #[arg(long)]
     pub check: bool,
     #[command(flatten)]
+    bucket: BucketArgs,
+    #[arg(skip)]
+    remote: Option<RemotePolicy>,
+    #[command(flatten)]
     pub time: TimeArgs,
     #[command(flatten)]
     pub limits: LimitArgs,
@@ -82,7 +88,31 @@ pub struct FlushArgs {
     pub common: CommonArgs,
 }
 
+/// The policy of `--remote`, with the user's prefix and with the run's temporary one.
+#[derive(Clone, Debug)]
+struct RemotePolicy {
+    advised: Policy,
+    measured: Policy,
+}
+
 pub fn main(flags: &FlushArgs) -> Result<ExitCode, String> {
+    let Some(bucket) = flags.bucket.checked()? else { return run(flags) };
+    let prefix =
+        BenchPrefix::open(&bucket).map_err(|error| format!("--remote {}: {error}", bucket.url))?;
+    note!("prefix     {}, removed at the end", prefix.url());
+    let remote =
+        RemotePolicy { advised: Policy::remote(&bucket), measured: Policy::remote(&prefix.spec) };
+    let ended = run(&FlushArgs { remote: Some(remote), ..flags.clone() });
+    prefix.remove();
+    ended
+}
+
+fn run(flags: &FlushArgs) -> Result<ExitCode, String> {
+    if flags.max_loss == Loss::Remote && flags.remote.is_none() {
+        return Err(
+            "--max-loss remote needs an object store: add --remote s3://BUCKET/PREFIX".into()
+        );
+    }
     let searches = Rc::new(RefCell::new(Vec::new()));
     let mut experiment = Experiment {
         name: "flush".into(),

@@ -2,7 +2,8 @@
 
 use std::str::FromStr;
 
-use crate::server::target::{Loss, flag_value};
+use crate::load::bucket::BucketSpec;
+use crate::server::target::{Loss, REMOTE_ACKS, ServerSpec, flag_value};
 
 /// The longest name that fits into the table.
 const NAME_MAX: usize = 14;
@@ -41,6 +42,13 @@ impl Policy {
         ]
     }
 
+    /// Acks that wait for the bucket.
+    pub fn remote(bucket: &BucketSpec) -> Self {
+        let flags =
+            format!("--flush group --topic-default {REMOTE_ACKS} {}", bucket.server_flags());
+        Self { name: "remote.acks".into(), flags, method: None }
+    }
+
     /// The name in the table and in charts: "group (journal)".
     pub fn label(&self) -> String {
         match self.method {
@@ -65,11 +73,13 @@ impl Policy {
     }
 
     pub fn loss(&self) -> Loss {
-        Loss::of_policy(self.setting())
+        ServerSpec::with_flags(&self.flags).loss()
     }
 
     pub fn is_default(&self) -> bool {
-        self.setting() == "group" && self.method.is_none_or(|method| method.is_default)
+        self.setting() == "group"
+            && self.loss() == Loss::None
+            && self.method.is_none_or(|method| method.is_default)
     }
 
     /// Returns true if every write has `RWF_DSYNC`, and so is a sync itself.

@@ -56,6 +56,7 @@ fn judged_p99(flags: &FlushArgs, candidate: &PolicyResult) -> String {
 
 fn loss(candidate: &PolicyResult) -> String {
     match (candidate.policy.loss(), candidate.exposure.filter(|it| it.records > 0.0)) {
+        (Loss::Remote, _) => "nothing acked, and neither does the loss of the machine".into(),
         (Loss::None, _) => "nothing acked".into(),
         (Loss::Bounded, Some(seen)) => format!(
             "acked records: up to {} ({} ms of the load) in this run",
@@ -131,7 +132,9 @@ fn refusal(flags: &FlushArgs, nearest: &PolicyResult) -> Sentence {
         let p99 = judged_p99(flags, nearest);
         format!("'{label}' is nearest, with {p99}, but does not keep up with {load}.")
     };
-    if !nearest.is_safe {
+    if !nearest.is_safe && nearest.policy.loss() == Loss::None {
+        text.push_str(" It is not safe enough: its acked records are only on this machine.");
+    } else if !nearest.is_safe {
         text.push_str(&format!(" It is not safe enough: a power cut loses {}.", loss(nearest)));
     }
     Sentence::new("No policy meets the limits", text)
@@ -154,7 +157,7 @@ fn changes(flags: &FlushArgs, results: &FlushResults, nearest: &PolicyResult) ->
     }
     let fast = results.candidates.iter().filter(|it| it.is_fast());
     if let Some(lossy) = fast.min_by_key(|it| it.policy.loss()) {
-        let value = if lossy.policy.loss() == Loss::Bounded { "bounded" } else { "unbounded" };
+        let value = format!("{:?}", lossy.policy.loss()).to_lowercase();
         options.push(format!("accept --max-loss {value}, with '{}'", lossy.policy.label()));
     }
     let fill_ms = f64::from(flags.records.batch - 1) / flags.rate * 1e3;
@@ -182,6 +185,7 @@ fn stalls(flags: &FlushArgs, subject: &PolicyResult) -> Option<Sentence> {
 /// Repeats the load and the limits.
 pub fn question(flags: &FlushArgs) -> String {
     let loss = match flags.max_loss {
+        Loss::Remote => "no loss with the machine or",
         Loss::None => "no loss",
         Loss::Bounded => "a bounded loss",
         Loss::Unbounded => "any loss",

@@ -47,6 +47,7 @@ fn entry(candidate: &PolicyResult, advice: Advice<'_>) -> TableRow {
     let is_best = advice.recommends(candidate);
     let remark = match candidate {
         _ if is_best => "use this",
+        PolicyResult { is_safe: false, policy, .. } if policy.loss() == Loss::None => "only local",
         PolicyResult { is_safe: false, .. } => "loses data",
         PolicyResult { keeps_up: false, .. } => "overloaded",
         _ if candidate.is_fast() => "also fits",
@@ -79,7 +80,7 @@ fn max_rate(max: MaxRate) -> String {
 
 fn loss(candidate: &PolicyResult) -> String {
     match (candidate.policy.loss(), candidate.exposure.filter(|it| it.records > 0.0)) {
-        (Loss::None, _) => "none".into(),
+        (Loss::Remote | Loss::None, _) => "none".into(),
         (Loss::Bounded, Some(exposure)) => format!("{} ms", rounded(exposure.ms)),
         (Loss::Bounded, None) => "bounded".into(),
         (Loss::Unbounded, _) => "no limit".into(),

@@ -7,6 +7,7 @@ mod report;
 
 use clap::Args;
 
+use super::bucket::BucketArgs;
 use super::flags::ExperimentArgs;
 use super::{CommandOutput, Experiment, run_experiment, schedule};
 use crate::harness::workload::{Case, FetchWorkload, Workload};
@@ -14,7 +15,6 @@ use crate::load::bucket::BucketSpec;
 use crate::trials::metric::Metric;
 use crate::trials::scheduler::{PlannedCase, TrialPlan};
 use crate::units::parse_log;
-use remote::BucketArgs;
 use report::HotColdResults;
 
 pub const QUESTION: &str = "What does a cold read cost, what else does it slow down, and how long \

@@ -35,7 +35,7 @@ impl TieredServer {
     fn new(bucket: &BucketSpec, target: &ServerSpec, data_dir: PathBuf) -> io::Result<Self> {
         let prefix = BenchPrefix::open(bucket)?;
         note!("prefix     {}, removed at the end", prefix.url());
-        let flags = format!("{} {FLAGS} {}", target.flags, prefix.server_flags());
+        let flags = format!("{} {FLAGS} {}", target.flags, prefix.spec.server_flags());
         Ok(Self { prefix, target: ServerSpec { flags, ..target.clone() }, data_dir })
     }
 
@@ -57,9 +57,7 @@ impl TieredServer {
 
 impl Drop for TieredServer {
     fn drop(&mut self) {
-        if let Err(error) = self.prefix.remove() {
-            note!("ringlog-bench: delete the objects left in {}: {error}", self.prefix.url());
-        }
+        self.prefix.remove();
     }
 }
 
@@ -133,7 +131,7 @@ pub fn await_uploads<T>(
         if let Some(value) = is_done()? {
             return Ok(value);
         }
-        server.check_uploads()?;
+        server.has_begun_uploads()?;
         std::thread::sleep(POLL_INTERVAL);
     }
     Err(io::Error::other("the upload did not finish"))
