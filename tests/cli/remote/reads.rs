@@ -85,3 +85,16 @@ fn a_consumer_follows_a_live_partition_while_the_store_withholds_another() {
     site.s3.heal();
     assert_eq!([next(), next(), next()], [(0, 0), (0, 1), (0, 2)]);
 }
+
+#[test]
+fn one_get_that_hangs_fails_no_read() {
+    let site = Site::new();
+    let server = site.serve("a", &[]);
+    let mut history = History::tiered(&server, "t");
+    history.append(&server, 3 * LOCAL_BYTES);
+    history.wait_until_tiered(&site, "a", &server);
+    let mut fault = Some(Fault::Hang);
+    site.s3.inject(move |request| fault.take_if(|_| gets_a_chunk(request)));
+    server.client().list_offsets("t", 0, 0).unwrap();
+    assert_eq!(site.s3.count(|it| it.fault.is_some()), 1);
+}

@@ -28,6 +28,9 @@ const WAIT_MAX: Micros = Micros(10_000_000);
 const RETRY_AFTER: Micros = Micros(250_000);
 /// A reader that finds the cache or the queue full retries this soon.
 const ROOM_RETRY_AFTER: Micros = Micros(10_000);
+/// A chunk that is still needed makes way at most this often. With more readers than chunks, they
+/// would otherwise evict each other's after each fetch; if none made way, one could starve.
+const PREEMPTION_INTERVAL: Micros = Micros(250_000);
 const IN_FLIGHT_MAX: usize = 64;
 /// An upper estimate of the memory of an entry without its content.
 const ENTRY_BYTES: u64 = 1024;
@@ -103,6 +106,7 @@ pub(in crate::shard::fetch) struct ChunkCache {
     last_stamp: u64,
     reserved: Footprint,
     in_flight: usize,
+    may_preempt_at: Micros,
     sender: SyncSender<(CacheKey, Downloaded)>,
     results: Receiver<(CacheKey, Downloaded)>,
     /// The entries that each task waits for.
@@ -136,6 +140,7 @@ impl ChunkCache {
             last_stamp: 0,
             reserved: Footprint::default(),
             in_flight: 0,
+            may_preempt_at: Micros(0),
             sender,
             results,
             waiting: BTreeMap::new(),
@@ -170,13 +175,21 @@ impl ChunkCache {
     /// Requests a download for a reader, unless the cache or the queue is full.
     pub(super) fn request<I: Io>(&mut self, cx: &mut Context<'_, I>, key: CacheKey, get: Download) {
         if self.in_flight < IN_FLIGHT_MAX
-            && [Usage::Finished, Usage::Reading]
-                .into_iter()
-                .any(|evicts| self.make_room(cx, footprint(&get), evicts))
+            && (self.make_room(cx, footprint(&get), Usage::Finished)
+                || self.preempt(cx, footprint(&get)))
         {
             cx.metrics.count(|sum| sum.remote_cache_misses += u64::from(key.chunk.is_some()));
             self.insert(cx, key, get, Usage::Requested);
         }
+    }
+
+    fn preempt<I: Io>(&mut self, cx: &mut Context<'_, I>, size: Footprint) -> bool {
+        let now = cx.events.now();
+        let has_room = now >= self.may_preempt_at && self.make_room(cx, size, Usage::Reading);
+        if has_room {
+            self.may_preempt_at = now.plus(PREEMPTION_INTERVAL);
+        }
+        has_room
     }
 
     pub(super) fn may_prefetch(&self) -> bool {
