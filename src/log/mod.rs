@@ -74,7 +74,7 @@ pub use lookup::isolation::View;
 pub use lookup::reader::LookupStep;
 pub use op_sink::{LocalTag, OpSink};
 pub use partition::{ClosedSegments, LogCounters, Partition, Staged};
-pub(crate) use partition::{CopiedEnd, SegmentPrefix};
+pub(crate) use partition::{CopiedEnd, SegmentPrefix, TAKEOVER_EPOCHS};
 #[doc(hidden)]
 pub use partition::{CopyState, LocalSegment};
 pub use producers::PRODUCER_WINDOW_MAX;

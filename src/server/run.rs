@@ -312,10 +312,10 @@ fn start_uploader(
     if monitor.is_none() {
         Committer::require_no_prefix(first_dir).map_err(|e| RunError::Failed(e.to_string()))?;
     }
-    let large_max = config.memory.large_uploads_max;
+    let (dirs, large_max) = (&config.data_dirs, config.memory.large_uploads_max);
     let start = |(config, monitor)| {
         let (control, shards) = (sender.clone(), shards.to_vec());
-        let params = UploadParams { config, first_dir, large_max, monitor, control, shards };
+        let params = UploadParams { config, first_dir, dirs, large_max, monitor, control, shards };
         Uploader::start(params).map_err(RunError::Failed)
     };
     config.remote().zip(monitor.clone()).map(start).transpose()

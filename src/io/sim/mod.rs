@@ -84,6 +84,13 @@ impl World {
         self.0.borrow_mut().power_cut();
     }
 
+    /// Exchanges the file systems of two machines whose processes have ended.
+    pub fn swap_disks(&self, other: &World) {
+        let (mut one, mut other) = (self.0.borrow_mut(), other.0.borrow_mut());
+        std::mem::swap(&mut one.tree, &mut other.tree);
+        std::mem::swap(&mut one.write_errors, &mut other.write_errors);
+    }
+
     /// Number of completed steps: creates, writes, truncates, syncs, renames and unlinks. A crash
     /// test cuts the power after each one.
     pub fn ops(&self) -> u64 {

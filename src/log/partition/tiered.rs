@@ -9,6 +9,7 @@ use crate::format::checkpoint::EpochStart;
 use crate::format::remote::{Manifest, RemoteSegment};
 use crate::log::damage::Damage;
 use crate::log::durable::marks::Mark;
+use crate::log::producers::rejected::FirstBatch;
 use crate::log::remote::{AppendRefusal, offset};
 use crate::log::segments::segment::{Phase, Segment};
 use crate::policy::tiering::TieringMode;
@@ -34,6 +35,10 @@ pub(crate) struct SegmentPrefix {
     pub end: i64,
     pub bytes: u64,
 }
+
+/// A takeover raises the leader epochs by this much. The old server may have raised its own after
+/// its last tick, once per restart, and their consumers must detect the truncation too.
+pub(crate) const TAKEOVER_EPOCHS: i32 = 1000;
 
 /// The end of the records that the bucket has.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
@@ -229,6 +234,27 @@ impl Partition {
     /// Returns true if readers must wait until a tick has confirmed the recovered records.
     pub(crate) fn is_unconfirmed(&self) -> bool {
         self.remote.is_unconfirmed()
+    }
+
+    /// Returns true if recovery may have left some of a producer's last batches out of its window.
+    pub(crate) fn has_recovered_window(&self, producer_id: i64) -> bool {
+        self.producers.has_window_before(producer_id, self.remote.unconfirmed_end().get())
+    }
+
+    /// Finds the last takeover in the leader epochs. Call this when the log has been opened.
+    pub(crate) fn expect_sequence_gaps(&mut self) {
+        let is_takeover =
+            |pair: &&[EpochStart]| pair[1].epoch.saturating_sub(pair[0].epoch) >= TAKEOVER_EPOCHS;
+        if let Some(end) =
+            self.leader_epochs().windows(2).rfind(is_takeover).map(|it| it[1].start_offset)
+        {
+            self.producers.expect_gaps(end);
+        }
+    }
+
+    /// Returns true if the last takeover has lost the batches before this one.
+    pub(crate) fn allow_sequence_gap(&mut self, batch: FirstBatch) -> bool {
+        self.producers.allow_gap(batch)
     }
 
     fn reveal(&mut self, until: Mark) {

@@ -9,6 +9,7 @@
 pub(super) mod check;
 pub(super) mod rejected;
 mod state;
+mod takeover;
 pub(super) mod transactions;
 
 use std::collections::btree_map::Entry;
@@ -79,6 +80,8 @@ pub(in crate::log) struct Producers {
     /// The undo records of the batches that are not written yet, in offset order.
     staged: VecDeque<UndoRecord>,
     rejected: RejectedFirstBatches,
+    /// The producers that have sent nothing since a takeover.
+    unheard: BTreeSet<i64>,
     transactions: UnstableTransactions,
     /// The eviction queue of producers with large windows. It may hold stale ids.
     deep: VecDeque<i64>,
@@ -299,6 +302,7 @@ impl Producers {
     }
 
     pub fn note_rejected_batch(&mut self, batch: FirstBatch) {
+        self.unheard.remove(&batch.producer_id);
         if batch.producer_id >= 0 && !self.knows(batch.producer_id) {
             self.rejected.insert(batch);
         }

@@ -36,7 +36,7 @@ impl FirstBatch {
     }
 
     /// Returns true if a batch of the same producer comes later. Sequences wrap around at 2^31.
-    fn precedes(&self, epoch: i16, base_sequence: i32) -> bool {
+    pub(super) fn precedes(&self, epoch: i16, base_sequence: i32) -> bool {
         let ahead = base_sequence.wrapping_sub(self.base_sequence) & i32::MAX;
         epoch == self.epoch && (1..=i32::MAX / 2).contains(&ahead)
     }

@@ -82,6 +82,10 @@ impl RemoteTier {
         self.unconfirmed_end = end;
     }
 
+    pub fn unconfirmed_end(&self) -> Offset {
+        self.unconfirmed_end
+    }
+
     pub fn is_unconfirmed(&self) -> bool {
         self.tail_end.unwrap_or_default() < self.unconfirmed_end
     }

@@ -296,6 +296,13 @@ impl Ledger {
         self.find(id)
     }
 
+    pub fn note_remote_offsets(&mut self, id: &str) {
+        if let Some(mut known) = self.table.get(id).filter(|it| !it.has_remote_offsets).cloned() {
+            known.has_remote_offsets = true;
+            self.table.insert(id, known);
+        }
+    }
+
     /// True if the id has got a partition since the last sync.
     pub fn is_growing(&self, id: &str) -> bool {
         self.growing.contains(id)
@@ -317,6 +324,11 @@ impl Ledger {
             return match commit {
                 true if is_repeat && decided_for == Some(producer) => Ok(current),
                 true => Err(OUTDATED),
+                false
+                    if raises_epoch && decision == Some(true) && decided_for == Some(producer) =>
+                {
+                    Err(Code::INVALID_TXN_STATE)
+                }
                 false if raises_epoch => self.init(id, known.timeout_ms, Some(producer)),
                 false => Ok(producer),
             };

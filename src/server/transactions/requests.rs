@@ -65,7 +65,10 @@ impl ProducerRequest<'_> {
     /// Call this after the change. A finished id no longer tells which topics it has concerned.
     fn note_topics(&mut self, id: &str) {
         self.awaits_copy |= match self.ledger.table().get(id).filter(|it| !it.is_finished()) {
-            Some(open) => open.remote_acks(self.catalogue).any(|is_remote| is_remote),
+            Some(open) => {
+                open.has_remote_offsets
+                    || open.remote_acks(self.catalogue).any(|is_remote| is_remote)
+            }
             None => self.catalogue.topics().iter().any(|topic| topic.has_remote_acks()),
         };
     }
@@ -152,6 +155,10 @@ impl ProducerRequest<'_> {
         });
         self.depend_on(id);
         self.note_topics(id);
+        let mut topics = request.topics.iter().filter_map(|it| self.catalogue.topic(&it.name));
+        if is_added.is_ok() && topics.any(|topic| topic.has_remote_acks()) {
+            self.ledger.note_remote_offsets(id);
+        }
         let code = match is_added {
             Ok(true) if self.ledger.is_growing(id) => return Served::NotDurable,
             Ok(true) => return Served::Verified,

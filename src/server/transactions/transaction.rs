@@ -92,6 +92,8 @@ pub(super) struct Transaction {
     /// A server that is lost may have acked later steps. The producer must get a new id before it
     /// continues, or it could commit a transaction of which a part is missing.
     pub is_outdated: bool,
+    /// Its producer commits offsets of a topic with `remote.acks`. This is not logged.
+    pub has_remote_offsets: bool,
 }
 
 impl Transaction {
@@ -117,6 +119,7 @@ impl Transaction {
             since: clocks.now,
             markers_left: 0,
             is_outdated: false,
+            has_remote_offsets: false,
         }
     }
 

@@ -77,6 +77,8 @@ impl OpenPartition {
         let has_remote_acks = spec.marks.remote_acks.load(Relaxed);
         if has_remote_acks {
             log.show_only_copied_from_start();
+        } else if log.config().tiering.copies() {
+            log.expect_sequence_gaps();
         }
         OpenPartition {
             handle: spec.handle,

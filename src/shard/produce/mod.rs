@@ -8,6 +8,7 @@ pub(super) mod acked;
 pub(super) mod request;
 
 mod reencode;
+mod takeover;
 
 use super::context::Context;
 use super::error::RequestError;
@@ -23,10 +24,11 @@ use crate::format::reencode::differs;
 use crate::format::validate::{self, BatchLimits, Checked, Scratch, check_produce};
 use crate::io::Io;
 use crate::io::buffers::Slice;
-use crate::log::{AppendBatches, AppendError, BatchSummary, Summaries, Waiter};
+use crate::log::{AppendBatches, BatchSummary, Summaries, Waiter};
 use crate::protocol::produce::ProduceResponse;
 use crate::types::{AckLevel, Handle, WallMs};
 use reencode::Reencoding;
+use takeover::is_forgotten_duplicate;
 
 pub(super) enum ProduceOutcome {
     /// The log will ack the batches. `append_time` is their LogAppendTime, or -1.
@@ -79,8 +81,19 @@ impl Produce {
         {
             return refuse(cx, RefusedFor::NoResources, error);
         }
+        let stage = |partition: &mut OpenPartition| {
+            let is_copied = append.is_kafka && partition.settings().log.tiering.copies();
+            let batch = is_copied
+                .then(|| takeover::preview(partition, &frame[append.batches_at..]))
+                .flatten();
+            let staged = self.stage(cx, partition, append, frame);
+            if let (Some(batch), Err(_)) = (batch, &staged) {
+                partition.log_mut().note_refused(batch);
+            }
+            staged
+        };
         partitions
-            .with(handle, |partition| self.stage(cx, partition, append, frame))
+            .with(handle, stage)
             .unwrap_or_else(|| Err(partitions.not_open_error(cx, handle)))
             .unwrap_or_else(|error| refuse(cx, refusals::reason_of_code(error.code), error))
     }
@@ -165,17 +178,6 @@ impl Produce {
             cx.metrics.record_latency_n(Stage::Parse, took, staged);
         }
     }
-}
-
-/// A producer snapshot has only a producer's last batch, but with `remote.acks` a takeover or a
-/// stop usually leaves several unacked. After OUT_OF_ORDER_SEQUENCE_NUMBER, Kafka's clients would
-/// send them again under a new epoch.
-#[cold]
-fn is_forgotten_duplicate(partition: &OpenPartition, why: &AppendError, records: u64) -> bool {
-    let &AppendError::OutOfOrder { first, next, is_current: true, .. } = why else { return false };
-    // Sequences wrap at 2^31, so after a gap the distance lies in the upper half.
-    let distance = (next.wrapping_sub(first) & i32::MAX) as u64;
-    partition.has_remote_acks() && (records..i32::MAX as u64 / 2).contains(&distance)
 }
 
 #[cold]

@@ -93,7 +93,14 @@ impl Gather {
 
     pub fn failed(&mut self, error: RequestError) {
         let exact = error.kafka_code.filter(|(_, from_version)| self.head.version >= *from_version);
-        let code = exact.map_or_else(|| code(error.code), |(exact, _)| exact);
+        let code = match exact.map(|(exact, _)| exact) {
+            // The client must abort, and ask for a new id. Java would retry on the first code. The
+            // second is fatal for librdkafka, which knows Produce only up to version 10.
+            Some(Code::UNKNOWN_PRODUCER_ID) if self.head.version > 10 => {
+                Code::OUT_OF_ORDER_SEQUENCE_NUMBER
+            }
+            exact => exact.unwrap_or_else(|| code(error.code)),
+        };
         let (topic, at) = self.next_open();
         match &mut self.response {
             Response::Produce(all) => {

@@ -197,10 +197,7 @@ fn is_final(code: Code) -> bool {
 fn refused(code: Code) -> RequestError {
     match code {
         Code::TRANSACTION_ABORTABLE => native_error(code).with_kafka_code(code, 11),
-        // Java would send the batch again. On this code all clients abort, and ask for a new id.
-        Code::UNKNOWN_PRODUCER_ID => {
-            native_error(code).with_kafka_code(Code::OUT_OF_ORDER_SEQUENCE_NUMBER, 0)
-        }
+        Code::UNKNOWN_PRODUCER_ID => native_error(code).with_kafka_code(code, 0),
         _ => native_error(code),
     }
 }

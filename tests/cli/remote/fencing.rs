@@ -1,7 +1,10 @@
 //! Tests of fencing: if two servers use one bucket prefix, exactly one may write to it.
 
 use super::history::{History, LOCAL_BYTES, remote_state, wait_for_state};
+use super::restore::restore;
 use super::site::{Site, wait_until};
+use super::stored::BucketCopy;
+use super::upload::{copied_site, put};
 use crate::support::process::Server;
 use crate::support::s3::Fault;
 
@@ -71,4 +74,29 @@ fn of_two_new_servers_that_race_for_an_empty_prefix_one_writes() {
     histories[winner].assert_served(&servers[winner]);
     assert_eq!(histories[loser].local_segments(&site, NAMES[loser])[0], 0);
     histories[loser].assert_served(&servers[loser]);
+}
+
+#[test]
+fn an_old_backup_replaces_the_copy_on_request_unless_it_lacks_a_topic_or_a_takeover() {
+    for meanwhile in ["records", "a topic", "a takeover"] {
+        let site = copied_site(&[], "a");
+        site.copy("a", "backup");
+        let mut server = site.serve("a", &[]);
+        put(&server, "b");
+        if meanwhile == "a topic" {
+            server.client().create_topic("new", 1, &[]).unwrap();
+        }
+        assert!(server.stop().success());
+        assert!(meanwhile != "a takeover" || restore(&site, "b", &[]).0 == 0);
+        wait_for_state(&site.serve("backup", &[]), "fenced");
+        std::fs::write(site.path("backup/t-0/ringlog-remote.replace"), "").unwrap();
+        let server = site.serve("backup", &[]);
+        wait_for_state(&server, if meanwhile == "records" { "ok" } else { "fenced" });
+        if meanwhile == "records" {
+            put(&server, "c");
+            wait_until(&server, "it is replaced", || {
+                BucketCopy::last(&site).keys().join("") == "ac"
+            });
+        }
+    }
 }

@@ -9,6 +9,7 @@ mod journal;
 mod kills;
 mod log;
 mod outages;
+mod producers;
 mod reads;
 pub mod restore;
 mod round_trip;

@@ -114,11 +114,29 @@ fn a_fenced_owner_stops_and_as_a_standby_keeps_only_what_the_bucket_may_lack() {
     await_line(&owner, "Start this server again");
     assert_eq!(owner.child.wait().unwrap().code(), Some(1));
     assert!(promote(&site, "b", &[]).unwrap_err().contains("no standby runs"));
+    std::fs::write(site.path("a/server.pem"), "").unwrap();
     let mut returned = following(&site, "a", ANY_PORT, &[]);
     let line = returned.lines("is now in").remove(0);
     let aside = line.split(' ').find(|word| word.contains("ringlog-fenced.")).unwrap();
     assert_eq!(site.local_segments(&format!("{}/t-0", aside.trim_end_matches(':'))), [2]);
-    assert!(returned.stop().success());
+    assert!(returned.stop().success() && site.path("a/server.pem").exists());
+    std::fs::rename(aside.trim_end_matches(':'), site.path("a/salvage-2026")).unwrap();
+    await_line(&site.stand_by("a", ANY_PORT, &[]), "is named like a partition");
+    assert_eq!(site.local_segments("a/salvage-2026/t-0"), [2]);
+}
+
+#[test]
+fn a_restart_of_the_owner_does_not_cost_the_topics_without_a_copy() {
+    let site = Site::new();
+    let mut owner = first_owner(&site, ANY_PORT, &[]);
+    owner.client().create_topic("t", 1, &[]).unwrap();
+    append(&owner, "t", "a1");
+    let standby = following(&site, "b", ANY_PORT, &["--standby-after", "1h"]);
+    assert!(owner.stop().success());
+    let requests = site.s3.log().len();
+    wait_until(&standby, "it has seen the stop", || site.s3.log().len() > requests + 40);
+    assert_eq!(standby.lines("because"), [""; 0]);
+    assert_eq!(read(&serving(site.stand_by("a", ANY_PORT, &[])), ReadUncommitted), "a1");
 }
 
 #[test]
@@ -175,6 +193,7 @@ fn only_the_owner_is_ready_and_a_standby_has_metrics() {
     wait_until(&standby, "it counts the topic", || {
         get(&b, "/metrics").contains("\nringlog_standby_unprotected_partitions 3\n")
     });
+    assert!(get(&b, "/metrics").contains("\nringlog_standby_lag_seconds "));
     assert!(restore(&site, "b", &["--force"]).2.contains("is in use"));
     promote(&site, "b", &["--force"]).unwrap();
     let standby = serving(standby);

@@ -11,7 +11,7 @@ use tracing::info;
 
 use super::audit::audit;
 use super::writer::{Habits, run_writer};
-use super::{COMPACT_EAGERLY, KEYS, LOGS, PLAIN, Scene, Simulation, disk};
+use super::{COMPACT_EAGERLY, KEPT, KEYS, LOGS, PLAIN, Scene, Simulation, disk, standbys};
 use crate::settings::values::{Change, TIERED, random_changes, random_tiering_changes};
 use crate::support::kafka::frame;
 use crate::support::simulated::Server;
@@ -41,6 +41,8 @@ const ACTIONS: &[(u64, Action)] = &[
     (2, fill_disk),
     (1, |it, _| it.spawn_alone(Role::SlowDisk, disk::slow_down)),
     (1, disturb_store),
+    (2, disturb_standby),
+    (1, |it, _| standbys::run_alone(&it.scene, it.prng.below(200))),
 ];
 
 const PRODUCERS: usize = 3;
@@ -194,7 +196,8 @@ fn alter(it: &Simulation, topic: &str, changes: &[Change]) {
 
 fn alter_t(it: &mut Simulation, server: &mut Server) {
     let choose = if it.bucket.is_some() { random_tiering_changes } else { random_changes };
-    let changes = choose(&mut it.prng);
+    let mut changes = choose(&mut it.prng);
+    changes.retain(|(name, _)| *name != "remote.acks");
     let is_open = server.on_log("t", 0, |log| log.last_stable() < log.high_watermark());
     it.scene.count_if(is_open == Some(true), "alterations in a transaction");
     alter(it, "t", &changes);
@@ -226,9 +229,17 @@ fn alter_plain(it: &mut Simulation, _: &mut Server) {
 }
 
 /// Creates a topic, with those of the settings that have values.
-pub async fn create(client: &mut Client, name: &str, partitions: i32, settings: &[Change]) {
+pub async fn create(scene: &Scene, name: &str, partitions: i32, settings: &[Change]) {
     let set = settings.iter().filter_map(|(name, value)| Some((*name, (*value)?)));
-    client.create_topic(name, partitions, &set.collect::<Vec<_>>()).await;
+    let set = set.chain(scene.has_remote_acks.then_some(("remote.acks", "true")));
+    Client::new(&scene.network).create_topic(name, partitions, &set.collect::<Vec<_>>()).await;
+}
+
+/// A change of the topics outlasts the machine once a later request has waited for the bucket.
+pub async fn await_tick(scene: &Scene) {
+    if scene.has_remote_acks {
+        delete_before(scene, KEPT, 0).await.unwrap();
+    }
 }
 
 fn recreate_plain(it: &mut Simulation, _: &mut Server) {
@@ -246,8 +257,12 @@ fn recreate_plain(it: &mut Simulation, _: &mut Server) {
             Code::UNKNOWN_TOPIC_OR_PARTITION => Code::NONE,
             code => code,
         };
-        client.call(0, 5, request, error_of).await.unwrap();
-        create(&mut client, "plain", PLAIN.len() as i32, &settings).await;
+        let (failovers, mut seen) = (|| scene.network.history.borrow().failovers, None);
+        while seen.replace(failovers()) != Some(failovers()) {
+            client.call(0, 5, request.clone(), error_of).await.unwrap();
+            create(&scene, "plain", PLAIN.len() as i32, &settings).await;
+            await_tick(&scene).await;
+        }
         scene.ledger().next_life();
         scene.count("re-created topics");
     });
@@ -259,17 +274,22 @@ async fn delete_records(scene: Rc<Scene>, mut prng: Prng) {
     let of_transactions = (log < 2).then(|| scene.network.history.borrow().acked_end(log));
     let end = scene.ledger().durable_end(log).max(of_transactions.unwrap_or(0));
     let offset = prng.below(1 + end as u64) as i64;
-    let partitions = vec![DeleteRecordsPartition { partition_index, offset }];
-    let topics = vec![DeleteRecordsTopic { name: name.into(), partitions }];
-    let request = DeleteRecordsRequest { topics, timeout_ms: 1000 };
     info!("{name}-{partition_index} is deleted up to {offset}");
     scene.ledger().deletion_sent(log, offset);
-    let error_of = |response: &DeleteRecordsResponse| response.topics[0].partitions[0].error_code;
-    let mut client = Client::new(&scene.network);
-    if client.call(shard_of(name, partition_index), 2, request, error_of).await.is_ok() {
+    if delete_before(&scene, log, offset).await.is_ok() {
         scene.ledger().deletion_acked(log, offset);
         scene.count_if(offset > 0, "deletions of records");
     }
+}
+
+async fn delete_before(scene: &Scene, log: usize, offset: i64) -> Result<(), Code> {
+    let (name, partition_index) = LOGS[log];
+    let partitions = vec![DeleteRecordsPartition { partition_index, offset }];
+    let topics = vec![DeleteRecordsTopic { name: name.into(), partitions }];
+    let request = DeleteRecordsRequest { topics, timeout_ms: 1000 };
+    let error_of = |response: &DeleteRecordsResponse| response.topics[0].partitions[0].error_code;
+    let mut client = Client::new(&scene.network);
+    client.call(shard_of(name, partition_index), 2, request, error_of).await.map(drop)
 }
 
 fn plan_fault(it: &mut Simulation, _: &mut Server) {
@@ -289,4 +309,8 @@ fn fill_disk(it: &mut Simulation, _: &mut Server) {
 fn disturb_store(it: &mut Simulation, _: &mut Server) {
     let per_mille = it.pick(&[0, 0, 0, 30, 300]);
     it.bucket.iter().for_each(|bucket| bucket.set_losses(per_mille));
+}
+
+fn disturb_standby(it: &mut Simulation, _: &mut Server) {
+    it.scene.standbys.borrow_mut().iter_mut().for_each(|all| all.disturb(it.world.now()));
 }

@@ -126,6 +126,17 @@ impl Ledger {
         }
     }
 
+    /// With `remote.acks`, what a reader has seen must stay, as if it were acked.
+    pub fn was_read<'a>(&mut self, found: impl Iterator<Item = (&'a i64, &'a Found)>) {
+        for (offset, Found { value, .. }) in found {
+            let (number, index) = origin(value);
+            let Batch { log, acked_in, promise, .. } = &mut self.batches[number];
+            acked_in.get_or_insert((self.logs[*log].life, self.process));
+            let base = promise.and_then(|it| it.base).or(Some(offset - index as i64));
+            *promise = Some(Promise { is_durable: true, base });
+        }
+    }
+
     /// Takes a log's statement that a producer's sequence ends before this batch does.
     pub fn sequence_lacks(&self, batch: usize) {
         let Batch { log, promise, .. } = self.batches[batch];

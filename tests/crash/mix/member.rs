@@ -7,13 +7,12 @@ use ringlog::types::Micros;
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 
-use super::{LOGS, Scene};
+use super::{KEPT, LOGS, Scene};
 use crate::transactions::client::{Client, first_error};
 use crate::transactions::shard_of;
 
 const GROUP: &str = "members";
-const LOG: usize = 2;
-const TOPIC: &str = LOGS[LOG].0;
+const TOPIC: &str = LOGS[KEPT].0;
 
 pub async fn run_member(scene: Rc<Scene>, mut prng: Prng) {
     let (mut client, mut member_id) = (Client::new(&scene.network), String::new());
@@ -51,7 +50,7 @@ async fn take_part(
     client.call(shard, 3, sync.clone(), |it| it.error_code).await?;
     while prng.below(8) > 0 {
         // A start lowers an offset that is past the end of its log, so the metadata counts.
-        let (number, committed_offset) = scene.ledger().new_commit(LOG);
+        let (number, committed_offset) = scene.ledger().new_commit(KEPT);
         let committed_metadata = Some(number.to_string());
         let partitions = vec![OffsetCommitRequestPartition {
             committed_offset,

@@ -1,7 +1,8 @@
 //! One random mix of all features on the simulated server. Transactions, idempotent producers and a
 //! consumer group run while settings change, records and topics are deleted, the cleaner compacts,
 //! and the uploader copies. Disks fail, fill up, slow down and rot. The server is stopped, killed
-//! or loses the power, also while it starts.
+//! or loses the power, also while it starts. With `standbys`, all topics have `remote.acks`, and
+//! the same promises must outlast the machine.
 //!
 //! | Topic   | Has                                                                              |
 //! |---------|----------------------------------------------------------------------------------|
@@ -18,6 +19,7 @@ mod audit;
 mod disk;
 mod ledger;
 mod member;
+mod standbys;
 mod writer;
 
 use std::cell::{Cell, RefCell, RefMut};
@@ -44,11 +46,12 @@ use crate::settings::values::{Change, TIERED};
 use crate::support::log_capture::{capture, with};
 use crate::support::seeds::seeds;
 use crate::support::simulated::{Crashed, Options, Patience, Server, files, on_ext4, tiny_journal};
-use crate::transactions::client::{Client, Network, Role, Tasks, outwait, until};
+use crate::transactions::client::{Network, Role, Tasks, outwait, until};
 use crate::transactions::consumer::read_everything;
 use crate::transactions::history::{History, Outcome};
 use crate::transactions::producer::LONG_TIMEOUT;
 use ledger::Ledger;
+use standbys::Standbys;
 
 /// The situations that the test exists for. Each must be counted once in eight seeds.
 const SITUATIONS: &[&str] = &[
@@ -75,6 +78,15 @@ const SITUATIONS: &[&str] = &[
     "transactions that end in a pass",
 ];
 
+const FAILOVER_SITUATIONS: &[&str] = &[
+    "commits",
+    "crashes in a takeover",
+    "failovers",
+    "fenced servers",
+    "offset commits",
+    "owners that return as standbys",
+];
+
 const SEEDS: Range<u64> = 0..16;
 /// Processes that one seed starts and stops.
 const PROCESSES: usize = 6;
@@ -84,6 +96,7 @@ const DIRS: [&str; 3] = ["/d0/", "/d1/", "/d2/"];
 const CACHE_DIR: &str = "remote-log-index-cache";
 /// All partitions. They begin with those of `transactions`.
 const LOGS: [(&str, i32); 5] = [("t", 0), ("t", 1), ("kept", 0), ("plain", 0), ("plain", 1)];
+const KEPT: usize = 2;
 const PLAIN: [usize; 2] = [3, 4];
 /// Different keys of transactional records. Other records have the next ones.
 const KEYS: u8 = 12;
@@ -102,6 +115,8 @@ struct Scene {
     coverage: RefCell<Coverage>,
     /// A failed flush is planned in this process.
     may_fail_a_flush: Cell<bool>,
+    has_remote_acks: bool,
+    standbys: RefCell<Option<Standbys>>,
 }
 
 impl Scene {
@@ -138,16 +153,23 @@ struct Simulation {
 }
 
 impl Simulation {
-    fn new(seed: u64) -> Simulation {
+    fn new(seed: u64, has_remote_acks: bool) -> Simulation {
         let (network, mut prng) = (Network::new(seed, History::with_removals()), Prng::new(!seed));
-        let (world, (ledger, coverage, may_fail_a_flush)) =
+        let (world, (ledger, coverage, may_fail_a_flush, standbys)) =
             (network.world.clone(), Default::default());
         Simulation {
-            scene: Rc::new(Scene { network, ledger, coverage, may_fail_a_flush }),
+            scene: Rc::new(Scene {
+                network,
+                ledger,
+                coverage,
+                may_fail_a_flush,
+                has_remote_acks,
+                standbys,
+            }),
             world,
             tasks: Tasks::default(),
             dirs: 1 + prng.below(DIRS.len() as u64) as usize,
-            bucket: (seed % 3 == 1).then(SimulatedBucket::default),
+            bucket: (has_remote_acks || seed % 3 == 1).then(SimulatedBucket::default),
             has_io_errors: prng.coin(),
             has_full_disks: seed % 4 < 3,
             crowds_left: u64::from(seed.is_multiple_of(2)),
@@ -177,6 +199,14 @@ impl Simulation {
         }
     }
 
+    fn options(&self) -> Options {
+        Options {
+            dirs: DIRS[..self.dirs].iter().map(|dir| dir.trim_end_matches('/').into()).collect(),
+            bucket: self.bucket.clone(),
+            ..self.tasks.options(&self.scene.network)
+        }
+    }
+
     fn start(&mut self, checkpoint_interval: Micros) -> Result<Server, Crashed> {
         let journal = self.pick(&[Some(0), Some(0), Some(2), Some(usize::MAX), None, None]);
         let flags = Flags {
@@ -195,14 +225,13 @@ impl Simulation {
             ..tiny_journal(write_behind_logs)
         });
         let options = Options {
-            dirs: DIRS[..self.dirs].iter().map(|dir| dir.trim_end_matches('/').into()).collect(),
             journal,
             flushes_commits: self.prng.below(3) == 0,
             storage: on_ext4(flags),
-            bucket: self.bucket.clone(),
+            standby_after: (self.scene.has_remote_acks && self.prng.coin()).then_some("1h"),
             checkpoint_interval: Some(checkpoint_interval),
             stalls_per_mille: self.prng.below(30) as u32,
-            ..self.tasks.options(&self.scene.network)
+            ..self.options()
         };
         info!(
             "a start at {:?}, with {:?} and {journal:?}",
@@ -220,12 +249,14 @@ impl Simulation {
         let compact = [("cleanup.policy", Some("compact"))];
         let t =
             [if self.bucket.is_some() { &TIERED[..] } else { &compact }, &COMPACT_EAGERLY].concat();
-        let (plain, mut admin) = (actions::plain_settings(self), Client::new(&self.scene.network));
+        let (plain, scene) = (actions::plain_settings(self), Rc::clone(&self.scene));
         self.tasks.spawn(Role::Admin, async move {
             let kept = [("flush.policy", "os"), ("retention.ms", "-1"), ("segment.bytes", "4000")];
-            actions::create(&mut admin, "t", 2, &t).await;
-            admin.create_topic("kept", 1, &kept).await;
-            actions::create(&mut admin, "plain", 2, &plain).await;
+            actions::create(&scene, "t", 2, &t).await;
+            actions::create(&scene, "kept", 1, &kept.map(|(name, value)| (name, Some(value))))
+                .await;
+            actions::create(&scene, "plain", 2, &plain).await;
+            actions::await_tick(&scene).await;
         });
         self.tasks.finish(&mut server, Role::Admin).unwrap();
         self.world.kill();
@@ -260,7 +291,14 @@ impl Simulation {
         self.tasks.poll_without_server(&self.scene.network);
         self.scene.ledger().process_ended(is_cut && !is_all_flushed || has_failed_flush);
         self.scene.count_if(is_cut, "power cuts");
-        if is_cut && self.prng.below(3) > 0 {
+        if let Some(standbys) = &mut *self.scene.standbys.borrow_mut() {
+            let is_fenced = standbys.has_fenced(&self.world);
+            self.scene.count_if(is_fenced, "fenced servers");
+            if is_fenced || self.prng.below(4) > 0 {
+                standbys.fail_over(&self.scene);
+                self.scene.ledger().process_ended(true);
+            }
+        } else if is_cut && self.prng.below(3) > 0 {
             disk::damage_a_byte(&self.scene, &mut self.prng);
         }
     }
@@ -275,6 +313,11 @@ impl Simulation {
             }
             // A server whose last directory has failed stops by itself.
             if server.control.phase() != Phase::Serving {
+                break;
+            }
+            if self.scene.standbys.borrow().as_ref().is_some_and(Standbys::has_winner)
+                && self.prng.below(4) == 0
+            {
                 break;
             }
             if self.prng.below(10) == 0 {
@@ -350,6 +393,8 @@ impl Simulation {
             self.check_copy(&mut server);
         }
         let history = scene.network.history.borrow();
+        let mut unread = history.unplaced[KEPT].iter();
+        assert_eq!(unread.find(|it| history.outcome(it.transaction) == Outcome::Committed), None);
         scene.add("commits", history.count(Outcome::Committed));
         scene.add("aborts", history.count(Outcome::Aborted));
         scene.add("fenced producers", history.fenced);
@@ -384,9 +429,14 @@ async fn plan_crash(scene: Rc<Scene>, mut prng: Prng) {
     world.cut_after(prng.below(if is_in_commit { 8 } else { 80 }));
 }
 
-fn simulate(seed: u64, processes: usize) -> Simulation {
-    let mut simulation = Simulation::new(seed);
+fn simulate(seed: u64, processes: usize, has_standbys: bool) -> Simulation {
+    let mut simulation = Simulation::new(seed, has_standbys);
     simulation.create_topics();
+    if has_standbys {
+        let options = Options { clients: None, ..simulation.options() };
+        simulation.scene.standbys.replace(Some(Standbys::new(options, Prng::new(seed))));
+        simulation.spawn(Role::Standbys, standbys::run);
+    }
     actions::restart_consumers(&mut simulation);
     simulation.spawn(Role::Member, member::run_member);
     (0..processes).for_each(|_| simulation.run());
@@ -396,9 +446,19 @@ fn simulate(seed: u64, processes: usize) -> Simulation {
 
 #[test]
 fn every_promise_holds_while_all_features_meet_all_kinds_of_trouble() {
+    run_seeds(false, SITUATIONS);
+}
+
+#[test]
+fn with_remote_acks_every_promise_also_outlasts_failovers() {
+    run_seeds(true, FAILOVER_SITUATIONS);
+}
+
+fn run_seeds(has_standbys: bool, situations: &[&str]) {
     let (seeds, mut coverage) = (seeds(SEEDS), Coverage::new());
     let fails = |seed: &u64| {
-        let run = AssertUnwindSafe(|| simulate(*seed, PROCESSES).scene.coverage.take());
+        let run =
+            AssertUnwindSafe(|| simulate(*seed, PROCESSES, has_standbys).scene.coverage.take());
         let (done, lines) = capture(Level::INFO, || catch_unwind(run));
         if done.is_err() {
             println!("seed {seed} fails, after this log:\n{}", lines.join("\n"));
@@ -411,15 +471,14 @@ fn every_promise_holds_while_all_features_meet_all_kinds_of_trouble() {
     assert_eq!(failed, [0; 0], "these seeds fail");
     let is_rare =
         |name: &&&str| coverage.get(**name).unwrap_or(&0) < &((seeds.end - seeds.start) / 8);
-    assert_eq!(SITUATIONS.iter().find(is_rare), None, "these runs test little");
+    assert_eq!(situations.iter().find(is_rare), None, "these runs test little");
 }
 
 #[test]
 fn two_runs_of_a_seed_leave_identical_disks() {
-    // Seed 1 has a bucket.
     for seed in seeds(1..2) {
         let run = || {
-            let Simulation { world, bucket, .. } = simulate(seed, PROCESSES / 2);
+            let Simulation { world, bucket, .. } = simulate(seed, PROCESSES / 2, true);
             let objects = bucket.iter().flat_map(SimulatedBucket::objects);
             let objects = objects.map(|(key, bytes)| (key.into(), bytes.to_vec()));
             files(&world, Path::new("/")).into_iter().chain(objects).collect::<BTreeMap<_, _>>()

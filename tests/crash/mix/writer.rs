@@ -203,7 +203,7 @@ impl Writer {
 
     fn parse(&self, frame: &[u8]) -> Answer {
         // Only "plain" always has a flush policy that acks durably.
-        let is_durable = PLAIN.contains(&self.habits.log);
+        let is_durable = PLAIN.contains(&self.habits.log) || self.scene.has_remote_acks;
         let (error, next) = if self.habits.is_native {
             let Response { error, body, .. } = Response::parse(frame);
             if error == 0 {

@@ -133,6 +133,7 @@ pub enum Role {
     SlowDisk,
     /// It waits for the moment of a crash.
     PowerCut,
+    Standbys,
 }
 
 type Task = (Role, Pin<Box<dyn Future<Output = ()>>>);

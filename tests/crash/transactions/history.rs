@@ -47,6 +47,8 @@ pub struct History {
     transactions: Vec<Transaction>,
     /// The acked records of each partition, by offset.
     acked: [BTreeMap<i64, Record>; PARTITIONS.len()],
+    /// The records that were acked as duplicates without an offset, until a reader finds them.
+    pub unplaced: [Vec<Record>; PARTITIONS.len()],
     records: u32,
     pub inits: BTreeMap<usize, Inits>,
     /// Compaction and retention may remove records of the topic "t".
@@ -55,6 +57,7 @@ pub struct History {
     pub compacted: u64,
     pub fenced: u64,
     pub timeouts: u64,
+    pub failovers: u64,
 }
 
 impl History {
@@ -136,17 +139,21 @@ impl History {
     pub fn fetched(&mut self, partition: usize, range: Range<i64>, read: &BTreeMap<i64, Record>) {
         for (offset, record) in read {
             self.observe(record.transaction, Outcome::Committed, "a fetch returned its record");
+            if self.unplaced[partition].extract_if(.., |it| it == record).count() > 0 {
+                self.records_acked(partition, *offset, &[*record]);
+            }
             let (name, acked) = (PARTITIONS[partition], self.acked[partition].get(offset));
             assert_eq!(Some(record), acked, "offset {offset} of {name:?} was not acked so");
         }
         let acked = self.acked[partition].range(range).map(|(offset, record)| (*offset, *record));
         let skipped: Vec<_> = acked.filter(|(offset, _)| !read.contains_key(offset)).collect();
         for (offset, Record { transaction, key, .. }) in skipped {
-            let replaces = |(_, later): (_, &Record)| {
+            let replaces = |later: &Record| {
                 let outcome = self.outcome(later.transaction);
                 later.key == key && matches!(outcome, Outcome::Committed | Outcome::InDoubt)
             };
-            let mut later = self.acked[partition].range(offset + 1..);
+            let later = self.acked[partition].range(offset + 1..).map(|(_, record)| record);
+            let mut later = later.chain(&self.unplaced[partition]);
             if self.may_lose_records(partition) && later.any(replaces) {
                 self.compacted += u64::from(self.outcome(transaction) == Outcome::Committed);
             } else {

@@ -22,6 +22,14 @@ use crate::support::kafka::{frame, response};
 pub const SHORT_TIMEOUT: Micros = Micros(1_000_000);
 pub const LONG_TIMEOUT: Micros = Micros(600_000_000);
 
+/// The errors for a transaction of which a failover may have lost a part.
+const OUTDATED: [Code; 4] = [
+    Code::UNKNOWN_PRODUCER_ID,
+    Code::OUT_OF_ORDER_SEQUENCE_NUMBER,
+    Code::TRANSACTION_ABORTABLE,
+    Code::ILLEGAL_GENERATION,
+];
+
 /// Kafka's `transaction.version`. Under version 2, Produce and TxnOffsetCommit add their partitions
 /// themselves, and EndTxn raises the epoch.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -56,6 +64,8 @@ pub struct Producer {
     inits: Inits,
     pub transaction: usize,
     began: Micros,
+    /// The number of failovers before its last InitProducerId.
+    failovers: u64,
 }
 
 impl Producer {
@@ -79,6 +89,7 @@ impl Producer {
             inits,
             transaction,
             began,
+            failovers: 0,
         };
         producer.init().await;
         producer
@@ -103,6 +114,7 @@ impl Producer {
     /// Gets a new epoch, which aborts an open transaction. If its own epoch is refused, it starts
     /// afresh, as a restarted program does.
     pub async fn init(&mut self) {
+        self.failovers = self.client.network.history.borrow().failovers;
         let before = *self.history().inits.entry(self.id).or_default();
         self.inits = Inits { sent: before.sent + 1, answered: before.sent + 1 };
         self.history().inits.insert(self.id, Inits { sent: before.sent + 1, ..before });
@@ -139,11 +151,13 @@ impl Producer {
         // The coordinator counts whole milliseconds.
         let is_late = self.client.network.world.now().0 + 1000 >= self.began.0 + self.timeout.0;
         let is_refusal = REFUSALS.map(ErrorCode::code).contains(&code.0);
-        if is_fencing(code) && self.may_be_fenced() {
+        // After a failover, a successor fences by a new producer id.
+        let has_old_id = code == Code::INVALID_PRODUCER_ID_MAPPING && self.history().failovers > 0;
+        if (is_fencing(code) || has_old_id) && self.may_be_fenced() {
             self.history().fenced += 1;
         } else if is_fencing(code) && is_late {
             self.history().timeouts += 1;
-        } else {
+        } else if !OUTDATED.contains(&code) || self.history().failovers == self.failovers {
             let (number, history) = (self.transaction, self.history());
             let is_justified = is_refusal && history.may_remove;
             assert!(is_justified, "{request} of transaction {number}: {code}; {history:?}");
@@ -239,6 +253,8 @@ impl Producer {
                 if answer.error_code == Code::NONE {
                     let records = std::mem::take(records);
                     self.history().records_acked(*partition, answer.base_offset, &records);
+                } else if answer.error_code.0 == ErrorCode::DuplicateSequenceNumber.code() {
+                    self.history().unplaced[*partition].append(records);
                 } else if errors[*partition] == Code::NONE {
                     errors[*partition] = answer.error_code;
                 }

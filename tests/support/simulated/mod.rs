@@ -23,7 +23,7 @@ use ringlog::io::host::kernel::Version;
 use ringlog::io::probe::DirFacts;
 use ringlog::io::sim::World;
 use ringlog::protocol::api::Request;
-use ringlog::server::config::{Flags, ServerConfig, Storage};
+use ringlog::server::config::{Flags, ServerConfig, ServerFlags, Storage};
 use ringlog::server::control::{Phase, SimulatedCoordinator};
 use ringlog::shard::JournalConfig;
 use ringlog::shard::mailbox::FromShard;
@@ -52,6 +52,7 @@ pub struct Options {
     pub pool_bytes: usize,
     /// With it, the server has tiered storage.
     pub bucket: Option<SimulatedBucket>,
+    pub standby_after: Option<&'static str>,
     /// Without it, the control thread has no timers: the test checkpoints and removes files.
     pub checkpoint_interval: Option<Micros>,
     /// The probability that a shard is descheduled for a few flushes' time, in each step.
@@ -73,6 +74,7 @@ impl Default for Options {
             storage: Storage::default(),
             pool_bytes: 64 << 20,
             bucket: None,
+            standby_after: None,
             checkpoint_interval: None,
             stalls_per_mille: 0,
             step: Micros(200),
@@ -90,7 +92,10 @@ impl Options {
             group_join_delay: Some("0s".parse().unwrap()),
             ..Flags::default()
         };
-        let mut config = ServerConfig::resolve(flags, &[0]).unwrap();
+        let mut flags = ServerFlags::from(flags);
+        flags.standby = Some(self.standby_after.is_some());
+        flags.standby_after = self.standby_after.map(|time| time.parse().unwrap());
+        let mut config = flags.resolve(&[0]).unwrap();
         config.storage = self.storage;
         config
     }

@@ -52,6 +52,8 @@ pub(crate) struct Committer {
     data_dir: PathBuf,
     ownership: Ownership,
     fenced: Option<String>,
+    /// Until its first root is known, the directory may be an old backup of the owner.
+    may_be_backup: bool,
     /// The committed root's version. `None` while it is uncertain which root the bucket has.
     tag: Option<ETag>,
     state: BucketState,
@@ -135,6 +137,7 @@ impl Committer {
             store,
             data_dir: data_dir.to_path_buf(),
             ownership,
+            may_be_backup: false,
             tag: None,
             state: BucketState::default(),
             manifests: Manifests::new(),
@@ -145,6 +148,11 @@ impl Committer {
     /// The explanation, if another server has taken the prefix over. A restart remembers it.
     pub(crate) fn fenced(&self) -> Option<&str> {
         self.fenced.as_deref()
+    }
+
+    /// Lets the first `sync` accept a root that a later state of this directory has written.
+    pub(crate) fn allow_backup(&mut self) {
+        (self.may_be_backup, self.fenced, self.ownership.fenced_by) = (true, None, None);
     }
 
     pub(crate) fn fenced_by(&self) -> Option<UploadId> {
@@ -170,9 +178,8 @@ impl Committer {
         self.commit(claimed(self.state.clone()), Vec::new()).await
     }
 
-    /// Ends the journal of the claimed root with a fence. Returns the state to confirm, and whether
-    /// the old owner had stopped cleanly.
-    pub(crate) async fn fence(&self, ticks: &mut TickReader) -> CommitResult<(BucketState, bool)> {
+    /// Ends the journal of the claimed root with a fence. Returns the state to confirm.
+    pub(crate) async fn fence(&self, ticks: &mut TickReader) -> CommitResult<BucketState> {
         let mut state = self.state.clone();
         ticks.restart();
         for _ in 0..FENCES_MAX {
@@ -181,10 +188,9 @@ impl Committer {
                 Err(error) if error.kind == StoreErrorKind::Precondition => continue,
                 written => written?,
             };
-            let had_ended = state.journal.has_ended;
             state.skip();
             state.journal.is_claimed = false;
-            return Ok((state, had_ended));
+            return Ok(state);
         }
         let url = self.store.url();
         Err(CommitError::Refused(format!("another server keeps writing to {url}; stop it")))
@@ -203,6 +209,13 @@ impl Committer {
             let pending = self.ownership.pending.clone();
             let has_landed = pending.as_ref().is_some_and(|state| Some(state.root.commit) == id);
             if !has_landed && id != self.ownership.committed {
+                if let Some((root, tag)) = found.filter(|_| self.may_be_backup) {
+                    let mut head = root.clone();
+                    TickReader::default().advance(&self.store, &mut head, READ_AHEAD).await?;
+                    if self.ownership.is_backup_of(&head) {
+                        return self.adopt(root, tag, Manifests::new()).await;
+                    }
+                }
                 return Err(self.on_foreign_root(id));
             }
             let (root, current) = match (found, pending.filter(|_| !has_landed)) {
@@ -314,7 +327,7 @@ impl Committer {
         self.dropped.extend(dropped_keys(&self.manifests, &manifests));
         self.dropped.truncate(DROPPED_MAX);
         (self.ownership, self.state, self.manifests) = (ownership, root, manifests);
-        self.tag = Some(tag);
+        (self.tag, self.may_be_backup) = (Some(tag), false);
         Ok(())
     }
 
@@ -371,7 +384,8 @@ fn claimed(mut state: BucketState) -> BucketState {
 fn fenced_message(url: &str, by: UploadId) -> String {
     format!(
         "this server is fenced: another one has taken {url} over, with commit {by}. Move the \
-         clients to that server; reads still work here"
+         clients to that server; reads still work here. If this directory is an old backup, see \
+         docs/tiering.md"
     )
 }
 

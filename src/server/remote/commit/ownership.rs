@@ -5,7 +5,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 use super::error::CommitError;
-use crate::format::remote::{BucketState, DOCUMENT_BYTES_MAX, Document, UploadId};
+use crate::format::remote::{BucketState, DOCUMENT_BYTES_MAX, Document, RootTopic, UploadId};
 use crate::server::remote::host::host;
 use crate::server::remote::store::{StoreError, StoreErrorKind};
 
@@ -48,6 +48,20 @@ impl Ownership {
                 path.display()
             ))
         })
+    }
+
+    /// Returns true if no takeover lies between this directory and `later`, and the directory has
+    /// all its partitions. A commit would delete the copies of the others.
+    pub(super) fn is_backup_of(&self, later: &BucketState) -> bool {
+        let Some(own) = &self.pending else { return false };
+        let is_known = |topic: &RootTopic| {
+            let mut known = own.root.topics.iter();
+            known.any(|it| it.id == topic.id && it.partitions.len() == topic.partitions.len())
+        };
+        own.root.cluster_id == later.root.cluster_id
+            && own.journal.leader_epoch == later.journal.leader_epoch
+            && !later.journal.is_claimed
+            && later.root.topics.iter().all(is_known)
     }
 
     /// Replaces the file durably. A full disk must not prevent the commit that frees it, so this

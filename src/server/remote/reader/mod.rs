@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 
-use super::extents::{PARALLEL_GETS, is_damage};
+use super::extents::is_damage;
 use super::store::{Store, StoreError};
 use crate::format::remote::{BucketState, Manifest, PartitionPrefix, ROOT_KEY, Root, UploadId};
 
@@ -18,6 +18,8 @@ pub(super) use ticks::{JournalObject, READ_AHEAD, TickReader, read_object};
 
 /// How often the root is read again because its owner has deleted what it named.
 const ROOT_READS_MAX: usize = 8;
+/// The first tick of a start waits for all manifests.
+const MANIFEST_GETS: usize = 48;
 
 #[derive(Clone)]
 pub(crate) struct StoredManifest {
@@ -49,7 +51,7 @@ pub(super) async fn read_manifests(
         });
     }
     manifests
-        .extend(stream::iter(gets).buffer_unordered(PARALLEL_GETS).try_collect::<Vec<_>>().await?);
+        .extend(stream::iter(gets).buffer_unordered(MANIFEST_GETS).try_collect::<Vec<_>>().await?);
     Ok(manifests)
 }
 

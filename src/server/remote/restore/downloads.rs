@@ -4,11 +4,11 @@ use std::path::PathBuf;
 
 use futures_util::{StreamExt, stream};
 
-use super::error::{DamagePolicy, failed};
+use super::error::failed;
 use super::layout::FileSource;
 use crate::format::name::FileKind;
 use crate::format::remote::PartitionPrefix;
-use crate::server::remote::extents::{Extent, PARALLEL_GETS, chunk_table, read_extents};
+use crate::server::remote::extents::{Extent, PARALLEL_GETS, chunk_table, is_damage, read_extents};
 use crate::server::remote::host::host;
 use crate::server::remote::store::{Store, StoreError};
 
@@ -18,17 +18,21 @@ pub(super) struct FileDownload {
     pub path: PathBuf,
 }
 
-/// Returns the number of downloaded bytes.
+/// Returns the number of downloaded bytes, and the files whose objects are missing or corrupt.
 pub(super) async fn run(
     store: &Store,
     files: &[FileDownload],
-    damage: &mut DamagePolicy,
-) -> Result<u64, StoreError> {
+) -> Result<(u64, Vec<(PathBuf, StoreError)>), StoreError> {
+    let mut faults = Vec::new();
+    let mut note = |path: &PathBuf, error: StoreError| {
+        faults.push((path.clone(), error.clone()));
+        if is_damage(&error) { Ok(()) } else { Err(error) }
+    };
     let (mut extents, mut destinations, mut bytes) = (Vec::new(), Vec::new(), 0);
     let plans = files.iter().map(|file| async move { (file, extents_of(store, file).await) });
     let mut plans = stream::iter(plans).buffer_unordered(PARALLEL_GETS);
     while let Some((file, (found, error))) = plans.next().await {
-        error.map_or(Ok(()), |error| damage.on_error(error))?;
+        error.map_or(Ok(()), |error| note(&file.path, error))?;
         host().write(&file.path, &[]).map_err(failed("creating", &file.path))?;
         for (extent, position) in found {
             extents.push(extent);
@@ -38,7 +42,7 @@ pub(super) async fn run(
     read_extents(store, &extents, |at, part| {
         let part = match part {
             Ok(part) => part,
-            Err(error) => return damage.on_error(error),
+            Err(error) => return note(destinations[at].0, error),
         };
         let (path, position) = destinations[at];
         bytes += part.bytes.len() as u64;
@@ -55,7 +59,7 @@ pub(super) async fn run(
                 .map_err(failed("setting the time of", path))?;
         }
     }
-    Ok(bytes)
+    Ok((bytes, faults))
 }
 
 /// Returns a file's extents, each with the position of its object in the file. With an error, they

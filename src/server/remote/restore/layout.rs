@@ -13,7 +13,9 @@ use crate::format::name::{FileKind, file_name};
 use crate::format::remote::{
     BucketState, LogTail, Manifest, RemoteSegment, RootTopic, TailPiece, TailSegment,
 };
-use crate::log::LogConfig;
+use crate::log::{LogConfig, METADATA_NAME};
+
+pub(super) const EPOCHS_FILE: &str = "leader-epoch-checkpoint";
 
 /// The objects from which a file is made, other than ticks.
 #[derive(Clone, PartialEq, Eq)]
@@ -47,6 +49,12 @@ pub(super) fn has_coordinator(state: &BucketState) -> bool {
         let tail = |index| state.journal.tails.get(&topic.prefix(index));
         (0..topic.partitions.len() as u32).all(|index| tail(index).is_some_and(|it| it.is_in_cut))
     })
+}
+
+/// Returns true for the names that a replica creates in a partition's directory.
+pub(super) fn is_log_file(name: &str) -> bool {
+    let is_numbered = name.split_once('.').is_some_and(|(base, _)| base.parse::<i64>().is_ok());
+    is_numbered || name.starts_with("ringlog-") || [EPOCHS_FILE, METADATA_NAME].contains(&name)
 }
 
 /// The log start offset and the log end offset of a copy.

@@ -8,7 +8,7 @@ use std::path::Path;
 use ringlog_kafka::stored::TRANSACTIONS_TOPIC;
 
 use super::error::{DamagePolicy, failed};
-use super::layout::{epochs, has_coordinator};
+use super::layout::{EPOCHS_FILE, epochs, has_coordinator};
 use super::replica::Replica;
 use super::replica_log::ReplicaLog;
 use super::transactions::{abort_marker, segment_of, takeover_record};
@@ -27,7 +27,6 @@ use crate::server::remote::reader::BucketView;
 use crate::server::remote::store::StoreError;
 use crate::server::topic_file::{self, StoredTopic, TopicFile, random_id};
 
-const EPOCHS_FILE: &str = "leader-epoch-checkpoint";
 /// The number of producer ids that the old server may have handed out after its last tick.
 const PRODUCER_ID_MARGIN: i64 = 1 << 32;
 
@@ -57,7 +56,6 @@ pub(super) fn write_logs(
     replica: &mut Replica,
     url: &str,
     view: &BucketView,
-    was_handed_over: bool,
     damage: &mut DamagePolicy,
 ) -> Result<RestoreReport, StoreError> {
     let (mut report, state) = (RestoreReport::default(), &view.head);
@@ -66,11 +64,14 @@ pub(super) fn write_logs(
         (Manifest::default(), LogTail::default(), Vec::new());
     for topic in &state.root.topics {
         let mut partitions = Vec::new();
+        let has_remote_acks = topic.settings.get("remote.acks").is_some_and(|it| it == "true");
         for prefix in (0..topic.partitions.len() as u32).map(|index| topic.prefix(index)) {
             let (manifest, tail) = (view.manifest(&prefix)?, state.journal.tails.get(&prefix));
             let (log, is_in_cut) = (replica.log(&prefix), tail.is_some_and(|tail| tail.is_in_cut));
             let mut open = log.seal(damage)?;
-            open.retain(|_| !is_in_cut || !has_coordinator);
+            // Such a copy has all acked records, and their commit may have been acked too.
+            let has_all_acked = is_in_cut || has_remote_acks && tail.is_some();
+            open.retain(|_| !has_all_acked || !has_coordinator);
             report.abort_markers += open.len();
             write_active(log, open.iter().map(abort_marker).collect(), epoch)?;
             write_epochs(
@@ -91,10 +92,9 @@ pub(super) fn write_logs(
         report.topics.push(RestoredTopic { name: topic.name.clone(), partitions });
     }
     let is_partial = report.outside_cut > 0 || !damage.accepted.is_empty();
-    if !was_handed_over || is_partial {
-        for prefix in &coordinator_logs {
-            write_active(replica.log(prefix), vec![takeover_record(is_partial)], epoch)?;
-        }
+    // Even a server that has stopped cleanly may have run again without reaching the store.
+    for prefix in &coordinator_logs {
+        write_active(replica.log(prefix), vec![takeover_record(is_partial)], epoch)?;
     }
     Ok(report)
 }

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use super::downloads;
 use super::error::{DamagePolicy, failed};
-use super::layout::TopicLayout;
+use super::layout::{TopicLayout, is_log_file};
 use super::replica_log::ReplicaLog;
 use crate::format::name::{PartitionDir, dir_name, is_of_system};
 use crate::format::remote::{LogTail, Manifest, PartitionPrefix};
@@ -45,6 +45,14 @@ impl Replica {
         for name in host().list(dir).map_err(failed("listing", dir))? {
             let path = dir.join(&name);
             if PartitionDir::parse(&name).is_ok() && !is_of_system(&name) {
+                let files = host().list(&path).map_err(failed("listing", &path))?;
+                if !files.iter().all(|file| is_log_file(file)) {
+                    let why = format!(
+                        "{} is named like a partition, but is none: move it away",
+                        path.display()
+                    );
+                    return Err(StoreError::new(StoreErrorKind::Local, why));
+                }
                 host().remove_dir_all(&path).map_err(failed("removing", &path))?;
             }
         }
@@ -80,8 +88,12 @@ impl Replica {
         self.aim_at(view)?;
         let files: Vec<_> =
             self.logs.iter().flat_map(|(prefix, log)| log.missing_files(prefix)).collect();
-        self.downloaded_bytes += downloads::run(store, &files, damage).await?;
-        self.logs.values_mut().for_each(ReplicaLog::note_downloaded);
+        let (bytes, faults) = downloads::run(store, &files).await?;
+        self.downloaded_bytes += bytes;
+        // The other files count, or a standby might never outrun the owner's cleaner.
+        let is_missing = |path: &Path| !damage.accepts && faults.iter().any(|it| it.0 == path);
+        self.logs.values_mut().for_each(|log| log.note_downloaded(is_missing));
+        faults.into_iter().try_for_each(|(_, error)| damage.on_error(error))?;
         self.download_tails(store, view, damage).await?;
         self.logs.values_mut().try_for_each(|log| log.index(UNINDEXED_BYTES_MAX, damage))?;
         if self.downloaded_bytes >= self.synced_bytes + UNSYNCED_BYTES_MAX {

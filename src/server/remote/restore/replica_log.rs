@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use super::downloads::FileDownload;
 use super::error::{DamagePolicy, failed};
@@ -122,8 +122,8 @@ impl ReplicaLog {
         })
     }
 
-    pub fn note_downloaded(&mut self) {
-        self.missing.clear();
+    pub fn note_downloaded(&mut self, is_missing: impl Fn(&Path) -> bool) {
+        self.missing.retain(|name, _| is_missing(&self.dir.join(name)));
     }
 
     /// The ticks with the bytes that each segment of the tail lacks.

@@ -4,22 +4,18 @@ use super::error::DamagePolicy;
 use super::metadata::{self, RestoreReport};
 use super::replica::Replica;
 use crate::format::checksum::crc32c;
+use crate::log::TAKEOVER_EPOCHS;
 use crate::server::remote::commit::{CommitError, Committer};
 use crate::server::remote::reader::BucketView;
 use crate::server::remote::store::{Store, StoreError};
 
-/// The old server may have raised its leader epochs after its last tick, once per restart. The new
-/// epoch must be above those too, or their consumers would not detect the truncation.
-const EPOCH_MARGIN: i32 = 1000;
-/// Likewise for the generation of handles, so that no handle of the old server names a partition
-/// here.
+/// The generation of handles rises by this much, so that no handle of the old server names a
+/// partition here.
 const GENERATION_MARGIN: u32 = 100;
 
 /// A bucket that is ours, and whose records the replica has.
 pub(crate) struct Takeover {
     committer: Committer,
-    /// The old server had stopped cleanly.
-    was_handed_over: bool,
     access: Option<bytes::Bytes>,
 }
 
@@ -33,14 +29,14 @@ impl Takeover {
         damage: &mut DamagePolicy,
     ) -> Result<Takeover, CommitError> {
         let mut committer = Committer::take_over(store.clone(), replica.dir(), view).await?;
-        let (mut head, was_handed_over) = committer.fence(&mut view.ticks).await?;
+        let mut head = committer.fence(&mut view.ticks).await?;
         // The confirmation gives up the ticks after a damaged one.
         view.ticks.damage().map_or(Ok(()), |it| damage.on_error(it.error.clone()))?;
         // All logs get one epoch, because those without a copy have left no record of theirs.
         let manifests = view.manifests.values().flat_map(|it| &it.manifest).map(|it| &it.epochs);
         let epochs = manifests.chain(head.journal.tails.values().map(|tail| &tail.epochs));
         let newest = epochs.flatten().map(|it| it.epoch).fold(head.journal.leader_epoch, i32::max);
-        head.journal.leader_epoch = newest.saturating_add(EPOCH_MARGIN);
+        head.journal.leader_epoch = newest.saturating_add(TAKEOVER_EPOCHS);
         head.journal.node.generation = head.journal.node.generation.wrapping_add(GENERATION_MARGIN);
         committer.commit(head, Vec::new()).await?;
         (view.checkpoint, view.head) = (committer.state().clone(), committer.state().clone());
@@ -48,7 +44,7 @@ impl Takeover {
         let access = read_access(store, view)
             .await
             .or_else(|error| damage.on_error(error).map(|()| None))?;
-        Ok(Takeover { committer, was_handed_over, access })
+        Ok(Takeover { committer, access })
     }
 
     /// Sends no request.
@@ -59,13 +55,7 @@ impl Takeover {
         mut replica: Replica,
         mut damage: DamagePolicy,
     ) -> Result<RestoreReport, CommitError> {
-        let mut report = metadata::write_logs(
-            &mut replica,
-            store.url(),
-            view,
-            self.was_handed_over,
-            &mut damage,
-        )?;
+        let mut report = metadata::write_logs(&mut replica, store.url(), view, &mut damage)?;
         metadata::write_server_files(replica.dir(), &view.head, &report, self.access.as_deref())?;
         (report.downloaded_bytes, report.damage) = (replica.downloaded_bytes(), damage.accepted);
         report.has_access = self.access.is_some();

@@ -2,6 +2,7 @@
 //! random delay.
 
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::future::poll_fn;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -33,7 +34,7 @@ pub(super) struct SimulatedHost {
     io: RefCell<SimIo>,
     pool: Pool,
     prng: RefCell<Prng>,
-    sleepers: RefCell<Vec<(Micros, Waker)>>,
+    sleepers: RefCell<BTreeMap<Micros, Vec<Waker>>>,
 }
 
 impl SimulatedHost {
@@ -60,8 +61,8 @@ impl SimulatedHost {
 
     pub fn wake_due(&self) {
         let mut sleepers = self.sleepers.borrow_mut();
-        let due = sleepers.extract_if(.., |(at, _)| *at <= self.world.now());
-        due.for_each(|(_, waker)| waker.wake());
+        let due = sleepers.extract_if(..=self.world.now(), |_, _| true);
+        due.flat_map(|(_, wakers)| wakers).for_each(Waker::wake);
     }
 }
 
@@ -128,7 +129,7 @@ impl Host for Entered {
                 return Poll::Ready(());
             }
             if !std::mem::replace(&mut is_listed, true) {
-                host.sleepers.borrow_mut().push((at, cx.waker().clone()));
+                host.sleepers.borrow_mut().entry(at).or_default().push(cx.waker().clone());
             }
             Poll::Pending
         }))
@@ -257,7 +258,8 @@ impl LocalDir for PathBuf {
         with_fs(|fs| fs.sync_dir(self))
     }
 
+    /// The simulated machine has one file system, and opens no directories.
     fn sync_fs(&self) -> io::Result<()> {
-        with_fs(|fs| fs.sync_fs_at(self))
+        change(Path::new("/syncfs"), |fs, file| fs.sync_fs(file))
     }
 }

@@ -3,6 +3,7 @@
 
 mod bucket;
 mod machine;
+mod standby;
 
 use std::rc::Rc;
 use std::sync::Arc;
@@ -24,6 +25,7 @@ use crate::shard::upload::Inventory;
 use machine::SimulatedHost;
 
 pub use bucket::SimulatedBucket;
+pub use standby::SimulatedStandby;
 
 pub struct SimulatedTiering {
     tasks: LocalSet,
@@ -54,8 +56,15 @@ impl SimulatedTiering {
         let (host, tasks) = (SimulatedHost::new(world), LocalSet::new());
         let (link, serving) = host.enter(|| download::prepare(config, &remote, first_dir, &store));
         let (large_max, control) = (config.memory.large_uploads_max, to_control);
-        let params =
-            UploadParams { config: remote, first_dir, large_max, monitor, control, shards };
+        let params = UploadParams {
+            config: remote,
+            first_dir,
+            dirs: &config.data_dirs,
+            large_max,
+            monitor,
+            control,
+            shards,
+        };
         let (thread, stop) = host.enter(|| UploadThread::new(params, store))?;
         let (downloads, uploads) = (runtime.spawn(serving), tasks.spawn_local(thread.run()));
         Ok(SimulatedTiering { tasks, runtime, host, link, downloads, uploads, stop: Some(stop) })

@@ -9,13 +9,14 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::mpsc::Receiver;
 
-use super::former::contents;
+use super::former::has_data;
 use super::promotion::Promotion;
 use super::{POLL_MAX, Standby};
 use crate::format::remote::{AccessCopy, BucketState, UploadId};
 use crate::server::access::rules_of_file;
 use crate::server::config::remote::SILENT_INTERVALS_MIN;
 use crate::server::remote::commit::{CommitError, Committer, probe};
+use crate::server::remote::extents::is_damage;
 use crate::server::remote::host::{now, timeout};
 use crate::server::remote::reader::BucketView;
 use crate::server::remote::restore::{
@@ -59,7 +60,7 @@ impl<'a> Follower<'a> {
     }
 
     pub async fn run(mut self, mut promotions: Receiver<Promotion>) -> Result<(), String> {
-        let mut promotion: Option<Promotion> = None;
+        let (mut promotion, mut has_failed) = (None::<Promotion>, false);
         loop {
             let began = now();
             let stepped = self.step(promotion.as_ref()).await;
@@ -68,12 +69,15 @@ impl<'a> Follower<'a> {
             }
             match stepped {
                 Ok(true) => return Ok(()),
-                Ok(false) => {}
+                Ok(false) => has_failed = false,
                 Err(CommitError::Store(error)) if error.kind == StoreErrorKind::Local => {
                     return Err(error.to_string());
                 }
                 Err(CommitError::Store(error)) => {
-                    log_seldom!(warn, "the standby cannot follow: {error}");
+                    // The owner may just have replaced an object, which the next root tells.
+                    if std::mem::replace(&mut has_failed, true) || !is_damage(&error) {
+                        log_seldom!(warn, "the standby cannot follow: {error}");
+                    }
                     (self.polls_until_root, self.silent_since, self.is_following) =
                         (0, now(), false);
                 }
@@ -117,6 +121,7 @@ impl<'a> Follower<'a> {
         self.update().await?;
         self.report(began);
         let own_roots = Committer::unfinished_restore(&self.standby.dirs[0])?;
+        let is_complete = outside_cut(&self.view.head).next().is_none();
         let reason = match (promotion, self.deadline()) {
             _ if own_roots.contains(&self.view.checkpoint.root.commit) => {
                 "its takeover is unfinished"
@@ -126,7 +131,10 @@ impl<'a> Follower<'a> {
                 require_silent_owner(store, &self.view.head).map_err(CommitError::Refused)?;
                 "it is promoted"
             }
-            (None, Some(_)) if self.view.head.is_handed_over() => "the owner has stopped",
+            // Otherwise a mere restart of the owner would cost the records that only it has.
+            (None, Some(_)) if self.view.head.is_handed_over() && is_complete => {
+                "the owner has stopped"
+            }
             (None, Some(deadline)) if self.checked_at >= deadline => "the owner is silent",
             _ => return Ok(false),
         };
@@ -164,7 +172,11 @@ impl<'a> Follower<'a> {
             Some(replica) => replica,
             none => {
                 // A failover is too late to learn that these keys may not write.
-                probe(store).await?;
+                probe(store).await.map_err(|error| match error {
+                    // This ends the standby, because an unfit store may pass another probe by luck.
+                    CommitError::Refused(why) => StoreError::new(StoreErrorKind::Local, why).into(),
+                    other => other,
+                })?;
                 none.insert(Replica::begin(&dirs[0])?)
             }
         };
@@ -193,7 +205,7 @@ impl<'a> Follower<'a> {
     /// A typo in `--remote` must not make a standby serve an empty cluster, so this needs a person.
     async fn claim_unused(&self, is_forced: bool) -> Result<(), CommitError> {
         let Standby { store, dirs, .. } = self.standby;
-        if !is_forced || !contents(&dirs[0])?.is_empty() {
+        if !is_forced || has_data(&dirs[0])? {
             return Err(CommitError::Refused(format!(
                 "{} has no owner yet: check --remote. To begin a new cluster, give a standby with \
                  an empty directory `ringlog remote promote --force`",

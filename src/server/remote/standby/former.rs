@@ -7,12 +7,11 @@ use std::path::{Path, PathBuf};
 
 use super::promotion::SOCKET_NAME;
 use super::{POLL_MAX, Standby};
-use crate::format::name::{FileKind, dir_name, file_name, is_of_system};
+use crate::format::name::{FileKind, PartitionDir, dir_name, file_name, is_of_system};
 use crate::format::remote::{
     DOCUMENT_BYTES_MAX, Document, Manifest, SAVED_MANIFEST_FILE, SavedManifest, UploadId,
 };
-use crate::io::process::lock::LOCK_FILE;
-use crate::log::datadir::{REMOTE_CACHE_DIR, UNFINISHED_MARKER};
+use crate::log::datadir::{META, REMOTE_CACHE_DIR, UNFINISHED_MARKER};
 use crate::server::remote::commit::{CommitError, Committer, STATE_FILE};
 use crate::server::remote::host::{host, if_found, sleep};
 use crate::server::remote::reader::BucketView;
@@ -41,9 +40,9 @@ async fn try_reclaim(Standby { store, dirs, .. }: &Standby) -> Result<bool, Comm
     let names = contents(&dirs[0])?;
     let is_replica = names.iter().any(|name| name == UNFINISHED_MARKER)
         || !Committer::unfinished_restore(&dirs[0])?.is_empty();
-    let is_unused = names.is_empty() && Committer::require_no_prefix(&dirs[0]).is_ok();
+    let is_unused = !has_data(&dirs[0])? && Committer::require_no_prefix(&dirs[0]).is_ok();
     if is_replica || is_unused {
-        let used = dirs[1..].iter().find(|dir| !contents(dir).is_ok_and(|names| names.is_empty()));
+        let used = dirs[1..].iter().find(|dir| has_data(dir).unwrap_or(true));
         return used.map_or(Ok(false), |dir| Err(not_empty(dir)));
     }
     let mut committer = Committer::open(store.clone(), &dirs[0])?;
@@ -73,11 +72,23 @@ fn not_empty(dir: &Path) -> CommitError {
     ))
 }
 
-/// The names that a server or a replica has created, except for the ownership file.
-pub(super) fn contents(dir: &Path) -> Result<Vec<String>, StoreError> {
+pub(super) fn has_data(dir: &Path) -> Result<bool, StoreError> {
+    let is_data = |name: &String| {
+        name == META || name == UNFINISHED_MARKER || PartitionDir::parse(name).is_ok()
+    };
+    Ok(contents(dir)?.iter().any(is_data))
+}
+
+/// The names that a server or a replica has created, except for the ownership file. The user's own
+/// files, such as certificates, must stay where they are.
+fn contents(dir: &Path) -> Result<Vec<String>, StoreError> {
     let mut names = if_found(host().list(dir)).map_err(failed("listing", dir))?.unwrap_or_default();
     names.retain(|name| {
-        ![LOCK_FILE, SOCKET_NAME, STATE_FILE].contains(&name.as_str())
+        let is_ours = PartitionDir::parse(name).is_ok()
+            || ["ringlog-", ".kafka", META, REMOTE_CACHE_DIR].iter().any(|it| name.starts_with(it))
+            || name.ends_with("-checkpoint");
+        is_ours
+            && ![SOCKET_NAME, STATE_FILE].contains(&name.as_str())
             && !name.starts_with(FENCED_PREFIX)
             && !is_of_system(name)
     });

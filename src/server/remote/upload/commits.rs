@@ -111,7 +111,7 @@ impl CommitLoop {
         self.check_cluster(self.committer.state())?;
         self.committer.claim().await?;
         let mut ticks = TickReader::default();
-        let (head, _) = self.committer.fence(&mut ticks).await?;
+        let head = self.committer.fence(&mut ticks).await?;
         self.check_cluster(&head)?;
         if let Some(damage) = ticks.damage() {
             tracing::warn!("{}; the records from this tick on are uploaded again", damage.error);

@@ -7,6 +7,7 @@ use std::time::Duration;
 use super::garbage::KEYS_MAX;
 use super::shared::{Health, UploadContext};
 use crate::format::remote::JOURNAL_DIR;
+use crate::server::remote::commit::is_probe_key;
 use crate::server::remote::host::{now, sleep};
 use crate::server::remote::store::{StoreError, StoreErrorKind};
 
@@ -20,7 +21,7 @@ const SWEEP_INTERVAL: Duration = Duration::from_secs(3600);
 pub(super) async fn run(cx: Rc<UploadContext>) {
     let (store, grace) = (cx.transfers.store(), GRACE_MAX.min(cx.interval * GRACE_INTERVALS));
     let (mut keys, mut needed, mut failures) = (Vec::new(), None, 0u32);
-    let (mut list_at, mut sweep_at) = (now(), now());
+    let (mut list_at, mut sweep_at, mut probes) = (now(), now(), Vec::new());
     loop {
         keys.append(&mut cx.garbage.borrow_mut().dropped);
         keys.truncate(KEYS_MAX);
@@ -41,7 +42,10 @@ pub(super) async fn run(cx: Rc<UploadContext>) {
             keys.clear();
             if now() >= sweep_at {
                 let listed = store.list("").await?.into_iter().map(|object| object.key);
-                cx.garbage.borrow_mut().listed = Some(listed.collect());
+                // A standby's probe may still be running, and a deletion would falsify it.
+                let (new, mut listed): (Vec<_>, Vec<_>) = listed.partition(|key| is_probe_key(key));
+                listed.extend(std::mem::replace(&mut probes, new));
+                cx.garbage.borrow_mut().listed = Some(listed);
                 sweep_at = now() + SWEEP_INTERVAL;
             }
             Ok(())

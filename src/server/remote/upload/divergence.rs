@@ -76,6 +76,12 @@ pub(super) async fn check_lost(
     Ok(Continuity::Replaced(evicted_part(&saved, &view.state)))
 }
 
+/// Returns true if the operator wants a log of this data directory to replace its copy.
+pub(super) fn has_replace_request(dir: &Path) -> bool {
+    let names = host().list(dir).unwrap_or_default();
+    names.iter().any(|name| host().modified_ms(&dir.join(name).join(REPLACE_FILE)).is_ok())
+}
+
 async fn take_replace_request(id: &Identity) -> Result<bool, StoreError> {
     Ok(on_disk(id.dir.join(REPLACE_FILE), |path| if_found(host().remove(path))).await?.is_some())
 }

@@ -65,6 +65,7 @@ pub(in crate::server) struct UploadParams<'a> {
     pub config: RemoteConfig,
     /// The data directory with the state of the commits.
     pub first_dir: &'a Path,
+    pub dirs: &'a [PathBuf],
     /// The number of concurrent multipart uploads.
     pub large_max: usize,
     pub monitor: RemoteMonitor,
@@ -134,8 +135,11 @@ impl UploadThread {
         params: UploadParams<'_>,
         store: Store,
     ) -> Result<(UploadThread, oneshot::Sender<Inventory>), String> {
-        let UploadParams { config, first_dir, large_max, monitor, control, shards } = params;
-        let committer = Committer::open(store.clone(), first_dir).map_err(|e| e.to_string())?;
+        let UploadParams { config, first_dir, dirs, large_max, monitor, control, shards } = params;
+        let mut committer = Committer::open(store.clone(), first_dir).map_err(|e| e.to_string())?;
+        if dirs.iter().any(|dir| divergence::has_replace_request(dir)) {
+            committer.allow_backup();
+        }
         let mailboxes = UploadMailboxes::attach(control, shards);
         let mut health = Health::default();
         if let Some(why) = committer.fenced() {

@@ -6,16 +6,25 @@ use std::time::Duration;
 
 use super::shared::UploadContext;
 use crate::server::remote::host::{now, sleep, timeout};
+use crate::server::remote::status::RemoteState;
 
 /// Returns the reason, once the control thread has been told to stop.
 pub(super) async fn run(cx: Rc<UploadContext>, silence_max: Option<Duration>) -> String {
-    let (mut commits, mut written_at) = (0, now());
+    let (mut last, mut written_at) = (0, now());
     let reason = loop {
         if cx.monitor.is_fenced() {
             break format!("another server has taken {} over", cx.url);
         }
         let is_recovering = cx.topics.borrow().revision.topics == 0;
-        if std::mem::replace(&mut commits, cx.commits.get()) != commits || is_recovering {
+        // A start needs many requests before its first tick.
+        let progress = match cx.owns_journal.get() {
+            true => cx.commits.get(),
+            false if cx.health().state == RemoteState::Starting => {
+                cx.monitor.counters().rows().map(|row| row.bytes).sum()
+            }
+            false => last,
+        };
+        if std::mem::replace(&mut last, progress) != progress || is_recovering {
             written_at = now();
         } else if silence_max.is_some_and(|most| now() > written_at + most) {
             break format!(

@@ -1,0 +1,37 @@
+//! Lets Kafka's producers continue on a server that has taken over from a lost one.
+
+use super::Producers;
+use super::rejected::FirstBatch;
+use super::state::ProducerState;
+
+impl Producers {
+    /// Notes that acked batches from the offset `end` on may have been lost with their server.
+    pub fn expect_gaps(&mut self, end: i64) {
+        let is_silent = |it: &ProducerState| it.txn_first_offset < 0 && !it.has_batch_from(end);
+        self.unheard =
+            self.known.iter().filter(|(_, it)| is_silent(it)).map(|(id, _)| *id).collect();
+    }
+
+    /// Forgets a producer whose first batch since then shows such a loss, so that it may continue
+    /// with any sequence. librdkafka does not recover from OUT_OF_ORDER_SEQUENCE_NUMBER.
+    pub fn allow_gap(
+        &mut self,
+        FirstBatch { producer_id: id, epoch, base_sequence, .. }: FirstBatch,
+    ) -> bool {
+        let has_gap = |known: &ProducerState| {
+            let next = if epoch > known.epoch { 0 } else { known.next_sequence() };
+            known.txn_first_offset < 0
+                && FirstBatch::new(id, epoch.max(known.epoch), next).precedes(epoch, base_sequence)
+        };
+        self.unheard.remove(&id)
+            && self.known.get(&id).is_some_and(has_gap)
+            && self.staged.iter().all(|unwritten| unwritten.producer_id != id)
+            && self.known.remove(&id).is_some()
+    }
+
+    /// Returns true if a producer's window begins before `offset`.
+    pub fn has_window_before(&self, producer_id: i64, offset: i64) -> bool {
+        let oldest = self.known.get(&producer_id).and_then(|known| known.window.front());
+        oldest.is_some_and(|batch| batch.last_offset < offset)
+    }
+}

@@ -1,0 +1,74 @@
+//! What Kafka's idempotent producers are told around a takeover.
+
+use std::io::{Read, Write};
+use std::net::TcpStream;
+
+use ringlog::format::batch::Codec;
+use ringlog::format::builder::BatchBuilder;
+use ringlog_client::Isolation::ReadUncommitted;
+use ringlog_kafka::Code;
+
+use super::acks::{REMOTE_ACKS, append};
+use super::restore::restore;
+use super::site::Site;
+use super::upload::create;
+use crate::aborted::read;
+use crate::support::kafka::{produce, produced};
+use crate::support::process::{Server, free_address};
+
+const DUPLICATE: Code = Code(46);
+
+/// Sends one record of one producer.
+fn send(address: &str, sequence: i32, value: &str) -> Code {
+    let (mut builder, mut socket) = (BatchBuilder::new(), TcpStream::connect(address).unwrap());
+    builder.producer(7, 0, sequence);
+    builder.append(None, Some(value.as_bytes()), &[], 1_000);
+    socket.write_all(&produce(9, -1, &[(0, builder.finish(Codec::None, None).unwrap())])).unwrap();
+    let mut size = [0; 4];
+    socket.read_exact(&mut size).unwrap();
+    let mut frame = size.to_vec();
+    socket.take(u32::from_be_bytes(size).into()).read_to_end(&mut frame).unwrap();
+    Code(produced(9, &frame)[0].0)
+}
+
+/// Returns a server that has taken over after the producer's first three batches.
+fn successor(site: &Site, address: &str, configs: &[(&str, &str)]) -> Server {
+    let mut server = site.serve("a", &["--kafka", address]);
+    create(&server, configs);
+    (0..3).for_each(|sequence| assert_eq!(send(address, sequence, "a"), Code::NONE));
+    assert!(server.stop().success());
+    assert_eq!(restore(site, "b", &[]).0, 0);
+    site.serve("b", &["--kafka", address])
+}
+
+#[test]
+fn with_remote_acks_a_retry_that_no_snapshot_has_is_a_duplicate_and_a_gap_is_refused() {
+    let (site, address) = (Site::new(), free_address());
+    let server = successor(&site, &address, &[REMOTE_ACKS]);
+    let codes = [5, 1, 2, 3].map(|sequence| send(&address, sequence, "b"));
+    assert_eq!(codes, [Code::OUT_OF_ORDER_SEQUENCE_NUMBER, DUPLICATE, Code::NONE, Code::NONE]);
+    assert_eq!(read(&server, ReadUncommitted), "a a a b");
+}
+
+#[test]
+fn without_remote_acks_only_the_first_batch_may_follow_lost_ones() {
+    for first in [3, 5] {
+        let (site, address) = (Site::new(), free_address());
+        let server = successor(&site, &address, &[]);
+        let codes = [first, first, 9].map(|sequence| send(&address, sequence, "b"));
+        assert_eq!(codes, [Code::NONE, Code::NONE, Code::OUT_OF_ORDER_SEQUENCE_NUMBER]);
+        assert_eq!(read(&server, ReadUncommitted), "a a a b");
+    }
+}
+
+#[test]
+fn the_retry_of_a_refused_first_batch_is_not_taken_for_a_duplicate() {
+    let (site, address) = (Site::new(), free_address());
+    let server = site.serve("a", &["--kafka", &address]);
+    create(&server, &[REMOTE_ACKS, ("max.message.bytes", "1000")]);
+    append(&server, "t", "a");
+    assert_ne!(send(&address, 0, &"b".repeat(2000)), Code::NONE);
+    assert_eq!(send(&address, 1, "c"), Code::OUT_OF_ORDER_SEQUENCE_NUMBER);
+    assert_eq!([send(&address, 0, "b"), send(&address, 1, "c")], [Code::NONE; 2]);
+    assert_eq!(read(&server, ReadUncommitted), "a b c");
+}
