@@ -232,6 +232,30 @@ tests:
           - exp_labels: {severity: critical, instance: cut}
             exp_annotations:
               summary: "Records have waited 17m 0s for their copy in the object store."
+  - name: a standby alerts when it lags, and when partitions stay without a copy
+    interval: 1m
+    input_series:
+      - series: ringlog_standby_lag_seconds{instance="late"}
+        values: 0+60x20
+      - series: ringlog_standby_lag_seconds{instance="well"}
+        values: 1x20
+      - series: ringlog_standby_unprotected_partitions{instance="late"}
+        values: 3x20
+      - series: ringlog_standby_unprotected_partitions{instance="well"}
+        values: 3x5 0x15
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: RinglogStandbyLagHigh
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: late}
+            exp_annotations:
+              summary: The standby is behind the bucket, so a takeover would be late or fail. See its log.
+      - eval_time: 16m
+        alertname: RinglogStandbyIncomplete
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: late}
+            exp_annotations:
+              summary: A takeover would lose records of 3 partitions without a current copy.
   - name: a certificate alerts in its last week
     interval: 1m
     input_series:

@@ -154,3 +154,17 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Records have waited {{ $value | humanizeDuration }} for their copy in the object store."
+
+      - alert: RinglogStandbyLagHigh
+        expr: ringlog_standby_lag_seconds > 60
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: The standby is behind the bucket, so a takeover would be late or fail. See its log.
+
+      - alert: RinglogStandbyIncomplete
+        expr: ringlog_standby_unprotected_partitions > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A takeover would lose records of {{ $value }} partitions without a current copy."
