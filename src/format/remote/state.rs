@@ -122,9 +122,10 @@ impl BucketState {
     ) {
         let (manifests, mut logs) = (BTreeMap::from_iter(self.root.manifests()), HashSet::new());
         for topic in &mut topics {
-            for index in 0..topic.partitions.len() {
-                let prefix = topic.prefix(index as u32);
-                topic.partitions[index] = manifests.get(&prefix).copied();
+            let prefixes: Vec<_> =
+                (0..topic.partitions.len() as u32).map(|it| topic.prefix(it)).collect();
+            for (prefix, manifest) in prefixes.into_iter().zip(&mut topic.partitions) {
+                *manifest = manifests.get(&prefix).copied();
                 logs.insert(prefix);
             }
         }

@@ -79,8 +79,11 @@ impl Standbys {
                 scene.count_if(is_owner(world, &self.bucket), "crashes in a takeover");
                 info!("standby {at} crashes");
                 self.reboot(at);
-            } else if let Some(ended) = ended {
-                ended.unwrap();
+            } else if let Some(Err(error)) = ended {
+                // `syncfs` reports a write of the former owner that has failed.
+                assert!(error.starts_with("moving") && error.contains("Input/output"), "{error}");
+                self.reboot(at);
+            } else if ended.is_some() {
                 info!("standby {at} has taken over");
                 *process = None;
             }

@@ -132,7 +132,13 @@ pub async fn read_stable_offsets(client: &mut Client, id: usize) {
         first_error(partitions.map(|one| one.error_code).chain([response.error_code]))
     };
     let response = client.call(shard, 7, request, error_of).await.unwrap();
-    let [first, second] = [0, 1].map(|at| response.topics[0].partitions[at].committed_offset);
+    // A failover lowers an offset that is past the end of its log, so then the metadata counts.
+    let may_be_lowered = client.network.history.borrow().failovers > 0;
+    let [first, second] = [0, 1].map(|at| {
+        let found = &response.topics[0].partitions[at];
+        let number = found.metadata.as_ref().and_then(|text| text.parse().ok());
+        number.filter(|_| may_be_lowered).unwrap_or(found.committed_offset)
+    });
     assert_eq!(first, second, "the offsets of group {id} are of different transactions");
     client.network.history.borrow_mut().stable_offset_seen(first, &acked);
 }

@@ -27,9 +27,6 @@ use crate::server::remote::reader::BucketView;
 use crate::server::remote::store::StoreError;
 use crate::server::topic_file::{self, StoredTopic, TopicFile, random_id};
 
-/// The number of producer ids that the old server may have handed out after its last tick.
-const PRODUCER_ID_MARGIN: i64 = 1 << 32;
-
 #[derive(Debug, Default)]
 pub(crate) struct RestoreReport {
     pub topics: Vec<RestoredTopic>,
@@ -139,10 +136,7 @@ pub(super) fn write_server_files(
         directory_id: Some(random_id()),
     };
     write_file(&dir.join(META), meta.render("written by ringlog"))?;
-    // A new server starts its ids at the time in microseconds, so both bounds hold independently.
-    let next_id = root.next_producer_id.saturating_add(PRODUCER_ID_MARGIN);
-    let next_id = next_id.max(host().wall_ms().saturating_mul(1000));
-    write_file(&dir.join(producer_ids::FILE_NAME), producer_ids::render(next_id))?;
+    write_file(&dir.join(producer_ids::FILE_NAME), producer_ids::render(root.next_producer_id))?;
     let mut file = TopicFile::default();
     file.generation = journal.node.generation;
     file.topics = root.topics.iter().map(stored_topic).collect();

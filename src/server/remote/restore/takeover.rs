@@ -6,12 +6,15 @@ use super::replica::Replica;
 use crate::format::checksum::crc32c;
 use crate::log::TAKEOVER_EPOCHS;
 use crate::server::remote::commit::{CommitError, Committer};
+use crate::server::remote::host::host;
 use crate::server::remote::reader::BucketView;
 use crate::server::remote::store::{Store, StoreError};
 
 /// The generation of handles rises by this much, so that no handle of the old server names a
 /// partition here.
 const GENERATION_MARGIN: u32 = 100;
+/// The number of producer ids that the old server may have handed out after its last tick.
+const PRODUCER_ID_MARGIN: i64 = 1 << 32;
 
 /// A bucket that is ours, and whose records the replica has.
 pub(crate) struct Takeover {
@@ -38,6 +41,10 @@ impl Takeover {
         let newest = epochs.flatten().map(|it| it.epoch).fold(head.journal.leader_epoch, i32::max);
         head.journal.leader_epoch = newest.saturating_add(TAKEOVER_EPOCHS);
         head.journal.node.generation = head.journal.node.generation.wrapping_add(GENERATION_MARGIN);
+        // A new server starts its ids at the time in microseconds, so both bounds hold
+        // independently.
+        let next_id = head.root.next_producer_id.saturating_add(PRODUCER_ID_MARGIN);
+        head.root.next_producer_id = next_id.max(host().wall_ms().saturating_mul(1000));
         committer.commit(head, Vec::new()).await?;
         (view.checkpoint, view.head) = (committer.state().clone(), committer.state().clone());
         replica.update(store, view, damage).await?;

@@ -16,7 +16,6 @@ use crate::format::remote::{AccessCopy, BucketState, UploadId};
 use crate::server::access::rules_of_file;
 use crate::server::config::remote::SILENT_INTERVALS_MIN;
 use crate::server::remote::commit::{CommitError, Committer, probe};
-use crate::server::remote::extents::is_damage;
 use crate::server::remote::host::{now, timeout};
 use crate::server::remote::reader::BucketView;
 use crate::server::remote::restore::{
@@ -74,12 +73,12 @@ impl<'a> Follower<'a> {
                     return Err(error.to_string());
                 }
                 Err(CommitError::Store(error)) => {
-                    // The owner may just have replaced an object, which the next root tells.
-                    if std::mem::replace(&mut has_failed, true) || !is_damage(&error) {
+                    // One quick failure is no outage, and the owner may just have replaced an object.
+                    if std::mem::replace(&mut has_failed, true) || self.was_slow(began) {
                         log_seldom!(warn, "the standby cannot follow: {error}");
+                        (self.silent_since, self.is_following) = (now(), false);
                     }
-                    (self.polls_until_root, self.silent_since, self.is_following) =
-                        (0, now(), false);
+                    self.polls_until_root = 0;
                 }
                 Err(refusal) => log_seldom!(warn, "{refusal}"),
             }
@@ -101,6 +100,10 @@ impl<'a> Follower<'a> {
 
     fn silence_max(&self) -> Option<Duration> {
         Some(self.standby.config.standby_after?.max(SILENT_INTERVALS_MIN * self.interval()))
+    }
+
+    fn was_slow(&self, began: Instant) -> bool {
+        self.silence_max().is_some_and(|most| now() > began + most / 2)
     }
 
     fn deadline(&self) -> Option<Instant> {
@@ -160,7 +163,7 @@ impl<'a> Follower<'a> {
         if self.position.replace(position) != Some(position) {
             self.silent_since = now();
             self.standby.monitor.update_standby(|status| status.heard_at = now());
-        } else if self.silence_max().is_some_and(|most| now() > began + most / 2) {
+        } else if self.was_slow(began) {
             self.silent_since = now();
         }
         self.view.ticks.damage().map_or(Ok(()), |damage| Err(damage.error.clone()))
@@ -171,6 +174,7 @@ impl<'a> Follower<'a> {
         let replica = match &mut self.replica {
             Some(replica) => replica,
             none => {
+                tracing::info!("the standby checks the store, and downloads {}", store.url());
                 // A failover is too late to learn that these keys may not write.
                 probe(store).await.map_err(|error| match error {
                     // This ends the standby, because an unfit store may pass another probe by luck.
@@ -207,8 +211,8 @@ impl<'a> Follower<'a> {
         let Standby { store, dirs, .. } = self.standby;
         if !is_forced || has_data(&dirs[0])? {
             return Err(CommitError::Refused(format!(
-                "{} has no owner yet: check --remote. To begin a new cluster, give a standby with \
-                 an empty directory `ringlog remote promote --force`",
+                "{} has no owner yet: check --remote. To begin a new cluster on this \
+                 standby, if its directory is empty, run `ringlog remote promote --force`",
                 store.url()
             )));
         }

@@ -28,9 +28,9 @@ const WAIT_MAX: Micros = Micros(10_000_000);
 const RETRY_AFTER: Micros = Micros(250_000);
 /// A reader that finds the cache or the queue full retries this soon.
 const ROOM_RETRY_AFTER: Micros = Micros(10_000);
-/// A chunk that is still needed makes way at most this often. With more readers than chunks, they
-/// would otherwise evict each other's after each fetch; if none made way, one could starve.
-const PREEMPTION_INTERVAL: Micros = Micros(250_000);
+/// A chunk that is still needed makes way only when no reader has got room for this long. More
+/// readers than chunks would otherwise evict each other's after each fetch.
+const PREEMPTION_DELAY: Micros = Micros(250_000);
 const IN_FLIGHT_MAX: usize = 64;
 /// An upper estimate of the memory of an entry without its content.
 const ENTRY_BYTES: u64 = 1024;
@@ -174,22 +174,17 @@ impl ChunkCache {
 
     /// Requests a download for a reader, unless the cache or the queue is full.
     pub(super) fn request<I: Io>(&mut self, cx: &mut Context<'_, I>, key: CacheKey, get: Download) {
+        let (size, now) = (footprint(&get), cx.events.now());
         if self.in_flight < IN_FLIGHT_MAX
-            && (self.make_room(cx, footprint(&get), Usage::Finished)
-                || self.preempt(cx, footprint(&get)))
+            && (self.make_room(cx, size, Usage::Finished)
+                || now >= self.may_preempt_at && self.make_room(cx, size, Usage::Reading))
         {
+            if key.chunk.is_some() {
+                self.may_preempt_at = now.plus(PREEMPTION_DELAY);
+            }
             cx.metrics.count(|sum| sum.remote_cache_misses += u64::from(key.chunk.is_some()));
             self.insert(cx, key, get, Usage::Requested);
         }
-    }
-
-    fn preempt<I: Io>(&mut self, cx: &mut Context<'_, I>, size: Footprint) -> bool {
-        let now = cx.events.now();
-        let has_room = now >= self.may_preempt_at && self.make_room(cx, size, Usage::Reading);
-        if has_room {
-            self.may_preempt_at = now.plus(PREEMPTION_INTERVAL);
-        }
-        has_room
     }
 
     pub(super) fn may_prefetch(&self) -> bool {
