@@ -293,7 +293,7 @@ impl Producer {
         let partitions = [0, 1].map(|partition_index| TxnOffsetCommitRequestPartition {
             partition_index,
             committed_offset: self.transaction as i64,
- committed_metadata: Some(self.transaction.to_string()),
+            committed_metadata: Some(self.transaction.to_string()),
             ..Default::default()
         });
         let (name, partitions, shard) = ("t".into(), partitions.into(), shard_of(&group_id, 0));

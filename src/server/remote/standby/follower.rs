@@ -73,7 +73,8 @@ impl<'a> Follower<'a> {
                     return Err(error.to_string());
                 }
                 Err(CommitError::Store(error)) => {
-                    // One quick failure is no outage, and the owner may just have replaced an object.
+                    // One quick failure is no outage, and the owner may just have replaced an
+                    // object.
                     if std::mem::replace(&mut has_failed, true) || self.was_slow(began) {
                         log_seldom!(warn, "the standby cannot follow: {error}");
                         (self.silent_since, self.is_following) = (now(), false);
