@@ -31,6 +31,8 @@ const ROOM_RETRY_AFTER: Micros = Micros(10_000);
 /// A chunk that is still needed makes way only when no reader has got room for this long. More
 /// readers than chunks would otherwise evict each other's after each fetch.
 const PREEMPTION_DELAY: Micros = Micros(250_000);
+/// A chunk whose readers have left it for this long makes way for a request at once.
+const ABANDONED_AFTER: Micros = Micros(1_000_000);
 const IN_FLIGHT_MAX: usize = 64;
 /// An upper estimate of the memory of an entry without its content.
 const ENTRY_BYTES: u64 = 1024;
@@ -118,6 +120,10 @@ pub(in crate::shard::fetch) struct ChunkCache {
     opening: HashMap<u32, CacheKey>,
 }
 
+fn is_finished(entry: &CacheEntry) -> bool {
+    entry.usage == Usage::Finished
+}
+
 fn footprint(download: &Download) -> Footprint {
     let (disk, memory) = match download {
         Download::Table { segment_bytes, .. } => {
@@ -175,9 +181,15 @@ impl ChunkCache {
     /// Requests a download for a reader, unless the cache or the queue is full.
     pub(super) fn request<I: Io>(&mut self, cx: &mut Context<'_, I>, key: CacheKey, get: Download) {
         let (size, now) = (footprint(&get), cx.events.now());
+        let is_abandoned = |it: &CacheEntry| {
+            is_finished(it)
+                || it.usage == Usage::Reading && now.since(it.used_at) >= ABANDONED_AFTER
+        };
         if self.in_flight < IN_FLIGHT_MAX
-            && (self.make_room(cx, size, Usage::Finished)
-                || now >= self.may_preempt_at && self.make_room(cx, size, Usage::Reading))
+            && (self.make_room(cx, size, is_finished)
+                || self.make_room(cx, size, is_abandoned)
+                || now >= self.may_preempt_at
+                    && self.make_room(cx, size, |it| it.usage <= Usage::Reading))
         {
             if key.chunk.is_some() {
                 self.may_preempt_at = now.plus(PREEMPTION_DELAY);
@@ -198,7 +210,7 @@ impl ChunkCache {
         key: CacheKey,
         get: Download,
     ) -> bool {
-        let fits = self.may_prefetch() && self.make_room(cx, footprint(&get), Usage::Finished);
+        let fits = self.may_prefetch() && self.make_room(cx, footprint(&get), is_finished);
         if fits {
             self.insert(cx, key, get, Usage::Prefetched);
         }
@@ -343,13 +355,13 @@ impl ChunkCache {
         let _ = self.link.orders.send(DownloadOrder::Get(entry.download.clone(), reply));
     }
 
-    /// Evicts the least recently used entries, with a usage up to `evicts`, until `size` fits.
+    /// Evicts the least recently used entries that `evicts` allows, until `size` fits.
     /// Evicts nothing if that is not enough. A chunk above the whole limit fits an empty cache.
     fn make_room<I: Io>(
         &mut self,
         cx: &mut Context<'_, I>,
         size: Footprint,
-        evicts: Usage,
+        evicts: impl Fn(&CacheEntry) -> bool,
     ) -> bool {
         let lacks = |used: u64, more: u64, max: u64| used > 0 && more > 0 && used + more > max;
         let (mut used, mut victims, now) = (self.reserved, Vec::new(), cx.events.now());
@@ -363,7 +375,7 @@ impl ChunkCache {
                 let entry = &self.entries[*key];
                 (lacks_memory || key.chunk.is_some())
                     && !matches!(entry.state, State::Downloading)
-                    && (entry.usage <= evicts || now.since(entry.used_at) >= WAIT_MAX)
+                    && (evicts(entry) || now.since(entry.used_at) >= WAIT_MAX)
                     && !self.files.iter().any(|(open, file)| open == *key && file.is_shared())
             };
             let Some(&key) = candidates.find(is_evictable) else { return false };

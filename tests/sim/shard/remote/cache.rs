@@ -47,8 +47,9 @@ fn more_readers_than_room_take_turns_within_the_limit() {
     for (offset, wire) in &mut readers {
         wire.send(&deferrable(&[part(tiered.tiered, *offset, 1)]));
     }
-    for _ in 0..20 {
-        tiered.run_ms(10);
+    for round in 0..20 {
+        tiered.run_ms(if round < 8 { 10 } else { 300 });
+        assert!(round >= 8 || tiered.ordered <= 4 + 2, "a reader has no time to finish its chunk");
         let chunks =
             tiered.in_flight.iter().filter(|(one, _)| matches!(one, Download::Chunk { .. }));
         assert!(chunks.count() + tiered.cached().len() <= 2);
