@@ -303,7 +303,8 @@ mod tests {
             ("flush.policy", "each"),
             ("message.timestamp.type", "LogAppendTime"),
         ];
-        for setting in SETTINGS {
+        // This one needs a store, so `tests/cli/remote/acks.rs` has its effect.
+        for setting in SETTINGS.iter().filter(|setting| setting.name != "remote.acks") {
             let known = others.iter().find(|(name, _)| *name == setting.name);
             let value = known.map_or("1234567", |(_, value)| value);
             let mut topic = vec![(setting.name, value)];
