@@ -149,11 +149,13 @@ fn check_one(
 }
 
 /// Checks that a transactional batch continues an open transaction, or has a grant to begin one.
+/// One from before a takeover needs a grant too: the coordinator's refusal makes its producer
+/// abort, whereas a sequence gap would be fatal for librdkafka.
 #[inline(never)]
 fn verify(producers: &Producers, summary: &BatchSummary) -> Result<(), AppendError> {
     let BatchSummary { producer_id, producer_epoch, .. } = *summary;
     producers.check_epoch(producer_id, producer_epoch)?;
-    let is_open = |known: &ProducerState| known.txn_first_offset >= 0;
+    let is_open = |known: &ProducerState| known.txn_first_offset >= producers.takeover_offset;
     let known = producers.known.get(&producer_id).filter(|known| known.epoch == producer_epoch);
     if known.is_some_and(is_open) || producers.transactions.is_granted(producer_id, producer_epoch)
     {

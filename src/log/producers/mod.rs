@@ -82,6 +82,8 @@ pub(in crate::log) struct Producers {
     rejected: RejectedFirstBatches,
     /// The producers that have sent nothing since a takeover.
     unheard: BTreeSet<i64>,
+    /// A transaction that began before this offset may have lost batches in that takeover.
+    takeover_offset: i64,
     transactions: UnstableTransactions,
     /// The eviction queue of producers with large windows. It may hold stale ids.
     deep: VecDeque<i64>,

@@ -8,6 +8,7 @@ impl Producers {
     /// Notes that acked batches from the offset `end` on may have been lost with their server.
     pub fn expect_gaps(&mut self, end: i64) {
         let is_silent = |it: &ProducerState| it.txn_first_offset < 0 && !it.has_batch_from(end);
+        self.takeover_offset = end;
         self.unheard =
             self.known.iter().filter(|(_, it)| is_silent(it)).map(|(id, _)| *id).collect();
     }
@@ -33,5 +34,35 @@ impl Producers {
     pub fn has_window_before(&self, producer_id: i64, offset: i64) -> bool {
         let oldest = self.known.get(&producer_id).and_then(|known| known.window.front());
         oldest.is_some_and(|batch| batch.last_offset < offset)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::format::batch::{Attributes, Codec, parse_header};
+    use crate::format::builder::BatchBuilder;
+    use crate::log::batches::BatchSummary;
+    use crate::types::{Micros, Offset};
+
+    fn batch(producer_id: i64, sequence: i32) -> BatchSummary {
+        let mut builder = BatchBuilder::new();
+        builder.producer(producer_id, 0, sequence);
+        builder.attributes(Attributes(0).with_transactional(true));
+        builder.append(None, None, &[], 0);
+        let header = parse_header(builder.finish(Codec::None, None).unwrap()).unwrap();
+        BatchSummary::of(&header).unwrap()
+    }
+
+    /// On a server, this state lasts only until the coordinator has written its abort marker.
+    #[test]
+    fn the_coordinator_answers_for_a_transaction_that_a_takeover_has_cut() {
+        let mut producers = Producers::new();
+        producers.stage(&batch(7, 0), Offset::ZERO, Micros(0));
+        assert!(!producers.needs_grant(&batch(7, 5)));
+        producers.expect_gaps(1);
+        producers.stage(&batch(8, 0), Offset::ZERO.next(), Micros(0));
+        assert!(producers.needs_grant(&batch(7, 5)));
+        assert!(!producers.needs_grant(&batch(8, 1)));
     }
 }
