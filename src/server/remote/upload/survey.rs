@@ -54,9 +54,10 @@ pub(super) async fn survey(cx: &Rc<UploadContext>, are_rewrites_due: bool) {
 fn throttle(cx: &UploadContext, partition: &Tracked) {
     let mut progress = partition.progress.borrow_mut();
     let view = progress.view.as_ref().filter(|view| view.state.mode == TieringMode::Copy);
-    // The bound must still hold just before the next survey.
-    let is_late = view.zip(cx.lag_max).is_some_and(|(view, most)| view.lag + cx.poll > most)
-        && !is_internal_topic(&partition.id.topic.name);
+    // The bound must still hold just before the next survey, which may be late.
+    let is_late =
+        view.zip(cx.lag_max).is_some_and(|(view, most)| view.lag + cx.poll * 3 / 2 > most)
+            && !is_internal_topic(&partition.id.topic.name);
     if std::mem::replace(&mut progress.is_throttled, is_late) != is_late {
         cx.link.order(&partition.id.entry, LogOrder::Throttle(is_late));
     }
