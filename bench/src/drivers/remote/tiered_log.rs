@@ -16,8 +16,9 @@ use crate::sys;
 
 /// The metrics page has the bytes that were transferred, and eviction is a part of retention.
 const FLAGS: &str = "--metrics=127.0.0.1:0 --retention-check-interval=200ms";
+/// Catching up may leave an empty active segment, so any greater size would keep a sealed one.
 const TIERED: [(&str, &str); 2] =
-    [("remote.storage.enable", "true"), ("local.retention.bytes", "1")];
+    [("remote.storage.enable", "true"), ("local.retention.bytes", "0")];
 const SEGMENT_BYTES_MIN: u64 = 1 << 20;
 const CACHE_DIR: &str = "remote-log-index-cache";
 const UPLOAD_TIMEOUT: Duration = Duration::from_secs(300);
