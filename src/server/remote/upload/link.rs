@@ -20,7 +20,7 @@ use crate::shard::upload::{
 use crate::types::{Handle, ShardId};
 
 /// The number of logs in one request, which bounds the time that a shard spends on it.
-const SURVEY_LOGS_MAX: usize = 128;
+const SURVEY_LOGS_MAX: usize = 256;
 
 pub(super) type Views = HashMap<Handle, Rc<LogView>>;
 

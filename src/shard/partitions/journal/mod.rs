@@ -186,6 +186,7 @@ impl Journals {
         {
             link.key = Some(key);
         }
+        let has_remote_acks = partition.has_remote_acks();
         let (Some(config), Some((log, link))) = (&self.config, partition.journaled()) else {
             return;
         };
@@ -202,8 +203,10 @@ impl Journals {
         let is_sole_writer =
             journal.last_writer.is_some_and(|(last, at)| last == slot && now >= at);
         let pool_part = if journal.has_direct_logs { 2 } else { POOL_PART };
+        // A tick takes unwritten bytes from memory, which spares it the opening of each log's file.
         let write_behind = journal.has_space
-            && journal.committer.last().logs >= config.write_behind_logs
+            && (journal.committer.last().logs >= config.write_behind_logs
+                || has_remote_acks && config.write_behind_logs < usize::MAX)
             && cx.pool.in_use() <= cx.pool.bytes_max() / pool_part;
         let is_usable = link.key.is_some()
             && !is_sole_writer
