@@ -6,6 +6,7 @@ Usage: scripts/failover_targets.py STORE_PORT DIR MEASUREMENT...
 
 import base64
 import contextlib
+import itertools
 import json
 import os
 import re
@@ -54,20 +55,20 @@ class Site:
         self.server = Server(self.owner, self.home, self.flags)
         wait_for("a tick", lambda: metric(self.server.page, 'remote_state{state="ok"'))
 
-    def load(self, setting: str, partitions: int, seconds: int, rounds: int = 1) -> list[str]:
-        """The command that sends 10,000 records of 1 KB per second."""
+    def load(self, setting: str, partitions: int, rate: int) -> list[str]:
+        """The command that sends `rate` requests per second, each with a record of 1 KB."""
         command = [f"{RINGLOG}-bench", "produce", "--json", "--server", self.server.address]
-        command += ["--rate", "10000", "--record", "1000", "--partitions", str(partitions)]
-        command += ["--seconds", str(seconds), "--rounds", str(rounds), "--dir", str(self.home)]
-        return [*command, "--topic-config", setting]
+        command += ["--rate", str(rate), "--record", "1000", "--partitions", str(partitions)]
+        return [*command, "--dir", str(self.home), "--topic-config", setting]
 
 
 def acks(site: Site) -> None:
-    for partitions in (1, 1000):
-        command = site.load(REMOTE_ACKS, partitions, 3, TRIALS)
+    for rate, partitions in itertools.product((1000, 10000), (1, 1000)):
+        command = [*site.load(REMOTE_ACKS, partitions, rate), "--seconds=3", f"--rounds={TRIALS}"]
         rows = json.loads(subprocess.check_output(command, stderr=subprocess.DEVNULL))["rows"]
         p50, p99 = ([it["row"]["latency"][at] / 1e3 for it in rows] for at in ("p50_us", "p99_us"))
-        print(f"Remote acks in ms, {partitions} partitions: p50 {spread(p50)}, p99 {spread(p99)}")
+        shape = f"{rate} requests/s, {partitions} partitions"
+        print(f"Remote acks in ms, {shape}: p50 {spread(p50)}, p99 {spread(p99)}")
 
 
 def others(site: Site) -> None:
@@ -99,7 +100,8 @@ def others(site: Site) -> None:
 
 def puts(site: Site) -> None:
     page, rates = site.server.page, []
-    with running(site.load(COPIED, 1000, 60), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL):
+    command = [*site.load(COPIED, 1000, 10000), "--seconds=60", "--rounds=1"]
+    with running(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL):
         wait_for("the load", lambda: metric(page, 'remote_bytes_total{operation="put"') > 2e7)
         for _ in range(TRIALS):
             began, before = time.monotonic(), metric(page, 'remote_requests_total{operation="put"')
