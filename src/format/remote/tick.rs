@@ -6,7 +6,7 @@
 
 use std::ops::Range;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 
 use super::document::Document;
 use super::key::{PartitionPrefix, UploadId};
@@ -19,7 +19,7 @@ pub(crate) const JOURNAL_DIR: &str = "journal";
 /// deleted, because that owner may be paused for any time.
 pub(crate) const FENCE: &[u8] = b"fence\n";
 /// The most bytes of records in one object.
-pub(crate) const TICK_OBJECT_BYTES: u64 = 4 << 20;
+pub(crate) const TICK_OBJECT_BYTES: u64 = 8 << 20;
 const SEQUENCE_DIGITS: usize = 20;
 
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -85,7 +85,9 @@ pub(crate) enum CutStatus {
     Dropped,
 }
 
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+/// Like an extent, this is stored as an array of its fields in order. With many partitions, the
+/// names would outweigh the records.
+#[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
 pub(crate) struct TailChange {
     pub log: PartitionPrefix,
     pub status: CutStatus,
@@ -95,13 +97,12 @@ pub(crate) struct TailChange {
     /// The segments before this base offset will not grow any more.
     pub active: i64,
     /// Empty if they have not changed.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub epochs: Vec<EpochStart>,
     pub extents: Vec<TickExtent>,
 }
 
 /// A range of a segment's `.log`. A log's last extent in a tick ends with a whole batch.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Deserialize)]
 pub(crate) struct TickExtent {
     /// The base offset of the segment.
     pub segment: i64,
@@ -114,6 +115,20 @@ pub(crate) struct TickExtent {
     /// Their position in the data object, or after the document.
     pub at: u64,
     pub crc: u32,
+}
+
+impl Serialize for TailChange {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let TailChange { log, status, log_start, end, active, epochs, extents } = self;
+        (log, status, log_start, end, active, epochs, extents).serialize(serializer)
+    }
+}
+
+impl Serialize for TickExtent {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let TickExtent { segment, end, position, bytes, object, at, crc } = self;
+        (segment, end, position, bytes, object, at, crc).serialize(serializer)
+    }
 }
 
 pub(crate) fn tick_key(sequence: u64) -> String {

@@ -38,7 +38,19 @@ pub fn tick_key(sequence: u64) -> String {
 /// A tick's document and the bytes after it. The document of a fence is null.
 pub fn split_tick(object: &[u8]) -> (Value, &[u8]) {
     let (line, rest) = object.split_at(object.iter().position(|byte| *byte == b'\n').unwrap() + 1);
-    (serde_json::from_slice::<Value>(line).map_or(Value::Null, |mut it| it["tick"].take()), rest)
+    let mut tick =
+        serde_json::from_slice::<Value>(line).map_or(Value::Null, |mut it| it["tick"].take());
+    for log in tick.get_mut("logs").and_then(Value::as_array_mut).into_iter().flatten() {
+        name_fields(log, "log status log_start end active epochs extents");
+        for extent in log["extents"].as_array_mut().unwrap() {
+            name_fields(extent, "segment end position bytes object at crc");
+        }
+    }
+    (tick, rest)
+}
+
+fn name_fields(array: &mut Value, names: &str) {
+    *array = names.split(' ').zip(items(array).cloned()).collect();
 }
 
 /// Returns true if this is a tick with records of the topic.

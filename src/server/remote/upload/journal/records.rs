@@ -41,13 +41,14 @@ pub(super) struct ReadObject {
 pub(super) fn pack(drafts: &mut [Draft]) -> Vec<PackedObject> {
     let total: u64 = drafts.iter().flat_map(|it| &it.change.extents).map(|it| it.bytes).sum();
     let (first, mut objects) = (u32::from(total > TICK_OBJECT_BYTES), Vec::<PackedObject>::new());
+    // Data objects are smaller than a tick's own, because several are in memory at once.
+    let bytes_max = if first == 0 { TICK_OBJECT_BYTES } else { TICK_OBJECT_BYTES / 2 };
     for (index, Draft { change, .. }) in drafts.iter_mut().enumerate() {
         for whole in std::mem::take(&mut change.extents) {
-            for position in whole.in_segment().step_by(TICK_OBJECT_BYTES as usize) {
-                let bytes = TICK_OBJECT_BYTES.min(whole.in_segment().end - position);
-                let mut object = objects
-                    .pop_if(|last| last.bytes + bytes <= TICK_OBJECT_BYTES)
-                    .unwrap_or_default();
+            for position in whole.in_segment().step_by(bytes_max as usize) {
+                let bytes = bytes_max.min(whole.in_segment().end - position);
+                let mut object =
+                    objects.pop_if(|last| last.bytes + bytes <= bytes_max).unwrap_or_default();
                 object.number = first + objects.len() as u32;
                 object.extents.push((index, change.extents.len()));
                 change.extents.push(TickExtent {
