@@ -66,9 +66,9 @@ def acks(site: Site) -> None:
     for rate, partitions in itertools.product((1000, 10000), (1, 1000)):
         command = [*site.load(REMOTE_ACKS, partitions, rate), "--seconds=3", f"--rounds={TRIALS}"]
         rows = json.loads(subprocess.check_output(command, stderr=subprocess.DEVNULL))["rows"]
-        p50, p99 = ([it["row"]["latency"][at] / 1e3 for it in rows] for at in ("p50_us", "p99_us"))
+        p50 = [it["row"]["latency"]["p50_us"] / 1e3 for it in rows]
         shape = f"{rate} requests/s, {partitions} partitions"
-        print(f"Remote acks in ms, {shape}: p50 {spread(p50)}, p99 {spread(p99)}")
+        print(f"Remote acks in ms, {shape}: p50 {spread(p50)}")
 
 
 def others(site: Site) -> None:
