@@ -15,7 +15,7 @@ use crate::format::remote::{Manifest, NodeState};
 use crate::log::{CopiedEnd, CopyState, SegmentPrefix};
 use crate::policy::tiering::TieringMode;
 use crate::shard::catalogue::TopicEntry;
-use crate::types::Handle;
+use crate::types::{Handle, Micros};
 
 /// Makes all shards note their logs' durable ends, as one consistent cut.
 ///
@@ -63,6 +63,8 @@ pub(crate) enum UploadOrder {
     Attach {
         closed: Sender<ClosedLog>,
         signal: Arc<CutSignal>,
+        /// A log refuses appends while it has an uncopied record that is older than this.
+        lag_max: Option<Micros>,
     },
     /// Asks for each log's part of the last cut, from the given offset on.
     Cut {
@@ -97,8 +99,6 @@ pub(crate) enum LogOrder {
     Halted,
     /// While this is set, the cleaner may not swap segments.
     Pin(bool),
-    /// While this is set, the log refuses appends because of `--remote-lag-max`.
-    Throttle(bool),
     /// This manifest is committed and saved, so the log may evict its segments.
     Committed(Arc<Manifest>),
 }

@@ -40,7 +40,7 @@ impl Partition {
         now: Micros,
         wall: WallMs,
     ) -> Result<Staged, AppendError> {
-        let last = self.admit(&batches).inspect_err(|_| {
+        let last = self.admit(&batches, now).inspect_err(|_| {
             self.counters.refused += 1;
             batches.checked.iter().for_each(|summary| self.producers.note_rejected(summary));
         })?;
@@ -205,9 +205,16 @@ impl Partition {
 
     /// Checks the log's state and limits, and returns the last offset that the append would get.
     #[inline(always)]
-    pub(super) fn admit(&self, batches: &AppendBatches) -> Result<Offset, AppendError> {
+    pub(super) fn admit(
+        &self,
+        batches: &AppendBatches,
+        now: Micros,
+    ) -> Result<Offset, AppendError> {
         self.check_accepts_appends()?;
         self.remote.check_accepts_appends()?;
+        if self.remote.lag_max().is_some_and(|most| self.copy_lags_beyond(most, now)) {
+            return Err(AppendError::RemoteLag);
+        }
         let len_max = self.common.config.max_message_bytes;
         let long = batches.checked.iter().map(|s| s.len as usize).find(|len| *len > len_max);
         if let Some(len) = long {

@@ -133,6 +133,17 @@ impl Partition {
         self.remote.refuse_appends(why);
     }
 
+    /// Rejects appends to a copied log while it has an uncopied record that is older than this.
+    pub(crate) fn limit_lag(&mut self, most: Option<Micros>) {
+        self.remote.limit_lag(most);
+    }
+
+    #[inline(never)]
+    pub(super) fn copy_lags_beyond(&self, most: Micros, now: Micros) -> bool {
+        let since = self.remote.uncopied_since(self.log_start(), self.staged_end());
+        self.config().tiering.copies() && since.is_some_and(|since| now.since(since) > most)
+    }
+
     /// Describes what can be copied now.
     #[doc(hidden)]
     pub fn to_copy(&self) -> CopyState {

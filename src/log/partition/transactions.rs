@@ -104,7 +104,7 @@ impl Partition {
         now: Micros,
         wall: WallMs,
     ) -> Result<Staged, AppendError> {
-        let last = self.admit(&batches)?;
+        let last = self.admit(&batches, now)?;
         for summary in batches.summaries().iter() {
             self.producers.check_epoch(summary.producer_id, summary.producer_epoch)?;
         }

@@ -40,18 +40,20 @@ impl Producers {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::format::batch::{Attributes, Codec, parse_header};
-    use crate::format::builder::BatchBuilder;
     use crate::log::batches::BatchSummary;
     use crate::types::{Micros, Offset};
 
-    fn batch(producer_id: i64, sequence: i32) -> BatchSummary {
-        let mut builder = BatchBuilder::new();
-        builder.producer(producer_id, 0, sequence);
-        builder.attributes(Attributes(0).with_transactional(true));
-        builder.append(None, None, &[], 0);
-        let header = parse_header(builder.finish(Codec::None, None).unwrap()).unwrap();
-        BatchSummary::of(&header).unwrap()
+    fn batch(producer_id: i64, base_sequence: i32) -> BatchSummary {
+        BatchSummary {
+            len: 100,
+            records: 1,
+            last_offset_delta: 0,
+            max_timestamp: 0,
+            producer_id,
+            producer_epoch: 0,
+            base_sequence,
+            transactional: true,
+        }
     }
 
     /// On a server, this state lasts only until the coordinator has written its abort marker.

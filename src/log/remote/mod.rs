@@ -41,6 +41,8 @@ pub(super) struct RemoteTier {
     /// Recovery has put the high watermark here, although readers may see only copied records.
     unconfirmed_end: Offset,
     refusal: Option<AppendRefusal>,
+    /// Appends are refused while an uncopied record is older than this.
+    lag_max: Option<Micros>,
     uncopied: UncopiedTimes,
 }
 
@@ -147,6 +149,15 @@ impl RemoteTier {
 
     pub fn refuse_appends(&mut self, why: Option<AppendRefusal>) {
         self.refusal = why;
+    }
+
+    pub fn limit_lag(&mut self, most: Option<Micros>) {
+        self.lag_max = most;
+    }
+
+    #[inline]
+    pub fn lag_max(&self) -> Option<Micros> {
+        self.lag_max
     }
 
     #[inline]

@@ -29,8 +29,6 @@ pub(super) struct RemoteCopy {
     pub copied: CopiedEnd,
     /// Acks and readers wait for the copy.
     has_remote_acks: bool,
-    /// The upload lag exceeds `--remote-lag-max`. [`OpenPartition::apply_refusal`] acts on this.
-    pub is_throttled: bool,
     /// Nothing is copied until a restart.
     pub is_halted: bool,
 }
@@ -75,11 +73,7 @@ impl OpenPartition {
     ) -> OpenPartition {
         log.swap_gate_mut().note_new_settings();
         let has_remote_acks = spec.marks.remote_acks.load(Relaxed);
-        if has_remote_acks {
-            log.show_only_copied_from_start();
-        } else if log.config().tiering.copies() {
-            log.expect_sequence_gaps();
-        }
+        prepare_recovered(&mut log, has_remote_acks);
         OpenPartition {
             handle: spec.handle,
             settings: spec.settings.clone(),
@@ -96,7 +90,6 @@ impl OpenPartition {
                 cut: log.durable_prefix(),
                 copied: CopiedEnd::default(),
                 has_remote_acks,
-                is_throttled: false,
                 is_halted: false,
             },
             retain_at,
@@ -224,7 +217,11 @@ impl OpenPartition {
     /// The internal topics are always copied, because a restore needs them.
     pub(super) fn is_copied(&self) -> bool {
         let tiering = &self.log.config().tiering;
-        tiering.copies() || tiering.has_store && (self.holds_groups || self.is_closed_to_clients)
+        tiering.copies() || tiering.has_store && self.is_internal()
+    }
+
+    fn is_internal(&self) -> bool {
+        self.holds_groups || self.is_closed_to_clients
     }
 
     #[inline]
@@ -255,10 +252,11 @@ impl OpenPartition {
             .then(|| self.log.segment_base_of(self.copy.copied.end))
     }
 
-    /// Tells the log whether to refuse appends. A log that was just opened does not know.
-    pub(super) fn apply_refusal(&mut self, is_fenced: bool) {
-        let lag = self.copy.is_throttled.then_some(AppendRefusal::Lag);
-        self.log.refuse_appends(is_fenced.then_some(AppendRefusal::Fenced).or(lag));
+    /// Tells the log when to refuse appends. A log that was just opened does not know.
+    pub(super) fn apply_refusal(&mut self, is_fenced: bool, lag_max: Option<Micros>) {
+        self.log.refuse_appends(is_fenced.then_some(AppendRefusal::Fenced));
+        // Consumers must continue and transactions must end during an outage.
+        self.log.limit_lag(lag_max.filter(|_| !self.is_internal()));
     }
 
     pub(super) fn watch(&mut self, watch: Watch, is_running: impl Fn(u32) -> bool) -> bool {
@@ -334,9 +332,7 @@ impl OpenPartition {
         if self.is_copied() {
             self.log.set_copied_end(self.copy.copied);
         }
-        if self.copy.has_remote_acks {
-            self.log.show_only_copied_from_start();
-        }
+        prepare_recovered(&mut self.log, self.copy.has_remote_acks);
     }
 
     /// Publishes the offsets, fires the watchers, and tells the control thread what it must know.
@@ -396,5 +392,14 @@ fn state_mark(state: &PartitionState) -> i64 {
         PartitionState::ReadOnly => 1,
         PartitionState::NoSpace => 2,
         PartitionState::Poisoned { .. } => STATE_POISONED,
+    }
+}
+
+/// A recovered log may be ahead of the bucket or, after a takeover, behind its producers.
+fn prepare_recovered(log: &mut Partition, has_remote_acks: bool) {
+    if has_remote_acks {
+        log.show_only_copied_from_start();
+    } else if log.config().tiering.copies() {
+        log.expect_sequence_gaps();
     }
 }

@@ -17,6 +17,7 @@ use crate::types::{AckLevel, Handle, Micros, Offset, WallMs};
 #[derive(Default)]
 pub(super) struct Uploads {
     is_fenced: bool,
+    lag_max: Option<Micros>,
     closed: Option<Sender<ClosedLog>>,
     signal: Option<Arc<CutSignal>>,
     /// The number of the last cut that this shard has taken.
@@ -36,7 +37,7 @@ pub(in crate::shard) struct UncopiedAck {
 
 impl Uploads {
     pub fn apply_refusal(&self, partition: &mut OpenPartition) {
-        partition.apply_refusal(self.is_fenced);
+        partition.apply_refusal(self.is_fenced, self.lag_max);
     }
 
     /// Takes the clients' durable acks out of `acks`. It also asks for a tick for records that
@@ -114,8 +115,10 @@ impl Partitions {
 
     pub fn upload(&mut self, order: UploadOrder, now: Micros, wall: WallMs) {
         match order {
-            UploadOrder::Attach { closed, signal } => {
+            UploadOrder::Attach { closed, signal, lag_max } => {
                 (self.uploads.closed, self.uploads.signal) = (Some(closed), Some(signal));
+                self.uploads.lag_max = lag_max;
+                self.apply_refusals();
             }
             UploadOrder::Survey { handles, to } => {
                 let open = |handle| self.partition(handle).filter(|it| it.closing() == Closing::No);
@@ -143,10 +146,14 @@ impl Partitions {
             }
             UploadOrder::Fence => {
                 self.uploads.is_fenced = true;
-                self.slots.iter_mut().flatten().for_each(|one| self.uploads.apply_refusal(one));
+                self.apply_refusals();
             }
             UploadOrder::Log(handle, order) => self.apply_order(handle, order, now, wall),
         }
+    }
+
+    fn apply_refusals(&mut self) {
+        self.slots.iter_mut().flatten().for_each(|one| self.uploads.apply_refusal(one));
     }
 
     fn partition(&self, handle: Handle) -> Option<&OpenPartition> {
@@ -172,7 +179,6 @@ impl Partitions {
         let (closing, log) = (partition.closing(), partition.log_mut());
         match order {
             LogOrder::Pin(is_pinned) => log.swap_gate_mut().set_uploading(is_pinned),
-            LogOrder::Throttle(is_throttled) => partition.copy_mut().is_throttled = is_throttled,
             LogOrder::Copied(end) => partition.set_copied(end),
             LogOrder::Halted => partition.copy_mut().is_halted = true,
             _ if closing != Closing::No => {}
@@ -184,7 +190,6 @@ impl Partitions {
             LogOrder::RollBefore(_) => {}
             LogOrder::Committed(manifest) => log.set_remote(manifest, wall),
         }
-        self.uploads.apply_refusal(partition);
         self.schedule(slot);
     }
 }

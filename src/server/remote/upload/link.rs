@@ -17,7 +17,7 @@ use crate::shard::upload::{
     ClosedLog, CutSignal, Inventory, LogCut, LogOrder, LogView, UnwrittenRange, UploadCall,
     UploadOrder, WrittenTick,
 };
-use crate::types::{Handle, ShardId};
+use crate::types::{Handle, Micros, ShardId};
 
 /// The number of logs in one request, which bounds the time that a shard spends on it.
 const SURVEY_LOGS_MAX: usize = 256;
@@ -32,11 +32,16 @@ pub(super) struct UploadMailboxes {
 }
 
 impl UploadMailboxes {
-    pub fn attach(control: SyncSender<FromShard>, shards: Vec<ShardBox>) -> UploadMailboxes {
+    pub fn attach(
+        control: SyncSender<FromShard>,
+        shards: Vec<ShardBox>,
+        lag_max: Option<Micros>,
+    ) -> UploadMailboxes {
         let (to, closed) = channel();
         let signal = Arc::<CutSignal>::default();
         for shard in &shards {
-            send(shard, UploadOrder::Attach { closed: to.clone(), signal: Arc::clone(&signal) });
+            let (closed, signal) = (to.clone(), Arc::clone(&signal));
+            send(shard, UploadOrder::Attach { closed, signal, lag_max });
         }
         UploadMailboxes { control, shards, closed, signal }
     }

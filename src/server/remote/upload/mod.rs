@@ -48,6 +48,7 @@ use super::store::Store;
 use crate::server::config::remote::RemoteConfig;
 use crate::shard::mailbox::{FromShard, ShardBox};
 use crate::shard::upload::Inventory;
+use crate::types::Micros;
 use link::{UploadLink, UploadMailboxes};
 use shared::{Health, UploadContext};
 use transfer::Transfers;
@@ -140,7 +141,10 @@ impl UploadThread {
         if dirs.iter().any(|dir| divergence::has_replace_request(dir)) {
             committer.allow_backup();
         }
-        let mailboxes = UploadMailboxes::attach(control, shards);
+        // The last append that a log accepts is acked a little later.
+        let lag_max = config.lag_max.map(|most| most - poll_interval(&config));
+        let lag_max = lag_max.map(|most| Micros(most.as_micros() as u64));
+        let mailboxes = UploadMailboxes::attach(control, shards, lag_max);
         let mut health = Health::default();
         if let Some(why) = committer.fenced() {
             tracing::error!("{why}");
@@ -167,8 +171,7 @@ impl UploadThread {
         let cx = UploadContext {
             url: self.store.url().to_owned(),
             interval: self.config.interval,
-            poll: POLL_MAX.min(self.config.interval / 4),
-            lag_max: self.config.lag_max,
+            poll: poll_interval(&self.config),
             link: UploadLink::new(self.mailboxes),
             transfers: Transfers::new(self.store, self.large_max, self.config.rate),
             jobs: Semaphore::new(JOBS_MAX),
@@ -193,6 +196,10 @@ impl UploadThread {
         };
         run(Rc::new(cx), self.committer, self.config.standby_after, self.stopped).await
     }
+}
+
+fn poll_interval(config: &RemoteConfig) -> Duration {
+    POLL_MAX.min(config.interval / 4)
 }
 
 async fn run(

@@ -29,9 +29,8 @@ pub(super) struct UploadContext {
     pub first_dir: PathBuf,
     /// The greatest time between ticks.
     pub interval: Duration,
-    /// The time between surveys, and the least between commits of the root.
+    /// The least time between surveys, and between commits of the root.
     pub poll: Duration,
-    pub lag_max: Option<Duration>,
     /// The number of a large tick's objects that are in memory at once.
     pub tick_objects_max: usize,
     pub link: UploadLink,

@@ -1,16 +1,16 @@
-//! Surveys the logs regularly: starts their jobs, enforces `--remote-lag-max`, and publishes the
-//! status. It never waits for the store, so a hung request shows as a growing lag.
+//! Surveys the logs regularly: starts their jobs, and publishes the status. It never waits for the
+//! store, so a hung request shows as a growing lag.
 
 use std::rc::Rc;
-
-use ringlog_kafka::stored::is_internal_topic;
+use std::time::Duration;
 
 use super::shared::UploadContext;
-use super::tracked::Tracked;
 use super::{catch_up, job};
 use crate::policy::tiering::TieringMode;
 use crate::server::remote::host::{now, sleep};
-use crate::shard::upload::LogOrder;
+
+/// A survey delays the ticks by its CPU time, so a large one is repeated less often.
+const PAUSE_PER_LOG: Duration = Duration::from_micros(250);
 
 pub(super) async fn run(cx: Rc<UploadContext>) {
     let mut due_at = now();
@@ -23,7 +23,8 @@ pub(super) async fn run(cx: Rc<UploadContext>) {
             cx.link.signal().request_tick();
         }
         survey(&cx, are_rewrites_due).await;
-        sleep(cx.poll.min(due_at.saturating_duration_since(now()))).await;
+        let pause = cx.poll.max(PAUSE_PER_LOG * cx.topics.borrow().partitions.len() as u32);
+        sleep(pause.min(due_at.saturating_duration_since(now()))).await;
     }
 }
 
@@ -41,24 +42,9 @@ pub(super) async fn survey(cx: &Rc<UploadContext>, are_rewrites_due: bool) {
         let view = views.get(&partition.id.entry.handle).cloned();
         view.iter().for_each(|view| catch_up::step(cx, partition, view));
         partition.progress.borrow_mut().view = view;
-        throttle(cx, partition);
         if cx.may_upload() {
             job::start_if_due(cx, partition, are_rewrites_due);
         }
     }
     cx.publish();
-}
-
-/// The internal topics are exempt, so that consumers continue and transactions end during an
-/// outage.
-fn throttle(cx: &UploadContext, partition: &Tracked) {
-    let mut progress = partition.progress.borrow_mut();
-    let view = progress.view.as_ref().filter(|view| view.state.mode == TieringMode::Copy);
-    // The bound must still hold just before the next survey, which may be late.
-    let is_late =
-        view.zip(cx.lag_max).is_some_and(|(view, most)| view.lag + cx.poll * 3 / 2 > most)
-            && !is_internal_topic(&partition.id.topic.name);
-    if std::mem::replace(&mut progress.is_throttled, is_late) != is_late {
-        cx.link.order(&partition.id.entry, LogOrder::Throttle(is_late));
-    }
 }

@@ -116,7 +116,6 @@ pub(super) struct CopyProgress {
     pub told_end: Option<i64>,
     /// The number of the cleaner's swaps that a job has compared with the copy.
     pub checked_swaps: u64,
-    pub is_throttled: bool,
     pub error: Option<StoreError>,
     pub failures: u32,
     pub retry_at: Option<Instant>,
