@@ -162,6 +162,7 @@ impl<I: Io> Shard<I> {
     fn step_remote_acks(&mut self) {
         let now = self.events.now();
         for ack in self.log_events.uncopied.drain(..) {
+            self.connections.note_remote_ack(RequestId::of(ack.ack.waiter).conn);
             self.remote_acks.hold(HeldResponse::Ack(ack), &mut self.partitions, now);
         }
         for covered in self.remote_acks.take_covered(&self.partitions) {

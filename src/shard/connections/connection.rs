@@ -20,6 +20,9 @@ use crate::types::Micros;
 /// With this many bytes of unsent responses, no more requests are read: a peer that does not read
 /// must not take the memory of others.
 const UNSENT_BYTES_MAX: u64 = 64 << 10;
+/// Each partition of a Kafka request is an entry of the queue. With remote acks, a producer's five
+/// requests for 1,000 partitions must fit, or each would wait for a tick of its own.
+const REMOTE_PIPELINE_FACTOR: usize = 32;
 
 /// A produce or fetch response whose latencies are recorded once its last byte is sent.
 #[derive(Copy, Clone, Debug)]
@@ -66,6 +69,8 @@ pub(super) struct Connection {
     is_closing: bool,
     /// The connection is in the shard's list of those with responses to send.
     is_scheduled: bool,
+    /// One of its acks has had to wait for the bucket.
+    has_remote_acks: bool,
 }
 
 impl Connection {
@@ -84,6 +89,7 @@ impl Connection {
             is_draining: false,
             is_closing: false,
             is_scheduled: false,
+            has_remote_acks: false,
         }
     }
 
@@ -149,6 +155,26 @@ impl Connection {
     /// Returns the previous value.
     pub fn set_scheduled(&mut self, is_scheduled: bool) -> bool {
         std::mem::replace(&mut self.is_scheduled, is_scheduled)
+    }
+
+    /// Returns true the first time.
+    pub fn note_remote_ack(&mut self) -> bool {
+        !std::mem::replace(&mut self.has_remote_acks, true)
+    }
+
+    /// Returns true if no further request may be read until one has been answered.
+    #[inline]
+    pub fn is_pipeline_full(&self, in_flight_max: usize) -> bool {
+        let entries = self.requests.len();
+        entries >= in_flight_max
+            && (!self.has_remote_acks || entries >= REMOTE_PIPELINE_FACTOR * in_flight_max)
+    }
+
+    /// The part of the shard's memory for requests that this connection may fill. Acks that wait
+    /// for a hung store must leave some to the other topics.
+    #[inline]
+    pub fn share_of(&self, decoded_bytes_max: usize) -> usize {
+        if self.has_remote_acks { decoded_bytes_max / 2 } else { decoded_bytes_max }
     }
 
     pub fn block_on(&mut self, frame: Slice) {

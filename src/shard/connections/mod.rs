@@ -212,6 +212,13 @@ impl Connections {
         }
     }
 
+    /// Gives a connection the limits for acks that wait for the bucket.
+    pub fn note_remote_ack(&mut self, id: ConnId) {
+        if self.get(id).is_some_and(Connection::note_remote_ack) {
+            self.to_read.push_back(id);
+        }
+    }
+
     /// Reads no further request from a connection until all earlier ones are finished.
     pub fn pause_until_drained(&mut self, id: ConnId) {
         self.get(id).into_iter().for_each(Connection::pause_until_drained);

@@ -60,7 +60,7 @@ impl Connections {
         if connection.is_blocked() {
             return connection.take_blocked_frame();
         }
-        if connection.requests().len() >= cx.config.in_flight_max || connection.has_send_backlog() {
+        if connection.is_pipeline_full(cx.config.in_flight_max) || connection.has_send_backlog() {
             return None;
         }
         if taken >= REQUESTS_PER_ITERATION {
@@ -107,7 +107,8 @@ impl Connections {
             || cost == Cost::APPEND
             || is_past_bound;
         let is_only = connection.requests().is_empty();
-        if !may_respond || !self.decoded.admits(cost, is_only, self.limits.decoded_bytes_max) {
+        let bytes_max = connection.share_of(self.limits.decoded_bytes_max);
+        if !may_respond || !self.decoded.admits(cost, is_only, bytes_max) {
             self.wait_for_memory(cx, id);
             return None;
         }

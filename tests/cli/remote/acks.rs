@@ -1,7 +1,12 @@
 //! `remote.acks`: nobody learns of a record or a commit before the bucket has it.
 
+use std::io::Write;
+use std::net::TcpStream;
 use std::thread::{ScopedJoinHandle, scope};
 
+use ringlog::format::batch::Codec;
+use ringlog::format::builder::BatchBuilder;
+use ringlog::protocol::stats::flags;
 use ringlog_client::Isolation::{ReadCommitted, ReadUncommitted};
 use ringlog_client::blocking::Client;
 
@@ -10,7 +15,8 @@ use super::site::{Site, wait_until};
 use super::stored::has_records;
 use super::upload::{alter, create};
 use crate::aborted::{assert_committed, producer, read, send};
-use crate::support::process::Server;
+use crate::support::kafka::produce;
+use crate::support::process::{Server, free_address};
 use crate::support::s3::Fault;
 
 pub(super) const REMOTE_ACKS: (&str, &str) = ("remote.acks", "true");
@@ -54,6 +60,28 @@ fn an_ack_and_the_readers_wait_for_the_bucket_but_other_topics_do_not() {
     server.kill();
     assert_eq!(restore(&site, "b", &["--force"]).0, 0);
     assert_eq!(read(&site.serve("b", &[]), ReadUncommitted), "a1 a2");
+}
+
+#[test]
+fn a_deep_pipeline_shares_a_tick_and_leaves_memory_to_other_topics() {
+    let (site, address, mut builder) = (Site::new(), free_address(), BatchBuilder::new());
+    let server = site.serve_small("a", &["--kafka", &address]);
+    create(&server, &[REMOTE_ACKS]);
+    server.client().create_topic("local", 1, &[]).unwrap();
+    hold_ticks_of(&site, "t", || Fault::Pause);
+    builder.append(None, None, &[], 1_000);
+    let requests = produce(9, -1, &[(0, builder.finish(Codec::None, None).unwrap())]).repeat(5000);
+    let mut socket = TcpStream::connect(&address).unwrap();
+    socket.set_nonblocking(true).unwrap();
+    let mut sent = 0;
+    // With only `--in-flight-max` requests, the memory would never run out.
+    wait_until(&server, "the pipeline has used its memory", || {
+        sent += socket.write(&requests[sent..]).unwrap_or(0);
+        let counters = server.client().stats(flags::COUNTERS).unwrap().counters;
+        counters.iter().any(|(name, count)| name == "backpressure" && *count > 0)
+    });
+    append(&server, "local", "a b c");
+    assert!(socket.peek(&mut [0]).is_err(), "the other topic has waited for the timeout");
 }
 
 #[test]

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
+use crate::support::confine::with_data_limit;
 use crate::support::process::Server;
 use crate::support::s3::S3;
 
@@ -39,6 +40,14 @@ impl Site {
 
     pub fn serve_sharded(&self, name: &str, shards: usize, args: &[&str]) -> Server {
         Server::start(&self.path(name), shards, args, |command| self.add_store(command.envs(QUICK)))
+    }
+
+    /// Starts a server with one shard in 128 MiB.
+    pub fn serve_small(&self, name: &str, args: &[&str]) -> Server {
+        Server::start(&self.path(name), 1, args, |command| {
+            self.add_store(command.envs(QUICK));
+            with_data_limit(command, 128 << 20);
+        })
     }
 
     /// Starts a server with two shards and `--standby`, and does not wait for it.
