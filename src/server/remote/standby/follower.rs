@@ -25,7 +25,7 @@ use crate::server::remote::restore::{
 use crate::server::remote::store::{StoreError, StoreErrorKind};
 use crate::throttle::log_seldom;
 
-/// While ticks arrive, only one in this many polls reads the root.
+/// At least one in this many polls reads the root.
 const POLLS_PER_ROOT: u32 = 16;
 
 pub(super) struct Follower<'a> {
@@ -36,6 +36,8 @@ pub(super) struct Follower<'a> {
     access: Option<AccessCopy>,
     /// The root and the next sequence number that were last seen.
     position: Option<(UploadId, u64)>,
+    /// The replica has all up to that position.
+    is_updated: bool,
     silent_since: Instant,
     /// The start of the last poll that has read the root.
     checked_at: Instant,
@@ -51,6 +53,7 @@ impl<'a> Follower<'a> {
             replica: None,
             access: None,
             position: None,
+            is_updated: false,
             silent_since: now(),
             checked_at: now(),
             polls_until_root: 0,
@@ -79,7 +82,7 @@ impl<'a> Follower<'a> {
                         log_seldom!(warn, "the standby cannot follow: {error}");
                         (self.silent_since, self.is_following) = (now(), false);
                     }
-                    self.polls_until_root = 0;
+                    (self.polls_until_root, self.is_updated) = (0, false);
                 }
                 Err(refusal) => log_seldom!(warn, "{refusal}"),
             }
@@ -122,7 +125,10 @@ impl<'a> Follower<'a> {
             polled => polled?,
         }
         require_topics(store, &self.view.head).map_err(CommitError::Refused)?;
-        self.update().await?;
+        if !self.is_updated {
+            self.update().await?;
+            self.is_updated = true;
+        }
         self.report(began);
         let own_roots = Committer::unfinished_restore(&self.standby.dirs[0])?;
         let is_complete = outside_cut(&self.view.head).next().is_none();
@@ -149,7 +155,10 @@ impl<'a> Follower<'a> {
     async fn poll(&mut self, needs_root: bool) -> Result<(), StoreError> {
         let (store, began) = (&self.standby.store, now());
         // The next tick may be missing because it is deleted already, which only the root tells.
-        let is_overdue = began >= self.silent_since + 2 * self.interval();
+        // It is large, so it is read again only when the silence has doubled.
+        let checked = self.checked_at.saturating_duration_since(self.silent_since);
+        let is_overdue = began >= self.silent_since + 2 * checked.max(self.interval())
+            || self.deadline().is_some_and(|deadline| began >= deadline);
         let mut needs_root = needs_root || is_overdue || self.polls_until_root == 0;
         if !needs_root {
             self.polls_until_root -= 1;
@@ -162,7 +171,7 @@ impl<'a> Follower<'a> {
         }
         let position = (self.view.checkpoint.root.commit, self.view.head.journal.next);
         if self.position.replace(position) != Some(position) {
-            self.silent_since = now();
+            (self.silent_since, self.is_updated) = (now(), false);
             self.standby.monitor.update_standby(|status| status.heard_at = now());
         } else if self.was_slow(began) {
             self.silent_since = now();
@@ -223,7 +232,7 @@ impl<'a> Follower<'a> {
     async fn take_over(&mut self, mut attempts: usize) -> Result<(), CommitError> {
         let (store, mut damage) = (&self.standby.store, DamagePolicy::default());
         let replica = self.replica.as_mut().expect("it was just updated");
-        self.polls_until_root = 0;
+        (self.polls_until_root, self.is_updated) = (0, false);
         let takeover = loop {
             attempts -= 1;
             match Takeover::begin(store, &mut self.view, replica, &mut damage).await {
