@@ -6,7 +6,7 @@
 use std::io::ErrorKind;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, Weak};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
@@ -119,18 +119,38 @@ fn warn_unless_missing(path: &Path, removed: std::io::Result<()>) {
     }
 }
 
+/// The buffers of finished chunks, which spare the next ones their page faults. They are freed when
+/// no download runs.
+#[derive(Default)]
+struct SpareBuffers(Mutex<Vec<Vec<u8>>>);
+
+impl SpareBuffers {
+    fn take(&self) -> Vec<u8> {
+        self.0.lock().ok().and_then(|mut all| all.pop()).unwrap_or_default()
+    }
+
+    fn put(&self, buffer: Vec<u8>) {
+        if let Ok(mut all) = self.0.lock() {
+            all.push(buffer);
+        }
+    }
+}
+
 /// Runs up to `downloads_max` downloads at once, in the order in which they were asked for.
 async fn serve(store: Store, mut orders: UnboundedReceiver<DownloadOrder>, downloads_max: usize) {
     let shared = Arc::new((store, Semaphore::new(downloads_max), Hedge::default()));
+    let mut running = Weak::new();
     while let Some(order) = orders.recv().await {
         match order {
             DownloadOrder::Remove(path) => warn_unless_missing(&path, host().remove(&path)),
             DownloadOrder::Get(download, reply) => {
                 let shared = Arc::clone(&shared);
+                let spare: Arc<SpareBuffers> = running.upgrade().unwrap_or_default();
+                running = Arc::downgrade(&spare);
                 tokio::spawn(async move {
                     let (store, permits, hedge) = &*shared;
                     let _permit = permits.acquire().await;
-                    reply.send(get_checked(store, hedge, &download).await);
+                    reply.send(get_checked(store, hedge, &spare, &download).await);
                 });
             }
         }
@@ -138,9 +158,16 @@ async fn serve(store: Store, mut orders: UnboundedReceiver<DownloadOrder>, downl
 }
 
 /// Downloads a damaged object a second time, because the network may have damaged it.
-async fn get_checked(store: &Store, hedge: &Hedge, download: &Download) -> Downloaded {
-    let result = match get(store, hedge, download).await {
-        Err(error) if error.kind == StoreErrorKind::Invalid => get(store, hedge, download).await,
+async fn get_checked(
+    store: &Store,
+    hedge: &Hedge,
+    spare: &SpareBuffers,
+    download: &Download,
+) -> Downloaded {
+    let result = match get(store, hedge, spare, download).await {
+        Err(error) if error.kind == StoreErrorKind::Invalid => {
+            get(store, hedge, spare, download).await
+        }
         result => result,
     };
     result.unwrap_or_else(|error| {
@@ -152,7 +179,12 @@ async fn get_checked(store: &Store, hedge: &Hedge, download: &Download) -> Downl
     })
 }
 
-async fn get(store: &Store, hedge: &Hedge, download: &Download) -> Result<Downloaded, StoreError> {
+async fn get(
+    store: &Store,
+    hedge: &Hedge,
+    spare: &SpareBuffers,
+    download: &Download,
+) -> Result<Downloaded, StoreError> {
     match download.clone() {
         Download::Table { object, segment_bytes } => {
             let table: ChunkTable = hedge.run(|| store.get_document(&object)).await?;
@@ -163,9 +195,12 @@ async fn get(store: &Store, hedge: &Hedge, download: &Download) -> Result<Downlo
             Ok(Downloaded::Table(table))
         }
         Download::Chunk { object, range, crc, path } => {
-            let chunk = hedge.run(|| store.get_range(&object, range.clone())).await?;
-            let saved = blocking(move || save(&chunk, range, crc, path)).await;
-            saved.map_err(|error| local(error.to_string()))?.map(Downloaded::Chunk)
+            let request = || store.get_range_into(&object, range.clone(), spare.take());
+            let chunk = hedge.run(request).await?;
+            let saving = blocking(move || (save(&chunk, range, crc, path), chunk));
+            let (saved, buffer) = saving.await.map_err(|error| local(error.to_string()))?;
+            spare.put(buffer);
+            saved.map(Downloaded::Chunk)
         }
     }
 }

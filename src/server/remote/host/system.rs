@@ -8,7 +8,9 @@ use std::path::Path;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use futures_util::future::BoxFuture;
-use rustix::fs::{Advice, AtFlags, Mode, OFlags, fadvise, openat, renameat, unlinkat};
+use rustix::fs::{
+    Advice, AtFlags, FallocateFlags, Mode, OFlags, fadvise, fallocate, openat, renameat, unlinkat,
+};
 use rustix::io::{ReadWriteFlags, preadv2};
 
 use super::{Host, LocalDir, LocalFile};
@@ -61,7 +63,10 @@ impl Host for System {
 
     fn write(&self, path: &Path, bytes: &[u8]) -> io::Result<()> {
         path.parent().map_or(Ok(()), std::fs::create_dir_all)?;
-        std::fs::write(path, bytes)
+        let mut file = File::create(path)?;
+        // One allocation costs less than a reservation for each block. The write reports errors.
+        let _ = fallocate(&file, FallocateFlags::empty(), 0, bytes.len() as u64);
+        file.write_all(bytes)
     }
 
     fn write_secret(&self, path: &Path, bytes: &[u8]) -> io::Result<()> {

@@ -86,20 +86,30 @@ impl Store {
 
     /// Reads a whole object of up to 256 MiB.
     pub(crate) async fn get(&self, key: &str) -> StoreResult<Bytes> {
-        Ok(self.read(key, None).await?.0)
+        Ok(self.read(key, None, Vec::new()).await?.0.into())
     }
 
     /// Reads the first bytes of an object, or all of a shorter one.
     pub(crate) async fn get_head(&self, key: &str, bytes_max: u64) -> StoreResult<Bytes> {
-        Ok(self.read(key, Some(0..bytes_max)).await?.0)
+        Ok(self.read(key, Some(0..bytes_max), Vec::new()).await?.0.into())
     }
 
     /// Reads exactly this range. An object that ends before it is an error.
     pub(crate) async fn get_range(&self, key: &str, range: Range<u64>) -> StoreResult<Bytes> {
+        Ok(self.get_range_into(key, range, Vec::new()).await?.into())
+    }
+
+    /// Like [`Store::get_range`], but reuses the memory of `buffer`.
+    pub(crate) async fn get_range_into(
+        &self,
+        key: &str,
+        range: Range<u64>,
+        buffer: Vec<u8>,
+    ) -> StoreResult<Vec<u8>> {
         if range.is_empty() {
-            return Ok(Bytes::new());
+            return Ok(Vec::new());
         }
-        let (bytes, _) = self.read(key, Some(range.clone())).await?;
+        let (bytes, _) = self.read(key, Some(range.clone()), buffer).await?;
         if bytes.len() as u64 != range.end - range.start {
             return Err(self.invalid(key, format_args!("it ends before byte {}", range.end)));
         }
@@ -115,7 +125,7 @@ impl Store {
         &self,
         key: &str,
     ) -> StoreResult<Option<(D, ETag)>> {
-        let (bytes, tag) = match self.read(key, None).await {
+        let (bytes, tag) = match self.read(key, None, Vec::new()).await {
             Err(error) if error.kind == StoreErrorKind::NotFound => return Ok(None),
             read => read?,
         };
@@ -194,7 +204,8 @@ impl Store {
         &self,
         key: &str,
         range: Option<Range<u64>>,
-    ) -> StoreResult<(Bytes, Option<String>)> {
+        mut bytes: Vec<u8>,
+    ) -> StoreResult<(Vec<u8>, Option<String>)> {
         let (client, path) = (self.client()?, self.path(key));
         let bytes_max = range.as_ref().map_or(DOCUMENT_BYTES_MAX as u64, |it| it.end - it.start);
         let expected = range.as_ref().map_or(0, |_| bytes_max.min(PART_BYTES as u64) as usize);
@@ -204,7 +215,9 @@ impl Store {
             let response = client.get_opts(&path, options).await?;
             let tag = response.meta.e_tag.clone();
             let expected = (expected as u64).min(response.meta.size) as usize;
-            let (mut body, mut bytes) = (response.into_stream(), Vec::with_capacity(expected));
+            let mut body = response.into_stream();
+            bytes.clear();
+            bytes.reserve_exact(expected);
             let _transfer = self.counters.begin_transfer(expected);
             while bytes.len() as u64 <= bytes_max {
                 let Some(piece) = body.try_next().await? else { break };
@@ -217,7 +230,7 @@ impl Store {
         if bytes.len() as u64 > bytes_max {
             return Err(self.invalid(key, format_args!("it has more than {bytes_max} bytes")));
         }
-        Ok((bytes.into(), tag))
+        Ok((bytes, tag))
     }
 
     async fn write(
