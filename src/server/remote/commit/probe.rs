@@ -1,7 +1,7 @@
 //! Checks that a store honours conditional writes, on which fencing depends. Some stores ignore
 //! the conditions silently, and some check them without a lock.
 
-use futures_util::future::join_all;
+use futures_util::future::{join, join_all};
 
 use super::error::CommitError;
 use crate::format::remote::UploadId;
@@ -16,21 +16,25 @@ pub(crate) fn is_probe_key(key: &str) -> bool {
 }
 
 pub(crate) async fn probe(store: &Store) -> Result<(), CommitError> {
-    let key = format!("{KEY_START}{}", UploadId::random());
-    let probed = async {
-        let created = race(store, &key, None).await?;
-        race(store, &key, Some(&created)).await.map(drop)
+    let [new, old] = [(); 2].map(|()| format!("{KEY_START}{}", UploadId::random()));
+    let replace = async {
+        let created = store.put_if(&old, old.clone().into(), None).await?;
+        race(store, &old, Some(&created)).await
     };
-    let probed = probed.await;
+    // A store may hold a race's losers for seconds, so the races overlap.
+    let probed = match join(race(store, &new, None), replace).await {
+        (Err(CommitError::Store(_)), refused @ Err(CommitError::Refused(_))) => refused,
+        (created, replaced) => created.and(replaced),
+    };
     if !matches!(probed, Err(CommitError::Store(_))) {
-        // The sweep removes the object if this fails.
-        let _ = store.delete(vec![key]).await;
+        // The sweep removes the objects if this fails.
+        let _ = store.delete(vec![new, old]).await;
     }
     probed
 }
 
-/// Sends several writes with the same condition at once, and returns the only winner's version.
-async fn race(store: &Store, key: &str, current: Option<&ETag>) -> Result<ETag, CommitError> {
+/// Sends several writes with the same condition at once. Exactly one must win.
+async fn race(store: &Store, key: &str, current: Option<&ETag>) -> Result<(), CommitError> {
     let write = |_| store.put_if(key, UploadId::random().to_string().into(), current);
     let (mut winners, mut errors) = (Vec::new(), Vec::new());
     for result in join_all((0..RACERS).map(write)).await {
@@ -51,7 +55,7 @@ async fn race(store: &Store, key: &str, current: Option<&ETag>) -> Result<ETag, 
     // A write without a clear answer may have won too. Without any winner, an answer was lost.
     let unclear = errors.iter().position(|error| error.kind != StoreErrorKind::Precondition);
     match (winners.pop(), unclear) {
-        (Some(tag), None) => Ok(tag),
+        (Some(_), None) => Ok(()),
         _ => Err(errors.swap_remove(unclear.unwrap_or(0)).into()),
     }
 }
