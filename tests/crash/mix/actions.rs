@@ -231,7 +231,7 @@ fn alter_plain(it: &mut Simulation, _: &mut Server) {
 /// Creates a topic, with those of the settings that have values.
 pub async fn create(scene: &Scene, name: &str, partitions: i32, settings: &[Change]) {
     let set = settings.iter().filter_map(|(name, value)| Some((*name, (*value)?)));
-    let set = set.chain(scene.has_remote_acks.then_some(("remote.acks", "true")));
+    let set = set.chain(scene.acks_remotely(name).then_some(("remote.acks", "true")));
     Client::new(&scene.network).create_topic(name, partitions, &set.collect::<Vec<_>>()).await;
 }
 

@@ -108,6 +108,14 @@ impl Ledger {
         for log in PLAIN {
             self.logs[log] = Log { life: Life(self.life(log).0 + 1), ..Log::default() };
         }
+        self.excuse_plain();
+    }
+
+    /// Allows "plain" to have lost records and deletions. It still must not double or change any.
+    pub fn excuse_plain(&mut self) {
+        for log in PLAIN {
+            (self.logs[log].durable_end, self.logs[log].start_min) = (0, 0);
+        }
         for batch in self.batches.iter_mut().filter(|batch| PLAIN.contains(&batch.log)) {
             (batch.promise, batch.base_min, batch.is_damaged) = (None, 0, false);
         }

@@ -1,8 +1,8 @@
 //! One random mix of all features on the simulated server. Transactions, idempotent producers and a
 //! consumer group run while settings change, records and topics are deleted, the cleaner compacts,
 //! and the uploader copies. Disks fail, fill up, slow down and rot. The server is stopped, killed
-//! or loses the power, also while it starts. With `standbys`, all topics have `remote.acks`, and
-//! the same promises must outlast the machine.
+//! or loses the power, also while it starts. With `standbys`, the topics have `remote.acks`, and
+//! the same promises must outlast the machine. Odd seeds leave `plain` without that setting.
 //!
 //! | Topic   | Has                                                                              |
 //! |---------|----------------------------------------------------------------------------------|
@@ -116,12 +116,17 @@ struct Scene {
     /// A failed flush is planned in this process.
     may_fail_a_flush: Cell<bool>,
     has_remote_acks: bool,
+    is_plain_asynchronous: bool,
     standbys: RefCell<Option<Standbys>>,
 }
 
 impl Scene {
     fn ledger(&self) -> RefMut<'_, Ledger> {
         self.ledger.borrow_mut()
+    }
+
+    fn acks_remotely(&self, topic: &str) -> bool {
+        self.has_remote_acks && !(topic == "plain" && self.is_plain_asynchronous)
     }
 
     fn add(&self, situation: &'static str, count: u64) {
@@ -164,6 +169,7 @@ impl Simulation {
                 coverage,
                 may_fail_a_flush,
                 has_remote_acks,
+                is_plain_asynchronous: seed % 2 == 1,
                 standbys,
             }),
             world,
@@ -297,6 +303,9 @@ impl Simulation {
             if is_fenced || self.prng.below(4) > 0 {
                 standbys.fail_over(&self.scene);
                 self.scene.ledger().process_ended(true);
+                if self.scene.is_plain_asynchronous {
+                    self.scene.ledger().excuse_plain();
+                }
             }
         } else if is_cut && self.prng.below(3) > 0 {
             disk::damage_a_byte(&self.scene, &mut self.prng);

@@ -46,7 +46,7 @@ impl Standbys {
             world.kill()
         }
         world.make_dir_durably(&self.options.dirs[0]);
-        self.options.standby_after = Some(["60ms", "300ms", "3s"][self.prng.below(3) as usize]);
+        self.options.standby_after = Some(["60ms", "100ms", "300ms"][self.prng.below(3) as usize]);
         let process = Some(SimulatedStandby::start(&world, &self.bucket, &self.options.config()));
         Machine { world, process, paused_until: Micros(0) }
     }
@@ -134,7 +134,7 @@ impl Standbys {
 
 /// Returns true if the bucket's root is one that this machine has written, or is about to replace.
 fn is_owner(world: &World, bucket: &SimulatedBucket) -> bool {
-    let root = String::from_utf8(bucket.objects()["prefix/root"].to_vec()).unwrap();
+    let root = String::from_utf8(bucket.object("prefix/root").unwrap().to_vec()).unwrap();
     let commit = root.split('"').skip_while(|word| *word != "commit").nth(2).unwrap();
     let file = world.read_file(Path::new(DIRS[0]).join(OWNERSHIP_FILE)).unwrap_or_default();
     String::from_utf8_lossy(&file).split("\"fenced_by\"").next().unwrap().contains(commit)

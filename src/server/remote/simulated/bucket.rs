@@ -1,8 +1,8 @@
 //! An object store in memory, behind a network that delays and loses requests and responses.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -13,7 +13,7 @@ use object_store::memory::InMemory;
 use object_store::path::Path;
 use object_store::{
     CopyOptions, Error, GetOptions, GetResult, ListResult, MultipartUpload, ObjectMeta,
-    ObjectStore, PutMultipartOptions, PutOptions, PutPayload, PutResult, Result,
+    ObjectStore, PutMode, PutMultipartOptions, PutOptions, PutPayload, PutResult, Result,
 };
 
 use super::machine::draw;
@@ -27,10 +27,12 @@ const DELAY_US_MAX: u64 = 600;
 pub struct SimulatedBucket {
     objects: Arc<InMemory>,
     losses_per_mille: Arc<AtomicU32>,
+    /// Writes that have failed for their senders, but are still on their way.
+    late: Arc<Mutex<Vec<(Path, PutPayload, PutOptions)>>>,
 }
 
 impl SimulatedBucket {
-    /// Sets the probability that a request is lost, and the same for its response.
+    /// Sets the probability of each fault: a lost request or response, a conflict, a late write.
     pub fn set_losses(&self, per_mille: u32) {
         self.losses_per_mille.store(per_mille, Ordering::Relaxed);
     }
@@ -44,12 +46,33 @@ impl SimulatedBucket {
         read.try_collect().now_or_never().and_then(Result::ok).expect("memory answers at once")
     }
 
+    pub fn object(&self, key: &str) -> Option<Bytes> {
+        let read = async {
+            self.objects.get_opts(&key.into(), GetOptions::default()).await?.bytes().await
+        };
+        read.now_or_never()?.ok()
+    }
+
+    fn is_unlucky(&self) -> bool {
+        draw(1000) < self.losses_per_mille.load(Ordering::Relaxed).into()
+    }
+
     async fn travel(&self) -> Result<()> {
         sleep(Duration::from_micros(draw(DELAY_US_MAX))).await;
-        if draw(1000) < self.losses_per_mille.load(Ordering::Relaxed).into() {
-            return Err(Error::Generic { store: "simulated", source: "connection reset".into() });
+        if self.is_unlucky() {
+            self.land_a_late_write();
+            return Err(connection_reset());
         }
         Ok(())
+    }
+
+    fn land_a_late_write(&self) {
+        let mut late = self.late.lock().expect("there is one thread");
+        let at = draw(late.len() as u64 + 8) as usize;
+        if at < late.len() {
+            let (path, payload, options) = late.swap_remove(at);
+            self.objects.put_opts(&path, payload, options).now_or_never();
+        }
     }
 
     async fn round_trip<T>(&self, request: impl Future<Output = Result<T>>) -> Result<T> {
@@ -72,6 +95,10 @@ impl SimulatedBucket {
     }
 }
 
+fn connection_reset() -> Error {
+    Error::Generic { store: "simulated", source: "connection reset".into() }
+}
+
 impl std::fmt::Display for SimulatedBucket {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("a simulated bucket")
@@ -85,7 +112,19 @@ impl ObjectStore for SimulatedBucket {
         payload: PutPayload,
         options: PutOptions,
     ) -> BoxFuture<'f, Result<PutResult>> {
-        self.round_trip(self.objects.put_opts(path, payload, options)).boxed()
+        let put = async move {
+            // S3 may refuse a conditional write with 409, although no other one succeeds.
+            if options.mode != PutMode::Overwrite && self.is_unlucky() {
+                return Err(Error::AlreadyExists { path: path.to_string(), source: "409".into() });
+            }
+            if self.is_unlucky() {
+                let write = (path.clone(), payload, options);
+                self.late.lock().expect("there is one thread").push(write);
+                return Err(connection_reset());
+            }
+            self.objects.put_opts(path, payload, options).await
+        };
+        self.round_trip(put).boxed()
     }
 
     fn put_multipart_opts<'s: 'f, 'p: 'f, 'f>(
