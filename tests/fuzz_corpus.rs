@@ -159,6 +159,7 @@ fn hostile_groups_and_transactions_break_nothing() {
 #[test]
 fn hostile_objects_of_a_bucket_break_nothing() {
     assert_eq!(fuzz::bucket::batches_served(&fuzz::bucket::partition(2, 2, None)), 6);
+    assert_eq!(fuzz::bucket::ticks_applied(&fuzz::bucket::journal(3)), 3);
     replay_and_mutate("bucket", 300);
 }
 

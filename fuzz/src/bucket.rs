@@ -15,6 +15,7 @@ use ringlog::format::identity::{render_partition_metadata, render_uuid};
 use ringlog::format::name::{FileKind, file_name};
 use ringlog::format::remote::*;
 use ringlog::format::stored;
+use ringlog::internals::remote_journal;
 use ringlog::io::sim::World;
 use ringlog::log::METADATA_NAME;
 use ringlog::protocol::api::{Message, Request};
@@ -22,6 +23,7 @@ use ringlog::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation
 use ringlog::protocol::offsets::{ListOffsetsRequest, special};
 use ringlog::shard::downloads::{ChunkIndex, Download, DownloadLink, DownloadOrder, Downloaded};
 use ringlog::types::Micros;
+use serde_json::json;
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
 use super::parts::{fix_checksums, join, split};
@@ -216,6 +218,29 @@ pub fn batches_served(input: &[u8]) -> usize {
 
 pub fn run(input: &[u8]) {
     batches_served(input);
+    ticks_applied(input);
+}
+
+pub fn ticks_applied(input: &[u8]) -> usize {
+    remote_journal::replay(split(input).into_iter().map(|(_, bytes)| bytes))
+}
+
+/// Ticks that each add a batch to a log, with two batches in a segment.
+pub fn journal(ticks: i64) -> Vec<u8> {
+    let tick = |number: i64| {
+        let (segment, end) = (number / 2 * 2, number + 1);
+        let extent = [segment, end, number % 2 * 70, 70, 0, 0, 0];
+        let topic =
+            json!({"name": "t", "id": render_uuid(ID), "settings": {}, "partitions": [null]});
+        let tick = json!({
+            "sequence": number, "id": UploadId(1), "time_ms": 1000, "interval_ms": 250,
+            "next_producer_id": 0, "is_last": false,
+            "catalogue": {"cluster_id": "c", "node": {"id": 1, "generation": 0}, "topics": [topic]},
+            "logs": [[prefix(), "included", 0, end, segment, [], [extent]]],
+        });
+        (TEXT, tick.to_string().into_bytes())
+    };
+    join(&Vec::from_iter((0..ticks).map(tick)))
 }
 
 /// The objects of a partition with two chunks in each segment, and one batch in each chunk and in
@@ -270,5 +295,5 @@ pub fn seeds() -> Vec<Vec<u8>> {
     let shapes = [(0, 2, None), (1, 0, None), (1, 1, None), (2, 2, None), (2, 0, Some(1))];
     let partitions = shapes.map(|(segments, pieces, damaged)| partition(segments, pieces, damaged));
     let texts = texts.into_iter().map(|text| join(&[(TEXT, text)]));
-    texts.chain(partitions).chain([partition(1, 0, Some(0))]).collect()
+    texts.chain(partitions).chain([partition(1, 0, Some(0)), journal(3)]).collect()
 }

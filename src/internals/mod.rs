@@ -4,4 +4,5 @@
 
 pub mod json_input;
 pub mod login;
+pub mod remote_journal;
 pub mod simulation;
