@@ -183,7 +183,11 @@ impl Partition {
             |one: &&Segment| one.base() < end || one.base() == end && one.file().is_name_durable();
         let found = newest.filter_map(|number| self.segments.get(number)).find(survives);
         let base = found.map_or(end, Segment::base);
-        let bytes = found.filter(|_| base < end).map_or(0, |one| one.progress().durable().pos);
+        let bytes = found.filter(|_| base < end).map_or(0, |one| match one.progress().durable() {
+            own if own.end <= end => own.pos,
+            // A flush that ends after the log was poisoned advances only its segment.
+            own => own.pos - (one.point(own).bytes - self.durable.durable_point().bytes),
+        });
         SegmentPrefix { base: base.get(), end: end.get(), bytes }
     }
 
