@@ -4,15 +4,18 @@
 //! must refuse that one too, or the retry of the first could never be stored (KAFKA-15591).
 //!
 //! aiokafka gives up a batch for a deleted topic and continues with the next sequence. So only a
-//! batch with sequence 0 is awaited, and only while others may be in flight behind it.
+//! batch with sequence 0 is awaited, and only while others may be in flight behind it. With
+//! `remote.acks` any is, because after a takeover its retry would be acked as a duplicate.
 
 use std::collections::VecDeque;
+use std::sync::atomic::Ordering::Relaxed;
 
 use crate::format::name::TOPIC_NAME_LEN_MAX;
 use crate::log::{FirstBatch, Partition};
+use crate::shard::mailbox::PartitionSpec;
 use crate::types::Micros;
 
-/// The maximum number of batches in a shard. The oldest one is evicted first.
+/// The maximum number of batches in a shard. The oldest is evicted first, and sequence 0 last.
 const BATCHES_MAX: usize = 1024;
 /// A new log waits this long for such a batch.
 const AWAITED_FOR: Micros = Micros(10_000_000);
@@ -29,23 +32,22 @@ pub(in crate::shard) struct EarlyBatches(VecDeque<EarlyBatch>);
 impl EarlyBatches {
     #[cold]
     pub fn note(&mut self, topic: &str, index: i32, bytes: &[u8]) {
-        let Some(batch) = FirstBatch::of(bytes).filter(|batch| batch.base_sequence == 0) else {
-            return;
-        };
+        let Some(batch) = FirstBatch::of(bytes) else { return };
         if topic.is_empty() || topic.len() > TOPIC_NAME_LEN_MAX {
             return;
         }
         if self.0.len() == BATCHES_MAX {
-            self.0.pop_front();
+            self.0.remove(self.0.iter().position(|it| it.batch.base_sequence != 0).unwrap_or(0));
         }
         self.0.push_back(EarlyBatch { topic: topic.into(), index, batch });
     }
 
     /// Passes a partition's batches to its log, which has just been opened.
-    pub(super) fn hand_over(&mut self, topic: &str, index: u32, log: &mut Partition, now: Micros) {
+    pub(super) fn hand_over(&mut self, spec: &PartitionSpec, log: &mut Partition, now: Micros) {
+        let has_remote_acks = spec.marks.remote_acks.load(Relaxed);
         self.0.retain(|early| {
-            let is_own = early.index == index.cast_signed() && *early.topic == *topic;
-            if is_own {
+            let is_own = early.index == spec.index.cast_signed() && *early.topic == *spec.topic;
+            if is_own && (has_remote_acks || early.batch.base_sequence == 0) {
                 log.note_refused(FirstBatch {
                     awaited_until: now.plus(AWAITED_FOR),
                     ..early.batch

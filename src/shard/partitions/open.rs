@@ -67,7 +67,7 @@ impl Partitions {
         let now = cx.events.now();
         let result = match log {
             Ok(mut log) => {
-                self.early_batches.hand_over(&spec.topic, spec.index, &mut log, now);
+                self.early_batches.hand_over(&spec, &mut log, now);
                 let producer_id = log.greatest_producer_id();
                 let is_read_only = *log.state() == PartitionState::ReadOnly;
                 let usable = is_read_only.then(|| cx.events.io().usable_bytes(&spec.dir)).flatten();

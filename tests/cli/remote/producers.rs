@@ -72,3 +72,14 @@ fn the_retry_of_a_refused_first_batch_is_not_taken_for_a_duplicate() {
     assert_eq!([send(&address, 0, "b"), send(&address, 1, "c")], [Code::NONE; 2]);
     assert_eq!(read(&server, ReadUncommitted), "a b c");
 }
+
+#[test]
+fn a_batch_that_found_its_topic_deleted_is_not_overtaken_in_the_new_one() {
+    let (site, address) = (Site::new(), free_address());
+    let server = site.serve("a", &["--kafka", &address]);
+    assert_eq!(send(&address, 5, "b"), Code::UNKNOWN_TOPIC_OR_PARTITION);
+    create(&server, &[REMOTE_ACKS]);
+    append(&server, "t", "a");
+    assert_eq!(send(&address, 6, "c"), Code::OUT_OF_ORDER_SEQUENCE_NUMBER);
+    assert_eq!([send(&address, 5, "b"), send(&address, 6, "c")], [Code::NONE; 2]);
+}
