@@ -138,8 +138,7 @@ impl Ledger {
     pub fn was_read<'a>(&mut self, found: impl Iterator<Item = (&'a i64, &'a Found)>) {
         for (offset, Found { value, .. }) in found {
             let (number, index) = origin(value);
-            let Batch { log, acked_in, promise, .. } = &mut self.batches[number];
-            acked_in.get_or_insert((self.logs[*log].life, self.process));
+            let promise = &mut self.batches[number].promise;
             let base = promise.and_then(|it| it.base).or(Some(offset - index as i64));
             *promise = Some(Promise { is_durable: true, base });
         }
