@@ -30,7 +30,8 @@ pub struct LocalSegment {
 
 /// The first `bytes` of a segment, which end with a whole batch before the offset `end`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(crate) struct SegmentPrefix {
+#[non_exhaustive]
+pub struct SegmentPrefix {
     pub base: i64,
     pub end: i64,
     pub bytes: u64,
@@ -176,7 +177,8 @@ impl Partition {
     }
 
     /// The durable part of the last segment that would survive a crash.
-    pub(crate) fn durable_prefix(&self) -> SegmentPrefix {
+    #[doc(hidden)]
+    pub fn durable_prefix(&self) -> SegmentPrefix {
         let end = self.durable.durable();
         let newest = self.segments.numbers().rev();
         let survives =

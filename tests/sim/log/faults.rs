@@ -246,6 +246,23 @@ fn a_failed_write_poisons_one_partition() {
 }
 
 #[test]
+fn a_flush_that_outlasts_the_poisoning_adds_no_bytes_to_the_copy() {
+    let world = world(9);
+    let mut driver = Driver::fresh(&world, with("os"));
+    driver.append_acked(&sized(1000), AckLevel::Durable).unwrap();
+    driver.append_acked(&sized(1000), AckLevel::Written).unwrap();
+    let flushes = driver.log.counters().flushes;
+    world.faults(|faults| faults.stall_fdatasync(".log", 1, 100_000));
+    driver.flush();
+    driver.submit();
+    world.faults(|faults| faults.fail_write(".log", 1, Errno::EIO));
+    driver.append(&sized(1000), AckLevel::Written).unwrap();
+    driver.settle().unwrap();
+    let prefix = driver.log.durable_prefix();
+    assert_eq!((driver.log.counters().flushes, prefix.end, prefix.bytes), (flushes + 1, 1, 1000));
+}
+
+#[test]
 fn on_a_full_disk_appends_are_refused_until_there_is_space() {
     for (seed, in_flight) in [(1, 1), (2, 3), (3, 3)] {
         let world = world(seed);
