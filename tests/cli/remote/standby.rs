@@ -11,8 +11,8 @@ use super::acks::{REMOTE_ACKS, append};
 use super::history::{History, wait_for_state};
 use super::restore::{restore, wait_for_copy};
 use super::site::{Site, wait_until};
-use super::stored::FENCE;
-use super::upload::{create, fill};
+use super::stored::{BucketCopy, FENCE};
+use super::upload::{alter, create, fill};
 use crate::aborted::{assert_committed, read, send};
 use crate::support::process::{Server, free_address};
 use crate::support::s3::Fault;
@@ -155,6 +155,25 @@ fn an_outage_stops_the_owner_but_is_no_reason_for_a_takeover() {
     let owner = serving(owner);
     wait_for_copy(&site, &owner);
     assert_eq!((read(&owner, ReadUncommitted), standby.lines("because")), ("a1".into(), vec![]));
+}
+
+#[test]
+fn an_offline_partition_with_remote_acks_stops_the_owner_at_a_consistent_cut() {
+    let site = Site::new();
+    let owner = site.serve("a", &[]);
+    create(&owner, &[REMOTE_ACKS]);
+    append(&owner, "t", "a1");
+    owner.kill();
+    let unreadable = site.path("a/t-0/partition.metadata");
+    std::fs::remove_file(&unreadable).and_then(|()| std::fs::create_dir(&unreadable)).unwrap();
+    let mut owner = site.stand_by("a", ANY_PORT, &SOON);
+    await_line(&owner, "Start this server again");
+    owner.child.wait().unwrap();
+    let owner = site.serve("a", &[]);
+    await_line(&owner, "t-0 is offline, so the bucket stays at its last consistent cut");
+    assert!(BucketCopy::last(&site).is_in_cut);
+    alter(&owner, &[("remote.acks", "false")]);
+    wait_until(&owner, "ticks continue", || !BucketCopy::last(&site).is_in_cut);
 }
 
 #[test]

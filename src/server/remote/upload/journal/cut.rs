@@ -1,12 +1,16 @@
 //! Takes a consistent cut, and compares each log's part of it with its tail in the bucket.
 
 use std::rc::Rc;
+use std::sync::atomic::Ordering::Relaxed;
+
+use ringlog_kafka::stored::is_internal_topic;
 
 use super::TickError;
 use crate::format::remote::{CutStatus, LogTail, TailChange, TickExtent};
 use crate::policy::tiering::TieringMode;
+use crate::server::remote::store::{StoreError, StoreErrorKind};
 use crate::server::remote::upload::shared::UploadContext;
-use crate::server::remote::upload::tracked::{Membership, Tracked, conflict, explain};
+use crate::server::remote::upload::tracked::{Identity, Membership, Tracked, conflict, explain};
 use crate::shard::upload::LogCut;
 
 /// A log's change, whose extents have no place in an object and no checksum yet.
@@ -98,6 +102,7 @@ fn draft(
         None if is_inside && id.entry.marks.if_open().is_some() => return Err(TickError::Outdated),
         // An offline log that was copied to its end lacks nothing.
         None if is_inside && id.entry.marks.now().durable <= copied_end => return Ok(None),
+        None if tail.is_in_cut && id.entry.marks.if_open().is_none() => allow_exclusion(cx, id)?,
         Some(cut) if !partition.is_halted() => {
             (change.log_start, change.active) =
                 (tail.log_start.max(cut.log_start.min(cut.last.end)), cut.last.base);
@@ -121,6 +126,23 @@ fn draft(
     let (has_unwritten, is_direct) =
         cut.map_or((false, false), |cut| (cut.has_unwritten, cut.is_direct));
     Ok((!tail.includes(&change)).then_some(Draft { partition, change, has_unwritten, is_direct }))
+}
+
+/// Fails if a tick without this offline log could tear a transaction that has remote acks.
+fn allow_exclusion(cx: &UploadContext, id: &Identity) -> Result<(), StoreError> {
+    let has_remote_acks = |id: &Identity| id.entry.marks.remote_acks.load(Relaxed);
+    let is_needed = has_remote_acks(id)
+        || is_internal_topic(&id.topic.name)
+            && cx.partitions().iter().any(|it| has_remote_acks(&it.id));
+    if !is_needed {
+        return Ok(());
+    }
+    let why = format!(
+        "{} is offline, so the bucket stays at its last consistent cut. Fail over, or repair it \
+         and restart; to continue without it, set remote.acks=false on all topics",
+        id.dir.display()
+    );
+    Err(StoreError::new(StoreErrorKind::Local, why))
 }
 
 /// Adds the cut's new bytes. If the files do not continue the copy, the log stays excluded, and
