@@ -76,11 +76,11 @@ pub(super) fn reconcile<I: Io>(
     }
     let ids: HashSet<&String> = file.topics.iter().map(|topic| &topic.id).collect();
     file.compaction_paused.retain(|id| ids.contains(id));
+    record_placement(&cx.dirs, file);
     for at in 0..file.topics.len() {
         file.topics[at].making =
             file.topics[at].making && !resume_create(cx, file, &file.topics[at]);
     }
-    record_placement(&cx.dirs, file);
     // With all directories online, only committed offsets can be left of a deleted topic.
     if cx.dirs.are_all_online(file) && file.find(OFFSETS_TOPIC).is_none() {
         file.deleted.clear();

@@ -321,3 +321,19 @@ fn a_topic_that_grows_during_a_crash_has_only_sound_partitions_and_all_that_were
         }
     }
 }
+
+#[test]
+fn a_start_with_a_new_directory_completes_an_interrupted_creation() {
+    for steps in 0.. {
+        let world = World::new(steps);
+        let mut server = Server::start(&world, &DIRS[..1]).unwrap();
+        world.cut_after(steps);
+        if server.create("t", 2, &[]).is_ok() {
+            return;
+        }
+        world.kill();
+        let server = Server::start(&world, &DIRS).unwrap();
+        let has_last = world.list(DIRS[0]).iter().any(|name| name == "t-1");
+        assert_eq!(has_last, server.topic("t").is_some(), "after {steps} steps");
+    }
+}
