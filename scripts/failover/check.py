@@ -75,7 +75,7 @@ class History:
         self.successes = [(at, int(text.split()[0])) for at, text in self.select("ack", "commit")]
         values = {record.value for record in self.records}
         is_writer = self.role in ("produce", "transact")
-        self.lost_at = [at for at, value in self.successes if is_writer and value not in values]
+        self.lost = [it for it in self.successes if is_writer and it[1] not in values]
 
     def select(self, *kinds: str) -> list[tuple[int, str]]:
         return [(at, text) for at, kind, text in self.events if kind in kinds]
@@ -91,13 +91,16 @@ class History:
         return next((at - round_.fault_at for at in times if at <= round_.end_at), None)
 
     def loss_ms(self, round_: Round, start_at: int) -> int:
-        """The time from the first lost ack to the last, without the owner's pause."""
-        times = [
-            at - max(0, min(at, round_.resumed_at) - round_.fault_at)
-            for at in self.lost_at
-            if start_at < at <= round_.end_at
-        ]
-        return max(times) - min(times) + 1 if times else 0
+        """The time from a partition's first lost ack to its last, without the owner's pause."""
+        times = defaultdict(list)
+        for at, value in self.lost:
+            if start_at < at <= round_.end_at:
+                is_commit = self.role == "transact"
+                # The new owner takes the commit of a lost transaction for a retry of the last one.
+                time = value if is_commit and value < round_.takeover_at < at else at
+                pause = max(0, min(time, round_.resumed_at) - round_.fault_at)
+                times[0 if is_commit else value % PARTITIONS].append(time - pause)
+        return max((max(it) - min(it) + 1 for it in times.values()), default=0)
 
     def losses_ms(self, rounds: list[Round]) -> dict[Round, int]:
         starts = [0] + [it.end_at for it in rounds[:-1]]
@@ -110,7 +113,7 @@ class History:
         yield from forbid("doubled records", [it for it, count in copies.items() if count > 1])
         yield from forbid("records were read and have vanished", self.mismatches("read"))
         lossy_until = rounds[-1].end_at if all(map(is_async, self.topics)) else 0
-        yield from forbid("acked writes are lost", [at for at in self.lost_at if at > lossy_until])
+        yield from forbid("acked writes are lost", [at for at, _ in self.lost if at > lossy_until])
         for round_, loss_ms in self.losses_ms(rounds).items():
             if loss_ms > (0 if round_.kind in LOSSLESS_KINDS else 2 * interval_ms):
                 yield f"{loss_ms} ms of acks are lost in {round_}"
