@@ -160,13 +160,15 @@ impl OffsetLookup {
     }
 
     /// Returns true if retention or compaction has removed the segment since the last step, or if
-    /// the last stable offset has moved to a batch whose position is unknown.
+    /// the last stable offset has moved to a batch whose position is unknown. That offset also
+    /// follows the log start, past the records of open transactions.
     #[inline]
     fn is_outdated(&self, log: &LogRef<'_>, number: u32) -> bool {
         !log.segments.still_has(number, self.generation)
             || (self.view == View::Committed
-                && self.offset == self.wanted
-                && log.uncached_stable_offset(self.view).is_some())
+                && (self.wanted < log.ends.local_start
+                    || self.offset == self.wanted
+                        && log.uncached_stable_offset(self.view).is_some()))
     }
 
     /// Finds one of the newest batches without a read.

@@ -84,7 +84,8 @@ impl CommittedLookup {
         let segments = partition.log_ref().segments;
         let state = (segments.generation(), segments.first_number());
         // Compaction or retention may have removed the index that belongs to these records.
-        if self.found.as_ref().is_some_and(|(_, then)| *then != state) {
+        let is_deleted = self.asked.0 < partition.log_start();
+        if self.found.as_ref().is_some_and(|(_, then)| *then != state || is_deleted) {
             let (offset, bytes_max, min_one) = self.asked;
             (*self, bytes) = (CommittedLookup::new(offset, bytes_max, min_one), None);
         }

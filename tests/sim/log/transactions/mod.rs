@@ -285,6 +285,24 @@ fn a_read_stops_at_a_last_stable_offset_that_has_moved_during_its_lookup() {
 }
 
 #[test]
+fn a_deletion_during_a_lookup_reveals_no_open_transaction() {
+    let (world, mut driver) = fresh(config("group"));
+    driver.append(&record(-1, -1, -1), AckLevel::Policy).unwrap();
+    begin(&mut driver, 7, 0);
+    driver.stop().unwrap();
+    let mut driver = Driver::start(&world, config("group")).unwrap();
+    assert_eq!(committed_offsets(&mut driver), [0]);
+    let mut lookup = OffsetLookup::new(offset(0), 1000, true).with_view(View::Committed);
+    let LookupStep::Read { file, pos, max } = lookup.step(&mut driver.log, None) else { panic!() };
+    let (bytes, waiter, now) = (driver.read(file, pos, max).unwrap(), driver.waiter(), world.now());
+    driver.log.delete_records(2, waiter, now).unwrap();
+    let start = driver.log.start_to_save(now);
+    driver.log.start_saved(start, now);
+    let step = lookup.step(&mut driver.log, Some(&bytes));
+    assert!(matches!(step, LookupStep::Ready(Located::OutOfRange { .. })), "{step:?}");
+}
+
+#[test]
 fn a_segment_rolls_before_it_holds_too_many_aborted_transactions() {
     const ABORTED_MAX: i64 = 65_536;
     let (world, driver) = fresh(config("os"));
