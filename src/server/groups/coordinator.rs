@@ -286,7 +286,7 @@ impl Coordinator {
                 let names = request.groups.iter().map(|one| &one.group_id);
                 let names = names.chain((version < 8).then_some(&request.group_id));
                 round.select(self.common_partition(names));
-                query.offsets(request)?.into()
+                query.offsets(request, round)?.into()
             }
             Request::DescribeGroups(request) => {
                 round.select(self.common_partition(request.groups.iter()));

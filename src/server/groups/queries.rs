@@ -10,6 +10,7 @@ use ringlog_kafka::messages::*;
 use super::budget::{ResponseBudget, TooLarge};
 use super::offsets::Offsets;
 use super::placement::Placement;
+use super::round::Round;
 use super::table::{Group, GroupTable};
 use crate::access::{Operation::Describe, Resource};
 use crate::shard::catalogue::Catalogue;
@@ -41,7 +42,10 @@ impl<'a> Query<'a> {
     pub fn offsets(
         &mut self,
         request: OffsetFetchRequest,
+        round: &mut Round<'_>,
     ) -> Result<OffsetFetchResponse, TooLarge> {
+        // A takeover may still abort a transaction that only this server has committed.
+        let awaits_copy = request.require_stable && self.names_remote_acks(&request);
         let (mut response, stable) = (OffsetFetchResponse::default(), request.require_stable);
         if self.version < GROUPS_FROM_VERSION {
             let only = self.offsets_of(request.group_id, request.topics, stable)?;
@@ -50,7 +54,19 @@ impl<'a> Query<'a> {
         for asked in once_each(request.groups, |asked| asked.group_id.clone()) {
             response.groups.push(self.offsets_of(asked.group_id, asked.topics, stable)?);
         }
+        if awaits_copy {
+            round.await_copy();
+        }
         Ok(response)
+    }
+
+    /// Tools name no topics, so they also work during an outage.
+    fn names_remote_acks(&self, request: &OffsetFetchRequest) -> bool {
+        let lists = request.groups.iter().map(|group| &group.topics).chain([&request.topics]);
+        lists.flatten().flatten().any(|asked| {
+            let by_id = || self.catalogue.topic_by_id(asked.topic_id);
+            self.catalogue.topic(&asked.name).or_else(by_id).is_some_and(|it| it.has_remote_acks())
+        })
     }
 
     /// `None` asks for all topics.

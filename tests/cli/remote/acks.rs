@@ -9,13 +9,14 @@ use ringlog::format::builder::BatchBuilder;
 use ringlog::protocol::stats::flags;
 use ringlog_client::Isolation::{ReadCommitted, ReadUncommitted};
 use ringlog_client::blocking::Client;
+use ringlog_kafka::messages::{OffsetFetchRequest, OffsetFetchRequestTopic};
 
 use super::restore::{ask, restore};
 use super::site::{Site, wait_until};
 use super::stored::has_records;
 use super::upload::{alter, create};
 use crate::aborted::{assert_committed, producer, read, send};
-use crate::support::kafka::produce;
+use crate::support::kafka::{frame, produce};
 use crate::support::process::{Server, free_address};
 use crate::support::s3::Fault;
 
@@ -114,6 +115,31 @@ fn an_offset_commit_waits_for_the_bucket() {
     server.kill();
     assert_eq!(restore(&site, "b", &["--force"]).0, 0);
     assert_eq!(ask(&site.serve("b", &[]), "consume t --group g"), "");
+}
+
+#[test]
+fn a_fetch_of_stable_offsets_waits_for_the_bucket_but_the_list_of_groups_does_not() {
+    let (site, address) = (Site::new(), free_address());
+    let server = site.serve("a", &["--kafka", &address]);
+    create(&server, &[REMOTE_ACKS]);
+    server.client().create_topic("local", 1, &[]).unwrap();
+    append(&server, "t", "a1");
+    ask(&server, "consume t --group g");
+    site.s3.inject(|it| it.is_tick().then_some(Fault::Pause));
+    wait_until(&server, "a tick waits", || site.s3.count(|it| it.fault.is_some()) > 0);
+    let (name, partition_indexes) = ("t".into(), vec![0]);
+    let topics =
+        Some(vec![OffsetFetchRequestTopic { name, partition_indexes, ..Default::default() }]);
+    let request =
+        OffsetFetchRequest { group_id: "g".into(), topics, require_stable: true, groups: vec![] };
+    let mut socket = TcpStream::connect(&address).unwrap();
+    socket.write_all(&frame(7, request, &[])).unwrap();
+    scope(|threads| {
+        let response = threads.spawn(|| assert_eq!(socket.peek(&mut [0]).unwrap(), 1));
+        ask(&server, "groups g");
+        assert_waits(&site, &server, &response);
+        site.s3.heal();
+    });
 }
 
 #[test]
