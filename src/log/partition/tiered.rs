@@ -141,7 +141,7 @@ impl Partition {
 
     #[inline(never)]
     pub(super) fn copy_lags_beyond(&self, most: Micros, now: Micros) -> bool {
-        let since = self.remote.uncopied_since(self.log_start(), self.staged_end());
+        let since = self.uncopied_since();
         self.config().tiering.copies() && since.is_some_and(|since| now.since(since) > most)
     }
 

@@ -17,7 +17,7 @@ use crate::shard::catalogue::Catalogue;
 use crate::shard::groups_mailbox::allocated;
 use crate::shard::guard::Rights;
 use crate::shard::kafka::cluster::operations;
-use crate::shard::kafka::named::{NO_ID, once_each};
+use crate::shard::kafka::named::{NO_ID, Named, once_each};
 
 /// The first OffsetFetch versions with multiple groups, and with topic ids.
 const GROUPS_FROM_VERSION: i16 = 8;
@@ -64,8 +64,8 @@ impl<'a> Query<'a> {
     fn names_remote_acks(&self, request: &OffsetFetchRequest) -> bool {
         let lists = request.groups.iter().map(|group| &group.topics).chain([&request.topics]);
         lists.flatten().flatten().any(|asked| {
-            let by_id = || self.catalogue.topic_by_id(asked.topic_id);
-            self.catalogue.topic(&asked.name).or_else(by_id).is_some_and(|it| it.has_remote_acks())
+            let Named(topic) = Named::find(self.catalogue, &asked.name, asked.topic_id);
+            topic.is_ok_and(|it| it.has_remote_acks())
         })
     }
 

@@ -219,7 +219,7 @@ fn a_lost_tick_ends_a_restore_at_the_cut_before_it_and_the_owner_repairs_it() {
         site.s3.inject(|request| request.is_commit().then_some(Fault::Hang));
         // The next start completes this commit. A later one would name the lost tick.
         server.client().create_topic("other", 1, &[]).unwrap();
-        wait_until(&server, "a commit hangs", || site.s3.log().iter().any(|it| it.fault.is_some()));
+        wait_until(&server, "a commit hangs", || site.s3.count(|it| it.fault.is_some()) > 0);
         put_in_ticks(&server, 1, "bc");
         server.kill();
         site.s3.heal();
