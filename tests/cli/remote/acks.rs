@@ -64,7 +64,7 @@ fn an_ack_and_the_readers_wait_for_the_bucket_but_other_topics_do_not() {
 }
 
 #[test]
-fn a_deep_pipeline_shares_a_tick_and_leaves_memory_to_other_topics() {
+fn a_pipeline_may_exceed_in_flight_max_but_leaves_memory_to_other_topics() {
     let (site, address, mut builder) = (Site::new(), free_address(), BatchBuilder::new());
     let server = site.serve_small("a", &["--kafka", &address]);
     create(&server, &[REMOTE_ACKS]);
