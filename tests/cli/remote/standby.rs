@@ -3,7 +3,6 @@
 use std::io::{Read, Write};
 use std::net::TcpStream;
 
-use ringlog::format::remote::SAVED_MANIFEST_FILE;
 use ringlog_client::Isolation::ReadUncommitted;
 use ringlog_client::blocking::Client;
 
@@ -12,7 +11,7 @@ use super::history::{History, wait_for_state};
 use super::restore::{restore, wait_for_copy};
 use super::site::{Site, wait_until};
 use super::stored::{BucketCopy, FENCE};
-use super::upload::{alter, create, fill};
+use super::upload::{alter, create, fill, wait_for};
 use crate::aborted::{assert_committed, read, send};
 use crate::support::process::{Server, free_address};
 use crate::support::s3::Fault;
@@ -105,9 +104,7 @@ fn a_fenced_owner_stops_and_as_a_standby_keeps_only_what_the_bucket_may_lack() {
     create(&owner, &[]);
     fill(&owner, "ab|c");
     wait_for_copy(&site, &owner);
-    wait_until(&owner, "the segment is committed", || {
-        site.path("a/t-0").join(SAVED_MANIFEST_FILE).exists()
-    });
+    wait_for(&owner, "the segment is committed", |it| it.segments_end == 2);
     let _standby = following(&site, "b", ANY_PORT, &[]);
     assert!(promote(&site, "b", &[]).unwrap_err().contains("may be alive"));
     promote(&site, "b", &["--force"]).unwrap();

@@ -123,6 +123,10 @@ impl UploadJob<'_> {
         manifest
             .validate()
             .map_err(|why| conflict(format!("the log and its copy differ: {why}")))?;
+        // After a crash, a first commit that is not saved yet must not look like a lost file.
+        if committed.is_none() {
+            self.partition.id.save(&self.cx.url, Some(&Manifest::default())).await?;
+        }
         // The cleaner has acted on all markers in the log, so the cut must have them too.
         let is_compacted = self.partition.id.may_be_compacted(&view, view.state.log_start);
         if is_compacted && view.state.tail.end < view.state.staged_end {
