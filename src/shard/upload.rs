@@ -11,7 +11,7 @@ use std::sync::mpsc::Sender;
 use tokio::sync::{Notify, oneshot};
 
 use crate::format::checkpoint::EpochStart;
-use crate::format::remote::{Manifest, NodeState};
+use crate::format::remote::{DeletedBatches, Manifest, NodeState};
 use crate::log::{CopiedEnd, CopyState, SegmentPrefix};
 use crate::policy::tiering::TieringMode;
 use crate::shard::catalogue::TopicEntry;
@@ -66,9 +66,9 @@ pub(crate) enum UploadOrder {
         /// A log refuses appends while it has an uncopied record that is older than this.
         lag_max: Option<Micros>,
     },
-    /// Asks for each log's part of the last cut, from the given offset on.
+    /// Asks for each log's part of the last cut.
     Cut {
-        logs: Vec<(Handle, i64)>,
+        logs: Vec<(Handle, CopiedOffsets)>,
         to: oneshot::Sender<Vec<Option<LogCut>>>,
     },
     /// Asks for the end of each range, as far as its file does not have it yet.
@@ -119,6 +119,14 @@ pub(crate) struct UnwrittenRange {
     pub bytes: Range<u64>,
 }
 
+/// What the bucket has of a log, and a cut may leave out.
+#[derive(Copy, Clone, Debug, Default)]
+pub(crate) struct CopiedOffsets {
+    pub end: i64,
+    /// As in [`DeletedBatches::before`].
+    pub deleted_before: i64,
+}
+
 /// A log's part of a cut. All but the segments are as of the request.
 #[derive(Clone, Debug)]
 pub(crate) struct LogCut {
@@ -128,6 +136,7 @@ pub(crate) struct LogCut {
     /// The whole segments before `last`.
     pub earlier: Vec<SegmentPrefix>,
     pub last: SegmentPrefix,
+    pub deleted: Option<DeletedBatches>,
     /// The cleaner has changed no record at or after this offset in this run.
     pub compacted_to: i64,
     pub has_unwritten: bool,

@@ -19,6 +19,7 @@ mod chunks;
 mod document;
 mod key;
 mod manifest;
+mod producers;
 mod root;
 mod state;
 mod tick;
@@ -28,6 +29,7 @@ pub use document::{DOCUMENT_BYTES_MAX, Document, DocumentError};
 pub use key::{PartitionPrefix, ROOT_KEY, UploadId, upload_of_key};
 pub(crate) use manifest::COMPACTED_FILE;
 pub use manifest::{Manifest, RemoteSegment, SAVED_MANIFEST_FILE, SavedManifest, TailPiece};
+pub(crate) use producers::{DeletedBatch, DeletedBatches};
 pub use root::{Root, RootTopic};
 pub(crate) use state::{BucketState, LogTail, TailSegment, merged};
 pub(crate) use tick::{

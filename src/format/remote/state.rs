@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::document::{Document, pairs};
 use super::key::PartitionPrefix;
 use super::manifest::{Manifest, validate_epochs};
+use super::producers::DeletedBatches;
 use super::root::Root;
 use super::tick::{AccessCopy, CutStatus, NodeState, TailChange, Tick, TickCatalogue};
 use crate::format::checkpoint::EpochStart;
@@ -50,6 +51,9 @@ pub(crate) struct LogTail {
     pub end: i64,
     pub epochs: Vec<EpochStart>,
     pub segments: Vec<TailSegment>,
+    /// Only a log with `remote.acks` keeps these up to date.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deleted: Option<DeletedBatches>,
 }
 
 /// The first bytes of a segment, which are spread over ticks.
@@ -174,12 +178,17 @@ impl LogTail {
         self.segments.iter().map(|segment| segment.bytes).sum()
     }
 
+    pub fn deleted_before(&self) -> i64 {
+        self.deleted.as_ref().map_or(0, |deleted| deleted.before)
+    }
+
     /// Returns true if the change would leave the tail as it is.
     pub fn includes(&self, change: &TailChange) -> bool {
         let status = if self.is_in_cut { CutStatus::Included } else { CutStatus::Excluded };
         (change.status, change.log_start, change.end) == (status, self.log_start, self.end)
             && change.epochs.is_empty()
             && change.extents.is_empty()
+            && change.deleted.is_none()
             && !self.segments.iter().any(|segment| segment.is_deleted_by(change))
     }
 
@@ -205,6 +214,9 @@ impl LogTail {
         self.is_in_cut = change.status == CutStatus::Included;
         if !change.epochs.is_empty() {
             self.epochs.clone_from(&change.epochs);
+        }
+        if change.deleted.is_some() {
+            self.deleted.clone_from(&change.deleted);
         }
         self.validate(tick.sequence + 1)
     }

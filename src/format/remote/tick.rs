@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize, Serializer};
 use super::document::Document;
 use super::key::{PartitionPrefix, UploadId};
 use super::manifest::validate_epochs;
+use super::producers::DeletedBatches;
 use super::root::{RootTopic, validate_topics};
 use crate::format::checkpoint::EpochStart;
 
@@ -99,6 +100,9 @@ pub(crate) struct TailChange {
     /// Empty if they have not changed.
     pub epochs: Vec<EpochStart>,
     pub extents: Vec<TickExtent>,
+    /// `None` if they have not changed.
+    #[serde(default)]
+    pub deleted: Option<DeletedBatches>,
 }
 
 /// A range of a segment's `.log`. A log's last extent in a tick ends with a whole batch.
@@ -119,8 +123,8 @@ pub(crate) struct TickExtent {
 
 impl Serialize for TailChange {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let TailChange { log, status, log_start, end, active, epochs, extents } = self;
-        (log, status, log_start, end, active, epochs, extents).serialize(serializer)
+        let TailChange { log, status, log_start, end, active, epochs, extents, deleted } = self;
+        (log, status, log_start, end, active, epochs, extents, deleted).serialize(serializer)
     }
 }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::Partition;
 use crate::format::checkpoint::EpochStart;
-use crate::format::remote::{Manifest, RemoteSegment};
+use crate::format::remote::{DeletedBatches, Manifest, RemoteSegment};
 use crate::log::damage::Damage;
 use crate::log::durable::marks::Mark;
 use crate::log::producers::rejected::FirstBatch;
@@ -256,6 +256,17 @@ impl Partition {
     /// Returns true if recovery may have left some of a producer's last batches out of its window.
     pub(crate) fn has_recovered_window(&self, producer_id: i64) -> bool {
         self.producers.has_window_before(producer_id, self.remote.unconfirmed_end().get())
+    }
+
+    /// What a copy of only the offsets `kept` would not tell about the recent producers.
+    pub(crate) fn deleted_batches(
+        &self,
+        kept: Range<i64>,
+        now: Micros,
+        silence_ms: i64,
+    ) -> DeletedBatches {
+        let before = kept.start;
+        DeletedBatches { before, batches: self.producers.deleted_batches(kept, now, silence_ms) }
     }
 
     /// Finds the last takeover in the leader epochs. Call this when the log has been opened.

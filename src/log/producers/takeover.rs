@@ -1,8 +1,12 @@
 //! Lets Kafka's producers continue on a server that has taken over from a lost one.
 
-use super::Producers;
+use std::ops::Range;
+
 use super::rejected::FirstBatch;
-use super::state::ProducerState;
+use super::state::{BatchEntry, ProducerState};
+use super::{Producers, ms};
+use crate::format::remote::DeletedBatch;
+use crate::types::Micros;
 
 impl Producers {
     /// Notes that acked batches from the offset `end` on may have been lost with their server.
@@ -30,6 +34,31 @@ impl Producers {
             && self.known.remove(&id).is_some()
     }
 
+    /// The last batch before `kept` of each producer that has none in it, unless the producer has
+    /// been silent for `silence_ms`.
+    pub fn deleted_batches(
+        &self,
+        kept: Range<i64>,
+        now: Micros,
+        silence_ms: i64,
+    ) -> Vec<DeletedBatch> {
+        let recent = self.known.iter().filter(|(_, known)| !known.is_idle(ms(now), silence_ms));
+        let last_batches =
+            recent.filter_map(|(&producer_id, ProducerState { epoch, window, .. })| {
+                let &BatchEntry { last_sequence, offset_delta, last_offset, timestamp } =
+                    window.iter().rfind(|batch| batch.last_offset < kept.end)?;
+                Some(DeletedBatch {
+                    producer_id,
+                    epoch: *epoch,
+                    last_sequence,
+                    last_offset,
+                    offset_delta,
+                    timestamp,
+                })
+            });
+        last_batches.filter(|batch| batch.last_offset < kept.start).collect()
+    }
+
     /// Returns true if a producer's window begins before `offset`.
     pub fn has_window_before(&self, producer_id: i64, offset: i64) -> bool {
         let oldest = self.known.get(&producer_id).and_then(|known| known.window.front());
@@ -41,7 +70,7 @@ impl Producers {
 mod tests {
     use super::*;
     use crate::log::batches::BatchSummary;
-    use crate::types::{Micros, Offset};
+    use crate::types::Offset;
 
     fn batch(producer_id: i64, base_sequence: i32) -> BatchSummary {
         BatchSummary {

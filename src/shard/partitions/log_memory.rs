@@ -18,7 +18,7 @@ const CHECK_INTERVAL_MAX: Micros = Micros(1_000_000);
 
 /// When the table of producers is full, one that was silent for this long is forgotten. Stock
 /// clients give up on a batch after 5 minutes at most, so its retry cannot become a duplicate.
-const PRODUCER_SILENCE_MS: i64 = 10 * 60 * 1000;
+pub(super) const PRODUCER_SILENCE_MS: i64 = 10 * 60 * 1000;
 /// A search for silent producers visits all of them, so it is not made at every check.
 const SWEEP_INTERVAL: Micros = Micros(10_000_000);
 

@@ -5,11 +5,13 @@ use std::sync::Arc;
 use std::sync::mpsc::Sender;
 use std::time::Duration;
 
+use super::log_memory::PRODUCER_SILENCE_MS;
 use super::{Closing, NOBODY, OpenPartition, Partitions};
 use crate::log::{LogAck, SegmentPrefix};
 use crate::shard::ids::is_internal;
 use crate::shard::upload::{
-    ClosedLog, CutSignal, LogCut, LogOrder, LogView, UnwrittenRange, UploadOrder, WrittenTick,
+    ClosedLog, CopiedOffsets, CutSignal, LogCut, LogOrder, LogView, UnwrittenRange, UploadOrder,
+    WrittenTick,
 };
 use crate::types::{AckLevel, Handle, Micros, Offset, WallMs};
 
@@ -76,7 +78,8 @@ impl Uploads {
 
     pub fn report_closed(&self, partition: &OpenPartition, now: Micros) {
         if let Some(closed) = &self.closed {
-            let cut = describe_cut(partition, 0, partition.log().durable_prefix());
+            let last = partition.log().durable_prefix();
+            let cut = describe_cut(partition, CopiedOffsets::default(), last, now);
             // The send fails only if the upload thread has exited.
             let _ = closed.send(ClosedLog { view: view(partition, now), cut });
         }
@@ -126,8 +129,8 @@ impl Partitions {
             }
             UploadOrder::Cut { logs, to } => {
                 self.take_cut_if_due();
-                let describe = |(handle, from)| {
-                    self.partition(handle).map(|one| describe_cut(one, from, one.copy().cut))
+                let describe = |(handle, copied)| {
+                    self.partition(handle).map(|one| describe_cut(one, copied, one.copy().cut, now))
                 };
                 let _ = to.send(logs.into_iter().map(describe).collect());
             }
@@ -208,14 +211,23 @@ fn view(partition: &OpenPartition, now: Micros) -> LogView {
     }
 }
 
-fn describe_cut(partition: &OpenPartition, from: i64, last: SegmentPrefix) -> LogCut {
+fn describe_cut(
+    partition: &OpenPartition,
+    copied: CopiedOffsets,
+    last: SegmentPrefix,
+    now: Micros,
+) -> LogCut {
     let log = partition.log();
+    // The bucket keeps the last segment whole.
+    let kept = log.log_start().get().min(last.base)..last.end;
+    let has_news = partition.has_remote_acks() && kept.start > copied.deleted_before;
     LogCut {
         mode: log.config().tiering.mode,
         log_start: log.log_start().get(),
         epochs: log.leader_epochs().to_vec(),
-        earlier: log.segments_between(from, last.base),
+        earlier: log.segments_between(copied.end, last.base),
         last,
+        deleted: has_news.then(|| log.deleted_batches(kept, now, PRODUCER_SILENCE_MS)),
         compacted_to: log.swap_gate().swapped_to(),
         has_unwritten: log.has_unwritten(),
         is_direct: log.config().direct,

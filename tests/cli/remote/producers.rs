@@ -2,6 +2,7 @@
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
+use std::time::UNIX_EPOCH;
 
 use ringlog::format::batch::Codec;
 use ringlog::format::builder::BatchBuilder;
@@ -10,8 +11,8 @@ use ringlog_kafka::Code;
 
 use super::acks::{REMOTE_ACKS, append};
 use super::restore::restore;
-use super::site::Site;
-use super::upload::create;
+use super::site::{Site, wait_until};
+use super::upload::{create, roll, wait_for};
 use crate::aborted::read;
 use crate::support::kafka::{produce, produced};
 use crate::support::process::{Server, free_address};
@@ -22,7 +23,8 @@ const DUPLICATE: Code = Code(46);
 fn send(address: &str, sequence: i32, value: &str) -> Code {
     let (mut builder, mut socket) = (BatchBuilder::new(), TcpStream::connect(address).unwrap());
     builder.producer(7, 0, sequence);
-    builder.append(None, Some(value.as_bytes()), &[], 1_000);
+    let now_ms = UNIX_EPOCH.elapsed().unwrap().as_millis() as i64;
+    builder.append(None, Some(value.as_bytes()), &[], now_ms);
     socket.write_all(&produce(9, -1, &[(0, builder.finish(Codec::None, None).unwrap())])).unwrap();
     let mut size = [0; 4];
     socket.read_exact(&mut size).unwrap();
@@ -82,4 +84,25 @@ fn a_batch_that_found_its_topic_deleted_is_not_overtaken_in_the_new_one() {
     append(&server, "t", "a");
     assert_eq!(send(&address, 6, "c"), Code::OUT_OF_ORDER_SEQUENCE_NUMBER);
     assert_eq!([send(&address, 5, "b"), send(&address, 6, "c")], [Code::NONE; 2]);
+}
+
+#[test]
+fn the_retry_of_a_batch_whose_segment_is_deleted_is_not_stored_again() {
+    for later in ["", "x"] {
+        let (site, address) = (Site::new(), free_address());
+        let server = site.serve("a", &["--kafka", &address]);
+        create(&server, &[REMOTE_ACKS]);
+        assert_eq!(send(&address, 0, "a"), Code::NONE);
+        roll(&server);
+        later.split_whitespace().for_each(|record| append(&server, "t", record));
+        let has_snapshot = || site.s3.keys().iter().any(|key| key.ends_with(".snapshot"));
+        wait_for(&server, "the segment is copied", |it| it.segments_end == 1);
+        server.client().delete_records("t", 0, 1).unwrap();
+        wait_until(&server, "the segment is deleted", || !has_snapshot());
+        server.kill();
+        assert_eq!(restore(&site, "b", &["--force"]).0, 0);
+        let server = site.serve("b", &["--kafka", &address]);
+        assert_eq!([send(&address, 0, "a"), send(&address, 1, "b")], [Code::NONE; 2]);
+        assert_eq!(read(&server, ReadUncommitted), format!("{later} b").trim());
+    }
 }

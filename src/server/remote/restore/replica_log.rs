@@ -9,7 +9,7 @@ use super::error::{DamagePolicy, failed};
 use super::layout::{self, FileSource, SealedFiles, TopicLayout};
 use crate::format::name::{FileKind, file_name};
 use crate::format::remote::{
-    DOCUMENT_BYTES_MAX, LogTail, Manifest, PartitionPrefix, TailSegment, UploadId,
+    DOCUMENT_BYTES_MAX, DeletedBatch, LogTail, Manifest, PartitionPrefix, TailSegment, UploadId,
 };
 use crate::format::snapshot::{self, ProducerEntry};
 use crate::server::remote::host::{host, if_found};
@@ -43,6 +43,8 @@ pub(super) struct ReplicaLog {
     /// Those of the sealed files that are not downloaded yet.
     missing: BTreeMap<String, FileSource>,
     tail: BTreeMap<i64, TailFile>,
+    /// The producers before the tail, if no sealed segment is left to tell them.
+    deleted: Vec<ProducerEntry>,
     /// `None` after a file that it has read was replaced.
     indexer: Option<TailIndexer>,
 }
@@ -50,8 +52,8 @@ pub(super) struct ReplicaLog {
 impl ReplicaLog {
     pub fn create(dir: PathBuf) -> Result<ReplicaLog, StoreError> {
         host().create_dir(&dir).map_err(failed("creating", &dir))?;
-        let (inputs, offsets, sealed, missing, tail, indexer) = Default::default();
-        Ok(ReplicaLog { dir, inputs, offsets, sealed, missing, tail, indexer })
+        let (inputs, offsets, sealed, missing, tail, deleted, indexer) = Default::default();
+        Ok(ReplicaLog { dir, inputs, offsets, sealed, missing, tail, deleted, indexer })
     }
 
     pub fn remove(self) -> Result<(), StoreError> {
@@ -108,6 +110,14 @@ impl ReplicaLog {
             );
             self.inputs = Some(inputs);
         }
+        let deleted = tail
+            .deleted
+            .iter()
+            .filter(|it| self.sealed.snapshot.is_none() && it.before >= tail_base);
+        let deleted = deleted.flat_map(|it| &it.batches).filter(|it| it.last_offset < tail_base);
+        let deleted: Vec<_> = deleted.map(DeletedBatch::entry).collect();
+        self.indexer.take_if(|_| deleted != self.deleted);
+        self.deleted = deleted;
         for path in stale.into_iter().map(|name| self.dir.join(name)) {
             if_found(host().remove(&path)).map_err(failed("removing", &path))?;
         }
@@ -187,7 +197,7 @@ impl ReplicaLog {
     }
 
     fn first_producers(&self, damage: &mut DamagePolicy) -> Result<Vec<ProducerEntry>, StoreError> {
-        let Some(offset) = self.sealed.snapshot else { return Ok(Vec::new()) };
+        let Some(offset) = self.sealed.snapshot else { return Ok(self.deleted.clone()) };
         let path = self.dir.join(file_name(offset, FileKind::Snapshot));
         let bytes = host().load(&path, DOCUMENT_BYTES_MAX).map_err(std::io::Error::other);
         snapshot::parse(&bytes.map_err(failed("reading", &path))?.unwrap_or_default()).or_else(
@@ -202,6 +212,10 @@ impl ReplicaLog {
     /// with an open transaction.
     pub fn seal(&mut self, damage: &mut DamagePolicy) -> Result<Vec<ProducerEntry>, StoreError> {
         self.index(0, damage)?;
+        if let Some(inputs) = self.inputs.as_ref().filter(|_| !self.deleted.is_empty()) {
+            let name = file_name(inputs.tail_base, FileKind::Snapshot);
+            self.write(&name, snapshot::render(&self.deleted))?;
+        }
         let indexer = self.indexer.take().expect("it has just run");
         let open = indexer.open_transactions().copied().collect();
         indexer

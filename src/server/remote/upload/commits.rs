@@ -3,6 +3,7 @@
 
 use std::rc::Rc;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use futures_util::StreamExt;
@@ -179,10 +180,20 @@ impl CommitLoop {
         let (progress, head) = (partition.progress.borrow(), self.cx.head.borrow());
         let CopyPhase::Staged(manifest) = &progress.phase else { return None };
         let in_cut = head.journal.tails.get(&partition.id.prefix).filter(|tail| tail.is_in_cut);
+        let marks = &partition.id.entry.marks;
         // A failed write may have rolled the log back.
-        let needs_end = progress.staged_needs_end.min(partition.id.entry.marks.now().staged);
+        let needs_end = progress.staged_needs_end.min(marks.now().staged);
+        // The tick with the log start offset has the producers of the segments that are dropped.
+        let needs_start = match (manifest, marks.if_open()) {
+            (Some(new), Some(log)) if marks.remote_acks.load(Relaxed) => {
+                new.log_start.min(log.start)
+            }
+            _ => 0,
+        };
         let is_ready = match progress.membership {
-            Membership::Inside => in_cut.is_some_and(|tail| tail.end >= needs_end),
+            Membership::Inside => {
+                in_cut.is_some_and(|tail| tail.end >= needs_end && tail.log_start >= needs_start)
+            }
             Membership::Outside => in_cut.is_none() && self.cx.is_announced(&partition.id),
             _ => false,
         };

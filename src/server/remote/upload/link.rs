@@ -14,8 +14,8 @@ use crate::log::CopiedEnd;
 use crate::shard::catalogue::PartitionEntry;
 use crate::shard::mailbox::{ControlRequest, FromShard, ShardBox, ToShard};
 use crate::shard::upload::{
-    ClosedLog, CutSignal, Inventory, LogCut, LogOrder, LogView, UnwrittenRange, UploadCall,
-    UploadOrder, WrittenTick,
+    ClosedLog, CopiedOffsets, CutSignal, Inventory, LogCut, LogOrder, LogView, UnwrittenRange,
+    UploadCall, UploadOrder, WrittenTick,
 };
 use crate::types::{Handle, Micros, ShardId};
 
@@ -156,14 +156,14 @@ impl UploadLink {
     /// Returns each log's part of the last cut from the given offset on, if the log is open.
     pub async fn cuts(
         &self,
-        logs: impl Iterator<Item = (&PartitionEntry, i64)>,
+        logs: impl Iterator<Item = (&PartitionEntry, CopiedOffsets)>,
     ) -> Vec<Option<LogCut>> {
         if self.is_closed() {
             return logs
                 .map(|(log, _)| self.closed_cuts.borrow().get(&log.handle).cloned())
                 .collect();
         }
-        let logs = logs.map(|(log, from)| (log.shard, (log.handle, from))).collect();
+        let logs = logs.map(|(log, copied)| (log.shard, (log.handle, copied))).collect();
         self.ask(logs, |logs, to| UploadOrder::Cut { logs, to }).await
     }
 

@@ -11,7 +11,7 @@ use crate::policy::tiering::TieringMode;
 use crate::server::remote::store::{StoreError, StoreErrorKind};
 use crate::server::remote::upload::shared::UploadContext;
 use crate::server::remote::upload::tracked::{Identity, Membership, Tracked, conflict, explain};
-use crate::shard::upload::LogCut;
+use crate::shard::upload::{CopiedOffsets, LogCut};
 
 /// A log's change, whose extents have no place in an object and no checksum yet.
 pub(super) struct Draft {
@@ -25,8 +25,7 @@ pub(super) struct Draft {
 struct Candidate {
     partition: Rc<Tracked>,
     membership: Membership,
-    /// The offset at which its copy ends.
-    copied_end: i64,
+    copied: CopiedOffsets,
 }
 
 /// Returns the logs that have changed.
@@ -49,8 +48,7 @@ pub(super) async fn take(cx: &UploadContext) -> Result<Vec<Draft>, TickError> {
     for partition in cx.partitions() {
         candidates.extend(candidate(cx, partition)?);
     }
-    let cuts =
-        cx.link.cuts(candidates.iter().map(|it| (&it.partition.id.entry, it.copied_end))).await;
+    let cuts = cx.link.cuts(candidates.iter().map(|it| (&it.partition.id.entry, it.copied))).await;
     if was_closed != cx.link.is_closed() || revision != cx.topics.borrow().revision {
         return Err(TickError::Outdated);
     }
@@ -72,10 +70,13 @@ fn candidate(cx: &UploadContext, partition: Rc<Tracked>) -> Result<Option<Candid
         _ => {}
     }
     let sealed_end = progress.committed.as_ref().and_then(|manifest| manifest.segments_end());
-    let copied_end = tail.map(|tail| tail.end).max(sealed_end).unwrap_or(0);
+    let copied = CopiedOffsets {
+        end: tail.map(|tail| tail.end).max(sealed_end).unwrap_or(0),
+        deleted_before: tail.map_or(0, LogTail::deleted_before),
+    };
     let (membership, partition) = (progress.membership, Rc::clone(&partition));
     let is_wanted = membership == Membership::Inside || tail.is_some();
-    Ok(is_wanted.then_some(Candidate { partition, membership, copied_end }))
+    Ok(is_wanted.then_some(Candidate { partition, membership, copied }))
 }
 
 fn draft(
@@ -83,7 +84,8 @@ fn draft(
     candidate: Candidate,
     cut: Option<LogCut>,
 ) -> Result<Option<Draft>, TickError> {
-    let Candidate { partition, membership, copied_end } = candidate;
+    let Candidate { partition, membership, copied: CopiedOffsets { end: copied_end, .. } } =
+        candidate;
     let (head, none, id) = (cx.head.borrow(), LogTail::default(), &partition.id);
     let tail = head.journal.tails.get(&id.prefix).unwrap_or(&none);
     let mut change = TailChange {
@@ -94,6 +96,7 @@ fn draft(
         active: 0,
         epochs: Vec::new(),
         extents: Vec::new(),
+        deleted: None,
     };
     let is_inside = membership == Membership::Inside;
     match &cut {
@@ -169,6 +172,7 @@ fn extend(change: &mut TailChange, tail: &LogTail, copied_end: i64, cut: &LogCut
         });
     }
     (change.status, change.end, change.extents) = (CutStatus::Included, cut.last.end, extents);
+    change.deleted = cut.deleted.clone().filter(|it| it.before > tail.deleted_before());
     let epochs = cut.epochs.iter().filter(|epoch| epoch.start_offset <= cut.last.end);
     if !epochs.clone().eq(&tail.epochs) {
         change.epochs = epochs.copied().collect();
