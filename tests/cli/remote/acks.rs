@@ -3,6 +3,7 @@
 use std::io::Write;
 use std::net::TcpStream;
 use std::thread::{ScopedJoinHandle, scope};
+use std::time::Duration;
 
 use ringlog::format::batch::Codec;
 use ringlog::format::builder::BatchBuilder;
@@ -14,7 +15,7 @@ use ringlog_kafka::messages::{OffsetFetchRequest, OffsetFetchRequestTopic};
 use super::restore::{ask, restore};
 use super::site::{Site, wait_until};
 use super::stored::has_records;
-use super::upload::{alter, create};
+use super::upload::{UNCLEANED, alter, create, fill, wait_for};
 use crate::aborted::{assert_committed, producer, read, send};
 use crate::support::kafka::{frame, produce};
 use crate::support::process::{Server, free_address};
@@ -83,6 +84,27 @@ fn a_pipeline_may_exceed_in_flight_max_but_leaves_memory_to_other_topics() {
     });
     append(&server, "local", "a b c");
     assert!(socket.peek(&mut [0]).is_err(), "the other topic has waited for the timeout");
+}
+
+#[test]
+fn after_a_takeover_no_ack_waits_for_the_upload_of_the_restored_segments() {
+    let site = Site::new();
+    let mut server = site.serve("a", &[]);
+    // A compacted topic is restored with its segments, which a start compares with their chunks.
+    create(&server, &UNCLEANED);
+    fill(&server, "a|");
+    wait_for(&server, "the segment is copied", |it| it.segments_end == 1);
+    server.client().create_topic("large", 1, &[REMOTE_ACKS]).unwrap();
+    (0..3).for_each(|_| append(&server, "large", &"x".repeat(500_000)));
+    assert!(server.stop().success());
+    assert_eq!(restore(&site, "b", &[]).0, 0);
+    site.s3.inject(|it| match it.is_write() {
+        true => it.key.ends_with(".log").then_some(Fault::Pause),
+        false => it.key.ends_with("/chunks").then_some(Fault::Slow(Duration::from_millis(500))),
+    });
+    let server = site.serve_small("b", &[]);
+    append(&server, "large", "b");
+    assert!(!server.log_text().contains("no answer"), "the upload had to time out first");
 }
 
 #[test]

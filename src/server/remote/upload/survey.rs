@@ -5,6 +5,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use super::shared::UploadContext;
+use super::tracked::{Membership, Tracked};
 use super::{catch_up, job};
 use crate::policy::tiering::TieringMode;
 use crate::server::remote::host::{now, sleep};
@@ -38,13 +39,20 @@ pub(super) async fn survey(cx: &Rc<UploadContext>, are_rewrites_due: bool) {
     });
     let logs = wanted.map(|one| (one.id.entry.shard, one.id.entry.handle)).collect();
     let views = cx.link.survey(logs).await;
+    // The first tick waits for the logs' checks, whose reads would queue behind whole segments.
+    let are_checked = cx.owns_journal.get() && !partitions.iter().any(|it| holds_ticks(cx, it));
     for partition in &partitions {
         let view = views.get(&partition.id.entry.handle).cloned();
         view.iter().for_each(|view| catch_up::step(cx, partition, view));
         partition.progress.borrow_mut().view = view;
-        if cx.may_upload() {
+        if are_checked && cx.may_upload() {
             job::start_if_due(cx, partition, are_rewrites_due);
         }
     }
     cx.publish();
+}
+
+fn holds_ticks(cx: &UploadContext, partition: &Tracked) -> bool {
+    partition.progress.borrow().membership == Membership::Unchecked
+        && cx.head.borrow().journal.tails.get(&partition.id.prefix).is_some_and(|it| it.is_in_cut)
 }
