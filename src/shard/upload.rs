@@ -119,11 +119,11 @@ pub(crate) struct UnwrittenRange {
     pub bytes: Range<u64>,
 }
 
-/// What the bucket has of a log, and a cut may leave out.
+/// These offsets tell a shard how much of a log the bucket has, so that it reports only the rest.
 #[derive(Copy, Clone, Debug, Default)]
 pub(crate) struct CopiedOffsets {
     pub end: i64,
-    /// As in [`DeletedBatches::before`].
+    /// The bucket has the [`DeletedBatches`] before this offset.
     pub deleted_before: i64,
 }
 

@@ -258,7 +258,8 @@ impl Partition {
         self.producers.has_window_before(producer_id, self.remote.unconfirmed_end().get())
     }
 
-    /// What a copy of only the offsets `kept` would not tell about the recent producers.
+    /// Returns the last batch of each recent producer that has none among the offsets `kept`. The
+    /// bucket keeps only those offsets, so a new owner needs these batches to recognize a retry.
     pub(crate) fn deleted_batches(
         &self,
         kept: Range<i64>,
