@@ -8,7 +8,7 @@ use ringlog::format::remote::{SAVED_MANIFEST_FILE, UploadId, upload_of_key};
 use super::history::{History, LOCAL_BYTES, wait_for_state};
 use super::site::{Site, URL, wait_until};
 use super::stored::{ROOT, edit_root, parse_root};
-use super::upload::{create, fill, wait_for};
+use super::upload::{create, fill, hold_manifest_commits, wait_for};
 use crate::support::process::Server;
 use crate::support::s3::{Fault, Request};
 
@@ -302,13 +302,10 @@ fn a_lost_saved_manifest_costs_no_evicted_record() {
 
 #[test]
 fn a_crash_in_the_first_commit_is_not_taken_for_a_lost_saved_manifest() {
-    let (site, mut has_manifest) = (Site::new(), false);
+    let site = Site::new();
     let server = site.serve("a", &[]);
     create(&server, &[]);
-    site.s3.inject(move |request| {
-        has_manifest |= request.key.ends_with("/manifest");
-        (has_manifest && request.is_commit()).then_some(Fault::ApplyAndHang)
-    });
+    hold_manifest_commits(&site, Fault::ApplyAndHang);
     fill(&server, "ab|c");
     wait_until(&server, "the commit hangs", || site.s3.count(|it| it.fault.is_some()) > 0);
     server.client().delete_records("t", 0, 2).unwrap();

@@ -21,10 +21,13 @@ const DUPLICATE: Code = Code(46);
 
 /// Sends one record of one producer.
 fn send(address: &str, sequence: i32, value: &str) -> Code {
+    send_at(address, sequence, value, 1_000)
+}
+
+fn send_at(address: &str, sequence: i32, value: &str, timestamp_ms: i64) -> Code {
     let (mut builder, mut socket) = (BatchBuilder::new(), TcpStream::connect(address).unwrap());
     builder.producer(7, 0, sequence);
-    let now_ms = UNIX_EPOCH.elapsed().unwrap().as_millis() as i64;
-    builder.append(None, Some(value.as_bytes()), &[], now_ms);
+    builder.append(None, Some(value.as_bytes()), &[], timestamp_ms);
     socket.write_all(&produce(9, -1, &[(0, builder.finish(Codec::None, None).unwrap())])).unwrap();
     let mut size = [0; 4];
     socket.read_exact(&mut size).unwrap();
@@ -88,6 +91,8 @@ fn a_batch_that_found_its_topic_deleted_is_not_overtaken_in_the_new_one() {
 
 #[test]
 fn the_retry_of_a_batch_whose_segment_is_deleted_is_not_stored_again() {
+    let now_ms = UNIX_EPOCH.elapsed().unwrap().as_millis() as i64;
+    let send = |address: &str, sequence, value| send_at(address, sequence, value, now_ms);
     for later in ["", "x"] {
         let (site, address) = (Site::new(), free_address());
         let server = site.serve("a", &["--kafka", &address]);

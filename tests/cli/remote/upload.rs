@@ -104,6 +104,15 @@ fn topic_objects(site: &Site) -> Vec<String> {
     site.s3.keys().into_iter().filter(|key| key.starts_with("prefix/t-")).collect()
 }
 
+/// Gives `fault` to the commits from that of the next manifest on.
+pub fn hold_manifest_commits(site: &Site, fault: Fault) {
+    let mut has_manifest = false;
+    site.s3.inject(move |request| {
+        has_manifest |= request.key.ends_with("/manifest");
+        (has_manifest && request.is_commit()).then_some(fault)
+    });
+}
+
 #[test]
 fn retention_shrinks_the_manifest_and_the_bucket() {
     let site = copied_site(&[EVICT], "a|b|c|d");
@@ -269,11 +278,7 @@ fn an_upload_for_a_deleted_topic_never_reaches_its_successor() {
     wait_for(&server, "the segment is copied", |it| it.segments_end == 1);
     let old = topic_objects(&site);
     // The commit of a sealed segment is under way, so its manifest is yet to be saved.
-    let mut has_manifest = false;
-    site.s3.inject(move |request| {
-        has_manifest |= request.key.ends_with("/manifest");
-        (has_manifest && request.is_commit()).then_some(Fault::Pause)
-    });
+    hold_manifest_commits(&site, Fault::Pause);
     roll(&server);
     wait_until(&server, "the commit begins", || site.s3.count(|it| it.fault.is_some()) > 0);
     server.client().delete_topic("t").unwrap();
