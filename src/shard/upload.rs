@@ -120,11 +120,15 @@ pub(crate) struct UnwrittenRange {
 }
 
 /// These offsets tell a shard how much of a log the bucket has, so that it reports only the rest.
-#[derive(Copy, Clone, Debug, Default)]
+#[derive(Copy, Clone, Debug)]
 pub(crate) struct CopiedOffsets {
     pub end: i64,
-    /// The bucket has the [`DeletedBatches`] before this offset.
-    pub deleted_before: i64,
+    /// The bucket has the [`DeletedBatches`] before this offset. `None` asks for none of them.
+    pub deleted_before: Option<i64>,
+}
+
+impl CopiedOffsets {
+    pub const NOTHING: CopiedOffsets = CopiedOffsets { end: 0, deleted_before: Some(0) };
 }
 
 /// A log's part of a cut. All but the segments are as of the request.

@@ -79,7 +79,7 @@ impl Uploads {
     pub fn report_closed(&self, partition: &OpenPartition, now: Micros) {
         if let Some(closed) = &self.closed {
             let last = partition.log().durable_prefix();
-            let cut = describe_cut(partition, CopiedOffsets::default(), last, now);
+            let cut = describe_cut(partition, CopiedOffsets::NOTHING, last, now);
             // The send fails only if the upload thread has exited.
             let _ = closed.send(ClosedLog { view: view(partition, now), cut });
         }
@@ -220,7 +220,8 @@ fn describe_cut(
     let log = partition.log();
     // The bucket keeps the last segment whole.
     let kept = log.log_start().get().min(last.base)..last.end;
-    let has_news = partition.has_remote_acks() && kept.start > copied.deleted_before;
+    let has_news =
+        partition.has_remote_acks() && copied.deleted_before.is_some_and(|it| kept.start > it);
     LogCut {
         mode: log.config().tiering.mode,
         log_start: log.log_start().get(),

@@ -11,8 +11,9 @@ use crate::format::checkpoint::EpochStart;
 use crate::format::index::IndexLimits;
 use crate::format::name::{FileKind, file_name};
 use crate::format::remote::{
-    BucketState, LogTail, Manifest, RemoteSegment, RootTopic, TailPiece, TailSegment,
+    BucketState, DeletedBatch, LogTail, Manifest, RemoteSegment, RootTopic, TailPiece, TailSegment,
 };
+use crate::format::snapshot::ProducerEntry;
 use crate::log::{LogConfig, METADATA_NAME};
 
 pub(super) const EPOCHS_FILE: &str = "leader-epoch-checkpoint";
@@ -136,6 +137,14 @@ impl SealedFiles {
             files.unindexed.push((base, pieces.iter().map(|piece| piece.bytes).sum()));
         }
         files
+    }
+
+    /// Returns the journal's batches that take the place of a deleted snapshot at `tail_base`.
+    pub fn deleted_batches(&self, tail: &LogTail, tail_base: i64) -> Vec<ProducerEntry> {
+        let usable =
+            tail.deleted.iter().filter(|it| self.snapshot.is_none() && it.before >= tail_base);
+        let batches = usable.flat_map(|it| &it.batches).filter(|it| it.last_offset < tail_base);
+        batches.map(DeletedBatch::entry).collect()
     }
 
     fn add(&mut self, segment: &RemoteSegment, offset: i64, kind: FileKind) {

@@ -9,7 +9,7 @@ use super::error::{DamagePolicy, failed};
 use super::layout::{self, FileSource, SealedFiles, TopicLayout};
 use crate::format::name::{FileKind, file_name};
 use crate::format::remote::{
-    DOCUMENT_BYTES_MAX, DeletedBatch, LogTail, Manifest, PartitionPrefix, TailSegment, UploadId,
+    DOCUMENT_BYTES_MAX, LogTail, Manifest, PartitionPrefix, TailSegment, UploadId,
 };
 use crate::format::snapshot::{self, ProducerEntry};
 use crate::server::remote::host::{host, if_found};
@@ -110,12 +110,7 @@ impl ReplicaLog {
             );
             self.inputs = Some(inputs);
         }
-        let deleted = tail
-            .deleted
-            .iter()
-            .filter(|it| self.sealed.snapshot.is_none() && it.before >= tail_base);
-        let deleted = deleted.flat_map(|it| &it.batches).filter(|it| it.last_offset < tail_base);
-        let deleted: Vec<_> = deleted.map(DeletedBatch::entry).collect();
+        let deleted = self.sealed.deleted_batches(tail, tail_base);
         self.indexer.take_if(|_| deleted != self.deleted);
         self.deleted = deleted;
         for path in stale.into_iter().map(|name| self.dir.join(name)) {

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use super::shared::UploadContext;
-use super::tracked::{Membership, Tracked};
+use super::tracked::Tracked;
 use super::{catch_up, job};
 use crate::policy::tiering::TieringMode;
 use crate::server::remote::host::{now, sleep};
@@ -40,7 +40,7 @@ pub(super) async fn survey(cx: &Rc<UploadContext>, are_rewrites_due: bool) {
     let logs = wanted.map(|one| (one.id.entry.shard, one.id.entry.handle)).collect();
     let views = cx.link.survey(logs).await;
     // The first tick waits for the logs' checks, whose reads would queue behind whole segments.
-    let are_checked = cx.owns_journal.get() && !partitions.iter().any(|it| holds_ticks(cx, it));
+    let are_checked = cx.owns_journal.get() && !partitions.iter().any(|it| blocks_ticks(cx, it));
     for partition in &partitions {
         let view = views.get(&partition.id.entry.handle).cloned();
         view.iter().for_each(|view| catch_up::step(cx, partition, view));
@@ -52,7 +52,7 @@ pub(super) async fn survey(cx: &Rc<UploadContext>, are_rewrites_due: bool) {
     cx.publish();
 }
 
-fn holds_ticks(cx: &UploadContext, partition: &Tracked) -> bool {
-    partition.progress.borrow().membership == Membership::Unchecked
-        && cx.head.borrow().journal.tails.get(&partition.id.prefix).is_some_and(|it| it.is_in_cut)
+fn blocks_ticks(cx: &UploadContext, partition: &Tracked) -> bool {
+    let membership = partition.progress.borrow().membership;
+    membership.blocks_ticks(cx.head.borrow().journal.tails.get(&partition.id.prefix))
 }

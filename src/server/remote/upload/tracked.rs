@@ -87,6 +87,13 @@ pub(super) enum Membership {
     Dropping,
 }
 
+impl Membership {
+    /// Returns true if no cut can be taken until the log with this tail has been checked.
+    pub fn blocks_ticks(self, tail: Option<&LogTail>) -> bool {
+        self == Membership::Unchecked && tail.is_some_and(|it| it.is_in_cut)
+    }
+}
+
 /// One round of catching up.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct CatchUpGoal {

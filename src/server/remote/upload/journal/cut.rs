@@ -64,18 +64,19 @@ fn candidate(cx: &UploadContext, partition: Rc<Tracked>) -> Result<Option<Candid
     let (head, mut progress) = (cx.head.borrow(), partition.progress.borrow_mut());
     let tail = head.journal.tails.get(&partition.id.prefix);
     match (progress.membership, tail) {
-        (Membership::Unchecked, Some(tail)) if tail.is_in_cut => return Err(TickError::Outdated),
+        (membership, _) if membership.blocks_ticks(tail) => return Err(TickError::Outdated),
         (Membership::Unchecked, _) => return Ok(None),
         (Membership::Dropping, None) => progress.membership = Membership::Outside,
         _ => {}
     }
     let sealed_end = progress.committed.as_ref().and_then(|manifest| manifest.segments_end());
+    let is_inside = progress.membership == Membership::Inside;
     let copied = CopiedOffsets {
         end: tail.map(|tail| tail.end).max(sealed_end).unwrap_or(0),
-        deleted_before: tail.map_or(0, LogTail::deleted_before),
+        deleted_before: is_inside.then(|| tail.map_or(0, LogTail::deleted_before)),
     };
     let (membership, partition) = (progress.membership, Rc::clone(&partition));
-    let is_wanted = membership == Membership::Inside || tail.is_some();
+    let is_wanted = is_inside || tail.is_some();
     Ok(is_wanted.then_some(Candidate { partition, membership, copied }))
 }
 
