@@ -88,6 +88,7 @@ pub struct AppendBatches {
 impl AppendBatches {
     /// # Panics
     /// If there is no summary, or the summaries' lengths don't add up to that of `bytes`.
+    #[inline(always)]
     pub fn new(bytes: Slice, checked: Summaries) -> AppendBatches {
         let sum: usize = checked.iter().map(|summary| summary.len as usize).sum();
         assert!(!checked.is_empty(), "an append has at least one batch");

@@ -71,6 +71,7 @@ impl Producers {
 
 /// Checks the batches in order. If there are several, each is staged temporarily, so that the
 /// next one is checked against it.
+#[inline(always)]
 fn check_all(
     producers: &mut Producers,
     batches: &AppendBatches,

@@ -235,6 +235,7 @@ impl Producers {
         }
     }
 
+    #[inline(always)]
     fn push(
         &mut self,
         producer_id: i64,
