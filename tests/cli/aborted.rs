@@ -14,7 +14,7 @@ use crate::remote::site::{Site, wait_until};
 use crate::support::process::Server;
 
 /// The journal would keep the cleaner from new segments for a while.
-const EAGER_CLEANER: [&str; 2] = ["--compaction-interval=10ms", "--flush-method=fdatasync"];
+pub const EAGER_CLEANER: [&str; 2] = ["--compaction-interval=10ms", "--flush-method=fdatasync"];
 const COMPACTED: [(&str, &str); 3] = [
     ("cleanup.policy", "compact"),
     ("min.cleanable.dirty.ratio", "0"),

@@ -41,8 +41,9 @@ impl ModelStore {
             let is_evicted = |row: &RemoteSegment| row.base.max(log.log_start) < log.local_start;
             let stale = rows.split_off(rows.partition_point(is_evicted));
             for one in &log.sealed {
-                let shape = (one.base, one.end, one.bytes);
-                let same = stale.iter().find(|row| (row.base, row.end, row.bytes) == shape);
+                let shape = (one.base, one.end, one.bytes, one.aborted as u32);
+                let same =
+                    stale.iter().find(|row| (row.base, row.end, row.bytes, row.aborted) == shape);
                 rows.push(same.copied().unwrap_or_else(|| self.upload(world, dir, one)));
             }
         }

@@ -4,7 +4,9 @@ use ringlog_client::Isolation;
 
 use super::restore::{restore, wait_for_copy};
 use super::site::{Site, wait_until};
-use crate::aborted::{assert_committed, producer, read, roll, send};
+use super::stored::BucketCopy;
+use super::upload::{alter, create, wait_for};
+use crate::aborted::{EAGER_CLEANER, assert_committed, producer, read, roll, send};
 use crate::support::process::Server;
 use crate::support::s3::Fault;
 
@@ -42,6 +44,32 @@ fn evicted_records_are_hidden_while_their_transaction_is_open_and_after_its_abor
     roll_and_evict(&site, &server);
     assert_committed(&server, "a1 a2");
     assert_eq!(read(&server, Isolation::ReadUncommitted), "a1 b1 a2");
+}
+
+#[test]
+fn a_segment_whose_transaction_index_was_rebuilt_is_readable_after_its_eviction() {
+    let site = Site::new();
+    let mut server = site.serve("old", &EAGER_CLEANER);
+    create(&server, &[("cleanup.policy", "compact")]);
+    let mut producer = producer(&server, "one");
+    send(&mut producer, "a1");
+    producer.abort().unwrap();
+    send(&mut producer, "b1");
+    producer.commit().unwrap();
+    assert_committed(&server, "b1");
+    drop(producer);
+    roll(&server);
+    wait_for(&server, "the segment is copied", |it| it.segments_end == 4);
+    // The first pass removes the aborted record but keeps its entry, which a rebuild leaves out.
+    wait_until(&server, "the copy is compacted", || {
+        !BucketCopy::last(&site).keys().contains(&"a".into())
+    });
+    assert!(server.stop().success());
+    std::fs::remove_file(site.path("old/t-0/00000000000000000000.txnindex")).unwrap();
+    let server = site.serve("old", &[]);
+    alter(&server, &[("cleanup.policy", "delete"), EVICTED[0]]);
+    wait_until(&server, "it is evicted", || site.local_segments("old/t-0") == [4]);
+    assert_committed(&server, "b1");
 }
 
 #[test]
@@ -84,7 +112,7 @@ fn a_restore_aborts_what_is_open_outside_the_cut_whatever_the_coordinator_did_la
             send(&mut two, "c1");
         }
         wait_for_copy(&site, &server);
-        super::upload::alter(&server, &[("remote.log.copy.disable", "true")]);
+        alter(&server, &[("remote.log.copy.disable", "true")]);
         one.abort().unwrap();
         send(&mut one, "d1");
         one.commit().unwrap();

@@ -178,7 +178,8 @@ impl UploadJob<'_> {
         }
         if let Err(error) = uploaded {
             let oldest = plan.segments.first().map_or(view.state.tail.base, |first| first.base);
-            if self.partition.id.may_be_compacted(view, oldest)
+            if plan.is_rewrite
+                || self.partition.id.may_be_compacted(view, oldest)
                 || manifest.segments.len() == plan.kept.segments.len()
             {
                 let is_expired = first_local(&after.state) > oldest;

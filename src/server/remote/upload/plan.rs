@@ -69,11 +69,17 @@ pub(super) fn plan<'a>(
     };
     // Only the cleaner may change a sealed segment, and it leaves a damaged log alone.
     let mut changed = kept.segments.iter().filter(|row| !stays(row)).map(|row| row.base);
-    let is_rewrite = changed.clone().next().is_some();
     if let Some(base) = changed.find(|base| log.has_damage || !id.may_be_compacted(view, *base)) {
         return Err(explain(format!("the local segment {base} or the next has lost records")));
     }
-    kept.segments.retain(stays);
+    // A rebuilt `.txnindex` lacks the transactions whose records are gone. Readers of an evicted
+    // segment take the number of entries from its row, so it is uploaded again.
+    let is_reindexed = |row: &RemoteSegment| {
+        sealed_at(log, row.base).is_some_and(|local| local.aborted != u64::from(row.aborted))
+    };
+    let rows_before = kept.segments.len();
+    kept.segments.retain(|row| stays(row) && !is_reindexed(row));
+    let is_rewrite = kept.segments.len() < rows_before;
     let fits = |last: &TailPiece| {
         last.segment_base == log.tail.base && last.position + last.bytes <= log.tail.bytes
     };
