@@ -11,12 +11,6 @@ use crate::messages::*;
 /// The first flexible version of a message that has none.
 pub const NEVER: i16 = i16::MAX;
 
-/// A request, with its API and the type of its response.
-pub trait ApiRequest: Into<Request> {
-    const API: ApiKey;
-    type Response: TryFrom<Response>;
-}
-
 impl ApiKey {
     /// True for the requests that the group coordinator handles.
     pub fn is_about_groups(self) -> bool {
@@ -52,43 +46,55 @@ impl Request {
 }
 
 macro_rules! apis {
-    ($($api:ident = $key:literal, $versions:expr, $flexible:expr, $ask:ident, $answer:ident;)+) => {
+    (
+        $(#[$attribute:meta])* $keys:ident, $requests:ident, $responses:ident, $typed:ident:
+        $($api:ident = $key:literal, $versions:expr, $flexible:expr, $ask:ident, $answer:ident;)+
+    ) => {
         #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-        pub enum ApiKey { $($api = $key,)+ }
+        $(#[$attribute])*
+        pub enum $keys { $($api = $key,)+ }
 
         #[derive(Clone, Debug, PartialEq, Eq)]
-        pub enum Request { $($api($ask),)+ }
+        $(#[$attribute])*
+        pub enum $requests { $($api($ask),)+ }
 
         #[derive(Clone, Debug, PartialEq, Eq)]
-        pub enum Response { $($api($answer),)+ }
+        $(#[$attribute])*
+        pub enum $responses { $($api($answer),)+ }
 
-        impl ApiKey {
-            pub const ALL: &[ApiKey] = &[$(ApiKey::$api,)+];
+        impl $keys {
+            pub const ALL: &[$keys] = &[$($keys::$api,)+];
 
-            pub fn from_wire(key: i16) -> Option<ApiKey> {
-                match key { $($key => Some(ApiKey::$api),)+ _ => None }
+            pub fn from_wire(key: i16) -> Option<$keys> {
+                match key { $($key => Some($keys::$api),)+ _ => None }
             }
 
             pub fn versions(self) -> RangeInclusive<i16> {
-                match self { $(ApiKey::$api => $versions,)+ }
+                match self { $($keys::$api => $versions,)+ }
             }
 
             pub(crate) fn flexible_from(self) -> i16 {
-                match self { $(ApiKey::$api => $flexible,)+ }
+                match self { $($keys::$api => $flexible,)+ }
             }
         }
 
-        impl Request {
-            fn api(&self) -> ApiKey {
-                match self { $(Request::$api(_) => ApiKey::$api,)+ }
+        impl $requests {
+            pub(crate) fn api(&self) -> $keys {
+                match self { $($requests::$api(_) => $keys::$api,)+ }
             }
         }
 
-        bodies!(Request: $($api $ask)+);
-        bodies!(Response: $($api $answer)+);
+        bodies!($keys, $requests: $($api $ask)+);
+        bodies!($keys, $responses: $($api $answer)+);
 
-        $(impl ApiRequest for $ask {
-            const API: ApiKey = ApiKey::$api;
+        /// A request, with its API and the type of its response.
+        pub trait $typed: Into<$requests> {
+            const API: $keys;
+            type Response: TryFrom<$responses>;
+        }
+
+        $(impl $typed for $ask {
+            const API: $keys = $keys::$api;
             type Response = $answer;
         })+
     };
@@ -96,10 +102,10 @@ macro_rules! apis {
 
 /// Implements the conversions between [`Request`] or [`Response`] and their messages.
 macro_rules! bodies {
-    ($any:ident: $($api:ident $message:ident)+) => {
+    ($keys:ident, $any:ident: $($api:ident $message:ident)+) => {
         impl $any {
-            pub(crate) fn read(api: ApiKey, from: &mut Reader<'_>) -> Result<$any, Malformed> {
-                match api { $(ApiKey::$api => $message::read(from).map($any::$api),)+ }
+            pub(crate) fn read(api: $keys, from: &mut Reader<'_>) -> Result<$any, Malformed> {
+                match api { $($keys::$api => $message::read(from).map($any::$api),)+ }
             }
 
             pub(crate) fn body(&self) -> &dyn Field {
@@ -125,6 +131,7 @@ macro_rules! bodies {
 
 // Each line has the name, the key, the versions, the first flexible version, and the two messages.
 apis! {
+    ApiKey, Request, Response, ApiRequest:
     Produce = 0, 3..=13, 9, ProduceRequest, ProduceResponse;
     Fetch = 1, 4..=18, 12, FetchRequest, FetchResponse;
     ListOffsets = 2, 1..=11, 6, ListOffsetsRequest, ListOffsetsResponse;
@@ -177,4 +184,14 @@ apis! {
     ListConfigResources = 74, 0..=1, 0, ListConfigResourcesRequest, ListConfigResourcesResponse;
     DescribeTopicPartitions = 75, 0..=0, 0,
         DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse;
+}
+
+// New APIs belong here, because the enums above are released and exhaustive.
+apis! {
+    #[non_exhaustive]
+    ExtraApi, ExtraRequest, ExtraResponse, ExtraApiRequest:
+    ConsumerGroupHeartbeat = 68, 0..=1, 0,
+        ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse;
+    ConsumerGroupDescribe = 69, 0..=1, 0,
+        ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse;
 }

@@ -6,7 +6,6 @@
 use std::ops::{Range, RangeBounds};
 
 use crate::Code;
-use crate::messages::Cursor;
 
 /// The most array elements in one request. The frame length is too weak a bound, because a one-byte
 /// element may take a hundred bytes in memory.
@@ -377,18 +376,6 @@ impl Field for RecordsRange {
         if self.len > 0 {
             to.out.gaps.push((to.out.bytes.len(), *self));
         }
-    }
-}
-
-/// The only nullable struct. A marker byte precedes it.
-impl Field for Option<Cursor> {
-    fn read(from: &mut Reader<'_>) -> Result<Self, Malformed> {
-        (i8::read(from)? >= 0).then(|| Cursor::read(from)).transpose()
-    }
-
-    fn write(&self, to: &mut Writer) {
-        self.as_ref().map_or(-1_i8, |_| 1).write(to);
-        self.iter().for_each(|cursor| cursor.write(to));
     }
 }
 

@@ -57,11 +57,7 @@ impl ParsedRequest {
 
 /// Reads a request's length prefix and header. Returns the head and the client id.
 pub(crate) fn read_header(from: &mut Reader<'_>) -> Result<(RequestHead, String), RequestError> {
-    from.field::<i32>("the length")?;
-    let (key, version) = (from.field("the API key")?, from.field("the version")?);
-    let correlation = from.field("the correlation id")?;
-    // The client id has a two-byte length even in flexible versions.
-    let client_id = from.field::<Option<String>>("the client id")?.unwrap_or_default();
+    let RawHeader { key, version, correlation, client_id } = RawHeader::read(from)?;
     let Some(api) = ApiKey::from_wire(key) else {
         return Err(RequestError::Api { key, client_id });
     };
@@ -69,51 +65,90 @@ pub(crate) fn read_header(from: &mut Reader<'_>) -> Result<(RequestHead, String)
     if !api.versions().contains(&version) {
         return Err(RequestError::Version { head, client_id });
     }
-    from.set_version(version, head.is_flexible());
-    from.tagged(&mut |_, _| Ok(()))?;
+    head.request_layout().skip_tags(from)?;
     Ok((head, client_id))
+}
+
+/// The fields that the request headers of all APIs begin with.
+pub(crate) struct RawHeader {
+    pub key: i16,
+    pub version: i16,
+    pub correlation: i32,
+    pub client_id: String,
+}
+
+impl RawHeader {
+    pub fn read(from: &mut Reader<'_>) -> Result<RawHeader, Malformed> {
+        from.field::<i32>("the length")?;
+        Ok(RawHeader {
+            key: from.field("the API key")?,
+            version: from.field("the version")?,
+            correlation: from.field("the correlation id")?,
+            // The client id has a two-byte length even in flexible versions.
+            client_id: from.field::<Option<String>>("the client id")?.unwrap_or_default(),
+        })
+    }
 }
 
 impl RequestHead {
     pub fn respond(self, response: &Response) -> EncodedFrame {
-        self.frame(&[&self.correlation], self.response_has_tags(), response.body())
+        self.response_layout().write(&[&self.correlation], response.body())
     }
 
     pub fn request(self, client_id: &str, request: &Request) -> EncodedFrame {
-        let (key, client_id) = (self.api as i16, client_id.to_owned());
-        self.frame(&[&key, &self.version, &self.correlation, &client_id], true, request.body())
+        let (key, client_id, body) = (self.api as i16, client_id.to_owned(), request.body());
+        self.request_layout().write(&[&key, &self.version, &self.correlation, &client_id], body)
     }
 
     /// Parses the response frame to this request, including its length prefix.
     pub fn read_response(self, frame: &[u8]) -> Result<Response, Malformed> {
-        let mut from = Reader::new(frame, usize::MAX);
-        from.field::<i32>("the length")?;
-        let field = "the correlation id";
-        if from.field::<i32>(field)? != self.correlation {
-            return Err(Malformed { field, pos: 4, why: "is that of another request" });
-        }
-        from.set_version(self.version, self.is_flexible());
-        if self.response_has_tags() {
-            from.tagged(&mut |_, _| Ok(()))?;
-        }
-        Response::read(self.api, &mut from)
+        let mut body = self.response_layout().response_body(frame, self.correlation)?;
+        Response::read(self.api, &mut body)
     }
 
-    fn is_flexible(self) -> bool {
-        self.version >= self.api.flexible_from()
+    fn request_layout(self) -> FrameLayout {
+        let is_flexible = self.version >= self.api.flexible_from();
+        FrameLayout { version: self.version, is_flexible, has_tags: true }
     }
 
     /// The ApiVersions response always has header v0, because versions are not negotiated yet.
-    fn response_has_tags(self) -> bool {
-        self.api != ApiKey::ApiVersions
+    fn response_layout(self) -> FrameLayout {
+        FrameLayout { has_tags: self.api != ApiKey::ApiVersions, ..self.request_layout() }
+    }
+}
+
+/// The encoding of a frame after the fixed fields of its header.
+#[derive(Copy, Clone)]
+pub(crate) struct FrameLayout {
+    pub version: i16,
+    pub is_flexible: bool,
+    /// In flexible versions, the header ends with tagged fields.
+    pub has_tags: bool,
+}
+
+impl FrameLayout {
+    /// Reads the end of a header, and prepares the reader for the body.
+    pub fn skip_tags(self, from: &mut Reader<'_>) -> Result<(), Malformed> {
+        from.set_version(self.version, self.is_flexible);
+        if self.has_tags { from.tagged(&mut |_, _| Ok(())) } else { Ok(()) }
     }
 
-    fn frame(self, header: &[&dyn Field], has_tags: bool, body: &dyn Field) -> EncodedFrame {
+    pub fn response_body(self, frame: &[u8], correlation: i32) -> Result<Reader<'_>, Malformed> {
+        let mut from = Reader::new(frame, usize::MAX);
+        from.field::<i32>("the length")?;
+        let field = "the correlation id";
+        if from.field::<i32>(field)? != correlation {
+            return Err(Malformed { field, pos: 4, why: "is that of another request" });
+        }
+        self.skip_tags(&mut from).map(|()| from)
+    }
+
+    pub fn write(self, header: &[&dyn Field], body: &dyn Field) -> EncodedFrame {
         let mut to = Writer::with_capacity(INITIAL_CAPACITY);
         0_i32.write(&mut to);
         header.iter().for_each(|field| field.write(&mut to));
-        to.set_version(self.version, self.is_flexible());
-        if has_tags {
+        to.set_version(self.version, self.is_flexible);
+        if self.has_tags {
             to.tagged(&[]);
         }
         body.write(&mut to);

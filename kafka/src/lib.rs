@@ -14,6 +14,7 @@ mod table;
 mod api;
 mod code;
 mod compat;
+mod extra;
 mod field;
 mod frame;
 mod produce_stream;
@@ -21,11 +22,14 @@ mod produce_stream;
 pub mod consumer;
 pub mod messages;
 pub mod stored;
+pub mod stored_consumers;
 
 pub use api::{ApiKey, ApiRequest, Request, Response};
+pub use api::{ExtraApi, ExtraApiRequest, ExtraRequest, ExtraResponse};
 pub use code::Code;
 #[doc(hidden)]
 pub use compat::root::*;
+pub use extra::{ExtraHead, ParsedExtraRequest};
 pub use field::{EncodedFrame, ITEMS_MAX, Malformed, RecordsRange, SecretBytes, TopicId};
 pub use frame::{ParsedRequest, RequestError, RequestHead};
 pub use produce_stream::{ProduceStep, ProduceStream};

@@ -51,3 +51,33 @@ macro_rules! table {
         }
     )+};
 }
+
+/// Makes a struct nullable. A marker byte precedes it, which is 1 for a value. For null it is -1,
+/// or 0 in a tagged field.
+macro_rules! nullable {
+    ($name:ident, $null:literal) => {
+        impl $crate::field::Field for Option<$name> {
+            fn read(from: &mut $crate::field::Reader<'_>) -> Result<Self, $crate::Malformed> {
+                (i8::read(from)? > $null).then(|| $name::read(from)).transpose()
+            }
+
+            fn write(&self, to: &mut $crate::field::Writer) {
+                self.as_ref().map_or($null, |_| 1_i8).write(to);
+                self.iter().for_each(|value| value.write(to));
+            }
+        }
+    };
+}
+
+/// A struct expression for a non-exhaustive message. Omitted fields have their defaults.
+#[macro_export]
+macro_rules! message {
+    ($name:ident { $($field:ident $(: $value:expr)?),+ $(,)? }) => {{
+        let mut message = $name::default();
+        $(message.$field = $crate::message!(@first $($value,)? $field);)+
+        message
+    }};
+    (@first $first:expr $(, $rest:expr)?) => {
+        $first
+    };
+}

@@ -1,7 +1,7 @@
 //! Checks the codec against `frames.txt`, which Kafka's own Java classes wrote.
 
 use ringlog_kafka::messages::DeleteGroupsRequest;
-use ringlog_kafka::{ApiKey, ITEMS_MAX, ParsedRequest, RequestHead};
+use ringlog_kafka::{ApiKey, ExtraApi, ITEMS_MAX, ParsedExtraRequest, ParsedRequest, RequestHead};
 
 mod frames;
 
@@ -24,6 +24,23 @@ fn every_frame_is_read_into_the_right_fields_and_written_as_kafka_writes_it() {
         checked += check_fields(&format!("{request:?} {response:?}"));
     }
     assert!(checked > 2000, "only {checked} fields were checked");
+}
+
+#[test]
+fn the_extra_apis_have_kafkas_versions_and_fields_too() {
+    let mut ours =
+        ExtraApi::ALL.iter().flat_map(|api| api.versions().map(|version| (*api, version)));
+    for (asked, answered) in frames::extra() {
+        let read = |len| ParsedExtraRequest::read(&asked[..len], ITEMS_MAX)?.ok();
+        let ParsedExtraRequest { head, client_id, request, .. } = read(asked.len()).unwrap();
+        assert_eq!(ours.next(), Some((head.api, head.version)));
+        assert_eq!(head.request(&client_id, &request), asked, "{head:?}");
+        let response = head.read_response(&answered).unwrap();
+        assert_eq!(head.respond(&response), answered, "{head:?}");
+        assert!(check_fields(&format!("{request:?} {response:?}")) > 12);
+        assert_eq!((0..asked.len()).find_map(read), None);
+    }
+    assert_eq!(ours.next(), None);
 }
 
 /// Checks that each number and string in a debug text is the one that belongs to its field's name.

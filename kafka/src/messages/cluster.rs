@@ -216,3 +216,5 @@ table! {
         removing_replicas: Vec<i32>,
     }
 }
+
+nullable!(Cursor, -1);

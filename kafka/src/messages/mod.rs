@@ -2,10 +2,11 @@
 //!
 //! A line is `name: type [versions, tag N] = default`. Without a range, the field is in all
 //! versions. Outside its range it is not written, and reads as its default. `Option` means
-//! nullable.
+//! nullable. [`message!`] builds the messages that are non-exhaustive.
 
 mod admin;
 mod cluster;
+mod consumer_groups;
 mod groups;
 mod partitions;
 mod records;
@@ -14,6 +15,7 @@ mod transactions;
 
 pub use admin::*;
 pub use cluster::*;
+pub use consumer_groups::*;
 pub use groups::*;
 pub use partitions::*;
 pub use records::*;

@@ -1,0 +1,90 @@
+//! The consumer group protocol of KIP-848, in which the server assigns the partitions.
+
+use crate::{Code, TopicId};
+
+table! {
+    /// A null field, or a timeout of -1, is unchanged since the member's last heartbeat.
+    #[non_exhaustive]
+    ConsumerGroupHeartbeatRequest {
+        group_id: String,
+        member_id: String,
+        member_epoch: i32,
+        instance_id: Option<String>,
+        rack_id: Option<String>,
+        rebalance_timeout_ms: i32 = -1,
+        subscribed_topic_names: Option<Vec<String>>,
+        subscribed_topic_regex: Option<String> [1..],
+        server_assignor: Option<String>,
+        topic_partitions: Option<Vec<TopicIdPartitions>>,
+    }
+    #[non_exhaustive]
+    TopicIdPartitions {
+        topic_id: TopicId,
+        partitions: Vec<i32>,
+    }
+    #[non_exhaustive]
+    ConsumerGroupHeartbeatResponse {
+        throttle_time_ms: i32,
+        error_code: Code,
+        error_message: Option<String>,
+        member_id: Option<String>,
+        member_epoch: i32,
+        heartbeat_interval_ms: i32,
+        assignment: Option<ConsumerAssignment>,
+    }
+    #[non_exhaustive]
+    ConsumerAssignment {
+        topic_partitions: Vec<TopicIdPartitions>,
+    }
+}
+
+nullable!(ConsumerAssignment, -1);
+
+table! {
+    #[non_exhaustive]
+    ConsumerGroupDescribeRequest {
+        group_ids: Vec<String>,
+        include_authorized_operations: bool,
+    }
+    #[non_exhaustive]
+    ConsumerGroupDescribeResponse {
+        throttle_time_ms: i32,
+        groups: Vec<DescribedConsumerGroup>,
+    }
+    #[non_exhaustive]
+    DescribedConsumerGroup {
+        error_code: Code,
+        error_message: Option<String>,
+        group_id: String,
+        group_state: String,
+        group_epoch: i32,
+        assignment_epoch: i32,
+        assignor_name: String,
+        members: Vec<DescribedConsumer>,
+        authorized_operations: i32 = i32::MIN,
+    }
+    #[non_exhaustive]
+    DescribedConsumer {
+        member_id: String,
+        instance_id: Option<String>,
+        rack_id: Option<String>,
+        member_epoch: i32,
+        client_id: String,
+        client_host: String,
+        subscribed_topic_names: Vec<String>,
+        subscribed_topic_regex: Option<String>,
+        assignment: DescribedAssignment,
+        target_assignment: DescribedAssignment,
+        member_type: i8 [1..] = -1,
+    }
+    #[non_exhaustive]
+    DescribedAssignment {
+        topic_partitions: Vec<DescribedAssignedTopic>,
+    }
+    #[non_exhaustive]
+    DescribedAssignedTopic {
+        topic_id: TopicId,
+        topic_name: String,
+        partitions: Vec<i32>,
+    }
+}
