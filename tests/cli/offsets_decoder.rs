@@ -2,8 +2,10 @@
 
 use std::path::Path;
 
-use ringlog::format::batch::Codec;
+use ringlog::format::batch::{Codec, scan};
 use ringlog::format::builder::BatchBuilder;
+use ringlog::format::unpack::Unpacker;
+use ringlog_kafka::stored_consumers::ConsumerGroupRecord;
 use serde_json::{Value, json};
 
 use super::{output_of, ringlog};
@@ -35,7 +37,24 @@ fn decoded_json(dir: &Path, decoder: &str) -> Vec<Value> {
 #[test]
 fn every_version_of_every_record_is_printed_as_by_kafka_dump_log() {
     assert_as_kafka("offsets_decoder", "--offsets-decoder");
+    assert_as_kafka("consumer_protocol", "--offsets-decoder");
     assert_as_kafka("transaction_log_decoder", "--transaction-log-decoder");
+}
+
+#[test]
+fn the_consumer_protocols_records_are_written_byte_for_byte_as_by_a_broker() {
+    let log = std::fs::read(format!("{FIXTURES}/consumer_protocol/{LOG}")).expect("a fixture");
+    let (mut unpacker, mut count) = (Unpacker::new(1 << 20), 0);
+    for batch in scan(&log) {
+        let mut records = unpacker.open(&batch).unwrap();
+        while let Some(record) = records.next().map(|it| it.unwrap().record) {
+            let (key, value) = (record.key.unwrap(), record.value);
+            let (group, parsed) = ConsumerGroupRecord::parse(key, value, 100).unwrap().unwrap();
+            assert_eq!(parsed.encode(&group), (key.into(), value.map(Vec::from)), "{parsed:?}");
+            count += 1;
+        }
+    }
+    assert_eq!(count, 35);
 }
 
 fn assert_as_kafka(fixture: &str, decoder: &str) {

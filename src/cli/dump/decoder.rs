@@ -1,6 +1,8 @@
 //! The shared output of `ringlog dump`'s decoders: a record of an internal topic as the JSON that
 //! `kafka-dump-log` prints, and that tool's message for a record that it skips.
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD as BASE64;
 use ringlog_kafka::Malformed;
 use serde::{Serialize, Serializer};
 use serde_json::Value;
@@ -50,6 +52,10 @@ fn in_order<S: Serializer>(fields: &[(&str, Node)], serializer: S) -> Result<S::
 
 pub(super) fn leaf(value: impl Into<Value>) -> Option<Node> {
     Some(Node::Leaf(value.into()))
+}
+
+pub(super) fn base64(bytes: Option<&[u8]>) -> Option<Node> {
+    leaf(bytes.map(|bytes| BASE64.encode(bytes)))
 }
 
 /// An object of the fields that are present.

@@ -3,6 +3,7 @@
 //!
 //! This file has the flags and dispatches by file name.
 
+mod consumer_records;
 mod decoder;
 mod index;
 mod journal;
@@ -62,7 +63,7 @@ pub struct DumpArgs {
     #[arg(long, alias = "deep-iteration")]
     pub deep: bool,
     /// Also print each record of __consumer_offsets, decoded: committed offsets and the metadata of
-    /// classic groups. With --json that is the field "decoded".
+    /// consumer groups. With --json that is the field "decoded".
     #[arg(long)]
     pub offsets_decoder: bool,
     /// Also print each record of __transaction_state, decoded in the same way.

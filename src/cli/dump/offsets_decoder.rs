@@ -1,30 +1,27 @@
 //! `ringlog dump --offsets-decoder`: the records of `__consumer_offsets` as the JSON that
 //! `kafka-dump-log` prints. As there, a field appears only in the versions that store it.
 
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD as BASE64;
 use ringlog_kafka::consumer::{Assignment, PROTOCOL_TYPE};
 use ringlog_kafka::messages::TopicPartitions;
 use ringlog_kafka::stored::{
     GroupRecord, StoredGroup, StoredMember, StoredOffset, StoredSubscription, VALUE_VERSION,
 };
 
-use super::decoder::{DecodeFault, Node, RecordFields, leaf, object, prefix};
+use super::consumer_records;
+use super::decoder::{DecodeFault, Node, RecordFields, base64, leaf, object, prefix};
 use crate::format::identity::render_uuid;
 
 /// The last version of the consumer protocol. Later ones are printed as base64.
 const CONSUMER_VERSION: i16 = 3;
-
-fn base64(bytes: Option<&[u8]>) -> Option<Node> {
-    leaf(bytes.map(|bytes| BASE64.encode(bytes)))
-}
 
 pub(super) fn decode(
     key: &[u8],
     value: Option<&[u8]>,
     version: i16,
 ) -> Result<RecordFields, DecodeFault> {
-    let parsed = GroupRecord::parse(key, value).transpose().ok_or(DecodeFault::UnknownType)?;
+    let Some(parsed) = GroupRecord::parse(key, value).transpose() else {
+        return consumer_records::decode(key, value, version);
+    };
     if !(0..=VALUE_VERSION).contains(&version) {
         return Err(DecodeFault::UnknownVersion);
     }
