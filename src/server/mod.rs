@@ -35,6 +35,7 @@ mod kafka;
 mod login;
 mod metrics;
 mod notify;
+mod pattern;
 pub(crate) mod preflight;
 #[doc(hidden)]
 pub mod producer_ids;

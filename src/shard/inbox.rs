@@ -4,7 +4,6 @@
 use ringlog_kafka::Response as KafkaResponse;
 
 use super::connections::queue::RequestState;
-use super::coordinator::call::Caller;
 use super::coordinator::reply::CallReply;
 use super::error::RequestError;
 use super::ids::RequestId;
@@ -153,13 +152,13 @@ impl<I: Io> Shard<I> {
         }
     }
 
-    pub(super) fn call_answered(&mut self, to: Caller, reply: CallReply) {
-        let (request, (refs, _)) = (RequestId::of(to.waiter), &mut self.split());
+    pub(super) fn call_answered(&mut self, to: Waiter, reply: CallReply) {
+        let (request, (refs, _)) = (RequestId::of(to), &mut self.split());
         let is_translated =
             matches!(refs.connections.state_mut(request), Some(RequestState::Translated));
         let frame = match reply {
             CallReply::Frame(frame) => frame,
-            CallReply::Typed(response) => match *response {
+            CallReply::Typed(head, response) => match *response {
                 KafkaResponse::AddPartitionsToTxn(answer)
                     if refs.connections.is_verification(request) =>
                 {
@@ -168,13 +167,13 @@ impl<I: Io> Shard<I> {
                 response if is_translated => {
                     return refs.connections.respond(request, native::response(response));
                 }
-                response => to.head.respond(&response).bytes,
+                response => head.respond(&response).bytes,
             },
         };
         // This bounds the memory of large responses that clients request and do not read.
         if frame.len() > RESPONSE_BYTES_ASSURED && self.pool.in_use() > self.pool.bytes_max() {
             let why = format!("no memory for a response of {} bytes now: try again", frame.len());
-            return self.call_failed(to.waiter, RequestError::new(ErrorCode::Overloaded, why));
+            return self.call_failed(to, RequestError::new(ErrorCode::Overloaded, why));
         }
         self.connections.respond(request, Response::Bytes(frame));
     }

@@ -6,10 +6,10 @@
 
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
-use super::coordinator::call::Caller;
 use super::coordinator::reply::CallReply;
 use super::error::RequestError;
 use crate::errors::ErrorCode;
+use crate::log::Waiter;
 use crate::types::Handle;
 
 #[derive(Debug)]
@@ -27,9 +27,9 @@ pub(crate) enum InternalRequest {
     /// then wakes the coordinator's thread, which does not wait for it.
     Markers(Vec<PartitionMarker>),
     /// Passes on a large or typed response. The reply confirms that the shard has taken it.
-    Respond { to: Caller, reply: CallReply },
+    Respond { to: Waiter, reply: CallReply },
     /// The same, for a response that must wait until the bucket has the internal topics' records.
-    RespondWhenCopied { to: Caller, reply: CallReply },
+    RespondWhenCopied { to: Waiter, reply: CallReply },
 }
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]

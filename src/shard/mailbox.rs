@@ -25,7 +25,7 @@ use crate::policy::compaction::CompactionConfig;
 use crate::policy::flush::FlushMethod;
 use crate::policy::prealloc::Prealloc;
 use crate::shard::catalogue::{Catalogue, Marks, TopicEntry};
-use crate::shard::coordinator::call::Call;
+use crate::shard::coordinator::call::{Call, ExtraCall};
 use crate::shard::coordinator::groups_mailbox::GroupsMailbox;
 use crate::shard::counters::ShardCounters;
 use crate::shard::guard::Rights;
@@ -159,6 +159,8 @@ pub(crate) enum ControlRequest {
     OffsetsDeleted(Vec<[u8; 16]>),
     /// A request that a shard forwards for a client that does not have all rights.
     Limited { request: Box<FromShard>, rights: Rights },
+    /// A request for the coordinator, from a shard that does not know its mailbox yet.
+    Extra { call: Box<ExtraCall>, rights: Rights },
     /// All counters of a shard. They precede its [`FromShard::Snapshot`].
     Counters(ShardId, Box<ShardCounters>),
     /// The metrics thread asks for a snapshot.

@@ -98,6 +98,7 @@ use transactions::markers::PendingMarkers;
 
 pub(crate) use config::ShardLimits;
 pub use config::{ColdReads, FetchConfig, Hello, ShardConfig};
+pub(crate) use coordinator::call::{AnyCall, ExtraCall, ReturnAddress};
 pub(crate) use coordinator::groups_mailbox;
 pub(crate) use coordinator::reply::CallReply;
 pub use partitions::{JournalConfig, traffic};

@@ -6,13 +6,13 @@
 use std::collections::VecDeque;
 
 use super::ShardRefs;
-use super::coordinator::call::Caller;
 use super::coordinator::reply::CallReply;
 use super::error::RequestError;
 use super::ids::RequestId;
 use super::partitions::{Partitions, UncopiedAck};
 use crate::errors::ErrorCode;
 use crate::io::Io;
+use crate::log::Waiter;
 use crate::types::Micros;
 
 /// This is shorter than the request timeouts of stock clients, so that they get an error first.
@@ -22,7 +22,7 @@ const HELD_MAX: usize = 1 << 17;
 
 pub(super) enum HeldResponse {
     Ack(UncopiedAck),
-    Coordinator(Caller, CallReply),
+    Coordinator(Waiter, CallReply),
 }
 
 struct Held {
@@ -95,7 +95,7 @@ impl RemoteAcks {
         {
             let (request, is_ack) = match self.held.pop_front().map(|held| held.response) {
                 Some(HeldResponse::Ack(ack)) => (RequestId::of(ack.ack.waiter), true),
-                Some(HeldResponse::Coordinator(caller, _)) => (RequestId::of(caller.waiter), false),
+                Some(HeldResponse::Coordinator(to, _)) => (RequestId::of(to), false),
                 None => return,
             };
             if is_ack && refs.connections.kafka(request.conn).is_some() {

@@ -13,6 +13,7 @@ pub mod history;
 pub mod kafka;
 pub mod limits;
 pub mod log_capture;
+pub mod member;
 pub mod model_store;
 pub mod one_shard;
 pub mod ports;

@@ -198,7 +198,9 @@ const CLOSED_STRUCTS: &[(&str, &str)] = &[
     ("src/server/topics/partitions.rs", "PartitionTable"),
     ("src/server/topics/store.rs", "TopicStore"),
     ("src/server/groups/coordinator.rs", "Coordinator"),
-    ("src/server/groups/members.rs", "Members"),
+    ("src/server/groups/classic/mod.rs", "Members"),
+    ("src/server/groups/consumer/group.rs", "ConsumerGroup"),
+    ("src/server/groups/consumer/roster.rs", "Roster"),
     ("src/server/groups/offsets.rs", "Offsets"),
     ("src/server/groups/table.rs", "GroupTable"),
     ("src/server/state_store/mod.rs", "StateStore"),
@@ -309,7 +311,6 @@ const SHARED_TYPE_NAMES: &[(&str, &str)] = &[
     ("Record", "a Kafka record: owned in the client, borrowed in a batch"),
     ("Reader", "a cursor over a message, in each of the two protocols"),
     ("Writer", "likewise"),
-    ("Request", "a request message, in each of the two protocols"),
     ("SplicePipe", "the pipe of a splice, in the server and in the benchmark's baseline"),
 ];
 

@@ -316,6 +316,15 @@ flags! {
 
     // The rows above are the fields of a released struct. New ones go below, each under a subject.
     @added
+    "Consumer groups and producers":
+    /// Remove a member with group.protocol=consumer that has sent no heartbeat for this long
+    /// (group.consumer.session.timeout.ms) [default: 45s]
+    group_session_timeout: TimeSpan, "RINGLOG_GROUP_SESSION_TIMEOUT" [value_name = "TIME"];
+    /// Interval between the heartbeats of such a member, at most half of the session timeout
+    /// (group.consumer.heartbeat.interval.ms) [default: 5s, or a third of the timeout if that is
+    /// less]
+    group_heartbeat_interval: TimeSpan, "RINGLOG_GROUP_HEARTBEAT_INTERVAL" [value_name = "TIME"];
+
     "Tiered storage":
     /// Follow the server that owns --remote, and serve only after a takeover. A directory that is
     /// the owner serves at once, so give this to both machines [default: false]

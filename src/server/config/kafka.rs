@@ -6,7 +6,10 @@ use std::time::Duration;
 use serde::Serialize;
 
 use super::advertised::{AdvertisedAddress, check_ports, checked};
-use super::{ConfigError, DAY, DEFAULT_LISTEN, Flags, PARTITIONS_MAX, as_duration, millis, within};
+use super::units::TimeSpan;
+use super::{
+    ConfigError, DAY, DEFAULT_LISTEN, PARTITIONS_MAX, ServerFlags, as_duration, millis, within,
+};
 
 #[derive(Clone, Debug, Serialize)]
 pub struct KafkaConfig {
@@ -26,6 +29,10 @@ pub struct KafkaConfig {
     /// Kafka's `group.initial.rebalance.delay.ms`.
     #[serde(rename = "group-join-delay", serialize_with = "as_duration")]
     pub group_join_delay: Duration,
+    #[serde(rename = "group-session-timeout", serialize_with = "as_duration")]
+    pub(crate) group_session_timeout: Duration,
+    #[serde(rename = "group-heartbeat-interval", serialize_with = "as_duration")]
+    pub(crate) group_heartbeat_interval: Duration,
     #[serde(rename = "transaction-timeout-max", serialize_with = "as_duration")]
     pub(crate) transaction_timeout_max: Duration,
     #[serde(rename = "transactional-id-retention", serialize_with = "as_duration")]
@@ -33,7 +40,8 @@ pub struct KafkaConfig {
 }
 
 impl KafkaConfig {
-    pub(super) fn resolve(flags: &Flags, shards: u16) -> Result<KafkaConfig, ConfigError> {
+    pub(super) fn resolve(all: &ServerFlags, shards: u16) -> Result<KafkaConfig, ConfigError> {
+        let flags = &all.base;
         let given =
             |text: &Option<String>| text.clone().filter(|text| !["", "off"].contains(&&**text));
         let wrong =
@@ -47,6 +55,12 @@ impl KafkaConfig {
         let join_delay = join_delay.map(|span| millis("group-join-delay", Some(span), DAY));
         let (timeout, retention) =
             (flags.transaction_timeout_max, flags.transactional_id_retention);
+        let ms = |count| TimeSpan(Duration::from_millis(count));
+        let session = all.group_session_timeout.unwrap_or(ms(45_000));
+        let session = within("group-session-timeout", session, ms(100)..=TimeSpan(DAY))?.0;
+        let session_ms = session.as_millis() as u64;
+        let interval = all.group_heartbeat_interval.unwrap_or(ms(5000.min(session_ms / 3)));
+        let interval = within("group-heartbeat-interval", interval, ms(10)..=ms(session_ms / 2))?.0;
         Ok(KafkaConfig {
             listen: listen.transpose()?,
             advertise,
@@ -55,6 +69,8 @@ impl KafkaConfig {
             accepts_any_replication: flags.kafka_any_replication.unwrap_or(false),
             group_retention: millis("group-retention", flags.group_retention, 7 * DAY)?,
             group_join_delay: join_delay.transpose()?.unwrap_or_default(),
+            group_session_timeout: session,
+            group_heartbeat_interval: interval,
             transaction_timeout_max: millis("transaction-timeout-max", timeout, DAY / 24)?,
             transactional_id_retention: millis("transactional-id-retention", retention, 7 * DAY)?,
         })

@@ -307,7 +307,7 @@ impl ServerConfig {
         allowed: &[usize],
         limit_bytes: u64,
     ) -> Result<ServerConfig, ConfigError> {
-        let (remote, flags) = (RemoteConfig::resolve(&all)?, all.base);
+        let (remote, flags) = (RemoteConfig::resolve(&all)?, all.base.clone());
         let shards = flags.shards.map(|shards| within("shards", shards, 1..=64)).transpose()?;
         let cores = resolve_cores(flags.cores.as_deref(), shards, allowed)?;
         let memory = MemoryBudget::split(&flags, limit_bytes, cores.len() as u64)?;
@@ -329,7 +329,7 @@ impl ServerConfig {
         let or_secs =
             |given: Option<TimeSpan>, secs| given.map_or(Duration::from_secs(secs), |t| t.0);
         Ok(ServerConfig {
-            kafka: KafkaConfig::resolve(&flags, cores.len() as u16)?,
+            kafka: KafkaConfig::resolve(&all, cores.len() as u16)?,
             remote,
             security: SecurityConfig::resolve(&flags)?,
             data_dirs: resolve_data_dirs(flags.data_dir.unwrap_or_default())?,

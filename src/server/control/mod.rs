@@ -35,6 +35,7 @@ use crate::io::Io;
 use crate::io::probe::ProbeResults;
 use crate::io::sim::World;
 use crate::protocol::api::Api;
+use crate::shard::AnyCall;
 use crate::shard::guard::Rights;
 use crate::shard::internal::InternalError;
 use crate::shard::mailbox::{
@@ -297,6 +298,10 @@ impl<I: Io> Control<I> {
                 self.id_requests.take().into_iter().flatten().for_each(|held| self.handle(held));
             }
             ControlRequest::Limited { request, rights } => self.handle_for(*request, rights),
+            ControlRequest::Extra { call, rights } => {
+                let call = AnyCall::Extra(call);
+                kafka::pass_to_coordinator(call, rights, &mut self.cx, &mut self.topics);
+            }
             ControlRequest::OffsetsDeleted(ids) => self.topics.on_offsets_deleted(ids),
             ControlRequest::Counters(shard, counters) => self.stats.on_counters(shard, *counters),
             // The send fails only if the scrape has timed out.

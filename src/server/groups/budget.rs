@@ -17,6 +17,10 @@ pub(super) const ROUND_BYTES: usize = BUFFER_BYTES;
 /// A round's memory beyond the current request: vectors may be half empty, and a batch is copied
 /// when sent.
 const ROUND_RESERVE_BYTES: usize = 3 * BUFFER_BYTES + 2 * ROUND_BYTES;
+/// Most classic requests scan all members of their group, hence this limit.
+pub(super) const MEMBERS_MAX: usize = 10_000;
+/// The length limit of the names of groups, members, instances and protocols.
+pub(super) const NAME_BYTES_MAX: usize = 1024;
 /// The last clause of every out-of-memory message.
 pub(super) const ADVICE: &str = "give the server more memory, or delete groups that are unused";
 
@@ -53,6 +57,19 @@ impl Budget {
         self.sixteenths(1)
     }
 
+    /// The memory left for a group whose members use `members_bytes` of the `state_bytes`.
+    pub fn member_room(self, state_bytes: usize, members_bytes: usize) -> MemberRoom {
+        let left = |all_max: usize, own_max: usize| {
+            all_max.saturating_sub(state_bytes).min(own_max.saturating_sub(members_bytes))
+        };
+        MemberRoom {
+            // A quarter is reserved for assignments.
+            for_new_bytes: left(self.state_bytes(), self.members_bytes_max() / 4 * 3),
+            for_known_bytes: left(self.state_bytes_max(), self.members_bytes_max()),
+            work_bytes: self.work_bytes(state_bytes),
+        }
+    }
+
     /// The limit for a loaded batch. By default, ringlog and Kafka write up to 1 MiB.
     pub fn load_bytes_max(self) -> usize {
         self.sixteenths(1).max(1 << 20) + (64 << 10)
@@ -63,6 +80,15 @@ impl Budget {
         let reserved = self.queue_bytes() + self.sixteenths(1) + ROUND_RESERVE_BYTES;
         self.total_bytes.saturating_sub(state_bytes + reserved)
     }
+}
+
+#[derive(Copy, Clone, Debug)]
+pub(super) struct MemberRoom {
+    pub for_new_bytes: usize,
+    /// For members that the group has already, and for assignments.
+    pub for_known_bytes: usize,
+    /// For temporary use.
+    pub work_bytes: usize,
 }
 
 /// A request or its response does not fit into the remaining memory.

@@ -7,6 +7,7 @@ use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::stored::StoredOffset;
 
+use super::consumer::CommitFence;
 use super::index::OffsetIndex;
 use super::offset::{Offset, PendingOffset};
 use super::offsets::Offsets;
@@ -24,7 +25,7 @@ pub(super) struct CommitRules<'a> {
     pub catalogue: &'a Catalogue,
     pub rights: &'a Rights,
     /// An error here applies to all partitions.
-    pub allowed: Result<(), Code>,
+    pub allowed: Result<Option<CommitFence<'a>>, Code>,
     /// With a producer, the offsets are pending until its transaction ends.
     pub producer: Option<TransactionalProducer>,
     /// The memory that the commit may add for good. An offset that does not grow needs none.
@@ -50,6 +51,7 @@ pub(super) fn commit(
         let topic = Named::authorized(rules.rights, Read, rules.catalogue, name, topic_id);
         let partition = topic.partition(one.partition_index)?;
         let topic = rules.allowed.and(topic.0)?;
+        rules.allowed?.map_or(Ok(()), |fence| fence.check(topic.id, one.partition_index))?;
         let stored = StoredOffset {
             offset: one.committed_offset,
             leader_epoch: one.committed_leader_epoch,

@@ -1,22 +1,24 @@
 //! Dispatches each request to its group, if the group is available and the request fits into
 //! memory. Also expires members and offsets, and purges the offsets of deleted topics.
 
-use std::collections::HashSet;
+use std::fmt::Debug;
 use std::net::SocketAddr;
 use std::rc::Rc;
+use std::sync::Arc;
 
 use ringlog_kafka::messages::*;
-use ringlog_kafka::{Code, Request, Response, TopicId};
+use ringlog_kafka::{Code, ExtraRequest, ParsedExtraRequest, Request, Response, TopicId};
 
 use super::DeletedTopic;
-use super::budget::{ADVICE, Budget, ResponseBudget, TooLarge};
+use super::budget::{ADVICE, Budget, MemberRoom, NAME_BYTES_MAX, ResponseBudget, TooLarge};
+use super::classic::{JoinCall, JoinCapacity, MemberClaim, join_refused};
 use super::commit::{self, CommitRules};
+use super::consumer::{Heartbeat, HeartbeatContext, HeartbeatError, HeartbeatTimes};
+use super::deletion;
 use super::index::OffsetIndex;
 use super::lag;
 use super::loader::Loader;
-use super::member::join_refused;
-use super::members::{JoinCall, JoinCapacity, MemberClaim, NAME_BYTES_MAX};
-use super::offsets::Expiry;
+use super::membership::protocol_conflict;
 use super::placement::Placement;
 use super::queries::Query;
 use super::round::{Clocks, MonotonicMs, Round, TransactionalProducer};
@@ -30,9 +32,10 @@ use crate::shard::groups_mailbox::{QueuedCall, allocated};
 use crate::shard::guard::Rights;
 use crate::shard::guard::kafka::commit_refused;
 use crate::shard::internal::InternalError;
-use crate::shard::kafka::named::{NO_ID, Named, once_each};
+use crate::shard::kafka::named::once_each;
 use crate::shard::kafka::{Call, Caller};
 use crate::shard::mailbox::LagReport;
+use crate::shard::{ExtraCall, ReturnAddress};
 use crate::throttle::log_seldom;
 
 /// Kafka's `offsets.retention.check.interval.ms`.
@@ -50,6 +53,9 @@ pub(super) struct Coordinator {
     purged: usize,
     retention_ms: i64,
     join_delay_ms: i64,
+    heartbeat_times: HeartbeatTimes,
+    /// A load awaits [`Coordinator::finish_load`].
+    has_loaded: bool,
     /// `None` until the first load.
     sweep_at: Option<MonotonicMs>,
 }
@@ -66,6 +72,11 @@ impl Coordinator {
             purged: 0,
             retention_ms: millis(config.group_retention),
             join_delay_ms: config.group_join_delay.as_millis() as i64,
+            heartbeat_times: HeartbeatTimes {
+                session_ms: millis(config.group_session_timeout),
+                interval_ms: config.group_heartbeat_interval.as_millis() as i32,
+            },
+            has_loaded: false,
             sweep_at: None,
         }
     }
@@ -88,7 +99,7 @@ impl Coordinator {
         let has_loaded =
             Loader { table, placement, store, budget, clocks }.load(&partitions, catalogue);
         if has_loaded {
-            self.purged = 0;
+            (self.purged, self.has_loaded) = (0, true);
         }
         let now = clocks().now;
         self.placement.partitions.on_load_finished(began, now);
@@ -96,6 +107,16 @@ impl Coordinator {
             self.schedule_sweep(now);
         }
         has_loaded
+    }
+
+    /// Does the part of a load that writes records. Call it at the start of each round.
+    pub(super) fn finish_load(&mut self, round: &mut Round<'_>) {
+        if std::mem::take(&mut self.has_loaded) {
+            self.table.update_all(|group, _| {
+                round.select(Some(group.partition));
+                group.members.finish_load(self.heartbeat_times.session_ms, round);
+            });
+        }
     }
 
     /// The partition of `__consumer_offsets` that a transaction needs for this group's offsets.
@@ -114,7 +135,7 @@ impl Coordinator {
     /// reloaded as after a restart. Returns the callers that were waiting for a rebalance.
     pub(super) fn fail_partition(&mut self, partition: usize, error: InternalError) -> Vec<Caller> {
         let groups = self.table.iter().filter(|(_, group)| group.partition == partition);
-        let waiting = groups.flat_map(|(_, group)| group.members.waiting()).collect();
+        let waiting = groups.flat_map(|(_, group)| group.members.classic.waiting()).collect();
         self.table.forget(partition);
         self.placement.partitions.set_failed(partition, &error);
         waiting
@@ -122,7 +143,7 @@ impl Coordinator {
 
     /// All callers that are waiting for a rebalance.
     pub(super) fn waiting(&self) -> impl Iterator<Item = Caller> {
-        self.table.iter().flat_map(|(_, group)| group.members.waiting())
+        self.table.iter().flat_map(|(_, group)| group.members.classic.waiting())
     }
 
     /// Deletes the offsets of these topics, and of earlier ones that a reload brought back. A new
@@ -169,7 +190,7 @@ impl Coordinator {
     }
 
     /// Handles expired sessions, rebalance timeouts and offset retention.
-    pub(super) fn expire(&mut self, round: &mut Round<'_>) {
+    pub(super) fn expire(&mut self, catalogue: &Catalogue, round: &mut Round<'_>) {
         for _ in 0..EXPIRED_PER_ROUND_MAX {
             let due = self.table.first_deadline().filter(|(at, _)| *at <= round.now);
             let Some(name) = due.map(|(_, name)| Rc::clone(name)) else { break };
@@ -183,8 +204,9 @@ impl Coordinator {
         }
         if self.sweep_at.is_some_and(|at| at <= round.now) {
             self.schedule_sweep(round.now);
-            let retention_ms = self.retention_ms;
-            self.table.update_all(|group, index| expire_offsets(group, retention_ms, index, round));
+            self.table.update_all(|group, index| {
+                deletion::expire_offsets(group, self.retention_ms, catalogue, index, round)
+            });
         }
     }
 
@@ -198,11 +220,17 @@ impl Coordinator {
         let caller = call.caller;
         round.select(None);
         // Kafka's error codes carry no message, but native errors do.
-        if let Some(why) = self.unavailable(&call.request) {
+        if let Some(why) = self.placement.find_unavailable(&call.request, &self.table) {
             log_seldom!(warn, "{why}");
             if call.cluster.is_none() {
-                return round.fail(caller, ErrorCode::KafkaStorageError, why);
+                return round.fail(caller.address(), ErrorCode::KafkaStorageError, why);
             }
+        }
+        if let (Request::JoinGroup(join), None) = (&call.request, &call.cluster)
+            && self.table.get(&join.group_id).is_some_and(|group| group.members.has_consumers())
+        {
+            let why = protocol_conflict(&join.group_id, "consumer");
+            return round.fail(caller.address(), ErrorCode::InvalidRequest, why);
         }
         let work_bytes = self.budget.work_bytes(self.table.bytes());
         let is_rebalance = matches!(call.request, Request::JoinGroup(_) | Request::SyncGroup(_));
@@ -212,33 +240,71 @@ impl Coordinator {
             Err(TooLarge)
         };
         if taken.is_err() {
-            let why = format!(
-                "{:?} is refused: the request or its response needs more than the {} KiB that the \
-                 consumer groups have left; name fewer groups or partitions in it, or {ADVICE}",
-                caller.head.api,
-                work_bytes >> 10
-            );
-            log_seldom!(warn, "{why}");
-            round.fail(caller, ErrorCode::InvalidRequest, why);
+            refuse_for_size(caller.address(), caller.head.api, work_bytes, round);
         }
     }
 
-    /// Returns the reason why a group in the request cannot be served.
-    fn unavailable(&self, request: &Request) -> Option<String> {
-        let check = |name: &String| {
-            let why = self.placement.locate(name, &self.table).err()?;
-            let name = &name[..name.floor_char_boundary(NAME_BYTES_MAX)];
-            Some(format!("group {name:?} is not served: {why}"))
-        };
-        match request {
-            Request::OffsetFetch(request) if request.groups.is_empty() => check(&request.group_id),
-            Request::OffsetFetch(request) => {
-                request.groups.iter().find_map(|one| check(&one.group_id))
+    /// Like [`Coordinator::take`], for the requests of the consumer protocol.
+    pub(super) fn take_extra(
+        &mut self,
+        queued: QueuedCall<ExtraCall>,
+        catalogue: &Arc<Catalogue>,
+        round: &mut Round<'_>,
+    ) {
+        let QueuedCall { call, rights, charge } = queued;
+        let ParsedExtraRequest { head, client_id, request, .. } = call.received;
+        let work_bytes = self.budget.work_bytes(self.table.bytes());
+        round.select(None);
+        let response = match request {
+            _ if REQUEST_WORK_FACTOR * charge.bytes() > work_bytes => Err(TooLarge),
+            ExtraRequest::ConsumerGroupHeartbeat(request) => {
+                let client_host = client_host(call.peer);
+                let heartbeat = Heartbeat { request, client_id, client_host, rights };
+                let served = self.consumer_heartbeat(heartbeat, head.version, catalogue, round);
+                Ok(served.unwrap_or_else(Into::into).into())
             }
-            Request::DescribeGroups(request) => request.groups.iter().find_map(check),
-            Request::DeleteGroups(request) => request.groups_names.iter().find_map(check),
-            request => changed_group(request).and_then(check),
+            ExtraRequest::ConsumerGroupDescribe(request) => {
+                round.select(self.common_partition(request.group_ids.iter()));
+                let mut query = self.query(catalogue, &rights, head.version);
+                query.describe_consumers(request).map(Into::into)
+            }
+            _ => unreachable!("{:?} is not about groups", head.api),
+        };
+        match response {
+            Ok(response) => round.respond_with(call.from, head.respond(&response)),
+            Err(TooLarge) => refuse_for_size(call.from, head.api, work_bytes, round),
         }
+    }
+
+    fn consumer_heartbeat(
+        &mut self,
+        mut heartbeat: Heartbeat,
+        version: i16,
+        catalogue: &Arc<Catalogue>,
+        round: &mut Round<'_>,
+    ) -> Result<ConsumerGroupHeartbeatResponse, HeartbeatError> {
+        heartbeat.validate(version)?;
+        let (name, times) = (&heartbeat.request.group_id, self.heartbeat_times);
+        let (room, record_bytes_max) = (self.member_room(name), round.store().record_bytes_max());
+        let context = HeartbeatContext { catalogue, times, room, record_bytes_max };
+        let served = self.update(name, round, |group, _, round| {
+            group.members.heartbeat(&heartbeat, context, round)
+        });
+        served.unwrap_or_else(|code| {
+            let why = self.placement.why_unavailable(name, &self.table).unwrap_or_default();
+            log_seldom!(warn, "{why}");
+            Err(HeartbeatError(code, why))
+        })
+    }
+
+    fn query<'a>(
+        &'a self,
+        catalogue: &'a Catalogue,
+        rights: &'a Rights,
+        version: i16,
+    ) -> Query<'a> {
+        let budget = ResponseBudget::new(self.budget.work_bytes(self.table.bytes()));
+        Query { table: &self.table, placement: &self.placement, catalogue, rights, version, budget }
     }
 
     fn dispatch(
@@ -250,14 +316,11 @@ impl Coordinator {
         round: &mut Round<'_>,
     ) -> Result<(), TooLarge> {
         let Call { caller, request, client_id, peer, cluster, .. } = call;
-        let (table, placement, version) = (&self.table, &self.placement, caller.head.version);
-        let budget = ResponseBudget::new(self.budget.work_bytes(table.bytes()));
-        let mut query = Query { table, placement, catalogue, rights, version, budget };
+        let version = caller.head.version;
+        let mut query = self.query(catalogue, rights, version);
         let response: Response = match request {
             Request::JoinGroup(request) => {
-                let client_host =
-                    peer.parse().map_or(peer, |at: SocketAddr| format!("/{}", at.ip()));
-                let delay_ms = self.join_delay_ms;
+                let (client_host, delay_ms) = (client_host(peer), self.join_delay_ms);
                 let joining = JoinCall { caller, client_id, client_host, request, delay_ms };
                 self.join(joining, request_bytes, round);
                 return Ok(());
@@ -270,11 +333,12 @@ impl Coordinator {
             }
             Request::Heartbeat(request) => self.heartbeat(&request, round).into(),
             Request::OffsetCommit(request) => {
-                self.commit(request, None, catalogue, rights, round).into()
+                self.commit(request, version, None, catalogue, rights, round).into()
             }
             Request::TxnOffsetCommit(request) => {
                 let (producer, request) = commit::split(request);
-                let response = self.commit(request, Some(producer), catalogue, rights, round);
+                let response =
+                    self.commit(request, version, Some(producer), catalogue, rights, round);
                 commit::transactional_response(response).into()
             }
             Request::LeaveGroup(request) => self.leave(request, version, round).into(),
@@ -299,7 +363,7 @@ impl Coordinator {
                 }
                 // The CLI prints the groups, and the error code tells it that some are missing.
                 None => {
-                    let is_complete = placement.is_complete();
+                    let is_complete = self.placement.is_complete();
                     let error_code =
                         if is_complete { Code::NONE } else { Code::COORDINATOR_NOT_AVAILABLE };
                     ListGroupsResponse { error_code, ..query.list(&request, |_| true) }.into()
@@ -334,6 +398,10 @@ impl Coordinator {
         self.table.get(group).map_or(0, |group| group.members.bytes())
     }
 
+    fn member_room(&self, group: &str) -> MemberRoom {
+        self.budget.member_room(self.table.bytes(), self.members_bytes(group))
+    }
+
     fn log_no_memory(&self, group: &str, what: &str) {
         log_seldom!(
             warn,
@@ -348,13 +416,10 @@ impl Coordinator {
 
     fn join(&mut self, joining: JoinCall, request_bytes: usize, round: &mut Round<'_>) {
         let (name, caller) = (joining.request.group_id.clone(), joining.caller);
-        let (all, own) =
-            (self.table.bytes() + request_bytes, self.members_bytes(&name) + request_bytes);
-        let own_max = self.budget.members_bytes_max();
+        let room = self.member_room(&name);
         let capacity = JoinCapacity {
-            // A quarter is reserved for assignments.
-            for_new: all <= self.budget.state_bytes() && own <= own_max / 4 * 3,
-            for_known: all <= self.budget.state_bytes_max() && own <= own_max,
+            for_new: request_bytes <= room.for_new_bytes,
+            for_known: request_bytes <= room.for_known_bytes,
         };
         let member_id = joining.request.member_id.clone();
         let joined = legal(&name).and_then(|()| {
@@ -379,16 +444,15 @@ impl Coordinator {
         let name = request.group_id.clone();
         let new: usize =
             request.assignments.iter().map(|one| allocated(one.assignment.len())).sum();
-        let old = self.table.get(&name).map_or(0, |group| group.members.assignments_bytes());
-        let growth = new.saturating_sub(old);
-        if growth > 0
-            && (self.table.bytes() + growth > self.budget.state_bytes_max()
-                || self.members_bytes(&name) + growth > self.budget.members_bytes_max())
-        {
+        let old =
+            self.table.get(&name).map_or(0, |group| group.members.classic.assignments_bytes());
+        if new.saturating_sub(old) > self.member_room(&name).for_known_bytes {
             self.log_no_memory(&name, "its assignments are");
             return Err(Code::GROUP_MAX_SIZE_REACHED);
         }
-        self.update(&name, round, |group, _, round| group.members.sync(caller, request, round))?
+        self.update(&name, round, |group, _, round| {
+            group.members.classic.sync(caller, request, round)
+        })?
     }
 
     fn heartbeat(
@@ -399,7 +463,7 @@ impl Coordinator {
         let (member, instance) = (&request.member_id, request.group_instance_id.as_deref());
         let claim = MemberClaim { member, instance, generation: request.generation_id };
         let heard = self.update(&request.group_id, round, |group, _, round| {
-            group.members.heartbeat(claim, round.now)
+            group.members.classic.heartbeat(claim, round.now)
         });
         HeartbeatResponse { throttle_time_ms: 0, error_code: Code::of(heard.flatten()) }
     }
@@ -407,6 +471,7 @@ impl Coordinator {
     fn commit(
         &mut self,
         request: OffsetCommitRequest,
+        version: i16,
         producer: Option<TransactionalProducer>,
         catalogue: &Catalogue,
         rights: &Rights,
@@ -424,9 +489,10 @@ impl Coordinator {
             let (member, instance) = (&request.member_id, request.group_instance_id.as_deref());
             let claim =
                 MemberClaim { member, instance, generation: request.generation_id_or_member_epoch };
+            let has_offsets = !group.offsets.is_empty();
             let allowed = legal(&name).and(match producer {
-                Some(_) => may_commit_in_transaction(group, claim),
-                None => group.members.may_commit(claim, round.now),
+                Some(_) => group.members.may_commit_in_transaction(claim, version, has_offsets),
+                None => group.members.may_commit(claim, version, round.now),
             });
             let rules = CommitRules {
                 catalogue,
@@ -468,7 +534,6 @@ impl Coordinator {
         left.unwrap_or_else(|error_code| LeaveGroupResponse { error_code, ..Default::default() })
     }
 
-    /// Handles OffsetDelete. Offsets of subscribed topics are not deleted.
     fn delete_offsets(
         &mut self,
         request: OffsetDeleteRequest,
@@ -477,27 +542,7 @@ impl Coordinator {
         round: &mut Round<'_>,
     ) -> OffsetDeleteResponse {
         let deleted = self.update(&request.group_id, round, |group, index, round| {
-            existing(group)?;
-            let subscribed = group.members.topics(|topic| catalogue.topic(topic).is_some());
-            let subscribed = subscribed.ok_or(Code::NON_EMPTY_GROUP)?;
-            let mut delete = |name: &str, partition| {
-                Named::authorized(rights, Operation::Read, catalogue, name, NO_ID)
-                    .partition(partition)?;
-                if subscribed.contains(name) {
-                    return Err(Code::GROUP_SUBSCRIBED_TO_TOPIC);
-                }
-                group.offsets.delete(name, partition, index, round);
-                Ok(())
-            };
-            let topics =
-                request.topics.into_iter().map(|OffsetDeleteRequestTopic { name, partitions }| {
-                    let partitions = partitions.iter().map(|one| OffsetDeleteResponsePartition {
-                        partition_index: one.partition_index,
-                        error_code: Code::of(delete(&name, one.partition_index)),
-                    });
-                    OffsetDeleteResponseTopic { partitions: partitions.collect(), name }
-                });
-            Ok(topics.collect())
+            deletion::delete_offsets(group, request.topics, catalogue, rights, index, round)
         });
         match deleted.flatten() {
             Ok(topics) => OffsetDeleteResponse { topics, ..Default::default() },
@@ -515,12 +560,7 @@ impl Coordinator {
         let results = once_each(request.groups_names, String::clone).map(|group_id| {
             let mut delete = || {
                 rights.check(Operation::Delete, Resource::Group(&group_id))?;
-                self.update(&group_id, round, |group, index, round| {
-                    existing(group)?;
-                    group.members.empty_since().ok_or(Code::NON_EMPTY_GROUP)?;
-                    group.delete(index, round);
-                    Ok(())
-                })?
+                self.update(&group_id, round, deletion::delete_group)?
             };
             let error_code = Code::of(delete());
             DeletableGroupResult { group_id, error_code, error_message: None }
@@ -531,60 +571,19 @@ impl Coordinator {
     }
 }
 
-/// Applies offset retention by Kafka's rules. In a group with members, only offsets of unsubscribed
-/// topics expire.
-fn expire_offsets(
-    group: &mut Group,
-    retention_ms: i64,
-    index: &mut OffsetIndex,
-    round: &mut Round<'_>,
-) {
-    round.select(Some(group.partition));
-    if let Some(not_before) = group.members.empty_since() {
-        let had_offsets = !group.offsets.is_empty();
-        let expiry = Expiry { retention_ms, not_before, subscribed: &HashSet::new() };
-        group.offsets.expire(expiry, index, round);
-        if group.offsets.is_empty() {
-            group.delete(index, round);
-            if had_offsets {
-                let name = group.members.group();
-                tracing::info!("group {name:?} is deleted: unused for --group-retention");
-            }
-        }
-    } else if group.members.is_stable()
-        && let Some(subscribed) = &group.members.topics(|topic| group.offsets.has_topic(topic))
-    {
-        group.offsets.expire(Expiry { retention_ms, not_before: 0, subscribed }, index, round);
-    }
+/// The client's address as a broker shows it.
+fn client_host(peer: String) -> String {
+    peer.parse().map_or(peer, |at: SocketAddr| format!("/{}", at.ip()))
 }
 
-/// The group of a request that modifies exactly one.
-fn changed_group(request: &Request) -> Option<&String> {
-    match request {
-        Request::JoinGroup(request) => Some(&request.group_id),
-        Request::SyncGroup(request) => Some(&request.group_id),
-        Request::Heartbeat(request) => Some(&request.group_id),
-        Request::LeaveGroup(request) => Some(&request.group_id),
-        Request::OffsetCommit(request) => Some(&request.group_id),
-        Request::TxnOffsetCommit(request) => Some(&request.group_id),
-        Request::OffsetDelete(request) => Some(&request.group_id),
-        _ => None,
-    }
-}
-
-/// A producer need not name a member. One that does is fenced by the group's next generation, but
-/// not by a running rebalance.
-fn may_commit_in_transaction(group: &Group, claim: MemberClaim<'_>) -> Result<(), Code> {
-    let is_anonymous = claim.member.is_empty() && claim.instance.is_none();
-    if claim.generation < 0 && (is_anonymous || group.members.empty_since().is_some()) {
-        return Ok(());
-    }
-    existing(group).map_err(|_| Code::ILLEGAL_GENERATION)?;
-    group.members.check_claim(claim)
-}
-
-fn existing(group: &Group) -> Result<(), Code> {
-    if group.is_unused() { Err(Code::GROUP_ID_NOT_FOUND) } else { Ok(()) }
+fn refuse_for_size(to: ReturnAddress, api: impl Debug, work_bytes: usize, round: &mut Round<'_>) {
+    let why = format!(
+        "{api:?} is refused: the request or its response needs more than the {} KiB that the \
+         consumer groups have left; name fewer groups or partitions in it, or {ADVICE}",
+        work_bytes >> 10
+    );
+    log_seldom!(warn, "{why}");
+    round.fail(to, ErrorCode::InvalidRequest, why);
 }
 
 fn legal(name: &str) -> Result<(), Code> {

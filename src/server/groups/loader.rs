@@ -7,10 +7,11 @@ use std::collections::{BTreeMap, HashMap};
 use std::rc::Rc;
 
 use ringlog_kafka::stored::{GroupRecord, OFFSETS_TOPIC, OffsetKey, StoredGroup, StoredOffset};
+use ringlog_kafka::stored_consumers::ConsumerGroupRecord;
 
 use super::budget::{ADVICE, Budget};
+use super::classic::Members;
 use super::index::OffsetIndex;
-use super::members::Members;
 use super::offset::{Offset, PendingOffset};
 use super::placement::{NameFilter, Placement};
 use super::round::{Clocks, LOG_EPOCH_HEADER, TOPIC_ID_HEADER};
@@ -24,6 +25,8 @@ use crate::types::ShardId;
 const PASSES_MAX: usize = 16;
 const EPOCH_QUERIES_MAX: usize = 8192;
 const MEMBER_BYTES_MIN: usize = 512;
+/// The least heap bytes that an element of a consumer group's record takes once it is loaded.
+const ITEM_BYTES_MIN: usize = 24;
 
 pub(super) struct Loader<'a> {
     pub table: &'a mut GroupTable,
@@ -93,7 +96,7 @@ impl Loader<'_> {
             let now = (self.clocks)().now;
             self.table.update_all(|group, _| {
                 if std::mem::take(&mut group.is_loading) {
-                    group.members.resume(now);
+                    group.members.classic.resume(now);
                 }
             });
         }
@@ -118,7 +121,9 @@ impl Loader<'_> {
             RecordKind::Damage => return,
         }
         let Ok(parsed) = self.parse(&record) else { return counts.malformed += 1 };
-        let Some(parsed) = parsed else { return };
+        let Some(parsed) = parsed else {
+            return self.apply_consumers(partition, wanted, &record, counts);
+        };
         // Nothing but offsets is ever written in a transaction.
         if record.kind != RecordKind::Plain && !matches!(parsed, GroupRecord::Offset(_, Some(_))) {
             return counts.malformed += 1;
@@ -128,34 +133,62 @@ impl Loader<'_> {
                 group.as_str().into()
             }
         };
-        let is_wanted = match self.table.get(&name) {
+        let (budget, clocks) = (self.budget, self.clocks);
+        self.update(&name, partition, wanted, |group, index| match parsed {
+            GroupRecord::Offset(key, offset) => replay_offset(group, &key, offset, record, index),
+            GroupRecord::Group(_, stored) => {
+                group.members.classic =
+                    Members::from_stored(group.members.group(), stored.unwrap_or_default());
+                if group.members.classic.bytes() > budget.members_bytes_max() {
+                    group.members.classic.expel_all(clocks().wall);
+                }
+            }
+        });
+    }
+
+    fn apply_consumers(
+        &mut self,
+        partition: usize,
+        wanted: Option<&NameFilter>,
+        record: &LoadedRecord<'_>,
+        counts: &mut LoadCounts,
+    ) {
+        let items_max = self.budget.members_bytes_max() / ITEM_BYTES_MIN;
+        match ConsumerGroupRecord::parse(record.key, record.value, items_max) {
+            Ok(None) => {}
+            Ok(Some((name, parsed))) if record.kind == RecordKind::Plain => {
+                self.update(&name, partition, wanted, |group, _| {
+                    group.members.replay(parsed, record.value.is_none());
+                });
+            }
+            _ => counts.malformed += 1,
+        }
+    }
+
+    /// Runs `replay` on a group that this pass loads, and evicts the group if memory runs out.
+    fn update(
+        &mut self,
+        name: &str,
+        partition: usize,
+        wanted: Option<&NameFilter>,
+        replay: impl FnOnce(&mut Group, &mut OffsetIndex),
+    ) {
+        let is_wanted = match self.table.get(name) {
             Some(group) => group.is_loading,
             None => {
-                wanted.is_none_or(|wanted| wanted.contains(&name))
-                    && !self.placement.oversized.contains(&name)
+                wanted.is_none_or(|wanted| wanted.contains(name))
+                    && !self.placement.oversized.contains(name)
             }
         };
         if !is_wanted {
             return;
         }
-        let (budget, clocks) = (self.budget, self.clocks);
-        self.table.update(&name, partition, |group, index| {
+        self.table.update(name, partition, |group, index| {
             (group.partition, group.is_loading) = (partition, true);
-            match parsed {
-                GroupRecord::Offset(key, offset) => {
-                    replay_offset(group, &key, offset, record, index)
-                }
-                GroupRecord::Group(_, stored) => {
-                    group.members =
-                        Members::from_stored(group.members.group(), stored.unwrap_or_default());
-                    if group.members.bytes() > budget.members_bytes_max() {
-                        group.members.expel_all(clocks().wall);
-                    }
-                }
-            }
+            replay(group, index);
         });
         if self.table.bytes() > self.budget.state_bytes_max() {
-            self.evict(&name);
+            self.evict(name);
         }
     }
 
@@ -195,8 +228,11 @@ impl Loader<'_> {
             return;
         }
         while self.table.bytes() > self.budget.state_bytes() {
-            let last =
-                self.table.iter().rev().find(|(_, group)| group.members.waiting().next().is_none());
+            let last = self
+                .table
+                .iter()
+                .rev()
+                .find(|(_, group)| group.members.classic.waiting().next().is_none());
             let Some(name) = last.map(|(name, _)| Rc::clone(name)) else { break };
             self.evict(&name);
         }

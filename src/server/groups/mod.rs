@@ -1,5 +1,5 @@
-//! The group coordinator, for Kafka's classic protocol. One thread serves all consumer groups, and
-//! the transactions too. It starts with the first request for either, with the server if
+//! The group coordinator, for both of Kafka's protocols. One thread serves all consumer groups and
+//! all transactions. It starts with the first request for either, with the server if
 //! transactions are stored, or when a topic that may have offsets is deleted.
 //!
 //! The thread uses group commit: each round takes the queued requests, appends their records to
@@ -11,12 +11,14 @@
 //! | `worker.rs`      | the thread's loop: mailbox, clocks, responses               |
 //! | `round.rs`       | the records and responses of one round                      |
 //! | `coordinator.rs` | dispatches requests; expires members and offsets            |
-//! | `queries.rs`     | OffsetFetch, DescribeGroups and ListGroups                  |
+//! | `queries.rs`     | OffsetFetch, and the descriptions of groups                 |
 //! | `lag.rs`         | consumer lag, for monitoring                                |
 //! | `table.rs`       | all groups, indexed by name and deadline                    |
 //! | `index.rs`       | the groups by topic, and by producer of pending offsets     |
-//! | `members.rs`     | one group's membership and rebalances                       |
-//! | `member.rs`      | one member and its pending requests                         |
+//! | `membership.rs`  | one group's members, and its conversion between protocols   |
+//! | `classic/`       | rebalances under the classic protocol                       |
+//! | `consumer/`      | assignments under the consumer protocol (KIP-848)           |
+//! | `deletion.rs`    | OffsetDelete, DeleteGroups and offset retention             |
 //! | `commit.rs`      | OffsetCommit and TxnOffsetCommit                            |
 //! | `offsets.rs`     | one group's offsets                                         |
 //! | `offset.rs`      | one partition's committed offset and its pending ones       |
@@ -25,13 +27,15 @@
 //! | `budget.rs`      | divides the thread's memory                                 |
 
 mod budget;
+mod classic;
 mod commit;
+mod consumer;
 mod coordinator;
+mod deletion;
 mod index;
 mod lag;
 mod loader;
-mod member;
-mod members;
+mod membership;
 mod offset;
 mod offsets;
 mod placement;

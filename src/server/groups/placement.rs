@@ -3,9 +3,10 @@
 
 use std::hash::{DefaultHasher, Hasher};
 
+use ringlog_kafka::Request;
 use ringlog_kafka::stored::OFFSETS_TOPIC;
 
-use super::budget::ADVICE;
+use super::budget::{ADVICE, NAME_BYTES_MAX};
 use super::table::GroupTable;
 use crate::server::state_store::StatePlacement;
 
@@ -72,8 +73,42 @@ impl Placement {
         Ok(partition)
     }
 
+    pub fn why_unavailable(&self, name: &str, table: &GroupTable) -> Option<String> {
+        let why = self.locate(name, table).err()?;
+        let name = &name[..name.floor_char_boundary(NAME_BYTES_MAX)];
+        Some(format!("group {name:?} is not served: {why}"))
+    }
+
+    /// Returns the reason why a group in the request cannot be served.
+    pub fn find_unavailable(&self, request: &Request, table: &GroupTable) -> Option<String> {
+        let check = |name: &String| self.why_unavailable(name, table);
+        match request {
+            Request::OffsetFetch(request) if request.groups.is_empty() => check(&request.group_id),
+            Request::OffsetFetch(request) => {
+                request.groups.iter().find_map(|one| check(&one.group_id))
+            }
+            Request::DescribeGroups(request) => request.groups.iter().find_map(check),
+            Request::DeleteGroups(request) => request.groups_names.iter().find_map(check),
+            request => changed_group(request).and_then(check),
+        }
+    }
+
     /// True if every stored group is in the table.
     pub fn is_complete(&self) -> bool {
         self.partitions.is_complete() && self.oversized.is_empty()
+    }
+}
+
+/// The group of a request that modifies exactly one.
+fn changed_group(request: &Request) -> Option<&String> {
+    match request {
+        Request::JoinGroup(request) => Some(&request.group_id),
+        Request::SyncGroup(request) => Some(&request.group_id),
+        Request::Heartbeat(request) => Some(&request.group_id),
+        Request::LeaveGroup(request) => Some(&request.group_id),
+        Request::OffsetCommit(request) => Some(&request.group_id),
+        Request::TxnOffsetCommit(request) => Some(&request.group_id),
+        Request::OffsetDelete(request) => Some(&request.group_id),
+        _ => None,
     }
 }

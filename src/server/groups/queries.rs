@@ -1,13 +1,15 @@
-//! The read-only requests: OffsetFetch, DescribeGroups and ListGroups. A response can be far larger
-//! than its request, so each part is charged to a budget before it is built.
+//! The read-only requests: OffsetFetch, DescribeGroups, ConsumerGroupDescribe and ListGroups. A
+//! response can be far larger than its request, so each part is charged to a budget before it is
+//! built.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
+use ringlog_kafka::{Code, message};
 
 use super::budget::{ResponseBudget, TooLarge};
+use super::consumer::describe;
 use super::offsets::Offsets;
 use super::placement::Placement;
 use super::round::Round;
@@ -48,11 +50,13 @@ impl<'a> Query<'a> {
         let awaits_copy = request.require_stable && self.names_remote_acks(&request);
         let (mut response, stable) = (OffsetFetchResponse::default(), request.require_stable);
         if self.version < GROUPS_FROM_VERSION {
-            let only = self.offsets_of(request.group_id, request.topics, stable)?;
+            let (group_id, topics) = (request.group_id, request.topics);
+            let asked = OffsetFetchRequestGroup { group_id, topics, ..Default::default() };
+            let only = self.offsets_of(asked, stable)?;
             (response.topics, response.error_code) = (only.topics, only.error_code);
         }
         for asked in once_each(request.groups, |asked| asked.group_id.clone()) {
-            response.groups.push(self.offsets_of(asked.group_id, asked.topics, stable)?);
+            response.groups.push(self.offsets_of(asked, stable)?);
         }
         if awaits_copy {
             round.await_copy();
@@ -69,15 +73,20 @@ impl<'a> Query<'a> {
         })
     }
 
-    /// `None` asks for all topics.
+    /// A request without a list asks for all topics.
     fn offsets_of(
         &mut self,
-        group_id: String,
-        asked: Option<Vec<OffsetFetchRequestTopic>>,
+        asked: OffsetFetchRequestGroup,
         require_stable: bool,
     ) -> Result<OffsetFetchResponseGroup, TooLarge> {
+        let OffsetFetchRequestGroup { group_id, member_id, member_epoch, topics: asked } = asked;
         self.budget.charge(size_of::<OffsetFetchResponseGroup>() + allocated(group_id.len()))?;
-        let (group, none) = (self.group(&group_id), Offsets::new(&Rc::from("")));
+        let (mut group, none) = (self.group(&group_id), Offsets::new(&Rc::from("")));
+        if let Some(id) = member_id.filter(|id| !id.is_empty() && member_epoch >= 0)
+            && let Some(consumers) = group.ok().flatten().and_then(|it| it.members.consumers())
+        {
+            group = consumers.may_fetch_offsets(&id, member_epoch).and(group);
+        }
         let offsets = group.ok().flatten().map_or(&none, |group| &group.offsets);
         let mut topics = match asked {
             Some(asked) => offsets.fetch(
@@ -110,15 +119,13 @@ impl<'a> Query<'a> {
         let mut groups = Vec::new();
         for name in once_each(request.groups, String::clone) {
             let group = self.group(&name);
-            let members_bytes = group.ok().flatten().map_or(0, |group| group.members.bytes());
-            self.budget.charge(
-                size_of::<DescribedGroup>() + 2 * allocated(name.len() + 32) + members_bytes,
-            )?;
+            self.charge_description(&name, group.ok().flatten())?;
             groups.push(match group {
                 Ok(Some(group)) => {
                     let allowed = self.rights.operations(Resource::Group(&name));
                     let allowed = operations(request.include_authorized_operations, allowed);
-                    DescribedGroup { authorized_operations: allowed, ..group.members.describe() }
+                    let described = group.members.describe(self.catalogue, self.rights);
+                    DescribedGroup { authorized_operations: allowed, ..described }
                 }
                 // Before version 6, only the state "Dead" signals an unknown group.
                 Ok(None) => DescribedGroup {
@@ -138,6 +145,41 @@ impl<'a> Query<'a> {
             });
         }
         Ok(DescribeGroupsResponse { throttle_time_ms: 0, groups })
+    }
+
+    /// A classic group is not found, which makes clients fall back to DescribeGroups.
+    pub fn describe_consumers(
+        &mut self,
+        request: ConsumerGroupDescribeRequest,
+    ) -> Result<ConsumerGroupDescribeResponse, TooLarge> {
+        let mut groups = Vec::new();
+        for group_id in once_each(request.group_ids, String::clone) {
+            let group = self.group(&group_id);
+            self.charge_description(&group_id, group.ok().flatten())?;
+            let described = group.and_then(|group| {
+                let consumers = group.and_then(|group| group.members.consumers());
+                let consumers = consumers.ok_or(Code::GROUP_ID_NOT_FOUND)?;
+                let mut described = describe::described(consumers, self.catalogue, self.rights)?;
+                let allowed = self.rights.operations(Resource::Group(&group_id));
+                described.authorized_operations =
+                    operations(request.include_authorized_operations, allowed);
+                Ok(described)
+            });
+            groups.push(described.unwrap_or_else(|error_code| {
+                let error_message =
+                    matches!(group, Ok(None)).then(|| format!("Group {group_id} not found."));
+                message!(DescribedConsumerGroup { error_code, error_message, group_id })
+            }));
+        }
+        Ok(message!(ConsumerGroupDescribeResponse { groups }))
+    }
+
+    fn charge_description(&mut self, name: &str, group: Option<&Group>) -> Result<(), TooLarge> {
+        let members = group.map_or(0, |group| group.members.bytes());
+        let consumers = group.and_then(|group| group.members.consumers());
+        let topics = consumers.map_or(0, |group| describe::topics_bytes(group, self.catalogue));
+        let own = size_of::<DescribedGroup>() + 2 * allocated(name.len() + 32);
+        self.budget.charge(own + members + topics)
     }
 
     /// Lists the available groups. The table has reserved the memory for the response.

@@ -6,12 +6,14 @@
 use std::collections::BTreeMap;
 
 use ringlog_kafka::stored::{GroupRecord, OffsetKey, StoredGroup, StoredOffset};
+use ringlog_kafka::stored_consumers::ConsumerGroupRecord;
 use ringlog_kafka::{Response, TopicId};
 
 use super::budget::ROUND_BYTES;
 use crate::errors::ErrorCode;
 use crate::format::builder::NewHeader;
 use crate::server::state_store::{NewRecord, StateStore};
+use crate::shard::ReturnAddress;
 use crate::shard::internal::InternalError;
 use crate::shard::kafka::Caller;
 use crate::types::WallMs;
@@ -31,7 +33,7 @@ pub(super) struct TransactionalProducer {
 }
 
 pub(super) struct Reply {
-    pub caller: Caller,
+    pub to: ReturnAddress,
     pub result: Result<Vec<u8>, InternalError>,
     pub awaits_copy: bool,
     /// The partition whose flush the reply depends on; `None` means all.
@@ -87,23 +89,21 @@ impl<'a> Round<'a> {
     }
 
     pub fn respond(&mut self, caller: Caller, response: impl Into<Response>) {
-        let mut frame = caller.head.respond(&response.into()).bytes;
+        self.respond_with(caller.address(), caller.head.respond(&response.into()).bytes);
+    }
+
+    pub fn respond_with(&mut self, to: ReturnAddress, mut frame: Vec<u8>) {
         frame.shrink_to_fit();
         self.bytes += size_of::<Reply>() + frame.len();
         let awaits_copy = std::mem::take(&mut self.awaits_copy);
-        self.replies.push(Reply {
-            caller,
-            result: Ok(frame),
-            awaits_copy,
-            partition: self.partition,
-        });
+        self.replies.push(Reply { to, result: Ok(frame), awaits_copy, partition: self.partition });
     }
 
     /// Fails a request; see [`Caller::fail`].
-    pub fn fail(&mut self, caller: Caller, code: ErrorCode, why: String) {
+    pub fn fail(&mut self, to: ReturnAddress, code: ErrorCode, why: String) {
         self.bytes += size_of::<Reply>() + why.len();
         let result = Err(InternalError { code, why });
-        self.replies.push(Reply { caller, result, awaits_copy: false, partition: self.partition });
+        self.replies.push(Reply { to, result, awaits_copy: false, partition: self.partition });
     }
 
     pub fn write_offset(
@@ -138,6 +138,11 @@ impl<'a> Round<'a> {
             let group = StoredGroup { members: Vec::new(), leader: None, protocol: None, ..group };
             value = GroupRecord::Group(name, Some(group)).value();
         }
+        self.put(&key, value.as_deref(), &[], None);
+    }
+
+    pub fn write_consumers(&mut self, group: &str, record: &ConsumerGroupRecord) {
+        let (key, value) = record.encode(group);
         self.put(&key, value.as_deref(), &[], None);
     }
 

@@ -8,7 +8,7 @@ use ringlog_kafka::messages::ListedGroup;
 
 use super::budget::btree_entry_bytes;
 use super::index::OffsetIndex;
-use super::members::Members;
+use super::membership::Membership;
 use super::offsets::Offsets;
 use super::round::{MonotonicMs, Round};
 use crate::shard::groups_mailbox::allocated;
@@ -23,7 +23,7 @@ const LISTING_BYTES: usize = size_of::<ListedGroup>() + 4 * allocated(1) + 64;
 type Deadlines = BTreeSet<(MonotonicMs, Rc<str>)>;
 
 pub(super) struct Group {
-    pub members: Members,
+    pub members: Membership,
     pub offsets: Offsets,
     /// The group's partition of `__consumer_offsets`.
     pub partition: usize,
@@ -41,19 +41,18 @@ impl Group {
 
     pub fn delete(&mut self, index: &mut OffsetIndex, round: &mut Round<'_>) {
         self.offsets.delete_all(index, round);
-        self.members.clear();
-        round.write_group(self.members.group(), None);
+        self.members.delete(round);
     }
 
     /// Drops the group's state from memory without writing a tombstone.
     pub fn clear(&mut self, index: &mut OffsetIndex) {
-        self.members.clear();
+        self.members = Membership::new(self.members.group());
         self.offsets.clear(index);
     }
 
     /// Updates the table's deadlines and size. Returns false if the group is now unused.
     fn refresh(&mut self, deadlines: &mut Deadlines, table_bytes: &mut usize) -> bool {
-        self.members.release_empty_maps();
+        self.members.classic.release_empty_maps();
         let (name, is_used) = (self.members.group(), !self.is_unused());
         let deadline = self.members.next_deadline().filter(|_| is_used);
         if deadline != self.deadline {
@@ -70,7 +69,7 @@ impl Group {
 
     /// Includes the group's ListGroups entry, so that a full table can still be listed.
     fn heap_bytes(&self, name: &str) -> usize {
-        let listing = LISTING_BYTES + 3 * (name.len() + self.members.protocol_type().len());
+        let listing = LISTING_BYTES + 3 * (name.len() + self.members.classic.protocol_type().len());
         let name = allocated(2 * size_of::<usize>() + name.len());
         GROUP_BYTES + name + listing + self.members.bytes() + self.offsets.bytes()
     }
@@ -112,7 +111,7 @@ impl GroupTable {
         let group = match self.groups.get_mut(name) {
             Some(group) => group,
             None => self.groups.entry(name.into()).or_insert_with_key(|name| {
-                let (members, offsets) = (Members::new(name), Offsets::new(name));
+                let (members, offsets) = (Membership::new(name), Offsets::new(name));
                 let (is_loading, deadline) = (false, None);
                 Box::new(Group { members, offsets, partition, is_loading, deadline, bytes: 0 })
             }),

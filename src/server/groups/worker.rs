@@ -13,22 +13,18 @@ use super::budget::{Budget, ROUND_BYTES};
 use super::coordinator::Coordinator;
 use super::round::{Round, RoundResult, not_stored};
 use crate::errors::ErrorCode;
-use crate::log::Waiter;
 use crate::protocol::produce::BATCHES_AT;
 use crate::server::config::ServerConfig;
 use crate::server::state_store::{Mailboxes, ServerLink, Simulation};
 use crate::server::state_store::{StateStore, StoreLimits, StoreTransport};
 use crate::server::topic_config::INTERNAL_TOPIC_SETTINGS;
-use crate::server::transactions::{
-    CallResult, OffsetsDecision, PendingCall, TransactionCoordinator,
-};
-use crate::shard::CallReply;
+use crate::server::transactions::{OffsetsDecision, PendingCall, TransactionCoordinator};
 use crate::shard::catalogue::Catalogue;
-use crate::shard::groups_mailbox::{GroupsInbox, QueuedCall};
+use crate::shard::groups_mailbox::{AnyQueuedCall, GroupsInbox};
 use crate::shard::guard::Rights;
-use crate::shard::internal::InternalRequest;
+use crate::shard::internal::{InternalError, InternalRequest};
 use crate::shard::mailbox::{ControlRequest, InternalTopic, LagReport, MAILBOX_MESSAGES_MAX};
-use crate::types::ShardId;
+use crate::shard::{CallReply, ReturnAddress};
 
 pub(super) const TOPIC: InternalTopic =
     InternalTopic { name: OFFSETS_TOPIC, settings: INTERNAL_TOPIC_SETTINGS };
@@ -65,7 +61,7 @@ pub(crate) struct Worker {
     offsets_store: StateStore,
     transactions: TransactionCoordinator,
     /// A request that was received but not served yet.
-    next: Option<QueuedCall>,
+    next: Option<AnyQueuedCall>,
 }
 
 fn open_store(
@@ -178,6 +174,7 @@ impl Worker {
         let (groups, transactions) = (&mut self.groups, &mut self.transactions);
         let clocks = self.link.clocks();
         let mut round = Round::new(clocks, &mut self.offsets_store);
+        groups.finish_load(&mut round);
         let mut pending = transactions.begin_round(clocks);
         for _ in 0..MAILBOX_MESSAGES_MAX {
             // Reading the catalogue after the request makes it at least as new as the client's
@@ -191,19 +188,27 @@ impl Worker {
             if !round.store().is_current(&catalogue) || !transactions.is_current(&catalogue) {
                 break;
             }
-            let Some(queued) = self.next.take() else { break };
-            if queued.call.caller.head.api.is_about_groups() {
-                groups.take(queued, &catalogue, &mut round);
-            } else {
-                let call = transactions.admit(queued);
-                serve_transactional(call, transactions, groups, &catalogue, &mut round);
+            match self.next.take() {
+                None => break,
+                Some(AnyQueuedCall::Extra(queued)) => {
+                    groups.take_extra(queued, &catalogue, &mut round)
+                }
+                Some(AnyQueuedCall::Plain(queued))
+                    if queued.call.caller.head.api.is_about_groups() =>
+                {
+                    groups.take(queued, &catalogue, &mut round);
+                }
+                Some(AnyQueuedCall::Plain(queued)) => {
+                    let call = transactions.admit(queued);
+                    serve_transactional(call, transactions, groups, &catalogue, &mut round);
+                }
             }
             if round.is_full() || transactions.round_bytes() >= ROUND_BYTES {
                 break;
             }
         }
         // Expiry comes second, so that heartbeats queued during a slow flush still count.
-        groups.expire(&mut round);
+        groups.expire(&self.updates.catalogue(), &mut round);
         transactions.start_sync();
         self.updates.lock().has_open_transactions = transactions.has_open();
         let RoundResult { replies, failures } = round.finish();
@@ -215,10 +220,11 @@ impl Worker {
         }
         let ended = transactions.finish_round(&self.updates.catalogue());
         end_transactions(groups, ended.decisions);
-        let commits = replies.iter().filter(|one| one.awaits_copy).map(|one| one.caller);
-        let held = commits.chain(ended.awaiting_copy).map(|it| (it.shard, it.waiter)).collect();
-        let replies = replies.into_iter().map(|one| (one.caller, one.result.map(CallReply::Frame)));
-        self.send(replies.chain(ended.replies), &held);
+        let commits = replies.iter().filter(|one| one.awaits_copy).map(|one| one.to);
+        let held = commits.chain(ended.awaiting_copy.iter().map(|it| it.address())).collect();
+        let replies = replies.into_iter().map(|one| (one.to, one.result.map(CallReply::Frame)));
+        let others = ended.replies.into_iter().map(|(caller, result)| (caller.address(), result));
+        self.send(replies.chain(others), &held);
         let purged = self.groups.take_purged_topics();
         if !purged.is_empty() {
             self.link.tell_control(ControlRequest::OffsetsDeleted(purged));
@@ -246,18 +252,25 @@ impl Worker {
     }
 
     /// The shards hold the replies to the `held` requests until the bucket has the round.
-    fn send(&self, replies: impl Iterator<Item = CallResult>, held: &HashSet<(ShardId, Waiter)>) {
+    fn send(
+        &self,
+        replies: impl Iterator<Item = (ReturnAddress, Result<CallReply, InternalError>)>,
+        held: &HashSet<ReturnAddress>,
+    ) {
         let (shards, mut awaited) = (self.link.shards(), Vec::new());
         for (caller, result) in replies {
             match result {
-                Ok(reply) if held.contains(&(caller.shard, caller.waiter)) => {
+                Ok(reply) if held.contains(&caller) => {
                     awaited.push((
                         caller.shard,
-                        InternalRequest::RespondWhenCopied { to: caller, reply },
+                        InternalRequest::RespondWhenCopied { to: caller.waiter, reply },
                     ));
                 }
                 Ok(reply) if reply.heap_bytes() > SMALL_RESPONSE_BYTES => {
-                    awaited.push((caller.shard, InternalRequest::Respond { to: caller, reply }));
+                    awaited.push((
+                        caller.shard,
+                        InternalRequest::Respond { to: caller.waiter, reply },
+                    ));
                 }
                 Ok(reply) => caller.reply(shards, reply),
                 Err(error) => caller.fail(shards, error.code, &error.why),

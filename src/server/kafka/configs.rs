@@ -1,5 +1,5 @@
-//! Kafka's config requests. Topic settings can be read and altered. Broker settings are the
-//! server's flags under Kafka's names, and are read-only.
+//! Kafka's config requests. Topic settings can be read and altered. Those of brokers and groups are
+//! the server's flags under Kafka's names, and are read-only.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -10,6 +10,7 @@ use super::{Admin, ItemError, ItemResult, distinct, error_fields, invalid};
 use crate::access::{Operation, Resource};
 use crate::io::Io;
 use crate::protocol::topics::ConfigSource;
+use crate::server::config::KafkaConfig;
 use crate::server::config::security::Service;
 use crate::server::topic_config::{SettingKind, SettingRow, broker_name, kind_of};
 use crate::server::topics::Topics;
@@ -20,6 +21,7 @@ use crate::shard::security::{ListenerSecurity, LoginMode};
 /// Kafka's resource types.
 const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
+const GROUP: i8 = 32;
 
 /// The operations of IncrementalAlterConfigs.
 const SET: i8 = 0;
@@ -95,7 +97,8 @@ pub(super) fn describe<I>(
         let all = allowed.and_then(|()| match resource_type {
             TOPIC => topic_configs(admin.topics, &resource_name, &server),
             BROKER => broker_configs(admin, &resource_name, &server),
-            _ => Err(invalid("only topics and brokers have settings")),
+            GROUP => Ok(group_configs(&admin.cx.config.kafka, "")),
+            _ => Err(invalid("only topics, groups and brokers have settings")),
         });
         let (error_code, error_message) = error_fields(&all);
         let keys: HashSet<String> = configuration_keys.into_iter().flatten().collect();
@@ -123,9 +126,13 @@ pub(super) fn list<I>(admin: &Admin<'_, I>, types: &[i8]) -> ListConfigResources
     ListConfigResourcesResponse { config_resources: all.collect(), ..Default::default() }
 }
 
-/// All settings that are not a topic's belong to the cluster.
+/// All settings that are not a topic's or a group's belong to the cluster.
 fn check(rights: &Rights, operation: Operation, resource_type: i8, name: &str) -> ItemResult {
-    let resource = if resource_type == TOPIC { Resource::Topic(name) } else { Resource::Cluster };
+    let resource = match resource_type {
+        TOPIC => Resource::Topic(name),
+        GROUP => Resource::Group(name),
+        _ => Resource::Cluster,
+    };
     Ok(rights.check(operation, resource)?)
 }
 
@@ -159,15 +166,24 @@ fn broker_configs<I>(admin: &Admin<'_, I>, id: &str, server: &[SettingRow]) -> I
         ("offsets.retention.minutes", (kafka.group_retention.as_secs() / 60).to_string()),
         ("socket.request.max.bytes", config.memory.shard.kafka_request_bytes_max.to_string()),
     ];
-    let own = own.map(|(name, value)| SettingRow {
-        name,
-        value,
-        source: ConfigSource::Server,
-        default: "",
-        given: None,
-    });
+    let own = own.map(|(name, value)| flag_row(name, value));
     let rows = own.iter().chain(server);
-    Ok(rows.map(|row| described(broker_name(row.name), row, row, true)).collect())
+    let rows = rows.map(|row| described(broker_name(row.name), row, row, true));
+    Ok(rows.chain(group_configs(kafka, "group.")).collect())
+}
+
+/// The settings of all groups. As settings of a broker, their names have a prefix.
+fn group_configs(kafka: &KafkaConfig, prefix: &str) -> Configs {
+    let times = [
+        ("group.consumer.heartbeat.interval.ms", kafka.group_heartbeat_interval),
+        ("group.consumer.session.timeout.ms", kafka.group_session_timeout),
+    ];
+    let rows = times.map(|(name, time)| flag_row(name, time.as_millis().to_string()));
+    rows.map(|row| described(&row.name.replace("group.", prefix), &row, &row, true)).into()
+}
+
+fn flag_row(name: &'static str, value: String) -> SettingRow {
+    SettingRow { name, value, source: ConfigSource::Server, default: "", given: None }
 }
 
 /// Kafka's name for the security of a listener.

@@ -18,6 +18,7 @@ use super::topics::{ReplyTo, Topics};
 use crate::errors::ErrorCode;
 use crate::io::Io;
 use crate::policy::place::shard_of;
+use crate::shard::AnyCall;
 use crate::shard::guard::{Denied, Rights};
 use crate::shard::kafka::cluster::Cluster;
 use crate::shard::kafka::named::code;
@@ -90,13 +91,8 @@ pub(super) fn handle<I: Io>(
     jobs: &mut TopicJobs,
 ) {
     let caller = call.caller;
-    // The coordinator's requests come here only until the shards know its mailbox.
     if call.request.is_for_coordinator() {
-        let sent = topics.coordinator(cx).and_then(|coordinator| {
-            let busy = |_| "the group coordinator is busy: try again".into();
-            coordinator.mailbox().try_send(call, rights).map_err(busy)
-        });
-        return sent.unwrap_or_else(|why| caller.fail(&cx.shards, ErrorCode::Overloaded, &why));
+        return pass_to_coordinator(AnyCall::Plain(call), rights, cx, topics);
     }
     let cluster = &call.cluster.expect("the native protocol carries only group requests");
     let admin = &mut Admin { cx, topics, caller, cluster, rights: &rights };
@@ -116,6 +112,24 @@ pub(super) fn handle<I: Io>(
         _ => unreachable!("shards answer {:?}", caller.head.api),
     };
     caller.respond(&cx.shards, &response);
+}
+
+/// The coordinator's requests come here only until the shards know its mailbox.
+pub(super) fn pass_to_coordinator<I: Io>(
+    call: AnyCall,
+    rights: Rights,
+    cx: &mut Context<I>,
+    topics: &mut Topics,
+) {
+    let from = match &call {
+        AnyCall::Plain(call) => call.caller.address(),
+        AnyCall::Extra(call) => call.from,
+    };
+    let sent = topics.coordinator(cx).and_then(|coordinator| {
+        let busy = |_| "the group coordinator is busy: try again".into();
+        coordinator.mailbox().try_send(call, rights).map_err(busy)
+    });
+    sent.unwrap_or_else(|why| from.fail(&cx.shards, ErrorCode::Overloaded, &why));
 }
 
 /// Without a transactional id, a broker allocates a new id even to a producer that has one.

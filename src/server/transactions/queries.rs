@@ -3,7 +3,6 @@
 
 use std::collections::BTreeSet;
 
-use regex_lite::RegexBuilder;
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::stored::TransactionStatus;
@@ -11,13 +10,12 @@ use ringlog_kafka::stored::TransactionStatus;
 use super::ledger::Ledger;
 use super::transaction::Transaction;
 use crate::access::{Operation, Resource};
+use crate::server::pattern::compile;
 use crate::server::state_store::Clocks;
 use crate::shard::guard::Rights;
 use crate::shard::kafka::named::once_each;
 use crate::shard::mailbox::TransactionReport;
 
-/// These limits bound the memory of a pattern, and the time that it takes for each byte of an id.
-const PATTERN_BYTES_MAX: usize = 4 << 10;
 const COMPILED_PATTERN_BYTES_MAX: usize = 32 << 10;
 
 /// The wall clock covers the time before a restart, and the monotonic one a jump back.
@@ -80,7 +78,8 @@ pub(super) fn list(
         return refused(Code::COORDINATOR_LOAD_IN_PROGRESS);
     }
     let pattern = request.transactional_id_pattern.as_deref().filter(|text| !text.is_empty());
-    let Ok(pattern) = pattern.map(compile).transpose() else {
+    let pattern = pattern.map(|text| compile(text, COMPILED_PATTERN_BYTES_MAX));
+    let Ok(pattern) = pattern.transpose() else {
         return refused(Code::INVALID_REGULAR_EXPRESSION);
     };
     let names = TransactionStatus::ALL.map(TransactionStatus::name);
@@ -106,14 +105,4 @@ pub(super) fn list(
         transaction_states: listed.collect(),
         ..Default::default()
     }
-}
-
-/// As at a broker, a pattern must match the whole id.
-fn compile(pattern: &str) -> Result<regex_lite::Regex, ()> {
-    if pattern.len() > PATTERN_BYTES_MAX {
-        return Err(());
-    }
-    let build = |text: &str| RegexBuilder::new(text).size_limit(COMPILED_PATTERN_BYTES_MAX).build();
-    // A pattern with unbalanced parentheses could be valid inside the group.
-    build(pattern).and_then(|_| build(&format!("^(?:{pattern})$"))).map_err(drop)
 }

@@ -23,9 +23,10 @@ use crate::server::config::{Flags, ServerConfig};
 use crate::server::state_store::simulated::SimulatedServer;
 use crate::server::state_store::{Clocks, Mailboxes, ServerLink, Simulation};
 use crate::server::state_store::{StateStore, StoreLimits, StoreTransport};
+use crate::shard::AnyCall;
 use crate::shard::CallReply;
 use crate::shard::catalogue::{Catalogue, TopicEntry};
-use crate::shard::groups_mailbox::GroupsMailbox;
+use crate::shard::groups_mailbox::{AnyQueuedCall, GroupsMailbox};
 use crate::shard::guard::Rights;
 use crate::shard::internal::{InternalError, InternalRequest, InternalResult};
 use crate::shard::kafka::{Call, Caller};
@@ -138,8 +139,11 @@ impl Fixture {
         coordinator.load(catalogue);
         let mut calls = coordinator.begin_round(self.machine.clocks());
         let (mailbox, inbox) = GroupsMailbox::new(1 << 20);
-        call.into_iter().for_each(|call| mailbox.try_send(call.into(), Rights::All).unwrap());
-        calls.extend(inbox.try_recv().map(|queued| coordinator.admit(queued)));
+        if let Some(call) = call {
+            mailbox.try_send(AnyCall::Plain(call.into()), Rights::All).unwrap();
+            let Some(AnyQueuedCall::Plain(queued)) = inbox.try_recv() else { unreachable!() };
+            calls.push(coordinator.admit(queued));
+        }
         let verified =
             calls.into_iter().filter_map(|call| coordinator.serve(call, catalogue, |_| Ok(0)));
         self.offsets.borrow_mut().extend(verified.map(|_| OffsetsStep::Write));

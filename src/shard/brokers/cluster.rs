@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use ringlog_kafka::messages::*;
 use ringlog_kafka::stored::is_internal_topic;
-use ringlog_kafka::{ApiKey, Code, ParsedRequest, Request, Response};
+use ringlog_kafka::{ApiKey, Code, ExtraApi, ParsedRequest, Request, Response};
 
 use super::named::{NO_ID, Named, epoch, is_open, once_each};
 use crate::access::Operation::Describe;
@@ -16,8 +16,8 @@ use crate::shard::catalogue::{Catalogue, PartitionEntry};
 use crate::shard::guard::Rights;
 use crate::types::ShardId;
 
-/// The feature whose level 2 makes clients use the newer transaction protocol (KIP-890).
-const TRANSACTION_VERSION: &str = "transaction.version";
+/// The feature levels of the newer protocols for transactions (KIP-890) and groups (KIP-848).
+const FEATURES: [(&str, i16); 2] = [("transaction.version", 2), ("group.version", 1)];
 
 /// Most partitions in one DescribeTopicPartitions response, as in a Kafka broker.
 const PAGE_PARTITIONS: i32 = 2000;
@@ -135,21 +135,30 @@ impl Cluster {
     ) -> ApiVersionsResponse {
         let means_another = request.cluster_id.as_ref().is_some_and(|id| *id != self.id)
             || ![-1, self.node_id(here)].contains(&request.node_id);
-        let name = || TRANSACTION_VERSION.to_owned();
-        // Clients that send an older version fail on a feature whose range begins at 0.
-        let supported = (version >= 4).then(|| SupportedFeatureKey {
-            name: name(),
+        let supported = FEATURES.map(|(name, level)| SupportedFeatureKey {
+            name: name.into(),
             min_version: 0,
-            max_version: 2,
+            max_version: level,
         });
-        let finalized =
-            FinalizedFeatureKey { name: name(), min_version_level: 2, max_version_level: 2 };
+        let finalized = FEATURES.map(|(name, level)| FinalizedFeatureKey {
+            name: name.into(),
+            min_version_level: level,
+            max_version_level: level,
+        });
+        let extra = ExtraApi::ALL.iter().map(|&api| {
+            let (min_version, max_version) = api.versions().into_inner();
+            ApiVersion { api_key: api as i16, min_version, max_version }
+        });
+        let mut api_keys: Vec<_> =
+            ApiKey::ALL.iter().copied().map(announced).chain(extra).collect();
+        api_keys.sort_by_key(|api| api.api_key);
         ApiVersionsResponse {
             error_code: if means_another { Code::REBOOTSTRAP_REQUIRED } else { Code::NONE },
-            api_keys: ApiKey::ALL.iter().copied().map(announced).collect(),
-            supported_features: supported.into_iter().collect(),
+            api_keys,
+            // Clients that send an older version fail on a feature whose range begins at 0.
+            supported_features: if version >= 4 { supported.into() } else { Vec::new() },
             finalized_features_epoch: 0,
-            finalized_features: vec![finalized],
+            finalized_features: finalized.into(),
             ..Default::default()
         }
     }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ringlog_kafka::{Request, RequestHead};
+use ringlog_kafka::{ParsedExtraRequest, Request, RequestHead};
 
 use crate::log::Waiter;
 use crate::shard::brokers::cluster::Cluster;
@@ -28,4 +28,33 @@ pub struct Caller {
     pub shard: ShardId,
     pub waiter: Waiter,
     pub head: RequestHead,
+}
+
+/// Like [`Call`], for the APIs that [`Request`] lacks. All are for the group coordinator.
+#[derive(Debug)]
+pub(crate) struct ExtraCall {
+    pub from: ReturnAddress,
+    pub received: ParsedExtraRequest,
+    pub peer: String,
+    pub _counted: Option<Arc<()>>,
+}
+
+/// The entry in a connection's request queue that awaits a response.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct ReturnAddress {
+    pub shard: ShardId,
+    pub waiter: Waiter,
+}
+
+impl Caller {
+    pub(crate) fn address(self) -> ReturnAddress {
+        ReturnAddress { shard: self.shard, waiter: self.waiter }
+    }
+}
+
+/// A call of either kind.
+#[derive(Debug)]
+pub(crate) enum AnyCall {
+    Plain(Box<Call>),
+    Extra(Box<ExtraCall>),
 }

@@ -4,9 +4,9 @@
 use std::sync::Arc;
 use std::sync::mpsc::TrySendError;
 
-use ringlog_kafka::{ApiKey, ParsedRequest, Request, RequestHead, Response};
+use ringlog_kafka::{ApiKey, ParsedExtraRequest, ParsedRequest, Request, RequestHead, Response};
 
-use super::call::{Call, Caller};
+use super::call::{AnyCall, Call, Caller, ExtraCall, ReturnAddress};
 use super::groups_mailbox::GroupsMailbox;
 use super::reply::CallReply;
 use crate::errors::ErrorCode;
@@ -18,7 +18,7 @@ use crate::shard::connections::queue::RequestState;
 use crate::shard::guard::Rights;
 use crate::shard::ids::{ConnId, RequestId};
 use crate::shard::internal::{InternalCall, InternalRequest};
-use crate::shard::mailbox::{FromShard, ShardBox, ToShard};
+use crate::shard::mailbox::{ControlRequest, FromShard, ShardBox, ToShard};
 
 /// A request with more bytes than this, records not counted, is answered before the next one of its
 /// connection is read. Decoded, it may be many times as large.
@@ -30,23 +30,30 @@ const SHARED_BYTES_MAX: usize = 32 << 10;
 
 impl Caller {
     pub fn respond(self, shards: &[ShardBox], response: &Response) {
-        self.reply(shards, CallReply::new(self.head, response));
+        self.address().reply(shards, CallReply::new(self.head, response));
     }
 
-    pub(crate) fn reply(self, shards: &[ShardBox], reply: CallReply) {
+    /// Fails the request. A native client gets the error; a Kafka client is disconnected, and
+    /// retries.
+    pub fn fail(self, shards: &[ShardBox], error: ErrorCode, why: &str) {
+        self.address().fail(shards, error, why);
+    }
+}
+
+impl ReturnAddress {
+    pub fn reply(self, shards: &[ShardBox], reply: CallReply) {
         shards[usize::from(self.shard.0)].send(match reply {
             CallReply::Frame(body) => {
                 ToShard::Reply { to: self.waiter, error: ErrorCode::None, body }
             }
             reply => ToShard::Internal(InternalCall::one_way(InternalRequest::Respond {
-                to: self,
+                to: self.waiter,
                 reply,
             })),
         });
     }
 
-    /// Fails the request. A native client gets the error; a Kafka client is disconnected, and
-    /// retries.
+    /// See [`Caller::fail`].
     pub fn fail(self, shards: &[ShardBox], error: ErrorCode, why: &str) {
         let reply = ToShard::Reply { to: self.waiter, error, body: why.into() };
         shards[usize::from(self.shard.0)].send(reply);
@@ -83,7 +90,7 @@ impl Forwarder {
     ) -> bool {
         let call = call(refs, conn, ParsedRequest { head, client_id: String::new(), request });
         let rights = refs.rights(conn);
-        self.send(refs, call, rights)
+        self.send(refs, AnyCall::Plain(call), rights)
     }
 
     /// Forwards the translation of a native request. Returns false under backpressure.
@@ -112,11 +119,43 @@ impl Forwarder {
         received: ParsedRequest,
         frame: Slice,
     ) -> bool {
-        let (is_heavy, head) = (frame.len() > LIGHT_BYTES_MAX, received.head);
-        let calls_max = if frame.len() > SHARED_BYTES_MAX { 1 } else { HEAVY_CALLS_MAX };
-        let is_allowed = !is_heavy || Arc::strong_count(&self.heavy_calls) <= calls_max;
         let mut call = call(refs, conn, received);
-        call.counted = is_heavy.then(|| Arc::clone(&self.heavy_calls));
+        call.counted = self.count_if_heavy(&frame);
+        self.submit(refs, conn, header, AnyCall::Plain(call), frame)
+    }
+
+    /// Like [`Forwarder::forward`].
+    pub fn forward_extra<I: Io>(
+        &mut self,
+        refs: &mut ShardRefs<'_, I>,
+        conn: ConnId,
+        received: ParsedExtraRequest,
+        frame: Slice,
+    ) -> bool {
+        let (waiter, peer) = (refs.connections.next_waiter(conn), refs.connections.peer(conn));
+        let from = ReturnAddress { shard: refs.cx.config.id, waiter };
+        let call = ExtraCall { from, received, peer, _counted: self.count_if_heavy(&frame) };
+        self.submit(refs, conn, None, AnyCall::Extra(Box::new(call)), frame)
+    }
+
+    fn count_if_heavy(&self, frame: &Slice) -> Option<Arc<()>> {
+        (frame.len() > LIGHT_BYTES_MAX).then(|| Arc::clone(&self.heavy_calls))
+    }
+
+    fn submit<I: Io>(
+        &mut self,
+        refs: &mut ShardRefs<'_, I>,
+        conn: ConnId,
+        header: Option<RequestHeader>,
+        call: AnyCall,
+        frame: Slice,
+    ) -> bool {
+        let is_heavy = frame.len() > LIGHT_BYTES_MAX;
+        let calls_max = if frame.len() > SHARED_BYTES_MAX { 1 } else { HEAVY_CALLS_MAX };
+        // One of the references is the forwarder's own.
+        let is_allowed = !is_heavy || Arc::strong_count(&self.heavy_calls) - 1 <= calls_max;
+        let is_commit =
+            matches!(&call, AnyCall::Plain(call) if call.caller.head.api == ApiKey::OffsetCommit);
         let rights = refs.rights(conn);
         if !is_allowed || !self.send(refs, call, rights) {
             refs.connections.pause_reading(&mut refs.cx, conn, frame);
@@ -125,23 +164,21 @@ impl Forwarder {
         refs.connections.push(conn, header, refs.cx.events.now(), RequestState::Deferred);
         // Clients rely on a request taking effect before their next one starts. Offset commits keep
         // their order in the coordinator's mailbox, so several of them may share a flush.
-        if is_heavy || head.api != ApiKey::OffsetCommit || self.groups.is_none() {
+        if is_heavy || !is_commit || self.groups.is_none() {
             refs.connections.pause_until_drained(conn);
         }
         true
     }
 
-    fn send<I: Io>(
-        &mut self,
-        refs: &mut ShardRefs<'_, I>,
-        call: Box<Call>,
-        rights: Rights,
-    ) -> bool {
-        let Some(groups) = self.groups.as_ref().filter(|_| call.request.is_for_coordinator())
-        else {
+    fn send<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, call: AnyCall, rights: Rights) -> bool {
+        let is_admin = matches!(&call, AnyCall::Plain(call) if !call.request.is_for_coordinator());
+        let Some(groups) = self.groups.as_ref().filter(|_| !is_admin) else {
             let has_room = refs.cx.control.has_room();
             if has_room {
-                refs.cx.control.send(FromShard::Kafka(call).limited_to(rights));
+                refs.cx.control.send(match call {
+                    AnyCall::Plain(call) => FromShard::Kafka(call).limited_to(rights),
+                    AnyCall::Extra(call) => ControlRequest::Extra { call, rights }.into(),
+                });
             }
             return has_room;
         };

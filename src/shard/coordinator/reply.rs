@@ -17,14 +17,14 @@ pub(in crate::shard) fn own_head(api: ApiKey) -> RequestHead {
 #[derive(Debug)]
 pub(crate) enum CallReply {
     Frame(Vec<u8>),
-    Typed(Box<Response>),
+    Typed(RequestHead, Box<Response>),
 }
 
 impl CallReply {
     pub fn new(head: RequestHead, response: &Response) -> CallReply {
         use ApiKey::{AddPartitionsToTxn, EndTxn, InitProducerId};
         if [InitProducerId, AddPartitionsToTxn, EndTxn].map(own_head).contains(&head) {
-            return CallReply::Typed(Box::new(response.clone()));
+            return CallReply::Typed(head, Box::new(response.clone()));
         }
         let mut frame = head.respond(response).bytes;
         frame.shrink_to_fit();
@@ -34,7 +34,7 @@ impl CallReply {
     pub fn heap_bytes(&self) -> usize {
         match self {
             CallReply::Frame(frame) => frame.len(),
-            CallReply::Typed(response) => size_of::<Response>() + list_bytes(response),
+            CallReply::Typed(_, response) => size_of::<Response>() + list_bytes(response),
         }
     }
 }

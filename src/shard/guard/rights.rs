@@ -103,6 +103,20 @@ impl Rights {
         matches!(self, Rights::Limited(grantee) if grantee.identity == *identity)
     }
 
+    /// Returns true if both are those of one user and host under the same rules.
+    pub fn is_same_as(&self, other: &Rights) -> bool {
+        match (self, other) {
+            (Rights::Limited(a), Rights::Limited(b)) => {
+                Arc::ptr_eq(&a.rules, &b.rules) && a.principal == b.principal && a.host == b.host
+            }
+            _ => std::mem::discriminant(self) == std::mem::discriminant(other),
+        }
+    }
+
+    pub fn heap_bytes(&self) -> usize {
+        if let Rights::Limited(_) = self { size_of::<Grantee>() } else { 0 }
+    }
+
     #[inline]
     pub fn is_unrestricted(&self) -> bool {
         matches!(self, Rights::All)

@@ -19,7 +19,8 @@ mod producers;
 use std::sync::Arc;
 
 use ringlog_kafka::{
-    ApiKey, ParsedRequest, Request, RequestError, RequestHead, Response as KafkaResponse,
+    ApiKey, ParsedExtraRequest, ParsedRequest, Request, RequestError, RequestHead,
+    Response as KafkaResponse,
 };
 
 use super::brokers::cluster::Cluster;
@@ -67,7 +68,7 @@ pub(super) fn handle<I: Io>(
     let received =
         match ParsedRequest::read_bounded(&frame, refs.connections.limits().kafka_items_max) {
             Ok(received) => received,
-            Err(unserved) => return refuse(refs, conn, &unserved),
+            Err(unserved) => return handle_extra(refs, parts, conn, frame, &unserved),
         };
     let origin = Origin { conn, head: received.head, cluster: &cluster, rights };
     let is_heavy = frame.len() > LIGHT_BYTES_MAX;
@@ -101,6 +102,21 @@ pub(super) fn handle<I: Io>(
     true
 }
 
+/// Handles a frame that is no [`Request`]. The coordinator authorizes the requests of these APIs.
+fn handle_extra<I: Io>(
+    refs: &mut ShardRefs<'_, I>,
+    parts: &mut Parts<'_>,
+    conn: ConnId,
+    frame: Slice,
+    unserved: &RequestError,
+) -> bool {
+    match ParsedExtraRequest::read(&frame, refs.connections.limits().kafka_items_max) {
+        Some(Ok(received)) => parts.forwarder.forward_extra(refs, conn, received, frame),
+        Some(Err(why)) => close(refs, conn, &why),
+        None => refuse(refs, conn, unserved),
+    }
+}
+
 /// Closes the connection of a request that cannot be parsed, as a Kafka broker does. Only
 /// ApiVersions has a response for that, which names the versions to try.
 fn refuse<I: Io>(refs: &mut ShardRefs<'_, I>, conn: ConnId, unserved: &RequestError) -> bool {
@@ -111,7 +127,6 @@ fn refuse<I: Io>(refs: &mut ShardRefs<'_, I>, conn: ConnId, unserved: &RequestEr
         respond(refs, conn, RequestHead { version: 0, ..*head }, cluster::unknown_version().into());
         return true;
     }
-    refs.cx.metrics.count(|sum| sum.frames_refused += 1);
     let why = match unserved {
         // A native hello parses as version 0 of Produce.
         RequestError::Version { client_id, .. } if client_id.starts_with("ringlog") => {
@@ -119,7 +134,12 @@ fn refuse<I: Io>(refs: &mut ShardRefs<'_, I>, conn: ConnId, unserved: &RequestEr
         }
         _ => unserved.to_string(),
     };
-    refs.connections.close_because(&mut refs.cx, conn, &why);
+    close(refs, conn, &why)
+}
+
+fn close<I: Io>(refs: &mut ShardRefs<'_, I>, conn: ConnId, why: &str) -> bool {
+    refs.cx.metrics.count(|sum| sum.frames_refused += 1);
+    refs.connections.close_because(&mut refs.cx, conn, why);
     false
 }
 

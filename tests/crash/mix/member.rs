@@ -1,4 +1,5 @@
-//! A member of a consumer group that commits offsets, and checks that they stay.
+//! A member of a consumer group that commits offsets, and checks that they stay. It changes
+//! between the two protocols.
 
 use std::rc::Rc;
 
@@ -8,7 +9,8 @@ use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 
 use super::{KEPT, LOGS, Scene};
-use crate::transactions::client::{Client, first_error};
+use crate::support::member::Member;
+use crate::transactions::client::{Client, first_error, is_retriable, result};
 use crate::transactions::shard_of;
 
 const GROUP: &str = "members";
@@ -21,6 +23,36 @@ pub async fn run_member(scene: Rc<Scene>, mut prng: Prng) {
             Err(Code::UNKNOWN_MEMBER_ID) => member_id.clear(),
             Ok(()) | Err(Code::ILLEGAL_GENERATION | Code::REBALANCE_IN_PROGRESS) => {}
             Err(code) => panic!("a member of a group gets {code}"),
+        }
+        if prng.coin() {
+            let (group_id, member_id) = (GROUP.into(), std::mem::take(&mut member_id));
+            let leave = LeaveGroupRequest { group_id, member_id, members: Vec::new() };
+            _ = client.call(shard_of(GROUP, 0), 1, leave, |it| it.error_code).await;
+            let ended = use_consumer_protocol(&scene, &mut client, &mut prng).await;
+            assert!(matches!(ended, Ok(()) | Err(Code::UNKNOWN_MEMBER_ID)), "{ended:?}");
+        }
+    }
+}
+
+async fn use_consumer_protocol(
+    scene: &Rc<Scene>,
+    client: &mut Client,
+    prng: &mut Prng,
+) -> Result<(), Code> {
+    let mut member = Member::new(GROUP, "member", &[TOPIC]);
+    let epoch = heartbeat(client, &member).await?;
+    scene.count("changes of protocol");
+    commit_some(scene, client, "member", epoch, prng).await?;
+    member.reset(-1);
+    heartbeat(client, &member).await.map(drop)
+}
+
+/// Returns the member's epoch.
+async fn heartbeat(client: &mut Client, member: &Member) -> Result<i32, Code> {
+    loop {
+        match client.heartbeat(member.full()).await.filter(|it| !is_retriable(it.error_code)) {
+            Some(response) => return result(response.error_code).map(|()| response.member_epoch),
+            None => client.network.back_off().await,
         }
     }
 }
@@ -38,7 +70,7 @@ async fn take_part(
         session_timeout_ms: 10_000,
         rebalance_timeout_ms: 100,
         member_id: member_id.clone(),
-        protocol_type: "test".into(),
+        protocol_type: "consumer".into(),
         protocols: vec![JoinGroupRequestProtocol { name: "any".into(), metadata: Vec::new() }],
         ..Default::default()
     };
@@ -48,7 +80,18 @@ async fn take_part(
     let (group_id, member_id) = (GROUP.to_owned(), member_id.clone());
     let sync = SyncGroupRequest { group_id, generation_id, member_id, ..Default::default() };
     client.call(shard, 3, sync.clone(), |it| it.error_code).await?;
-    while prng.below(8) > 0 {
+    commit_some(scene, client, &sync.member_id, generation_id, prng).await
+}
+
+async fn commit_some(
+    scene: &Rc<Scene>,
+    client: &mut Client,
+    member_id: &str,
+    generation_id: i32,
+    prng: &mut Prng,
+) -> Result<(), Code> {
+    let shard = shard_of(GROUP, 0);
+    while prng.below(5) > 0 {
         // A start lowers an offset that is past the end of its log, so the metadata counts.
         let (number, committed_offset) = scene.ledger().new_commit(KEPT);
         let committed_metadata = Some(number.to_string());
@@ -62,11 +105,11 @@ async fn take_part(
         let commit = OffsetCommitRequest {
             group_id: GROUP.into(),
             generation_id_or_member_epoch: generation_id,
-            member_id: sync.member_id.clone(),
+            member_id: member_id.into(),
             topics: vec![topic],
             ..Default::default()
         };
-        client.call(shard, 8, commit, |it| it.topics[0].partitions[0].error_code).await?;
+        client.call(shard, 9, commit, |it| it.topics[0].partitions[0].error_code).await?;
         scene.ledger().acked_commit = Some(number);
         scene.count("offset commits");
         scene.network.sleep(Micros::from_ms(prng.below(100))).await;

@@ -1,5 +1,5 @@
-//! One random mix of all features on the simulated server. Transactions, idempotent producers and a
-//! consumer group run while settings change, records and topics are deleted, the cleaner compacts,
+//! One random mix of all features on the simulated server. Transactions, idempotent producers and
+//! consumer groups run while settings change, records and topics are deleted, the cleaner compacts,
 //! and the uploader copies. Disks fail, fill up, slow down and rot. The server is stopped, killed
 //! or loses the power, also while it starts. With `standbys`, the topics have `remote.acks`, and
 //! the same promises must outlast the machine. Odd seeds leave `plain` without that setting.
@@ -16,6 +16,7 @@
 
 mod actions;
 mod audit;
+mod consumers;
 mod disk;
 mod ledger;
 mod member;
@@ -57,6 +58,7 @@ use standbys::Standbys;
 const SITUATIONS: &[&str] = &[
     "alterations in a transaction",
     "audits of compacted records",
+    "changes of protocol",
     "checkpoints during recovery",
     "compacted commits",
     "crashes in a commit",
@@ -74,6 +76,7 @@ const SITUATIONS: &[&str] = &[
     "passes of internal topics",
     "re-created topics",
     "reads around damage",
+    "revocations",
     "transaction timeouts",
     "transactions that end in a pass",
 ];
@@ -85,6 +88,7 @@ const FAILOVER_SITUATIONS: &[&str] = &[
     "fenced servers",
     "offset commits",
     "owners that return as standbys",
+    "revocations",
 ];
 
 const SEEDS: Range<u64> = 0..16;
@@ -112,6 +116,7 @@ type Coverage = BTreeMap<&'static str, u64>;
 struct Scene {
     network: Rc<Network>,
     ledger: RefCell<Ledger>,
+    leases: RefCell<consumers::Leases>,
     coverage: RefCell<Coverage>,
     /// A failed flush is planned in this process.
     may_fail_a_flush: Cell<bool>,
@@ -166,6 +171,7 @@ impl Simulation {
             scene: Rc::new(Scene {
                 network,
                 ledger,
+                leases: RefCell::default(),
                 coverage,
                 may_fail_a_flush,
                 has_remote_acks,
@@ -393,6 +399,7 @@ impl Simulation {
         self.tasks.finish(&mut server, Role::Janitor).unwrap();
         self.tasks.spawn(Role::Auditor, read_everything(Rc::clone(&scene.network)));
         self.tasks.spawn(Role::Auditor, member::check_offset(Rc::clone(&scene)));
+        self.tasks.spawn(Role::Auditor, consumers::check_convergence(Rc::clone(&scene)));
         for log in 0..LOGS.len() {
             self.tasks.spawn(Role::Auditor, audit::audit(Rc::clone(&scene), log));
         }
@@ -448,6 +455,9 @@ fn simulate(seed: u64, processes: usize, has_standbys: bool) -> Simulation {
     }
     actions::restart_consumers(&mut simulation);
     simulation.spawn(Role::Member, member::run_member);
+    for number in 0..consumers::MEMBERS {
+        simulation.spawn(Role::Member, |scene, prng| consumers::run_consumer(scene, number, prng));
+    }
     (0..processes).for_each(|_| simulation.run());
     simulation.check();
     simulation

@@ -15,10 +15,10 @@ use ringlog::types::Micros;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{ApiRequest, Code};
 
-use super::SHARDS;
 use super::history::History;
+use super::{SHARDS, shard_of};
 use crate::settings::values::Change;
-use crate::support::kafka::{frame, response};
+use crate::support::kafka::{extra_frame, frame, response};
 use crate::support::simulated::{Connection, Crashed, Listeners, Options, Response, Server};
 
 const BACKOFF: Micros = Micros(1000);
@@ -270,6 +270,17 @@ impl Client {
             }
             self.network.back_off().await;
         }
+    }
+
+    /// Sends a heartbeat once. Returns `None` if the connection is lost.
+    pub async fn heartbeat(
+        &mut self,
+        request: ConsumerGroupHeartbeatRequest,
+    ) -> Option<ConsumerGroupHeartbeatResponse> {
+        let shard = shard_of(&request.group_id, 0);
+        let (frame, decode) = extra_frame(1, request);
+        self.send(shard, &frame).await;
+        self.receive(shard).await.map(|frame| decode(&frame))
     }
 
     pub async fn create_topic(&mut self, name: &str, partitions: i32, configs: &[(&str, &str)]) {

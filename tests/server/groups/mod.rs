@@ -3,6 +3,7 @@
 
 mod availability;
 mod command_line;
+mod consumer_protocol;
 mod lifetime;
 
 use std::io::Write;

@@ -49,7 +49,10 @@ fn a_client_that_is_too_new_is_told_the_versions_to_try() {
     assert_eq!(refused.error_code, Code::UNSUPPORTED_VERSION);
     assert_eq!(refused.api_keys, [ApiVersion { api_key: 18, min_version: 0, max_version: 5 }]);
     let all = peer.ask(3, ApiVersionsRequest::default()).api_keys;
-    assert_eq!((all.len(), all[0].min_version), (ApiKey::ALL.len(), 0));
+    assert_eq!(
+        (all.len(), all[0].min_version),
+        (ApiKey::ALL.len() + ringlog_kafka::ExtraApi::ALL.len(), 0)
+    );
     let mistaken = peer.ask(5, ApiVersionsRequest { node_id: 2, ..Default::default() });
     assert_eq!(mistaken.error_code, Code::REBOOTSTRAP_REQUIRED);
 }
@@ -185,10 +188,11 @@ fn clients_are_told_of_the_newer_transaction_protocol_and_of_their_coordinator()
     let mut peer = served.connect(0);
     for version in [3, 4] {
         let told = peer.ask(version, ApiVersionsRequest::default());
-        let [feature] = &told.finalized_features[..] else { panic!("{told:?}") };
+        let [feature, groups] = &told.finalized_features[..] else { panic!("{told:?}") };
         assert_eq!((&*feature.name, feature.max_version_level), ("transaction.version", 2));
+        assert_eq!((&*groups.name, groups.max_version_level), ("group.version", 1));
         assert_eq!(told.finalized_features_epoch, 0);
-        assert_eq!(told.supported_features.len(), usize::from(version == 4));
+        assert_eq!(told.supported_features.len(), 2 * usize::from(version == 4));
     }
     let coordinator_keys = (0..8).map(|number| format!("id-{number}")).collect();
     let request = FindCoordinatorRequest { key_type: 1, coordinator_keys, ..Default::default() };

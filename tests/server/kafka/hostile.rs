@@ -47,6 +47,7 @@ fn what_is_not_served_is_named_in_the_log() {
         (&b"\x16\x03\x01\x02\x00"[..], "TLS on a plain port"),
         (b"\x7f\xff\xff\xff", "a frame of 2147483647 bytes"),
         (unknown_api, "Kafka API 12345"),
+        (b"\0\0\0\x0a\0\x44\0\x09\0\0\0\0\0\0", "version 9 of ConsumerGroupHeartbeat"),
         (&produce(0, 1, &[]), "client \"test\" asks for version 0 of Produce"),
     ] {
         let served = Served::new(&[]);
@@ -65,7 +66,7 @@ fn extreme_numbers_anywhere_in_a_request_break_nothing() {
         served.server.client().create_topic(name, 2, &[]).unwrap();
     }
     let probe = frame(0, ApiVersionsRequest::default(), &[]);
-    for (golden, _) in golden_frames::all() {
+    for (golden, _) in golden_frames::all().chain(golden_frames::extra()) {
         for _ in 0..25 {
             let (mut asked, mut peer) = (golden.clone(), served.connect(0));
             let at = 12 + prng.below(asked.len() as u64 - 12) as usize;

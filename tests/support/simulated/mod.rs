@@ -33,6 +33,7 @@ pub use connection::{Connection, Response};
 pub use threads::{Clients, Listeners, Threads};
 
 pub const DATA_DIR: &str = "/data";
+pub const GROUP_SESSION: Micros = Micros(6_000_000);
 pub const STORE_URL: &str = "s3://bucket/prefix";
 
 /// The simulated machine has stopped, as the test had planned.
@@ -93,6 +94,7 @@ impl Options {
             ..Flags::default()
         };
         let mut flags = ServerFlags::from(flags);
+        flags.group_session_timeout = Some(format!("{}us", GROUP_SESSION.0).parse().unwrap());
         flags.standby = Some(self.standby_after.is_some());
         flags.standby_after = self.standby_after.map(|time| time.parse().unwrap());
         let mut config = flags.resolve(&[0]).unwrap();

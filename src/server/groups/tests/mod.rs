@@ -1,8 +1,8 @@
 //! Tests of the coordinator that need their own clocks, a small memory budget, or a count of heap
 //! bytes. They send it requests and read its responses; its topic is a log in memory.
 
+mod consumers;
 #[path = "../../../../tests/allocations/counting.rs"]
-#[expect(dead_code, reason = "these tests count bytes, not calls")]
 mod counting;
 mod transactions;
 
@@ -24,8 +24,9 @@ use crate::format::batch;
 use crate::format::stored::scan;
 use crate::server::config::{Flags, ServerConfig};
 use crate::server::state_store::{StateStore, StoreLimits, StoreTransport};
+use crate::shard::AnyCall;
 use crate::shard::catalogue::{Catalogue, PartitionEntry, TopicEntry, handle};
-use crate::shard::groups_mailbox::GroupsMailbox;
+use crate::shard::groups_mailbox::{AnyQueuedCall, GroupsMailbox};
 use crate::shard::guard::Rights;
 use crate::shard::internal::{InternalError, InternalReply, InternalRequest, InternalResult};
 use crate::shard::kafka::{Call, Caller};
@@ -41,7 +42,7 @@ const EPOCH_END: i64 = 60;
 
 /// One partition, whose memory is allocated in advance so that it is not counted.
 struct MemoryLog {
-    catalogue: Catalogue,
+    catalogue: Arc<Catalogue>,
     bytes: RefCell<Vec<u8>>,
     /// The end offset and end position of each batch.
     ends: RefCell<Vec<(i64, usize)>>,
@@ -61,7 +62,7 @@ impl MemoryLog {
         };
         let topics = vec![topic(OFFSETS_TOPIC, 1, 0, 1), topic("t", 2, 1, PARTITIONS as u32)];
         let (bytes, ends) = (Vec::with_capacity(256 * MIB).into(), Vec::with_capacity(MIB).into());
-        Rc::new(MemoryLog { catalogue: Catalogue::new(topics), bytes, ends })
+        Rc::new(MemoryLog { catalogue: Catalogue::new(topics).into(), bytes, ends })
     }
 
     fn append(&self, batches: Vec<u8>) {
@@ -117,10 +118,13 @@ impl Fixture {
         let (config, budget) =
             (ServerConfig::resolve(flags, &[0]).unwrap(), Budget::new(budget_bytes));
         let limits = StoreLimits { append_bytes_max: MIB, load_bytes_max: budget.load_bytes_max() };
-        let store = StateStore::new(Rc::clone(log) as _, TOPIC, limits, &log.catalogue);
+        let mut store = StateStore::new(Rc::clone(log) as _, TOPIC, limits, &log.catalogue);
         let mut groups = Coordinator::new(&config.kafka, budget, 1);
         let clocks = Cell::new(Clocks { now: 0, wall: 1000 * DAY_MS });
         groups.load(&store, &log.catalogue, &|| clocks.get());
+        let mut round = Round::new(clocks.get(), &mut store);
+        groups.finish_load(&mut round);
+        round.finish();
         Fixture { log: Rc::clone(log), store, groups, clocks }
     }
 
@@ -136,9 +140,10 @@ impl Fixture {
         let (request, client_id, peer) = (request.into(), String::new(), String::new());
         let (mailbox, inbox) = GroupsMailbox::new(MIB);
         let call = Call { caller, request, client_id, peer, cluster: None, counted: None };
-        mailbox.try_send(Box::new(call), Rights::All).unwrap();
+        mailbox.try_send(AnyCall::Plain(call.into()), Rights::All).unwrap();
         let mut round = Round::new(self.clocks.get(), &mut self.store);
-        self.groups.take(inbox.try_recv().unwrap(), &self.log.catalogue, &mut round);
+        let Some(AnyQueuedCall::Plain(queued)) = inbox.try_recv() else { unreachable!() };
+        self.groups.take(queued, &self.log.catalogue, &mut round);
         round.finish().replies.remove(0).result.map_err(|error| error.why)
     }
 
@@ -147,7 +152,7 @@ impl Fixture {
         let Clocks { now, wall } = self.clocks.get();
         self.clocks.set(Clocks { now: now + monotonic_ms, wall: wall + wall_ms });
         let mut round = Round::new(self.clocks.get(), &mut self.store);
-        self.groups.expire(&mut round);
+        self.groups.expire(&self.log.catalogue, &mut round);
         round.finish();
     }
 
@@ -335,7 +340,7 @@ fn a_full_mailbox_refuses_by_bytes_and_takes_again_when_requests_are_done() {
             DescribeGroupsRequest { groups: vec![String::new(); 4000], ..Default::default() };
         let (request, client_id, peer) = (request.into(), String::new(), String::new());
         let call = Call { caller, request, client_id, peer, cluster: None, counted: None };
-        mailbox.try_send(Box::new(call), Rights::All).is_ok()
+        mailbox.try_send(AnyCall::Plain(call.into()), Rights::All).is_ok()
     };
     assert_eq!(std::iter::repeat_with(send).take_while(|sent| *sent).count(), 10);
     drop(inbox.try_recv());

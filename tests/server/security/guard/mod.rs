@@ -2,6 +2,7 @@
 //! rights under open connections; `transactions` has the rights that depend on a running one.
 
 mod changes;
+mod consumer_protocol;
 mod tables;
 mod transactions;
 

@@ -1,4 +1,4 @@
-//! One group's membership and rebalance state machine, by Kafka's rules.
+//! One group's membership and rebalance state machine under Kafka's classic protocol.
 //!
 //! ```text
 //! Empty -> PreparingRebalance -> CompletingRebalance -> Stable
@@ -9,6 +9,8 @@
 //! The leader is one of the clients; subscriptions and assignments are opaque to the server.
 //! A *static* member has an instance id, and may rejoin under it without a rebalance.
 
+mod member;
+
 use std::collections::{BTreeMap, HashSet};
 use std::rc::Rc;
 
@@ -17,22 +19,20 @@ use ringlog_kafka::consumer::{PROTOCOL_TYPE, Subscription};
 use ringlog_kafka::messages::*;
 use ringlog_kafka::stored::{StoredGroup, StoredMember};
 
-use super::budget::btree_bytes;
-use super::member::{Member, join_refused};
+use super::budget::{MEMBERS_MAX, NAME_BYTES_MAX, btree_bytes};
 use super::round::{MonotonicMs, Round};
 use crate::format::random;
 use crate::shard::groups_mailbox::{allocated, string_bytes};
 use crate::shard::kafka::Caller;
 use crate::types::WallMs;
+use member::Member;
 
-/// Most requests scan all members of their group, hence this limit.
-const MEMBERS_MAX: usize = 10_000;
+pub(super) use member::join_refused;
+
 const PROTOCOLS_MAX: usize = 32;
 const SUBSCRIBED_MAX: usize = 16_384;
 /// Kafka's `group.max.session.timeout.ms`.
 const SESSION_MS_MAX: i32 = 1_800_000;
-/// The length limit of group, instance and protocol names.
-pub(super) const NAME_BYTES_MAX: usize = 1024;
 
 /// Variant names are the state names that Kafka's tools show.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
@@ -487,7 +487,7 @@ impl Members {
         })
     }
 
-    fn store(&self, round: &mut Round<'_>) {
+    pub fn store(&self, round: &mut Round<'_>) {
         let has_members = !self.members.is_empty();
         let group = StoredGroup {
             protocol_type: self.protocol_type.clone(),

@@ -1,10 +1,10 @@
-//! One group member and its pending requests. The state machine is in `members`.
+//! One group member and its pending requests. The state machine is in `mod.rs`.
 
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::{JoinGroupRequestProtocol, JoinGroupResponse, SyncGroupResponse};
 use ringlog_kafka::stored::StoredMember;
 
-use super::round::{MonotonicMs, Round};
+use crate::server::groups::round::{MonotonicMs, Round};
 use crate::shard::groups_mailbox::{allocated, string_bytes, vec_bytes};
 use crate::shard::kafka::Caller;
 
@@ -60,7 +60,7 @@ impl Member {
     }
 }
 
-pub(super) fn join_refused(error_code: Code, member: &str) -> JoinGroupResponse {
+pub(crate) fn join_refused(error_code: Code, member: &str) -> JoinGroupResponse {
     let (protocol_name, member_id) = (Some(String::new()), member.to_owned());
     JoinGroupResponse { error_code, protocol_name, member_id, ..Default::default() }
 }

@@ -1,0 +1,256 @@
+//! One member: its subscription, its epoch, and the reconciliation of its partitions with its
+//! target.
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+
+use ringlog_kafka::messages::TopicIdPartitions;
+use ringlog_kafka::stored_consumers::{StoredAssignment, StoredConsumer};
+use ringlog_kafka::{Code, TopicId, message};
+
+use super::partitions::{self, Grant, PartitionId, find, listed};
+use crate::server::state_store::MonotonicMs;
+use crate::shard::groups_mailbox::{string_bytes, vec_bytes};
+use crate::shard::guard::Rights;
+
+pub(super) const JOIN_EPOCH: i32 = 0;
+/// A static member leaves with this epoch, and keeps its partitions for its successor.
+pub(super) const AWAY_EPOCH: i32 = -2;
+
+/// The number of members that hold each partition. Only a damaged log makes it exceed 1.
+#[derive(Default)]
+pub(super) struct Holders(BTreeMap<PartitionId, u32>);
+
+impl Holders {
+    pub fn len(&self) -> usize {
+        self.0.len()
+    }
+
+    fn add(&mut self, grant: &Grant) {
+        *self.0.entry(grant.partition).or_default() += 1;
+    }
+
+    fn release(&mut self, grants: &mut Vec<Grant>) {
+        for grant in std::mem::take(grants) {
+            match self.0.entry(grant.partition) {
+                Entry::Occupied(count) if *count.get() == 1 => drop(count.remove()),
+                count => drop(count.and_modify(|count| *count -= 1)),
+            }
+        }
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Member {
+    pub stored: StoredConsumer,
+    pub target: Box<[PartitionId]>,
+    /// The rights at its last heartbeat. They are `None` until it is heard after a load.
+    pub rights: Option<Rights>,
+    pub session_ends_at: MonotonicMs,
+    /// The target that follows from its new subscription applies even during a revocation.
+    pub has_new_subscription: bool,
+    epoch: i32,
+    /// The member is known to have got this epoch. Responses with later ones may have been lost.
+    previous_epoch: i32,
+    assigned: Vec<Grant>,
+    /// It was told to give these up, and has not confirmed that.
+    revoking: Vec<Grant>,
+    revoking_since: MonotonicMs,
+    /// Other members still hold partitions of its target.
+    is_waiting: bool,
+}
+
+/// What a heartbeat says about its member's state.
+#[derive(Copy, Clone)]
+pub(super) struct Report<'a> {
+    pub epoch: i32,
+    pub owned: Option<&'a [TopicIdPartitions]>,
+}
+
+impl Member {
+    pub fn epoch(&self) -> i32 {
+        self.epoch
+    }
+
+    pub fn pattern(&self) -> Option<&str> {
+        pattern_of(&self.stored)
+    }
+
+    pub fn assigned(&self) -> Vec<PartitionId> {
+        self.assigned.iter().map(|one| one.partition).collect()
+    }
+
+    pub fn held_topics(&self) -> impl Iterator<Item = TopicId> {
+        let lists = [&self.assigned, &self.revoking].into_iter();
+        let topics =
+            lists.flat_map(|all| all.chunk_by(|a, b| a.partition.topic == b.partition.topic));
+        topics.map(|all| all[0].partition.topic)
+    }
+
+    fn grant(&self, partition: PartitionId) -> Option<&Grant> {
+        find(&self.assigned, partition).or_else(|| find(&self.revoking, partition))
+    }
+
+    pub fn is_waiting(&self) -> bool {
+        self.is_waiting
+    }
+
+    pub fn is_reconciled(&self, target_epoch: i32) -> bool {
+        self.epoch == target_epoch && self.revoking.is_empty() && !self.is_waiting
+    }
+
+    /// A static member may have left while the server was down.
+    pub fn is_replaceable(&self) -> bool {
+        self.epoch == AWAY_EPOCH || self.rights.is_none()
+    }
+
+    /// The time at which the member is removed.
+    pub fn deadline(&self) -> MonotonicMs {
+        match self.stored.rebalance_timeout_ms {
+            timeout @ 1.. if !self.revoking.is_empty() => {
+                self.session_ends_at.min(self.revoking_since + i64::from(timeout))
+            }
+            _ => self.session_ends_at,
+        }
+    }
+
+    /// A member that has missed responses passes, unless it claims partitions that it has lost.
+    pub fn accepts(&self, report: Report<'_>) -> bool {
+        let mut owned = listed(report.owned.unwrap_or_default());
+        report.epoch == self.epoch
+            || self.previous_epoch > 0
+                && (self.previous_epoch..self.epoch).contains(&report.epoch)
+                && owned.all(|partition| self.grant(partition).is_some())
+    }
+
+    /// Takes the next step towards the target. Returns true if the member's record has changed.
+    pub fn reconcile(
+        &mut self,
+        report: Report<'_>,
+        target_epoch: i32,
+        holders: &mut Holders,
+        now: MonotonicMs,
+    ) -> bool {
+        if self.is_reconciled(target_epoch) {
+            return false;
+        }
+        let mut has_changed = self.release_revoked(report, holders);
+        if self.revoking.is_empty() {
+            self.revoking_since = now;
+        }
+        // As at a broker, a running revocation is not extended for the sake of other members.
+        if self.revoking.is_empty() || self.has_new_subscription {
+            has_changed |= self.revoke_surplus();
+            self.release_revoked(report, holders);
+        }
+        if !self.revoking.is_empty() {
+            self.is_waiting = false;
+            return has_changed;
+        }
+        if self.epoch != target_epoch {
+            self.previous_epoch = if report.epoch > 0 { report.epoch } else { self.epoch.max(0) };
+            (self.epoch, has_changed) = (target_epoch, true);
+        }
+        self.take_free(holders) || has_changed
+    }
+
+    fn release_revoked(&mut self, report: Report<'_>, holders: &mut Holders) -> bool {
+        let lacks_them = |owned| listed(owned).all(|one| find(&self.revoking, one).is_none());
+        let is_confirmed = !self.revoking.is_empty() && report.owned.is_some_and(lacks_them);
+        if is_confirmed {
+            holders.release(&mut self.revoking);
+        }
+        is_confirmed
+    }
+
+    fn revoke_surplus(&mut self) -> bool {
+        let before = self.revoking.len();
+        let is_surplus = |one: &mut Grant| self.target.binary_search(&one.partition).is_err();
+        self.revoking.extend(self.assigned.extract_if(.., is_surplus));
+        self.revoking.sort_unstable();
+        self.revoking.shrink_to_fit();
+        self.assigned.shrink_to_fit();
+        self.revoking.len() > before
+    }
+
+    fn take_free(&mut self, holders: &mut Holders) -> bool {
+        let before = (self.assigned.len(), self.is_waiting);
+        if self.assigned.len() < self.target.len() {
+            let free = self.target.iter().filter(|one| !holders.0.contains_key(one));
+            self.assigned.extend(free.map(|&partition| Grant { partition, epoch: self.epoch }));
+            self.assigned[before.0..].iter().for_each(|grant| holders.add(grant));
+            self.assigned.sort_unstable();
+            self.assigned.shrink_to_fit();
+        }
+        self.is_waiting = self.assigned.len() < self.target.len();
+        (self.assigned.len(), self.is_waiting) != before
+    }
+
+    /// Keeps the assigned partitions for the next member with this instance id.
+    pub fn go_away(&mut self, holders: &mut Holders) {
+        holders.release(&mut self.revoking);
+        self.epoch = AWAY_EPOCH;
+    }
+
+    /// Restarts the timeouts of a loaded member.
+    pub fn resume(&mut self, now: MonotonicMs, session_ms: i64) {
+        (self.revoking_since, self.session_ends_at) = (now, now + session_ms);
+    }
+
+    pub fn stored_assignment(&self) -> StoredAssignment {
+        message!(StoredAssignment {
+            member_epoch: self.epoch,
+            previous_member_epoch: self.previous_epoch,
+            state: if self.is_waiting { 2 } else { i8::from(!self.revoking.is_empty()) },
+            assigned_partitions: partitions::to_stored(&self.assigned),
+            partitions_pending_revocation: partitions::to_stored(&self.revoking),
+        })
+    }
+
+    pub fn set_assignment(&mut self, stored: &StoredAssignment, holders: &mut Holders) {
+        holders.release(&mut self.assigned);
+        holders.release(&mut self.revoking);
+        (self.epoch, self.previous_epoch) = (stored.member_epoch, stored.previous_member_epoch);
+        self.assigned = partitions::from_stored(&stored.assigned_partitions, self.epoch);
+        self.revoking = partitions::from_stored(&stored.partitions_pending_revocation, self.epoch);
+        self.is_waiting = stored.state != 0 && self.revoking.is_empty();
+        self.assigned.iter().chain(&self.revoking).for_each(|grant| holders.add(grant));
+    }
+
+    /// `stale` is the error for a partition that the member may not commit in `epoch`.
+    pub fn commit_fence(&self, epoch: i32, stale: Code) -> CommitFence<'_> {
+        CommitFence { member: self, epoch, stale }
+    }
+}
+
+/// Decides for each partition whether a member may commit.
+#[derive(Copy, Clone)]
+pub(crate) struct CommitFence<'a> {
+    member: &'a Member,
+    epoch: i32,
+    stale: Code,
+}
+
+impl CommitFence<'_> {
+    /// An older epoch passes for a partition that the member has held since then (KIP-1251).
+    pub fn check(self, topic: TopicId, index: i32) -> Result<(), Code> {
+        let CommitFence { member, epoch, stale } = self;
+        let is_held_since = |grant: &Grant| (grant.epoch..member.epoch).contains(&epoch);
+        let grant = member.grant(PartitionId { topic, index });
+        if epoch == member.epoch || grant.is_some_and(is_held_since) { Ok(()) } else { Err(stale) }
+    }
+}
+
+/// The empty string stands for no pattern.
+pub(super) fn pattern_of(stored: &StoredConsumer) -> Option<&str> {
+    stored.subscribed_topic_regex.as_deref().filter(|text| !text.is_empty())
+}
+
+/// The heap size of a member's settings, including its instance id as a map key.
+pub(super) fn settings_bytes(stored: &StoredConsumer) -> usize {
+    let StoredConsumer { instance_id, rack_id, subscribed_topic_regex, server_assignor, .. } =
+        stored;
+    let texts = [instance_id, instance_id, rack_id, subscribed_topic_regex, server_assignor];
+    let texts = texts.into_iter().flatten().chain([&stored.client_id, &stored.client_host]);
+    texts.map(string_bytes).sum::<usize>() + vec_bytes(&stored.subscribed_topic_names, string_bytes)
+}

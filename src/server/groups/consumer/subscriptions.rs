@@ -1,0 +1,131 @@
+//! Resolves the members' topic names and patterns to the assignors' input. Members that subscribe
+//! alike share the work.
+
+use std::collections::BTreeMap;
+
+use ringlog_kafka::TopicId;
+
+use super::assignor::{TopicPool, VISITS_MAX};
+use super::member::Member;
+use super::partitions::by_topic;
+use crate::access::{Operation::Describe, Resource};
+use crate::server::groups::budget::TooLarge;
+use crate::server::pattern;
+use crate::shard::catalogue::{Catalogue, TopicEntry};
+use crate::shard::guard::Rights;
+
+/// This suffices for a pattern of the maximum length that lists names.
+const COMPILED_BYTES_MAX: usize = 192 << 10;
+
+/// The ids and partition counts of topics, sorted.
+type TopicList = Vec<(TopicId, i32)>;
+
+pub(super) fn compile(pattern: &str) -> Result<regex_lite::Regex, String> {
+    pattern::compile(pattern, COMPILED_BYTES_MAX)
+}
+
+pub(super) struct Resolver<'a> {
+    catalogue: &'a Catalogue,
+    /// The memory left for lists, which can grow with the product of members and topics.
+    left_bytes: usize,
+    /// A measure of the work, including that of the assignor.
+    steps: usize,
+}
+
+impl<'a> Resolver<'a> {
+    pub fn new(catalogue: &'a Catalogue, work_bytes: usize) -> Resolver<'a> {
+        Resolver {
+            catalogue,
+            left_bytes: work_bytes.min(VISITS_MAX * size_of::<usize>()),
+            steps: 0,
+        }
+    }
+
+    pub fn steps(&self) -> usize {
+        self.steps
+    }
+
+    fn charge(&mut self, bytes: usize) -> Result<(), TooLarge> {
+        self.left_bytes = self.left_bytes.checked_sub(bytes).ok_or(TooLarge)?;
+        Ok(())
+    }
+
+    /// The pools name members by their positions in `members`.
+    pub fn pools(&mut self, members: &[&Member]) -> Result<Vec<TopicPool>, TooLarge> {
+        let (lists, subscribers): (Vec<_>, Vec<_>) = self.subscribers(members)?.into_iter().unzip();
+        let mut lists_by_topic: BTreeMap<_, Vec<usize>> = BTreeMap::new();
+        for (at, list) in lists.into_iter().enumerate() {
+            list.into_iter().for_each(|topic| lists_by_topic.entry(topic).or_default().push(at));
+        }
+        let mut topics_by_lists: BTreeMap<_, TopicList> = BTreeMap::new();
+        for (topic, lists) in lists_by_topic {
+            self.steps += topic.1 as usize;
+            topics_by_lists.entry(lists).or_default().push(topic);
+        }
+        let pools = topics_by_lists.into_iter().map(|(lists, topics)| {
+            let mut members: Vec<_> =
+                lists.iter().flat_map(|at| &subscribers[*at]).copied().collect();
+            members.sort_unstable();
+            self.steps += members.len();
+            self.charge(members.capacity() * size_of::<usize>())?;
+            Ok(TopicPool { topics, members })
+        });
+        pools.collect()
+    }
+
+    /// Each distinct list of subscribed topics, with its members.
+    fn subscribers(
+        &mut self,
+        members: &[&Member],
+    ) -> Result<BTreeMap<TopicList, Vec<usize>>, TooLarge> {
+        let mut alike: BTreeMap<_, Vec<usize>> = BTreeMap::new();
+        for (at, member) in members.iter().enumerate() {
+            let has_own_matches =
+                member.pattern().is_some() && !matches!(member.rights, Some(Rights::All));
+            let names = &member.stored.subscribed_topic_names;
+            alike
+                .entry((member.pattern(), names, has_own_matches.then_some(at)))
+                .or_default()
+                .push(at);
+        }
+        let mut subscribers: BTreeMap<_, Vec<usize>> = BTreeMap::new();
+        let (mut last_pattern, mut matches) = (None, Vec::new());
+        for ((pattern, names, _), positions) in alike {
+            if std::mem::replace(&mut last_pattern, pattern) != pattern {
+                matches = self.matches(pattern.unwrap_or_default());
+            }
+            self.steps += names.len() + matches.len();
+            let list = self.topics_of(members[positions[0]], &matches);
+            if !subscribers.contains_key(&list) {
+                self.charge(2 * size_of_val(&list[..]))?;
+            }
+            subscribers.entry(list).or_default().extend(positions);
+        }
+        Ok(subscribers)
+    }
+
+    fn matches(&mut self, pattern: &str) -> Vec<&'a TopicEntry> {
+        self.steps += self.catalogue.topics().len();
+        // A broker may have stored a pattern that does not compile here.
+        let Ok(regex) = compile(pattern) else { return Vec::new() };
+        let topics = self.catalogue.topics().iter().map(|topic| &**topic);
+        topics.filter(|topic| regex.is_match(&topic.name)).collect()
+    }
+
+    /// Until a loaded member is heard, its target stands in for its rights.
+    fn topics_of(&self, member: &Member, matches: &[&TopicEntry]) -> TopicList {
+        let targeted: Vec<_> = by_topic(&member.target).map(|all| all[0].topic).collect();
+        let matches = matches.iter().copied().filter(|topic| match &member.rights {
+            Some(rights) => rights.allows(Describe, Resource::Topic(&topic.name)),
+            None => targeted.binary_search(&topic.id).is_ok(),
+        });
+        let names = member.stored.subscribed_topic_names.iter();
+        let named = names.filter_map(|name| self.catalogue.topic(name)).map(|topic| &**topic);
+        let mut list: TopicList =
+            named.chain(matches).map(|topic| (topic.id, topic.partitions.len() as i32)).collect();
+        list.sort_unstable();
+        list.dedup();
+        list.shrink_to_fit();
+        list
+    }
+}
