@@ -5,11 +5,11 @@ mod hanging;
 mod reset;
 mod transactions;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use clap::Args;
 use ringlog_kafka::Code;
-use ringlog_kafka::consumer::{Assignment, PROTOCOL_TYPE};
+use ringlog_kafka::consumer::{Assignment, PROTOCOL_TYPE, Subscription};
 use ringlog_kafka::messages::{DeleteGroupsRequest, DescribeGroupsRequest, ListGroupsRequest};
 use serde::Serialize;
 
@@ -62,6 +62,8 @@ pub struct GroupsArgs {
 struct GroupJson {
     group: String,
     state: String,
+    /// `classic` or `consumer`.
+    protocol: &'static str,
     lag: i64,
     members: Vec<MemberJson>,
     partitions: Vec<PartitionLag>,
@@ -73,6 +75,8 @@ struct MemberJson {
     instance: Option<String>,
     client: String,
     host: String,
+    /// The subscribed topics. Of a pattern's matches, the server reports the assigned ones.
+    topics: Vec<String>,
 }
 
 /// A partition of a topic that a group has committed to or is assigned.
@@ -120,6 +124,13 @@ pub fn run(args: &GroupsArgs) -> Result<(), Failure> {
             }
         }
     }
+    let request = ListGroupsRequest { types_filter: vec!["consumer".into()], ..Default::default() };
+    let newer: BTreeSet<_> =
+        coordinator.ask(request)?.groups.into_iter().map(|one| one.group_id).collect();
+    groups
+        .iter_mut()
+        .filter(|one| newer.contains(&one.group))
+        .for_each(|one| one.protocol = "consumer");
     match &groups[..] {
         all if args.json => all.iter().try_for_each(|one| print_line(&serde_json::to_string(one)?)),
         [] => {
@@ -188,6 +199,11 @@ fn describe(coordinator: &mut CoordinatorClient, name: &str) -> Result<Option<Gr
         }
     }
     let members = described.members.into_iter().map(|member| MemberJson {
+        topics: Subscription::parse(&member.member_metadata)
+            .ok()
+            .filter(|_| described.protocol_type == PROTOCOL_TYPE)
+            .unwrap_or_default()
+            .topics,
         id: member.member_id,
         instance: member.group_instance_id,
         client: member.client_id,
@@ -195,7 +211,14 @@ fn describe(coordinator: &mut CoordinatorClient, name: &str) -> Result<Option<Gr
     });
     let lag = partitions.iter().filter_map(|place| place.lag).fold(0, i64::saturating_add);
     let (group, state) = (described.group_id, described.group_state);
-    Ok(Some(GroupJson { group, state, lag, members: members.collect(), partitions }))
+    Ok(Some(GroupJson {
+        group,
+        state,
+        protocol: "classic",
+        lag,
+        members: members.collect(),
+        partitions,
+    }))
 }
 
 /// Escapes control characters and bidirectional overrides: clients choose these names, and could
@@ -223,9 +246,12 @@ fn overview(groups: &[GroupJson]) -> String {
 }
 
 /// Member ids are long, so the partition table refers to members by number.
-fn details(GroupJson { group, state, lag, members, partitions }: &GroupJson) -> String {
+fn details(GroupJson { group, state, protocol, lag, members, partitions }: &GroupJson) -> String {
     let mut text =
         format!("group {}: {state}, members: {}, lag: {lag}", shown(group), members.len());
+    if *protocol == "consumer" {
+        text += ", group.protocol=consumer";
+    }
     let unread = partitions.iter().filter(|place| place.offset.is_none()).count();
     if unread > 0 {
         text += &format!(", partitions without an offset: {unread}");
@@ -256,7 +282,14 @@ fn details(GroupJson { group, state, lag, members, partitions }: &GroupJson) -> 
     if !members.is_empty() {
         let mut table = render::left_table(&["member", "host", "id"]);
         for (number, one) in (1..).zip(members) {
-            table.add_row([format!("{number}"), shown(&one.host), shown(&one.id)]);
+            // Only the classic protocol's ids begin with the client's name.
+            let name = one.instance.as_ref().unwrap_or(&one.client);
+            let id = if *protocol == "consumer" {
+                format!("{} ({name})", one.id)
+            } else {
+                one.id.clone()
+            };
+            table.add_row([format!("{number}"), shown(&one.host), shown(&id)]);
         }
         text = format!("{text}\n\n{}", render::lines(&table));
     }

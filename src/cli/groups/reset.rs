@@ -156,7 +156,7 @@ impl<'a> GroupReset<'a> {
     fn has_members(&self) -> Failure {
         Failure(format!(
             "group {:?} has members, which would overwrite a reset: stop them first. `ringlog \
-             groups GROUP` lists them; a killed member stays until its session times out",
+             groups GROUP` lists them; a killed or static member stays until its session times out",
             self.name
         ))
     }

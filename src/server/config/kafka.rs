@@ -60,7 +60,11 @@ impl KafkaConfig {
         let session = within("group-session-timeout", session, ms(100)..=TimeSpan(DAY))?.0;
         let session_ms = session.as_millis() as u64;
         let interval = all.group_heartbeat_interval.unwrap_or(ms(5000.min(session_ms / 3)));
-        let interval = within("group-heartbeat-interval", interval, ms(10)..=ms(session_ms / 2))?.0;
+        if !(ms(10)..=ms(session_ms / 2)).contains(&interval) {
+            let bounds = format!("10ms to {}, half of --group-session-timeout", ms(session_ms / 2));
+            let (name, given) = ("group-heartbeat-interval", interval.to_string());
+            return Err(ConfigError::OutOfBounds { name, given, bounds });
+        }
         Ok(KafkaConfig {
             listen: listen.transpose()?,
             advertise,
@@ -70,7 +74,7 @@ impl KafkaConfig {
             group_retention: millis("group-retention", flags.group_retention, 7 * DAY)?,
             group_join_delay: join_delay.transpose()?.unwrap_or_default(),
             group_session_timeout: session,
-            group_heartbeat_interval: interval,
+            group_heartbeat_interval: interval.0,
             transaction_timeout_max: millis("transaction-timeout-max", timeout, DAY / 24)?,
             transactional_id_retention: millis("transactional-id-retention", retention, 7 * DAY)?,
         })
