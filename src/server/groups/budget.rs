@@ -70,6 +70,11 @@ impl Budget {
         }
     }
 
+    /// The limit for the matches of patterns, which are part of the share for work.
+    pub fn matches_bytes(self) -> usize {
+        self.sixteenths(1) / 4
+    }
+
     /// The limit for a loaded batch. By default, ringlog and Kafka write up to 1 MiB.
     pub fn load_bytes_max(self) -> usize {
         self.sixteenths(1).max(1 << 20) + (64 << 10)

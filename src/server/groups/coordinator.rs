@@ -1,6 +1,7 @@
 //! Dispatches each request to its group, if the group is available and the request fits into
 //! memory. Also expires members and offsets, and purges the offsets of deleted topics.
 
+use std::cell::RefCell;
 use std::fmt::Debug;
 use std::net::SocketAddr;
 use std::rc::Rc;
@@ -13,7 +14,7 @@ use super::DeletedTopic;
 use super::budget::{ADVICE, Budget, MemberRoom, NAME_BYTES_MAX, ResponseBudget, TooLarge};
 use super::classic::{JoinCall, JoinCapacity, MemberClaim, join_refused};
 use super::commit::{self, CommitRules};
-use super::consumer::{Heartbeat, HeartbeatContext, HeartbeatError, HeartbeatTimes};
+use super::consumer::{Heartbeat, HeartbeatContext, HeartbeatError, HeartbeatTimes, PatternCache};
 use super::deletion;
 use super::index::OffsetIndex;
 use super::lag;
@@ -54,6 +55,7 @@ pub(super) struct Coordinator {
     retention_ms: i64,
     join_delay_ms: i64,
     heartbeat_times: HeartbeatTimes,
+    patterns: Rc<RefCell<PatternCache>>,
     /// A load awaits [`Coordinator::finish_load`].
     has_loaded: bool,
     /// `None` until the first load.
@@ -76,6 +78,7 @@ impl Coordinator {
                 session_ms: millis(config.group_session_timeout),
                 interval_ms: config.group_heartbeat_interval.as_millis() as i32,
             },
+            patterns: Rc::new(PatternCache::new(budget.matches_bytes()).into()),
             has_loaded: false,
             sweep_at: None,
         }
@@ -258,8 +261,8 @@ impl Coordinator {
         let response = match request {
             _ if REQUEST_WORK_FACTOR * charge.bytes() > work_bytes => Err(TooLarge),
             ExtraRequest::ConsumerGroupHeartbeat(request) => {
-                let client_host = client_host(call.peer);
-                let heartbeat = Heartbeat { request, client_id, client_host, rights };
+                let (client_host, peer) = (client_host(call.peer.clone()), call.peer);
+                let heartbeat = Heartbeat { request, client_id, client_host, peer, rights };
                 let served = self.consumer_heartbeat(heartbeat, head.version, catalogue, round);
                 Ok(served.unwrap_or_else(Into::into).into())
             }
@@ -286,7 +289,8 @@ impl Coordinator {
         heartbeat.validate(version)?;
         let (name, times) = (&heartbeat.request.group_id, self.heartbeat_times);
         let (room, record_bytes_max) = (self.member_room(name), round.store().record_bytes_max());
-        let context = HeartbeatContext { catalogue, times, room, record_bytes_max };
+        let patterns = &Rc::clone(&self.patterns);
+        let context = HeartbeatContext { catalogue, patterns, times, room, record_bytes_max };
         let served = self.update(name, round, |group, _, round| {
             group.members.heartbeat(&heartbeat, context, round)
         });
@@ -491,8 +495,10 @@ impl Coordinator {
                 MemberClaim { member, instance, generation: request.generation_id_or_member_epoch };
             let has_offsets = !group.offsets.is_empty();
             let allowed = legal(&name).and(match producer {
-                Some(_) => group.members.may_commit_in_transaction(claim, version, has_offsets),
-                None => group.members.may_commit(claim, version, round.now),
+                Some(_) => {
+                    group.members.may_commit_in_transaction(claim, version, catalogue, has_offsets)
+                }
+                None => group.members.may_commit(claim, version, catalogue, round.now),
             });
             let rules = CommitRules {
                 catalogue,

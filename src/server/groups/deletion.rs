@@ -76,7 +76,7 @@ pub(super) fn expire_offsets(
                 tracing::info!("group {name:?} is deleted: unused for --group-retention");
             }
         }
-    } else if group.members.has_settled_topics()
+    } else if group.members.check_topics_settled()
         && let Some(subscribed) =
             &group.members.topics(catalogue, |topic| group.offsets.has_topic(topic))
     {

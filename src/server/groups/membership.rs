@@ -32,19 +32,27 @@ pub(super) struct Membership {
     consumers: Option<Box<ConsumerGroup>>,
     /// `consumers` was loaded, and awaits [`Membership::finish_load`].
     is_loaded: bool,
+    /// A client with the other protocol was told to retry since the last retention check.
+    has_waiters: bool,
 }
 
 /// The reason why a client with the other protocol cannot join.
 pub(super) fn protocol_conflict(group: &str, in_use: &str) -> String {
+    let other = if in_use == "classic" { "consumer" } else { "classic" };
     format!(
-        "group {group:?} has members with group.protocol={in_use}: clients with the other protocol \
-         get no partitions until all of those have left"
+        "group {group:?} has members with group.protocol={in_use}: a client with the {other} \
+         protocol must wait until all of them have left, or use another group"
     )
 }
 
 impl Membership {
     pub fn new(group: &Rc<str>) -> Membership {
-        Membership { classic: Members::new(group), consumers: None, is_loaded: false }
+        Membership {
+            classic: Members::new(group),
+            consumers: None,
+            is_loaded: false,
+            has_waiters: false,
+        }
     }
 
     pub fn group(&self) -> &Rc<str> {
@@ -71,6 +79,7 @@ impl Membership {
                 return Err(Code::INCONSISTENT_GROUP_PROTOCOL);
             }
             log_seldom!(warn, "{}", protocol_conflict(self.group(), "consumer"));
+            self.has_waiters = true;
             return Err(Code::COORDINATOR_LOAD_IN_PROGRESS);
         }
         if let Some(consumers) = self.consumers.take() {
@@ -102,6 +111,7 @@ impl Membership {
         if self.classic.count() > 0 {
             let why = protocol_conflict(self.group(), "classic");
             log_seldom!(warn, "{why}");
+            self.has_waiters = true;
             return Err(HeartbeatError(Code::COORDINATOR_LOAD_IN_PROGRESS, why));
         }
         if !self.classic.is_unused() {
@@ -128,13 +138,18 @@ impl Membership {
         &mut self,
         claim: MemberClaim<'_>,
         version: i16,
+        catalogue: &Catalogue,
         now: MonotonicMs,
     ) -> Result<Option<CommitFence<'_>>, Code> {
         let Some(consumers) = self.consumers.as_ref().filter(|group| group.count() > 0) else {
             return self.classic.may_commit(claim, now).map(|()| None);
         };
-        let fence =
-            consumers.commit_fence(claim.member, claim.generation, Code::STALE_MEMBER_EPOCH)?;
+        let fence = consumers.commit_fence(
+            claim.member,
+            claim.generation,
+            Code::STALE_MEMBER_EPOCH,
+            catalogue,
+        )?;
         if version < COMMIT_EPOCHS_FROM_VERSION {
             Err(Code::UNSUPPORTED_VERSION)
         } else {
@@ -148,6 +163,7 @@ impl Membership {
         &self,
         claim: MemberClaim<'_>,
         version: i16,
+        catalogue: &Catalogue,
         has_offsets: bool,
     ) -> Result<Option<CommitFence<'_>>, Code> {
         let is_anonymous = claim.member.is_empty() && claim.instance.is_none();
@@ -158,7 +174,7 @@ impl Membership {
         let stale = if knows_epochs { Code::STALE_MEMBER_EPOCH } else { Code::ILLEGAL_GENERATION };
         match &self.consumers {
             Some(consumers) => {
-                consumers.commit_fence(claim.member, claim.generation, stale).map(Some)
+                consumers.commit_fence(claim.member, claim.generation, stale, catalogue).map(Some)
             }
             None if self.is_unused() && !has_offsets => Err(Code::ILLEGAL_GENERATION),
             None => self.classic.check_claim(claim).map(|()| None),
@@ -228,9 +244,11 @@ impl Membership {
         }
     }
 
-    /// Returns true if no rebalance is about to change [`Membership::topics`].
-    pub fn has_settled_topics(&self) -> bool {
-        self.consumers().map_or(self.classic.is_stable(), ConsumerGroup::has_current_target)
+    /// Returns true if [`Membership::topics`] is not about to change, by a rebalance or by clients
+    /// that have waited to join since the last call.
+    pub fn check_topics_settled(&mut self) -> bool {
+        !std::mem::take(&mut self.has_waiters)
+            && self.consumers().map_or(self.classic.is_stable(), ConsumerGroup::has_current_target)
     }
 
     pub fn count(&self) -> usize {

@@ -12,6 +12,7 @@ use super::Scene;
 use crate::support::member::Member;
 use crate::support::simulated::GROUP_SESSION;
 use crate::transactions::client::{Client, is_retriable};
+use crate::transactions::shard_of;
 
 pub const MEMBERS: usize = 3;
 const GROUP: &str = "consumers";
@@ -60,13 +61,18 @@ async fn consume(
     prng: &mut Prng,
 ) {
     let (world, mut until, mut is_full) = (&scene.network.world, Micros(0), true);
+    let mut has_missed_one = false;
     while prng.below(30) > 0 {
         let sent_at = world.now();
-        let response = client.heartbeat(if is_full { member.full() } else { member.bare() }).await;
-        let response = response.filter(|_| prng.below(6) > 0);
-        is_full = true;
+        let mut response =
+            client.heartbeat(if is_full { member.full() } else { member.bare() }).await;
+        let lost = response.take_if(|_| prng.below(6) == 0);
+        has_missed_one |= lost.is_some_and(|it| it.assignment.is_some());
+        // After a timeout, librdkafka only repeats its request on a new connection.
+        is_full |= response.is_some() || prng.coin();
         match response.map(|it| (it.error_code, it)) {
             Some((Code::NONE, response)) => {
+                assert!(!std::mem::take(&mut has_missed_one) || response.assignment.is_some());
                 member.take(&response);
                 // The coordinator's clock counts milliseconds, and is read once for each round.
                 (until, is_full) = (sent_at.plus(Micros(GROUP_SESSION.0 / 2)), prng.below(4) == 0);
@@ -76,7 +82,7 @@ async fn consume(
                 member.reset(0);
             }
             Some((code, _)) => assert!(is_retriable(code) || code == Code::UNRELEASED_INSTANCE_ID),
-            None => {}
+            None => client.disconnect(shard_of(GROUP, 0)),
         }
         lease(scene, number, member, until);
         scene.network.sleep(Micros::from_ms(prng.below(20))).await;

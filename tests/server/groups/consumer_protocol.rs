@@ -89,7 +89,7 @@ fn a_partition_is_granted_only_after_its_owner_has_revoked_it_also_across_a_kill
     a.take(&peer.ask_extra(1, a.bare()));
     assert_eq!((beat(peer, &mut a), beat(peer, &mut b)), (vec![0, 1], vec![]));
     assert_eq!(describe(peer).group_state, "Reconciling");
-    assert_eq!(peer.ask_extra(1, b.bare()).heartbeat_interval_ms, 500);
+    assert_eq!(peer.ask_extra(1, b.bare()).heartbeat_interval_ms, 1000);
     assert!(a.epoch() < b.epoch());
     a.revoke();
     assert_eq!((beat(peer, &mut a), beat(peer, &mut b)), (vec![0, 1], vec![2, 3]));
@@ -153,6 +153,34 @@ fn lost_responses_fence_nobody_but_a_claim_to_lost_partitions_does() {
     assert_eq!(beat(peer, &mut a), [0, 1]);
 }
 
+/// After a timeout, librdkafka continues with bare heartbeats on a new connection.
+#[test]
+fn a_grant_whose_response_was_lost_is_sent_again_before_it_is_revoked() {
+    let (served, peer) = &mut start();
+    let (mut a, mut b) = in_revocation(peer);
+    a.revoke();
+    beat(peer, &mut a);
+    let lost = peer.ask_extra(1, b.bare());
+    assert_eq!(peer.ask_extra(1, b.bare()), lost);
+    for id in ["c", "d"] {
+        beat(peer, &mut member(id));
+    }
+    let peer = &mut served.connect(0);
+    b.take(&peer.ask_extra(1, b.bare()));
+    assert_eq!((b.assigned.len(), beat(peer, &mut b).len()), (2, 1));
+}
+
+#[test]
+fn a_position_in_a_deleted_topic_is_not_committed_to_its_successor() {
+    let ((served, peer), mut a) = (&mut start(), member("a"));
+    beat(peer, &mut a);
+    served.server.client().delete_topic("t").unwrap();
+    served.server.client().create_topic("t", 1, &[]).unwrap();
+    assert_eq!(commit_as(peer, 9, &a, 0), Code::UNKNOWN_TOPIC_OR_PARTITION);
+    assert_eq!((settle(peer, [&mut a]), fetch(served, "g", "t")), ([1], Ok(-1)));
+    assert_eq!(commit_as(peer, 9, &a, 0), Code::NONE);
+}
+
 #[test]
 fn a_full_heartbeat_gets_the_assignment_and_a_mere_acknowledgement_does_not() {
     let ((_served, peer), mut a) = (&mut start(), member("a"));
@@ -175,10 +203,12 @@ fn a_static_members_successor_inherits_its_partitions_without_a_rebalance() {
     leave(peer, &mut first, -2);
     assert_eq!((beat(peer, &mut other), beat(peer, &mut second)), (vec![2, 3], vec![0, 1]));
     assert_eq!(error(peer, &zombie), Code::FENCED_INSTANCE_ID);
-    // It restarts while the server is down.
+    // After a restart, the server cannot know at first whether the holder is alive.
     let served = served.killed_and_restarted();
     let peer = &mut served.connect(0);
-    assert_eq!(beat(peer, &mut with_instance("3")), [0, 1]);
+    assert_eq!(error(peer, &with_instance("3")), Code::COORDINATOR_LOAD_IN_PROGRESS);
+    assert_eq!(beat(peer, &mut second), [0, 1]);
+    assert_eq!(error(peer, &with_instance("3")), Code::UNRELEASED_INSTANCE_ID);
     assert_eq!(describe(peer).group_epoch, zombie.epoch());
     let group_instance_id = Some("instance".into());
     let members = vec![MemberIdentity { group_instance_id, ..Default::default() }];
@@ -364,6 +394,8 @@ fn tools_that_know_only_classic_groups_show_the_members() {
     assert_eq!(commit_as(peer, 9, &a, 0), Code::NONE);
     let printed = run(&served, &["groups", "g", "--json"], b"");
     assert!(printed.matches("member-a").count() >= 4 && printed.contains("Stable"), "{printed}");
+    assert!(printed.contains(r#""protocol":"consumer""#) && printed.contains(r#""topics":["t"]"#));
+    assert!(run(&served, &["groups", "g"], b"").contains("member-a (test)"));
     let list = ListGroupsRequest { types_filter: vec!["Consumer".into()], states_filter: vec![] };
     assert_eq!(
         (0..2).flat_map(|shard| served.connect(shard).ask(5, list.clone()).groups).count(),

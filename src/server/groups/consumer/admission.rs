@@ -8,9 +8,9 @@ use ringlog_kafka::Code;
 use ringlog_kafka::stored_consumers::{ConsumerGroupRecord, StoredConsumer};
 
 use super::heartbeat::{Heartbeat, HeartbeatContext, HeartbeatError};
-use super::member::{Member, pattern_of, settings_bytes};
+use super::member::{AWAY_EPOCH, Member, pattern_of, settings_bytes};
+use super::patterns::compile;
 use super::roster::{MEMBER_BYTES, Roster};
-use super::subscriptions::compile;
 use crate::server::groups::budget::{ADVICE, MEMBERS_MAX};
 use crate::throttle::log_seldom;
 
@@ -34,16 +34,7 @@ pub(super) fn admit(
     let (id, instance) = (&request.member_id, request.instance_id.as_deref());
     let holder = instance.and_then(|instance| roster.by_instance(instance));
     let other = holder.filter(|(holder, _)| ***holder != **id);
-    if other.is_some_and(|(_, other)| !other.is_replaceable()) {
-        let code = if heartbeat.is_join() {
-            Code::UNRELEASED_INSTANCE_ID
-        } else {
-            Code::FENCED_INSTANCE_ID
-        };
-        let why =
-            "another member has this group.instance.id until it leaves or its session expires";
-        return Err(HeartbeatError(code, why.into()));
-    }
+    other.map_or(Ok(()), |(_, other)| check_succession(other, heartbeat.is_join()))?;
     let current = other.map(|(_, other)| other).or(roster.get(id));
     if !heartbeat.is_join() {
         let has_instance = other.is_none() && holder.is_some() == instance.is_some();
@@ -71,6 +62,20 @@ pub(super) fn admit(
         })?;
     }
     Ok(Admission { predecessor: other.map(|(id, _)| Rc::clone(id)), settings })
+}
+
+/// Checks a claim to the instance id of another member. Both definite errors are fatal for clients.
+fn check_succession(holder: &Member, is_join: bool) -> Result<(), HeartbeatError> {
+    let code = match (holder.rights.is_some(), is_join) {
+        _ if holder.epoch() == AWAY_EPOCH => return Ok(()),
+        (true, true) => Code::UNRELEASED_INSTANCE_ID,
+        (true, false) => Code::FENCED_INSTANCE_ID,
+        // A holder that was not heard since the load may have left while the server was down.
+        (false, true) => Code::COORDINATOR_LOAD_IN_PROGRESS,
+        (false, false) => Code::UNKNOWN_MEMBER_ID,
+    };
+    let why = "another member has this group.instance.id until it leaves or its session expires";
+    Err(HeartbeatError(code, why.into()))
 }
 
 fn check_pattern(roster: &Roster, pattern: &str) -> Result<(), HeartbeatError> {

@@ -6,7 +6,7 @@ use ringlog_kafka::{Code, message};
 
 use super::group::ConsumerGroup;
 use super::member::Member;
-use super::partitions::{PartitionId, by_topic, to_assignment};
+use super::partitions::{PartitionId, to_assignment};
 use crate::access::{Operation::Describe, Resource};
 use crate::shard::catalogue::Catalogue;
 use crate::shard::guard::Rights;
@@ -40,9 +40,10 @@ pub(in crate::server::groups) fn topics_bytes(
     group: &ConsumerGroup,
     catalogue: &Catalogue,
 ) -> usize {
-    let ids = group.roster().iter().flat_map(|(_, member)| {
-        by_topic(&member.target).map(|all| all[0].topic).chain(member.held_topics())
-    });
+    let ids = group
+        .roster()
+        .iter()
+        .flat_map(|(_, member)| member.target_topics().chain(member.held_topics()));
     ids.filter_map(|id| catalogue.topic_by_id(id)).map(|topic| topic.name.len()).sum()
 }
 

@@ -17,7 +17,7 @@ use super::admission::{Admission, admit};
 use super::assignor::Assignor;
 use super::heartbeat::{Heartbeat, HeartbeatContext, HeartbeatError};
 use super::member::{AWAY_EPOCH, CommitFence, pattern_of};
-use super::partitions::{PartitionId, by_topic, from_assignment, stored_bytes_max, to_assignment};
+use super::partitions::{PartitionId, from_assignment, stored_bytes_max, to_assignment};
 use super::roster::{PARTITION_BYTES, Roster};
 use super::subscriptions::Resolver;
 use crate::server::groups::budget::{ADVICE, TooLarge, btree_bytes};
@@ -31,9 +31,11 @@ use crate::types::WallMs;
 /// partitions. So many members that join together do not cost a computation each.
 const STEPS_PER_WAIT_MS: usize = 16;
 const WAIT_MS_MAX: usize = 5000;
-/// A member that awaits partitions sends this many times as many heartbeats, because a partition
-/// that moves pauses until the next one.
-const WAITING_SPEEDUP: i32 = 10;
+/// The longest heartbeat interval of a member that awaits partitions. A partition that moves pauses
+/// until its new owner's next heartbeat.
+const WAITING_INTERVAL_MS: i32 = 1000;
+/// The pause between two slices of pattern matching.
+const MATCHING_PAUSE_MS: i64 = 500;
 /// The bytes of an assignment's record beyond its names and partitions.
 const RECORD_OVERHEAD_BYTES: usize = 32;
 
@@ -114,15 +116,24 @@ impl ConsumerGroup {
         is_wanted: impl Fn(&str) -> bool,
     ) -> HashSet<String> {
         let names = self.roster.iter().flat_map(|(_, member)| {
-            let targeted =
-                by_topic(&member.target).filter_map(|all| catalogue.topic_by_id(all[0].topic));
+            let targeted = member.target_topics().filter_map(|id| catalogue.topic_by_id(id));
             targeted.map(|topic| &topic.name).chain(&member.stored.subscribed_topic_names)
         });
         names.filter(|name| is_wanted(name)).cloned().collect()
     }
 
-    pub fn commit_fence(&self, id: &str, epoch: i32, stale: Code) -> Result<CommitFence<'_>, Code> {
-        Ok(self.roster.get(id).ok_or(Code::UNKNOWN_MEMBER_ID)?.commit_fence(epoch, stale))
+    pub fn commit_fence(
+        &self,
+        id: &str,
+        epoch: i32,
+        stale: Code,
+        catalogue: &Catalogue,
+    ) -> Result<CommitFence<'_>, Code> {
+        Ok(self
+            .roster
+            .get(id)
+            .ok_or(Code::UNKNOWN_MEMBER_ID)?
+            .commit_fence(epoch, stale, catalogue))
     }
 
     pub fn may_fetch_offsets(&self, id: &str, epoch: i32) -> Result<(), Code> {
@@ -158,9 +169,9 @@ impl ConsumerGroup {
             self.replace(&predecessor, id, round);
         }
         if let Some(settings) = admission.settings {
-            self.change_settings(id, settings, round);
+            self.change_settings(id, settings, context.catalogue, round);
         }
-        let is_first = self.roster.update(id, |member, _| {
+        self.roster.update(id, |member, _| {
             member.session_ends_at = round.now + context.times.session_ms;
             let before = member.rights.replace(heartbeat.rights.clone());
             let has_same_rights =
@@ -168,42 +179,44 @@ impl ConsumerGroup {
             if member.pattern().is_some() && !has_same_rights {
                 self.checked_with = Weak::new();
             }
-            before.is_none()
         });
         self.refresh_targets(context, round);
-        self.reconcile(heartbeat, is_first, context, round)
+        self.reconcile(heartbeat, context, round)
     }
 
     fn reconcile(
         &mut self,
         heartbeat: &Heartbeat,
-        is_first: bool,
         HeartbeatContext { catalogue, times, .. }: HeartbeatContext<'_>,
         round: &mut Round<'_>,
     ) -> ConsumerGroupHeartbeatResponse {
         let (id, report) = (&heartbeat.request.member_id, heartbeat.report());
         let is_behind = !self.has_current_target();
         self.roster.update(id, |member, holders| {
-            let has_changed = member.reconcile(report, self.target_epoch, holders, round.now);
+            let step = member.reconcile(report, self.target_epoch, holders, round.now);
             member.has_new_subscription &= is_behind;
-            if has_changed {
+            if step.has_changed {
                 let record = Record::Assignment(id.clone(), Some(member.stored_assignment()));
                 round.write_consumers(&self.name, &record);
             }
-            let may_lack_it = is_first || heartbeat.is_full() || report.epoch != member.epoch();
-            let assignment =
-                (has_changed || may_lack_it).then(|| to_assignment(&member.assigned()));
+            let needs_it = step.needs_assignment || heartbeat.is_full();
+            let assignment = needs_it.then(|| to_assignment(&member.assigned()));
+            let has_remote_acks = || {
+                let ids = member.held_topics().chain(member.target_topics());
+                ids.filter_map(|id| catalogue.topic_by_id(id)).any(|topic| topic.has_remote_acks())
+            };
             // A standby that missed this assignment would grant its partitions a second time.
-            let mut topics = member.held_topics().filter_map(|id| catalogue.topic_by_id(id));
-            if assignment.is_some() && topics.any(|topic| topic.has_remote_acks()) {
+            if needs_it && has_remote_acks() {
                 round.await_copy();
             }
-            let waits = member.is_waiting() || member.has_new_subscription;
-            let speedup = if waits { WAITING_SPEEDUP } else { 1 };
+            // librdkafka takes the interval as its timeout, which must allow for a slow bucket.
+            let hurries =
+                (member.is_waiting() || member.has_new_subscription) && !has_remote_acks();
+            let interval_ms_max = if hurries { WAITING_INTERVAL_MS } else { i32::MAX };
             message!(ConsumerGroupHeartbeatResponse {
                 member_id: Some(id.clone()),
                 member_epoch: member.epoch(),
-                heartbeat_interval_ms: (times.interval_ms / speedup).max(1),
+                heartbeat_interval_ms: times.interval_ms.min(interval_ms_max),
                 assignment,
             })
         })
@@ -227,7 +240,13 @@ impl ConsumerGroup {
         records.iter().for_each(|record| round.write_consumers(&self.name, record));
     }
 
-    fn change_settings(&mut self, id: &str, new: StoredConsumer, round: &mut Round<'_>) {
+    fn change_settings(
+        &mut self,
+        id: &str,
+        new: StoredConsumer,
+        catalogue: &Catalogue,
+        round: &mut Round<'_>,
+    ) {
         let keeps_target = self.roster.get(id).map(|member| &member.stored).is_some_and(|old| {
             old.subscribed_topic_names == new.subscribed_topic_names
                 && pattern_of(old) == pattern_of(&new)
@@ -241,6 +260,10 @@ impl ConsumerGroup {
         self.roster.update(id, |member, _| {
             member.stored = new;
             member.has_new_subscription |= !keeps_target;
+            if !keeps_target && member.prune_target(catalogue) {
+                let record = Record::Target(id.into(), Some(to_assignment(&member.target)));
+                round.write_consumers(&self.name, &record);
+            }
         });
     }
 
@@ -257,15 +280,21 @@ impl ConsumerGroup {
         if is_checked && self.has_current_target() || round.now < self.compute_at {
             return;
         }
-        let mut resolver = Resolver::new(context.catalogue, context.room.work_bytes / 2);
+        let patterns: BTreeSet<_> = self.roster.iter().filter_map(|(_, it)| it.pattern()).collect();
+        let mut cache = context.patterns.borrow_mut();
+        if !patterns.is_empty() && !cache.update(context.catalogue, &Vec::from_iter(patterns)) {
+            self.compute_at = round.now + MATCHING_PAUSE_MS;
+            return;
+        }
+        let mut resolver = Resolver::new(context.catalogue, &cache, context.room.work_bytes / 2);
         let changes = self.changed_targets(&mut resolver, context);
         let steps = resolver.steps().max(self.count());
         self.compute_at = round.now + (steps / STEPS_PER_WAIT_MS).min(WAIT_MS_MAX) as i64;
         let Ok(changes) = changes else {
             log_seldom!(
                 warn,
-                "group {:?} keeps its old assignment, because the new one exceeds the memory or \
-                 the size of a record: subscribe to fewer partitions, or {ADVICE}",
+                "group {:?} leaves partitions unassigned, because its new assignment exceeds the \
+                 memory or the size of a record: subscribe to fewer partitions, or {ADVICE}",
                 self.name
             );
             return;
@@ -354,13 +383,20 @@ impl ConsumerGroup {
         while let Some((at, id)) =
             self.roster.first_deadline().filter(|it| it.0 <= round.now).cloned()
         {
-            let is_silent = self.roster.get(&id).is_some_and(|it| it.session_ends_at == at);
-            let why = if is_silent {
+            let member = self.roster.get(&id).expect("it has a deadline");
+            let client = member.stored.instance_id.as_ref().unwrap_or(&member.stored.client_id);
+            let why = if member.epoch() == AWAY_EPOCH {
+                "it closed, and had no successor within --group-session-timeout"
+            } else if member.session_ends_at == at {
                 "it sent no heartbeat for --group-session-timeout"
             } else {
                 "it did not revoke partitions within its max.poll.interval.ms"
             };
-            log_seldom!(info, "group {:?}: member {id:?} is removed: {why}", self.name);
+            log_seldom!(
+                info,
+                "group {:?}: member {id:?} ({client:?}) is removed: {why}",
+                self.name
+            );
             self.remove(&id, round);
         }
     }

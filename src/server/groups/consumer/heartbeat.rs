@@ -1,5 +1,6 @@
 //! A ConsumerGroupHeartbeat request: the checks that need no group, and its member's new settings.
 
+use std::cell::RefCell;
 use std::sync::Arc;
 
 use ringlog_kafka::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
@@ -8,6 +9,7 @@ use ringlog_kafka::{Code, message};
 
 use super::assignor::Assignor;
 use super::member::{AWAY_EPOCH, JOIN_EPOCH, Report};
+use super::patterns::PatternCache;
 use crate::access::{Operation, Resource};
 use crate::format::random;
 use crate::server::groups::budget::{MemberRoom, NAME_BYTES_MAX};
@@ -25,6 +27,7 @@ pub(crate) struct HeartbeatTimes {
 #[derive(Copy, Clone)]
 pub(in crate::server::groups) struct HeartbeatContext<'a> {
     pub catalogue: &'a Arc<Catalogue>,
+    pub patterns: &'a RefCell<PatternCache>,
     pub times: HeartbeatTimes,
     pub room: MemberRoom,
     pub record_bytes_max: usize,
@@ -50,6 +53,8 @@ pub(in crate::server::groups) struct Heartbeat {
     pub request: ConsumerGroupHeartbeatRequest,
     pub client_id: String,
     pub client_host: String,
+    /// The client's address and port, which identify its connection.
+    pub peer: String,
     pub rights: Rights,
 }
 
@@ -109,7 +114,11 @@ impl Heartbeat {
     }
 
     pub(super) fn report(&self) -> Report<'_> {
-        Report { epoch: self.request.member_epoch, owned: self.request.topic_partitions.as_deref() }
+        Report {
+            epoch: self.request.member_epoch,
+            owned: self.request.topic_partitions.as_deref(),
+            peer: &self.peer,
+        }
     }
 
     /// The member's settings, if they differ from its `current` ones. A join inherits none.

@@ -1,6 +1,7 @@
 //! One member: its subscription, its epoch, and the reconciliation of its partitions with its
 //! target.
 
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
@@ -9,7 +10,9 @@ use ringlog_kafka::stored_consumers::{StoredAssignment, StoredConsumer};
 use ringlog_kafka::{Code, TopicId, message};
 
 use super::partitions::{self, Grant, PartitionId, find, listed};
+use super::patterns::compile;
 use crate::server::state_store::MonotonicMs;
+use crate::shard::catalogue::Catalogue;
 use crate::shard::groups_mailbox::{string_bytes, vec_bytes};
 use crate::shard::guard::Rights;
 
@@ -49,6 +52,10 @@ pub(super) struct Member {
     pub session_ends_at: MonotonicMs,
     /// The target that follows from its new subscription applies even during a revocation.
     pub has_new_subscription: bool,
+    /// The client's address and port at its last heartbeat.
+    pub peer: String,
+    /// The member has not reported its assigned partitions since they changed.
+    awaits_ack: bool,
     epoch: i32,
     /// The member is known to have got this epoch. Responses with later ones may have been lost.
     previous_epoch: i32,
@@ -65,6 +72,14 @@ pub(super) struct Member {
 pub(super) struct Report<'a> {
     pub epoch: i32,
     pub owned: Option<&'a [TopicIdPartitions]>,
+    pub peer: &'a str,
+}
+
+/// The result of [`Member::reconcile`].
+pub(super) struct Step {
+    /// The member's record must be written.
+    pub has_changed: bool,
+    pub needs_assignment: bool,
 }
 
 impl Member {
@@ -78,6 +93,10 @@ impl Member {
 
     pub fn assigned(&self) -> Vec<PartitionId> {
         self.assigned.iter().map(|one| one.partition).collect()
+    }
+
+    pub fn target_topics(&self) -> impl Iterator<Item = TopicId> {
+        partitions::by_topic(&self.target).map(|all| all[0].topic)
     }
 
     pub fn held_topics(&self) -> impl Iterator<Item = TopicId> {
@@ -99,11 +118,6 @@ impl Member {
         self.epoch == target_epoch && self.revoking.is_empty() && !self.is_waiting
     }
 
-    /// A static member may have left while the server was down.
-    pub fn is_replaceable(&self) -> bool {
-        self.epoch == AWAY_EPOCH || self.rights.is_none()
-    }
-
     /// The time at which the member is removed.
     pub fn deadline(&self) -> MonotonicMs {
         match self.stored.rebalance_timeout_ms {
@@ -123,15 +137,39 @@ impl Member {
                 && owned.all(|partition| self.grant(partition).is_some())
     }
 
-    /// Takes the next step towards the target. Returns true if the member's record has changed.
+    /// Takes the next step towards the target, unless the member may have missed the last one.
+    ///
+    /// After a timeout librdkafka reconnects, but reports nothing. It would never confirm the
+    /// revocation of a partition that it has not heard of.
     pub fn reconcile(
         &mut self,
         report: Report<'_>,
         target_epoch: i32,
         holders: &mut Holders,
         now: MonotonicMs,
+    ) -> Step {
+        let has_reconnected = self.peer != report.peer;
+        let is_in_doubt = self.peer.is_empty() || has_reconnected && self.awaits_ack;
+        report.peer.clone_into(&mut self.peer);
+        let may_advance = report.owned.is_some() || !is_in_doubt;
+        let has_changed = may_advance && self.advance(report, target_epoch, holders, now);
+        if let Some(owned) = report.owned {
+            self.awaits_ack = listed(owned).count() != self.assigned.len()
+                || listed(owned).any(|one| find(&self.assigned, one).is_none());
+        }
+        let may_lack_it = has_reconnected || self.awaits_ack || report.epoch != self.epoch;
+        Step { has_changed, needs_assignment: has_changed || may_lack_it }
+    }
+
+    /// Returns true if the member's record has changed.
+    fn advance(
+        &mut self,
+        report: Report<'_>,
+        target_epoch: i32,
+        holders: &mut Holders,
+        now: MonotonicMs,
     ) -> bool {
-        if self.is_reconciled(target_epoch) {
+        if self.is_reconciled(target_epoch) && !self.has_new_subscription {
             return false;
         }
         let mut has_changed = self.release_revoked(report, holders);
@@ -170,6 +208,7 @@ impl Member {
         self.revoking.sort_unstable();
         self.revoking.shrink_to_fit();
         self.assigned.shrink_to_fit();
+        self.awaits_ack |= self.revoking.len() > before;
         self.revoking.len() > before
     }
 
@@ -182,8 +221,23 @@ impl Member {
             self.assigned.sort_unstable();
             self.assigned.shrink_to_fit();
         }
+        self.awaits_ack |= self.assigned.len() > before.0;
         self.is_waiting = self.assigned.len() < self.target.len();
         (self.assigned.len(), self.is_waiting) != before
+    }
+
+    /// Drops the topics that it no longer subscribes to from its target, because the next target
+    /// may be seconds away. Returns true if there were any.
+    pub fn prune_target(&mut self, catalogue: &Catalogue) -> bool {
+        let regex = LazyCell::new(|| compile(pattern_of(&self.stored)?).ok());
+        let kept = partitions::by_topic(&self.target).filter(|all| {
+            catalogue.topic_by_id(all[0].topic).is_some_and(|topic| {
+                self.stored.subscribed_topic_names.binary_search(&topic.name).is_ok()
+                    || regex.as_ref().is_some_and(|regex| regex.is_match(&topic.name))
+            })
+        });
+        let kept = kept.flatten().copied().collect();
+        std::mem::replace(&mut self.target, kept).len() > self.target.len()
     }
 
     /// Keeps the assigned partitions for the next member with this instance id.
@@ -218,8 +272,9 @@ impl Member {
     }
 
     /// `stale` is the error for a partition that the member may not commit in `epoch`.
-    pub fn commit_fence(&self, epoch: i32, stale: Code) -> CommitFence<'_> {
-        CommitFence { member: self, epoch, stale }
+    pub fn commit_fence(&self, epoch: i32, stale: Code, catalogue: &Catalogue) -> CommitFence<'_> {
+        let holds_deleted = self.held_topics().any(|id| catalogue.topic_by_id(id).is_none());
+        CommitFence { member: self, epoch, stale, holds_deleted }
     }
 }
 
@@ -229,14 +284,20 @@ pub(crate) struct CommitFence<'a> {
     member: &'a Member,
     epoch: i32,
     stale: Code,
+    /// The member holds partitions of a deleted topic.
+    holds_deleted: bool,
 }
 
 impl CommitFence<'_> {
     /// An older epoch passes for a partition that the member has held since then (KIP-1251).
     pub fn check(self, topic: TopicId, index: i32) -> Result<(), Code> {
-        let CommitFence { member, epoch, stale } = self;
+        let CommitFence { member, epoch, stale, holds_deleted } = self;
         let is_held_since = |grant: &Grant| (grant.epoch..member.epoch).contains(&epoch);
         let grant = member.grant(PartitionId { topic, index });
+        // A commit by name would apply a position in the deleted topic to a new one of that name.
+        if holds_deleted && grant.is_none() {
+            return Err(Code::UNKNOWN_TOPIC_OR_PARTITION);
+        }
         if epoch == member.epoch || grant.is_some_and(is_held_since) { Ok(()) } else { Err(stale) }
     }
 }

@@ -13,6 +13,7 @@
 //! | `roster.rs`        | the members, indexed by deadline, instance id, partition   |
 //! | `member.rs`        | one member's reconciliation                                |
 //! | `subscriptions.rs` | resolves names and patterns to the assignors' input        |
+//! | `patterns.rs`      | the matches of all groups' patterns                        |
 //! | `assignor.rs`      | `uniform` and `range`                                      |
 //! | `partitions.rs`    | sorted lists of partitions, and their encoded forms        |
 //! | `describe.rs`      | a group in the responses of both protocols                 |
@@ -24,9 +25,11 @@ mod group;
 mod heartbeat;
 mod member;
 mod partitions;
+mod patterns;
 mod roster;
 mod subscriptions;
 
 pub(super) use group::ConsumerGroup;
 pub(super) use heartbeat::{Heartbeat, HeartbeatContext, HeartbeatError, HeartbeatTimes};
 pub(super) use member::CommitFence;
+pub(super) use patterns::PatternCache;

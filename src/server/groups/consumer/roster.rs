@@ -114,5 +114,5 @@ impl Roster {
 
 fn member_bytes(id: &str, member: &Member) -> usize {
     let rights = member.rights.as_ref().map_or(0, Rights::heap_bytes);
-    MEMBER_BYTES + id.len() + settings_bytes(&member.stored) + rights
+    MEMBER_BYTES + id.len() + member.peer.len() + settings_bytes(&member.stored) + rights
 }

@@ -7,25 +7,18 @@ use ringlog_kafka::TopicId;
 
 use super::assignor::{TopicPool, VISITS_MAX};
 use super::member::Member;
-use super::partitions::by_topic;
+use super::patterns::PatternCache;
 use crate::access::{Operation::Describe, Resource};
 use crate::server::groups::budget::TooLarge;
-use crate::server::pattern;
 use crate::shard::catalogue::{Catalogue, TopicEntry};
 use crate::shard::guard::Rights;
-
-/// This suffices for a pattern of the maximum length that lists names.
-const COMPILED_BYTES_MAX: usize = 192 << 10;
 
 /// The ids and partition counts of topics, sorted.
 type TopicList = Vec<(TopicId, i32)>;
 
-pub(super) fn compile(pattern: &str) -> Result<regex_lite::Regex, String> {
-    pattern::compile(pattern, COMPILED_BYTES_MAX)
-}
-
 pub(super) struct Resolver<'a> {
     catalogue: &'a Catalogue,
+    patterns: &'a PatternCache,
     /// The memory left for lists, which can grow with the product of members and topics.
     left_bytes: usize,
     /// A measure of the work, including that of the assignor.
@@ -33,9 +26,14 @@ pub(super) struct Resolver<'a> {
 }
 
 impl<'a> Resolver<'a> {
-    pub fn new(catalogue: &'a Catalogue, work_bytes: usize) -> Resolver<'a> {
+    pub fn new(
+        catalogue: &'a Catalogue,
+        patterns: &'a PatternCache,
+        work_bytes: usize,
+    ) -> Resolver<'a> {
         Resolver {
             catalogue,
+            patterns,
             left_bytes: work_bytes.min(VISITS_MAX * size_of::<usize>()),
             steps: 0,
         }
@@ -92,7 +90,7 @@ impl<'a> Resolver<'a> {
         let (mut last_pattern, mut matches) = (None, Vec::new());
         for ((pattern, names, _), positions) in alike {
             if std::mem::replace(&mut last_pattern, pattern) != pattern {
-                matches = self.matches(pattern.unwrap_or_default());
+                matches = self.patterns.matches(pattern.unwrap_or_default());
             }
             self.steps += names.len() + matches.len();
             let list = self.topics_of(members[positions[0]], &matches);
@@ -104,17 +102,9 @@ impl<'a> Resolver<'a> {
         Ok(subscribers)
     }
 
-    fn matches(&mut self, pattern: &str) -> Vec<&'a TopicEntry> {
-        self.steps += self.catalogue.topics().len();
-        // A broker may have stored a pattern that does not compile here.
-        let Ok(regex) = compile(pattern) else { return Vec::new() };
-        let topics = self.catalogue.topics().iter().map(|topic| &**topic);
-        topics.filter(|topic| regex.is_match(&topic.name)).collect()
-    }
-
     /// Until a loaded member is heard, its target stands in for its rights.
     fn topics_of(&self, member: &Member, matches: &[&TopicEntry]) -> TopicList {
-        let targeted: Vec<_> = by_topic(&member.target).map(|all| all[0].topic).collect();
+        let targeted: Vec<_> = member.target_topics().collect();
         let matches = matches.iter().copied().filter(|topic| match &member.rights {
             Some(rights) => rights.allows(Describe, Resource::Topic(&topic.name)),
             None => targeted.binary_search(&topic.id).is_ok(),

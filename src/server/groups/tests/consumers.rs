@@ -25,7 +25,7 @@ fn send(
     let head = ExtraHead::new(&request, 1, 0);
     let received = ParsedExtraRequest::read(&head.request("", &request), MIB).unwrap().unwrap();
     let from = ReturnAddress { shard: ShardId(0), waiter: Waiter(0) };
-    let call = ExtraCall { from, received, peer: String::new(), _counted: None };
+    let call = ExtraCall { from, received, peer: "peer".into(), _counted: None };
     let (mailbox, inbox) = GroupsMailbox::new(MIB);
     mailbox.try_send(AnyCall::Extra(call.into()), Rights::All).unwrap();
     let Some(AnyQueuedCall::Extra(queued)) = inbox.try_recv() else { unreachable!() };
@@ -117,6 +117,31 @@ fn retention_spares_matched_topics_and_counts_from_the_last_members_leave() {
 }
 
 #[test]
+fn offsets_stay_while_their_reader_waits_for_the_change_of_protocol() {
+    let (server, mut other) = (&mut loaded_from(&[]), Member::new("g", "a", &["u"]));
+    assert_eq!(server.commit("g", 1, 0), Code::NONE);
+    for (waits, offsets) in [(true, vec![7]), (false, vec![])] {
+        for _ in 0..30 {
+            beat(server, &mut other).unwrap();
+            assert!(!waits || server.join("g", "", 0).is_err());
+            server.pass(SESSION_MS - 1, DAY_MS);
+        }
+        assert_eq!(server.offsets("g"), Ok(offsets));
+    }
+}
+
+#[test]
+fn a_successor_inherits_no_topic_that_it_does_not_subscribe_to() {
+    let server = &mut loaded_from(&[]);
+    for (mut member, count) in [(member("old"), ALL), (Member::new("g", "new", &["u"]), 0)] {
+        member.settings.instance_id = Some("i".into());
+        assert_eq!(beat(server, &mut member), Ok(count));
+        member.reset(-2);
+        send(server, member.full());
+    }
+}
+
+#[test]
 fn every_prefix_of_the_records_loads_alike_when_compacted_and_lets_the_group_converge() {
     let (mut server, mut members) = (loaded_from(&[]), ["a", "b", "c"].map(member));
     members[0].settings.instance_id = Some("i".into());
@@ -185,6 +210,20 @@ fn members_of_any_shape_fill_their_budget_and_the_known_ones_continue() {
         }
         first.settings.subscribed_topic_regex = Some(".*".into());
         assert_eq!(beat(&mut server, &mut first), Ok(ALL + 1));
+    }
+}
+
+#[test]
+fn a_target_that_exceeds_the_memory_is_assigned_once_it_fits() {
+    let (server, mut a) =
+        (&mut Fixture::start(&MemoryLog::new(), 8 * MIB), Member::new("g", "a", &[]));
+    assert_eq!(beat(server, &mut a), Ok(0));
+    let refused = Err(Code::COORDINATOR_LOAD_IN_PROGRESS);
+    for (absent_topics, result) in [(2000, refused), (1750, Ok(0)), (0, Ok(ALL))] {
+        let names = (0..absent_topics).map(|at| format!("{at:0240}"));
+        a.settings.subscribed_topic_names = Some(names.chain(["t".into()]).collect());
+        server.pass(1000, 0);
+        assert_eq!(beat(server, &mut a), result);
     }
 }
 
