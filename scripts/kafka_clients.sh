@@ -8,8 +8,8 @@
 #
 # Needs: cargo build --release --workspace
 # Usage: scripts/kafka_clients.sh [SUITE]...
-#   SUITE           is kcat, librdkafka, franz-go, franz-go-tls, kafka-python, tools, security, kill,
-#                   exactly-once, flink, mirror or move (default: all)
+#   SUITE           is kcat, librdkafka, librdkafka-consumer, franz-go, franz-go-tls, kafka-python, tools,
+#                   security, kill, consumer-protocol, exactly-once, flink, mirror or move (default: all)
 #   ONLY=name,name  runs only these tests, even if they are exceptions; * matches any text
 #   SERVER=kafka    tests a real broker instead, which shows whether a failure is the test's own
 #   BROKER_SETTINGS holds further settings for that broker, as key=value with spaces between
@@ -26,8 +26,8 @@ ringlog=$(realpath -m "${RINGLOG:-target/release/ringlog}")
 . "$suites/common.sh"
 
 refuse() { echo "$*" >&2; exit 2; }
-[ $# -gt 0 ] || set -- kcat librdkafka franz-go franz-go-tls kafka-python tools security kill \
-  exactly-once flink mirror move
+[ $# -gt 0 ] || set -- kcat librdkafka librdkafka-consumer franz-go franz-go-tls kafka-python tools \
+  security kill consumer-protocol exactly-once flink mirror move
 for suite; do [ -f "$suites/$suite.sh" ] || refuse "there is no suite named $suite"; done
 case $SERVER in
   ringlog) [ -x "$ringlog" ] || refuse "build first: cargo build --release --workspace" ;;
@@ -71,7 +71,7 @@ judge_all() {
   for name in "${names[@]}"; do
     if [ -n "$ONLY" ]; then
       is_listed "$name" <<<"${ONLY//,/$'\n'}" || continue
-    elif is_listed "$name" < <(grep -hsv '^#' "$suites"/{"$suite","${suite%-tls}"}.exceptions); then
+    elif is_listed "$name" < <(grep -hsv '^#' "$suites"/{"$suite","${suite%-tls}","${suite%-consumer}"}.exceptions); then
       echo "excepted 0 $name" >>"$work/results"
       continue
     fi

@@ -44,6 +44,14 @@ compile() { # CLASS...
   javac -J-XX:TieredStopAtLevel=1 -proc:none -cp "$classpath" -d "$cache/classes" "${names[@]/#/$kafka_tests/}"
 }
 
+# Prints the folder in which another suite has installed its client.
+installed() ( # SUITE
+  # shellcheck source=/dev/null
+  . "$suites/$1.sh"
+  install_tools >&2
+  echo "${tree:-}"
+)
+
 install_debian() { # PACKAGE...
   dpkg -s "$@" >/dev/null 2>&1 && return
   apt-get update -qq

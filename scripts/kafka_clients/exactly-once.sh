@@ -11,7 +11,7 @@ jars=$cache/exactly-once
 install_tools() {
   install_jars
   install_maven "$jars" org.apache.kafka:{kafka-streams,connect-mirror}:4.3.1
-  classpath="$jars/*:$classpath" compile Kill ExactlyOnce StreamsSums
+  classpath="$jars/*:$classpath" compile Kill ExactlyOnce StreamsSums Copiers
 }
 start_suite() { :; }
 
@@ -57,6 +57,16 @@ copier_in_a_group() { copier --group-mode --use-group-metadata; }
 
 test_copier_in_a_group() { through_kills 20 copier_in_a_group output copies 4 50000; }
 test_copier() { through_kills 20 copier output copies 1 50000; }
+
+copiers() {
+  local size=10
+  [ -z "$is_last" ] || size=1000
+  classpath=$cache/classes:$classpath kafka_exec Copiers "$bootstrap" "$size"
+}
+test_copiers_with_the_consumer_protocol() {
+  export RINGLOG_GROUP_SESSION_TIMEOUT=3s RINGLOG_GROUP_HEARTBEAT_INTERVAL=200ms
+  through_kills 20 copiers output copies 4 50000
+}
 
 streams() {
   classpath="$cache/classes:$jars/*:$classpath" kafka_exec "-Djava.io.tmpdir=$PWD" StreamsSums "$bootstrap"

@@ -28,7 +28,10 @@ run_test() {
     start_secured "$PWD/server" --login required
     export KGO_TEST_SCRAM_SEEDS=$bootstrap KGO_TEST_SCRAM=alice:alice-secret
   fi
-  KGO_SEEDS=$bootstrap KGO_TEST_RF=1 KGO_TEST_RECORDS=10000 \
-    "$tree/kgo.test" -test.v -test.parallel 4 -test.timeout "$((limit_s - 5))s" -test.run "^$1\$"
+  export KGO_SEEDS=$bootstrap KGO_TEST_RF=1 KGO_TEST_RECORDS=10000
+  # This test needs __consumer_offsets, which ringlog creates only for a group's first record.
+  [ "$1" != Test848RegexBrokerResolves ] || "$tree/kgo.test" -test.run '^TestGroupSimple$'
+  "$tree/kgo.test" -test.v -test.parallel 4 -test.timeout "$((limit_s - 5))s" -test.run "^$1\$"
+  ! grep -a -- '--- SKIP: .*848' test.log || fail "a test of the consumer protocol has skipped itself"
   grep -aq "^--- PASS: $1 " test.log || exit "$SKIPPED"
 }

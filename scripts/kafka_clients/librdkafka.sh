@@ -91,6 +91,7 @@ list_tests() {
   for number in $(numbers | sort -ru); do
     case $number in
       0019) echo 0019/do_test_list_groups ;;
+      0045) if [ "$suite" = librdkafka ]; then echo 0045; else subtests 0045; fi ;;
       0061) printf '0061/%s_transactions\n' with without ;;
       0135) echo 0135/do_test ;;
       0081 | 0102 | 0113 | 0137)
@@ -113,6 +114,7 @@ run_test() {
   local flags=(-p1 -L -E)
   [ "$1" != 0098 ] || build_java_producer
   [[ $1 != */* ]] || export SUBTESTS=$(selector "$1")
+  [[ $1 != 0102/*_consumer ]] || export TEST_CONSUMER_GROUP_PROTOCOL=consumer
   # Quick mode (-Q) silently drops most subtests, so only tests that it merely shortens get it.
   case $1 in 0038 | 0077 | 0081/*) flags+=(-Q) ;; esac
   case $1 in

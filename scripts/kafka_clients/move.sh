@@ -1,7 +1,7 @@
 # Data directories move between ringlog and a real broker by the steps of docs/kafka.md, and a group
 # goes on where it was.
 
-limit_s=300
+limit_s=600
 start_suite() { :; }
 
 on_broker() { SERVER=kafka start_server "$@"; }
@@ -14,7 +14,7 @@ write_orders() { # FIRST LAST
 }
 read_on() { # COUNT
   tool consumer.ConsoleConsumer --topic orders --group billing --from-beginning --max-messages "$1" \
-    --timeout-ms 60000 >>records
+    --command-property "group.protocol=${protocol:-classic}" --timeout-ms 60000 >>records
 }
 read_once() { sort -n records | cmp - <(seq "$1"); }
 
@@ -58,4 +58,52 @@ test_a_group_goes_on_in_a_brokers_directory_and_back() {
   on_broker "$work/server-shared" 1 "$port"
   read_on 300
   read_once 900
+}
+
+# Kills two members of a group once they share `orders`. One of them is static.
+abandon_members() { # GROUP
+  local consumer=(tool consumer.ConsoleConsumer --group "$1" --command-property group.protocol=consumer)
+  "${consumer[@]}" --topic orders >/dev/null &
+  local first=$!
+  "${consumer[@]}" --topic orders --command-property group.instance.id=fixed >/dev/null &
+  until [ "$(members_of "$1" | grep -cE '( [0-9]+ orders:[0-9],[0-9])\1')" = 2 ]; do sleep 1; done
+  kill_trees "$first" $!
+  members_of "$1" >"$1.members"
+}
+members_of() { # GROUP
+  tool consumer.group.ConsumerGroupCommand --describe --group "$1" --members --verbose | tr -s ' ' | sort
+}
+
+test_groups_with_the_consumer_protocol_move_both_ways() {
+  local port BROKER_SETTINGS protocol
+  BROKER_SETTINGS=$(echo group.consumer.{,max.}session.timeout.ms=600000)
+  port=$(free_ports)
+  on_broker "$work/server-both" 1 "$port"
+  create_orders
+  write_orders 1 700
+  protocol=consumer read_on 100
+  abandon_members theirs
+  stop_server
+  # The broker loads the conversions once as they were written, and once compacted.
+  for group in ours compacted; do
+    on_ringlog "$work/server-both" 2 '' --group-session-timeout 10min
+    members_of theirs | diff - theirs.members
+    for protocol in classic consumer; do read_on 100; done
+    abandon_members "$group"
+    [ "$group" = ours ] || compact_offsets
+    stop_server
+    on_broker "$work/server-both" 1 "$port"
+    members_of "$group" | diff - "$group.members"
+    read_on 100
+    stop_server
+  done
+  read_once 700
+  expect 0 'ERROR.*(Coordinator|Group)' <"$work/server-both/server.log"
+}
+
+compact_offsets() {
+  local server
+  server=$(grep -om 1 '127.0.0.1:[0-9]*' "$work/server-both/server.out" | head -n 1)
+  "$ringlog" topic roll __consumer_offsets --server "$server"
+  await_line "$server_pid" "$work/server-both/server.log" '__consumer_offsets.*compacted'
 }

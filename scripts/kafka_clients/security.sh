@@ -7,14 +7,6 @@
 
 at_once=2 limit_s=240 only_ringlog=yes
 
-# Prints the folder in which another suite has installed its client.
-installed() ( # SUITE
-  # shellcheck source=/dev/null
-  . "$suites/$1.sh"
-  install_tools >&2
-  echo "${tree:-}"
-)
-
 install_tools() {
   install_jars
   compile Logins
