@@ -2,7 +2,7 @@
 # its number, or by NUMBER/SUBTEST where it is run in parts.
 #
 # Left out are the tests that need no broker (among them all that dial other addresses: 0095, 0100,
-# 0136, 0147, 0149, 0152, 0191, parts of 0019 and 0039), those that simulate socket faults, those for
+# 0136, 0147, 0149, 0152, 0191, parts of 0019 and 0039), those that simulate socket faults, most for
 # a broker without auto-creation, and those for share groups.
 
 at_once=14 limit_s=600 tries_again=yes
@@ -91,7 +91,7 @@ list_tests() {
   for number in $(numbers | sort -ru); do
     case $number in
       0019) echo 0019/do_test_list_groups ;;
-      0045) if [ "$suite" = librdkafka ]; then echo 0045; else subtests 0045; fi ;;
+      0045) if [ "$suite" = librdkafka ]; then echo 0045; else subtests 0045 | grep -v _mock; fi ;;
       0061) printf '0061/%s_transactions\n' with without ;;
       0135) echo 0135/do_test ;;
       0081 | 0102 | 0113 | 0137)
@@ -123,6 +123,9 @@ run_test() {
     0081/*Acls | 0081/*ScramCredentials) start_for_anonymous "$PWD/server" --cluster ;;
     0109 | 0115 | 0119 | 0081/*_DescribeTopics | 0081/*_DescribeCluster)
       start_for_anonymous "$PWD/server" --all ;;
+    0045/*_topic_remove | 0045/*_non_exist_*)
+      flags+=(-s noautocreate)
+      BROKER_SETTINGS=auto.create.topics.enable=false start_server "$PWD/server" 2 '' --kafka-auto-create=false ;;
     0081/do_test_Create*) bootstrap=$single ;;
     # These ask for three replicas, so a single real broker fails them.
     0098 | 0103) start_server "$PWD/server" 2 '' --kafka-any-replication ;;
