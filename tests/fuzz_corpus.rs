@@ -364,6 +364,9 @@ fn kafka_frames() -> Seeds {
             seeds.add(&[&request[4..]]);
         }
     }
+    for request in golden_frames::extra().map(|pair| pair.0).chain(fuzz::consumers::seeds()) {
+        seeds.add(&[&request[4..]]);
+    }
     for version in [4, 13] {
         seeds.add(&[&produce(version, 1, &[(0, &fuzz::shard::batch(&[b"c"]))])[4..]]);
         seeds.add(&[&frame(version, fetch(&[(0, 1)]), &[])[4..]]);

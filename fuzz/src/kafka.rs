@@ -1,9 +1,9 @@
 //! Requests of the Kafka protocol. The input is a frame without its length. Whatever the codec can
 //! read, it must write so that it reads the same again. A shard on the simulated machine then gets
 //! the frame, and whatever it answers must be a response to that request. Requests
-//! about transactions also reach a coordinator: see `transactions.rs`.
+//! about transactions also reach a coordinator: see `transactions.rs` and `consumers.rs`.
 
-use ringlog_kafka::{ApiKey, ParsedRequest, Request};
+use ringlog_kafka::{ApiKey, ITEMS_MAX, ParsedExtraRequest, ParsedRequest, Request};
 
 use super::kafka_frames::produce;
 use super::shard::{Setup, SimShard, batch};
@@ -12,6 +12,9 @@ pub fn run(bytes: &[u8]) {
     let frame = [&(bytes.len() as u32).to_be_bytes(), bytes].concat();
     let _ = ringlog_kafka::stored::GroupRecord::parse(bytes, Some(&bytes[bytes.len() / 2..]));
     let _ = ringlog_kafka::stored::TransactionRecord::parse(bytes, Some(&bytes[bytes.len() / 2..]));
+    if let Some(Ok(extra)) = ParsedExtraRequest::read(&frame, ITEMS_MAX) {
+        return super::consumers::run(extra.head, &frame);
+    }
     let Ok(ParsedRequest { head, client_id, request }) = ParsedRequest::read(&frame) else {
         return;
     };

@@ -7,6 +7,7 @@
 pub mod batch;
 pub mod bucket;
 pub mod checkpoint;
+pub mod consumers;
 pub mod frame;
 pub mod index;
 pub mod journal;

@@ -13,9 +13,10 @@ use ringlog::format::builder::BatchBuilder;
 use ringlog::format::marker::Marker;
 use ringlog::io::sim::World;
 use ringlog::types::Micros;
-use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::stored::*;
+use ringlog_kafka::stored_consumers::*;
+use ringlog_kafka::{Code, ITEMS_MAX, message};
 use uuid::Uuid;
 
 use super::kafka_frames::frame;
@@ -104,6 +105,12 @@ impl StateLogs {
         pending_for: Option<i64>,
         has_no_headers: bool,
     ) {
+        if let Ok(Some((group, record))) = ConsumerGroupRecord::parse(key, value, ITEMS_MAX) {
+            let (key, value) = record.encode(&group);
+            let again = ConsumerGroupRecord::parse(&key, value.as_deref(), ITEMS_MAX);
+            assert_eq!(again, Ok(Some((group.clone(), record))), "written and read, it is another");
+            self.groups.insert(group);
+        }
         let Ok(Some(record)) = GroupRecord::parse(key, value) else { return };
         let again = GroupRecord::parse(&record.key(), record.value().as_deref());
         assert_eq!(again, Ok(Some(record.clone())), "written and read, it is another");
@@ -166,6 +173,7 @@ fn disturb_all(server: &mut Server, logs: &StateLogs) {
         };
         // The response waits for the stored members, which never rejoin.
         server.call(&frame(3, join, &[]), 5);
+        super::consumers::join(server, group);
     }
     for id in &logs.transactional_ids {
         server.ask(5, init(id));
@@ -243,6 +251,36 @@ fn group_part(members: usize, number: i32, timestamp: i64) -> (u8, Vec<u8>) {
     part(0, record.key(), record.value())
 }
 
+/// A group with the consumer protocol, whose two members claim the same partitions. `number` is
+/// every epoch, a timeout and a partition.
+fn consumer_parts(number: i32, assignment_timestamp: i64) -> Vec<(u8, Vec<u8>)> {
+    use ConsumerGroupRecord::*;
+    let (topic_id, partitions) = (ID.into_bytes(), vec![0, number]);
+    let held = vec![message!(StoredAssignedTopic { topic_id, partitions: partitions.clone() })];
+    let topic_partitions = vec![message!(TopicIdPartitions { topic_id, partitions })];
+    let target = message!(ConsumerAssignment { topic_partitions });
+    let assignment = message!(StoredAssignment {
+        member_epoch: number,
+        assigned_partitions: held.clone(),
+        partitions_pending_revocation: held
+    });
+    let member = message!(StoredConsumer {
+        instance_id: Some("b".into()),
+        subscribed_topic_names: vec!["t".into()],
+        rebalance_timeout_ms: number
+    });
+    let target_epoch =
+        message!(StoredTargetEpoch { assignment_epoch: number, assignment_timestamp });
+    let epoch = message!(StoredGroupEpoch { epoch: number });
+    let mut records = vec![Epoch(Some(epoch)), TargetEpoch(Some(target_epoch))];
+    for id in ["a", "c"] {
+        records.push(Member(id.into(), Some(member.clone())));
+        records.push(Target(id.into(), Some(target.clone())));
+        records.push(Assignment(id.into(), Some(assignment.clone())));
+    }
+    records.iter().map(|one| one.encode("g")).map(|(key, value)| part(0, key, value)).collect()
+}
+
 fn transaction_part(stored: StoredTransaction) -> (u8, Vec<u8>) {
     let record = TransactionRecord { id: "id".into(), value: Some(stored) };
     part(TRANSACTION_STATE, record.key(), record.value())
@@ -278,6 +316,9 @@ pub fn seeds() -> Vec<Vec<u8>> {
         join(&[plain(), pending(), (MARKER | TOMBSTONE, Vec::new())]),
         join(&[pending(), other, (MARKER | OTHER_PRODUCER, Vec::new()), (MARKER, Vec::new())]),
     ];
+    for (number, time) in [(2, now), (i32::MIN, i64::MIN), (i32::MAX, i64::MAX)] {
+        seeds.push(join(&consumer_parts(number, time)));
+    }
     for status in [Empty, Ongoing, PrepareCommit, PrepareAbort, CompleteCommit] {
         seeds.push(join(&[plain(), pending(), transaction_part(transaction(status, 60_000, now))]));
     }
