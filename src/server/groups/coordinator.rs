@@ -19,7 +19,6 @@ use super::deletion;
 use super::index::OffsetIndex;
 use super::lag;
 use super::loader::Loader;
-use super::membership::protocol_conflict;
 use super::placement::Placement;
 use super::queries::Query;
 use super::round::{Clocks, MonotonicMs, Round, TransactionalProducer};
@@ -229,12 +228,6 @@ impl Coordinator {
                 return round.fail(caller.address(), ErrorCode::KafkaStorageError, why);
             }
         }
-        if let (Request::JoinGroup(join), None) = (&call.request, &call.cluster)
-            && self.table.get(&join.group_id).is_some_and(|group| group.members.has_consumers())
-        {
-            let why = protocol_conflict(&join.group_id, "consumer");
-            return round.fail(caller.address(), ErrorCode::InvalidRequest, why);
-        }
         let work_bytes = self.budget.work_bytes(self.table.bytes());
         let is_rebalance = matches!(call.request, Request::JoinGroup(_) | Request::SyncGroup(_));
         let taken = if is_rebalance || REQUEST_WORK_FACTOR * charge.bytes() <= work_bytes {
@@ -325,7 +318,9 @@ impl Coordinator {
         let response: Response = match request {
             Request::JoinGroup(request) => {
                 let (client_host, delay_ms) = (client_host(peer), self.join_delay_ms);
-                let joining = JoinCall { caller, client_id, client_host, request, delay_ms };
+                let is_native = cluster.is_none();
+                let joining =
+                    JoinCall { caller, is_native, client_id, client_host, request, delay_ms };
                 self.join(joining, request_bytes, round);
                 return Ok(());
             }

@@ -17,6 +17,7 @@ use super::consumer::{
     CommitFence, ConsumerGroup, Heartbeat, HeartbeatContext, HeartbeatError, describe,
 };
 use super::round::{MonotonicMs, Round};
+use crate::errors::ErrorCode;
 use crate::shard::catalogue::Catalogue;
 use crate::shard::guard::Rights;
 use crate::throttle::log_seldom;
@@ -32,12 +33,12 @@ pub(super) struct Membership {
     consumers: Option<Box<ConsumerGroup>>,
     /// `consumers` was loaded, and awaits [`Membership::finish_load`].
     is_loaded: bool,
-    /// A client with the other protocol was told to retry since the last retention check.
+    /// A client with the other protocol was turned away since the last retention check.
     has_waiters: bool,
 }
 
 /// The reason why a client with the other protocol cannot join.
-pub(super) fn protocol_conflict(group: &str, in_use: &str) -> String {
+fn protocol_conflict(group: &str, in_use: &str) -> String {
     let other = if in_use == "classic" { "consumer" } else { "classic" };
     format!(
         "group {group:?} has members with group.protocol={in_use}: a client with the {other} \
@@ -78,8 +79,14 @@ impl Membership {
             if joining.request.protocol_type != PROTOCOL_TYPE {
                 return Err(Code::INCONSISTENT_GROUP_PROTOCOL);
             }
-            log_seldom!(warn, "{}", protocol_conflict(self.group(), "consumer"));
+            let why = protocol_conflict(self.group(), "consumer");
+            log_seldom!(warn, "{why}");
             self.has_waiters = true;
+            // Unlike Kafka's response, a native error can tell the user why.
+            if joining.is_native {
+                round.fail(joining.caller.address(), ErrorCode::InvalidRequest, why);
+                return Ok(());
+            }
             return Err(Code::COORDINATOR_LOAD_IN_PROGRESS);
         }
         if let Some(consumers) = self.consumers.take() {

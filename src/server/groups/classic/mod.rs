@@ -55,6 +55,7 @@ pub(super) struct MemberClaim<'a> {
 /// A JoinGroup request and its client.
 pub(super) struct JoinCall {
     pub caller: Caller,
+    pub is_native: bool,
     pub client_id: String,
     pub client_host: String,
     pub request: JoinGroupRequest,

@@ -154,7 +154,7 @@ impl ConsumerGroup {
         &mut self,
         heartbeat: &Heartbeat,
         admission: Admission,
-        context: HeartbeatContext<'_>,
+        mut context: HeartbeatContext<'_>,
         round: &mut Round<'_>,
     ) -> ConsumerGroupHeartbeatResponse {
         let (id, member_epoch) = (&heartbeat.request.member_id, heartbeat.request.member_epoch);
@@ -169,7 +169,9 @@ impl ConsumerGroup {
             self.replace(&predecessor, id, round);
         }
         if let Some(settings) = admission.settings {
+            let bytes_max = self.bytes() + context.room.for_known_bytes;
             self.change_settings(id, settings, context.catalogue, round);
+            context.room.for_known_bytes = bytes_max.saturating_sub(self.bytes());
         }
         self.roster.update(id, |member, _| {
             member.session_ends_at = round.now + context.times.session_ms;

@@ -120,10 +120,12 @@ fn retention_spares_matched_topics_and_counts_from_the_last_members_leave() {
 fn offsets_stay_while_their_reader_waits_for_the_change_of_protocol() {
     let (server, mut other) = (&mut loaded_from(&[]), Member::new("g", "a", &["u"]));
     assert_eq!(server.commit("g", 1, 0), Code::NONE);
+    let (group_id, protocol_type) = ("g".into(), "consumer".into());
+    let join = JoinGroupRequest { group_id, protocol_type, ..Default::default() };
     for (waits, offsets) in [(true, vec![7]), (false, vec![])] {
         for _ in 0..30 {
             beat(server, &mut other).unwrap();
-            assert!(!waits || server.join("g", "", 0).is_err());
+            assert!(!waits || server.ask(3, join.clone()).is_err());
             server.pass(SESSION_MS - 1, DAY_MS);
         }
         assert_eq!(server.offsets("g"), Ok(offsets));
