@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # kafka_clients.sh shares its variables with the suites.
 # Java, librdkafka and franz-go as members of one group with group.protocol=consumer (KIP-848).
-# members/check.py requires that no partition has two owners, no record is skipped, and no acked
+# members/checker.py requires that no partition has two owners, no record is skipped, and no acked
 # commit is lost. Each test has a server of its own. KEEP=1 keeps the results in its test.log.
 #
 # KILLS says how often the server is killed, and how often a member (default: 20). WAIT_S says for
@@ -25,7 +25,7 @@ start_group() { # PARTITIONS RECORDS_PER_SECOND
   start_server "$PWD/server" 2
   tool TopicCommand --create --topic orders --partitions "$1"
   : >events
-  coproc driver { exec "$python" "$suites/members/check.py" "$bootstrap" "$@"; }
+  coproc driver { exec "$python" "$suites/members/checker.py" "$bootstrap" "$@"; }
   exec {driver_in}>&"${driver[1]}" {driver_out}<&"${driver[0]}"
 }
 report_on() { ask "$@"; echo "$reply"; }

@@ -1,4 +1,4 @@
-// A member of the group `billing`. It prints the events that scripts/kafka_clients/members/check.py
+// A member of the group `billing`. It prints the events that scripts/kafka_clients/members/checker.py
 // describes, and leaves at SIGTERM.
 //
 // Usage: Member BOOTSTRAP classic|consumer NAME

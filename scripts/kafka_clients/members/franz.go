@@ -1,4 +1,4 @@
-// Members of the group `billing` on franz-go. They print the events that check.py describes, and
+// Members of the group `billing` on franz-go. They print the events that checker.py describes, and
 // leave at SIGTERM.
 //
 // Usage: franz BOOTSTRAP classic|consumer NAME...

@@ -1,5 +1,5 @@
-"""A member of the group `billing` on librdkafka. It prints the events that check.py describes, and
-leaves at SIGTERM.
+"""A member of the group `billing` on librdkafka. It prints the events that checker.py describes,
+and leaves at SIGTERM.
 
 Usage: rdkafka.py BOOTSTRAP classic|consumer NAME
 """

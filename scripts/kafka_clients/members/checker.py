@@ -9,7 +9,7 @@ All members append to the file `events`, so its lines are in the order of time:
 
 Each line of standard input calls a public method of `Group`, and gets one line as its reply.
 
-Usage: check.py BOOTSTRAP PARTITIONS RECORDS_PER_SECOND
+Usage: checker.py BOOTSTRAP PARTITIONS RECORDS_PER_SECOND
 """
 
 import importlib
