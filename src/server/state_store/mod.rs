@@ -91,6 +91,8 @@ pub(crate) struct StateStore {
     transport: Rc<dyn StoreTransport>,
     spec: InternalTopic,
     limits: StoreLimits,
+    /// Records that together exceed this go into separate appends.
+    split_bytes: usize,
     /// `None` until the first append, if the topic did not exist.
     topic: Option<Arc<TopicEntry>>,
     /// The topic exists and has its settings.
@@ -115,6 +117,7 @@ impl StateStore {
             transport,
             spec,
             limits,
+            split_bytes: limits.append_bytes_max,
             topic: catalogue.topic(spec.name).cloned(),
             is_prepared: false,
             batches: BTreeMap::new(),
@@ -140,6 +143,16 @@ impl StateStore {
             (Some(created), None) => is_new(created),
             (found, known) => found.map(identity) == known.as_ref().map(identity),
         }
+    }
+
+    /// Keeps batches within limits that an operator has lowered. Otherwise a change with many
+    /// records, such as a group's new assignment, would fail at every attempt.
+    pub fn follow_settings(&mut self, catalogue: &Catalogue) {
+        let settings = catalogue.topic(self.spec.name).into_iter().flat_map(|topic| &topic.configs);
+        let limits =
+            settings.filter(|(name, _)| name == "max.message.bytes" || name == "segment.bytes");
+        let limits = limits.filter_map(|(_, value)| value.parse().ok());
+        self.split_bytes = limits.fold(self.limits.append_bytes_max, usize::min);
     }
 
     /// Replays a partition into `apply`, in log order. Returns the number of corrupt ranges
@@ -185,7 +198,7 @@ impl StateStore {
         let starts_batch = buffered.is_some_and(|buffered| buffered.producer != producer);
         let len = len_max(record) + if starts_batch { HEADER_LEN } else { 0 };
         let append_len = buffered.map_or(0, BufferedRecords::len) + len;
-        if append_len > self.limits.append_bytes_max || self.buffered_bytes >= BUFFER_BYTES {
+        if append_len > self.split_bytes || self.buffered_bytes >= BUFFER_BYTES {
             self.start_sync();
             self.await_appends();
         }

@@ -118,6 +118,14 @@ fn a_steady_group_writes_and_moves_nothing_despite_restarts_and_other_topics() {
 }
 
 #[test]
+fn a_change_with_more_records_than_fit_into_one_batch_is_stored() {
+    let (served, peer) = &mut start();
+    assert_eq!(commit(peer, "g", "t", 1), Code::NONE);
+    served.server.client().alter_topic(OFFSETS, &[("segment.bytes", Some("1024"))]).unwrap();
+    assert_eq!(beat(peer, &mut member(&"a".repeat(500))).len(), 4);
+}
+
+#[test]
 fn a_member_can_rejoin_in_every_state() {
     let (_served, peer) = &mut start();
     let (mut a, mut b) = in_revocation(peer);
