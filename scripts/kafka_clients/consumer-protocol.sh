@@ -90,15 +90,15 @@ test_rolling_change_and_back() {
   report_on finish
 }
 
-# Each partition gets a record every half second.
+# Each partition gets a record every half second. The first 30 s are a warm-up.
 test_one_of_100_joins_and_leaves() {
   local number
   start_group 1000 2000
   start_crowd 99
   ask balanced 99
+  ask progress 60
   for number in 0 1 2; do
-    ask progress 12
-    measure_change 99 0 true
+    measure_change 99 0 sleep 5
     measure_change 100 10 start_member "$number" consumer
     measure_change 99 10 stop_member "$number"
   done
@@ -119,6 +119,8 @@ measure_change() { # MEMBERS MOVES COMMAND...
 test_ten_times_the_members_cost_at_most_twelve_times_the_cpu() {
   local count before
   start_group 1000 0
+  # A new server calibrates itself first.
+  sleep 20
   for count in 10 100 1000 10 100 1000 10 100 1000; do
     before=$(cpu_ms)
     start_crowd "$count"
