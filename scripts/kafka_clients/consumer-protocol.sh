@@ -97,9 +97,16 @@ test_one_of_100_joins_and_leaves() {
   start_crowd 99
   ask balanced 99
   ask progress 60
-  for number in 0 1 2; do
-    measure_change 99 0 sleep 5
-    measure_change 100 10 start_member "$number" consumer
+  for number in 0 1 2 0 1 2; do
+    measure_change 99 0 true
+    if ((number == 0)); then
+      # On two cores the start of a JVM delays everything, so it is measured apart from its join.
+      touch hold
+      measure_change 99 0 start_member 0 consumer
+      measure_change 100 10 rm hold
+    else
+      measure_change 100 10 start_member "$number" consumer
+    fi
     measure_change 99 10 stop_member "$number"
   done
   report_on finish

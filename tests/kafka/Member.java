@@ -1,5 +1,5 @@
 // A member of the group `billing`. It prints the events that scripts/kafka_clients/members/checker.py
-// describes, and leaves at SIGTERM.
+// describes, and leaves at SIGTERM. It does not join while the file `hold` exists.
 //
 // Usage: Member BOOTSTRAP classic|consumer NAME
 
@@ -17,12 +17,13 @@ public class Member implements ConsumerRebalanceListener {
     static String name;
     static volatile boolean isLeaving;
 
-    public static void main(String[] args) {
+    public static void main(String[] args) throws InterruptedException {
         name = args[2];
         sun.misc.Signal.handle(new sun.misc.Signal("TERM"), signal -> isLeaving = true);
         Map<String, Object> settings = Map.of("bootstrap.servers", args[0], "group.id", "billing",
             "group.protocol", args[1], "auto.offset.reset", "earliest", "enable.auto.commit", false);
         try (var consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
+            while (new File("hold").exists()) Thread.sleep(20);
             consumer.subscribe(List.of("orders"), new Member());
             while (!isLeaving) {
                 var records = consumer.poll(Duration.ofMillis(100));

@@ -37,9 +37,11 @@ class Writer(threading.Thread):
         settings = {"enable.idempotence": True, "reconnect.backoff.max.ms": 500, "log_level": 2}
         self.producer = kafka.Producer(settings | {"bootstrap.servers": bootstrap})
         self.rate, self.ends, self.is_done = rate, [0] * partitions, threading.Event()
+        self.slowest_ack_s = 0.0
 
     def on_ack(self, error: object, record: Any) -> None:
         self.ends[record.partition()] += error is None
+        self.slowest_ack_s = max(self.slowest_ack_s, record.latency() or 0)
 
     def run(self) -> None:
         partitions = itertools.cycle(range(len(self.ends)))
@@ -122,6 +124,7 @@ class Group:
         self.revoked: set[int] = set()
         self.read_at: dict[int, float] = {}
         self.gaps = [0.0] * len(self.partitions)
+        self.writer.slowest_ack_s = 0
         return "marked"
 
     def moves(self, most: str) -> str:
@@ -131,7 +134,9 @@ class Group:
         require(len(moved) <= int(most), f"{len(moved)} partitions have moved")
         kept = max(self.gaps[one] for one in self.partitions if one not in moved)
         others = max((self.gaps[one] for one in moved), default=0)
-        return f"longest gap between reads: {kept:.2f} s, and {others:.2f} s in {len(moved)} moved"
+        gaps = f"longest gap between reads: {kept:.2f} s, and {others:.2f} s in {len(moved)} moved"
+        # A slow ack shows a gap that the group has not caused.
+        return f"{gaps}; slowest ack {self.writer.slowest_ack_s:.2f} s"
 
     def finish(self) -> str:
         self.writer.is_done.set()
