@@ -31,7 +31,11 @@ run_test() {
   export KGO_SEEDS=$bootstrap KGO_TEST_RF=1 KGO_TEST_RECORDS=10000
   # This test needs __consumer_offsets, which ringlog creates only for a group's first record.
   [ "$1" != Test848RegexBrokerResolves ] || "$tree/kgo.test" -test.run '^TestGroupSimple$'
-  "$tree/kgo.test" -test.v -test.parallel 4 -test.timeout "$((limit_s - 5))s" -test.run "^$1\$"
-  ! grep -a -- '--- SKIP: .*848' test.log || fail "a test of the consumer protocol has skipped itself"
+  # In its first run, TestGroupSimple may skip KIP-848 before the client has asked the server for it.
+  local runs=1
+  [ "$1" != TestGroupSimple ] || runs=2
+  "$tree/kgo.test" -test.v -test.parallel 4 -test.timeout "$((limit_s - 5))s" -test.count "$runs" \
+    -test.run "^$1\$"
+  case $1 in TestGroupETL | TestTxnEtl | TestGroupSimple) grep -aq -- "--- PASS: $1/.*848" test.log ;; esac
   grep -aq "^--- PASS: $1 " test.log || exit "$SKIPPED"
 }
