@@ -82,7 +82,11 @@ fn requests(body: &[u8]) {
     same::<DeleteRecordsRequest>(body);
     same::<StatsRequest>(body);
     same::<AbortedRequest>(body);
-    same::<EndTransactionRequest<'_>>(body);
+    // Its last byte is a flag, and any value but 0 is written back as 1.
+    match body.last() {
+        Some(2..) => _ = EndTransactionRequest::parse(body),
+        _ => same::<EndTransactionRequest<'_>>(body),
+    }
 }
 
 fn responses(body: &[u8]) {

@@ -16,7 +16,7 @@ use ringlog::io::send_path::SendPath;
 use ringlog::io::sim::{SimIo, SimSocket, World};
 use ringlog::log::{LogConfig, Visibility};
 use ringlog::protocol::api::{Message, Request, ResponseHeader, encode_request};
-use ringlog::protocol::frame::{Frame, PREFIX, Scan, scan_response};
+use ringlog::protocol::frame::{Frame, PREFIX};
 use ringlog::protocol::produce::{ProduceResponse, request_head};
 use ringlog::shard::catalogue::{self, Catalogue, PartitionEntry, TopicEntry};
 use ringlog::shard::histograms::{Counters, Stages};
@@ -351,10 +351,9 @@ impl Wire {
     /// The same as bytes, from the length on.
     pub fn poll_frame(&mut self) -> Option<Vec<u8>> {
         self.received.extend_from_slice(&self.socket.recv());
-        let scanned = scan_response(&self.received, u32::MAX).expect("well-formed responses");
-        let Scan::Frame(frame) = scanned else { return None };
-        let len = frame.wire_len();
-        Some(self.received.drain(..len).collect())
+        // A Kafka response may be shorter than any native one.
+        let len = PREFIX + u32::from_be_bytes(*self.received.first_chunk()?) as usize;
+        (len <= self.received.len()).then(|| self.received.drain(..len).collect())
     }
 }
 
