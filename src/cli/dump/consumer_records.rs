@@ -4,7 +4,7 @@
 use ringlog_kafka::stored_consumers::{ConsumerGroupRecord as Record, *};
 use ringlog_kafka::{ITEMS_MAX, TopicId};
 
-use super::decoder::{DecodeFault, Node, RecordFields, base64, leaf, object};
+use super::decoder::{DecodeFault, Node, RecordFields, base64, checked, leaf, object};
 use crate::format::identity::render_uuid;
 
 pub(super) fn decode(
@@ -12,12 +12,7 @@ pub(super) fn decode(
     value: Option<&[u8]>,
     version: i16,
 ) -> Result<RecordFields, DecodeFault> {
-    let parsed =
-        Record::parse(key, value, ITEMS_MAX).transpose().ok_or(DecodeFault::UnknownType)?;
-    if version != 0 {
-        return Err(DecodeFault::UnknownVersion);
-    }
-    let (group, record) = parsed.map_err(DecodeFault::Malformed)?;
+    let (group, record) = checked(Record::parse(key, value, ITEMS_MAX), version, 0)?;
     let (none, of_member) = (("", None), |id| ("memberId", leaf(id)));
     let (name, value) = match record {
         Record::Epoch(value) => (none, value.map(epoch)),

@@ -68,6 +68,19 @@ pub(super) fn prefix(bytes: &[u8]) -> Option<i16> {
     bytes.first_chunk().copied().map(i16::from_be_bytes)
 }
 
+/// Returns a parsed record, or its first fault in the order of `kafka-dump-log`'s checks.
+pub(super) fn checked<T>(
+    parsed: Result<Option<T>, Malformed>,
+    version: i16,
+    version_max: i16,
+) -> Result<T, DecodeFault> {
+    let parsed = parsed.transpose().ok_or(DecodeFault::UnknownType)?;
+    if !(0..=version_max).contains(&version) {
+        return Err(DecodeFault::UnknownVersion);
+    }
+    parsed.map_err(DecodeFault::Malformed)
+}
+
 impl DecodedRecord {
     /// `decode` gets the record's key, its value and the value's version.
     pub(super) fn of(

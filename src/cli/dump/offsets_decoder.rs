@@ -8,7 +8,7 @@ use ringlog_kafka::stored::{
 };
 
 use super::consumer_records;
-use super::decoder::{DecodeFault, Node, RecordFields, base64, leaf, object, prefix};
+use super::decoder::{DecodeFault, Node, RecordFields, base64, checked, leaf, object, prefix};
 use crate::format::identity::render_uuid;
 
 /// The last version of the consumer protocol. Later ones are printed as base64.
@@ -19,13 +19,11 @@ pub(super) fn decode(
     value: Option<&[u8]>,
     version: i16,
 ) -> Result<RecordFields, DecodeFault> {
-    let Some(parsed) = GroupRecord::parse(key, value).transpose() else {
+    let parsed = GroupRecord::parse(key, value);
+    if matches!(parsed, Ok(None)) {
         return consumer_records::decode(key, value, version);
-    };
-    if !(0..=VALUE_VERSION).contains(&version) {
-        return Err(DecodeFault::UnknownVersion);
     }
-    let (key, value) = match parsed.map_err(DecodeFault::Malformed)? {
+    let (key, value) = match checked(parsed, version, VALUE_VERSION)? {
         GroupRecord::Offset(key, value) => (
             object([
                 ("group", leaf(key.group)),

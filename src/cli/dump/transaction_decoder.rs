@@ -5,19 +5,15 @@ use ringlog_kafka::messages::TopicPartitions;
 use ringlog_kafka::stored::{StoredTransaction, TRANSACTION_VERSION, TransactionRecord};
 use serde_json::Value;
 
-use super::decoder::{DecodeFault, Node, RecordFields, leaf, object};
+use super::decoder::{DecodeFault, Node, RecordFields, checked, leaf, object};
 
 pub(super) fn decode(
     key: &[u8],
     value: Option<&[u8]>,
     version: i16,
 ) -> Result<RecordFields, DecodeFault> {
-    let parsed =
-        TransactionRecord::parse(key, value).transpose().ok_or(DecodeFault::UnknownType)?;
-    if !(0..=TRANSACTION_VERSION).contains(&version) {
-        return Err(DecodeFault::UnknownVersion);
-    }
-    let TransactionRecord { id, value } = parsed.map_err(DecodeFault::Malformed)?;
+    let TransactionRecord { id, value } =
+        checked(TransactionRecord::parse(key, value), version, TRANSACTION_VERSION)?;
     Ok(RecordFields { key: object([("transactionalId", leaf(id))]), value: value.map(transaction) })
 }
 
