@@ -10,6 +10,7 @@ use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
 use crate::protocol::api::Message;
 use crate::shard::mailbox::{ShardBox, ToShard, Waiter};
+use crate::shard::{CallReply, ReturnAddress};
 use crate::types::{Micros, ShardId};
 
 pub(super) struct Context<I> {
@@ -30,11 +31,11 @@ pub struct Requester {
 
 impl Requester {
     pub(super) fn respond(self, shards: &[ShardBox], result: AdminResult<Vec<u8>>) {
-        let (error, body) = match result {
-            Ok(body) => (ErrorCode::None, body),
-            Err((code, why)) => (code, why.into_bytes()),
-        };
-        shards[usize::from(self.shard.0)].send(ToShard::Reply { to: self.waiter, error, body });
+        let to = ReturnAddress { shard: self.shard, waiter: self.waiter };
+        match result {
+            Ok(body) => to.reply(shards, CallReply::Frame(body)),
+            Err((code, why)) => to.fail(shards, code, &why),
+        }
     }
 }
 
