@@ -3,6 +3,7 @@
 //! A crash keeps a prefix of the records, and each prefix is a valid state. A partition is granted
 //! only after the record that releases it, and a target's epoch follows the members' targets.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeSet, HashSet};
 use std::rc::Rc;
 use std::sync::{Arc, Weak};
@@ -203,17 +204,16 @@ impl ConsumerGroup {
             }
             let needs_it = step.needs_assignment || heartbeat.is_full();
             let assignment = needs_it.then(|| to_assignment(&member.assigned()));
-            let has_remote_acks = || {
+            let has_remote_acks = LazyCell::new(|| {
                 let ids = member.held_topics().chain(member.target_topics());
                 ids.filter_map(|id| catalogue.topic_by_id(id)).any(|topic| topic.has_remote_acks())
-            };
+            });
             // A standby that missed this assignment would grant its partitions a second time.
-            if needs_it && has_remote_acks() {
+            if needs_it && *has_remote_acks {
                 round.await_copy();
             }
             // librdkafka takes the interval as its timeout, which must allow for a slow bucket.
-            let hurries =
-                (member.is_waiting() || member.has_new_subscription) && !has_remote_acks();
+            let hurries = (member.is_waiting() || member.has_new_subscription) && !*has_remote_acks;
             let interval_ms_max = if hurries { WAITING_INTERVAL_MS } else { i32::MAX };
             message!(ConsumerGroupHeartbeatResponse {
                 member_id: Some(id.clone()),
