@@ -131,6 +131,7 @@ impl Worker {
         let catalogue = self.updates.catalogue();
         self.follow_replaced_topics(&catalogue);
         self.offsets_store.follow_settings(&catalogue);
+        self.transactions.follow_settings(&catalogue);
         let has_prepared = self.transactions.load(&catalogue);
         let has_groups = self.groups.load(&self.offsets_store, &catalogue, &|| self.link.clocks());
         if has_prepared || has_groups {

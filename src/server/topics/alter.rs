@@ -1,5 +1,6 @@
 //! Changes a topic's settings: durably in the topic file first, then on the shards.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
 use super::{Topics, adoption, window};
@@ -9,6 +10,7 @@ use crate::server::context::Context;
 use crate::server::error::{AdminResult, invalid_config, storage_error};
 use crate::server::topic_config::{EffectiveSettings, known_name, stored_override};
 use crate::server::topic_file::StoredTopic;
+use crate::shard::catalogue::TopicEntry;
 use crate::shard::mailbox::ToShard;
 
 /// New values by setting name; `None` removes the override.
@@ -55,6 +57,9 @@ impl Topics {
         let sets_policy = changes.iter().any(|(key, _)| *key == adoption::CLEANUP_POLICY);
         self.store.alter(&mut cx.disk, &topic, sets_policy).map_err(storage_error)?;
         log_weaker_acks(&topic, flush_before, effective.settings.log.flush);
+        // The coordinator comes before the shards: it splits its batches at its topics' limits.
+        let altered = TopicEntry { configs: Vec::from_iter(topic.configs), ..(*entry).clone() };
+        self.publish(cx, self.catalogue().with(Arc::new(altered)), Vec::new());
         for partition in &entry.partitions {
             partition.marks.remote_acks.store(effective.has_remote_acks(name), Relaxed);
             let settings = Box::new(effective.settings.clone());

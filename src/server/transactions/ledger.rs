@@ -121,6 +121,10 @@ impl Ledger {
         &self.placement
     }
 
+    pub fn follow_settings(&mut self, catalogue: &Catalogue) {
+        self.store.follow_settings(catalogue);
+    }
+
     pub fn store(&self) -> &StateStore {
         &self.store
     }

@@ -118,6 +118,11 @@ impl TransactionCoordinator {
         self.ledger.store().is_current(catalogue)
     }
 
+    /// See [`StateStore::follow_settings`].
+    pub fn follow_settings(&mut self, catalogue: &Catalogue) {
+        self.ledger.follow_settings(catalogue);
+    }
+
     pub fn has_open(&self) -> bool {
         self.ledger.table().open().next().is_some()
     }

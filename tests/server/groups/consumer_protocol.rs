@@ -118,12 +118,11 @@ fn a_steady_group_writes_and_moves_nothing_despite_restarts_and_other_topics() {
 }
 
 #[test]
-fn after_a_restart_a_change_with_more_records_than_fit_into_one_batch_is_stored() {
+fn a_change_with_more_records_than_fit_into_one_batch_is_stored() {
     let (served, mut peer) = start();
     assert_eq!(commit(&mut peer, "g", "t", 1), Code::NONE);
     served.server.client().alter_topic(OFFSETS, &[("segment.bytes", Some("1024"))]).unwrap();
-    let served = served.killed_and_restarted();
-    assert_eq!(beat(&mut served.connect(0), &mut member(&"a".repeat(500))).len(), 4);
+    assert_eq!(beat(&mut peer, &mut member(&"a".repeat(500))).len(), 4);
 }
 
 #[test]
