@@ -10,7 +10,7 @@ pub struct Member {
     /// A full heartbeat, except for its partitions.
     pub settings: ConsumerGroupHeartbeatRequest,
     pub owned: BTreeSet<(TopicId, i32)>,
-    /// What the server has sent last.
+    /// The last assignment that the server has sent.
     pub assigned: BTreeSet<(TopicId, i32)>,
 }
 

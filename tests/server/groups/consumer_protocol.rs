@@ -146,6 +146,15 @@ fn a_member_can_rejoin_in_every_state() {
 }
 
 #[test]
+fn a_join_with_only_a_subscription_gets_an_error_that_librdkafka_survives() {
+    let ((_served, peer), mut a) = (&mut start(), member("a"));
+    let mut join = a.bare();
+    join.subscribed_topic_names = Some(vec!["t".into()]);
+    assert_eq!(peer.ask_extra(1, join).error_code, Code::FENCED_MEMBER_EPOCH);
+    assert_eq!(beat(peer, &mut a).len(), 4);
+}
+
+#[test]
 fn lost_responses_fence_nobody_but_a_claim_to_lost_partitions_does() {
     let (_served, peer) = &mut start();
     let (mut a, _) = in_revocation(peer);

@@ -23,7 +23,7 @@ pub(crate) struct HeartbeatTimes {
     pub interval_ms: i32,
 }
 
-/// What a group needs from its coordinator to serve a heartbeat.
+/// The coordinator's state and limits that a group needs to serve a heartbeat.
 #[derive(Copy, Clone)]
 pub(in crate::server::groups) struct HeartbeatContext<'a> {
     pub catalogue: &'a Arc<Catalogue>,
@@ -83,6 +83,12 @@ impl Heartbeat {
         }
         if request.member_epoch < AWAY_EPOCH {
             return Err(invalid(format!("the member epoch must be {AWAY_EPOCH} or more")));
+        }
+        // If librdkafka unsubscribes during a rebalance, its next join has only the subscription.
+        // INVALID_REQUEST would be fatal, but after this error it joins with all its settings.
+        if self.is_join() && self.has_subscription() && request.rebalance_timeout_ms == -1 {
+            let why = "the join has no rebalance timeout: join again with all settings";
+            return Err(HeartbeatError(Code::FENCED_MEMBER_EPOCH, why.into()));
         }
         if self.is_join() && !(self.is_full() && request.topic_partitions == Some(Vec::new())) {
             let why =

@@ -60,14 +60,14 @@ pub(super) struct Member {
     /// The member is known to have got this epoch. Responses with later ones may have been lost.
     previous_epoch: i32,
     assigned: Vec<Grant>,
-    /// It was told to give these up, and has not confirmed that.
+    /// The member was told to give these up, and has not confirmed that.
     revoking: Vec<Grant>,
     revoking_since: MonotonicMs,
     /// Other members still hold partitions of its target.
     is_waiting: bool,
 }
 
-/// What a heartbeat says about its member's state.
+/// A member's state, as its heartbeat reports it.
 #[derive(Copy, Clone)]
 pub(super) struct Report<'a> {
     pub epoch: i32,
