@@ -91,7 +91,10 @@ list_tests() {
   for number in $(numbers | sort -ru); do
     case $number in
       0019) echo 0019/do_test_list_groups ;;
-      0045) if [ "$suite" = librdkafka ]; then echo 0045; else subtests 0045 | grep -v _mock; fi ;;
+      0045)
+        [ "$suite" != librdkafka ] || { echo 0045; continue; }
+        subtests 0045 | grep -vE '_mock|_many_updates'
+        printf '0045/%s_rebalance_callback\n' with without ;;
       0061) printf '0061/%s_transactions\n' with without ;;
       0135) echo 0135/do_test ;;
       0081 | 0102 | 0113 | 0137)
@@ -104,7 +107,7 @@ list_tests() {
 # Prints the text by which the runner selects a subtest.
 selector() { # NUMBER/SUBTEST
   case $1 in
-    0061/*) tr _ ' ' <<<"${1#*/}" ;;
+    0045/with* | 0061/*) tr _ ' ' <<<"${1#*/}" ;;
     0113/u_*) echo "use_rebalance_cb: ${1: -3:1}, subscription_variation: ${1: -1}" ;;
     *) echo "${1#*/}:" ;;
   esac
