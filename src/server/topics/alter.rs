@@ -57,9 +57,10 @@ impl Topics {
         let sets_policy = changes.iter().any(|(key, _)| *key == adoption::CLEANUP_POLICY);
         self.store.alter(&mut cx.disk, &topic, sets_policy).map_err(storage_error)?;
         log_weaker_acks(&topic, flush_before, effective.settings.log.flush);
-        // The coordinator comes before the shards: it splits its batches at its topics' limits.
+        // Only the coordinator reads settings from the catalogue, so the shards keep their copies.
         let altered = TopicEntry { configs: Vec::from_iter(topic.configs), ..(*entry).clone() };
-        self.publish(cx, self.catalogue().with(Arc::new(altered)), Vec::new());
+        self.table.set_catalogue(self.catalogue().with(Arc::new(altered)));
+        self.groups.topics_changed(self.table.catalogue());
         for partition in &entry.partitions {
             partition.marks.remote_acks.store(effective.has_remote_acks(name), Relaxed);
             let settings = Box::new(effective.settings.clone());
