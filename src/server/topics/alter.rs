@@ -59,8 +59,7 @@ impl Topics {
         log_weaker_acks(&topic, flush_before, effective.settings.log.flush);
         // Only the coordinator reads settings from the catalogue, so the shards keep their copies.
         let altered = TopicEntry { configs: Vec::from_iter(topic.configs), ..(*entry).clone() };
-        self.table.set_catalogue(self.catalogue().with(Arc::new(altered)));
-        self.groups.topics_changed(self.table.catalogue());
+        self.set_catalogue(self.catalogue().with(Arc::new(altered)));
         for partition in &entry.partitions {
             partition.marks.remote_acks.store(effective.has_remote_acks(name), Relaxed);
             let settings = Box::new(effective.settings.clone());

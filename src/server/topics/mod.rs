@@ -119,11 +119,16 @@ impl Topics {
         self.groups.resume_transactions(cx)
     }
 
+    /// Replaces the catalogue of this thread and of the coordinator.
+    fn set_catalogue(&mut self, catalogue: Catalogue) {
+        self.table.set_catalogue(catalogue);
+        self.groups.topics_changed(self.table.catalogue());
+    }
+
     /// Replaces the catalogue on all threads, then has the shards open new partitions.
     fn publish<I>(&mut self, cx: &Context<I>, catalogue: Catalogue, orders: OpenOrders) {
-        self.table.set_catalogue(catalogue);
         // The coordinator comes first: a client that knows of a topic may commit offsets for it.
-        self.groups.topics_changed(self.table.catalogue());
+        self.set_catalogue(catalogue);
         cx.broadcast(|| ToShard::Catalogue(Arc::clone(self.catalogue())));
         orders.into_iter().for_each(|(shard, order)| cx.send(shard, order));
     }
