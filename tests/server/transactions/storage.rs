@@ -52,6 +52,25 @@ fn compacting_the_internal_topics_keeps_committed_offsets_and_open_transactions(
     assert_eq!(settled(&served, 1), [""; 0]);
 }
 
+/// The records of concurrent requests share a batch, unless that would exceed the limit.
+#[test]
+fn producers_are_served_after_the_batch_limit_of_the_transactions_topic_is_lowered() {
+    let served = Served::new(&[]);
+    Transactor::new(&served, "first", New);
+    let limit = [("max.message.bytes", Some("200"))];
+    served.server.client().alter_topic(TRANSACTIONS_TOPIC, &limit).unwrap();
+    std::thread::scope(|scope| {
+        for id in 0..16 {
+            let (mut peer, request) = (served.connect(0), init_request(&id.to_string(), 60_000));
+            scope.spawn(move || {
+                for _ in 0..10 {
+                    assert_eq!(peer.ask(5, request.clone()).error_code, Code::NONE);
+                }
+            });
+        }
+    });
+}
+
 #[test]
 fn a_marker_has_the_timestamp_type_of_its_topic() {
     let served = Served::new(&[]);
