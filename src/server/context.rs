@@ -30,8 +30,12 @@ pub struct Requester {
 }
 
 impl Requester {
+    pub(super) fn address(self) -> ReturnAddress {
+        ReturnAddress { shard: self.shard, waiter: self.waiter }
+    }
+
     pub(super) fn respond(self, shards: &[ShardBox], result: AdminResult<Vec<u8>>) {
-        let to = ReturnAddress { shard: self.shard, waiter: self.waiter };
+        let to = self.address();
         match result {
             Ok(body) => to.reply(shards, CallReply::Frame(body)),
             Err((code, why)) => to.fail(shards, code, &why),

@@ -9,7 +9,7 @@ use super::error::RequestError;
 use super::ids::RequestId;
 use super::internal::{InternalCall, InternalError, InternalReply, InternalRequest};
 use super::internal_requests::{InternalRead, epoch_ends};
-use super::mailbox::{CalibrationUpdate, ControlRequest, FromShard, MAILBOX_MESSAGES_MAX, ToShard};
+use super::mailbox::{CalibrationUpdate, ControlRequest, FromShard, ToShard};
 use super::remote_acks::HeldResponse;
 use super::response::Response;
 use super::transactions::{markers, native, verify};
@@ -32,13 +32,7 @@ impl<I: Io> Shard<I> {
         {
             return;
         }
-        let mut counted = 0;
-        // Config changes do not count: a client that was told of one may already have sent a
-        // request, which the new settings must govern.
-        for _ in 0..=MAILBOX_MESSAGES_MAX {
-            if counted == MESSAGES_PER_ITERATION {
-                break;
-            }
+        for _ in 0..MESSAGES_PER_ITERATION {
             let is_busy = self.events.is_busy();
             if matches!(self.lifecycle, Lifecycle::Opening)
                 && self.partitions.waits_for_sealing(is_busy)
@@ -49,7 +43,6 @@ impl<I: Io> Shard<I> {
                 break;
             }
             let Ok(message) = self.inbox.try_recv() else { return };
-            counted += usize::from(!matches!(message, ToShard::Alter(..)));
             let opens = matches!(message, ToShard::Open(_));
             self.handle_message(message);
             // Opening blocks, so only one partition is opened per iteration while clients are
@@ -131,6 +124,7 @@ impl<I: Io> Shard<I> {
                 parts.remote_acks.hold(response, refs.partitions, refs.cx.events.now());
                 reply.send(Ok(InternalReply::Done));
             }
+            InternalRequest::Barrier(barrier) => barrier.arrive(&mut self.control),
             _ if is_stopping => reply.send(Err(InternalError::stopping())),
             InternalRequest::Append { handle, batch } => {
                 parts.internal.append(refs, handle, &batch, reply);

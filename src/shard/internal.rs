@@ -6,6 +6,7 @@
 
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
+use super::coordinator::barrier::Barrier;
 use super::coordinator::reply::CallReply;
 use super::error::RequestError;
 use crate::errors::ErrorCode;
@@ -30,6 +31,8 @@ pub(crate) enum InternalRequest {
     Respond { to: Waiter, reply: CallReply },
     /// The same, for a response that must wait until the bucket has the internal topics' records.
     RespondWhenCopied { to: Waiter, reply: CallReply },
+    /// A response waits until the shard has handled the earlier messages. There is no reply.
+    Barrier(Barrier),
 }
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]

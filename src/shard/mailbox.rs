@@ -25,8 +25,9 @@ use crate::policy::compaction::CompactionConfig;
 use crate::policy::flush::FlushMethod;
 use crate::policy::prealloc::Prealloc;
 use crate::shard::catalogue::{Catalogue, Marks, TopicEntry};
-use crate::shard::coordinator::call::{Call, ExtraCall};
+use crate::shard::coordinator::call::{Call, ExtraCall, ReturnAddress};
 use crate::shard::coordinator::groups_mailbox::GroupsMailbox;
+use crate::shard::coordinator::reply::CallReply;
 use crate::shard::counters::ShardCounters;
 use crate::shard::guard::Rights;
 use crate::shard::histograms::{Buckets, Counters, Stages};
@@ -161,6 +162,8 @@ pub(crate) enum ControlRequest {
     Limited { request: Box<FromShard>, rights: Rights },
     /// A request for the coordinator, from a shard that does not know its mailbox yet.
     Extra { call: Box<ExtraCall>, rights: Rights },
+    /// All shards have applied the change that this response acks.
+    Respond(ReturnAddress, CallReply),
     /// All counters of a shard. They precede its [`FromShard::Snapshot`].
     Counters(ShardId, Box<ShardCounters>),
     /// The metrics thread asks for a snapshot.

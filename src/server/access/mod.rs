@@ -165,6 +165,7 @@ impl AccessService {
             let (peer, users, acls) = (&call.peer, data.users.len(), data.acls.len());
             tracing::info!("{api:?} from {peer}: there are now {users} users and {acls} ACLs");
             publish(&store.rules, &self.shared, shards);
+            return call.caller.respond_when_applied(shards, &response);
         }
         call.caller.respond(shards, &response);
     }

@@ -302,6 +302,7 @@ impl<I: Io> Control<I> {
                 let call = AnyCall::Extra(call);
                 kafka::pass_to_coordinator(call, rights, &mut self.cx, &mut self.topics);
             }
+            ControlRequest::Respond(to, reply) => to.reply(&self.cx.shards, reply),
             ControlRequest::OffsetsDeleted(ids) => self.topics.on_offsets_deleted(ids),
             ControlRequest::Counters(shard, counters) => self.stats.on_counters(shard, *counters),
             // The send fails only if the scrape has timed out.

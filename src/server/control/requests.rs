@@ -17,6 +17,7 @@ use crate::server::error::{AdminResult, invalid_request};
 use crate::server::groups::LagRecipient;
 use crate::server::topic_config::{EffectiveSettings, SettingRow};
 use crate::server::topics::{ChangeOutcome, ReplyTo, Topics};
+use crate::shard::CallReply;
 use crate::shard::catalogue::PartitionEntry;
 use crate::shard::guard::Rights;
 
@@ -56,7 +57,9 @@ impl<I: Io> Control<I> {
                 let request: AlterRequest<'_> = parse(body)?;
                 let settings = topics.alter(cx, request.name, &request.changes)?;
                 let (configs, notices) = config_entries(&settings);
-                encode(&AlterResponse { configs, notices }).map(Some)
+                let body = encode(&AlterResponse { configs, notices })?;
+                from.address().reply_when_applied(&cx.shards, CallReply::Frame(body));
+                Ok(None)
             }
             Some(Api::InitProducer) => {
                 encode(&cx.producer_ids.init_producer(&mut cx.disk.blocking(), parse(body)?)?)

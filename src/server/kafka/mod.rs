@@ -9,7 +9,7 @@ use std::hash::Hash;
 use std::sync::Arc;
 
 use ringlog_kafka::messages::*;
-use ringlog_kafka::{Code, Request, Response};
+use ringlog_kafka::{ApiKey, Code, Request, Response};
 
 use super::context::Context;
 use super::error::AdminError;
@@ -111,6 +111,9 @@ pub(super) fn handle<I: Io>(
         Request::DescribeLogDirs(request) => describe_log_dirs(admin, &request).into(),
         _ => unreachable!("shards answer {:?}", caller.head.api),
     };
+    if matches!(caller.head.api, ApiKey::AlterConfigs | ApiKey::IncrementalAlterConfigs) {
+        return caller.respond_when_applied(&cx.shards, &response);
+    }
     caller.respond(&cx.shards, &response);
 }
 

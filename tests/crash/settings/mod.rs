@@ -7,6 +7,7 @@
 //! `RINGLOG_SEEDS=n` runs n of them.
 
 mod model;
+mod ordering;
 pub mod process;
 mod tiering;
 pub mod values;
@@ -325,19 +326,6 @@ fn a_half_removed_segment_of_an_interrupted_pass_raises_no_alarm() {
             break;
         }
     }
-}
-
-/// A topic with many partitions fills a shard's mailbox with its alteration.
-#[test]
-fn an_append_after_an_acked_alteration_meets_the_new_settings() {
-    let coverage = &mut Coverage::default();
-    let mut simulation = Simulation::new(0, false, coverage);
-    let mut process = simulation.start(Stop::Clean);
-    process.alter(&mut simulation.model, &[("cleanup.policy", None)]).unwrap();
-    (0..500).for_each(|_| assert!(process.try_alter(&[("flush.policy", Some("os"))])));
-    process.alter(&mut simulation.model, &[("flush.policy", Some("each"))]).unwrap();
-    (0..8).for_each(|_| simulation.append(&mut process).unwrap());
-    process.drain(&mut simulation.model).unwrap();
 }
 
 #[test]
