@@ -15,6 +15,18 @@ install_tools() {
 }
 start_suite() { :; }
 
+# Leaves the job paused in a transaction. Those of MirrorMaker are so short that most kills miss them.
+pause_in_transaction() { # PID
+  for _ in {1..500}; do
+    kill -STOP "$1"
+    sleep 0.1
+    ask open
+    ((reply == 0)) || return 0
+    kill -CONT "$1"
+    sleep "0.00$((RANDOM % 10))"
+  done
+}
+
 # The function JOB must become the job's process. In its last run `is_last` is set.
 through_kills() { # KILLS JOB ARGUMENTS of ExactlyOnce.java
   local kills=${KILLS:-$1} port job='' is_last='' round open=0 victims
@@ -26,6 +38,8 @@ through_kills() { # KILLS JOB ARGUMENTS of ExactlyOnce.java
   for round in $(seq $((3 * ((kills + 1) / 2)))); do
     [ -n "$job" ] || { "$2" >>job.log 2>&1 & job=$!; }
     ask progress "$job"
+    echo "round $round: $reply"
+    ((round % 3 == 1 || open > 0)) || pause_in_transaction "$job"
     case $((round % 3)) in
       1) victims=("$server_pid") ;;
       2) victims=("$job") ;;
@@ -33,7 +47,6 @@ through_kills() { # KILLS JOB ARGUMENTS of ExactlyOnce.java
     esac
     kill -9 "${victims[@]}"
     wait "${victims[@]}" || true
-    echo "round $round: $reply"
     ((round % 3 == 2)) || start_server "$PWD/server" 2 "$port" --kafka-any-replication
     ((round % 3 == 1)) || { job=''; ask open; open=$((open + reply)); }
   done
