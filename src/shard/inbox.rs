@@ -1,6 +1,8 @@
 //! Handles the messages in a shard's mailbox: partitions to open, close or alter, responses to
 //! forwarded requests, internal requests, and requests for metrics.
 
+use std::sync::Arc;
+
 use ringlog_kafka::Response as KafkaResponse;
 
 use super::connections::queue::RequestState;
@@ -124,7 +126,11 @@ impl<I: Io> Shard<I> {
                 parts.remote_acks.hold(response, refs.partitions, refs.cx.events.now());
                 reply.send(Ok(InternalReply::Done));
             }
-            InternalRequest::Barrier(barrier) => barrier.arrive(&mut self.control),
+            InternalRequest::Barrier(held) => {
+                if let Some((to, response)) = Arc::into_inner(held) {
+                    self.control.send(ControlRequest::Respond(to, response).into());
+                }
+            }
             _ if is_stopping => reply.send(Err(InternalError::stopping())),
             InternalRequest::Append { handle, batch } => {
                 parts.internal.append(refs, handle, &batch, reply);

@@ -4,9 +4,10 @@
 //! Each request brings a channel for its one reply, so the shard never blocks. A sender waits for
 //! its replies before it sends more, which bounds the shard's queues.
 
+use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
-use super::coordinator::barrier::Barrier;
+use super::coordinator::call::ReturnAddress;
 use super::coordinator::reply::CallReply;
 use super::error::RequestError;
 use crate::errors::ErrorCode;
@@ -31,8 +32,9 @@ pub(crate) enum InternalRequest {
     Respond { to: Waiter, reply: CallReply },
     /// The same, for a response that must wait until the bucket has the internal topics' records.
     RespondWhenCopied { to: Waiter, reply: CallReply },
-    /// A response waits until the shard has handled the earlier messages. There is no reply.
-    Barrier(Barrier),
+    /// Holds a response until all shards have handled their earlier messages. The last one returns
+    /// it to the control thread.
+    Barrier(Arc<(ReturnAddress, CallReply)>),
 }
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]

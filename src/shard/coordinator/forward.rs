@@ -33,6 +33,11 @@ impl Caller {
         self.address().reply(shards, CallReply::new(self.head, response));
     }
 
+    /// See [`ReturnAddress::reply_when_applied`].
+    pub(crate) fn respond_when_applied(self, shards: &[ShardBox], response: &Response) {
+        self.address().reply_when_applied(shards, CallReply::new(self.head, response));
+    }
+
     /// Fails the request. A native client gets the error; a Kafka client is disconnected, and
     /// retries.
     pub fn fail(self, shards: &[ShardBox], error: ErrorCode, why: &str) {
@@ -51,6 +56,20 @@ impl ReturnAddress {
                 reply,
             })),
         });
+    }
+
+    /// Replies when all shards have handled the messages that are in their mailboxes now. A shard
+    /// serves clients while messages wait, so a request could otherwise overtake an acked change.
+    pub fn reply_when_applied(self, shards: &[ShardBox], reply: CallReply) {
+        let held = Arc::new((self, reply));
+        // The client's shard needs no barrier, because the response passes through its mailbox.
+        for (_, shard) in (0..).zip(shards).filter(|(id, _)| *id != self.shard.0) {
+            let barrier = InternalRequest::Barrier(Arc::clone(&held));
+            shard.send(ToShard::Internal(InternalCall::one_way(barrier)));
+        }
+        if let Some((_, reply)) = Arc::into_inner(held) {
+            self.reply(shards, reply);
+        }
     }
 
     /// See [`Caller::fail`].

@@ -3,7 +3,6 @@
 //!
 //! | File                | Purpose                                        |
 //! |---------------------|------------------------------------------------|
-//! | `barrier.rs`        | holds an ack until all shards have the change  |
 //! | `call.rs`           | a forwarded request and its return address     |
 //! | `forward.rs`        | sends it, or applies backpressure              |
 //! | `groups_mailbox.rs` | bounds the requests that await the coordinator |
@@ -11,7 +10,6 @@
 
 pub(crate) mod groups_mailbox;
 
-pub(super) mod barrier;
 pub(super) mod call;
 pub(super) mod forward;
 pub(super) mod reply;
