@@ -175,7 +175,7 @@ fn every_engine_leaves_the_same_bytes() {
 }
 
 /// `ringlog probe` says how each operation reaches the kernel. The engines' counters must show the
-/// same.
+/// same, and only those that the page cache serves may run on the engine's thread.
 #[test]
 fn ops_take_the_paths_that_the_probe_names() {
     let features = Features::probe();
@@ -195,7 +195,7 @@ fn ops_take_the_paths_that_the_probe_names() {
                 Rig { io: Boxed(Box::new(UringIo::new(options).unwrap())), pool: Pool::new(4096) }
             }
         };
-        let seen = seen_paths(&mut rig, dir.path());
+        let seen = seen_paths(&mut rig, dir.path(), facts.direct.works);
         for (operation, seen) in seen {
             let row = table.iter().find(|row| row.operation.starts_with(operation));
             let row = row.unwrap_or_else(|| panic!("{operation} is not in the table"));
@@ -205,6 +205,8 @@ fn ops_take_the_paths_that_the_probe_names() {
                 Path::RingWorker | Path::Pool => Seen::Punt,
             };
             assert_eq!(seen, told, "{operation} on {engine}: {}", row.why);
+            let is_cached = ["write, buffered", "read"].contains(&operation);
+            assert!(seen != Seen::Call || is_cached, "{operation} blocks {engine} on the disk");
         }
     }
 }
@@ -217,7 +219,11 @@ enum Seen {
 }
 
 /// Runs one operation of each kind, and returns what the engine counted for it.
-fn seen_paths(rig: &mut Rig, dir: &std::path::Path) -> Vec<(&'static str, Seen)> {
+fn seen_paths(
+    rig: &mut Rig,
+    dir: &std::path::Path,
+    has_direct_io: bool,
+) -> Vec<(&'static str, Seen)> {
     let path = dir.join("seen");
     let mut seen = Vec::new();
     let mut run = |rig: &mut Rig, name, op| {
@@ -249,6 +255,12 @@ fn seen_paths(rig: &mut Rig, dir: &std::path::Path) -> Vec<(&'static str, Seen)>
     let to = dir.join("moved");
     run(rig, "rename", Op::Rename { from: path, to: to.clone() });
     run(rig, "open, existing", Op::Open { path: to, how: OpenHow::default() });
+    if has_direct_io {
+        let open = Op::Open { path: dir.join("direct"), how: OpenHow { direct: true, ..CREATE } };
+        let Outcome::File(file) = run(rig, "open, creating", open) else { panic!("no file") };
+        let bufs = rig.pool.zeros_of(4096);
+        run(rig, "write, direct", Op::Write { file, pos: 0, bufs, how: WriteHow::Plain });
+    }
     run(rig, "timeout", Op::Timeout { at: Micros(0) });
     seen
 }

@@ -144,11 +144,7 @@ impl FileCall {
 
     /// True if the call may block on the device, directly or through a lock.
     pub fn may_block(&self) -> bool {
-        match self {
-            FileCall::Open { how, .. } => how.create || how.truncate,
-            FileCall::Len(_) => false,
-            _ => true,
-        }
+        !matches!(self, FileCall::Len(_))
     }
 
     pub fn run(self) -> Result<CallOutput, Errno> {

@@ -5,7 +5,7 @@
 
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 
-use crate::io::op::{Errno, FileId, Op};
+use crate::io::op::{Errno, FileId, Op, WriteHow};
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(crate) enum FdKind {
@@ -81,6 +81,12 @@ impl FileTable {
 
     pub fn kind(&self, id: FileId) -> Result<FdKind, Errno> {
         self.find(id).map(|open| open.kind).ok_or(Errno::EBADF)
+    }
+
+    /// True if a write only copies into the page cache. Direct, RWF_DSYNC and background writes may
+    /// wait for the device, so they never run on an engine's own thread.
+    pub fn is_buffered_write(&self, id: FileId, how: WriteHow) -> bool {
+        how == WriteHow::Plain && self.kind(id) != Ok(FdKind::DirectFile)
     }
 
     /// The descriptor of a file with an op in flight, even if the file was closed meanwhile.

@@ -84,7 +84,7 @@ fn on_ring(features: &Features, dir: &DirFacts) -> Vec<OpPath> {
     let truncate = if features.has_opcode("FTRUNCATE") {
         row("truncate", Path::RingWorker, worker)
     } else {
-        row("truncate", Path::Direct, "the opcode needs Linux 6.9")
+        row("truncate", Path::Pool, "the opcode needs Linux 6.9")
     };
     vec![
         row("accept", Path::RingInline, "io_uring polls the listener"),
@@ -108,7 +108,8 @@ fn on_ring(features: &Features, dir: &DirFacts) -> Vec<OpPath> {
         row("rename, unlink, mkdir", Path::RingWorker, worker),
         row("sync directory", Path::RingWorker, worker),
         row("stat", Path::RingWorker, worker),
-        row("list, file length", Path::Direct, "io_uring has no such opcode"),
+        row("list", Path::Pool, "io_uring has no such opcode"),
+        row("file length", Path::Direct, "a short call"),
         row("timeout", Path::Timer, "all timeouts share one wait"),
     ]
 }
@@ -123,12 +124,12 @@ fn on_system_calls() -> Vec<OpPath> {
         row("read", Path::Direct, "a worker thread handles page cache misses"),
         row("read ahead", Path::Pool, blocks),
         row("write, buffered", Path::Direct, "may block on dirty page throttling"),
-        row("write, direct", Path::Direct, "blocks on the device"),
+        row("write, direct", Path::Pool, blocks),
         row("flush (fdatasync)", Path::Pool, blocks),
         row(JOURNAL_COMMIT, Path::Pool, blocks),
         row("flush of many (syncfs)", Path::Pool, blocks),
         row("start write-back", Path::Pool, blocks),
-        row("open, existing", Path::Direct, "a short call on a dentry cache hit"),
+        row("open, existing", Path::Pool, blocks),
         row("open, creating", Path::Pool, blocks),
         row("close, file", Path::Pool, "closing a deleted file may take long"),
         row("close, socket", Path::Direct, "a short call"),

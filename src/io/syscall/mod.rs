@@ -23,7 +23,6 @@ use super::driver::{
 };
 use super::op::{
     Completion, Errno, FileId, IoCounters, Op, Outcome, QueueFull, Tag, Token, Wait, Waker,
-    WriteHow,
 };
 use super::sys;
 use super::{Io, OTHER_OPS_MIN};
@@ -280,8 +279,9 @@ impl Io for SyscallIo {
             | Op::Sendfile { socket, .. }
             | Op::Splice { socket, .. } => self.start_writer(socket, op, tag),
             Op::Read { .. } | Op::ReadOnce { .. } => self.start_read(op, tag),
-            // These writes may block on the device.
-            Op::Write { how, ref bufs, .. } if how != WriteHow::Plain && !bufs.is_empty() => {
+            Op::Write { file, how, ref bufs, .. }
+                if !self.files.is_buffered_write(file, how) && !bufs.is_empty() =>
+            {
                 self.start_call(op, tag)
             }
             Op::Write { .. } => self.start_write(op, tag),

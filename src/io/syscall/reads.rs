@@ -37,7 +37,8 @@ impl SyscallIo {
                 Ok(n) if (n as usize) < len && !ends_at(fd, pos + u64::from(n)) => {
                     Err(Errno::EAGAIN)
                 }
-                Err(Errno(libc::EOPNOTSUPP)) => sys::read_at(fd, spare, pos),
+                // Without the flag, as on overlayfs, any read may be a miss.
+                Err(Errno(libc::EOPNOTSUPP)) => Err(Errno::EAGAIN),
                 result => result,
             },
         };

@@ -117,6 +117,7 @@ impl UringIo {
             }
             OpState::None
             | OpState::DontCache
+            | OpState::OnWorker
             | OpState::Path(_)
             | OpState::Paths(..)
             | OpState::Dir(_) => None,

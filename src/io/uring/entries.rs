@@ -25,6 +25,8 @@ pub(super) enum OpState {
     Closing(RawFd),
     /// Marks a read with RWF_DONTCACHE. Removed if the file system rejects the flag.
     DontCache,
+    /// Marks a system call on one of the engine's worker threads.
+    OnWorker,
     /// The pipe of a splice.
     SplicePipe(SplicePipe),
 }

@@ -3,8 +3,8 @@
 //! The engine owns each op and all memory that its SQE points to until the last CQE. It reuses a
 //! file slot only when no SQE can refer to it. `order.rs` defines the order of submission.
 //!
-//! Ops without an opcode (sendfile, shutdown, list) run as system calls. So do splices and buffered
-//! writes where io_uring would punt them to an io-wq worker.
+//! Ops without an opcode run as system calls, on a worker thread if they may block. Splices, and
+//! buffered writes where io_uring would punt them to an io-wq worker, run on the engine's thread.
 
 mod busy_poll;
 mod close;
@@ -29,8 +29,7 @@ use io_uring::{opcode, squeue, types};
 use super::Io;
 use super::buffers::Window;
 use super::driver::{
-    CallOutput, FdKind, FileCall, FileTable, Inflight, PipePool, ResidencyCheck, Timers, Wake,
-    Workers, residency,
+    FdKind, FileTable, Inflight, PipePool, ResidencyCheck, Timers, Wake, Workers, residency,
 };
 use super::op::{
     Completion, Errno, FileId, IoCounters, Op, Outcome, QueueFull, Tag, Token, Wait, Waker,
@@ -100,7 +99,7 @@ const INTERNAL_ENTRIES: u32 = 8;
 /// Maximum retries after a transient error (spurious ENOMEM before Linux 6.14, EAGAIN from io-wq).
 const TRIES_MAX: u8 = 16;
 
-/// Threads for `syncfs` and read-ahead. Each is started when it is first needed.
+/// Threads for the blocking ops without an opcode. Each is started when it is first needed.
 const WORKERS_MAX: usize = 8;
 
 /// Timeout of each wait for CQEs while the engine is dropped.
@@ -361,24 +360,9 @@ impl UringIo {
         self.push(entry.user_data(token.0));
     }
 
-    /// True if the write runs as pwritev2(2) on this thread. Direct, RWF_DSYNC and background
-    /// writes never do.
+    /// True if the write runs as pwritev2(2) on this thread.
     fn writes_directly(&self, file: FileId, how: WriteHow) -> bool {
-        self.write_path == WritePath::Direct
-            && how == WriteHow::Plain
-            && self.files.kind(file) != Ok(FdKind::DirectFile)
-    }
-
-    /// Runs an op without a supported opcode as a system call.
-    fn start_call(&mut self, op: Op, tag: Tag) -> Token {
-        let call = FileCall::of(&op, &self.files);
-        self.counters.calls += 1;
-        let result = call.and_then(FileCall::run).map(|output| match output {
-            CallOutput::Ready(outcome) => outcome,
-            CallOutput::Opened(fd) => Outcome::File(self.add_file(fd, FdKind::opened_by(&op))),
-            CallOutput::Read(_) => unreachable!("reads have an entry in every kernel"),
-        });
-        self.complete_now(op, tag, result)
+        self.write_path == WritePath::Direct && self.files.is_buffered_write(file, how)
     }
 
     fn cancel(&mut self, op: Op, tag: Tag, token: Token) -> Token {
@@ -393,8 +377,8 @@ impl UringIo {
             self.finish(timer.op, timer.tag, Err(Errno::ECANCELED));
             return self.complete_now(op, tag, Ok(Outcome::Nothing));
         }
-        if matches!(slot.op, Op::Close { .. } | Op::SyncFs { .. } | Op::ReadAhead { .. }) {
-            // An interrupted close would leak the descriptor, and the others are not in the ring.
+        if matches!(slot.op, Op::Close { .. }) || matches!(slot.state, OpState::OnWorker) {
+            // An interrupted close would leak the descriptor, and a call is not in the ring.
             return self.complete_now(op, tag, Ok(Outcome::Nothing));
         }
         // ASYNC_CANCEL finds only SQEs that were submitted before it.
@@ -455,7 +439,6 @@ impl Io for UringIo {
                 self.complete_now(op, tag, result.map(|()| Outcome::Nothing))
             }
             Op::Close { file } => self.start_close(file, op, tag),
-            Op::SyncFs { file } | Op::ReadAhead { file, .. } => self.start_on_worker(file, op, tag),
             Op::ReadOnce { file, .. } => self.start_read_once(file, op, tag),
             Op::Timeout { at } => {
                 let token = self.slots.insert(Slot::new(op, tag, OpState::None));

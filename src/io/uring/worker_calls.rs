@@ -1,20 +1,27 @@
-//! Runs the slow ops that have no opcode, syncfs(2) and read-ahead, on worker threads.
+//! Runs the ops that have no opcode as system calls, on worker threads if they may block:
+//! syncfs(2), read-ahead, listings, and truncations before Linux 6.9.
 
 use super::entries::OpState;
 use super::{Slot, UringIo};
-use crate::io::driver::FileCall;
-use crate::io::op::{FileId, Op, Outcome, Tag, Token};
+use crate::io::driver::{CallOutput, FdKind, FileCall};
+use crate::io::op::{Errno, Op, Outcome, Tag, Token};
 
 impl UringIo {
-    pub(super) fn start_on_worker(&mut self, file: FileId, op: Op, tag: Tag) -> Token {
+    pub(super) fn start_call(&mut self, op: Op, tag: Tag) -> Token {
         let call = match FileCall::of(&op, &self.files) {
-            Ok(call) => call,
-            Err(errno) => return self.complete_now(op, tag, Err(errno)),
+            Ok(call) if call.may_block() => call,
+            call => {
+                self.counters.calls += 1;
+                let result = self.call_outcome(&op, call.and_then(FileCall::run));
+                return self.complete_now(op, tag, result);
+            }
         };
-        self.files.hold(file);
+        if let Some(file) = op.file() {
+            self.files.hold(file);
+        }
         self.counters.punted += 1;
         self.worker_calls += 1;
-        let token = self.slots.insert(Slot::new(op, tag, OpState::None));
+        let token = self.slots.insert(Slot::new(op, tag, OpState::OnWorker));
         self.workers.submit(token, call);
         token
     }
@@ -29,7 +36,20 @@ impl UringIo {
             if let Some(file) = slot.op.file() {
                 self.release(file);
             }
-            self.finish(slot.op, slot.tag, result.map(|_| Outcome::Nothing));
+            let result = self.call_outcome(&slot.op, result);
+            self.finish(slot.op, slot.tag, result);
         }
+    }
+
+    fn call_outcome(
+        &mut self,
+        op: &Op,
+        result: Result<CallOutput, Errno>,
+    ) -> Result<Outcome, Errno> {
+        result.map(|output| match output {
+            CallOutput::Ready(outcome) => outcome,
+            CallOutput::Opened(fd) => Outcome::File(self.add_file(fd, FdKind::opened_by(op))),
+            CallOutput::Read(_) => unreachable!("reads have an entry in every kernel"),
+        })
     }
 }
