@@ -13,6 +13,7 @@ use rustix::net::{self, sockopt};
 use rustix::pipe::{self, PipeFlags};
 
 use super::buffers::BufList;
+use super::host::kernel;
 use super::op::{Errno, OpenHow, WriteHow};
 use crate::types::{Micros, WallMs};
 
@@ -202,7 +203,15 @@ pub(crate) unsafe fn write_iovecs(
     let (at, count, flags) = (iovecs.as_ptr(), iovecs.len() as libc::c_int, write_flags(how));
     // SAFETY: the caller guarantees that the memory is readable and unchanged.
     let n = unsafe { libc::pwritev2(fd, at, count, pos as i64, flags) };
-    check_call(n).map(|n| n as u32)
+    let end = || pos + iovecs.iter().map(|one| one.iov_len as u64).sum::<u64>();
+    check_call(n).map(|n| n as u32).map_err(|errno| write_error(errno, end()))
+}
+
+/// The cause of a failed write that ends at `end`. The kernel shortens an O_DIRECT write to
+/// RLIMIT_FSIZE, and then refuses it as unaligned if that limit lies inside a sector.
+pub(crate) fn write_error(errno: Errno, end: u64) -> Errno {
+    let is_too_long = || kernel::limit(libc::RLIMIT_FSIZE).soft.is_some_and(|limit| end > limit);
+    if errno == Errno::EINVAL && is_too_long() { Errno::EFBIG } else { errno }
 }
 
 /// fallocate(2) in mode 0, which extends a shorter file.

@@ -125,6 +125,9 @@ impl UringIo {
         let n = match (&op, result) {
             // EALREADY: the target is already running and will still complete.
             (Op::Cancel { .. }, Err(Errno(libc::EALREADY))) => 0,
+            (Op::Write { pos, bufs, .. }, Err(errno)) => {
+                return Err(sys::write_error(errno, pos + bufs.len() as u64));
+            }
             (_, result) => result?,
         };
         Ok(match op {
