@@ -1,6 +1,8 @@
 //! Probes a data directory: its file system and device, whether a sync is durable there, and
 //! whether O_DIRECT works.
 
+mod bypass;
+
 use std::fs::{File, OpenOptions};
 use std::os::fd::AsRawFd;
 use std::os::linux::fs::MetadataExt;
@@ -8,11 +10,9 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use io_uring::{opcode, types};
-use rustix::fs::{AtFlags, StatxFlags};
 use serde::Serialize;
 
 use super::ext4;
-use crate::io::buffers::{BufList, Pool};
 use crate::io::host::kernel;
 use crate::io::host::mounts::{self, Mount};
 use crate::io::op::{Errno, check};
@@ -57,7 +57,7 @@ pub struct DirCheck {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct DirectIo {
-    /// True if an aligned O_DIRECT write of one block worked here.
+    /// True if O_DIRECT bypasses the page cache here, with ringlog's alignment.
     pub works: bool,
     pub why: String,
     /// Required alignment of buffers and, below, of file offsets, from STATX_DIOALIGN.
@@ -101,6 +101,11 @@ impl DirFacts {
         DirCheck { holds, why }
     }
 
+    /// Tells whether reads with RWF_DONTCACHE work here, which `--cold-reads dontcache` needs.
+    pub(crate) fn reads_uncached(&self) -> DirCheck {
+        bypass::dontcache(&self.path, &self.fs)
+    }
+
     /// Probes `dir`, which must exist, with temporary files that are unlinked once open.
     pub fn probe(dir: &Path) -> Result<DirFacts, Errno> {
         let path = dir.canonicalize().map_err(sys::errno_of)?;
@@ -114,7 +119,7 @@ impl DirFacts {
         Ok(DirFacts {
             has_journal,
             durable: durable(&mount, forgets_lengths),
-            direct: direct(&path),
+            direct: bypass::direct(&path, &mount),
             inline_writes: inline_writes(&path, &mount.fs),
             copies_on_write: ["btrfs", "zfs", "bcachefs"].contains(&mount.fs.as_str()),
             device: device_of(meta.st_dev(), &mount.source),
@@ -208,43 +213,6 @@ pub(super) fn trial_file(dir: &Path, flags: i32) -> Result<File, Errno> {
     let file = opened.map_err(sys::errno_of)?;
     removed.map_err(sys::errno_of)?;
     Ok(file)
-}
-
-fn direct(dir: &Path) -> DirectIo {
-    let file = trial_file(dir, libc::O_DIRECT).map_err(|errno| format!("O_DIRECT: {errno}"));
-    let (memory_align, offset_align) = file.as_ref().map_or((None, None), dio_align);
-    let failure = file.map_or_else(Some, |file| {
-        too_coarse(memory_align, offset_align).or_else(|| write_block(&file).err())
-    });
-    let works = failure.is_none();
-    let why = failure.unwrap_or_else(|| format!("an aligned write of {DIRECT_ALIGN} bytes worked"));
-    DirectIo { works, why, memory_align, offset_align }
-}
-
-fn write_block(file: &File) -> Result<(), String> {
-    let block = Pool::new(0).copied_past_bound(&[0; DIRECT_ALIGN as usize]);
-    match sys::write_at(file.as_raw_fd(), &BufList::of(block), 0, &mut Vec::new()) {
-        Ok(DIRECT_ALIGN) => Ok(()),
-        Ok(n) => Err(format!("an aligned write stopped after {n} bytes")),
-        Err(errno) => Err(format!("an aligned write failed: {errno}")),
-    }
-}
-
-/// Returns an explanation if the device needs a larger alignment than [`DIRECT_ALIGN`].
-fn too_coarse(memory: Option<u32>, offset: Option<u32>) -> Option<String> {
-    let wanted = memory.max(offset).filter(|align| *align > DIRECT_ALIGN)?;
-    Some(format!("the device needs an alignment of {wanted} bytes, ringlog uses {DIRECT_ALIGN}"))
-}
-
-/// The buffer and offset alignment from STATX_DIOALIGN. Zero (no direct I/O) becomes `None`: the
-/// test write will show that.
-fn dio_align(file: &File) -> (Option<u32>, Option<u32>) {
-    let stat = rustix::fs::statx(file, c"", AtFlags::EMPTY_PATH, StatxFlags::DIOALIGN);
-    let stat = stat.ok().filter(|stat| stat.stx_mask & StatxFlags::DIOALIGN.bits() != 0);
-    let nonzero = |align: u32| (align != 0).then_some(align);
-    stat.map_or((None, None), |stat| {
-        (nonzero(stat.stx_dio_mem_align), nonzero(stat.stx_dio_offset_align))
-    })
 }
 
 /// Submits some writes and checks whether an io-wq worker appears. On XFS a worker proves nothing:
@@ -374,37 +342,6 @@ mod tests {
             assert_eq!(durable(&mount(fs, options), false).holds, holds, "{fs} {options:?}");
         }
         assert!(!durable(&mount("ext4", &["rw"]), true).holds, "no journal, an older kernel");
-    }
-
-    /// Sectors of 512 and 4096 bytes fit, and larger ones are refused with the reason. If the
-    /// kernel does not tell the size, the trial write decides.
-    #[test]
-    fn sectors_of_4096_bytes_fit_and_larger_ones_are_told() {
-        for sector in [None, Some(512), Some(4096)] {
-            assert_eq!(too_coarse(Some(4), sector), None);
-            assert_eq!(too_coarse(sector, sector), None);
-        }
-        for (memory, offset) in [(Some(512), Some(16384)), (Some(8192), None)] {
-            let why = too_coarse(memory, offset).unwrap();
-            assert!(why.contains("16384") || why.contains("8192"), "{why}");
-            assert!(why.contains("4096"), "{why}");
-        }
-    }
-
-    /// The reported O_DIRECT support matches an actual write, here and on tmpfs.
-    #[test]
-    fn direct_io_is_tried_in_each_directory() {
-        let dir = tempfile::tempdir().unwrap();
-        for path in [dir.path(), Path::new("/dev/shm")] {
-            let Ok(facts) = DirFacts::probe(path) else { continue };
-            let opened = trial_file(path, libc::O_DIRECT);
-            let block = Pool::new(4096).copied(&[0; 4096]).unwrap();
-            let wrote = opened.and_then(|file| {
-                sys::write_at(file.as_raw_fd(), &BufList::of(block), 0, &mut Vec::new())
-            });
-            assert_eq!(facts.direct.works, wrote == Ok(4096), "{:?}", facts.direct);
-            assert!(!facts.direct.why.is_empty());
-        }
     }
 
     #[test]

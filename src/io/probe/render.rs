@@ -68,6 +68,9 @@ fn directory(out: &mut String, dir: &DirFacts) {
     if let (Some(memory), Some(offset)) = (dir.direct.memory_align, dir.direct.offset_align) {
         line(out, "direct alignment", &format!("memory {memory}, offset {offset}"));
     }
+    let dontcache = dir.reads_uncached();
+    let works = if dontcache.holds { "works" } else { "does not work" };
+    line(out, "dontcache reads", &format!("{works}: {}", dontcache.why));
     let journal = dir.suits_journal();
     let method = if journal.holds { "journal for several partitions" } else { "fdatasync" };
     line(out, "flush method", &format!("{method}: {}", journal.why));
