@@ -229,22 +229,24 @@ fn serve(
             return Ok(());
         }
     }
-    let mut io = SyscallIo::new(SyscallOptions::inline())
-        .map_err(|e| RunError::Engine(format!("the control thread's engine: {e}")))?;
+    let mut io = control_engine()?;
     let mut blocking = BlockingFs::new(&mut io, Pool::new(64 << 20));
     let (data_dirs, topics) = DataDirs::open_locked(&mut blocking, &config)?;
     let dirs = probe(&data_dirs);
+    log_guarantee(&config, &dirs);
     let store_counters = remote.as_ref().map(|it| Arc::clone(it.counters())).unwrap_or_default();
     let downloader = Downloader::start(&config, data_dirs.first(), &store_counters)?;
-
     let (results, mut calibration) =
         calibration::load(&mut blocking, &config, chosen.kind, data_dirs.first(), dirs.first());
     config.storage = Storage::choose(&config, &dirs, kernel::running(), &results);
-    let write_path = write_path::choose(config.write_path, chosen.kind, &dirs);
-    log_guarantee(&config, &dirs);
-    let polls_busily = busy_poll::choose(config.busy_poll, chosen.kind);
-    let tuning = ShardTuning { write_path, polls_busily, descriptors, rates: results.fetch };
-    let mut threads = start_shards(&config, &mut chosen, tuning, certificates.as_ref(), &sender)?;
+    let tuning = ShardTuning {
+        write_path: write_path::choose(config.write_path, chosen.kind, &dirs),
+        polls_busily: busy_poll::choose(config.busy_poll, chosen.kind),
+        descriptors,
+        rates: results.fetch,
+        io_locks: data_dirs.io_locks(),
+    };
+    let mut threads = start_shards(&config, &mut chosen, &tuning, certificates.as_ref(), &sender)?;
     let (addresses, mailboxes) = (threads.addresses.clone(), threads.mailboxes.clone());
     let downloads = downloader.as_ref().map(Downloader::link);
     threads.begin_serving(&config, hello(&config, &chosen, &data_dirs, &addresses), downloads);
@@ -301,6 +303,11 @@ fn step(
     true
 }
 
+fn control_engine() -> Result<SyscallIo, RunError> {
+    SyscallIo::new(SyscallOptions::inline())
+        .map_err(|e| RunError::Engine(format!("the control thread's engine: {e}")))
+}
+
 fn start_uploader(
     control: &mut Control<SyscallIo>,
     monitor: &Option<RemoteMonitor>,
@@ -324,7 +331,7 @@ fn start_uploader(
 fn start_shards(
     config: &ServerConfig,
     chosen: &mut EngineChoice,
-    tuning: ShardTuning,
+    tuning: &ShardTuning,
     certificates: Option<&Certificates>,
     sender: &SyncSender<FromShard>,
 ) -> Result<ShardThreads, RunError> {

@@ -1,8 +1,10 @@
 //! The shard threads. Each pins itself to a core, creates its I/O engine and listeners, and runs
 //! its event loop until shutdown.
 
+use std::fs::File;
 use std::net::SocketAddr;
 use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
@@ -37,12 +39,14 @@ const BIND_RETRY_TIMEOUT: Duration = Duration::from_secs(2);
 const BIND_RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The choices that startup made for all shards.
-#[derive(Copy, Clone)]
+#[derive(Clone)]
 pub(super) struct ShardTuning {
     pub write_path: WritePath,
     pub polls_busily: bool,
     pub descriptors: DescriptorBudget,
     pub rates: Option<SendRates>,
+    /// The I/O locks of the data directories.
+    pub io_locks: Vec<Arc<File>>,
 }
 
 /// A shard thread's report that its engine and listeners exist.
@@ -70,7 +74,7 @@ impl ShardThreads {
     pub fn start(
         config: &ServerConfig,
         chosen: &EngineChoice,
-        tuning: ShardTuning,
+        tuning: &ShardTuning,
         certificates: Option<&Certificates>,
         control: &SyncSender<FromShard>,
     ) -> Result<ShardThreads, RunError> {
@@ -85,7 +89,7 @@ impl ShardThreads {
                 core,
                 config: config.clone(),
                 kind: chosen.kind,
-                tuning,
+                tuning: tuning.clone(),
                 security: threads.logins.link(shard),
                 control: control.clone(),
                 ready,
@@ -196,6 +200,9 @@ impl ShardThread {
             Ok(io) => io,
             Err(error) => return self.report_engine_error(&error.to_string()),
         };
+        if let Err(errno) = io.hold_locks(&self.tuning.io_locks) {
+            return self.report_engine_error(&format!("io_uring_register: {errno}"));
+        }
         if self.tuning.polls_busily {
             io.enable_busy_poll();
         }

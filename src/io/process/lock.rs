@@ -6,12 +6,18 @@
 //!
 //! Kafka takes a POSIX record lock, ringlog an open file description (OFD) lock. That conflicts
 //! with Kafka's lock and, unlike a POSIX lock, also with a second lock in the same process.
+//!
+//! ringlog locks the file in two parts. The *process lock* on its first byte ends with the process.
+//! The *I/O lock* on the rest is also held by each ring, which the kernel frees only after its last
+//! operation. A killed process does not wait for its ring's O_DIRECT writes, and one that landed
+//! after the next start's recovery would destroy acked records.
 
 use std::fs::{File, OpenOptions};
 use std::os::fd::AsRawFd;
 use std::os::linux::fs::MetadataExt;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use crate::io::op::Errno;
@@ -19,9 +25,19 @@ use crate::io::sys::errno_of;
 
 pub const LOCK_FILE: &str = ".lock";
 
-/// Retries of a held lock. A killed server keeps its files until the kernel has torn down its ring.
+/// Retries of a held lock. A killed server keeps its files until all its threads have exited.
 const RETRIES: u32 = 5;
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
+
+/// The byte ranges of the two locks. A length of 0 means "to the end of the file".
+#[derive(Copy, Clone)]
+struct LockRange {
+    start: i64,
+    len: i64,
+}
+
+const PROCESS_LOCK: LockRange = LockRange { start: 0, len: 1 };
+const IO_LOCK: LockRange = LockRange { start: 1, len: 0 };
 
 /// The behaviour on a file system without file locks.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -56,10 +72,12 @@ fn holder_text(holder: Option<u32>) -> String {
 #[derive(Debug)]
 pub struct DirLock {
     file: File,
-    is_locked: bool,
+    /// The open file description with the I/O lock. `None` on a file system without locks.
+    io_lock: Option<Arc<File>>,
 }
 
 impl DirLock {
+    /// Fails if a process has the directory. If only a dead one's I/O is left, waits for its end.
     pub fn acquire(dir: &Path, without_locks: WithoutLocks) -> Result<DirLock, LockError> {
         DirLock::acquire_with(dir, without_locks, || std::thread::sleep(RETRY_PAUSE))
     }
@@ -73,20 +91,21 @@ impl DirLock {
         let path = dir.join(LOCK_FILE);
         let failed = |errno| LockError::Failed { path: path.clone(), errno };
         loop {
-            let opened =
-                OpenOptions::new().read(true).write(true).create(true).truncate(false).open(&path);
-            let file = opened.map_err(|error| failed(errno_of(error)))?;
-            match lock_with_retries(&file, &mut pause) {
+            let (file, io_lock) = (open(&path).map_err(failed)?, open(&path).map_err(failed)?);
+            match lock_with_retries(&file, PROCESS_LOCK, &mut pause) {
                 // A stopping broker has unlinked the file, so this lock excludes nobody: reopen.
-                Ok(()) if !is_linked(&file, &path) => {}
-                Ok(()) => return Ok(DirLock { file, is_locked: true }),
+                Ok(()) if !is_linked(&file, &path) || !is_linked(&io_lock, &path) => {}
+                Ok(()) => {
+                    await_io_lock(&io_lock, dir, &mut pause).map_err(failed)?;
+                    return Ok(DirLock { file, io_lock: Some(Arc::new(io_lock)) });
+                }
                 Err(Errno::EAGAIN | Errno::EACCES) => {
                     let holder = holder_of(&file);
                     return Err(LockError::Held { dir: dir.to_path_buf(), holder });
                 }
                 Err(errno) if is_unsupported(errno) => {
                     return match without_locks {
-                        WithoutLocks::Proceed => Ok(DirLock { file, is_locked: false }),
+                        WithoutLocks::Proceed => Ok(DirLock { file, io_lock: None }),
                         WithoutLocks::Refuse => {
                             Err(LockError::Unsupported { dir: dir.to_path_buf(), errno })
                         }
@@ -99,7 +118,12 @@ impl DirLock {
 
     /// False if the file system has no locks and [`WithoutLocks::Proceed`] was given.
     pub fn is_locked(&self) -> bool {
-        self.is_locked
+        self.io_lock.is_some()
+    }
+
+    /// The file that each ring must hold which writes to the directory.
+    pub(crate) fn io_lock(&self) -> Option<Arc<File>> {
+        self.io_lock.clone()
     }
 
     /// The open lock file.
@@ -108,16 +132,35 @@ impl DirLock {
     }
 }
 
-/// True if a ringlog process holds the lock of `dir`, and for longer than a killed one would.
+fn open(path: &Path) -> Result<File, Errno> {
+    let mut options = OpenOptions::new();
+    options.read(true).write(true).create(true).truncate(false).open(path).map_err(errno_of)
+}
+
+/// Takes the I/O lock. The caller has the process lock, so only a dead process can have this one.
+fn await_io_lock(file: &File, dir: &Path, pause: impl FnMut()) -> Result<(), Errno> {
+    match lock_with_retries(file, IO_LOCK, pause) {
+        Err(Errno::EAGAIN | Errno::EACCES) => tracing::warn!(
+            "{}: waiting until the kernel has completed the I/O of a killed server, which could \
+             overwrite recovered records. If this lasts, a drive hangs: see the kernel's log",
+            dir.display()
+        ),
+        result => return result,
+    }
+    loop {
+        match set_lock(file, IO_LOCK, libc::F_OFD_SETLKW) {
+            Err(Errno::EINTR) => {}
+            result => return result,
+        }
+    }
+}
+
+/// True if a ringlog process holds the lock of `dir`.
 pub(crate) fn is_held_by_ringlog(dir: &Path) -> bool {
     let mut options = OpenOptions::new();
     let opened = options.read(true).custom_flags(libc::O_NONBLOCK).open(dir.join(LOCK_FILE));
     // An OFD lock has no pid.
-    let is_held = || opened.as_ref().is_ok_and(|file| pid_of_lock(file) == Some(-1));
-    is_held() && {
-        std::thread::sleep(RETRIES * RETRY_PAUSE);
-        is_held()
-    }
+    opened.is_ok_and(|file| pid_of_lock(&file) == Some(-1))
 }
 
 /// True if `path` still refers to the open file.
@@ -130,10 +173,10 @@ fn is_unsupported(errno: Errno) -> bool {
     matches!(errno, Errno(libc::ENOLCK | libc::ENOSYS | libc::EOPNOTSUPP) | Errno::EINVAL)
 }
 
-fn lock_with_retries(file: &File, mut pause: impl FnMut()) -> Result<(), Errno> {
+fn lock_with_retries(file: &File, range: LockRange, mut pause: impl FnMut()) -> Result<(), Errno> {
     let mut tries = 0;
     loop {
-        match set_lock(file) {
+        match set_lock(file, range, libc::F_OFD_SETLK) {
             Err(Errno::EAGAIN | Errno::EACCES) if tries < RETRIES => {
                 tries += 1;
                 pause();
@@ -144,29 +187,28 @@ fn lock_with_retries(file: &File, mut pause: impl FnMut()) -> Result<(), Errno> 
     }
 }
 
-/// An exclusive lock on the whole file.
-fn whole_file_lock() -> libc::flock {
+fn exclusive_lock(range: LockRange) -> libc::flock {
     libc::flock {
         l_type: libc::F_WRLCK as libc::c_short,
         l_whence: libc::SEEK_SET as libc::c_short,
-        l_start: 0,
-        l_len: 0,
+        l_start: range.start,
+        l_len: range.len,
         l_pid: 0,
     }
 }
 
-fn set_lock(file: &File) -> Result<(), Errno> {
-    let lock = whole_file_lock();
+fn set_lock(file: &File, range: LockRange, command: libc::c_int) -> Result<(), Errno> {
+    let lock = exclusive_lock(range);
     // SAFETY: `lock` is a local of the type the command reads.
-    match unsafe { libc::fcntl(file.as_raw_fd(), libc::F_OFD_SETLK, &lock) } {
+    match unsafe { libc::fcntl(file.as_raw_fd(), command, &lock) } {
         0 => Ok(()),
         _ => Err(Errno::last()),
     }
 }
 
-/// The `l_pid` of the lock that another holds on the file, if there is one.
+/// The `l_pid` of the process lock, if another holds it.
 fn pid_of_lock(file: &File) -> Option<libc::pid_t> {
-    let mut lock = whole_file_lock();
+    let mut lock = exclusive_lock(PROCESS_LOCK);
     // SAFETY: `lock` is a local of the type the command reads and fills.
     let result = unsafe { libc::fcntl(file.as_raw_fd(), libc::F_OFD_GETLK, &mut lock) };
     (result == 0 && lock.l_type != libc::F_UNLCK as libc::c_short).then_some(lock.l_pid)
@@ -185,7 +227,7 @@ fn holder_of(file: &File) -> Option<u32> {
         .find(|pid| holds_lock_on(*pid, inode))
 }
 
-/// Searches a process's fdinfo for `lock: 1: OFDLCK ADVISORY WRITE -1 fe:00:<inode> 0 EOF`.
+/// Searches a process's fdinfo for `lock: 1: OFDLCK ADVISORY WRITE -1 fe:00:<inode> 0 0`.
 fn holds_lock_on(pid: u32, inode: u64) -> bool {
     let infos = std::fs::read_dir(format!("/proc/{pid}/fdinfo")).into_iter().flatten().flatten();
     let ours = format!(":{inode} ");
@@ -218,7 +260,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join(LOCK_FILE);
         let kafka = File::create(&path).unwrap();
-        let posix = whole_file_lock();
+        let posix = exclusive_lock(LockRange { start: 0, len: 0 });
         // SAFETY: `posix` is a local of the type the command reads.
         assert_eq!(unsafe { libc::fcntl(kafka.as_raw_fd(), libc::F_SETLK, &posix) }, 0);
         let error = DirLock::acquire(dir.path(), WithoutLocks::Refuse).unwrap_err();

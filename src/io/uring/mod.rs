@@ -19,6 +19,7 @@ mod wait;
 mod worker_calls;
 
 use std::collections::VecDeque;
+use std::fs::File;
 use std::net::SocketAddr;
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::sync::Arc;
@@ -218,6 +219,14 @@ impl UringIo {
     /// arrive singly and in quick succession. This trades CPU time for a lone client's latency.
     pub fn enable_busy_poll(&mut self) {
         self.busy_poll.turn_on();
+    }
+
+    /// Keeps these files, and so their locks, until the ring's last operation has ended, even if
+    /// the process is killed. Call this once, before any file is opened.
+    pub(crate) fn hold_locks(&mut self, locks: &[Arc<File>]) -> Result<(), Errno> {
+        assert!(self.fixed.is_empty(), "a slot for a lock may be taken");
+        let fds: Vec<_> = locks.iter().map(|file| file.as_raw_fd()).collect();
+        if fds.is_empty() { Ok(()) } else { self.ring.hold_files(&fds) }
     }
 
     /// The io_uring_setup flags that the kernel accepted.

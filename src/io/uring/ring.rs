@@ -9,6 +9,7 @@ use io_uring::{IoUring, Probe, squeue};
 use super::setup::{self, RingSize, SetupError, SetupFlags};
 use crate::io::host::kernel::{self, Version};
 use crate::io::op::Errno;
+use crate::io::sys::errno_of;
 
 /// Fixed files are used from this kernel on. On older ones, any pending receive on the ring delayed
 /// the release of a closed socket: the peer saw the close late, and a listener's port stayed bound.
@@ -64,8 +65,9 @@ pub(crate) struct Ring {
     /// The ring's registered index if `enter_flags` has ENTER_REGISTERED_RING, else its descriptor.
     enter_fd: i32,
     enter_flags: u32,
-    /// Size of the fixed file table; 0 if there is none.
+    /// The slots of the fixed file table that SQEs may use; 0 if there are none.
     fixed_files: u32,
+    has_file_table: bool,
 }
 
 impl Ring {
@@ -94,6 +96,7 @@ impl Ring {
             flags,
             probe,
             fixed_files,
+            has_file_table: fixed_files > 0,
         })
     }
 
@@ -127,6 +130,22 @@ impl Ring {
         slot < self.fixed_files && self.uring.submitter().register_files_update(slot, &[fd]).is_ok()
     }
 
+    /// Keeps files open for the ring's lifetime, in the last slots of its table. Call this once,
+    /// before any other file is registered.
+    pub fn hold_files(&mut self, fds: &[RawFd]) -> Result<(), Errno> {
+        let submitter = self.uring.submitter();
+        if self.has_file_table {
+            let first =
+                self.fixed_files.checked_sub(fds.len() as u32).ok_or(Errno(libc::EMFILE))?;
+            submitter.register_files_update(first, fds).map_err(errno_of)?;
+            self.fixed_files = first;
+        } else {
+            submitter.register_files(fds).map_err(errno_of)?;
+            self.has_file_table = true;
+        }
+        Ok(())
+    }
+
     /// Unregisters a fixed file, so that closing its descriptor closes the file.
     pub fn unregister_file(&self, slot: u32) {
         let removed = self.uring.submitter().register_files_update(slot, &[-1]);
@@ -136,7 +155,7 @@ impl Ring {
     /// Unregisters all fixed files. Ring teardown is asynchronous and would keep a listener's port
     /// bound for a while.
     pub fn unregister_files(&mut self) {
-        if self.fixed_files > 0 {
+        if std::mem::take(&mut self.has_file_table) {
             self.fixed_files = 0;
             // On failure, the kernel releases the files at teardown.
             let _ = self.uring.submitter().unregister_files();

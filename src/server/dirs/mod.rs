@@ -48,7 +48,7 @@ pub struct Dir {
     loaded: Option<LoadedDir>,
     failed: Option<String>,
     partition_count: usize,
-    _lock: Option<DirLock>,
+    lock: Option<DirLock>,
 }
 
 impl Dir {

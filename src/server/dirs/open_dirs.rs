@@ -10,7 +10,9 @@
 //! - a lack of file descriptors or memory, which says nothing about the directory.
 
 use std::collections::HashSet;
+use std::fs::File;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use uuid::Uuid;
 
@@ -55,6 +57,11 @@ impl DataDirs {
             if config.allow_unlocked { WithoutLocks::Proceed } else { WithoutLocks::Refuse };
         let mut lock = |dir: &Path| DirLock::acquire(dir, without).map(Some);
         DataDirs::open(b, &config.data_dirs, &mut lock)
+    }
+
+    /// The files that each shard's ring must hold: see [`DirLock`].
+    pub(crate) fn io_locks(&self) -> Vec<Arc<File>> {
+        self.dirs.iter().filter_map(|dir| dir.lock.as_ref()?.io_lock()).collect()
     }
 
     /// Locks and reads the directories, and initializes new ones. Removes the clean-shutdown
@@ -107,7 +114,7 @@ impl DataDirs {
             MetaState::Known(meta) => self.load(b, &path, Some(&meta))?,
         };
         let mut dir =
-            Dir { path, number: None, loaded: None, failed: None, partition_count: 0, _lock: lock };
+            Dir { path, number: None, loaded: None, failed: None, partition_count: 0, lock };
         match read {
             Ok(loaded) => {
                 self.check_unique_id(&dir.path, loaded.id())?;
