@@ -26,7 +26,7 @@ use super::remote::upload::{self, UploadParams, Uploader};
 use super::shard_threads::{ShardThreads, ShardTuning};
 use super::tuning::calibration;
 use super::tuning::descriptors::DescriptorBudget;
-use super::tuning::{busy_poll, write_path};
+use super::tuning::{busy_poll, cold_reads, write_path};
 use crate::access::SharedRules;
 use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
@@ -244,9 +244,11 @@ fn serve(
         polls_busily: busy_poll::choose(config.busy_poll, chosen.kind),
         descriptors,
         rates: results.fetch,
+        cold_reads: cold_reads::choose(config.cold_reads, config.storage.is_direct(), &dirs),
         io_locks: data_dirs.io_locks(),
     };
     let mut threads = start_shards(&config, &mut chosen, &tuning, certificates.as_ref(), &sender)?;
+    config.storage = config.storage.note_ineffective(&config, chosen.kind, tuning.cold_reads);
     let (addresses, mailboxes) = (threads.addresses.clone(), threads.mailboxes.clone());
     let downloads = downloader.as_ref().map(Downloader::link);
     threads.begin_serving(&config, hello(&config, &chosen, &data_dirs, &addresses), downloads);

@@ -9,7 +9,7 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use super::config::{ColdReadsFlag, ServerConfig, ValidateFlag};
+use super::config::{ServerConfig, ValidateFlag};
 use super::error::RunError;
 use super::login::{Certificates, LoginThreads};
 use super::tuning::descriptors::DescriptorBudget;
@@ -45,6 +45,7 @@ pub(super) struct ShardTuning {
     pub polls_busily: bool,
     pub descriptors: DescriptorBudget,
     pub rates: Option<SendRates>,
+    pub cold_reads: ColdReads,
     /// The I/O locks of the data directories.
     pub io_locks: Vec<Arc<File>>,
 }
@@ -180,7 +181,9 @@ impl ShardThread {
         let pool = Pool::new(self.config.shard_memory_bytes);
         let pipes_max = self.tuning.descriptors.pipes_per_shard();
         let options = SyscallOptions::for_sockets(self.tuning.descriptors.connections_per_shard);
-        match SyscallIo::new(SyscallOptions { pipes_max, ..options }) {
+        // Each direct write in flight takes a thread, and must leave some for reads and flushes.
+        let workers_max = options.workers_max + self.config.storage.direct_writes_max();
+        match SyscallIo::new(SyscallOptions { pipes_max, workers_max, ..options }) {
             Ok(io) => self.serve(io, pool),
             Err(errno) => self.report_engine_error(&format!("system calls: {errno}")),
         }
@@ -240,10 +243,7 @@ impl ShardThread {
             id: self.id,
             fetch: FetchConfig {
                 forced_path: config.fetch_path.forced(),
-                cold_reads: match config.cold_reads {
-                    ColdReadsFlag::Cached => ColdReads::Cached,
-                    ColdReadsFlag::Dontcache => ColdReads::Dontcache,
-                },
+                cold_reads: self.tuning.cold_reads,
                 rates: self.tuning.rates,
                 has_send_zc: self.kind != EngineKind::Syscall,
             },

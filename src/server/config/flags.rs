@@ -30,7 +30,8 @@ pub enum EngineFlag {
 pub enum ColdReadsFlag {
     /// Keep the pages, and read ahead
     Cached,
-    /// Drop the pages after use (RWF_DONTCACHE), so that they evict no hot data; needs Linux 6.14
+    /// Drop the pages after use (RWF_DONTCACHE), so that they evict no hot data; needs XFS on Linux
+    /// 6.16 or ext4 on 6.17
     Dontcache,
 }
 

@@ -1,15 +1,17 @@
 //! Chooses the write method from the settings and the probed file systems: buffered I/O or
 //! `O_DIRECT`, preallocation, and flush method.
 
-use super::{FlushMethodFlag, ServerConfig};
+use super::{ColdReadsFlag, FlushMethodFlag, IoFlag, ServerConfig, WritePathFlag};
+use crate::io::engine::EngineKind;
 use crate::io::host::kernel::{self, Version};
 use crate::io::probe::DirFacts;
 use crate::io::probe::ProbeResults;
+use crate::io::send_path::SendPath;
 use crate::log::LogConfig;
 use crate::policy::flush::FlushMethod;
 use crate::policy::prealloc::Prealloc;
 use crate::server::tuning::{direct_io, flush_method, prealloc};
-use crate::shard::JournalConfig;
+use crate::shard::{ColdReads, JournalConfig};
 
 /// Maximum `O_DIRECT` writes in flight per log.
 const DIRECT_WRITES_MAX: usize = 16;
@@ -28,6 +30,8 @@ pub struct Storage {
     flushes_commits: bool,
     grows_durably: bool,
     flushes_together: bool,
+    /// The flags that ask for a method which this machine or another setting rules out.
+    ineffective: [Option<&'static str>; 5],
 }
 
 impl Storage {
@@ -53,7 +57,44 @@ impl Storage {
                 .is_some_and(|dir| flush_method::flushes_commits(dir, measured)),
             grows_durably: dirs.iter().all(|dir| flush_method::grows_durably(dir, kernel)),
             flushes_together: flush_method::may_flush_together(config.flush_method, dirs, kernel),
+            ineffective: Default::default(),
         }
+    }
+
+    /// Compares the flags with all choices. The greeting names those that are not in effect, so
+    /// that no benchmark measures another method under their name.
+    pub(crate) fn note_ineffective(
+        self,
+        config: &ServerConfig,
+        engine: EngineKind,
+        cold_reads: ColdReads,
+    ) -> Storage {
+        let lacks_ring = engine == EngineKind::Syscall;
+        let fetch_path = config.fetch_path.forced();
+        let is_send_zc = fetch_path == Some(SendPath::SendZc);
+        let is_ring = config.write_path == WritePathFlag::Ring;
+        if lacks_ring && (is_send_zc || is_ring) {
+            tracing::warn!("--fetch-path send-zc and --write-path ring need the engine uring");
+        }
+        let lacks_cache = self.direct && fetch_path.is_some_and(SendPath::uses_page_cache);
+        let is_cached = cold_reads == ColdReads::Cached;
+        let flags = [
+            ("--io", config.io == IoFlag::Direct && !self.direct),
+            ("--prealloc", !config.prealloc.is_met_by(self.prealloc)),
+            ("--write-path", lacks_ring && is_ring),
+            ("--fetch-path", lacks_cache || lacks_ring && is_send_zc),
+            ("--cold-reads", config.cold_reads == ColdReadsFlag::Dontcache && is_cached),
+        ];
+        Storage { ineffective: flags.map(|(flag, is_ignored)| is_ignored.then_some(flag)), ..self }
+    }
+
+    pub(crate) fn is_direct(&self) -> bool {
+        self.direct
+    }
+
+    /// The most `O_DIRECT` writes that a log has in flight.
+    pub(crate) fn direct_writes_max(&self) -> usize {
+        if self.direct { DIRECT_WRITES_MAX } else { 0 }
     }
 
     /// Version 0.2.0 adjusted the choice to measurements here.
@@ -72,7 +113,9 @@ impl Storage {
 
     /// The server's description in the Hello response.
     pub fn greeting(&self) -> String {
-        format!("ringlog {}; {}", env!("CARGO_PKG_VERSION"), self.text())
+        let flags: Vec<&str> = self.ineffective.into_iter().flatten().collect();
+        let lead = if flags.is_empty() { "" } else { "; not in effect: " };
+        format!("ringlog {}; {}{lead}{}", env!("CARGO_PKG_VERSION"), self.text(), flags.join(", "))
     }
 
     fn text(&self) -> String {

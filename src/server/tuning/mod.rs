@@ -3,6 +3,7 @@
 
 pub mod busy_poll;
 pub mod calibration;
+pub(crate) mod cold_reads;
 pub mod descriptors;
 pub mod direct_io;
 pub mod fetch_path;

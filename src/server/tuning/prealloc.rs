@@ -28,24 +28,39 @@ pub enum PreallocFlag {
 /// Zero-fill speeds up each flush but costs bandwidth, so it pays only for flushes below this size.
 const WORTH_BELOW: u64 = 96 << 10;
 
+impl PreallocFlag {
+    fn method(self) -> Prealloc {
+        match self {
+            PreallocFlag::Auto => Prealloc::Auto { worth_below: WORTH_BELOW },
+            PreallocFlag::None => Prealloc::None,
+            PreallocFlag::Fallocate => Prealloc::Fallocate,
+            PreallocFlag::Zero => Prealloc::Zero,
+            PreallocFlag::Recycle => Prealloc::Recycle,
+        }
+    }
+
+    pub(crate) fn is_met_by(self, chosen: Prealloc) -> bool {
+        self == PreallocFlag::Auto || self.method() == chosen
+    }
+}
+
 pub(crate) fn choose(flag: PreallocFlag, dirs: &[DirFacts], direct: bool) -> Prealloc {
     // A copy-on-write file system never overwrites in place, so preallocation is useless.
-    let copies = dirs.iter().find(|facts| facts.copies_on_write);
-    if let Some(facts) = copies.filter(|_| flag != PreallocFlag::None) {
-        log("prealloc", "none", &format!("{} is copy-on-write", facts.fs));
+    if let Some(facts) = dirs.iter().find(|facts| facts.copies_on_write) {
+        let why = format!("{} is copy-on-write", facts.fs);
+        if !flag.is_met_by(Prealloc::None) {
+            tracing::warn!("--prealloc has no effect: {why}");
+        }
+        log("prealloc", "none", &why);
         return Prealloc::None;
     }
     let method = match flag {
-        PreallocFlag::Auto => Prealloc::Auto { worth_below: WORTH_BELOW },
-        PreallocFlag::None => Prealloc::None,
-        PreallocFlag::Fallocate => Prealloc::Fallocate,
-        PreallocFlag::Zero => Prealloc::Zero,
         // A buffered write to part of a recycled block would have to read that block first.
         PreallocFlag::Recycle if !direct => {
             tracing::warn!("--prealloc recycle needs --io direct; using zero");
             Prealloc::Zero
         }
-        PreallocFlag::Recycle => Prealloc::Recycle,
+        flag => flag.method(),
     };
     log("prealloc", &text(method, direct), CONFIGURED);
     method
