@@ -278,10 +278,21 @@ fn serve(
     drop((calibrating, cleaner));
     threads.join();
     drop(downloader);
+    finish(&control, uploader)
+}
+
+/// Uploads the last records, and decides the exit code of a server whose shards have ended.
+fn finish(control: &Control<SyscallIo>, uploader: Option<Uploader>) -> Result<(), RunError> {
     // After a failure the bucket stays at its last cut, because some logs can no longer be read.
     control.failure().map_or(Ok(()), |why| Err(RunError::Failed(why)))?;
-    // Dropping `control` releases the directory locks.
-    uploader.map_or(Ok(()), |it| it.finish(control.inventory(0)).map_err(RunError::Failed))
+    uploader.map_or(Ok(()), |it| it.finish(control.inventory(0)).map_err(RunError::Failed))?;
+    match control.unflushed_partitions() {
+        0 => Ok(()),
+        count => Err(RunError::Failed(format!(
+            "the stop was not clean: {count} partitions could not be flushed and closed, for the \
+             reasons in the log. The next start recovers them"
+        ))),
+    }
 }
 
 /// Waits for messages or a timer, and handles them. Returns false if all senders are gone.

@@ -67,7 +67,7 @@ impl<I: Io> Shard<I> {
 
     fn next_deadline(&mut self) -> Micros {
         let stop = match self.lifecycle {
-            Lifecycle::Stopping { deadline } => deadline,
+            Lifecycle::Stopping { deadline, .. } => deadline,
             _ => Micros::NEVER,
         };
         self.partitions

@@ -116,6 +116,8 @@ enum Lifecycle {
     /// No requests are read; partitions close and the last responses are sent.
     Stopping {
         deadline: Micros,
+        /// The stop timeout has passed, and `deadline` is that of the closed connections' I/O.
+        is_late: bool,
     },
     Ended,
 }

@@ -1,5 +1,5 @@
 //! Graceful shutdown: no new requests, every partition flushes and closes, the last responses are
-//! sent.
+//! sent. Only connections have a deadline; the logs take as long as the disk needs.
 
 use super::mailbox::FromShard;
 use super::{Lifecycle, Shard};
@@ -15,24 +15,32 @@ impl<I: Io> Shard<I> {
             return;
         }
         let now = self.events.now();
-        self.lifecycle = Lifecycle::Stopping { deadline: now.plus(self.config.stop_timeout) };
+        let deadline = now.plus(self.config.stop_timeout);
+        self.lifecycle = Lifecycle::Stopping { deadline, is_late: false };
         self.connections.stop();
         self.fetches.cancel_waiting();
         self.partitions.stop(self.config.files_max, now);
     }
 
-    /// Ends the shard once every partition is closed and every response is sent, or on timeout.
+    /// Ends the shard once every partition is closed, and every response is sent or given up.
     pub(super) fn step_stop(&mut self) {
-        let Lifecycle::Stopping { deadline } = self.lifecycle else { return };
-        let now = self.events.now();
-        let is_late = now >= deadline;
-        if !is_late && !self.partitions.all_closed() {
+        let Lifecycle::Stopping { deadline, is_late } = self.lifecycle else { return };
+        let (now, are_logs_closed) = (self.events.now(), self.partitions.all_closed());
+        let is_due = now >= deadline;
+        if is_due {
+            self.lifecycle =
+                Lifecycle::Stopping { deadline: now.plus(CLOSE_TIMEOUT), is_late: true };
+        }
+        if is_due && !is_late && !are_logs_closed {
+            tracing::info!("shard {}: still flushing partitions; the stop waits", self.config.id);
+        }
+        if !is_due && !are_logs_closed {
             return;
         }
         let (refs, _) = &mut self.split();
-        let all_closed = refs.connections.close_finished(&mut refs.cx, is_late);
+        let all_closed = refs.connections.close_finished(&mut refs.cx, is_due);
         let is_quiet = all_closed && self.events.has_no_backlog();
-        if is_quiet || now >= deadline.plus(CLOSE_TIMEOUT) {
+        if are_logs_closed && (is_quiet || is_due && is_late) {
             let closed = self.partitions.take_closed();
             self.control.send(FromShard::Stopped { shard: self.config.id, closed });
             self.lifecycle = Lifecycle::Ended;

@@ -16,6 +16,7 @@ mod memory;
 mod metrics;
 mod security;
 mod signals;
+mod storage;
 #[path = "../support/mod.rs"]
 mod support;
 mod transactions;

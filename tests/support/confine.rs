@@ -3,6 +3,7 @@
 #![expect(unsafe_code, reason = "what a child may do is taken away between fork and exec")]
 
 use std::io;
+use std::os::fd::{FromRawFd, OwnedFd};
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 
@@ -118,4 +119,18 @@ pub fn with_default_signal(command: &mut Command, signal: libc::c_int) {
     };
     // SAFETY: as above.
     unsafe { command.pre_exec(confine) };
+}
+
+/// Duplicates a descriptor of a child process, which keeps its file open beyond the child's death.
+pub fn descriptor_of(pid: u32, fd: i32) -> io::Result<OwnedFd> {
+    let own = |fd: libc::c_long| match fd {
+        // SAFETY: the call has returned a new descriptor, which nothing else owns.
+        0.. => Ok(unsafe { OwnedFd::from_raw_fd(fd as i32) }),
+        _ => Err(io::Error::last_os_error()),
+    };
+    // SAFETY: the call takes no pointers.
+    let process = own(unsafe { libc::syscall(libc::SYS_pidfd_open, pid, 0) })?;
+    let process = std::os::fd::AsRawFd::as_raw_fd(&process);
+    // SAFETY: as above.
+    own(unsafe { libc::syscall(libc::SYS_pidfd_getfd, process, fd, 0) })
 }

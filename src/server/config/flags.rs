@@ -152,7 +152,8 @@ flags! {
     /// Space per partition for damaged log tails, which recovery truncates and keeps. When it is
     /// used up, a damaged partition stays read-only instead [default: 8GiB]
     cut_bytes_max: ByteSize, "RINGLOG_CUT_BYTES_MAX" [value_name = "SIZE"];
-    /// How long shutdown waits for connections before it closes them [default: 10s]
+    /// How long shutdown waits for connections before it closes them; the partitions are flushed
+    /// however long that takes [default: 10s]
     stop_timeout: TimeSpan, "RINGLOG_STOP_TIMEOUT" [value_name = "TIME"];
     /// Start even if the file system cannot lock files. A second server on the same directory would
     /// then destroy the data

@@ -21,14 +21,16 @@ pub(super) struct Lifecycle {
     /// Recovery statistics, summed over all shards.
     recovered: Recovered,
     cleanly_closed: HashSet<Handle>,
+    /// The number of open partitions that the shutdown could not flush and close.
+    unflushed: usize,
     failure: Option<String>,
 }
 
 impl Lifecycle {
     pub fn new() -> Lifecycle {
         let (phase, started) = (Phase::Opening { shards_left: 0 }, Instant::now());
-        let (recovered, cleanly_closed, failure) = Default::default();
-        Lifecycle { phase, started, recovered, cleanly_closed, failure }
+        let (recovered, cleanly_closed, unflushed, failure) = Default::default();
+        Lifecycle { phase, started, recovered, cleanly_closed, unflushed, failure }
     }
 
     pub fn phase(&self) -> Phase {
@@ -64,6 +66,7 @@ impl Lifecycle {
     /// Returns true if this was the last shard.
     pub fn on_shard_stopped(&mut self, closed: &[Closed]) -> bool {
         self.cleanly_closed.extend(closed.iter().filter(|one| one.clean).map(|one| one.handle));
+        self.unflushed += closed.iter().filter(|one| !one.clean).count();
         let Phase::Stopping { shards_left } = self.phase else { return false };
         self.phase = match shards_left {
             0 | 1 => Phase::Ended,
@@ -74,6 +77,10 @@ impl Lifecycle {
 
     pub fn has_closed_cleanly(&self, handle: Handle) -> bool {
         self.cleanly_closed.contains(&handle)
+    }
+
+    pub fn unflushed_partitions(&self) -> usize {
+        self.unflushed
     }
 
     pub fn fail(&mut self, why: String) {

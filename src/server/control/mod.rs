@@ -116,6 +116,11 @@ impl<I: Io> Control<I> {
         self.lifecycle.failure().map(str::to_owned)
     }
 
+    /// The number of open partitions that the shutdown could not flush and close.
+    pub(super) fn unflushed_partitions(&self) -> usize {
+        self.lifecycle.unflushed_partitions()
+    }
+
     pub(super) fn config(&self) -> &ServerConfig {
         &self.cx.config
     }
