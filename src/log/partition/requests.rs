@@ -107,6 +107,13 @@ impl Partition {
         hurries
     }
 
+    /// While space is low, the log preallocates nothing, and returns what it has.
+    pub(crate) fn set_space_low(&mut self, is_low: bool) {
+        if self.prealloc.set_space_low(is_low, self.segments.active()) {
+            self.common.wake.soon();
+        }
+    }
+
     /// Closes the files of sealed segments, except the `keep` most recently used ones.
     pub fn close_sealed(&mut self, keep: usize) {
         let wake = &mut self.common.wake;

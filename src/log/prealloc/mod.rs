@@ -3,6 +3,7 @@
 //! An append into already written blocks changes no metadata, so its `fdatasync` is faster. An
 //! append only waits for preallocation if its own range is being prepared; if preallocation fails,
 //! appends extend the file themselves. `policy::prealloc` chooses the method and the amount.
+//! On a nearly full disk, nothing is preallocated, and what was is returned.
 
 mod next_file;
 pub(super) mod rate;
@@ -36,6 +37,8 @@ pub(super) struct Preallocation {
     next_file: NextSegmentFile,
     /// Preallocation backs off until this time after a failure.
     paused: Micros,
+    /// The disk is nearly full.
+    is_space_low: bool,
     /// The file system does not support `fallocate`.
     lacks_fallocate: bool,
     /// The number of segments that got a preallocated file, and how many of those were recycled.
@@ -73,6 +76,12 @@ impl Preallocation {
         (self.ready, self.recycled)
     }
 
+    /// Returns true if the log has space to return now.
+    pub fn set_space_low(&mut self, is_low: bool, active: &Segment) -> bool {
+        self.is_space_low = is_low;
+        is_low && (active.space().is_longer(used_bytes(active)) || self.next_file.exists())
+    }
+
     /// Returns true if the next segment's file is open.
     pub fn has_open_file(&self) -> bool {
         self.next_file.is_open()
@@ -80,7 +89,11 @@ impl Preallocation {
 
     /// Preallocates in the active segment, and truncates the unused space of finished segments.
     pub fn plan(&mut self, segments: &mut Segments, cx: &mut Context<'_>) {
-        self.plan_space(segments, cx);
+        if self.is_space_low {
+            plan_release(segments, cx);
+        } else {
+            self.plan_space(segments, cx);
+        }
         plan_truncations(segments, cx);
     }
 
@@ -167,13 +180,20 @@ impl Preallocation {
         &mut self,
         segments: &mut Segments,
         id: u32,
+        op: &Op,
         result: Result<Outcome, Errno>,
     ) -> Result<(), Failure> {
+        let &Op::Truncate { len, .. } = op else { unreachable!("{op:?} is not a truncation") };
         let (number, segment) = segments.live_by_id(id);
         segment.space_mut().set_truncating(false);
         match result {
             Ok(_) => {
                 segment.space_mut().clear();
+                // A release keeps the padding, and more appends may have been staged since.
+                let end = segment.progress().staged().pos;
+                if len != end && segment.file().is_direct() {
+                    segment.space_mut().note_blocks(end);
+                }
                 segment.progress_mut().note_truncated();
                 Ok(())
             }
@@ -183,6 +203,27 @@ impl Preallocation {
                 Err(Failure::Fatal { segment: number, pos, errno })
             }
         }
+    }
+}
+
+/// The length of a file without preallocated space. `O_DIRECT` writes pad its last block.
+fn used_bytes(segment: &Segment) -> u64 {
+    let end = segment.progress().staged().pos;
+    if segment.file().is_direct() { end.next_multiple_of(BLOCK) } else { end }
+}
+
+/// Truncates the active segment's preallocated space, at a moment when all appends are written.
+fn plan_release(segments: &mut Segments, cx: &mut Context<'_>) {
+    let (number, segment) = (segments.active_number(), segments.active_mut());
+    let (len, progress) = (used_bytes(segment), segment.progress());
+    let is_due = cx.is_idle && !cx.is_closing() && progress.written() == progress.staged();
+    if let Some(file) = segment.open_file()
+        && is_due
+        && segment.space().is_idle()
+        && segment.space().is_longer(len)
+    {
+        segment.space_mut().set_truncating(true);
+        cx.out.push(Task::Truncate(number), Op::Truncate { file, len });
     }
 }
 

@@ -75,6 +75,10 @@ impl NextSegmentFile {
         Some(ReadyFile { path, len: self.len, is_recycled: self.is_recycled })
     }
 
+    pub fn exists(&self) -> bool {
+        !matches!(self.state, State::Nothing)
+    }
+
     pub fn is_open(&self) -> bool {
         matches!(self.state, State::Filling(..) | State::Flushing(..) | State::Filled(_))
     }
@@ -164,7 +168,7 @@ impl Preallocation {
         if self.next_file.in_flight.is_some() {
             return;
         }
-        if cx.is_closing() || !is_wanted {
+        if cx.is_closing() || !is_wanted || self.is_space_low {
             self.next_file.discard(files, cx.wake);
         } else if matches!(self.next_file.state, State::Nothing) {
             self.find_next_file(segments, files, cx);

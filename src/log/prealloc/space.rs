@@ -1,5 +1,5 @@
 //! The preallocated space after a segment's records: zero-filled, or reserved with `fallocate`. The
-//! unused part is truncated when the segment rolls or the log closes.
+//! unused part is truncated when the segment rolls, the log closes or the disk is nearly full.
 //!
 //! The zeros need not be durable, because unwritten space also reads as zeros.
 
@@ -41,9 +41,9 @@ impl PreallocSpace {
         *self = PreallocSpace { zeroed: len, allocated: len, len_max, ..PreallocSpace::default() };
     }
 
-    /// The position that writes must not pass while a range is being preallocated.
+    /// The position that writes must not pass while the file is preallocated or truncated.
     pub fn write_limit(&self) -> u64 {
-        self.in_flight.unwrap_or(u64::MAX)
+        if self.is_truncating { 0 } else { self.in_flight.unwrap_or(u64::MAX) }
     }
 
     /// Returns true if a write up to `end` does not extend the file.

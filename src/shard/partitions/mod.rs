@@ -11,6 +11,7 @@ mod compact;
 mod early_batches;
 mod flush_queue;
 mod flushes;
+mod free_space;
 mod journal;
 mod log_memory;
 mod open;
@@ -40,6 +41,7 @@ use crate::types::{Handle, Micros, Offset};
 use close::Stopping;
 use early_batches::EarlyBatches;
 use flushes::Flushes;
+use free_space::FreeSpace;
 use journal::Journals;
 use log_memory::LogMemory;
 use open_files::OpenFiles;
@@ -96,6 +98,7 @@ pub(super) struct Partitions {
     offline: HashMap<Handle, Arc<str>>,
     early_batches: EarlyBatches,
     flushes: Flushes,
+    free_space: FreeSpace,
     journals: Journals,
     uploads: Uploads,
     open_files: OpenFiles,
@@ -284,6 +287,7 @@ impl Partitions {
 
     /// Unlinks the files of deleted segments without the usual delay, because a disk is full.
     pub fn remove_now(&mut self) {
+        self.free_space.check_soon();
         for slot in self.slots_in_use() {
             if self.get(slot).is_some_and(|partition| partition.log_mut().remove_now()) {
                 self.schedule(slot);

@@ -72,11 +72,15 @@ impl Partitions {
                 let is_read_only = *log.state() == PartitionState::ReadOnly;
                 let usable = is_read_only.then(|| cx.events.io().usable_bytes(&spec.dir)).flatten();
                 let retain_at = first_retention_pass(handle, now, cx.config.retention_interval);
-                let (link, reopen) = (self.journals.link(&spec, shard.0), Reopen::new(now, usable));
+                let dir = self.free_space.watch(cx.events.io(), &spec.dir);
+                log.set_space_low(self.free_space.is_low(dir));
+                let link = self.journals.link(&spec, shard.0, dir);
+                let reopen = Reopen::new(now, usable);
                 let mut partition = OpenPartition::new(spec, log, link, reopen, retain_at);
                 self.uploads.apply_refusal(&mut partition);
                 partition.publish();
                 let slot = self.add(partition);
+                self.free_space.place(slot, dir);
                 self.schedule(slot);
                 Ok(producer_id)
             }
@@ -133,7 +137,8 @@ impl Partitions {
         let (spec, handle) = (partition.spec_to_reopen(), partition.handle());
         partition.notify_watchers(&mut log_events.woken);
         log_events.replaced.push((handle, "the partition is being reopened: try again".into()));
-        let Ok(log) = self.open_log(cx, &spec) else { return self.remove(slot, handle) };
+        let Ok(mut log) = self.open_log(cx, &spec) else { return self.remove(slot, handle) };
+        log.set_space_low(self.free_space.is_low(self.free_space.dir_of(slot)));
         let Some(partition) = &mut self.slots[slot as usize] else { return };
         self.totals.retire(slot, partition.log());
         partition.replace_log(log, now, cx.events.io().usable_bytes(&spec.dir));

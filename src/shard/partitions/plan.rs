@@ -2,6 +2,7 @@
 //! collects the acks.
 
 use super::flush_queue::Client;
+use super::free_space::SpaceChange;
 use super::{LogEvents, Partitions};
 use crate::io::{Completion, Errno, Io, Op, Outcome};
 use crate::log::{LocalTag, PartitionState};
@@ -92,12 +93,16 @@ impl Partitions {
         let (now, wall) = (cx.events.now(), cx.events.wall());
         self.memory.check(&mut self.slots, &mut self.totals, &mut self.scheduler, now, wall);
         let lacks_descriptors = self.has_too_many_files(cx.config.files_max);
+        self.free_space.check_if_due(cx.events.io(), now, self.scheduler.scheduled() > 0);
         // Those that are scheduled meanwhile wait for the next iteration, which does not sleep.
         for _ in 0..self.scheduler.scheduled() {
             let Some(slot) = self.scheduler.pop_scheduled() else { break };
             self.plan_one(cx, slot, lacks_descriptors, log_events);
         }
-        self.journals.plan(cx, &mut self.slots, lacks_descriptors);
+        if let Some(change) = self.free_space.take_change() {
+            self.on_space_change(cx, change);
+        }
+        self.journals.plan(cx, &mut self.slots, &self.free_space, lacks_descriptors);
         self.schedule_journaled();
         self.flushes.submit_queued(cx.events, cx.metrics);
     }
@@ -114,6 +119,9 @@ impl Partitions {
             return;
         };
         partition.retain_if_due(now, wall, cx.config.retention_interval);
+        if self.free_space.has_change() {
+            partition.log_mut().set_space_low(self.free_space.is_low(self.free_space.dir_of(slot)));
+        }
         self.journals.before_plan(cx, partition, slot, lacks_descriptors);
         partition.plan(now, &mut self.ops);
         self.journals.after_plan(partition, slot, now);
@@ -124,6 +132,9 @@ impl Partitions {
         let log_start = partition.log().log_start();
         log_events.acks.extend(self.acks.drain(..).map(|ack| (ack, log_start)));
         for (local, op) in self.ops.drain() {
+            if let Op::Allocate { len, .. } = op {
+                self.free_space.take(slot, len);
+            }
             let client = || Client::of(partition.log().first_flush_waiter());
             self.flushes.submit(cx.events, op, Label::Log { slot, local }, client);
         }
@@ -156,6 +167,21 @@ impl Partitions {
         partition.report(cx, &mut log_events.woken);
         self.scheduler.set_deadlines(slot, partition.next_deadline(), partition.retain_at());
         if *partition.log().state() == PartitionState::NoSpace {
+            self.free_space.take(slot, u64::MAX);
+            self.report_disk_full(cx);
+        }
+    }
+
+    /// Tells the logs whether they may preallocate. Idle shards hold space too, and learn of a
+    /// filling disk from the control thread.
+    #[cold]
+    fn on_space_change<I: Io>(&mut self, cx: &mut Context<'_, I>, change: SpaceChange) {
+        for slot in self.slots_in_use() {
+            let is_low = self.free_space.is_low(self.free_space.dir_of(slot));
+            self.get(slot).into_iter().for_each(|one| one.log_mut().set_space_low(is_low));
+            self.schedule_if_work(slot);
+        }
+        if change == SpaceChange::Filled {
             self.report_disk_full(cx);
         }
     }

@@ -11,6 +11,7 @@ mod fetching;
 mod harness;
 mod kafka;
 mod remote;
+mod reserves;
 mod sessions;
 mod storage;
 mod stored;

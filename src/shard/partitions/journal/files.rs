@@ -95,6 +95,8 @@ pub(super) struct JournalFiles {
 #[derive(Copy, Clone)]
 pub(super) struct Demand {
     pub wants_spare: bool,
+    /// The disk is nearly full, so one free file must do.
+    pub sheds_spares: bool,
     pub is_committing: bool,
 }
 
@@ -254,7 +256,7 @@ impl JournalFiles {
             self.steps.push_back(write_header(file.id, salt, pool));
             return Some(Job::Retire { generation, salt });
         }
-        if self.is_draining {
+        if self.is_draining || demand.sheds_spares && self.free.len() > 1 {
             let File { id, path, .. } = self.free.pop_front()?;
             return Some(self.discard(path, Some(id)));
         }

@@ -19,6 +19,7 @@ mod link;
 use std::collections::VecDeque;
 
 use super::Slots;
+use super::free_space::FreeSpace;
 use super::open_partition::OpenPartition;
 use crate::format::journal::{FILE_BYTES_MAX, PartitionKey};
 use crate::io::{Completion, Errno, Io};
@@ -35,10 +36,6 @@ use files::{Demand, JournalFiles};
 
 pub(super) use link::JournalLink;
 
-/// With less free space, the journal gets no new file and write-behind is off. So a disk that fills
-/// up refuses appends, and does not strand acked ones in the journal.
-const FREE_BYTES_MIN: u64 = 1 << 30;
-const SPACE_CHECK_INTERVAL: Micros = Micros(100_000);
 /// Write-behind holds an append at most this long, and only while commits keep coming.
 const DEFERRED_MAX: Micros = Micros(200_000);
 const IDLE_AFTER: Micros = Micros(1_000);
@@ -116,8 +113,11 @@ struct Journal {
     excess_bytes: u64,
     /// A log has offered an entry since the journal was last idle.
     is_wanted: bool,
+    /// The data directory's index in [`FreeSpace`].
+    dir: usize,
+    /// On a nearly full disk the journal gets no new file and write-behind is off. So a disk that
+    /// fills up refuses appends, and does not strand acked ones in the journal.
     has_space: bool,
-    check_space_at: Micros,
     /// The slot with the latest append, and the time from which it counts as the sole writer.
     last_writer: Option<(u32, Micros)>,
 }
@@ -145,7 +145,7 @@ impl Journals {
     }
 
     /// Connects a partition to the journal of its data directory.
-    pub fn link(&mut self, spec: &PartitionSpec, shard: u16) -> Option<JournalLink> {
+    pub fn link(&mut self, spec: &PartitionSpec, shard: u16, dir: usize) -> Option<JournalLink> {
         let (config, data_dir) = (self.config?, spec.dir.parent()?);
         let known = self.journals.iter().position(|one| one.files.data_dir() == data_dir);
         let index = known.unwrap_or(self.journals.len());
@@ -160,8 +160,8 @@ impl Journals {
                 has_direct_logs: spec.settings.log.direct,
                 excess_bytes: 0,
                 is_wanted: false,
+                dir,
                 has_space: false,
-                check_space_at: Micros(0),
                 last_writer: None,
             });
         }
@@ -257,8 +257,15 @@ impl Journals {
     }
 
     /// Submits the commits and the background work that are due.
-    pub fn plan<I: Io>(&mut self, cx: &mut Context<'_, I>, slots: &mut Slots, is_urgent: bool) {
+    pub fn plan<I: Io>(
+        &mut self,
+        cx: &mut Context<'_, I>,
+        slots: &mut Slots,
+        space: &FreeSpace,
+        is_urgent: bool,
+    ) {
         for journal in &mut self.journals {
+            journal.has_space = !space.is_nearly_full(journal.dir);
             journal.plan_commit(cx, slots, &mut self.changed);
             if !journal.deferred.is_empty() {
                 // Without memory no more appends arrive, and so no commit that would free some.
@@ -423,13 +430,9 @@ impl Journal {
 
     fn plan_files<I: Io>(&mut self, cx: &mut Context<'_, I>, slots: &mut Slots) {
         let now = cx.events.now();
-        if self.is_wanted && now >= self.check_space_at {
-            let usable = cx.events.io().usable_bytes(self.files.data_dir());
-            self.has_space = usable.is_none_or(|bytes| bytes >= FREE_BYTES_MIN);
-            self.check_space_at = now.plus(SPACE_CHECK_INTERVAL);
-        }
         let demand = Demand {
             wants_spare: self.is_wanted && self.has_space,
+            sheds_spares: !self.has_space,
             is_committing: self.committer.is_committing(),
         };
         let commit_bytes = || self.committer.expected_bytes(slots);
