@@ -17,7 +17,7 @@ use crate::server::topics::{self, TopicFile};
 use crate::server::{preflight, producer_ids};
 use crate::text::wrap;
 use crate::tools::findings::{Finding, FindingKind, Reporter};
-use crate::tools::verify::{self, Totals};
+use crate::tools::verify::{self, SecondScan, Totals};
 
 #[derive(Args, Debug)]
 #[command(after_help = "\
@@ -28,7 +28,8 @@ Examples:
 
 It scans every log and checks CRCs, records and offset order. Then it checks the
 indexes, producer snapshots, leader epochs, checkpoints and file names against
-the logs. It is read-only, so the server may be running.
+the logs. It is read-only, so the server may be running; a finding then counts
+only if a second scan repeats it.
 
 Exit codes: 0 if everything is valid, 1 for findings, 2 for bad usage. Each
 finding gives its location, its effect and a remedy.")]
@@ -56,8 +57,10 @@ pub fn run(args: &VerifyArgs) -> Result<(), Failure> {
         }
     });
     let mut reporter = FindingPrinter { out, bar, json: args.json, dir, findings: 0 };
-    own_files(&args.dir, &mut reporter);
-    let totals = verify::run(&args.dir, &mut reporter)?;
+    let is_live = is_held_by_ringlog(&args.dir) || is_held_by_ringlog(&args.dir.join(".."));
+    let mut scans = SecondScan::new(is_live);
+    scans.run(&mut reporter, |reporter| own_files(&args.dir, reporter));
+    let totals = verify::run_with(&args.dir, &mut reporter, &mut scans)?;
     reporter.bar.end();
     reporter.totals(&totals);
     let findings = reporter.findings;
@@ -94,13 +97,6 @@ struct FindingPrinter {
 
 impl Reporter for FindingPrinter {
     fn finding(&mut self, finding: Finding) {
-        // Write-behind keeps a busy server's segments behind its journal.
-        if finding.kind == FindingKind::Unreplayed
-            && finding.path.parent().is_some_and(is_held_by_ringlog)
-        {
-            let text = format!("{}, as usual while a server runs; never remove it", finding.fault);
-            return self.note(&finding.path, text);
-        }
         self.findings += 1;
         let next_step = finding.kind.next_step(&partition_of(&finding, &self.dir));
         if self.json {

@@ -173,8 +173,8 @@ impl FindingKind {
             Self::DamageList => "none: the server writes a new one when it starts".to_owned(),
             Self::Unfinished => "start the server: it finishes or undoes the swap".to_owned(),
             Self::Unreplayed => {
-                "if a server is running here, it is about to write them; if not, start it, and \
-                 stop it cleanly before you copy the segments. Never remove the journal"
+                "start the server, and stop it cleanly before you copy the segments. If it is \
+                 running, it cannot write them, and its log says why. Never remove the journal"
                     .to_owned()
             }
             Self::JournalDamage => "check the disk, then start the server".to_owned(),

@@ -1,12 +1,17 @@
 //! The journal as an operator meets it: in `stats`, and after a crash in `verify` and `dump`.
 
+use std::io::Write;
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::time::Duration;
 
 use ringlog::io::process::lock::{DirLock, WithoutLocks};
 
 use super::{golden, run};
 use crate::support::golden::copy_dir;
 use crate::support::process::{Server, ringlog};
+use crate::support::wait::wait_until;
 
 fn serve(data: &Path) -> Server {
     Server::start(data, 1, &["--flush-method", "journal"], |_| {})
@@ -63,7 +68,7 @@ fn verify_says_when_only_the_journal_has_a_record_and_a_start_restores_it() {
     assert_eq!(run(&["verify", &text(&data.join("other-0"))]).0, 0, "it lacks nothing");
     let running = DirLock::acquire(&data, WithoutLocks::Refuse).unwrap();
     let (code, said, _) = run(&["verify", &text(&data)]);
-    assert!(code == 0 && said.contains("as usual while a server runs"), "{said}");
+    assert!(code == 1 && said.contains("journal not replayed"), "never written: {said}");
     drop(running);
 
     let mut server = serve(&data);
@@ -113,4 +118,53 @@ fn verify_of_one_partition_reads_the_journal_and_checkpoints_of_its_data_directo
     let (code, said, _) = run(&["verify", data.join("gold-gzip-0").to_str().unwrap()]);
     assert!(code == 1 && said.contains("shard0-0.journal: journal damage"), "{said}");
     assert!(said.contains("log-start-offset-checkpoint: checkpoint"), "{said}");
+}
+
+/// With direct I/O, write-behind always keeps a busy server's segments behind its journal.
+#[test]
+fn verify_finds_nothing_in_the_directory_of_a_busy_server() {
+    let dir = tempfile::tempdir().unwrap();
+    let data = dir.path().join("data");
+    let server = Server::start(&data, 1, &["--io", "direct", "--flush-method", "journal"], |_| ());
+    ask(&server, &["topic", "create", "t"]);
+    let mut producer = super::ringlog();
+    producer.args(["produce", "t", "--server", &server.addresses[0]]);
+    let mut producer = producer.stdin(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
+    let mut input = producer.stdin.take().unwrap();
+    let feeder = std::thread::spawn(move || {
+        while input.write_all(b"a record\n").is_ok() {
+            std::thread::sleep(Duration::from_millis(10));
+        }
+    });
+    let has_space = ringlog::io::host::volume::space(&data).unwrap().usable_bytes > 2 << 30;
+    wait_until("the journal is in use", || !has_space || commits(&server) > 10);
+    let (code, said, _) = run(&["verify", data.to_str().unwrap()]);
+    producer.kill().unwrap();
+    producer.wait().unwrap();
+    feeder.join().unwrap();
+    assert_eq!(code, 0, "{said}");
+}
+
+/// Direct writes complete in any order, so a scan can meet zeros in front of a valid batch.
+#[test]
+fn verify_does_not_take_a_write_in_flight_for_lost_records() {
+    let dir = tempfile::tempdir().unwrap();
+    let data = dir.path().join("data");
+    copy_dir(&golden("clean"), &data);
+    let partition = data.join("gold-gzip-0");
+    let log = partition.join("00000000000000000000.log");
+    let bytes = std::fs::read(&log).unwrap();
+    let file = std::fs::File::options().write(true).open(&log).unwrap();
+    file.write_all_at(&[0; 30], 0).unwrap();
+    let _running = DirLock::acquire(&data, WithoutLocks::Refuse).unwrap();
+    let verify = || run(&["verify", partition.to_str().unwrap()]);
+    let (code, said, _) = verify();
+    assert!(code == 1 && said.contains("damage"), "zeros that stay are damage: {said}");
+    let (code, said, _) = std::thread::scope(|scope| {
+        let verifying = scope.spawn(verify);
+        std::thread::sleep(Duration::from_millis(300));
+        file.write_all_at(&bytes[..30], 0).unwrap();
+        verifying.join().unwrap()
+    });
+    assert_eq!(code, 0, "{said}");
 }

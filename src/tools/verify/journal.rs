@@ -1,6 +1,6 @@
 //! Checks the journal of a data directory, and compares its entries with the segments.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -11,13 +11,20 @@ use crate::tools::findings::{Finding, FindingKind, Reporter};
 use crate::tools::partition::{Listing, read_small};
 use crate::tools::source;
 
-/// Entries are compared only for `partitions`, which are directories in `data_dir`.
+/// Journal entries, each by its partition, segment and position.
+pub(super) type EntryPlaces = HashSet<(PartitionKey, i64, u32)>;
+
+/// Entries are compared only for `partitions`, which are directories in `data_dir`. `lacking` gets
+/// those that the segments lack. If it has the result of an earlier check, no others count: a busy
+/// server always has new ones.
 pub(super) fn check(
     data_dir: &Path,
     partitions: &[PathBuf],
+    lacking: &mut Option<EntryPlaces>,
     reporter: &mut dyn Reporter,
 ) -> io::Result<()> {
-    let dir = data_dir.join(DIR_NAME);
+    let (dir, earlier) = (data_dir.join(DIR_NAME), lacking.take());
+    let lacking = lacking.insert(EntryPlaces::new());
     let mut paths = match std::fs::read_dir(&dir) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         entries => entries?.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>()?,
@@ -52,7 +59,10 @@ pub(super) fn check(
         named.extend(file.previous());
         for entry in file.entries().filter(|entry| entry.is_consistent()) {
             let dir = by_key.get(&entry.head.partition);
-            if dir.is_some_and(|dir| is_missing(dir, entry)) {
+            let place = (entry.head.partition, entry.head.segment, entry.head.pos);
+            let counts = earlier.as_ref().is_none_or(|earlier| earlier.contains(&place));
+            if counts && dir.is_some_and(|dir| is_missing(dir, entry)) {
+                lacking.insert(place);
                 missing_bytes += entry.batches.len();
             }
         }

@@ -2,13 +2,14 @@
 //! file against the log. Only one batch is in memory at a time.
 //!
 //! `partition` checks one directory, `segment` one `.log`, and `indexes`, `epochs` and `journal`
-//! compare those files with the batches.
+//! compare those files with the batches. `second_scan` confirms findings while a server runs.
 
 mod epochs;
 mod indexes;
 mod journal;
 mod partition;
 mod remote;
+mod second_scan;
 mod segment;
 
 use std::io;
@@ -24,6 +25,8 @@ use crate::format::checkpoint::{TextError, parse_offsets};
 use crate::format::identity::MetaProperties;
 use crate::format::name::{DirState, PartitionDir, is_of_system};
 use crate::format::node_file::NodeFile;
+
+pub(crate) use second_scan::SecondScan;
 
 /// Other files that belong in a data directory.
 const KNOWN_FILES: [&str; 3] = [".lock", CLEAN_MARKER, META];
@@ -63,22 +66,38 @@ pub fn log_bytes(dir: &Path) -> io::Result<u64> {
 
 /// Checks a data directory, or the directory of one partition.
 pub fn run(dir: &Path, reporter: &mut dyn Reporter) -> io::Result<Totals> {
-    let mut totals = Totals::default();
-    let partitions = kept_dirs(dir)?;
-    if is_data_dir(dir) {
-        data_dir(dir, reporter)?;
-    }
-    if partitions == [dir] {
-        enclosing_data_dir(dir, reporter)?;
-    } else {
-        journal::check(dir, &partitions, reporter)?;
-    }
-    let mut checkpoints = Checkpoints::default();
-    for dir in partitions {
-        totals.partitions += 1;
-        if let Err(error) = partition::check(&dir, &mut checkpoints, reporter, &mut totals) {
-            reporter.finding(Finding::new(FindingKind::Unreadable, dir, error));
+    run_with(dir, reporter, &mut SecondScan::new(false))
+}
+
+/// Like [`run`], for a directory that a server may be using.
+pub(crate) fn run_with(
+    dir: &Path,
+    reporter: &mut dyn Reporter,
+    scans: &mut SecondScan,
+) -> io::Result<Totals> {
+    let (partitions, mut lacking) = (kept_dirs(dir)?, None);
+    scans.run(reporter, |reporter| {
+        if is_data_dir(dir) {
+            data_dir(dir, reporter)?;
         }
+        if partitions == [dir] {
+            enclosing_data_dir(dir, &mut lacking, reporter)
+        } else {
+            journal::check(dir, &partitions, &mut lacking, reporter)
+        }
+    })?;
+    let (mut totals, mut checkpoints) = (Totals::default(), Checkpoints::default());
+    for dir in partitions {
+        totals = scans.run(reporter, |reporter| {
+            let mut totals = Totals { partitions: totals.partitions + 1, ..totals };
+            match partition::check(&dir, &mut checkpoints, reporter, &mut totals) {
+                // Its topic was deleted meanwhile.
+                Err(error) if error.kind() == io::ErrorKind::NotFound && !dir.exists() => {}
+                Err(error) => reporter.finding(Finding::new(FindingKind::Unreadable, &dir, error)),
+                Ok(()) => {}
+            }
+            totals
+        });
     }
     Ok(totals)
 }
@@ -86,19 +105,23 @@ pub fn run(dir: &Path, reporter: &mut dyn Reporter) -> io::Result<Totals> {
 /// Checks the directory of one partition.
 pub fn partition(dir: &Path, reporter: &mut dyn Reporter) -> io::Result<Totals> {
     let mut totals = Totals { partitions: 1, ..Totals::default() };
-    enclosing_data_dir(dir, reporter)?;
+    enclosing_data_dir(dir, &mut None, reporter)?;
     partition::check(dir, &mut Checkpoints::default(), reporter, &mut totals)?;
     Ok(totals)
 }
 
 /// Checks what the data directory above a partition holds of it: checkpoints and journal entries.
-fn enclosing_data_dir(partition: &Path, reporter: &mut dyn Reporter) -> io::Result<()> {
+fn enclosing_data_dir(
+    partition: &Path,
+    lacking: &mut Option<journal::EntryPlaces>,
+    reporter: &mut dyn Reporter,
+) -> io::Result<()> {
     let partition = std::fs::canonicalize(partition)?;
     let Some(root) = partition.parent() else { return Ok(()) };
     for path in CHECKPOINTS.iter().map(|name| root.join(name)).filter(|path| path.exists()) {
         parses(&path, FindingKind::Checkpoint, reporter, parse_offsets);
     }
-    journal::check(root, std::slice::from_ref(&partition), reporter)
+    journal::check(root, std::slice::from_ref(&partition), lacking, reporter)
 }
 
 /// Checks the names in a data directory, and its text files.
