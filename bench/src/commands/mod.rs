@@ -179,7 +179,7 @@ pub fn run_experiment(
         conditions::add(&mut output.report, &mut testbed.env, &run, logs);
         print_result(&summary(&run, &testbed, output), &trials, &common.output_options())?;
         ended.map_err(|error| format!("cleaning up: {error}"))?;
-        exit_status(&testbed, &run)
+        exit_status(&testbed, &run, common.smoke)
     })
 }
 
@@ -341,8 +341,9 @@ pub fn findings(run: &RunResults<'_>) -> Vec<PairResult> {
 }
 
 /// Decides the exit code. A run fails if a signal stopped it, a record was lost, or a case was
-/// never measured, unless this machine does not support that case.
-fn exit_status(testbed: &Testbed, run: &RunResults<'_>) -> Result<(), String> {
+/// tried and never measured. A case that this machine does not support is excused if the answer
+/// does not rest on it. The trials of a smoke run are too short to be valid every time.
+fn exit_status(testbed: &Testbed, run: &RunResults<'_>, is_smoke: bool) -> Result<(), String> {
     let RunResults { experiment, trials, .. } = run;
     if sys::is_interrupted() {
         return Err("stopped by a signal: what was measured so far is above".into());
@@ -354,7 +355,14 @@ fn exit_status(testbed: &Testbed, run: &RunResults<'_>) -> Result<(), String> {
         return Err(format!("'{}' was not measured within --max-write: raise it", case.name));
     }
     let is_fatal = |(case, why): &&(Case, String)| !measured(case) || why.starts_with(CHECK_FAILED);
-    match testbed.failures().iter().find(is_fatal) {
+    let has_result = trials.iter().any(|trial| trial.row.is_valid());
+    let is_excused = |case: &Case| match testbed.supports(case) {
+        _ if is_smoke => true,
+        supported => !supported && has_result && !experiment.plan.asks_about(case),
+    };
+    let failed = testbed.failures().iter().find(is_fatal).map(|(case, why)| (case, why));
+    let mut lacking = trials.iter().filter(|it| !measured(&it.case) && !is_excused(&it.case));
+    match failed.or_else(|| lacking.find_map(|it| Some((&it.case, it.row.invalid.first()?)))) {
         Some((case, why)) => Err(format!("'{}' could not be measured: {why}", case.name)),
         None => Ok(()),
     }

@@ -54,20 +54,19 @@ fn judge(residency: io::Result<u64>) -> CacheState {
     match residency {
         Ok(0) => CacheState::Cold,
         Ok(pages) => CacheState::Cached(pages),
-        Err(error) => CacheState::Unknown(format!("cachestat: {error}")),
+        Err(error) => CacheState::Unknown(format!("mincore: {error}")),
     }
 }
 
 /// Reads the files into the page cache. Returns the fraction of their pages that is then resident,
 /// if the kernel reports it.
 pub fn warm(files: &[File]) -> io::Result<Option<f64>> {
-    const PAGE_BYTES: u64 = 4096;
     let mut buf = vec![0; STEP_BYTES];
     let (mut cached, mut all) = (0, 0);
     for file in files {
         let len = file.metadata()?.len();
-        let is_there =
-            sys::cached_pages(file, len).is_ok_and(|pages| pages >= len.div_ceil(PAGE_BYTES));
+        let is_there = sys::cached_pages(file, len)
+            .is_ok_and(|pages| pages >= len.div_ceil(sys::page_bytes()));
         let mut pos = if is_there { len } else { 0 };
         while pos < len && !sys::stopped() {
             match file.read_at(&mut buf, pos)? {
@@ -75,7 +74,7 @@ pub fn warm(files: &[File]) -> io::Result<Option<f64>> {
                 n => pos += n as u64,
             }
         }
-        all += len.div_ceil(PAGE_BYTES);
+        all += len.div_ceil(sys::page_bytes());
         match sys::cached_pages(file, len) {
             Ok(pages) => cached += pages,
             Err(_) => return Ok(None),
@@ -227,7 +226,7 @@ mod tests {
     fn what_cannot_be_proven_is_called_unknown() {
         let refused = judge(Err(io::Error::from_raw_os_error(libc::ENOSYS)));
         let CacheState::Unknown(why) = &refused else { panic!("{refused:?}") };
-        assert!(why.contains("cachestat"));
+        assert!(why.contains("mincore"));
         assert!(invalid_reason(&refused, 100, Some(100)).unwrap().starts_with("cold unknown"));
         assert!(invalid_reason(&CacheState::Cold, 100, None).unwrap().starts_with("cold unknown"));
     }

@@ -78,6 +78,7 @@ pub struct Testbed {
     /// Cases with a failed trial, and the reason. A case that this machine does not support is not
     /// a failure.
     failed: Vec<(Case, String)>,
+    unsupported: Vec<Case>,
 }
 
 impl Testbed {
@@ -117,6 +118,7 @@ impl Testbed {
             seed,
             flush_us: 0.0,
             failed: Vec::new(),
+            unsupported: Vec::new(),
         })
     }
 
@@ -190,7 +192,9 @@ impl Testbed {
                 if self.pool.forget_dead() {
                     self.fixtures.clear();
                 }
-                if error.kind() != io::ErrorKind::Unsupported && !sys::is_halted() {
+                if error.kind() == io::ErrorKind::Unsupported {
+                    self.unsupported.push(case.clone());
+                } else if !sys::is_halted() {
                     self.failed.push((case.clone(), error.to_string()));
                 }
                 TrialRow::left_out(label, error.to_string())
@@ -293,6 +297,10 @@ impl Testbed {
 
     pub fn failures(&self) -> &[(Case, String)] {
         &self.failed
+    }
+
+    pub fn supports(&self, case: &Case) -> bool {
+        !self.unsupported.contains(case)
     }
 
     pub fn end(&mut self) -> io::Result<()> {

@@ -23,6 +23,8 @@ pub struct Servers {
     /// Flags for each ringlog that is started, unless the target sets them itself.
     flags: Vec<(&'static str, &'static str)>,
     running: Vec<(ServerSpec, Rc<ServerUnderTest>)>,
+    /// The targets whose server would use another method than its flags name, with the reason.
+    unsupported: Vec<(ServerSpec, String)>,
     /// Number of servers started so far. Each has its own data directory.
     started: usize,
     /// False lets trials begin while a new server calibrates, for a run whose results mean nothing.
@@ -38,7 +40,8 @@ impl Servers {
         flags: Vec<(&'static str, &'static str)>,
         awaits_calibration: bool,
     ) -> Self {
-        Self { dir, cpu, flags, running: Vec::new(), started: 0, awaits_calibration }
+        let (running, unsupported) = Default::default();
+        Self { dir, cpu, flags, running, unsupported, started: 0, awaits_calibration }
     }
 
     /// The server for a target. It is started if it does not run yet.
@@ -47,9 +50,19 @@ impl Servers {
         if let Some((_, server)) = self.running.iter().find(|(other, _)| *other == key) {
             return Ok(server.clone());
         }
+        if let Some((_, why)) = self.unsupported.iter().find(|(other, _)| *other == key) {
+            return Err(io::Error::new(io::ErrorKind::Unsupported, why.clone()));
+        }
         let data_dir = self.new_dir(target);
         let target = self.complete(target);
         let server = Rc::new(ServerUnderTest::start(&target, &data_dir, self.cpu)?);
+        if let Some((_, flags)) = server.identity.server.split_once("; not in effect: ")
+            && target.is_managed()
+        {
+            let why = format!("the server's {flags} has no effect here; `ringlog serve` says why");
+            self.unsupported.push((key, why.clone()));
+            return Err(io::Error::new(io::ErrorKind::Unsupported, why));
+        }
         let measures = flag_value(&target.flags, "--fetch-path").is_none_or(|path| path == "auto")
             && flag_value(&target.flags, "--autotune") != Some("off");
         if target.is_managed() && !target.tokio_uring && measures && self.awaits_calibration {

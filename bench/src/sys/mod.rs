@@ -120,18 +120,24 @@ pub fn drop_cache(file: &File) -> io::Result<()> {
     Ok(fs::fadvise(file, 0, None, Advice::DontNeed)?)
 }
 
-/// Counts the cached pages of the first `len` bytes with `cachestat(2)`. Fails with ENOSYS before
-/// Linux 6.5, and where a sandbox forbids it.
+/// Counts the cached pages of the first `len` bytes with `mincore(2)`. Every kernel has that call,
+/// whereas `cachestat(2)` needs Linux 6.5.
 pub fn cached_pages(file: &File, len: u64) -> io::Result<u64> {
-    const SYS_CACHESTAT: libc::c_long = 451; // the same number on every architecture
-    let range: [u64; 2] = [0, len];
-    let mut stat = [0u64; 5];
-    // SAFETY: the kernel reads struct cachestat_range (two u64) and fills struct cachestat (five
-    // u64); both arrays have exactly that size and live across the call.
-    let ret = unsafe {
-        libc::syscall(SYS_CACHESTAT, file.as_raw_fd(), range.as_ptr(), stat.as_mut_ptr(), 0)
-    };
-    check(ret).map(|_| stat[0])
+    if len == 0 {
+        return Ok(0);
+    }
+    let map = MmapOptions::new().len(len as usize).map_raw_read_only(file)?;
+    let mut pages = vec![0u8; map.len().div_ceil(page_bytes() as usize)];
+    // SAFETY: the range is the mapping, which is never accessed, and `pages` has a byte for each of
+    // its pages.
+    let ret = unsafe { libc::mincore(map.as_mut_ptr().cast(), map.len(), pages.as_mut_ptr()) };
+    check(ret.into())?;
+    Ok(pages.iter().filter(|page| *page & 1 != 0).count() as u64)
+}
+
+pub fn page_bytes() -> u64 {
+    // SAFETY: sysconf(3) takes no pointers.
+    unsafe { libc::sysconf(libc::_SC_PAGESIZE) as u64 }
 }
 
 /// Number of extents of a file (FIEMAP); `None` if the file system does not tell.

@@ -113,6 +113,20 @@ fn a_row_without_a_value_is_not_recommended_and_says_why() {
 }
 
 #[test]
+fn a_question_that_was_not_answered_does_not_end_with_0() {
+    let Ok(dir) = tempfile::tempdir_in("/dev/shm") else { return };
+    for (words, why) in [
+        ("hotcold --log 8MiB --rounds 1 --seconds 0.05 --flags=--autotune=off", "not cold"),
+        ("fetch --log 8MiB --seconds 0.05 --flags=--cold-reads=dontcache", "has no effect here"),
+    ] {
+        let output = bench(dir.path(), &words.split(' ').chain(["--dir=."]).collect::<Vec<_>>());
+        let said = stderr(&output);
+        assert_eq!(output.status.code(), Some(1), "{words}: {said}");
+        assert!(said.contains("could not be measured") && said.contains(why), "{said}");
+    }
+}
+
+#[test]
 fn question_files_are_read_as_editors_save_them() {
     let dir = folder();
     // The mistake in the row shows that the text was decoded, and nothing has to be measured.
@@ -196,13 +210,12 @@ fn thirty_records_have_no_p99_and_a_single_load_writes_at_most_16_gib() {
 fn hotcold_states_the_size_that_it_read_over_all_partitions() {
     let words =
         "hotcold --rounds 1 --seconds 0.05 --partitions 6 --readers 2 --smoke --json --dir .";
-    for size in ["--log 48MiB", "--log 8GiB --max-write 300MiB"] {
-        let words: Vec<_> = words.split(' ').chain(size.split(' ')).collect();
-        let output = bench(folder().path(), &words);
-        // While other programs write to the device, so low a limit may end the run too soon.
-        if size.contains("--max-write") && stderr(&output).contains("not measured within") {
-            continue;
-        }
+    // With direct I/O the server's own counter is exact, so that other programs' writes to the
+    // device do not count against the limit.
+    let direct = ["--flags=--io direct --prealloc none --flush-method fdatasync"];
+    for (size, flags) in [("--log 48MiB", &[][..]), ("--log 8GiB --max-write 300MiB", &direct)] {
+        let words = words.split(' ').chain(size.split(' ')).chain(flags.iter().copied());
+        let output = bench(folder().path(), &words.collect::<Vec<_>>());
         assert!(output.status.success(), "{}", stderr(&output));
         let result: Value = serde_json::from_slice(&output.stdout).unwrap();
         let rows = result["rows"].as_array().unwrap();
@@ -224,6 +237,7 @@ fn hotcold_credits_no_direct_read_to_the_page_cache() {
         "{text}"
     );
     assert_eq!(verdict["next"], json!([]));
+    assert_eq!(verdict["table"]["entries"][2]["remark"], "not measured", "dontcache has no effect");
 }
 
 #[test]

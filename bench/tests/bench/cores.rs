@@ -75,20 +75,16 @@ fn a_log_is_cut_to_fit_into_max_write() {
     assert!(report["rows"][0]["row"]["setup"].as_str().unwrap().contains("48 MiB"));
 }
 
-/// Each of these appends dirties a whole block, and has the next one write it again.
+/// Each of these appends writes a whole block. With direct I/O the server's own counter is exact,
+/// so that other programs' writes to the device do not count.
 #[test]
 fn write_amplification_counts_against_max_write() {
     let words = "produce --smoke --seconds 600 --record 10 --batch 1 --connections 1 --window 1";
-    let (output, _dir) = bench(&format!("{words} --max-write 2MiB"), &["--flags=--prealloc none"]);
-    if !output.status.success() {
-        // While other programs write to the device, the warm-up alone may reach the limit.
-        let error = String::from_utf8_lossy(&output.stderr);
-        return assert!(error.contains("not measured within --max-write"), "{error}");
-    }
-    let report: Value = serde_json::from_slice(&output.stdout).unwrap();
-    let row = &report["rows"][0]["row"];
-    let has_counters = row["device_written"].is_u64();
-    assert!(row["requests"].as_u64().unwrap() < 1000 || !has_counters, "{}", row["requests"]);
+    let flags = "--flags=--io direct --prealloc none --flush-method fdatasync --autotune off";
+    let report = report(&format!("{words} --max-write 4MiB"), &[flags]);
+    assert!(report["verdict"]["disturbed"].as_str().unwrap().contains("ended early"));
+    let requests = report["rows"][0]["row"]["requests"].as_u64().unwrap();
+    assert!((1..2000).contains(&requests), "{requests}");
 }
 
 #[test]

@@ -228,9 +228,10 @@ fn a_receive_that_goes_on_is_compared_size_by_size() {
         .args(["receive", "--rounds", "1", "--seconds", "0.05", "--json"])
         .output()
         .unwrap();
-    if !output.status.success() {
-        // Without io_uring there is nothing to compare.
-        return assert!(stderr(&output).contains("os error"), "{}", stderr(&output));
+    let has_uring = ringlog::io::probe::Features::probe().has_uring();
+    assert_eq!(output.status.success(), has_uring, "{}", stderr(&output));
+    if !has_uring {
+        return;
     }
     let report: Value = serde_json::from_slice(&output.stdout).unwrap();
     for row in report["rows"].as_array().unwrap() {
