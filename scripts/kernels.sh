@@ -1,0 +1,112 @@
+#!/usr/bin/env bash
+# Tests ringlog on Debian's kernels, in QEMU, on NVMe drives with a write cache and FUA.
+#
+# Usage: scripts/kernels.sh [PART]...        (default: all of them)
+#
+#   tests       the tests that depend on the kernel, as a plain user with 8 MiB of locked memory
+#   questions   the README's questions of ringlog-bench, scaled down, as that user
+#   late-write  a killed server's write that the drive delays until after the restart
+#   power-cuts  a load that dm-log-writes records, replayed to CUTS points (15) for each I/O mode
+#               and kind of commit; it needs root, for loop mounts
+#
+# KERNELS (6.1 6.12) and FILE_SYSTEMS (ext4 xfs) narrow it down. The logs stay in target/kernels/.
+# Needs Debian 12, the packages in PACKAGES below, and `cargo build --release --workspace` or other
+# programs in RINGLOG_BIN_DIR.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+PACKAGES=(qemu-system-x86 busybox-static kmod cpio xz-utils dmsetup e2fsprogs xfsprogs python3)
+export RINGLOG_BIN_DIR=${RINGLOG_BIN_DIR:-$PWD/target/release}
+export PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=scripts/kernels:scripts/memory_limit
+read -ra kernels <<<"${KERNELS:-6.1 6.12}"
+read -ra file_systems <<<"${FILE_SYSTEMS:-ext4 xfs}"
+[ $# -gt 0 ] || set -- tests questions late-write power-cuts
+
+if ! dpkg --status "${PACKAGES[@]}" >/dev/null 2>&1; then
+  [ "$(id -u)" = 0 ] || { echo "install first: apt-get install ${PACKAGES[*]}" >&2; exit 2; }
+  apt-get update -qq
+  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${PACKAGES[@]}" >/dev/null
+fi
+
+# Sets `out` to a new directory with an empty drive.
+new_machine() { # NAME
+  out=target/kernels/$kernel-$1
+  rm -rf "$out" && mkdir -p "$out" && truncate --size 8G "$out/data.drive"
+}
+
+# The older kernel gets sectors of 512 bytes, and the newer one of 4 KiB.
+in_guest() { # COMMAND...
+  scripts/kernels/guest.sh "$kernel" "$([ "$kernel" = 6.1 ] && echo 512 || echo 4096)" "$out" "$@"
+}
+
+# Runs checks for as_user.sh on each file system. ONLY is a pattern for their names.
+as_user() { # PART CHECKS
+  local fs failed=0
+  for fs in "${file_systems[@]}"; do
+    new_machine "$1-$fs"
+    grep -E "^(${ONLY:-})" <<<"$2" >"$out/checks"
+    in_guest scripts/kernels/as_user.sh "$fs" || failed=1
+    rm "$out"/*.drive
+  done
+  return $failed
+}
+
+test_program() { # SOURCE NAME
+  sed -n "s|.* $1 (\(.*/$2-[0-9a-f]*\))$|\1|p" <<<"$test_programs"
+}
+
+part_tests() {
+  local t=$'\t' server
+  server=$(test_program tests/server/main.rs server)
+  as_user tests "\
+unit$t$(test_program src/lib.rs ringlog) --test-threads 2 io::
+io$t$(test_program tests/io/main.rs io) --test-threads 2
+process$t$(test_program tests/process/main.rs process)
+server$t$server --test-threads 2 basics:: data_dirs:: environment:: fetch_paths:: kill:: signals:: storage:: tuning::
+cli$t$(test_program tests/cli/main.rs cli) --test-threads 2 journal:: requirements::"
+}
+
+part_questions() {
+  as_user questions "$(sed -n 's/^\([a-z-]*\)) .*/\1\tscripts\/kernels\/question.sh \1/p' scripts/kernels/question.sh)"
+}
+
+part_late_write() {
+  new_machine late-write
+  # shellcheck disable=SC2016 # The guest's shell expands it.
+  in_guest bash -ec 'for fs; do scripts/kernels/late_write.sh "$fs"; done' - "${file_systems[@]}" &&
+    rm "$out"/*.drive
+}
+
+part_power_cuts() {
+  local fs name names=()
+  new_machine power-cuts
+  for fs in "${file_systems[@]}"; do names+=("$fs"-{buffered,direct}-{fua,flush}); done
+  mapfile -t names < <(printf '%s\n' "${names[@]}" | grep -E "${ONLY:-}")
+  for name in "${names[@]}"; do truncate --size 8G "$out/$name.drive"; done
+  python3 -c "import recording; recording.Ledger.with_new_batches().save('$out/empty.ledger')" &&
+    in_guest env PYTHONPATH="$PYTHONPATH" python3 -B scripts/kernels/record.py "${names[@]}" &&
+    PATH=$RINGLOG_BIN_DIR:$PATH unshare --mount \
+      python3 scripts/kernels/replay.py "$out" "${CUTS:-15}" "${names[@]}" &&
+    rm "$out"/*.drive
+}
+
+for part; do
+  declare -F "part_${part//-/_}" >/dev/null ||
+    { echo "there is no part named $part; the top of $0 lists them" >&2; exit 2; }
+  [ "$part" != tests ] || test_programs=$(cargo test --workspace --no-run 2>&1) ||
+    { echo "$test_programs" >&2; exit 1; }
+done
+
+# A guest uses one core, so the kernels run side by side.
+pids=()
+for kernel in "${kernels[@]}"; do
+  (
+    failed=0
+    for part; do "part_${part//-/_}" 2>&1 | sed -u "s/^/$kernel: /" || failed=1; done
+    exit $failed
+  ) &
+  pids+=($!)
+done
+failed=0
+for pid in "${pids[@]}"; do wait "$pid" || failed=1; done
+[ $failed = 0 ] || { echo "kernels: FAILED; the logs are in target/kernels/" >&2; exit 1; }
+echo "kernels: passed"

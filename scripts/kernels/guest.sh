@@ -1,0 +1,61 @@
+#!/usr/bin/env bash
+# Runs a command as root under one of Debian's kernels, in QEMU, and ends with its exit code.
+#
+# Usage: guest.sh SERIES SECTOR_BYTES DIR COMMAND...       such as: guest.sh 6.1 512 out uname -r
+#
+# Each file DIR/NAME.drive becomes an NVMe drive with a write cache and FUA, /dev/drive/NAME. The
+# guest has no network but its loopback. It sees this machine's files read-only, and these:
+#   /run/repo   the repository, where the command starts
+#   /run/bin    RINGLOG_BIN_DIR, which is in the PATH
+#   /run/out    DIR, writable
+# Its two CPUs are emulated, so it shows behaviour and never speed.
+set -euo pipefail
+repo=$(realpath "$(dirname "$0")/../..")
+series=$1 sector=$2 out=$(realpath "$3")
+shift 3
+cache=$repo/target/kernels/$series
+
+# Unpacks the newest kernel of the series, and builds an initramfs that can mount this machine.
+fetch_kernel() {
+  local name="^linux-image-${series//./\\.}\.[0-9]+(-[0-9]+|\+deb[0-9]+)-amd64$" package
+  package=$(apt-cache pkgnames linux-image- | grep -E "$name" | sort -V | tail -n 1) ||
+    { echo "apt knows no Linux $series: this needs Debian 12 and apt-get update" >&2; exit 1; }
+  rm -rf "$cache" && mkdir -p "$cache"/initramfs/{bin,host} && cd "$cache"
+  apt-get download -qq -o APT::Sandbox::User=root "$package"
+  dpkg-deb --extract ./*.deb kernel && rm ./*.deb
+  local release number module
+  release=$(ls kernel/lib/modules)
+  depmod --basedir kernel "$release"
+  modprobe --dirname kernel --set-version "$release" --show-depends --all virtio_pci 9pnet_virtio 9p |
+    awk '$1 == "insmod" && !seen[$2]++ { print $2 }' |
+    nl --starting-line-number 10 |
+    while read -r number module; do xzcat --force "$module" >"initramfs/$number.ko"; done
+  cp /bin/busybox initramfs/bin/
+  install "$repo/scripts/kernels/init.sh" initramfs/init
+  (cd initramfs && find . | cpio --create --format newc --quiet) >initrd.new
+  mv initrd.new initrd
+}
+[ "$cache/initrd" -nt "$repo/scripts/kernels/init.sh" ] || (fetch_kernel)
+
+rm -f "$out/exit-code"
+ln -sfn "$repo" "$out/repo"
+ln -sfn "$cache/kernel" "$out/kernel"
+ln -sfn "$(realpath "${RINGLOG_BIN_DIR:-$repo/target/release}")" "$out/bin"
+echo "${*@Q}" >"$out/command"
+drives=()
+for file in "$out"/*.drive; do
+  [ -e "$file" ] || continue
+  name=$(basename "$file" .drive)
+  drives+=(-drive "file=$file,format=raw,if=none,id=d$name,discard=unmap,cache=unsafe"
+    -device "nvme,drive=d$name,serial=$name,logical_block_size=$sector,physical_block_size=4096")
+done
+# With a thread for each CPU, QEMU 7.2 can crash a kernel that patches its own code.
+timeout 2h qemu-system-x86_64 -nodefaults -nic none -display none -serial stdio -no-reboot \
+  -machine q35 -accel tcg,thread=single -cpu Nehalem,+aes,+pclmulqdq -smp 2 -m 4G "${drives[@]}" \
+  -virtfs local,path=/,mount_tag=host,security_model=none,readonly=on,multidevs=remap \
+  -virtfs "local,path=$out,mount_tag=out,security_model=none" \
+  -kernel "$cache"/kernel/boot/vmlinuz-* -initrd "$cache/initrd" \
+  -append "console=ttyS0 quiet loglevel=1 panic=-1 mitigations=off" </dev/null |
+  sed -u -e 's/\r//' -e '/sysrq: Power Off/d'
+[ -e "$out/exit-code" ] || { echo "Linux $series ended before the command did" >&2; exit 1; }
+exit "$(cat "$out/exit-code")"
