@@ -27,6 +27,7 @@ mod pipes;
 mod produce;
 mod rebuild;
 mod remote;
+mod requirements;
 mod reset;
 mod server;
 mod shell;

@@ -14,6 +14,7 @@ pub mod flush;
 pub mod growing;
 pub mod paths;
 pub mod render;
+mod requirements;
 pub mod sample;
 pub mod sending;
 

@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use super::dir::{BlockDevice, DirFacts};
-use super::{Features, ProbeReport};
+use super::{Features, ProbeReport, requirements};
 use crate::io::host::kernel::Rlimit;
 
 const WIDTH: usize = 80;
@@ -47,6 +47,12 @@ fn kernel(out: &mut String, features: &Features) {
             line(out, "not supported", &ring.opcodes_missing.join(" "));
         }
     }
+    let lacking = requirements::lacking(features);
+    line(
+        out,
+        "kernel lacks",
+        if lacking.is_empty() { "nothing that ringlog uses" } else { &lacking },
+    );
     line(out, "locked memory", &limit(features.memlock_bytes, bytes));
     line(out, "open files", &limit(features.open_files, |count| count.to_string()));
     let cores: Vec<String> = features.cores.iter().map(usize::to_string).collect();
