@@ -47,11 +47,22 @@ pub(super) fn commit(
     let expire_timestamp = if retention_ms < 0 { -1 } else { wall.saturating_add(retention_ms) };
     // If a request lists a partition twice, only the last offset is stored.
     let mut taken = BTreeMap::new();
+    let fence = rules.allowed.ok().flatten();
+    let deleted_indexes = fence.map(|it| it.deleted_indexes(rules.catalogue)).unwrap_or_default();
     let mut take = |name: &str, topic_id, one: OffsetCommitRequestPartition| {
         let topic = Named::authorized(rules.rights, Read, rules.catalogue, name, topic_id);
+        // Clients track positions by topic name, so this one is from a deleted topic that the
+        // member still holds. Storing it would skip records of the new topic. After an error the
+        // Java client would retry in its revocation callback, and never get the new topic.
+        if let Some((fence, topic)) = fence.zip(topic.0.ok())
+            && deleted_indexes.contains(&one.partition_index)
+            && !fence.holds_topic(topic.id)
+        {
+            return fence.check(topic.id, one.partition_index);
+        }
         let partition = topic.partition(one.partition_index)?;
         let topic = rules.allowed.and(topic.0)?;
-        rules.allowed?.map_or(Ok(()), |fence| fence.check(topic.id, one.partition_index))?;
+        fence.map_or(Ok(()), |fence| fence.check(topic.id, one.partition_index))?;
         let stored = StoredOffset {
             offset: one.committed_offset,
             leader_epoch: one.committed_leader_epoch,

@@ -490,10 +490,8 @@ impl Coordinator {
                 MemberClaim { member, instance, generation: request.generation_id_or_member_epoch };
             let has_offsets = !group.offsets.is_empty();
             let allowed = legal(&name).and(match producer {
-                Some(_) => {
-                    group.members.may_commit_in_transaction(claim, version, catalogue, has_offsets)
-                }
-                None => group.members.may_commit(claim, version, catalogue, round.now),
+                Some(_) => group.members.may_commit_in_transaction(claim, version, has_offsets),
+                None => group.members.may_commit(claim, version, round.now),
             });
             let rules = CommitRules {
                 catalogue,

@@ -145,18 +145,13 @@ impl Membership {
         &mut self,
         claim: MemberClaim<'_>,
         version: i16,
-        catalogue: &Catalogue,
         now: MonotonicMs,
     ) -> Result<Option<CommitFence<'_>>, Code> {
         let Some(consumers) = self.consumers.as_ref().filter(|group| group.count() > 0) else {
             return self.classic.may_commit(claim, now).map(|()| None);
         };
-        let fence = consumers.commit_fence(
-            claim.member,
-            claim.generation,
-            Code::STALE_MEMBER_EPOCH,
-            catalogue,
-        )?;
+        let fence =
+            consumers.commit_fence(claim.member, claim.generation, Code::STALE_MEMBER_EPOCH)?;
         if version < COMMIT_EPOCHS_FROM_VERSION {
             Err(Code::UNSUPPORTED_VERSION)
         } else {
@@ -170,7 +165,6 @@ impl Membership {
         &self,
         claim: MemberClaim<'_>,
         version: i16,
-        catalogue: &Catalogue,
         has_offsets: bool,
     ) -> Result<Option<CommitFence<'_>>, Code> {
         let is_anonymous = claim.member.is_empty() && claim.instance.is_none();
@@ -181,7 +175,7 @@ impl Membership {
         let stale = if knows_epochs { Code::STALE_MEMBER_EPOCH } else { Code::ILLEGAL_GENERATION };
         match &self.consumers {
             Some(consumers) => {
-                consumers.commit_fence(claim.member, claim.generation, stale, catalogue).map(Some)
+                consumers.commit_fence(claim.member, claim.generation, stale).map(Some)
             }
             None if self.is_unused() && !has_offsets => Err(Code::ILLEGAL_GENERATION),
             None => self.classic.check_claim(claim).map(|()| None),

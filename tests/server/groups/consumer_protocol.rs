@@ -188,14 +188,42 @@ fn a_grant_whose_response_was_lost_is_sent_again_before_it_is_revoked() {
 }
 
 #[test]
-fn a_position_in_a_deleted_topic_is_not_committed_to_its_successor() {
+fn a_position_in_a_deleted_topic_is_acked_but_not_committed_to_its_successor() {
     let ((served, peer), mut a) = (&mut start(), member("a"));
     beat(peer, &mut a);
     served.server.client().delete_topic("t").unwrap();
     served.server.client().create_topic("t", 1, &[]).unwrap();
-    assert_eq!(commit_as(peer, 9, &a, 0), Code::UNKNOWN_TOPIC_OR_PARTITION);
-    assert_eq!((settle(peer, [&mut a]), fetch(served, "g", "t")), ([1], Ok(-1)));
     assert_eq!(commit_as(peer, 9, &a, 0), Code::NONE);
+    eventually("the revocation", || beat(peer, &mut a).is_empty());
+    assert_eq!([0, 3].map(|partition| commit_as(peer, 9, &a, partition)), [Code::NONE; 2]);
+    assert_eq!(commit_as(peer, 9, &a, 4), Code::UNKNOWN_TOPIC_OR_PARTITION);
+    assert_eq!((settle(peer, [&mut a]), fetch(served, "g", "t")), ([1], Ok(-1)));
+    assert_eq!((commit_as(peer, 9, &a, 0), fetch(served, "g", "t")), (Code::NONE, Ok(7)));
+}
+
+#[test]
+fn a_deleted_topic_changes_neither_the_fencing_nor_the_commits_of_other_topics() {
+    let ((served, peer), mut a) = (&mut start(), Member::new("g", "a", &["t", "gone"]));
+    served.server.client().create_topic("gone", 1, &[]).unwrap();
+    beat(peer, &mut a);
+    let old = a.clone();
+    a.settings.subscribed_topic_names = Some(vec!["gone".into()]);
+    assert_eq!(settle(peer, [&mut a]), [1]);
+    served.server.client().delete_topic("gone").unwrap();
+    assert_eq!(commit_as(peer, 9, &old, 0), Code::STALE_MEMBER_EPOCH);
+    assert_eq!(commit_as(peer, 9, &a, 3), Code::NONE);
+    let request = OffsetFetchRequest { group_id: "g".into(), topics: None, ..Default::default() };
+    let stored = peer.ask(7, request).topics.remove(0).partitions;
+    assert_eq!(Vec::from_iter(stored.iter().map(|it| it.partition_index)), [3]);
+}
+
+#[test]
+fn a_member_commits_its_other_topics_while_it_holds_a_deleted_one() {
+    let ((served, peer), mut a) = (&mut start(), Member::new("g", "a", &["t", "gone"]));
+    served.server.client().create_topic("gone", 1, &[]).unwrap();
+    assert_eq!(beat(peer, &mut a).len(), 5);
+    served.server.client().delete_topic("gone").unwrap();
+    assert_eq!((commit_as(peer, 9, &a, 0), fetch(served, "g", "t")), (Code::NONE, Ok(7)));
 }
 
 #[test]

@@ -123,18 +123,8 @@ impl ConsumerGroup {
         names.filter(|name| is_wanted(name)).cloned().collect()
     }
 
-    pub fn commit_fence(
-        &self,
-        id: &str,
-        epoch: i32,
-        stale: Code,
-        catalogue: &Catalogue,
-    ) -> Result<CommitFence<'_>, Code> {
-        Ok(self
-            .roster
-            .get(id)
-            .ok_or(Code::UNKNOWN_MEMBER_ID)?
-            .commit_fence(epoch, stale, catalogue))
+    pub fn commit_fence(&self, id: &str, epoch: i32, stale: Code) -> Result<CommitFence<'_>, Code> {
+        Ok(self.roster.get(id).ok_or(Code::UNKNOWN_MEMBER_ID)?.commit_fence(epoch, stale))
     }
 
     pub fn may_fetch_offsets(&self, id: &str, epoch: i32) -> Result<(), Code> {

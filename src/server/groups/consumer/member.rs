@@ -2,8 +2,8 @@
 //! target.
 
 use std::cell::LazyCell;
-use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ringlog_kafka::messages::TopicIdPartitions;
 use ringlog_kafka::stored_consumers::{StoredAssignment, StoredConsumer};
@@ -100,10 +100,12 @@ impl Member {
     }
 
     pub fn held_topics(&self) -> impl Iterator<Item = TopicId> {
+        self.grants_by_topic().map(|all| all[0].partition.topic)
+    }
+
+    fn grants_by_topic(&self) -> impl Iterator<Item = &[Grant]> {
         let lists = [&self.assigned, &self.revoking].into_iter();
-        let topics =
-            lists.flat_map(|all| all.chunk_by(|a, b| a.partition.topic == b.partition.topic));
-        topics.map(|all| all[0].partition.topic)
+        lists.flat_map(|all| all.chunk_by(|a, b| a.partition.topic == b.partition.topic))
     }
 
     fn grant(&self, partition: PartitionId) -> Option<&Grant> {
@@ -272,9 +274,8 @@ impl Member {
     }
 
     /// `stale` is the error for a partition that the member may not commit in `epoch`.
-    pub fn commit_fence(&self, epoch: i32, stale: Code, catalogue: &Catalogue) -> CommitFence<'_> {
-        let holds_deleted = self.held_topics().any(|id| catalogue.topic_by_id(id).is_none());
-        CommitFence { member: self, epoch, stale, holds_deleted }
+    pub fn commit_fence(&self, epoch: i32, stale: Code) -> CommitFence<'_> {
+        CommitFence { member: self, epoch, stale }
     }
 }
 
@@ -284,21 +285,27 @@ pub(crate) struct CommitFence<'a> {
     member: &'a Member,
     epoch: i32,
     stale: Code,
-    /// The member holds partitions of a deleted topic.
-    holds_deleted: bool,
 }
 
 impl CommitFence<'_> {
     /// An older epoch passes for a partition that the member has held since then (KIP-1251).
     pub fn check(self, topic: TopicId, index: i32) -> Result<(), Code> {
-        let CommitFence { member, epoch, stale, holds_deleted } = self;
+        let CommitFence { member, epoch, stale } = self;
         let is_held_since = |grant: &Grant| (grant.epoch..member.epoch).contains(&epoch);
         let grant = member.grant(PartitionId { topic, index });
-        // A commit by name would apply a position in the deleted topic to a new one of that name.
-        if holds_deleted && grant.is_none() {
-            return Err(Code::UNKNOWN_TOPIC_OR_PARTITION);
-        }
         if epoch == member.epoch || grant.is_some_and(is_held_since) { Ok(()) } else { Err(stale) }
+    }
+
+    /// The indexes of the member's partitions in deleted topics.
+    pub fn deleted_indexes(self, catalogue: &Catalogue) -> BTreeSet<i32> {
+        let deleted = self.member.grants_by_topic();
+        let deleted = deleted.filter(|all| catalogue.topic_by_id(all[0].partition.topic).is_none());
+        deleted.flatten().map(|grant| grant.partition.index).collect()
+    }
+
+    pub fn holds_topic(self, topic: TopicId) -> bool {
+        let lists = [&self.member.assigned, &self.member.revoking];
+        lists.iter().any(|all| all.binary_search_by_key(&topic, |it| it.partition.topic).is_ok())
     }
 }
 
