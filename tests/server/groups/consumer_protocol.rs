@@ -100,6 +100,27 @@ fn a_partition_is_granted_only_after_its_owner_has_revoked_it_also_across_a_kill
 }
 
 #[test]
+fn a_partition_is_described_as_its_holders_until_it_is_revoked() {
+    let (served, peer) = &mut start();
+    let (mut a, mut b) = in_revocation(peer);
+    let expect = |peer: &mut Peer, wanted: [&str; 4]| {
+        let members = describe(peer).members;
+        let holders = members.iter().flat_map(|member| {
+            let topics = member.assignment.topic_partitions.iter();
+            topics.flat_map(|it| &it.partitions).map(|index| (*index, &*member.member_id))
+        });
+        assert_eq!(Vec::from_iter(holders), Vec::from_iter((0..).zip(wanted)));
+        let printed = run(served, &["groups", "g", "--json"], b"");
+        let group: serde_json::Value = serde_json::from_str(&printed).unwrap();
+        let rows = group["partitions"].as_array().unwrap();
+        assert_eq!(Vec::from_iter(rows.iter().map(|row| row["member"].clone())), wanted);
+    };
+    expect(peer, ["a", "a", "a", "a"]);
+    settle(peer, [&mut a, &mut b]);
+    expect(peer, ["a", "a", "b", "b"]);
+}
+
+#[test]
 fn a_steady_group_writes_and_moves_nothing_despite_restarts_and_other_topics() {
     let (served, mut peer) = start();
     served.server.client().create_topic("seven", 7, &[]).unwrap();

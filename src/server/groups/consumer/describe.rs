@@ -85,7 +85,7 @@ pub(in crate::server::groups) fn described(
             client_host: member.stored.client_host.clone(),
             subscribed_topic_names: visible_names(member, rights),
             subscribed_topic_regex: member.stored.subscribed_topic_regex.clone(),
-            assignment: assignment(&member.assigned())?,
+            assignment: assignment(&member.held())?,
             target_assignment: assignment(&member.target)?,
             member_type: CONSUMER_MEMBER,
         }))
@@ -107,7 +107,7 @@ pub(in crate::server::groups) fn in_classic_form(
     rights: &Rights,
 ) -> DescribedGroup {
     let members = group.roster().iter().map(|(id, member)| {
-        let mut assigned = with_names(&member.assigned(), catalogue);
+        let mut assigned = with_names(&member.held(), catalogue);
         assigned.retain(|one| rights.allows(Describe, Resource::Topic(&one.topic_name)));
         let mut topics = visible_names(member, rights);
         topics.extend(assigned.iter().map(|one| one.topic_name.clone()));

@@ -95,6 +95,13 @@ impl Member {
         self.assigned.iter().map(|one| one.partition).collect()
     }
 
+    /// The assigned partitions and those that it is revoking, which it may still read and commit.
+    pub fn held(&self) -> Vec<PartitionId> {
+        let mut all = Vec::from_iter(self.grants_by_topic().flatten().map(|one| one.partition));
+        all.sort_unstable();
+        all
+    }
+
     pub fn target_topics(&self) -> impl Iterator<Item = TopicId> {
         partitions::by_topic(&self.target).map(|all| all[0].topic)
     }
