@@ -254,8 +254,14 @@ impl Coordinator {
         let response = match request {
             _ if REQUEST_WORK_FACTOR * charge.bytes() > work_bytes => Err(TooLarge),
             ExtraRequest::ConsumerGroupHeartbeat(request) => {
-                let (client_host, peer) = (client_host(call.peer.clone()), call.peer);
-                let heartbeat = Heartbeat { request, client_id, client_host, peer, rights };
+                let heartbeat = Heartbeat {
+                    request,
+                    client_id,
+                    client_host: client_host(call.peer.clone()),
+                    peer: call.peer,
+                    allows_short_interval: call.allows_short_interval,
+                    rights,
+                };
                 let served = self.consumer_heartbeat(heartbeat, head.version, catalogue, round);
                 Ok(served.unwrap_or_else(Into::into).into())
             }

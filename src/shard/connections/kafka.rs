@@ -18,6 +18,10 @@ use crate::shard::response::gather::Gather;
 use crate::shard::response::{Encoding, Response};
 use crate::types::{AckLevel, Handle};
 
+/// The software names of the clients whose timeout for a heartbeat is known not to depend on the
+/// heartbeat interval: Java and franz-go. librdkafka's does, and its bindings have many names.
+const SHORT_INTERVAL_CLIENTS: [&str; 2] = ["apache-kafka-java", "kgo"];
+
 #[derive(Debug)]
 pub(in crate::shard) struct KafkaProtocol {
     /// The brokers, under the host name that this client is told.
@@ -28,6 +32,8 @@ pub(in crate::shard) struct KafkaProtocol {
     staging: Option<Staging>,
     /// The response that the next results in the connection's queue belong to.
     gather: Option<Box<Gather>>,
+    /// The client is one of [`SHORT_INTERVAL_CLIENTS`].
+    allows_short_interval: bool,
 }
 
 /// The batches of a request that are not staged yet. After backpressure the request resumes here,
@@ -55,7 +61,13 @@ impl KafkaProtocol {
         {
             Arc::make_mut(&mut cluster).host = address.ip().to_canonical().to_string();
         }
-        Box::new(KafkaProtocol { cluster, streamed: None, staging: None, gather: None })
+        Box::new(KafkaProtocol {
+            cluster,
+            streamed: None,
+            staging: None,
+            gather: None,
+            allows_short_interval: false,
+        })
     }
 
     /// Tells this client that the brokers are at `host`.
@@ -65,6 +77,15 @@ impl KafkaProtocol {
 
     pub fn cluster(&self) -> Arc<Cluster> {
         Arc::clone(&self.cluster)
+    }
+
+    /// Takes note of the software name in the client's ApiVersions request.
+    pub fn set_software(&mut self, name: &str) {
+        self.allows_short_interval = SHORT_INTERVAL_CLIENTS.contains(&name);
+    }
+
+    pub fn allows_short_interval(&self) -> bool {
+        self.allows_short_interval
     }
 
     pub fn suspend(&mut self, staging: Staging) {

@@ -36,6 +36,8 @@ pub(crate) struct ExtraCall {
     pub from: ReturnAddress,
     pub received: ParsedExtraRequest,
     pub peer: String,
+    /// The client does not take the heartbeat interval as its request timeout.
+    pub allows_short_interval: bool,
     pub _counted: Option<Arc<()>>,
 }
 

@@ -153,7 +153,10 @@ impl Forwarder {
     ) -> bool {
         let (waiter, peer) = (refs.connections.next_waiter(conn), refs.connections.peer(conn));
         let from = ReturnAddress { shard: refs.cx.config.id, waiter };
-        let call = ExtraCall { from, received, peer, _counted: self.count_if_heavy(&frame) };
+        let allows_short_interval =
+            refs.connections.kafka(conn).is_some_and(|kafka| kafka.allows_short_interval());
+        let _counted = self.count_if_heavy(&frame);
+        let call = ExtraCall { from, received, peer, allows_short_interval, _counted };
         self.submit(refs, conn, None, AnyCall::Extra(Box::new(call)), frame)
     }
 

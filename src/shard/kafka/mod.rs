@@ -70,6 +70,11 @@ pub(super) fn handle<I: Io>(
             Ok(received) => received,
             Err(unserved) => return handle_extra(refs, parts, conn, frame, &unserved),
         };
+    if let Request::ApiVersions(request) = &received.request
+        && let Some(kafka) = refs.connections.kafka(conn)
+    {
+        kafka.set_software(&request.client_software_name);
+    }
     let origin = Origin { conn, head: received.head, cluster: &cluster, rights };
     let is_heavy = frame.len() > LIGHT_BYTES_MAX;
     match received.request {

@@ -89,14 +89,29 @@ fn a_partition_is_granted_only_after_its_owner_has_revoked_it_also_across_a_kill
     a.take(&peer.ask_extra(1, a.bare()));
     assert_eq!((beat(peer, &mut a), beat(peer, &mut b)), (vec![0, 1], vec![]));
     assert_eq!(describe(peer).group_state, "Reconciling");
-    assert_eq!(peer.ask_extra(1, b.bare()).heartbeat_interval_ms, 1000);
     assert!(a.epoch() < b.epoch());
     a.revoke();
     assert_eq!((beat(peer, &mut a), beat(peer, &mut b)), (vec![0, 1], vec![2, 3]));
-    assert_eq!(peer.ask_extra(1, b.bare()).heartbeat_interval_ms, 5000);
     leave(peer, &mut a, -1);
     assert_eq!(describe(peer).group_state, "Assigning");
     assert_eq!(beat(peer, &mut b), [0, 1, 2, 3]);
+}
+
+/// librdkafka takes the interval as its timeout, and its bindings choose their own names.
+#[test]
+fn a_waiting_member_gets_a_short_interval_only_if_its_client_is_known_to_tolerate_it() {
+    let (served, peer) = &mut start();
+    let (mut a, mut b) = in_revocation(peer);
+    let interval_ms = |software: &str, member: &Member| {
+        let (mut peer, client_software_name) = (served.connect(0), software.into());
+        peer.ask(3, ApiVersionsRequest { client_software_name, ..Default::default() });
+        peer.ask_extra(1, member.full()).heartbeat_interval_ms
+    };
+    let clients = ["apache-kafka-java", "kgo", "librdkafka", "confluent-kafka-python", "unknown"];
+    assert_eq!(clients.map(|name| interval_ms(name, &b)), [1000, 1000, 5000, 5000, 5000]);
+    assert_eq!(peer.ask_extra(1, b.bare()).heartbeat_interval_ms, 5000);
+    settle(peer, [&mut a, &mut b]);
+    assert_eq!(clients.map(|name| interval_ms(name, &b)), [5000; 5]);
 }
 
 #[test]

@@ -3,7 +3,6 @@
 //! A crash keeps a prefix of the records, and each prefix is a valid state. A partition is granted
 //! only after the record that releases it, and a target's epoch follows the members' targets.
 
-use std::cell::LazyCell;
 use std::collections::{BTreeSet, HashSet};
 use std::rc::Rc;
 use std::sync::{Arc, Weak};
@@ -194,16 +193,16 @@ impl ConsumerGroup {
             }
             let needs_it = step.needs_assignment || heartbeat.is_full();
             let assignment = needs_it.then(|| to_assignment(&member.assigned()));
-            let has_remote_acks = LazyCell::new(|| {
-                let ids = member.held_topics().chain(member.target_topics());
-                ids.filter_map(|id| catalogue.topic_by_id(id)).any(|topic| topic.has_remote_acks())
-            });
+            let ids = member.held_topics().chain(member.target_topics());
+            let mut topics = ids.filter_map(|id| catalogue.topic_by_id(id));
             // A standby that missed this assignment would grant its partitions a second time.
-            if needs_it && *has_remote_acks {
+            if needs_it && topics.any(|topic| topic.has_remote_acks()) {
                 round.await_copy();
             }
-            // librdkafka takes the interval as its timeout, which must allow for a slow bucket.
-            let hurries = (member.is_waiting() || member.has_new_subscription) && !*has_remote_acks;
+            // A client that times out after a short interval would miss every slow response, and
+            // with it the longer interval that could end the timeouts.
+            let hurries = heartbeat.allows_short_interval
+                && (member.is_waiting() || member.has_new_subscription);
             let interval_ms_max = if hurries { WAITING_INTERVAL_MS } else { i32::MAX };
             message!(ConsumerGroupHeartbeatResponse {
                 member_id: Some(id.clone()),

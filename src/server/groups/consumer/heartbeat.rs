@@ -55,6 +55,8 @@ pub(in crate::server::groups) struct Heartbeat {
     pub client_host: String,
     /// The client's address and port, which identify its connection.
     pub peer: String,
+    /// The client does not take the heartbeat interval as its request timeout.
+    pub allows_short_interval: bool,
     pub rights: Rights,
 }
 

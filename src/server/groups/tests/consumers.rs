@@ -25,7 +25,8 @@ fn send(
     let head = ExtraHead::new(&request, 1, 0);
     let received = ParsedExtraRequest::read(&head.request("", &request), MIB).unwrap().unwrap();
     let from = ReturnAddress { shard: ShardId(0), waiter: Waiter(0) };
-    let call = ExtraCall { from, received, peer: "peer".into(), _counted: None };
+    let (peer, allows_short_interval) = ("peer".into(), false);
+    let call = ExtraCall { from, received, peer, allows_short_interval, _counted: None };
     let (mailbox, inbox) = GroupsMailbox::new(MIB);
     mailbox.try_send(AnyCall::Extra(call.into()), Rights::All).unwrap();
     let Some(AnyQueuedCall::Extra(queued)) = inbox.try_recv() else { unreachable!() };
