@@ -37,6 +37,14 @@ pub(super) struct Membership {
     has_waiters: bool,
 }
 
+/// The reason why a client cannot join a group of another kind, such as Kafka Connect's.
+fn type_conflict(group: &str, in_use: &str, asked: &str) -> String {
+    format!(
+        "group {group:?} has members of protocol type {in_use:?}, so a client of type {asked:?} \
+         cannot join it: use another group.id"
+    )
+}
+
 /// The reason why a client with the other protocol cannot join.
 fn protocol_conflict(group: &str, in_use: &str) -> String {
     let other = if in_use == "classic" { "consumer" } else { "classic" };
@@ -76,7 +84,9 @@ impl Membership {
         round: &mut Round<'_>,
     ) -> Result<(), Code> {
         if self.has_consumers() {
-            if joining.request.protocol_type != PROTOCOL_TYPE {
+            let asked = &joining.request.protocol_type;
+            if asked != PROTOCOL_TYPE {
+                log_seldom!(warn, "{}", type_conflict(self.group(), PROTOCOL_TYPE, asked));
                 return Err(Code::INCONSISTENT_GROUP_PROTOCOL);
             }
             let why = protocol_conflict(self.group(), "consumer");
@@ -116,6 +126,12 @@ impl Membership {
         let new = Box::new(ConsumerGroup::new(self.group()));
         let admission = new.admit(heartbeat, context)?;
         if self.classic.count() > 0 {
+            // Such a group never converts. A broker gives this code, which is fatal for clients.
+            if self.classic.protocol_type() != PROTOCOL_TYPE {
+                let why = type_conflict(self.group(), self.classic.protocol_type(), PROTOCOL_TYPE);
+                log_seldom!(warn, "{why}");
+                return Err(HeartbeatError(Code::GROUP_ID_NOT_FOUND, why));
+            }
             let why = protocol_conflict(self.group(), "classic");
             log_seldom!(warn, "{why}");
             self.has_waiters = true;

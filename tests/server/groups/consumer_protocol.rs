@@ -76,6 +76,16 @@ fn commit_as(peer: &mut Peer, version: i16, member: &Member, partition: i32) -> 
     peer.ask(version, request).topics[0].partitions[0].error_code
 }
 
+fn classic_join(protocol_type: &str) -> JoinGroupRequest {
+    JoinGroupRequest {
+        group_id: "g".into(),
+        session_timeout_ms: 600_000,
+        protocol_type: protocol_type.into(),
+        protocols: vec![JoinGroupRequestProtocol { name: "range".into(), metadata: Vec::new() }],
+        ..Default::default()
+    }
+}
+
 fn stored_records(served: &Served) -> i64 {
     served.server.client().describe_topic(OFFSETS).unwrap().partitions[0].staged
 }
@@ -440,15 +450,21 @@ fn an_invalid_heartbeat_gets_its_reason_and_creates_nothing() {
 }
 
 #[test]
+fn a_consumer_and_a_connect_worker_refuse_each_other_at_once_and_the_log_says_why() {
+    let ((served, peer), mut a) = (&mut start(), member("a"));
+    let member_id = peer.ask(3, classic_join("connect")).member_id;
+    let refusal = peer.ask_extra(1, a.full());
+    assert_eq!(refusal.error_code, Code::GROUP_ID_NOT_FOUND);
+    assert!(refusal.error_message.unwrap().contains(r#"members of protocol type "connect""#));
+    peer.ask(1, LeaveGroupRequest { group_id: "g".into(), member_id, members: Vec::new() });
+    assert_eq!(beat(peer, &mut a).len(), 4);
+    assert_eq!(peer.ask(3, classic_join("connect")).error_code, Code::INCONSISTENT_GROUP_PROTOCOL);
+    assert_eq!(served.server.lines("use another group.id").len(), 2);
+}
+
+#[test]
 fn a_group_changes_its_protocol_once_it_is_empty_and_keeps_its_offsets() {
-    let (mut served, mut peer) = start();
-    let join = JoinGroupRequest {
-        group_id: "g".into(),
-        session_timeout_ms: 600_000,
-        protocol_type: "consumer".into(),
-        protocols: vec![JoinGroupRequestProtocol { name: "range".into(), metadata: Vec::new() }],
-        ..Default::default()
-    };
+    let ((mut served, mut peer), join) = (start(), classic_join("consumer"));
     assert_eq!(commit(&mut peer, "g", "t", 5), Code::NONE);
     for _ in 0..2 {
         let (member_id, mut a) = (peer.ask(3, join.clone()).member_id, member("a"));
