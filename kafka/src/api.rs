@@ -194,4 +194,5 @@ apis! {
         ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse;
     ConsumerGroupDescribe = 69, 0..=1, 0,
         ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse;
+    ShareGroupHeartbeat = 76, 1..=1, 0, ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse;
 }

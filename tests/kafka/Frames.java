@@ -21,7 +21,7 @@ import org.apache.kafka.common.requests.RequestUtils;
 public class Frames {
     static final int[] KEYS = {0, 1, 2, 3, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22,
         23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 35, 36, 37, 42, 43, 44, 46, 47, 48, 50, 51, 60,
-        61, 65, 66, 68, 69, 74, 75};
+        61, 65, 66, 68, 69, 74, 75, 76};
 
     public static void main(String[] args) {
         System.out.println("# API, version, request, response. Written by the classes of Apache "

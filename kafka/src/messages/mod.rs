@@ -11,6 +11,7 @@ mod groups;
 mod partitions;
 mod records;
 mod security;
+mod share_groups;
 mod transactions;
 
 pub use admin::*;
@@ -20,4 +21,5 @@ pub use groups::*;
 pub use partitions::*;
 pub use records::*;
 pub use security::*;
+pub use share_groups::*;
 pub use transactions::*;

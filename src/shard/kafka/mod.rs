@@ -18,9 +18,10 @@ mod producers;
 
 use std::sync::Arc;
 
+use ringlog_kafka::messages::ShareGroupHeartbeatResponse;
 use ringlog_kafka::{
-    ApiKey, ParsedExtraRequest, ParsedRequest, Request, RequestError, RequestHead,
-    Response as KafkaResponse,
+    ApiKey, Code, ExtraApi, ParsedExtraRequest, ParsedRequest, Request, RequestError, RequestHead,
+    Response as KafkaResponse, message,
 };
 
 use super::brokers::cluster::Cluster;
@@ -33,6 +34,7 @@ use super::response::Response;
 use super::{Parts, ShardRefs};
 use crate::io::Io;
 use crate::io::buffers::Slice;
+use crate::throttle::log_seldom;
 
 pub use super::brokers::{cluster, named};
 pub use super::coordinator::call::{Call, Caller};
@@ -116,10 +118,30 @@ fn handle_extra<I: Io>(
     unserved: &RequestError,
 ) -> bool {
     match ParsedExtraRequest::read(&frame, refs.connections.limits().kafka_items_max) {
+        Some(Ok(received)) if received.head.api == ExtraApi::ShareGroupHeartbeat => {
+            refuse_share_consumer(refs, conn, &received);
+            true
+        }
         Some(Ok(received)) => parts.forwarder.forward_extra(refs, conn, received, frame),
         Some(Err(why)) => close(refs, conn, &why),
         None => refuse(refs, conn, unserved),
     }
+}
+
+/// Responds like a broker whose share groups are disabled. If the API were not announced at all,
+/// librdkafka would look for another coordinator for ever, without an error.
+fn refuse_share_consumer<I: Io>(
+    refs: &mut ShardRefs<'_, I>,
+    conn: ConnId,
+    ParsedExtraRequest { head, client_id, .. }: &ParsedExtraRequest,
+) {
+    let why = "ringlog has no share groups: use a consumer group";
+    log_seldom!(warn, "client {client_id:?} at {} is refused: {why}", refs.connections.peer(conn));
+    let response = message!(ShareGroupHeartbeatResponse {
+        error_code: Code::UNSUPPORTED_VERSION,
+        error_message: Some(why.into()),
+    });
+    push_ready(refs, conn, Response::Bytes(head.respond(&response.into())));
 }
 
 /// Closes the connection of a request that cannot be parsed, as a Kafka broker does. Only

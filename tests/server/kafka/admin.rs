@@ -182,6 +182,18 @@ fn logins_and_unknown_coordinators_are_refused_with_the_reason() {
     assert!(refused.error_message.unwrap().contains("only consumer groups and transactions"));
 }
 
+/// librdkafka reports an error only if it gets to send its heartbeat.
+#[test]
+fn a_share_consumer_gets_a_fatal_error_and_the_log_says_why() {
+    let served = Served::new(&[]);
+    let mut peer = served.connect(0);
+    let announced = peer.ask(3, ApiVersionsRequest::default()).api_keys;
+    assert!(announced.iter().any(|api| (api.api_key, api.max_version) == (76, 1)));
+    let refusal = peer.ask_extra(1, ShareGroupHeartbeatRequest::default());
+    assert_eq!(refusal.error_code, Code::UNSUPPORTED_VERSION);
+    assert_eq!(served.server.lines(&refusal.error_message.unwrap()).len(), 1);
+}
+
 #[test]
 fn clients_are_told_of_the_newer_transaction_protocol_and_of_their_coordinator() {
     let served = Served::new(&[]);
