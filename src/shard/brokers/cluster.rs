@@ -2,6 +2,7 @@
 //! every append and fetch to the shard that owns its partition.
 
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 
 use ringlog_kafka::messages::*;
 use ringlog_kafka::stored::is_internal_topic;
@@ -16,8 +17,15 @@ use crate::shard::catalogue::{Catalogue, PartitionEntry};
 use crate::shard::guard::Rights;
 use crate::types::ShardId;
 
-/// The feature levels of the newer protocols for transactions (KIP-890) and groups (KIP-848).
-const FEATURES: [(&str, i16); 2] = [("transaction.version", 2), ("group.version", 1)];
+/// The announced features, each with its supported levels. The highest level is in effect.
+const FEATURES: [(&str, RangeInclusive<i16>); 3] = [
+    // These enable the newer protocols for transactions (KIP-890) and groups (KIP-848).
+    ("transaction.version", 0..=2),
+    ("group.version", 0..=1),
+    // Tools such as Kafbat UI take this for the broker's version, and hide features without it. The
+    // level is that of Kafka 4.0, the first release with both protocols, so most tools know it.
+    ("metadata.version", 25..=25),
+];
 
 /// Most partitions in one DescribeTopicPartitions response, as in a Kafka broker.
 const PAGE_PARTITIONS: i32 = 2000;
@@ -135,15 +143,15 @@ impl Cluster {
     ) -> ApiVersionsResponse {
         let means_another = request.cluster_id.as_ref().is_some_and(|id| *id != self.id)
             || ![-1, self.node_id(here)].contains(&request.node_id);
-        let supported = FEATURES.map(|(name, level)| SupportedFeatureKey {
+        let supported = FEATURES.into_iter().map(|(name, levels)| SupportedFeatureKey {
             name: name.into(),
-            min_version: 0,
-            max_version: level,
+            min_version: *levels.start(),
+            max_version: *levels.end(),
         });
-        let finalized = FEATURES.map(|(name, level)| FinalizedFeatureKey {
+        let finalized = FEATURES.map(|(name, levels)| FinalizedFeatureKey {
             name: name.into(),
-            min_version_level: level,
-            max_version_level: level,
+            min_version_level: *levels.end(),
+            max_version_level: *levels.end(),
         });
         let extra = ExtraApi::ALL.iter().map(|&api| {
             let (min_version, max_version) = api.versions().into_inner();
@@ -156,7 +164,7 @@ impl Cluster {
             error_code: if means_another { Code::REBOOTSTRAP_REQUIRED } else { Code::NONE },
             api_keys,
             // Clients that send an older version fail on a feature whose range begins at 0.
-            supported_features: if version >= 4 { supported.into() } else { Vec::new() },
+            supported_features: supported.filter(|it| version >= 4 || it.min_version > 0).collect(),
             finalized_features_epoch: 0,
             finalized_features: finalized.into(),
             ..Default::default()

@@ -200,17 +200,30 @@ fn clients_are_told_of_the_newer_transaction_protocol_and_of_their_coordinator()
     let mut peer = served.connect(0);
     for version in [3, 4] {
         let told = peer.ask(version, ApiVersionsRequest::default());
-        let [feature, groups] = &told.finalized_features[..] else { panic!("{told:?}") };
+        let [feature, groups, ..] = &told.finalized_features[..] else { panic!("{told:?}") };
         assert_eq!((&*feature.name, feature.max_version_level), ("transaction.version", 2));
         assert_eq!((&*groups.name, groups.max_version_level), ("group.version", 1));
         assert_eq!(told.finalized_features_epoch, 0);
-        assert_eq!(told.supported_features.len(), 2 * usize::from(version == 4));
+        let from_zero = told.supported_features.iter().filter(|it| it.min_version == 0);
+        assert_eq!(from_zero.count(), 2 * usize::from(version == 4));
     }
     let coordinator_keys = (0..8).map(|number| format!("id-{number}")).collect();
     let request = FindCoordinatorRequest { key_type: 1, coordinator_keys, ..Default::default() };
     let found = peer.ask(6, request).coordinators;
     assert!(found.iter().all(|one| one.error_code == Code::NONE));
     assert!([1, 2].iter().all(|node| found.iter().any(|one| one.node_id == *node)));
+}
+
+#[test]
+fn tools_that_ask_for_the_metadata_version_are_told_that_of_kafka_4_0() {
+    let served = Served::new(&[]);
+    for version in [3, 4] {
+        let told = served.connect(0).ask(version, ApiVersionsRequest::default());
+        let finalized = told.finalized_features.iter().find(|it| it.name == "metadata.version");
+        let supported = told.supported_features.iter().find(|it| it.name == "metadata.version");
+        assert_eq!(finalized.map(|it| it.max_version_level), Some(25));
+        assert_eq!(supported.map(|it| (it.min_version, it.max_version)), Some((25, 25)));
+    }
 }
 
 #[test]
