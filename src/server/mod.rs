@@ -17,6 +17,7 @@
 //! | `kafka/` | Kafka's admin requests |
 //! | `groups/` | the consumer group coordinator |
 //! | `transactions/` | the transaction coordinator, on the groups' thread |
+//! | `pattern/` | the regular expressions that select topics and transactional ids |
 //! | `state_store/` | a thread's state in a compacted internal topic |
 //! | `cleaner/` | the log cleaner thread |
 //! | `remote/` | tiered storage: its threads |
