@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # Fails over between two servers under Java's and librdkafka's producers, groups and transactions.
 # Each server reaches SeaweedFS through its own proxy, which adds 30 ms. With remote.acks nothing
-# that was acked or read may be lost or doubled; without it, at most two intervals may be lost. No
-# transaction may tear, and every client must continue without a restart.
+# that was acked or read may be lost or doubled; without it, only the old owner's last two intervals
+# may be lost. Every ack must have its record's offset, unless the batch was repeated after a
+# failover. No transaction may tear, and every client must continue without a restart.
 #
 # The rounds take these kinds in turn. Then the standby is cut off, which must cause no takeover.
 #   kill       SIGKILL

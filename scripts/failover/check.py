@@ -8,6 +8,8 @@ value is the time of its creation. A transaction writes one value to all partiti
     TOPIC.json    the committed records at the end; asynchronous topics are named *-async
     rounds        the fields of `Round`
 
+The names of librdkafka's clients begin with "rdkafka". tests/scripts/ has this checker's tests.
+
 Usage: check.py INTERVAL_MS NAME:ROLE:TOPIC[,TOPIC]...
 """
 
@@ -41,6 +43,18 @@ class Round(NamedTuple):
     resumed_at: int
     end_at: int
 
+    def may_lose(self, at: int, value: int, interval_ms: int) -> bool:
+        """True if this failover may undo what a client was told then about an asynchronous record.
+
+        The record must be the old owner's, and the response from its last two intervals.
+        """
+        is_recent = at >= self.fault_at - 2 * interval_ms
+        return self.kind not in LOSSLESS_KINDS and is_recent and value <= self.settled_at
+
+    def may_repeat(self, at: int, value: int) -> bool:
+        """True if the old owner may have stored the record that the new one has acked then."""
+        return self.kind != "cut-standby" and value <= self.takeover_at and at >= self.fault_at
+
 
 @cache
 def stored(topic: str) -> list[Record]:
@@ -65,7 +79,8 @@ def forbid(what: str, cases: Collection[object]) -> Iterator[str]:
 class History:
     """One client's events. Each `check` method yields the promises that were broken."""
 
-    def __init__(self, description: str) -> None:
+    def __init__(self, description: str, rounds: list[Round], interval_ms: int) -> None:
+        self.rounds, self.interval_ms = rounds, interval_ms
         self.name, self.role, topics = description.split(":")
         self.topics = topics.split(",")
         self.records = {record for topic in self.topics for record in stored(topic)}
@@ -80,63 +95,98 @@ class History:
     def select(self, *kinds: str) -> list[tuple[int, str]]:
         return [(at, text) for at, kind, text in self.events if kind in kinds]
 
-    def mismatches(self, kind: str) -> list[Record]:
-        """The records of remote.acks topics that are not where this kind of event has put them."""
-        told = {parse_record(text) for _, text in self.select(kind)}
-        return [it for it in told - self.records if not is_async(it.topic)]
+    def mismatches(self, kind: str) -> list[tuple[int, Record]]:
+        """The events of this kind whose records are not where they say."""
+        told = ((at, parse_record(text)) for at, text in self.select(kind))
+        return [(at, record) for at, record in told if record not in self.records]
+
+    def misplaced_acks(self) -> list[tuple[int, Record]]:
+        """The acks of records that are stored, but at another offset."""
+        lost = {value for _, value in self.lost}
+        return [(at, record) for at, record in self.mismatches("ack") if record.value not in lost]
+
+    def lossy_round(self, at: int, value: int) -> Round | None:
+        """The failover that may undo a response. All of the client's topics must allow that."""
+        rounds = self.rounds if all(map(is_async, self.topics)) else []
+        return next((it for it in rounds if it.may_lose(at, value, self.interval_ms)), None)
+
+    def sequence_of(self, value: int) -> int:
+        """Writes with the same number are stored in the order of their values."""
+        return 0 if self.role == "transact" else value % PARTITIONS
 
     def outage_ms(self, round_: Round) -> int | None:
         """The time from the fault to the first ack or commit of a record of the new owner."""
         times = (at for at, value in self.successes if value > round_.settled_at)
         return next((at - round_.fault_at for at in times if at <= round_.end_at), None)
 
-    def loss_ms(self, round_: Round, start_at: int) -> int:
+    def loss_ms(self, round_: Round) -> int:
         """The time from a partition's first lost ack to its last, without the owner's pause."""
         times = defaultdict(list)
         for at, value in self.lost:
-            if start_at < at <= round_.end_at:
+            if self.lossy_round(at, value) == round_:
                 is_commit = self.role == "transact"
                 # The new owner takes the commit of a lost transaction for a retry of the last one.
                 time = value if is_commit and value < round_.takeover_at < at else at
                 pause = max(0, min(time, round_.resumed_at) - round_.fault_at)
-                times[0 if is_commit else value % PARTITIONS].append(time - pause)
+                times[self.sequence_of(value)].append(time - pause)
         return max((max(it) - min(it) + 1 for it in times.values()), default=0)
 
-    def losses_ms(self, rounds: list[Round]) -> dict[Round, int]:
-        starts = [0] + [it.end_at for it in rounds[:-1]]
-        return {it: self.loss_ms(it, start) for it, start in zip(rounds, starts, strict=True)}
+    def holes(self) -> list[int]:
+        """The lost writes after which the old owner has acked one that is not lost."""
+        kept = set(self.successes) - set(self.lost)
+        return [
+            value
+            for at, value in self.lost
+            if (round_ := self.lossy_round(at, value))
+            and any(
+                later > value and self.sequence_of(later) == self.sequence_of(value)
+                for later_at, later in kept
+                if later_at < round_.fault_at
+            )
+        ]
 
-    def check(self, rounds: list[Round], interval_ms: int) -> Iterator[str]:
+    def may_lack_offset(self, at: int, ack: Record) -> bool:
+        """The ack of a repeated batch may have no offset, for which librdkafka makes one up."""
+        is_unknown = ack.offset == -1 or self.name.startswith("rdkafka")
+        return is_unknown and any(it.may_repeat(at, ack.value) for it in self.rounds)
+
+    def check(self) -> Iterator[str]:
         yield from forbid("fatal errors", self.select("fatal"))
-        yield from forbid("stalls", [it for it in rounds if self.outage_ms(it) is None])
+        yield from forbid("stalls", [it for it in self.rounds if self.outage_ms(it) is None])
         copies = Counter((it.value, it.topic, it.partition) for it in self.records)
         yield from forbid("doubled records", [it for it, count in copies.items() if count > 1])
-        yield from forbid("records were read and have vanished", self.mismatches("read"))
-        lossy_until = rounds[-1].end_at if all(map(is_async, self.topics)) else 0
-        yield from forbid("acked writes are lost", [at for at, _ in self.lost if at > lossy_until])
-        for round_, loss_ms in self.losses_ms(rounds).items():
-            if loss_ms > (0 if round_.kind in LOSSLESS_KINDS else 2 * interval_ms):
+        vanished = [it for at, it in self.mismatches("read") if not self.lossy_round(at, it.value)]
+        yield from forbid("records were read and have vanished", vanished)
+        lost = [value for at, value in self.lost if not self.lossy_round(at, value)]
+        yield from forbid("acked writes are lost", lost)
+        yield from forbid("lost writes precede one that has survived", self.holes())
+        for round_ in self.rounds:
+            if (loss_ms := self.loss_ms(round_)) > 2 * self.interval_ms:
                 yield f"{loss_ms} ms of acks are lost in {round_}"
         yield from getattr(self, f"check_{self.role}")()
 
     def check_produce(self) -> Iterator[str]:
         yield from forbid("failed sends", self.select("error"))
+        wrong = [ack for at, ack in self.misplaced_acks() if not self.may_lack_offset(at, ack)]
+        yield from forbid("acks have a wrong offset", wrong)
         records = sorted(self.records, key=lambda it: (it.partition, it.offset))
         if records != sorted(records, key=lambda it: (it.partition, it.value)):
             yield "records are out of order"
 
     def check_consume(self) -> Iterator[str]:
         read: set[Record] = set()
-        committed: set[Record] = set()
+        committed_at: dict[Record, int] = {}
         batch, repeated = [], []
-        for _, kind, text in self.events:
+        for at, kind, text in self.events:
             if kind == "read":
                 read.add(record := parse_record(text))
                 batch.append(record)
-                if record in committed and not is_async(record.topic):
-                    repeated.append(record)
+                if record in committed_at:
+                    round_ = self.lossy_round(committed_at[record], record.value)
+                    if not round_ or at < round_.fault_at:
+                        repeated.append(record)
             else:
-                committed.update(batch if kind == "commit" else [])
+                committed_at.update(dict.fromkeys(batch if kind == "commit" else [], at))
                 batch = []
         yield from forbid("records read again after their offset commit", repeated)
         yield from forbid("records never read", self.records - read)
@@ -170,9 +220,9 @@ def report(histories: list[History], rounds: list[Round]) -> None:
     print("Asynchronous loss")
     for history in histories:
         if history.role != "consume" and all(map(is_async, history.topics)):
-            row(history.name, history.losses_ms(rounds))
+            row(history.name, {it: history.loss_ms(it) for it in rounds})
     # A repeated batch may be acked without its offset, which is no loss.
-    print("Acks without the right offset:", sum(len(it.mismatches("ack")) for it in histories))
+    print("Acks without the right offset:", sum(len(it.misplaced_acks()) for it in histories))
     counts = Counter(kind for history in histories for _, kind, _ in history.events)
     print("Events:", ", ".join(f"{count} {kind}" for kind, count in counts.most_common()))
 
@@ -180,10 +230,9 @@ def report(histories: list[History], rounds: list[Round]) -> None:
 def main() -> int:
     rows = map(str.split, Path("rounds").read_text().splitlines())
     rounds = [Round(kind, *map(int, times)) for kind, *times in rows]
-    histories = [History(description) for description in sys.argv[2:]]
+    histories = [History(description, rounds, int(sys.argv[1])) for description in sys.argv[2:]]
     report(histories, rounds)
-    interval_ms = int(sys.argv[1])
-    faults = [f"FAIL {it.name}: {why}" for it in histories for why in it.check(rounds, interval_ms)]
+    faults = [f"FAIL {it.name}: {why}" for it in histories for why in it.check()]
     print("\n".join(faults) or "OK")
     return 1 if faults else 0
 
