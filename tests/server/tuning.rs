@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use crate::support::one_shard::{client, flags_for};
 use ringlog::client::{Producer, ProducerOptions};
-use ringlog::server::config::{EngineFlag, FetchPathFlag, Flags};
+use ringlog::server::config::{AutotuneFlag, EngineFlag, FetchPathFlag, Flags};
 use ringlog::server::start;
 use ringlog::tools::findings::{Finding, Reporter};
 
@@ -47,16 +47,15 @@ fn a_first_start_serves_while_it_measures() {
     server.stop().unwrap();
 }
 
+/// Nothing shows that a calibration will not happen. So the servers that must not calibrate run
+/// for as long as another one needs to do so three times.
 #[test]
-fn what_auto_measured_is_remembered_until_the_machine_changes() {
-    let dir = tempfile::tempdir().unwrap();
+fn a_start_measures_only_with_autotune_and_without_results_for_this_machine() {
+    let [dir, remembering, untuned] = [(); 3].map(|()| tempfile::tempdir().unwrap());
     let file = dir.path().join(MEASURED);
-    let begin = |recalibrate| {
-        let flags = flags_for(dir.path(), EngineFlag::Syscall, FetchPathFlag::Auto);
-        start(Flags { recalibrate: Some(recalibrate), ..flags }).unwrap()
-    };
+    let flags = |dir: &Path| flags_for(dir, EngineFlag::Syscall, FetchPathFlag::Auto);
     let anew = |recalibrate, before: &str| {
-        let server = begin(recalibrate);
+        let server = start(Flags { recalibrate: Some(recalibrate), ..flags(dir.path()) }).unwrap();
         let text = measured(dir.path(), before);
         server.stop().unwrap();
         text
@@ -65,11 +64,12 @@ fn what_auto_measured_is_remembered_until_the_machine_changes() {
     let first = with_lines(&anew(false, ""), "again = ", "");
     // No measurement gives this value, so it survives only if the server does not recalibrate.
     let planted = with_lines(&first, "splice = ", "splice = 1");
+    let remembered = remembering.path().join(MEASURED);
+    std::fs::create_dir(remembered.parent().unwrap()).unwrap();
+    std::fs::write(&remembered, &planted).unwrap();
+    let off = Flags { autotune: Some(AutotuneFlag::Off), ..flags(untuned.path()) };
+    let idle = [flags(remembering.path()), off].map(|flags| start(flags).unwrap());
     std::fs::write(&file, &planted).unwrap();
-    let server = begin(false);
-    std::thread::sleep(Duration::from_millis(500));
-    server.stop().unwrap();
-    assert_eq!(std::fs::read_to_string(&file).unwrap(), planted, "remembered");
     anew(true, &planted);
     for outdated in [planted.replace("kernel = \"", "kernel = \"another "), "nonsense".to_string()]
     {
@@ -77,20 +77,11 @@ fn what_auto_measured_is_remembered_until_the_machine_changes() {
         let after = anew(false, &outdated);
         assert!(after.contains("sendfile = ") && !after.contains("another "), "{after}");
     }
-}
-
-#[test]
-fn with_autotune_off_nothing_is_measured() {
-    let dir = tempfile::tempdir().unwrap();
-    let flags = flags_for(dir.path(), EngineFlag::Syscall, FetchPathFlag::Auto);
-    let autotune = Some(ringlog::server::config::AutotuneFlag::Off);
-    let server = start(Flags { autotune, ..flags }).unwrap();
-    let other = tempfile::tempdir().unwrap();
-    let tuned = start(flags_for(other.path(), EngineFlag::Syscall, FetchPathFlag::Auto)).unwrap();
-    measured(other.path(), "");
-    tuned.stop().unwrap();
-    server.stop().unwrap();
-    assert!(!dir.path().join(MEASURED).exists());
+    for server in idle {
+        server.stop().unwrap();
+    }
+    assert_eq!(std::fs::read_to_string(remembered).unwrap(), planted, "it was measured again");
+    assert!(!untuned.path().join(MEASURED).exists(), "it was measured with --autotune off");
 }
 
 /// A server killed during the disk probe leaves a file. `verify` explains it, and the next start
