@@ -4,7 +4,7 @@ use ringlog::errors::ErrorCode;
 use ringlog::io::Errno;
 use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
-use ringlog::io::sim::Order;
+use ringlog::io::sim::{FaultEffect, On, Order};
 use ringlog::protocol::api::Message as _;
 use ringlog::protocol::fetch::{FetchPart, FetchResponse, PartHead};
 use ringlog::protocol::offsets::DeleteRecordsRequest;
@@ -279,6 +279,43 @@ fn many_logs_are_flushed_at_once_and_only_the_one_that_failed_refuses() {
         let (head, _) = read(&mut server, &mut wire, handle);
         let acked = if at == FAILED { rounds } else { rounds + 2 };
         assert!(head.high_watermark >= acked, "{at}: {} of {acked}", head.high_watermark);
+    }
+}
+
+#[test]
+fn a_syncfs_acks_no_write_that_has_completed_after_its_start() {
+    const LOGS: usize = 200;
+    let setup = Setup { partitions: LOGS as u32, in_flight_max: LOGS, ..Setup::default() };
+    let setup = setup.flush("group");
+    let mut server = SimShard::create(SEED, &setup);
+    server.world.faults(|faults| faults.order = Order::Fifo);
+    server.turns(100);
+    let (mut wire, one) = (server.connect(), batch(&[b"kept"]));
+    let (mut rounds, mut together) = (0, 0);
+    while together == 0 {
+        assert!(produce_to_all(&mut server, &mut wire, &one).is_empty());
+        (rounds, together) = (rounds + 1, server.counters().flushes_together);
+    }
+    // The last logs are written while the syncfs for the others is in flight.
+    server.world.faults(|faults| faults.plan(On::SyncFs, "", 1, FaultEffect::DelayUs(200_000)));
+    let handles = server.handles.clone();
+    for some in handles.chunks(LOGS * 3 / 4) {
+        for handle in some {
+            wire.produce(*handle, AckLevel::Policy, &one);
+        }
+        server.run_us(50_000);
+        assert!(server.counters().flushes_together > together, "no syncfs is in flight");
+    }
+    assert!(handles.iter().all(|_| server.response(&mut wire).header.error == 0));
+
+    let world = server.world.clone();
+    world.power_cut();
+    drop(server);
+    let mut server = SimShard::serve(world, &setup, false);
+    server.turns(200);
+    let mut wire = server.connect();
+    for (at, handle) in server.handles.clone().into_iter().enumerate() {
+        assert_eq!(read(&mut server, &mut wire, handle).0.high_watermark, rounds + 1, "log {at}");
     }
 }
 
