@@ -269,6 +269,20 @@ impl<I: Io> Shard<I> {
         self.partitions.with(handle, |partition| work(partition.log_mut()))
     }
 
+    /// Lets this many concurrent flushes share a syncfs(2), so that a simulation needs few logs.
+    #[cfg(feature = "unstable-internals")]
+    #[doc(hidden)]
+    pub fn lower_syncfs_min(&mut self, flushes: usize) {
+        self.partitions.lower_syncfs_min(flushes);
+    }
+
+    /// The number of flushes that were submitted as a part of a syncfs(2).
+    #[cfg(feature = "unstable-internals")]
+    #[doc(hidden)]
+    pub fn flushes_by_syncfs(&self) -> u64 {
+        self.metrics.counters().flushes_together
+    }
+
     /// Chooses the send path by a fixed rule, without trials.
     pub(crate) fn fix_send_path(&mut self) {
         self.fetches.fix_send_path();

@@ -56,6 +56,8 @@ enum Method {
 pub(super) struct Flushes {
     /// The file for syncfs(2). Without one, only fdatasync(2) is used.
     syncfs_file: Option<FileId>,
+    /// A simulation's replacement for [`SYNCFS_FLUSHES_MIN`].
+    lowered_min: Option<usize>,
     queued: FlushQueue,
     /// The flushes that the syncfs in flight covers, and the time of its submission.
     in_syncfs: Vec<QueuedFlush>,
@@ -114,16 +116,30 @@ impl Flushes {
         Flushes { syncfs_file, ..Flushes::default() }
     }
 
+    #[cfg(feature = "unstable-internals")]
+    pub fn lower_syncfs_min(&mut self, flushes: usize) {
+        self.lowered_min = Some(flushes);
+    }
+
+    fn syncfs_min(&self) -> usize {
+        self.lowered_min.unwrap_or(SYNCFS_FLUSHES_MIN)
+    }
+
+    /// A lowered minimum lowers this too, or no flush would ever wait for the next syncfs.
+    fn beside_syncfs(&self) -> usize {
+        BESIDE_SYNCFS.min(self.syncfs_min() - 1)
+    }
+
     /// Counts a completed fdatasync.
     fn ended(&mut self, now: Micros) {
         self.in_flight -= 1;
-        let wanted = self.wanted();
+        let (wanted, syncfs_min) = (self.wanted(), self.syncfs_min());
         let Some((since, count)) = &mut self.busy else { return };
         *count += 1;
-        if wanted < SYNCFS_FLUSHES_MIN / 2 {
+        if wanted < syncfs_min / 2 {
             self.busy = None;
-        } else if *count == SAMPLE_FLUSHES {
-            self.each_ns = (now.since(*since).0 * 1000 / u64::from(SAMPLE_FLUSHES)).max(1);
+        } else if *count == SAMPLE_FLUSHES.min(syncfs_min as u32) {
+            self.each_ns = (now.since(*since).0 * 1000 / u64::from(*count)).max(1);
             self.busy = Some((now, 0));
         }
     }
@@ -134,13 +150,13 @@ impl Flushes {
     }
 
     fn method(&self, now: Micros) -> Method {
-        let many = self.wanted() >= SYNCFS_FLUSHES_MIN && self.syncfs_file.is_some();
+        let many = self.wanted() >= self.syncfs_min() && self.syncfs_file.is_some();
         if !self.in_syncfs.is_empty() {
             return Method::Wait;
         }
         if !many || self.each_ns == 0 || now < self.no_syncfs_until {
             Method::Fdatasync
-        } else if self.in_flight > BESIDE_SYNCFS {
+        } else if self.in_flight > self.beside_syncfs() {
             Method::Wait
         } else {
             Method::Syncfs
@@ -198,12 +214,12 @@ impl Flushes {
         if self.queued.is_empty() {
             return;
         }
-        if self.wanted() >= SYNCFS_FLUSHES_MIN && self.busy.is_none() {
+        if self.wanted() >= self.syncfs_min() && self.busy.is_none() {
             self.busy = Some((events.now(), 0));
         }
         let (method, at_once) = match self.method(events.now()) {
             Method::Syncfs => return self.submit_syncfs(events, metrics),
-            Method::Wait => (Method::Wait, BESIDE_SYNCFS),
+            Method::Wait => (Method::Wait, self.beside_syncfs()),
             Method::Fdatasync => (Method::Fdatasync, FDATASYNCS_MAX),
         };
         while self.in_flight < at_once {

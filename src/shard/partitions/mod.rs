@@ -122,6 +122,11 @@ impl Partitions {
         Partitions { flushes: Flushes::new(syncfs_file), ..Partitions::default() }
     }
 
+    #[cfg(feature = "unstable-internals")]
+    pub fn lower_syncfs_min(&mut self, flushes: usize) {
+        self.flushes.lower_syncfs_min(flushes);
+    }
+
     fn find(&self, handle: Handle) -> Option<u32> {
         let slot = self.find_any(handle)?;
         let partition = self.slots[slot as usize].as_ref()?;

@@ -34,6 +34,7 @@ pub use threads::{Clients, Listeners, Threads};
 
 pub const DATA_DIR: &str = "/data";
 pub const GROUP_SESSION: Micros = Micros(6_000_000);
+pub const REMOTE_INTERVAL: Micros = Micros(20_000);
 pub const STORE_URL: &str = "s3://bucket/prefix";
 
 /// The simulated machine has stopped, as the test had planned.
@@ -49,6 +50,8 @@ pub struct Options {
     pub flushes_commits: bool,
     /// With this file, the flushes of many logs may share a syncfs.
     pub syncfs_by: Option<PathBuf>,
+    /// Replaces the number of concurrent flushes from which a shard tries a syncfs.
+    pub syncfs_min: Option<usize>,
     pub storage: Storage,
     pub pool_bytes: usize,
     /// With it, the server has tiered storage.
@@ -72,6 +75,7 @@ impl Default for Options {
             journal: None,
             flushes_commits: false,
             syncfs_by: None,
+            syncfs_min: None,
             storage: Storage::default(),
             pool_bytes: 64 << 20,
             bucket: None,
@@ -86,10 +90,11 @@ impl Default for Options {
 
 impl Options {
     pub fn config(&self) -> ServerConfig {
+        let interval = format!("{}us", REMOTE_INTERVAL.0);
         let flags = Flags {
             data_dir: Some(self.dirs.clone()),
             remote: self.bucket.as_ref().map(|_| STORE_URL.into()),
-            remote_interval: self.bucket.as_ref().map(|_| "20ms".parse().unwrap()),
+            remote_interval: self.bucket.as_ref().map(|_| interval.parse().unwrap()),
             group_join_delay: Some("0s".parse().unwrap()),
             ..Flags::default()
         };

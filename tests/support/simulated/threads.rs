@@ -46,6 +46,8 @@ struct ShardThread {
     sent: Receiver<ToShard>,
     mailbox: ShardBox,
     stalled_steps: u64,
+    /// The shard's counter, which outlives it here.
+    flushes_by_syncfs: u64,
 }
 
 pub struct Threads {
@@ -139,7 +141,9 @@ impl ShardThread {
         }
         options.journal.into_iter().for_each(|journal| shard.use_journal(journal));
         shard.flush_commits(options.flushes_commits);
-        let thread = ShardThread { shard: Some(shard), waker, sent, mailbox, stalled_steps: 0 };
+        options.syncfs_min.into_iter().for_each(|flushes| shard.lower_syncfs_min(flushes));
+        let (shard, stalled_steps, flushes_by_syncfs) = (Some(shard), 0, 0);
+        let thread = ShardThread { shard, waker, sent, mailbox, stalled_steps, flushes_by_syncfs };
         (thread, intercepted, Listeners { native: native.1, kafka: kafka.map(|kafka| kafka.1) })
     }
 
@@ -147,7 +151,10 @@ impl ShardThread {
     fn tick(&mut self) -> bool {
         self.waker.wake();
         self.shard.take_if(|shard| shard.is_ended());
-        self.shard.as_mut().is_none_or(|shard| shard.tick().is_ok())
+        let Some(shard) = &mut self.shard else { return true };
+        let ticked = shard.tick();
+        self.flushes_by_syncfs = shard.flushes_by_syncfs();
+        ticked.is_ok()
     }
 }
 
@@ -272,6 +279,16 @@ impl Threads {
 
     pub fn has_ended(&self) -> bool {
         self.control.phase() == Phase::Ended && self.tiering.iter().all(SimulatedTiering::has_ended)
+    }
+
+    /// Returns true if the process, which must have ended, would exit with 0.
+    pub fn exits_with_success(&mut self) -> bool {
+        let uploads = self.tiering.take().map_or(Ok(()), SimulatedTiering::finish);
+        uploads.is_ok() && self.control.failure().is_none()
+    }
+
+    pub fn flushes_by_syncfs(&self) -> u64 {
+        self.shards.iter().map(|thread| thread.flushes_by_syncfs).sum()
     }
 
     pub(super) fn begin_round(&mut self) -> bool {

@@ -9,6 +9,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::mpsc::SyncSender;
 
+use futures_util::FutureExt;
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::oneshot;
 use tokio::task::{JoinHandle, LocalSet, yield_now};
@@ -93,5 +94,11 @@ impl SimulatedTiering {
 
     pub fn has_ended(&self) -> bool {
         self.uploads.is_finished()
+    }
+
+    /// Returns the result of the upload thread, which must have ended.
+    pub fn finish(mut self) -> Result<(), String> {
+        let ended = (&mut self.uploads).now_or_never().expect("the upload thread has ended");
+        ended.expect("the upload thread has panicked")
     }
 }
