@@ -11,11 +11,13 @@ use tracing::info;
 
 use super::audit::audit;
 use super::writer::{Habits, run_writer};
-use super::{COMPACT_EAGERLY, KEPT, KEYS, LOGS, PLAIN, Scene, Simulation, disk, standbys};
+use super::{
+    COMPACT_EAGERLY, KEPT, KEYS, LOGS, PLAIN, Scene, Simulation, disk, remote_acks, standbys,
+};
 use crate::settings::values::{Change, TIERED, random_changes, random_tiering_changes};
 use crate::support::kafka::frame;
 use crate::support::simulated::Server;
-use crate::transactions::client::{Client, Network, Role, alteration};
+use crate::transactions::client::{Client, Network, Role, alteration, until};
 use crate::transactions::consumer::Consumer;
 use crate::transactions::producer::{LONG_TIMEOUT, NewBatch, Producer, Protocol, SHORT_TIMEOUT};
 use crate::transactions::{PARTITIONS, shard_of};
@@ -35,6 +37,7 @@ const ACTIONS: &[(u64, Action)] = &[
     (3, alter_t),
     (2, alter_internal_topic),
     (1, alter_plain),
+    (3, remote_acks::switch),
     (3, |it, _| it.spawn_alone(Role::Janitor, delete_records)),
     (1, recreate_plain),
     (2, plan_fault),
@@ -197,7 +200,7 @@ fn alter(it: &Simulation, topic: &str, changes: &[Change]) {
 fn alter_t(it: &mut Simulation, server: &mut Server) {
     let choose = if it.bucket.is_some() { random_tiering_changes } else { random_changes };
     let mut changes = choose(&mut it.prng);
-    changes.retain(|(name, _)| *name != "remote.acks");
+    changes.retain(|(name, _)| *name != "remote.acks" || !it.scene.has_remote_acks);
     let is_open = server.on_log("t", 0, |log| log.last_stable() < log.high_watermark());
     it.scene.count_if(is_open == Some(true), "alterations in a transaction");
     alter(it, "t", &changes);
@@ -217,7 +220,9 @@ pub fn plain_settings(it: &mut Simulation) -> Vec<Change> {
         ("retention.ms", Some("-1")),
         ("segment.bytes", Some(it.pick(&["1024", "4000", "100000"]))),
     ];
-    if it.bucket.is_some() && it.prng.coin() {
+    // A topic without a copy may lose everything in a failover, which tests little.
+    let odds = if it.scene.is_plain_asynchronous { 6 } else { 2 };
+    if it.bucket.is_some() && it.prng.below(odds) > 0 {
         settings.extend(TIERED);
     }
     settings
@@ -233,6 +238,12 @@ pub async fn create(scene: &Scene, name: &str, partitions: i32, settings: &[Chan
     let set = settings.iter().filter_map(|(name, value)| Some((*name, (*value)?)));
     let set = set.chain(scene.acks_remotely(name).then_some(("remote.acks", "true")));
     Client::new(&scene.network).create_topic(name, partitions, &set.collect::<Vec<_>>()).await;
+}
+
+/// Tells the ledger of a topic that [`create`] has made, and that a tick has.
+pub fn note_created(scene: &Scene, name: &str, settings: &[Change]) {
+    let is_copied = settings.contains(&("remote.storage.enable", Some("true")));
+    scene.ledger().created(name, is_copied, scene.acks_remotely(name));
 }
 
 /// A change of the topics outlasts the machine once a later request has waited for the bucket.
@@ -264,6 +275,7 @@ fn recreate_plain(it: &mut Simulation, _: &mut Server) {
             await_tick(&scene).await;
         }
         scene.ledger().next_life();
+        note_created(&scene, "plain", &settings);
         scene.count("re-created topics");
     });
 }
@@ -298,6 +310,30 @@ fn plan_fault(it: &mut Simulation, _: &mut Server) {
         it.scene.may_fail_a_flush.update(|is_planned| is_planned || is_flush);
         it.scene.count("I/O errors");
     }
+}
+
+/// Keeps all logs flushing, and stops the machine at an ack. The next syncfs or write of a page
+/// would make up for a syncfs that has missed it, so a crash at a random time shows too little.
+pub fn crash_after_syncfs(it: &mut Simulation) {
+    let has_io_errors = it.has_io_errors;
+    for log in 0..LOGS.len() {
+        let habits = Habits { batches: 6, ..Habits::one_at_a_time(log) };
+        it.spawn(Role::Writer, |scene, prng| run_writer(scene, prng, habits));
+    }
+    it.spawn(Role::PowerCut, async move |scene: Rc<Scene>, mut prng| {
+        let ends = || PLAIN.map(|log| scene.ledger().durable_end(log));
+        for ack in 0..2 + prng.below(4) {
+            let before = ends();
+            until(|| (ends() != before).then_some(())).await;
+            // From the first ack on, a syncfs probably has records to lose.
+            if ack == 0 && has_io_errors {
+                scene.network.world.faults(|faults| disk::fail_syncfs(faults, 1));
+                scene.may_fail_a_flush.set(true);
+            }
+        }
+        scene.count("crashes aimed at a syncfs");
+        scene.network.world.cut_after(0);
+    });
 }
 
 fn fill_disk(it: &mut Simulation, _: &mut Server) {

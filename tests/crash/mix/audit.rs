@@ -63,9 +63,7 @@ async fn try_audit(scene: &Scene, client: &mut Client, log: usize) -> Option<()>
             return None;
         }
         assert!(next > position || batches.is_empty(), "{name:?} is stuck at {next}; {damaged:?}");
-        if scene.acks_remotely(topic) {
-            scene.ledger().was_read(found.range(position..));
-        }
+        scene.ledger().was_read(found.range(position..));
         position = next;
         if position >= head.high_watermark {
             let offsets = head.log_start_offset..head.high_watermark;

@@ -22,7 +22,7 @@ pub type Leases = BTreeMap<(TopicId, i32), (usize, Micros)>;
 
 fn subscribe(scene: &Scene, member: &mut Member, prng: &mut Prng) {
     // Without `remote.acks`, a takeover may forget who has a partition of `plain`.
-    let has_plain = !scene.has_remote_acks || scene.acks_remotely("plain");
+    let has_plain = !scene.is_plain_asynchronous;
     let patterns = ["", "k.*", if has_plain { "kept|pl.*" } else { "kept" }];
     member.settings.subscribed_topic_regex = Some(patterns[prng.below(3) as usize].into());
     member.settings.server_assignor = Some(if prng.coin() { "range" } else { "uniform" }.into());

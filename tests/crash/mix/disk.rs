@@ -7,8 +7,8 @@ use ringlog::format::batch::scan;
 use ringlog::format::checkpoint::parse_offsets;
 use ringlog::format::record::records;
 use ringlog::io::Errno;
-use ringlog::io::sim::{Faults, Prng, World};
-use ringlog::log::datadir::Checkpoint;
+use ringlog::io::sim::{FaultEffect, Faults, On, Prng, World};
+use ringlog::log::datadir::{Checkpoint, META};
 use ringlog::types::Micros;
 use ringlog_kafka::stored::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use tracing::info;
@@ -21,14 +21,19 @@ pub fn plan_fault(world: &World, prng: &mut Prng) -> bool {
     let paths =
         [".journal", "/t-", "/kept-", "/plain-", OFFSETS_TOPIC, TRANSACTIONS_TOPIC, DIRS[1]];
     let path = paths[prng.below(paths.len() as u64) as usize];
-    let (kind, nth) = (prng.below(4), 1 + prng.below(3) as u32);
+    let (kind, nth) = (prng.below(5), 1 + prng.below(3) as u32);
     info!(path, kind, nth, "a fault is planned");
     world.faults(|faults| match kind {
         0 => faults.fail_fdatasync(path, nth, Errno::EIO),
-        1 => faults.fail_write(path, nth, Errno::EIO),
+        1 => fail_syncfs(faults, nth),
+        2 => faults.fail_write(path, nth, Errno::EIO),
         _ => faults.fail_write(path, nth, Errno::ENOSPC),
     });
-    kind == 0
+    kind <= 1
+}
+
+pub fn fail_syncfs(faults: &mut Faults, nth: u32) {
+    faults.plan(On::SyncFs, META, nth, FaultEffect::Fail(Errno::EIO));
 }
 
 /// Leaves at most this much space.

@@ -109,7 +109,11 @@ async fn commit_some(
             topics: vec![topic],
             ..Default::default()
         };
+        let sent_after = scene.ledger().now();
         client.call(shard, 9, commit, |it| it.topics[0].partitions[0].error_code).await?;
+        if scene.has_remote_acks {
+            scene.ledger().ticked_after(sent_after);
+        }
         scene.ledger().acked_commit = Some(number);
         scene.count("offset commits");
         scene.network.sleep(Micros::from_ms(prng.below(100))).await;

@@ -2,7 +2,8 @@
 //! consumer groups run while settings change, records and topics are deleted, the cleaner compacts,
 //! and the uploader copies. Disks fail, fill up, slow down and rot. The server is stopped, killed
 //! or loses the power, also while it starts. With `standbys`, the topics have `remote.acks`, and
-//! the same promises must outlast the machine. Odd seeds leave `plain` without that setting.
+//! the same promises must outlast the machine. Odd seeds create `plain` without that setting, and
+//! `remote_acks` switches it.
 //!
 //! | Topic   | Has                                                                              |
 //! |---------|----------------------------------------------------------------------------------|
@@ -20,6 +21,7 @@ mod consumers;
 mod disk;
 mod ledger;
 mod member;
+mod remote_acks;
 mod standbys;
 mod writer;
 
@@ -34,6 +36,7 @@ use std::time::Duration;
 use ringlog::format::batch::scan;
 use ringlog::internals::simulation::SimulatedBucket;
 use ringlog::io::sim::{Prng, World};
+use ringlog::log::datadir::META;
 use ringlog::protocol::api::Message;
 use ringlog::protocol::stats::{RemoteRequest, RemoteResponse};
 use ringlog::server::config::{Flags, FlushMethodFlag, IoFlag, PreallocFlag};
@@ -61,34 +64,49 @@ const SITUATIONS: &[&str] = &[
     "changes of protocol",
     "checkpoints during recovery",
     "compacted commits",
+    "crashes aimed at a syncfs",
     "crashes in a commit",
     "crashes in a start",
     "crowds",
     "deletions of records",
     "evictions in a transaction",
     "failed appends",
+    "failed syncfs calls",
     "fenced producers",
+    "flushes by syncfs",
     "forgotten duplicates",
     "full disks",
     "log starts in a transaction",
     "markers read from the bucket",
     "offset commits",
     "passes of internal topics",
+    "power cuts after a syncfs",
     "re-created topics",
     "reads around damage",
     "revocations",
+    "switches of remote.acks in a transaction",
+    "switches to local acks",
+    "switches to remote acks",
     "transaction timeouts",
     "transactions that end in a pass",
 ];
 
 const FAILOVER_SITUATIONS: &[&str] = &[
+    "asynchronous acks that a failover may lose",
+    "asynchronous acks that a failover must keep",
     "commits",
     "crashes in a takeover",
     "failovers",
+    "failovers with switched remote acks",
     "fenced servers",
+    "flushes by syncfs",
     "offset commits",
     "owners that return as standbys",
+    "quiet intervals that must copy acks",
     "revocations",
+    "stops that must copy acks",
+    "switches to local acks",
+    "switches to remote acks",
 ];
 
 const SEEDS: Range<u64> = 0..16;
@@ -121,6 +139,7 @@ struct Scene {
     /// A failed flush is planned in this process.
     may_fail_a_flush: Cell<bool>,
     has_remote_acks: bool,
+    /// There are standbys, but "plain" is created without `remote.acks`.
     is_plain_asynchronous: bool,
     standbys: RefCell<Option<Standbys>>,
 }
@@ -160,6 +179,8 @@ struct Simulation {
     crowds_left: u64,
     /// New producers take one of a few transactional ids, from this one on.
     first_id: usize,
+    /// The last process has used `syncfs`.
+    has_used_syncfs: bool,
 }
 
 impl Simulation {
@@ -175,7 +196,7 @@ impl Simulation {
                 coverage,
                 may_fail_a_flush,
                 has_remote_acks,
-                is_plain_asynchronous: seed % 2 == 1,
+                is_plain_asynchronous: has_remote_acks && seed % 2 == 1,
                 standbys,
             }),
             world,
@@ -186,6 +207,7 @@ impl Simulation {
             has_full_disks: seed % 4 < 3,
             crowds_left: u64::from(seed.is_multiple_of(2)),
             first_id: 0,
+            has_used_syncfs: false,
             prng,
         }
     }
@@ -209,6 +231,10 @@ impl Simulation {
         if self.tasks.count(role) == 0 {
             self.spawn(role, task);
         }
+    }
+
+    fn is_fenced(&self) -> bool {
+        self.scene.standbys.borrow().as_ref().is_some_and(|it| it.has_fenced(&self.world))
     }
 
     fn options(&self) -> Options {
@@ -236,24 +262,38 @@ impl Simulation {
             in_place_bytes: self.pick(&[2048, 2048, 768]),
             ..tiny_journal(write_behind_logs)
         });
+        let storage = on_ext4(flags);
         let options = Options {
             journal,
+            syncfs_by: storage.flushes_together().then(|| Path::new(DIRS[0]).join(META)),
+            // A shard here has only a few logs, which the usual minimum keeps from `syncfs`.
+            syncfs_min: self.pick(&[journal.map_or(Some(1), |_| None), Some(1), Some(1), Some(2)]),
             flushes_commits: self.prng.below(3) == 0,
-            storage: on_ext4(flags),
+            storage,
             standby_after: (self.scene.has_remote_acks && self.prng.coin()).then_some("1h"),
             checkpoint_interval: Some(checkpoint_interval),
             stalls_per_mille: self.prng.below(30) as u32,
             ..self.options()
         };
         info!(
-            "a start at {:?}, with {:?} and {journal:?}",
+            "a start at {:?}, with syncfs from {:?}, {:?} and {journal:?}",
             self.world.now(),
+            options.syncfs_min,
             options.storage.for_logs()
         );
         let mut server = Server::spawn_or_crash(&self.world, &options)?;
         let recovered = server.recover();
         self.scene.add("checkpoints during recovery", server.checkpoints_in_recovery);
-        recovered.map(|()| server)
+        recovered.inspect_err(|Crashed| self.note_end(&server)).map(|()| server)
+    }
+
+    /// Takes what only the server knows of its process.
+    fn note_end(&mut self, server: &Server) {
+        self.has_used_syncfs = server.flushes_by_syncfs() > 0;
+        self.scene.add("flushes by syncfs", server.flushes_by_syncfs());
+        if !server.offline.is_empty() {
+            self.scene.ledger().plain_may_be_offline();
+        }
     }
 
     fn create_topics(&mut self) {
@@ -269,6 +309,9 @@ impl Simulation {
                 .await;
             actions::create(&scene, "plain", 2, &plain).await;
             actions::await_tick(&scene).await;
+            for (name, settings) in [("t", &t[..]), ("kept", &[]), ("plain", &plain)] {
+                actions::note_created(&scene, name, settings);
+            }
         });
         self.tasks.finish(&mut server, Role::Admin).unwrap();
         self.world.kill();
@@ -284,9 +327,14 @@ impl Simulation {
         }
         let started = self.start(Micros::from_ms(interval_ms));
         self.scene.count_if(started.is_err(), "crashes in a start");
-        let stopped = started.and_then(|mut server| self.serve(&mut server, is_start_cut));
+        let stopped = started.and_then(|mut server| {
+            let served = self.serve(&mut server, is_start_cut);
+            self.note_end(&server);
+            served.map(|()| server.exits_with_success())
+        });
         let is_all_flushed = stopped.is_ok() && !self.has_io_errors && !self.has_full_disks;
         self.tasks.kill(Role::PowerCut);
+        self.tasks.kill(Role::Soloist);
         self.count_downloaded_markers();
         self.world.faults(|faults| faults.forget_plans());
         let in_doubt = self.scene.network.history.borrow().count(Outcome::InDoubt);
@@ -301,16 +349,23 @@ impl Simulation {
         }
         // The clients take the last responses, before the ledger forgets what those do not promise.
         self.tasks.poll_without_server(&self.scene.network);
+        let is_fenced = self.is_fenced();
+        if self.scene.is_plain_asynchronous && !is_fenced && matches!(stopped, Ok(true)) {
+            let now = self.scene.ledger().now();
+            let protects_more = self.scene.ledger().ticked_after(now);
+            self.scene.count_if(protects_more, "stops that must copy acks");
+        }
         self.scene.ledger().process_ended(is_cut && !is_all_flushed || has_failed_flush);
         self.scene.count_if(is_cut, "power cuts");
+        let has_used_syncfs = std::mem::take(&mut self.has_used_syncfs);
+        self.scene.count_if(is_cut && has_used_syncfs, "power cuts after a syncfs");
         if let Some(standbys) = &mut *self.scene.standbys.borrow_mut() {
-            let is_fenced = standbys.has_fenced(&self.world);
             self.scene.count_if(is_fenced, "fenced servers");
             if is_fenced || self.prng.below(4) > 0 {
                 standbys.fail_over(&self.scene);
                 self.scene.ledger().process_ended(true);
                 if self.scene.is_plain_asynchronous {
-                    self.scene.ledger().excuse_plain();
+                    remote_acks::excuse_uncopied(&self.scene);
                 }
             }
         } else if is_cut && self.prng.below(3) > 0 {
@@ -324,7 +379,14 @@ impl Simulation {
         let crash_at = (!is_cut_planned).then(|| self.prng.below(actions + actions / 4));
         for action in 0..actions {
             if crash_at == Some(action) {
-                self.spawn(Role::PowerCut, plan_crash);
+                if self.scene.is_plain_asynchronous && self.prng.coin() {
+                    return remote_acks::end_after_appends(self, server);
+                }
+                if server.flushes_by_syncfs() > 0 && self.prng.below(3) > 0 {
+                    actions::crash_after_syncfs(self);
+                } else {
+                    self.spawn(Role::PowerCut, plan_crash);
+                }
             }
             // A server whose last directory has failed stops by itself.
             if server.control.phase() != Phase::Serving {
@@ -340,6 +402,9 @@ impl Simulation {
             }
             actions::act(self, server);
             (0..self.prng.below(24)).try_for_each(|_| server.step())?;
+        }
+        if self.scene.is_plain_asynchronous && self.prng.coin() {
+            return remote_acks::end_after_appends(self, server);
         }
         server.stop()
     }
@@ -482,6 +547,8 @@ fn run_seeds(has_standbys: bool, situations: &[&str]) {
         if done.is_err() {
             println!("seed {seed} fails, after this log:\n{}", lines.join("\n"));
         }
+        *coverage.entry("failed syncfs calls").or_default() +=
+            with(&lines, "syncfs failed").len() as u64;
         done.iter().flatten().for_each(|(name, count)| *coverage.entry(name).or_default() += count);
         done.is_err()
     };

@@ -45,6 +45,22 @@ pub struct Habits {
     pub pause_us_max: u64,
 }
 
+impl Habits {
+    /// A Kafka producer that sends three batches, each right after the ack of the one before.
+    pub fn one_at_a_time(log: usize) -> Habits {
+        Habits {
+            log,
+            is_native: false,
+            is_idempotent: true,
+            batches: 3,
+            depth: 1,
+            records_max: 3,
+            padding_max: 80,
+            pause_us_max: 0,
+        }
+    }
+}
+
 struct Unacked {
     /// The batch's number in the ledger.
     batch: usize,

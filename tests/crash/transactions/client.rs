@@ -134,6 +134,8 @@ pub enum Role {
     /// It waits for the moment of a crash.
     PowerCut,
     Standbys,
+    /// While one of these runs, all other clients are paused.
+    Soloist,
 }
 
 type Task = (Role, Pin<Box<dyn Future<Output = ()>>>);
@@ -149,7 +151,10 @@ impl Tasks {
 
     fn poll(&self) {
         let cx = &mut Context::from_waker(Waker::noop());
-        self.0.borrow_mut().retain_mut(|(_, task)| task.as_mut().poll(cx).is_pending());
+        let has_soloist = self.count(Role::Soloist) > 0;
+        self.0.borrow_mut().retain_mut(|(role, task)| {
+            has_soloist && *role != Role::Soloist || task.as_mut().poll(cx).is_pending()
+        });
     }
 
     pub fn count(&self, role: Role) -> usize {
