@@ -10,13 +10,11 @@ use ringlog_kafka::stored::TransactionStatus;
 use super::ledger::Ledger;
 use super::transaction::Transaction;
 use crate::access::{Operation, Resource};
-use crate::server::pattern::compile;
+use crate::server::pattern;
 use crate::server::state_store::Clocks;
 use crate::shard::guard::Rights;
 use crate::shard::kafka::named::once_each;
 use crate::shard::mailbox::TransactionReport;
-
-const COMPILED_PATTERN_BYTES_MAX: usize = 32 << 10;
 
 /// The wall clock covers the time before a restart, and the monotonic one a jump back.
 fn age_ms(transaction: &Transaction, clocks: Clocks) -> i64 {
@@ -78,7 +76,7 @@ pub(super) fn list(
         return refused(Code::COORDINATOR_LOAD_IN_PROGRESS);
     }
     let pattern = request.transactional_id_pattern.as_deref().filter(|text| !text.is_empty());
-    let pattern = pattern.map(|text| compile(text, COMPILED_PATTERN_BYTES_MAX));
+    let pattern = pattern.map(pattern::for_transactional_ids);
     let Ok(pattern) = pattern.transpose() else {
         return refused(Code::INVALID_REGULAR_EXPRESSION);
     };

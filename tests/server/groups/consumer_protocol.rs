@@ -400,6 +400,41 @@ fn a_pattern_matches_whole_names_and_follows_the_topics() {
     assert_eq!((settle(peer, [&mut a]), a.owned.intersection(&before).count()), ([4], 1));
 }
 
+/// The verdicts are those of RE2/J 1.8, which brokers use.
+#[test]
+fn a_pattern_means_what_it_means_to_a_broker() {
+    let (served, peer) = &mut start();
+    served.server.client().create_topic("eu.West-1_a", 1, &[]).unwrap();
+    let matching = [
+        r"eu[\w-.]+",
+        r"eu\.[\w-_]+",
+        r"(?i)eu\.[a-z\d-_]+",
+        r"eu[--.]West[+--]1[]-a]a",
+        r"eu[[&&~~.]West.*",
+        r"\Qeu.West\E-1\Q_a",
+        r"eu.*|${env}|a{,2}|b{",
+        r"e{1}u{1,}\056W{0,2}\x65st\x{2d}1\_a",
+        r"(?P<1st>eu)(?)(?ii:.west)(?i-i)-1_a",
+        r"\pL+\pP\p{Lu}\p{Latin}+[\p{Pd}\pN]+\PL\p{^Lu}\pS?",
+        r"[[:lower:]]+[^[:alnum:]].*",
+    ];
+    let others = [r"\Qeu.*", r"\<eu.*", r"e{01}u.*", r"eu[^\w-.].*", r"\p{Lu}.*", r"(?i:E)U.*"];
+    let verdicts = matching.map(|it| (it, 1)).into_iter().chain(others.map(|it| (it, 0)));
+    // A broker refuses this one, but released versions of ringlog take it.
+    for (number, (pattern, count)) in verdicts.chain([(r"(?x) \u0065 u .*", 1)]).enumerate() {
+        let mut a = Member::new(&number.to_string(), "a", &[]);
+        a.settings.subscribed_topic_regex = Some(pattern.into());
+        assert_eq!(error(peer, &a), Code::NONE, "{pattern}");
+        assert_eq!(beat(peer, &mut a).len(), count, "{pattern}");
+    }
+    for pattern in [r"[a-\d]", "[b-a]", "[a", "[]", r"\1", r"\x+1", r"a\", "(?i-)a", "(?=a)", "a)"]
+    {
+        let mut a = member("a");
+        a.settings.subscribed_topic_regex = Some(pattern.into());
+        assert_eq!(error(peer, &a), Code::INVALID_REGULAR_EXPRESSION, "{pattern}");
+    }
+}
+
 #[test]
 fn the_majority_chooses_the_assignor_and_range_co_partitions_topics() {
     let (served, peer) = &mut start();
@@ -432,7 +467,7 @@ fn an_invalid_heartbeat_gets_its_reason_and_creates_nothing() {
         ),
         (|it| it.server_assignor = Some("sticky".into()), Code::UNSUPPORTED_ASSIGNOR, "uniform"),
         (
-            |it| it.subscribed_topic_regex = Some(r"\pL".into()),
+            |it| it.subscribed_topic_regex = Some(r"\p{Alpha}".into()),
             Code::INVALID_REGULAR_EXPRESSION,
             "Unicode",
         ),

@@ -28,9 +28,12 @@ fn each_id_is_listed_by_one_shard_if_it_passes_all_filters() {
     assert_eq!(list(&|r| r.state_filters = vec!["Ongoing".into()]), ["job-a"]);
     assert_eq!(list(&|r| r.state_filters = vec!["Unheard".into()]), [""; 0]);
     assert_eq!(list(&|r| r.producer_id_filters = vec![b.producer_id]), ["job-b"]);
-    assert_eq!(list(&|r| r.transactional_id_pattern = Some("job-.".into())), ["job-a", "job-b"]);
+    for pattern in ["job-.", r"\Qjob\E[\w-.]+"] {
+        let listed = list(&|r| r.transactional_id_pattern = Some(pattern.into()));
+        assert_eq!(listed, ["job-a", "job-b"]);
+    }
     assert!(!list(&|r| r.duration_filter = 86_400_000).contains(&a.id));
-    for pattern in ["a)|(b", "(a{1000}){1000}"] {
+    for pattern in ["a)|(b", "(a{1000}){1000}", r"\pL+"] {
         let transactional_id_pattern = Some(pattern.into());
         let request = ListTransactionsRequest { transactional_id_pattern, ..Default::default() };
         assert_eq!(served.connect(0).ask(2, request).error_code, Code::INVALID_REGULAR_EXPRESSION);

@@ -9,9 +9,9 @@ use ringlog_kafka::stored_consumers::{ConsumerGroupRecord, StoredConsumer};
 
 use super::heartbeat::{Heartbeat, HeartbeatContext, HeartbeatError};
 use super::member::{AWAY_EPOCH, Member, pattern_of, settings_bytes};
-use super::patterns::compile;
 use super::roster::{MEMBER_BYTES, Roster};
 use crate::server::groups::budget::{ADVICE, MEMBERS_MAX};
+use crate::server::pattern;
 use crate::throttle::log_seldom;
 
 /// Each new target matches every pattern of its group against all topics, hence this limit.
@@ -80,7 +80,7 @@ fn check_succession(holder: &Member, is_join: bool) -> Result<(), HeartbeatError
 
 fn check_pattern(roster: &Roster, pattern: &str) -> Result<(), HeartbeatError> {
     let others = || roster.iter().filter_map(|(_, member)| member.pattern());
-    let why = match compile(pattern) {
+    let why = match pattern::for_topics(pattern) {
         Err(why) => format!("the subscription's pattern is refused: {why}"),
         Ok(_) if others().any(|other| other == pattern) => return Ok(()),
         Ok(_) if others().collect::<BTreeSet<_>>().len() < PATTERNS_MAX => return Ok(()),

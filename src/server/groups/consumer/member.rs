@@ -10,7 +10,7 @@ use ringlog_kafka::stored_consumers::{StoredAssignment, StoredConsumer};
 use ringlog_kafka::{Code, TopicId, message};
 
 use super::partitions::{self, Grant, PartitionId, find, listed};
-use super::patterns::compile;
+use crate::server::pattern;
 use crate::server::state_store::MonotonicMs;
 use crate::shard::catalogue::Catalogue;
 use crate::shard::groups_mailbox::{string_bytes, vec_bytes};
@@ -238,7 +238,7 @@ impl Member {
     /// Drops the topics that it no longer subscribes to from its target, because the next target
     /// may be seconds away. Returns true if there were any.
     pub fn prune_target(&mut self, catalogue: &Catalogue) -> bool {
-        let regex = LazyCell::new(|| compile(pattern_of(&self.stored)?).ok());
+        let regex = LazyCell::new(|| pattern::for_topics(pattern_of(&self.stored)?).ok());
         let kept = partitions::by_topic(&self.target).filter(|all| {
             catalogue.topic_by_id(all[0].topic).is_some_and(|topic| {
                 self.stored.subscribed_topic_names.binary_search(&topic.name).is_ok()

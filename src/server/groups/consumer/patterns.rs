@@ -11,17 +11,11 @@ use crate::server::groups::budget::btree_entry_bytes;
 use crate::server::pattern;
 use crate::shard::catalogue::{Catalogue, TopicEntry};
 
-/// This suffices for a pattern of the maximum length that lists names.
-const COMPILED_BYTES_MAX: usize = 192 << 10;
 /// For about this long, one heartbeat may keep all other requests waiting.
 const SLICE: Duration = Duration::from_millis(100);
 /// With fewer topics than this, a result never depends on the clock.
 const TOPICS_PER_CLOCK_READ: usize = 16;
 const ENTRY_BYTES: usize = btree_entry_bytes(size_of::<(String, Vec<bool>)>());
-
-pub(super) fn compile(pattern: &str) -> Result<regex_lite::Regex, String> {
-    pattern::compile(pattern, COMPILED_BYTES_MAX)
-}
 
 #[derive(Default)]
 pub(crate) struct PatternCache {
@@ -68,7 +62,7 @@ impl PatternCache {
             self.bytes += ENTRY_BYTES + pattern.len();
             Vec::new()
         });
-        let regex = std::cell::LazyCell::new(|| compile(pattern));
+        let regex = std::cell::LazyCell::new(|| pattern::for_topics(pattern));
         for ids in self.topics[verdicts.len()..].chunks(TOPICS_PER_CLOCK_READ) {
             verdicts.extend(ids.iter().map(|id| {
                 // A broker may have stored a pattern that does not compile here.
