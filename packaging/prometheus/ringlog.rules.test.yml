@@ -81,6 +81,35 @@ tests:
             exp_annotations:
               summary: "Group stuck has members but makes no progress in a partition of t."
 
+  - name: a group without a commit alerts if its topic has records
+    interval: 1m
+    input_series:
+      - series: ringlog_topic_start_offset{topic="t"}
+        values: 3x20
+      - series: ringlog_topic_end_offset{topic="t"}
+        values: 9x20
+      - series: ringlog_topic_start_offset{topic="empty"}
+        values: 3x20
+      - series: ringlog_topic_end_offset{topic="empty"}
+        values: 3x20
+      - series: ringlog_group_stall_seconds{group="new",topic="t"}
+        values: 0x20
+      - series: ringlog_group_stall_seconds{group="new",topic="empty"}
+        values: 0x20
+      - series: ringlog_group_stall_seconds{group="done",topic="t"}
+        values: 0x20
+      - series: ringlog_group_lag_records{group="done",topic="t"}
+        values: 0x20
+      - series: ringlog_group_stall_seconds{group="stalled",topic="t"}
+        values: 0+60x20
+    alert_rule_test:
+      - eval_time: 17m
+        alertname: RinglogConsumerWithoutCommit
+        exp_alerts:
+          - exp_labels: {severity: info, group: new, topic: t}
+            exp_annotations:
+              summary: "Group new has never committed in t: it is stuck at its first record, or started at the end."
+
   - name: a restart does not alert, but an outage does
     interval: 1m
     input_series:

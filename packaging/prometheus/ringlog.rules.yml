@@ -80,15 +80,28 @@ groups:
           summary: "Group {{ $labels.group }} is {{ $value }} records behind in {{ $labels.topic }}."
 
       # The lag would not do: it counts transaction markers, and its sum hides a stuck partition.
-      # A stall that has lasted for the whole window grows by one second each second.
+      # A stall that has lasted for the whole window was never 0, and grows by one second each second.
+      # The gauge has whole seconds, so the limit for its slope leaves a margin.
       - alert: RinglogConsumerStalled
         expr: >-
-          deriv(ringlog_group_stall_seconds[5m]) > 0.9
+          deriv(ringlog_group_stall_seconds[5m]) > 0.5
+          and min_over_time(ringlog_group_stall_seconds[5m]) > 0
           and ignoring (topic) ringlog_group_members > 0
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "Group {{ $labels.group }} has members but makes no progress in a partition of {{ $labels.topic }}."
+
+      # Only a topic without any commit has a stall and no lag. A stall of 0 means that no record has
+      # arrived since the group subscribed, so a member that started at the end may be healthy.
+      - alert: RinglogConsumerWithoutCommit
+        expr: >-
+          (ringlog_group_stall_seconds == 0 unless ringlog_group_lag_records)
+          and ignoring (group) ringlog_topic_end_offset > ringlog_topic_start_offset
+        for: 15m
+        labels: {severity: info}
+        annotations:
+          summary: "Group {{ $labels.group }} has never committed in {{ $labels.topic }}: it is stuck at its first record, or started at the end."
 
       - alert: RinglogGroupsUnavailable
         expr: ringlog_groups_available == 0

@@ -252,8 +252,8 @@ pub(crate) struct TopicLag {
     pub topic: String,
     pub members: usize,
     pub records: u64,
-    /// The sum of the committed offsets.
-    pub committed: u64,
+    /// The sum of the committed offsets. Without any, the lag is unknown and `records` is 0.
+    pub committed: Option<u64>,
     /// The longest time for which a partition's offset has stood still before a committed record.
     pub stall_seconds: u32,
 }

@@ -32,6 +32,7 @@ mod reset;
 mod server;
 mod shell;
 mod shortened;
+mod stalls;
 mod start;
 mod strangers;
 #[path = "../support/mod.rs"]

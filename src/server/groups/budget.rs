@@ -75,6 +75,11 @@ impl Budget {
         self.sixteenths(1) / 4
     }
 
+    /// Likewise, the limit for watching partitions that have no committed offset.
+    pub fn uncommitted_bytes(self) -> usize {
+        self.sixteenths(1) / 4
+    }
+
     /// The limit for a loaded batch. By default, ringlog and Kafka write up to 1 MiB.
     pub fn load_bytes_max(self) -> usize {
         self.sixteenths(1).max(1 << 20) + (64 << 10)

@@ -179,7 +179,8 @@ impl Coordinator {
         rights: &Rights,
         now: MonotonicMs,
     ) -> LagReport {
-        lag::report(&self.table, catalogue, rights, self.placement.is_complete(), now)
+        let report = lag::report(&self.table, catalogue, rights, self.budget, now);
+        LagReport { is_complete: self.placement.is_complete(), ..report }
     }
 
     pub(super) fn next_deadline(&self) -> MonotonicMs {

@@ -2,14 +2,16 @@
 //! watermarks that the shards publish. No shard takes part in it.
 
 use std::cmp::Reverse;
-use std::collections::BinaryHeap;
+use std::collections::{BTreeMap, BinaryHeap};
 use std::sync::atomic::Ordering::Relaxed;
 
 use tokio::sync::oneshot;
 
+use super::budget::Budget;
 use super::offset::Offset;
 use super::round::MonotonicMs;
 use super::table::GroupTable;
+use super::uncommitted::UncommittedScan;
 use crate::access::{Operation::Describe, Resource};
 use crate::errors::ErrorCode;
 use crate::protocol::stats::{GroupLag, LagResponse};
@@ -54,7 +56,8 @@ impl LagRecipient {
 }
 
 fn response(report: &LagReport, lags_max: usize) -> LagResponse<'_> {
-    let lags = report.largest.iter().take(lags_max).map(|lag| GroupLag {
+    let known = report.largest.iter().filter(|lag| lag.committed.is_some());
+    let lags = known.take(lags_max).map(|lag| GroupLag {
         group: &lag.group,
         topic: &lag.topic,
         members: lag.members as u32,
@@ -69,43 +72,44 @@ pub(super) fn report(
     table: &GroupTable,
     catalogue: &Catalogue,
     rights: &Rights,
-    is_complete: bool,
+    budget: Budget,
     now: MonotonicMs,
 ) -> LagReport {
-    let mut report = LagReport { is_complete, ..LagReport::NO_GROUPS };
+    let mut report = LagReport::NO_GROUPS;
     let mut largest = BinaryHeap::new();
+    let mut scan = UncommittedScan::new(catalogue, budget.uncommitted_bytes(), now);
     for (name, group) in
         table.iter().filter(|(name, _)| rights.allows(Describe, Resource::Group(name)))
     {
         report.groups += 1;
-        for (topic, offsets) in group.offsets.committed(catalogue) {
-            if !rights.allows(Describe, Resource::Topic(&topic.name)) {
-                continue;
+        let committed = group.offsets.committed(catalogue);
+        let mut topics: BTreeMap<&str, Progress> = committed
+            .filter(|(topic, _)| rights.allows(Describe, Resource::Topic(&topic.name)))
+            .filter_map(|(topic, offsets)| Some((&*topic.name, progress(topic, offsets, now)?)))
+            .collect();
+        // Only the metrics page shows stalls, and its report has all rights.
+        if rights.is_unrestricted() {
+            for (topic, seconds) in scan.stalls(&group.uncommitted, &group.members, &group.offsets)
+            {
+                let longest = &mut topics.entry(topic).or_default().stall_seconds;
+                *longest = seconds.max(*longest);
             }
-            let Some(Progress { records, committed, stall_seconds }) =
-                progress(topic, offsets, now)
-            else {
-                continue;
-            };
+        }
+        for (topic, Progress { records, committed, stall_seconds }) in topics {
             report.records = report.records.saturating_add(records);
-            largest.push((
-                Reverse(records),
-                &**name,
-                &topic.name,
-                committed,
-                group.members.count(),
-                stall_seconds,
-            ));
+            let rank = (Reverse(records), committed.is_none(), &**name, topic);
+            largest.push((rank, committed, group.members.count(), stall_seconds));
             if largest.len() > LAGS_MAX {
                 largest.pop();
                 report.omitted += 1;
             }
         }
     }
-    for (Reverse(records), group, topic, committed, members, stall_seconds) in
+    report.omitted += scan.omitted();
+    for ((Reverse(records), _, group, topic), committed, members, stall_seconds) in
         largest.into_sorted_vec()
     {
-        let (group, topic) = (group.to_owned(), topic.clone());
+        let (group, topic) = (group.to_owned(), topic.to_owned());
         report.largest.push(TopicLag { group, topic, members, records, committed, stall_seconds });
     }
     report
@@ -114,7 +118,7 @@ pub(super) fn report(
 #[derive(Default)]
 struct Progress {
     records: u64,
-    committed: u64,
+    committed: Option<u64>,
     stall_seconds: u32,
 }
 
@@ -134,7 +138,7 @@ fn progress<'a>(
         let end = partition.marks.high_watermark.load(Relaxed) as u64;
         let sum: &mut Progress = found.get_or_insert_default();
         sum.records = sum.records.saturating_add(end.saturating_sub(offset));
-        sum.committed = sum.committed.saturating_add(offset);
+        sum.committed = Some(offset.saturating_add(sum.committed.unwrap_or(0)));
         // Unlike the lag, this leaves out markers, and aborted and deleted records.
         let next = entry.offset.max(partition.marks.start.load(Relaxed));
         let has_records = next < partition.marks.scraped_committed_end.load(Relaxed);

@@ -13,6 +13,7 @@
 //! | `coordinator.rs` | dispatches requests; expires members and offsets            |
 //! | `queries.rs`     | OffsetFetch, and the descriptions of groups                 |
 //! | `lag.rs`         | consumer lag, for monitoring                                |
+//! | `uncommitted.rs` | stalls in partitions that have no committed offset          |
 //! | `table.rs`       | all groups, indexed by name and deadline                    |
 //! | `index.rs`       | the groups by topic, and by producer of pending offsets     |
 //! | `membership.rs`  | one group's members, and its conversion between protocols   |
@@ -44,6 +45,7 @@ mod round;
 mod table;
 #[cfg(test)]
 mod tests;
+mod uncommitted;
 mod worker;
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -11,6 +11,7 @@ use super::index::OffsetIndex;
 use super::membership::Membership;
 use super::offsets::Offsets;
 use super::round::{MonotonicMs, Round};
+use super::uncommitted::Uncommitted;
 use crate::shard::groups_mailbox::allocated;
 
 /// Heap overhead per group, beyond its name, members and offsets.
@@ -25,6 +26,8 @@ type Deadlines = BTreeSet<(MonotonicMs, Rc<str>)>;
 pub(super) struct Group {
     pub members: Membership,
     pub offsets: Offsets,
+    /// Lag reports maintain this, within a share of memory of their own.
+    pub uncommitted: Uncommitted,
     /// The group's partition of `__consumer_offsets`.
     pub partition: usize,
     /// The running load created this group.
@@ -111,9 +114,15 @@ impl GroupTable {
         let group = match self.groups.get_mut(name) {
             Some(group) => group,
             None => self.groups.entry(name.into()).or_insert_with_key(|name| {
-                let (members, offsets) = (Membership::new(name), Offsets::new(name));
-                let (is_loading, deadline) = (false, None);
-                Box::new(Group { members, offsets, partition, is_loading, deadline, bytes: 0 })
+                Box::new(Group {
+                    members: Membership::new(name),
+                    offsets: Offsets::new(name),
+                    uncommitted: Uncommitted::default(),
+                    partition,
+                    is_loading: false,
+                    deadline: None,
+                    bytes: 0,
+                })
             }),
         };
         let result = work(group, &mut self.index);

@@ -22,10 +22,11 @@ pub(super) fn encode(
     gauge(encoder, "group_lags_omitted", help, *omitted as u64)?;
 
     let help = "High watermark minus committed offset, summed over the topic's partitions.";
-    let lags = largest.iter().map(|lag| (labels(lag), lag.records as f64));
+    let known = largest.iter().filter(|lag| lag.committed.is_some());
+    let lags = known.map(|lag| (labels(lag), lag.records as f64));
     gauges(encoder, "group_lag_records", help, lags)?;
     let help = "Sum of the group's committed offsets in the topic.";
-    let offsets = largest.iter().map(|lag| (labels(lag), lag.committed as f64));
+    let offsets = largest.iter().filter_map(|lag| Some((labels(lag), lag.committed? as f64)));
     gauges(encoder, "group_committed_offset", help, offsets)?;
     let help = "Longest time for which a partition's offset has not moved although records wait.";
     let stalls = largest.iter().map(|lag| (labels(lag), u64::from(lag.stall_seconds)));
