@@ -253,7 +253,6 @@ pub enum TopicError {
 
 /// Validates a topic name. A valid name is safe as a path component.
 pub fn check_topic(name: &str) -> Result<(), TopicError> {
-    let legal = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-');
     if name.is_empty() {
         return Err(TopicError::Empty);
     }
@@ -263,10 +262,15 @@ pub fn check_topic(name: &str) -> Result<(), TopicError> {
     if name == "." || name == ".." {
         return Err(TopicError::Dots);
     }
-    match name.bytes().position(|byte| !legal(byte)) {
+    match name.bytes().position(|byte| !is_topic_byte(byte)) {
         Some(at) => Err(TopicError::Character { at }),
         None => Ok(()),
     }
+}
+
+/// Returns true for a byte that a topic's name may have.
+pub(crate) fn is_topic_byte(byte: u8) -> bool {
+    byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-')
 }
 
 #[cfg(test)]

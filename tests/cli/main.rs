@@ -1,6 +1,7 @@
 //! The binary as people run it: arguments, exit codes, and what it prints.
 
 mod aborted;
+mod acl;
 mod away;
 mod backup;
 mod compact;

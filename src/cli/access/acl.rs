@@ -10,6 +10,7 @@ use crate::access::{Principal, ResourcePattern, ResourceType, WILDCARD};
 use crate::cli::Failure;
 use crate::cli::output::render::{escaped, left_table, lines};
 use crate::cli::output::{eprint_line, print_line};
+use crate::format::name::is_topic_byte;
 
 #[derive(Args, Debug)]
 #[command(after_help = "\
@@ -54,10 +55,11 @@ struct GrantArgs {
     name: String,
     /// The level of access.
     level: AccessLevel,
-    /// The topics whose names begin with this, or '*' for all. May be repeated.
+    /// The topics whose names begin with this, or '*' for all. Repeat the flag or separate
+    /// with commas for more.
     #[arg(long, value_name = "PREFIX", group = "resources")]
     topic: Vec<String>,
-    /// The same for consumer groups.
+    /// The same for consumer groups, whose names may have commas: repeat the flag for more.
     #[arg(long, value_name = "PREFIX", group = "resources")]
     group: Vec<String>,
     /// The same for transactional ids.
@@ -79,12 +81,19 @@ struct GrantArgs {
 pub fn run(args: &AclArgs) -> Result<(), Failure> {
     match &args.action {
         AclAction::Grant(args) => {
-            let creations = args.creations()?;
+            let topics = args.topics();
+            topics.iter().try_for_each(|name| check_topic_pattern(name))?;
+            let creations = args.creations(&topics)?;
+            args.note_commas();
             create(&mut args.target.create()?, creations.clone())?;
             print_table(&creations)
         }
         AclAction::Revoke(args) => {
-            let filters = args.creations()?.into_iter().map(exactly).collect();
+            // Earlier versions have stored a list of topics as one name.
+            let lists = args.topic.iter().filter(|list| list.contains(',')).cloned();
+            let topics = args.topics().into_iter().filter(|name| !name.is_empty());
+            let topics: Vec<String> = topics.chain(lists).collect();
+            let filters = args.creations(&topics)?.into_iter().map(exactly).collect();
             match &delete(&mut args.target.open()?, filters)?[..] {
                 [] => Err(Failure("no such ACL exists. `ringlog acl list` shows all".into())),
                 deleted => {
@@ -129,12 +138,24 @@ pub(super) fn count(admin: &mut AccessAdmin, user: &str) -> Result<usize, Failur
 }
 
 impl GrantArgs {
-    fn creations(&self) -> Result<Vec<AclCreation>, Failure> {
+    /// The values of `--topic`, split at commas, which no topic's name has.
+    fn topics(&self) -> Vec<String> {
+        self.topic.iter().flat_map(|list| list.split(',')).map(str::to_owned).collect()
+    }
+
+    fn note_commas(&self) {
+        let names = self.group.iter().chain(&self.transactional_id).chain([&self.name]);
+        for name in names.filter(|name| name.contains(',')) {
+            eprint_line(&format!("note: {name:?} counts as one name; only --topic takes a list"));
+        }
+    }
+
+    fn creations(&self, topics: &[String]) -> Result<Vec<AclCreation>, Failure> {
         let cluster = Vec::from_iter(self.cluster.then(|| CLUSTER_NAME.to_owned()));
         let mut resources = if self.all { everything() } else { Vec::new() };
         for (kind, flag, names) in [
-            (ResourceType::Topic, "--topic", &self.topic),
-            (ResourceType::Group, "--group", &self.group),
+            (ResourceType::Topic, "--topic", topics),
+            (ResourceType::Group, "--group", &self.group[..]),
             (ResourceType::TransactionalId, "--transactional-id", &self.transactional_id),
             (ResourceType::Cluster, "--cluster", &cluster),
         ] {
@@ -156,6 +177,17 @@ impl GrantArgs {
         }
         Ok(creations(&self.name, self.level, resources))
     }
+}
+
+/// Refuses a name or a prefix that no topic can match, since that grant would allow nothing.
+fn check_topic_pattern(name: &str) -> Result<(), Failure> {
+    if name == WILDCARD || name.bytes().all(is_topic_byte) {
+        return Ok(());
+    }
+    Err(Failure(format!(
+        "--topic {name:?} can match no topic: give a prefix without a star, of letters, digits, \
+         '.', '_' and '-', or '*' alone for all"
+    )))
 }
 
 fn everything() -> Vec<ResourcePattern> {

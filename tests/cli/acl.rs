@@ -1,0 +1,37 @@
+//! `ringlog acl` with names that look like lists.
+
+use super::run;
+
+#[test]
+fn a_grant_stores_no_topic_name_that_no_topic_can_have() {
+    let dir = tempfile::tempdir().unwrap();
+    let acl = |line: &str| {
+        let words = ["acl"].into_iter().chain(line.split(' '));
+        run(&words.chain(["--data-dir", dir.path().to_str().unwrap()]).collect::<Vec<_>>())
+    };
+    let names = || -> Vec<String> {
+        let parse = |line| serde_json::from_str::<serde_json::Value>(line).unwrap();
+        acl("list --json").1.lines().map(|line| parse(line)["name"].to_string()).collect()
+    };
+    assert_eq!(acl("grant alice write --topic a,b").0, 0);
+    assert_eq!(names(), ["\"a\"", "\"b\""]);
+    assert_eq!(acl("revoke alice write --topic a,b").0, 0);
+    for wrong in ["a,", "a;b", "a*b", "a* --exact"] {
+        let (code, _, error) = acl(&format!("grant alice write --topic {wrong}"));
+        assert!(code == 1 && error.contains("--topic"), "{wrong}: {error}");
+    }
+    assert_eq!(names(), [""; 0]);
+
+    // An earlier version has stored the list as one name.
+    acl("grant alice write --topic earlier");
+    let file = dir.path().join("ringlog-access.toml");
+    let text = std::fs::read_to_string(&file).unwrap();
+    std::fs::write(&file, text.replace("earlier", "a,b")).unwrap();
+    assert_eq!(names(), ["\"a,b\""]);
+    assert_eq!((acl("revoke alice write --topic a,b").0, names().len()), (0, 0));
+
+    // The names of groups and users may have commas.
+    let (code, _, notes) = acl("grant alice,bob read --group a,b");
+    assert_eq!((code, notes.matches("one name").count()), (0, 2), "{notes}");
+    assert_eq!(names(), ["\"a,b\""]);
+}
