@@ -1,6 +1,7 @@
 //! `ringlog stats`: prints the server's counters and the latency of each stage of a request.
 
 use std::collections::BTreeMap;
+use std::io::IsTerminal;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -9,7 +10,7 @@ use serde::Serialize;
 
 use super::Failure;
 use super::connection::{ServerArgs, failed};
-use super::output::latency::LatencySummary;
+use super::output::latency::{LatencySummary, TAIL_SAMPLES_MIN, missing_percentiles};
 use super::output::{exit_on_hangup, print_line, render};
 use crate::client::admin;
 
@@ -22,7 +23,10 @@ Examples:
 
 Latencies are in microseconds, cumulative since the server started. A percentile
 needs at least 100 samples above it; otherwise it is `-` (null with --json).
-With --watch the rate of each counter is shown too.")]
+With --watch the rate of each counter is shown too.
+
+On a terminal, stages without samples and counters that are 0 are left out. They
+are listed with --json, and when the output goes to a pipe or a file.")]
 pub struct StatsArgs {
     /// Repeat at this interval, until interrupted.
     #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..))]
@@ -40,6 +44,8 @@ pub fn run(args: &StatsArgs) -> Result<(), Failure> {
         exit_on_hangup(|| ())?;
     }
     let mut before: Option<(Instant, admin::Stats)> = None;
+    // Scripts look for a counter's row also while it is 0.
+    let shows_zeros = !std::io::stdout().is_terminal();
     let info = client.info();
     let server = format!("{}; engine {}; flush {}", info.server, info.engine, info.flush_policy);
     loop {
@@ -51,7 +57,7 @@ pub fn run(args: &StatsArgs) -> Result<(), Failure> {
         } else {
             let since = before.as_ref().map(|(then, stats)| (at.duration_since(*then), stats));
             let server = server.replace("; ", "\n").replace(", ", "\n  ");
-            format!("{server}\n{}", text(&stats, &latencies, since))
+            format!("{server}\n{}", text(&stats, &latencies, since, shows_zeros))
         };
         print_line(&shown)?;
         let Some(seconds) = args.watch else { return Ok(()) };
@@ -129,11 +135,12 @@ fn text(
     stats: &admin::Stats,
     latencies: &[LatencySummary],
     since: Option<(Duration, &admin::Stats)>,
+    shows_zeros: bool,
 ) -> String {
     let uptime = Duration::from_secs(stats.uptime_ms / 1000);
     let uptime = humantime::format_duration(uptime);
     let mut stages = render::table(&["stage", "unit", "count", "p50", "p99", "p99.9", "max"]);
-    for latency in latencies {
+    for latency in latencies.iter().filter(|latency| shows_zeros || latency.count > 0) {
         let mut row = vec![latency.stage.clone(), latency.unit.clone(), latency.count.to_string()];
         let shown = |value: Option<u64>| value.map_or("-".to_owned(), |value| value.to_string());
         row.extend([latency.p50, latency.p99, latency.p99_9, latency.max].map(shown));
@@ -144,25 +151,33 @@ fn text(
         String::new(),
         render::lines(&stages),
         String::new(),
-        render::lines(&counters(stats, since)),
+        render::lines(&counters(stats, since, shows_zeros)),
         String::new(),
     ];
     lines.extend(
         derived(stats)
             .map(|(label, part, whole)| format!("{label}: {}", render::ratio(part, whole))),
     );
+    lines.extend(missing_percentiles(latencies, TAIL_SAMPLES_MIN));
+    if !shows_zeros {
+        lines.push("rows of zeros are left out; `ringlog stats | cat` has all".to_owned());
+    }
     lines.join("\n")
 }
 
-fn counters(stats: &admin::Stats, since: Option<(Duration, &admin::Stats)>) -> comfy_table::Table {
+fn counters(
+    stats: &admin::Stats,
+    since: Option<(Duration, &admin::Stats)>,
+    shows_zeros: bool,
+) -> comfy_table::Table {
+    let shown = stats.counters.iter().filter(|(_, value)| shows_zeros || *value > 0);
     let Some((elapsed, before)) = since else {
         let mut table = render::table(&["counter", "total"]);
-        table
-            .add_rows(stats.counters.iter().map(|(name, value)| [name.clone(), value.to_string()]));
+        table.add_rows(shown.map(|(name, value)| [name.clone(), value.to_string()]));
         return table;
     };
     let mut table = render::table(&["counter", "total", "per second"]);
-    for (name, value) in &stats.counters {
+    for (name, value) in shown {
         // Counters restart from 0 with the server.
         let added = value.saturating_sub(counter(before, name).unwrap_or(0));
         let rate = added as f64 / elapsed.as_secs_f64().max(f64::MIN_POSITIVE);
@@ -185,7 +200,7 @@ mod tests {
         let given = stats(&[("batches", 30), ("writes", 10), ("flushes", 0), ("flush_waiters", 0)]);
         let shown: Vec<_> = derived(&given).collect();
         assert_eq!(shown, [("batches a write", 30, 10)]);
-        let text = text(&given, &[], None);
+        let text = text(&given, &[], None, true);
         assert!(text.contains("batches a write: 3.00"), "{text}");
         assert!(text.contains("up 1m 1s, shards: 2"), "{text}");
     }
@@ -193,7 +208,7 @@ mod tests {
     #[test]
     fn a_watch_shows_what_a_second_added() {
         let (before, now) = (stats(&[("records", 100)]), stats(&[("records", 700)]));
-        let table = counters(&now, Some((Duration::from_secs(2), &before)));
+        let table = counters(&now, Some((Duration::from_secs(2), &before)), true);
         assert!(render::lines(&table).contains("300"), "{table}");
     }
 }

@@ -368,3 +368,23 @@ fn stats_show_what_was_done() {
     assert!((200..10_000).contains(&count), "{count} batches");
     assert!(total["p50"].is_u64() && total["p99"].is_null(), "{total}");
 }
+
+#[test]
+fn stats_leave_out_zeros_only_on_a_terminal_and_explain_a_missing_percentile() {
+    let server = Server::start();
+    server.ok(&["topic", "create", "t"]);
+    server.fed(&["produce", "t"], b"one\n");
+    let zeros = |text: &str| text.lines().filter(|line| line.trim_end().ends_with("  0")).count();
+    let piped = server.ok(&["stats"]);
+    assert!(zeros(&piped) > 50 && piped.contains("p50 needs 200,"), "{piped}");
+
+    let stats = format!("{} stats --server {}", env!("CARGO_BIN_EXE_ringlog"), server.address);
+    let mut script = std::process::Command::new("script");
+    script.args(["-qec", &stats, "/dev/null"]).env("SHELL", "/bin/sh");
+    let Ok(output) = script.output() else {
+        return; // no `script` command here, so no terminal
+    };
+    let shown = String::from_utf8_lossy(&output.stdout);
+    assert!(zeros(&shown) == 0 && !shown.contains("fetch.total"), "{shown}");
+    assert!(shown.contains("produce.total") && shown.contains("p50 needs 200,"), "{shown}");
+}

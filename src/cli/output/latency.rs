@@ -5,7 +5,7 @@ use hdrhistogram::serialization::{DeserializeError, Deserializer};
 use serde::Serialize;
 
 /// A percentile needs this many samples above it. With fewer, its value is noise.
-const TAIL_SAMPLES_MIN: u64 = 100;
+pub const TAIL_SAMPLES_MIN: u64 = 100;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct LatencySummary {
@@ -48,6 +48,15 @@ impl LatencySummary {
             max: (!histogram.is_empty()).then(|| histogram.max()),
         }
     }
+}
+
+/// Explains the `-` of a table, if one of these has samples and lacks a percentile.
+pub fn missing_percentiles(latencies: &[LatencySummary], tail_samples_min: u64) -> Option<String> {
+    let [p50, p99, p99_9] = [2, 100, 1000].map(|factor| factor * tail_samples_min);
+    let is_incomplete = latencies.iter().any(|one| one.count > 0 && one.p99_9.is_none());
+    is_incomplete.then(|| {
+        format!("a dash means too few samples: p50 needs {p50}, p99 {p99}, and p99.9 {p99_9}")
+    })
 }
 
 pub fn decode(data: &[u8]) -> Result<Histogram<u64>, DeserializeError> {

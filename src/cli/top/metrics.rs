@@ -11,7 +11,7 @@ use crate::client::admin::BusyPartition;
 
 /// A percentile needs this many samples above it: fewer than in `ringlog stats`, because an
 /// interval is short.
-const TAIL_SAMPLES_MIN: u64 = 10;
+pub const TAIL_SAMPLES_MIN: u64 = 10;
 
 #[derive(Debug, Serialize)]
 pub struct IntervalMetrics {

@@ -3,8 +3,10 @@
 use std::time::Duration;
 
 use super::lag::{ConsumerLag, LagRow};
-use super::metrics::{IntervalMetrics, IntervalRates, PartitionMetrics, ShardMetrics};
-use crate::cli::output::latency::LatencySummary;
+use super::metrics::{
+    IntervalMetrics, IntervalRates, PartitionMetrics, ShardMetrics, TAIL_SAMPLES_MIN,
+};
+use crate::cli::output::latency::{LatencySummary, missing_percentiles};
 use crate::cli::output::render;
 
 /// Only this many shards are listed, the busiest ones.
@@ -47,6 +49,7 @@ pub fn lines(metrics: &IntervalMetrics, viewport: Viewport) -> Vec<ScreenLine> {
         lines.push(plain(String::new()));
     }
     add_table(&mut lines, &latencies(&metrics.latencies));
+    lines.extend(missing_percentiles(&metrics.latencies, TAIL_SAMPLES_MIN).map(plain));
     lines.push(plain(String::new()));
     add_table(&mut lines, &shards(&metrics.shards));
     lines.push(plain(String::new()));
