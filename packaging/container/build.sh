@@ -18,5 +18,6 @@ ldd "$ringlog" | grep -o '/[^ ]*' | xargs cp --dereference --parents --target-di
 # An object store behind https needs these.
 install -D -m 644 "${SSL_CERT_FILE:-/etc/ssl/certs/ca-certificates.crt}" \
   "$context/root/etc/ssl/certs/ca-certificates.crt"
+install -D -m 644 packaging/container/ringlog.toml "$context/root/etc/ringlog/ringlog.toml"
 cp packaging/container/Containerfile "$context"
 "${BUILDER:-buildah}" build --file "$context/Containerfile" --tag "${1:-ringlog}" "$context"

@@ -6,6 +6,7 @@ mod away;
 mod backup;
 mod compact;
 mod consume;
+mod container;
 mod cut;
 mod dirs;
 mod dump;

@@ -1,0 +1,51 @@
+//! The settings of the container image, with the commands of `docs/operating.md`. No container is
+//! started, and nothing listens.
+
+use super::{output_of, ringlog};
+
+const CONTAINERFILE: &str = include_str!("../../packaging/container/Containerfile");
+
+fn instruction(name: &str) -> impl Iterator<Item = &'static str> {
+    CONTAINERFILE
+        .lines()
+        .filter_map(move |line| line.strip_prefix(name))
+        .flat_map(str::split_whitespace)
+}
+
+/// What `serve --check` prints in the image's environment.
+fn settings(args: &[&str]) -> String {
+    let (dir, mut command) = (tempfile::tempdir().unwrap(), ringlog());
+    for (name, value) in instruction("ENV ").map(|pair| pair.split_once('=').unwrap()) {
+        command.env(name, value.replace("/etc/ringlog/", "packaging/container/"));
+    }
+    command.env("RINGLOG_DATA_DIR", dir.path()).args(args).arg("--check");
+    let (code, printed, error) = output_of(&command.output().unwrap());
+    assert_eq!(code, 0, "{args:?}: {error}");
+    printed
+}
+
+#[test]
+fn the_image_serves_each_port_that_it_exposes_or_that_a_recipe_publishes() {
+    let page = include_str!("../../docs/operating.md").replace("\\\n", "");
+    for engine in ["docker run ", "podman run "] {
+        let recipe = page.lines().find(|line| line.starts_with(engine)).expect(engine);
+        let words: Vec<&str> = recipe.split_whitespace().collect();
+        let printed = settings(&words[words.iter().position(|word| *word == "serve").unwrap()..]);
+        let published = words.windows(2).filter(|pair| pair[0] == "-p");
+        let published: Vec<&str> =
+            published.filter_map(|pair| pair[1].rsplit(':').next()).collect();
+        assert_eq!(published, ["7440", "9092"]);
+        assert_eq!(Vec::from_iter(instruction("EXPOSE ")), published);
+        for port in published {
+            assert!(printed.contains(&format!("\"0.0.0.0:{port}\"")), "{port}: {printed}");
+        }
+    }
+}
+
+#[test]
+fn a_users_settings_file_chooses_the_kafka_port() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, "kafka = '127.0.0.1:19092'").unwrap();
+    let printed = settings(&["serve", "--config", file.path().to_str().unwrap()]);
+    assert!(printed.contains("kafka = \"127.0.0.1:19092\""), "{printed}");
+}
