@@ -97,6 +97,17 @@ fn every_command_has_help_with_examples_in_80_columns() {
 }
 
 #[test]
+fn listen_takes_a_host_name_as_the_other_listeners_do() {
+    let check = |address| run(&["serve", "--check", "--data-dir=d", "--listen", address]);
+    let (code, settings, error) = check("localhost:7450");
+    assert!(code == 0 && settings.contains("listen = \"127.0.0.1:7450\""), "{settings}{error}");
+    for wrong in ["localhost", ":7450", "7450", "http://localhost:7450"] {
+        let (code, _, error) = check(wrong);
+        assert!(code == 2 && error.contains("for example 127.0.0.1:7440"), "{wrong}: {error}");
+    }
+}
+
+#[test]
 fn probe_tells_the_engine_and_the_path_of_each_operation() {
     let dir = tempfile::tempdir().expect("a directory");
     let path = dir.path().to_str().expect("UTF-8");

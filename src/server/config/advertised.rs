@@ -1,8 +1,9 @@
-//! Validates `--advertise` and `--kafka-advertise`, the addresses that clients are told to use.
+//! Validates the listeners' addresses, and those that clients are told to use (`--advertise` and
+//! `--kafka-advertise`).
 
-use std::net::{IpAddr, Ipv6Addr};
+use std::net::{IpAddr, Ipv6Addr, SocketAddr, ToSocketAddrs};
 
-use super::{ConfigError, ConfigResult};
+use super::{ConfigError, ConfigResult, DEFAULT_LISTEN};
 
 /// The longest DNS name.
 const HOST_BYTES_MAX: usize = 255;
@@ -72,6 +73,21 @@ pub(super) fn checked(
         Ok(()) => Ok(Some(given)),
         Err(why) => Err(ConfigError::Address { name, given, why }),
     }
+}
+
+/// Parses the value of `--listen`.
+pub(super) fn listen_address(text: &str) -> Result<SocketAddr, String> {
+    resolve_listener(text, DEFAULT_LISTEN).map_err(|why| format!("{text:?} is no address: {why}"))
+}
+
+/// Resolves `HOST:PORT`. IPv4 is preferred, because all clients can reach it.
+pub(super) fn resolve_listener(text: &str, example: &str) -> Result<SocketAddr, String> {
+    let how = format!("write HOST:PORT, for example {example}");
+    if text.contains('/') || text.starts_with(':') && !text.starts_with("::") {
+        return Err(how);
+    }
+    let found = text.to_socket_addrs().map_err(|error| format!("{error}; {how}"))?;
+    found.min_by_key(SocketAddr::is_ipv6).ok_or(how)
 }
 
 /// Checks that the consecutive ports of all shards are below 65536.

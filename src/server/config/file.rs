@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 use std::error::Error;
-use std::net::AddrParseError;
 use std::num::ParseIntError;
 use std::path::{Path, PathBuf};
 
@@ -232,9 +231,6 @@ fn explain_rejection(text: &str, error: &clap::Error) -> String {
     }
     match error.source() {
         Some(why) if why.is::<ParseIntError>() => format!("{text:?} is not a whole number"),
-        Some(why) if why.is::<AddrParseError>() => {
-            format!("{text:?} is not IP:PORT, such as 127.0.0.1:7440")
-        }
         Some(why) => why.to_string(),
         None => format!("{text:?} is not a valid value"),
     }

@@ -8,6 +8,7 @@ use std::str::FromStr;
 use clap::ValueEnum;
 use serde::Serialize;
 
+use super::advertised::listen_address;
 use super::units::{ByteSize, TimeSpan};
 use super::{BusyPollFlag, FetchPathFlag, FlushMethodFlag, IoFlag, PreallocFlag, WritePathFlag};
 use crate::policy::flush::FlushPolicy;
@@ -163,7 +164,7 @@ flags! {
     "Listeners":
     /// Address of the native protocol. Shard i listens on PORT + i; port 0 picks free ports
     /// [default: 127.0.0.1:7440]
-    listen: SocketAddr, "RINGLOG_LISTEN" [value_name = "IP:PORT"];
+    listen: SocketAddr, "RINGLOG_LISTEN" [value_name = "HOST:PORT", value_parser = listen_address];
     /// Address that clients are told to use, for NAT or containers. Shard i is at PORT + i
     /// [default: the host that the client connected to, and the listening ports]
     advertise: String, "RINGLOG_ADVERTISE" [value_name = "HOST[:PORT]"];

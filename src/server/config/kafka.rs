@@ -1,11 +1,11 @@
 //! The settings of the Kafka listener, of consumer groups and of transactions.
 
-use std::net::{SocketAddr, ToSocketAddrs};
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use serde::Serialize;
 
-use super::advertised::{AdvertisedAddress, check_ports, checked};
+use super::advertised::{AdvertisedAddress, check_ports, checked, resolve_listener};
 use super::units::TimeSpan;
 use super::{
     ConfigError, DAY, DEFAULT_LISTEN, PARTITIONS_MAX, ServerFlags, as_duration, millis, within,
@@ -87,14 +87,9 @@ impl KafkaConfig {
     }
 }
 
-/// Resolves the listening address. IPv4 is preferred, because all clients can reach it.
+/// Resolves the listening address, whose ports must not be those of the native listeners.
 fn listening(text: &str, shards: u16, own: Option<SocketAddr>) -> Result<SocketAddr, String> {
-    let how = "write HOST:PORT, for example 127.0.0.1:9092";
-    if text.contains('/') {
-        return Err(how.into());
-    }
-    let found = text.to_socket_addrs().map_err(|error| format!("{error}; {how}"))?;
-    let address = found.min_by_key(SocketAddr::is_ipv6).ok_or(how)?;
+    let address = resolve_listener(text, "127.0.0.1:9092")?;
     let overlaps = |own: &SocketAddr| {
         let is_any = own.ip().is_unspecified() || address.ip().is_unspecified();
         let is_near = own.port() != 0 && own.port().abs_diff(address.port()) < shards;
