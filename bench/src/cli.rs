@@ -3,6 +3,7 @@
 use clap::parser::ValueSource;
 use clap::{ArgMatches, CommandFactory, Parser, Subcommand};
 use ringlog::cli::help::{Group, grouped};
+use ringlog::cli::usage;
 
 use crate::ceiling::tokio::TokioServerArgs;
 use crate::commands::ceiling::CeilingArgs;
@@ -92,6 +93,7 @@ pub enum Command {
                             --cold")]
     Endtoend(Box<LoadArgs<workload::EndToEndWorkload>>),
     /// Measure how long a killed server takes until it serves again
+    #[command(after_help = "Examples:\n  ringlog-bench restart --log 4GiB")]
     Restart(Box<LoadArgs<workload::RestartWorkload>>),
     /// Produce and consume for 15 minutes in bounded space, to see whether the rate is sustained
     #[command(after_help = "Examples:\n  ringlog-bench soak --dir /mnt/nvme --batch 250 \
@@ -177,7 +179,7 @@ pub fn command_line() -> clap::Command {
 /// Parses this process's arguments. `--shards` is also the default of a command's `--partitions`,
 /// because a shard without a partition has nothing to do.
 pub fn matches() -> ArgMatches {
-    let matches = command_line().get_matches();
+    let matches = usage::parse(command_line(), &[]);
     let shards = matches.subcommand().and_then(|(_, flags)| {
         flags.try_contains_id("partitions").ok()?;
         let is_default = flags.value_source("partitions") == Some(ValueSource::DefaultValue);

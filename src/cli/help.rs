@@ -1,6 +1,8 @@
-//! Formats `--help` with the commands in groups. `ringlog` and `ringlog-bench` both use it.
+//! Formats `--help` with the commands in groups, and with examples that can be pasted. `ringlog`
+//! and `ringlog-bench` both use it.
 
 use clap::Command;
+use clap::builder::{Resettable, StyledStr};
 
 use crate::text::wrap;
 
@@ -27,6 +29,26 @@ pub fn grouped(command: Command, groups: &[Group]) -> Command {
     command.help_template(format!(
         "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{list}Options:\n{{options}}\n\n\
          `{program} COMMAND --help` explains a command, with examples.\n"
+    ))
+}
+
+/// Splits a command's `after_help` into the examples, which are its first paragraph, and the rest.
+fn split_examples(command: &Command) -> Option<(String, String)> {
+    let text = command.get_after_help()?.to_string();
+    let (examples, rest) = text.split_once("\n\n").unwrap_or((&text, ""));
+    examples.starts_with("Example").then(|| (examples.to_owned(), rest.to_owned()))
+}
+
+/// Moves the examples of all subcommands into their help templates. clap wraps `after_help` to the
+/// terminal's width, and a wrapped command fails when it is pasted; it never wraps a template.
+pub(super) fn with_verbatim_examples(command: Command) -> Command {
+    let command = command.mut_subcommands(with_verbatim_examples);
+    let Some((examples, rest)) = split_examples(&command) else { return command };
+    let rest =
+        if rest.is_empty() { Resettable::Reset } else { Resettable::Value(StyledStr::from(rest)) };
+    command.after_help(rest).help_template(format!(
+        "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{{all-args}}\n\n\
+         {examples}{{after-help}}"
     ))
 }
 

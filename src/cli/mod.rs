@@ -1,5 +1,5 @@
 //! The command line of `ringlog`. Each subcommand has its own file or folder. They share
-//! `args` (parsers), `connection` (the server), `output` and `interrupt` (signals).
+//! `usage` and `args` (parsers), `connection` (the server), `output` and `interrupt` (signals).
 //!
 //! Exit codes: 0 for success, 1 for a failure, 2 for bad usage.
 
@@ -10,6 +10,9 @@ mod connection;
 pub mod help;
 mod interrupt;
 pub(crate) mod output;
+mod tips;
+#[doc(hidden)]
+pub mod usage;
 
 mod access;
 mod compact;
@@ -128,7 +131,7 @@ impl<E: std::fmt::Display> From<E> for Failure {
 
 /// Parses the arguments, runs the command and returns its exit code.
 pub fn main() -> ExitCode {
-    let matches = command_line().get_matches();
+    let matches = usage::parse(command_line(), tips::TIPS);
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     log_to_stderr();
     let done = match cli.command {

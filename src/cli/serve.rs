@@ -34,17 +34,17 @@ const SAMPLE_DIR: &str = "/var/lib/ringlog";
 
 #[derive(clap::Args, Debug)]
 #[command(after_help = "\
-Every flag can also be set by an environment variable (RINGLOG_DATA_DIR for
---data-dir) or in the file of --config. A flag overrides the variable, and the
-variable overrides the file.
-
 Examples:
   ringlog serve --data-dir /var/lib/ringlog
   ringlog serve --data-dir d --flush each --shards 1 --engine syscall
-  ringlog serve --data-dir d --listen 127.0.0.1:0     (free ports, printed)
-  ringlog serve --data-dir d --kafka 127.0.0.1:9092   (for Kafka's clients)
+  ringlog serve --data-dir d --listen 127.0.0.1:0     # free ports, printed
+  ringlog serve --data-dir d --kafka 127.0.0.1:9092   # for Kafka's clients
   ringlog serve --data-dir d --print-config > ringlog.toml
-  ringlog serve --config ringlog.toml --check")]
+  ringlog serve --config ringlog.toml --check
+
+Every flag can also be set by an environment variable (RINGLOG_DATA_DIR for
+--data-dir) or in the file of --config. A flag overrides the variable, and the
+variable overrides the file.")]
 pub struct ServeArgs {
     /// Read settings from this TOML file; --print-config generates one
     #[arg(long, env = "RINGLOG_CONFIG", hide_env = true, value_name = "FILE")]

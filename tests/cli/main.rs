@@ -25,6 +25,7 @@ mod notify;
 mod offsets_decoder;
 mod owner;
 mod page;
+mod paths;
 mod pipes;
 mod produce;
 mod rebuild;

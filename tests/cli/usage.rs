@@ -1,6 +1,10 @@
 //! Wrong usage ends with exit code 2 and changes nothing. Help shows examples.
 
+#[path = "../support/help_pages.rs"]
+mod help_pages;
+
 use super::run;
+use super::server::Server;
 
 #[test]
 fn wrong_usage_exits_2_and_names_the_argument() {
@@ -94,6 +98,54 @@ fn every_command_has_help_with_examples_in_80_columns() {
             assert!(!early, "{command}: {pair:?}");
         }
     }
+}
+
+#[test]
+fn every_example_in_the_help_works_when_it_is_pasted() {
+    assert!(help_pages::paste_all_examples(env!("CARGO_BIN_EXE_ringlog")) >= 31);
+}
+
+#[test]
+fn the_manual_pages_do_not_wrap_their_examples() {
+    let dir = tempfile::tempdir().expect("a directory");
+    assert_eq!(run(&["man", "--dir", dir.path().to_str().expect("UTF-8")]).0, 0);
+    let page = std::fs::read_to_string(dir.path().join("ringlog-topic-alter.1")).expect("a page");
+    let unfilled = page.split_once("Examples:\n.nf\n").and_then(|(_, it)| it.split_once(".fi\n"));
+    assert_eq!(unfilled.map(|(lines, _)| lines.matches("ringlog topic alter").count()), Some(3));
+}
+
+#[test]
+fn a_flag_of_another_tool_gets_one_tip_that_says_what_to_do() {
+    for (line, tip) in [
+        ("consume t --from-beginning", "starts at the earliest record"),
+        ("consume --topic t", "without a flag"),
+        ("consume t --max-messages=5", "'--count N'"),
+        ("produce t --bootstrap-server db1:9092", "'--server HOST:PORT'"),
+        ("topic create t --replication-factor 3", "keeps one copy"),
+        ("topic create t -r 3", "keeps one copy"),
+        ("topic --list", "without dashes"),
+        ("groups describe g", "'ringlog groups NAME'"),
+        ("groups g --reset-offsets", "'--reset'"),
+        ("consume t --folow", "'--follow'"),
+    ] {
+        let (code, _, error) = run(&line.split(' ').collect::<Vec<_>>());
+        assert!(code == 2 && error.contains(tip), "{line}: {error}");
+        assert_eq!(error.matches("tip:").count(), 1, "{line}: {error}");
+        assert!(!error.contains("--client-cert"), "a guess by spelling: {error}");
+    }
+    let (_, _, error) = run(&["produce", "t", "--xyzzy"]);
+    assert!(!error.contains("tip:"), "a flag is not meant as the name of a file: {error}");
+}
+
+#[test]
+fn groups_list_lists_the_groups_unless_one_has_that_name() {
+    let server = Server::start();
+    server.ok(&["topic", "create", "t"]);
+    server.ok(&["groups", "billing", "--reset", "earliest", "--topic", "t"]);
+    assert_eq!(server.ok(&["groups", "list"]), server.ok(&["groups"]));
+    assert_eq!(server.run(&["groups", "list", "--delete"]).0, 1);
+    server.ok(&["groups", "list", "--reset", "earliest", "--topic", "t"]);
+    assert!(server.ok(&["groups", "list"]).starts_with("group list: "));
 }
 
 #[test]

@@ -12,4 +12,5 @@ mod security;
 mod shapes;
 mod smoke;
 mod transactions;
+mod usage;
 mod workloads;

@@ -11,6 +11,7 @@ use clap::Args;
 use ringlog_kafka::{ApiRequest, Code};
 
 use super::Failure;
+use super::args::warn_of_list;
 use super::connection::ServerArgs;
 use super::connection::coordinator::CoordinatorClient;
 use super::output::render::escaped;
@@ -49,6 +50,7 @@ impl AccessTarget {
     /// Like [`Self::open`], but creates the data directory, since users precede the first start.
     fn create(&self) -> Result<AccessAdmin, Failure> {
         if let Some(dir) = self.data_dir.as_ref().filter(|dir| !dir.exists()) {
+            warn_of_list(dir);
             switch_to_owner(dir, &[])?;
             fs::create_dir_all(dir).map_err(|error| failed(dir, &error))?;
             rustix::fs::syncfs(fs::File::open(dir)?).map_err(|error| failed(dir, &error.into()))?;

@@ -2,15 +2,32 @@
 
 pub mod time;
 
-use std::path::PathBuf;
+use std::ffi::OsStr;
+use std::path::{Path, PathBuf};
+
+use super::output::eprint_line;
+use crate::server::config::paths::check_expanded;
 
 /// Parses the path of an existing directory. Anything else is a usage error (exit code 2).
 pub fn directory(text: &str) -> Result<PathBuf, String> {
     let path = PathBuf::from(text);
+    check_expanded(&path)?;
     match std::fs::metadata(&path) {
         Ok(found) if found.is_dir() => Ok(path),
         Ok(_) => Err("it is not a directory".to_owned()),
         Err(error) => Err(error.to_string()),
+    }
+}
+
+/// Warns before a `--data-dir` is created whose name looks like a list. `serve` splits its own at
+/// commas, so it would never look into that directory.
+pub fn warn_of_list(dir: &Path) {
+    let has_comma = |name: &OsStr| name.as_encoded_bytes().contains(&b',');
+    if dir.ancestors().any(|step| step.file_name().is_some_and(has_comma) && !step.exists()) {
+        eprint_line(&format!(
+            "warning: --data-dir {dir:?} counts as one new directory. If it is the server's list, \
+             repeat this command with only the first data directory"
+        ));
     }
 }
 

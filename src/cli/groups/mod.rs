@@ -106,7 +106,13 @@ pub fn run(args: &GroupsArgs) -> Result<(), Failure> {
         return reset.run(target, args.json);
     }
     let mut groups = Vec::new();
-    match &args.group {
+    let mut named = args.group.as_deref();
+    // The other commands have a subcommand `list`. A group of that name has priority.
+    if named == Some("list") && !args.delete && describe(&mut coordinator, "list")?.is_none() {
+        eprint_line("note: no group is named \"list\", so this is `ringlog groups`");
+        named = None;
+    }
+    match named {
         Some(name) if args.delete => return delete(&mut coordinator, name),
         Some(name) => groups.push(describe(&mut coordinator, name)?.ok_or_else(|| unknown(name))?),
         None => {
@@ -137,7 +143,7 @@ pub fn run(args: &GroupsArgs) -> Result<(), Failure> {
             eprint_line("no groups; `ringlog consume TOPIC --group NAME` makes one");
             Ok(())
         }
-        [one] if args.group.is_some() => print_line(&details(one)),
+        [one] if named.is_some() => print_line(&details(one)),
         all => print_line(&overview(all)),
     }
 }

@@ -7,6 +7,7 @@ use clap::Args;
 use serde_json::json;
 
 use super::with_store;
+use crate::cli::args::warn_of_list;
 use crate::cli::output::render::{bytes, escaped, lines, table};
 use crate::cli::output::{eprint_line, print_line};
 use crate::cli::{Failure, interrupt};
@@ -47,6 +48,7 @@ pub fn run(args: &RemoteRestoreArgs) -> Result<(), Failure> {
     interrupt::abort_with(|| "the restore is unfinished: run it again".into());
     let RemoteRestoreArgs { data_dir, force, accept_damage, .. } = args;
     let options = RestoreOptions { data_dir, force: *force, accept_damage: *accept_damage };
+    warn_of_list(data_dir);
     switch_to_owner(data_dir, args.store.location()?.credentials.file().as_slice())?;
     let report = with_store(&args.store, async |store| restore(store, &options).await)??;
     for damage in &report.damage {

@@ -60,8 +60,9 @@ Examples:
   ringlog topic create events
   ringlog topic create events --if-not-exists
   ringlog topic create events --partitions 2 --config flush.policy=group
-  ringlog topic create log --config retention.ms=7days --config compression.type=zstd
-  ringlog topic create small --config segment.bytes=16777216 --config segment.ms=86400000
+  ringlog topic create log --config retention.ms=7days \\
+    --config compression.type=zstd
+  ringlog topic create small --config segment.bytes=16MiB --config segment.ms=1h
 
 A note on standard error says when the records expire: after 7 days, unless the
 topic or the server has other settings. retention.ms=-1 keeps them for ever.")]
@@ -101,7 +102,7 @@ struct List {
 Examples:
   ringlog topic describe events
   ringlog topic describe events --json
-  ringlog topic describe --dirs              (all topics, by data directory)
+  ringlog topic describe --dirs              # all topics, by data directory
   ringlog topic describe events --dirs")]
 struct Describe {
     #[arg(required_unless_present = "dirs")]
@@ -121,7 +122,7 @@ struct Describe {
 #[command(after_help = "\
 Examples:
   ringlog topic alter events --config flush.policy=each
-  ringlog topic alter events --config segment.ms=3600000 --delete-config flush.policy
+  ringlog topic alter events --config segment.ms=1h --delete-config flush.policy
   ringlog topic alter events --partitions 8
 
 Added partitions are empty. Producers then map most keys to other partitions, so

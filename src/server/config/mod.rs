@@ -7,6 +7,7 @@ mod file;
 mod flags;
 mod kafka;
 mod memory;
+pub(crate) mod paths;
 pub(crate) mod remote;
 mod sample;
 pub(crate) mod security;
@@ -211,6 +212,10 @@ fn millis(
     Ok(within(name, given.unwrap_or(TimeSpan(default)), bounds)?.0)
 }
 
+fn or_secs(given: Option<TimeSpan>, secs: u64) -> Duration {
+    given.map_or(Duration::from_secs(secs), |span| span.0)
+}
+
 fn resolve_data_dirs(given: Vec<PathBuf>) -> ConfigResult<Vec<PathBuf>> {
     let given: Vec<PathBuf> = given.into_iter().filter(|dir| !dir.as_os_str().is_empty()).collect();
     if given.is_empty() {
@@ -326,9 +331,7 @@ impl ServerConfig {
         let defaults = TopicDefaults::new(LogConfig::default(), &topic_defaults);
         let defaults = defaults.map_err(ConfigError::TopicDefault)?.settings();
         let in_flight_max = within("in-flight-max", flags.in_flight_max.unwrap_or(256), 1..=65536)?;
-        let or_secs =
-            |given: Option<TimeSpan>, secs| given.map_or(Duration::from_secs(secs), |t| t.0);
-        Ok(ServerConfig {
+        let config = ServerConfig {
             kafka: KafkaConfig::resolve(&all, cores.len() as u16)?,
             remote,
             security: SecurityConfig::resolve(&flags)?,
@@ -376,7 +379,8 @@ impl ServerConfig {
             )?,
             stop_timeout: or_secs(flags.stop_timeout, 10),
             allow_unlocked: flags.allow_unlocked.unwrap_or(false),
-        })
+        };
+        config.with_paths_checked()
     }
 
     /// The settings of tiered storage, if `--remote` is set.

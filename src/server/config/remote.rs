@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use serde::{Serialize, Serializer};
 
+use super::paths::check_setting;
 use super::units::{ByteSize, TimeSpan};
 use super::{ConfigError, DAY, GIB, MIB, ServerFlags, as_duration, as_size, size_within, within};
 
@@ -75,7 +76,11 @@ impl StoreArgs {
         if self.remote.is_empty() {
             return Err(format!("--remote is empty: {URL_HINT}"));
         }
-        self.resolve().map_err(|error| error.to_string())
+        let location = self.resolve().map_err(|error| error.to_string())?;
+        if let Some(path) = location.credentials.file() {
+            check_setting("remote-credentials", path).map_err(|error| error.to_string())?;
+        }
+        Ok(location)
     }
 
     fn resolve(&self) -> Result<StoreLocation, ConfigError> {

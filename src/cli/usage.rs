@@ -1,0 +1,88 @@
+//! Parses the arguments of `ringlog` and `ringlog-bench`. Beyond what clap does, it keeps the
+//! examples of `--help` in one piece, checks every path, and knows the flags of other tools.
+
+use std::any::TypeId;
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+
+use clap::builder::StyledStr;
+use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::{ArgMatches, Command, Error};
+
+use super::help::with_verbatim_examples;
+use crate::server::config::paths::check_expanded;
+
+/// Advice for arguments that people know from other tools.
+pub struct Tip {
+    /// The subcommands that it applies to begin with these words.
+    pub(super) command: &'static str,
+    /// The unknown arguments, separated by spaces, or `*` for any.
+    pub(super) arguments: &'static str,
+    pub(super) text: &'static str,
+}
+
+/// Parses the arguments of this process. For `--help` or bad usage it prints that and exits.
+pub fn parse(command: Command, tips: &[Tip]) -> ArgMatches {
+    let args: Vec<OsString> = std::env::args_os().collect();
+    let mut command = with_verbatim_examples(command);
+    let matches = command.try_get_matches_from_mut(&args).unwrap_or_else(|mut error| {
+        correct_tip(&mut error, &mut command, args.get(1..).unwrap_or_default(), tips);
+        error.exit()
+    });
+    check_paths(&mut command, &matches).unwrap_or_else(|error| error.exit());
+    matches
+}
+
+/// Replaces clap's guess, which goes by spelling alone, where `tips` know what was meant.
+fn correct_tip(error: &mut Error, command: &mut Command, args: &[OsString], tips: &[Tip]) {
+    let unknown = match error.kind() {
+        ErrorKind::UnknownArgument => error.get(ContextKind::InvalidArg),
+        ErrorKind::InvalidSubcommand => error.get(ContextKind::InvalidSubcommand),
+        _ => None,
+    };
+    let Some(unknown) = unknown.map(ToString::to_string) else { return };
+    let applies = |tip: &&Tip| {
+        let mut given = args.iter();
+        tip.command.split_whitespace().all(|word| given.next().is_some_and(|arg| arg == word))
+            && tip.arguments.split(' ').any(|one| one == unknown || one == "*")
+    };
+    let is_for_values = |tip: &ContextValue| tip.to_string().contains("as a value");
+    if let Some(tip) = tips.iter().find(applies) {
+        error.remove(ContextKind::SuggestedArg);
+        error.remove(ContextKind::SuggestedSubcommand);
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.text.into()]));
+        // clap has put its guess into the usage line too.
+        error.insert(ContextKind::Usage, ContextValue::StyledStr(usage(command, args)));
+    } else if unknown.starts_with("--")
+        && error.get(ContextKind::Suggested).is_some_and(is_for_values)
+    {
+        // Whoever followed that tip would send the flag as a topic's or a file's name.
+        error.remove(ContextKind::Suggested);
+    }
+}
+
+/// The usage line of the subcommand that `args` name.
+fn usage(command: &mut Command, args: &[OsString]) -> StyledStr {
+    match args.first().and_then(|name| command.find_subcommand_mut(name)) {
+        Some(inner) => usage(inner, &args[1..]),
+        None => command.render_usage(),
+    }
+}
+
+/// Checks the values of all arguments that are paths, also those from the environment.
+fn check_paths(command: &mut Command, matches: &ArgMatches) -> Result<(), Error> {
+    if let Some((name, inner)) = matches.subcommand() {
+        let found = command.find_subcommand_mut(name);
+        return found.map_or(Ok(()), |command| check_paths(command, inner));
+    }
+    let args = command.get_arguments();
+    for arg in args.filter(|arg| arg.get_value_parser().type_id() == TypeId::of::<PathBuf>()) {
+        for value in matches.get_raw(arg.get_id().as_str()).into_iter().flatten() {
+            if let Err(why) = check_expanded(Path::new(value)) {
+                let message = format!("invalid value '{}' for '{arg}': {why}\n", value.display());
+                return Err(Error::raw(ErrorKind::ValueValidation, message).with_cmd(command));
+            }
+        }
+    }
+    Ok(())
+}
