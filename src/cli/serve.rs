@@ -1,7 +1,7 @@
 //! `ringlog serve`: runs the server, or checks or prints its settings, which
 //! [`crate::server::config`] defines.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use clap::{Args, Command};
@@ -78,7 +78,10 @@ impl ServeArgs {
         let sources = sources.unwrap_or_else(|error| refuse(&error.to_string()));
         if self.print_config || self.check {
             return match resolve(&sources, self.print_config) {
-                Ok((config, defaults)) if self.check => report(&sources, &config, &defaults),
+                Ok((config, defaults)) if self.check => {
+                    check(&config, self.config.as_deref());
+                    report(&sources, &config, &defaults)
+                }
                 Ok((config, defaults)) => print_line(sample(&config, &defaults).trim_end()),
                 Err(error) => refuse(&sources.explain(&error)),
             };
@@ -116,20 +119,25 @@ fn resolve(
     Ok((ServerConfig::fitted(flags, &cores)?, ServerConfig::fitted(plain, &cores)?))
 }
 
+/// Reads what a start reads. Prints the warnings, and exits at an error.
+fn check(config: &ServerConfig, settings_file: Option<&Path>) {
+    // This reads the credentials, as a start does, and sends no request.
+    if let Some(Err(error)) = config.remote().map(|it| Store::open(&it.location, Arc::default())) {
+        refuse(&error.to_string());
+    }
+    let warnings = preflight::check_security(config).unwrap_or_else(|why| refuse(&why));
+    let denied = preflight::check_permissions(config, settings_file);
+    for warning in config.contradictions().into_iter().chain(warnings).chain(denied) {
+        eprint_line(&format!("warning: {warning}"));
+    }
+}
+
 /// Prints the non-default settings and the source of each.
 fn report(
     sources: &Sources,
     config: &ServerConfig,
     defaults: &ServerConfig,
 ) -> Result<(), Failure> {
-    // This reads the credentials, as a start does, and sends no request.
-    if let Some(Err(error)) = config.remote().map(|it| Store::open(&it.location, Arc::default())) {
-        refuse(&error.to_string());
-    }
-    let warnings = preflight::check_security(config).unwrap_or_else(|why| refuse(&why));
-    for warning in config.contradictions().into_iter().chain(warnings) {
-        eprint_line(&format!("warning: {warning}"));
-    }
     let defaults = defaults.settings();
     let mut lines = vec!["the settings are valid".to_owned()];
     for (key, value) in config.settings() {

@@ -3,10 +3,14 @@
 
 use std::path::Path;
 
+use rustix::fs::Access;
+use rustix::io::Errno;
+
 use super::access::{self, ACCESS_FILE_NAME};
 use super::config::ServerConfig;
 use super::login::Certificates;
 use super::remote::commit::{self, STATE_FILE};
+use crate::io::process::owner;
 use crate::log::datadir::UNFINISHED_MARKER;
 use crate::tools::findings::{Finding, FindingKind, Reporter};
 use crate::tools::verify;
@@ -20,6 +24,31 @@ pub(crate) fn check_security(config: &ServerConfig) -> Result<Vec<String>, Strin
     let opened = access::open_for_start(config.security.login(), &dirs);
     warnings.extend(opened.map_err(|error| error.to_string())?.warnings);
     Ok(warnings)
+}
+
+/// Returns a warning for each file that root, who runs this, can use and the user of the data
+/// directory cannot. It is no error, because a server that root starts reads the TLS files as root.
+pub(crate) fn check_permissions(config: &ServerConfig, settings: Option<&Path>) -> Vec<String> {
+    let first = config.data_dirs.first().expect("the settings have a directory");
+    let access_file = first.join(ACCESS_FILE_NAME);
+    let dirs = config.data_dirs.iter().map(|dir| ("data-dir", &**dir));
+    let named = config.input_files().into_iter().chain(settings.map(|path| ("config", path)));
+    let paths: Vec<_> = named.chain(dirs).chain([("data-dir", &*access_file)]).collect();
+    let warnings = |uid| {
+        let denied = paths.iter().filter_map(|&(flag, path)| {
+            let is_dir = flag == "data-dir" && path != access_file;
+            let (verb, mode) =
+                if is_dir { ("write to", Access::WRITE_OK) } else { ("read", Access::READ_OK) };
+            (rustix::fs::access(path, mode) == Err(Errno::ACCESS)).then(|| {
+                format!(
+                    "--{flag}: user {uid}, who owns {first:?}, may not {verb} {path:?}. A server \
+                     that starts as that user, as under systemd, needs to: use chown or chgrp"
+                )
+            })
+        });
+        denied.collect()
+    };
+    owner::run_as_owner(first, warnings).unwrap_or_default()
 }
 
 /// Reports the files of access control and tiered storage with which a server does not start.

@@ -126,3 +126,36 @@ fn a_server_that_root_starts_still_reads_roots_key_and_roots_records() {
     assert_eq!(run(&["consume", "t", "--server", &server.addresses[0]]).1, "record\n");
     assert_eq!(server.lines("chown -R").len(), 1, "{}", server.log_text());
 }
+
+#[test]
+fn a_check_by_root_warns_of_each_file_that_the_service_could_not_use() {
+    let Some((site, dir)) = site() else { return };
+    let allow =
+        |path: &Path, mode| fs::set_permissions(path, Permissions::from_mode(mode)).unwrap();
+    let authority = Authority::new();
+    let issued = authority.server();
+    let [cert, key, settings, second] = ["cert", "key", "settings", "e"].map(|it| site.path(it));
+    fs::copy(&issued.cert, &cert).unwrap();
+    fs::copy(&issued.key, &key).unwrap();
+    let lines = format!("data-dir = {:?}\ntls-cert = {cert:?}\ntls-key = {key:?}", [&dir, &second]);
+    fs::write(&settings, lines).unwrap();
+    let warnings = || {
+        let (code, _, error) = run(&["serve", "--check", "--config", text(&settings)]);
+        assert_eq!(code, 0, "a server that root starts can read them: {error}");
+        let denied = error.lines().filter(|line| line.contains("may not"));
+        denied.map(|line| line.split(' ').nth(1).unwrap().to_owned()).collect::<Vec<_>>()
+    };
+    allow(&site.path(""), 0o755);
+    allow(&cert, 0o644);
+    allow(&key, 0o600);
+    allow(&settings, 0o600);
+    fs::create_dir(&second).unwrap();
+    allow(&second, 0o755);
+    assert_eq!(warnings(), ["--tls-key:", "--config:", "--data-dir:"]);
+
+    lchown(&key, None, Some(SERVICE)).unwrap();
+    allow(&key, 0o640);
+    allow(&settings, 0o644);
+    lchown(&second, Some(SERVICE), None).unwrap();
+    assert_eq!(warnings(), [""; 0]);
+}

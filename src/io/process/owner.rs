@@ -10,11 +10,15 @@
 
 use std::fs::{self, Metadata};
 use std::io;
+use std::mem::MaybeUninit;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 /// The owner of the first of these files that exists is the user who last ran the server.
 const SERVER_FILES: [&str; 2] = ["recovery-point-offset-checkpoint", "meta.properties"];
+
+/// Linux's `NGROUPS_MAX`.
+const GROUPS_MAX: usize = 65_536;
 
 const CAPABILITY_VERSION_3: u32 = 0x2008_0522;
 const CAP_DAC_READ_SEARCH: u32 = 1 << 2;
@@ -44,7 +48,7 @@ pub(crate) fn switch_to_owner(dir: &Path, inputs: &[&Path]) -> Result<(), String
         kept |= CAP_DAC_READ_SEARCH;
     }
     let (uid, dir) = (account.uid, dir.display());
-    match account.assume() {
+    match account.assume(&[]) {
         Ok(()) => {
             tracing::info!("{dir} belongs to user {uid}: continuing as that user, not as root");
             keep_capabilities(kept).map_err(|error| format!("dropping root's rights: {error}"))
@@ -58,6 +62,21 @@ pub(crate) fn switch_to_owner(dir: &Path, inputs: &[&Path]) -> Result<(), String
             Ok(())
         }
     }
+}
+
+/// If this thread is root's and `dir` is another user's, runs `work` in a thread with the rights
+/// that a service of that user has: its groups, and no capabilities. `work` gets the user's id.
+pub(crate) fn run_as_owner<R: Send>(dir: &Path, work: impl FnOnce(u32) -> R + Send) -> Option<R> {
+    // SAFETY: `geteuid` has no arguments and cannot fail.
+    let account = (unsafe { libc::geteuid() } == 0).then(|| account_of(dir))??;
+    let groups = account.groups();
+    let as_owner = || {
+        account.assume(&groups).and_then(|()| keep_capabilities(0)).ok()?;
+        Some(work(account.uid))
+    };
+    std::thread::scope(|scope| {
+        std::thread::Builder::new().spawn_scoped(scope, as_owner).ok()?.join().ok()?
+    })
 }
 
 /// The user who is to own new files in `dir`, or `None` for root.
@@ -110,13 +129,32 @@ impl Account {
         spellings.iter().flatten().any(|path| path.ancestors().flat_map(fs::metadata).any(bars))
     }
 
+    /// The user's groups, as a login or systemd sets them. It has none if it has no name.
+    fn groups(self) -> Vec<libc::gid_t> {
+        let (mut entry, mut found) = (MaybeUninit::<libc::passwd>::uninit(), std::ptr::null_mut());
+        let (mut texts, mut groups) = (vec![0; 16 << 10], vec![0; GROUPS_MAX]);
+        let mut count = GROUPS_MAX as libc::c_int;
+        // SAFETY: each buffer has the given length. `found` is null or points to `entry`, whose
+        // name lies in `texts`, and both outlive the second call.
+        let is_listed = unsafe {
+            let (entry, len) = (entry.as_mut_ptr(), texts.len());
+            libc::getpwuid_r(self.uid, entry, texts.as_mut_ptr(), len, &raw mut found);
+            found.as_ref().is_some_and(|user| {
+                libc::getgrouplist(user.pw_name, user.pw_gid, groups.as_mut_ptr(), &raw mut count)
+                    >= 0
+            })
+        };
+        groups.truncate(if is_listed { count as usize } else { 0 });
+        groups
+    }
+
     /// Sets all user and group ids of this thread. Its capabilities stay permitted.
-    fn assume(self) -> io::Result<()> {
+    fn assume(self, groups: &[libc::gid_t]) -> io::Result<()> {
         let (uid, gid) = (libc::c_long::from(self.uid), libc::c_long::from(self.gid));
         let (none, yes): (libc::c_long, libc::c_long) = (0, 1);
-        // SAFETY: the arguments are numbers, and an empty list of groups.
+        // SAFETY: the arguments are numbers, and a list of groups with its length.
         unsafe {
-            check(libc::syscall(libc::SYS_setgroups, none, std::ptr::null::<libc::gid_t>()))?;
+            check(libc::syscall(libc::SYS_setgroups, groups.len(), groups.as_ptr()))?;
             check(libc::syscall(libc::SYS_setresgid, gid, gid, gid))?;
             check(libc::prctl(libc::PR_SET_KEEPCAPS, yes, none, none, none).into())?;
             check(libc::syscall(libc::SYS_setresuid, uid, uid, uid))
