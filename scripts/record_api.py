@@ -1,10 +1,12 @@
 #!/usr/bin/env python3
-"""Prints a Rust program that uses the whole public API of a released ringlog, hidden items too.
+"""Prints a Rust program that uses the whole public API of a released ringlog.
 
-    scripts/record_api.py CHECKOUT > tests/compat/released/VERSION/api.rs
+    scripts/record_api.py CHECKOUT [--hidden] > tests/compat/released/VERSION/api.rs
 
 The program imports every path, matches every enum and struct without a wildcard, calls every
 function, and implements every trait. It stops compiling where a user's program could.
+
+--hidden adds the #[doc(hidden)] items. Those of 0.4.0 are API; those that came later are not.
 """
 
 import json
@@ -39,12 +41,12 @@ class Unnameable(Exception):
     """A type has no public path, so no program can write it."""
 
 
-def rustdoc(checkout: Path) -> dict[str, Json]:
+def rustdoc(checkout: Path, has_hidden: bool) -> dict[str, Json]:
     with tempfile.TemporaryDirectory() as folder:
         # Only rustdoc gets the variable, which would make cargo build everything again.
         wrapper = Path(folder, "rustdoc")
         wrapper.write_text('#!/bin/sh\nRUSTC_BOOTSTRAP=1 exec rustdoc "$@" -Zunstable-options '
-                           "--output-format=json --document-hidden-items\n")
+                           f"--output-format=json{' --document-hidden-items' * has_hidden}\n")
         wrapper.chmod(0o755)
         subprocess.run(["cargo", "doc", "--workspace", "--no-deps", "--lib"], cwd=checkout,
                        env={**os.environ, "RUSTDOC": str(wrapper)}, check=True)
@@ -328,4 +330,4 @@ def program(api: Api) -> Iterator[str]:
 
 
 if __name__ == "__main__":
-    print(*program(Api(rustdoc(Path(sys.argv[1])))), sep="\n")
+    print(*program(Api(rustdoc(Path(sys.argv[1]), sys.argv[2:] == ["--hidden"]))), sep="\n")

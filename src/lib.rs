@@ -5,6 +5,9 @@
 //! starts a server inside a program ([`server`]) and reads Kafka's files ([`format`](mod@format)).
 //! The hidden modules are the server's internals, which its tests and the benchmark use;
 //! `ARCHITECTURE.md` describes them.
+//!
+//! Items that are hidden from these pages are no API, and may change in any version. Only those
+//! that version 0.4.0 exported stay as they are.
 
 pub use ringlog_wire::{errors, protocol, types};
 

@@ -149,6 +149,9 @@
 //!
 //! [`raw`] is for programs that fill batches themselves or bring their own sockets, such as load
 //! generators, and [`wire`] has the messages of the protocol.
+//!
+//! Items that are hidden from these pages are no API, and may change in any version. Only those
+//! that version 0.4.0 exported stay as they are.
 
 pub mod blocking;
 mod builder;

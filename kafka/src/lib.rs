@@ -1,11 +1,14 @@
-//! A codec for the Kafka protocol, without I/O. This crate is internal to ringlog's server and
-//! client; its API may change with any version.
+//! A codec for the Kafka protocol, without I/O. It is written for ringlog's server and
+//! client.
 //!
 //! [`messages`] declares each field once, for both directions. A server calls
 //! [`ParsedRequest::read`] and [`RequestHead::respond`], a client [`RequestHead::request`] and
 //! [`RequestHead::read_response`].
 //!
 //! Input is untrusted. It never causes a panic, or an allocation by a declared count.
+//!
+//! Items that are hidden from these pages are no API, and may change in any version. Only those
+//! that version 0.4.0 exported stay as they are.
 #![deny(clippy::indexing_slicing, clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 #[macro_use]
