@@ -1,12 +1,18 @@
 #!/usr/bin/env python3
 """Records what a released ringlog stores beside its logs, for the tests in tests/compat.
 
-    scripts/record_features.py crashed RINGLOG OUT_DIR   a live journal, transactions, users, ACLs
-    scripts/record_features.py tiered  RINGLOG OUT_DIR   a data directory and its bucket
+    scripts/record_features.py NAME RINGLOG OUT_DIR
 
-`tiered` needs the S3 server of scripts/seaweedfs.sh: export its `endpoint` as ENDPOINT.
+    crashed          a live journal, transactions, users and ACLs
+    crashed-direct   the same with --io direct
+    consumers        a group with group.protocol=consumer
+    tiered           a data directory and its bucket
+    acked            only a bucket, whose ticks hold records of remote.acks, users and transactions
+
+The last two need the S3 server of scripts/seaweedfs.sh: export its `endpoint` as ENDPOINT.
 """
 
+import atexit
 import json
 import os
 import re
@@ -18,9 +24,12 @@ import tarfile
 import tempfile
 import time
 from collections.abc import Callable
+from contextlib import suppress
+from functools import partial
 from pathlib import Path
 
 METADATA, PRODUCE, INIT_PRODUCER, END_TRANSACTION = 1, 6, 9, 19
+OFFSET_COMMIT, CONSUMER_HEARTBEAT = 8, 68
 DURABLE = 2
 SEGMENT = "00000000000000000000.log"
 
@@ -35,6 +44,7 @@ class Server:
              "--shards", "1", "--fetch-path", "send", "--prealloc", "none",
              "--topic-default", "retention.ms=-1", *args],
             stdout=subprocess.PIPE, text=True)
+        atexit.register(self.process.kill)
         assert self.process.stdout
         self.address = self.process.stdout.readline().removeprefix("listening on ").strip()
 
@@ -52,9 +62,10 @@ class Server:
         assert answer[2:4] == bytes(2), answer
         return answer[8:]
 
-    def metrics_port(self) -> int:
+    def next_port(self) -> int:
+        """The port of the next listener that the server announces."""
         assert self.process.stdout
-        return int(re.findall(r":(\d+)/metrics", self.process.stdout.readline())[0])
+        return int(re.findall(r":(\d+)", self.process.stdout.readline())[0])
 
     def kill(self) -> None:
         self.process.kill()
@@ -87,6 +98,43 @@ class Transaction:
         server.call(END_TRANSACTION, self.name + self.producer + bytes([commit]))
 
 
+class Member:
+    """A member of the group `billing` with the consumer protocol."""
+
+    def __init__(self, port: int, name: str, subscription: bytes) -> None:
+        self.port, self.name, self.subscription, self.epoch = port, name, subscription, 0
+        self.owned = b"\1"
+
+    def call(self, api: int, version: int, body: bytes) -> bytes:
+        head = struct.pack(">hhi", api, version, 0) + string("recorder") + b"\0"
+        frame = head + compact("billing") + body + b"\0"
+        with socket.create_connection(("127.0.0.1", self.port), 60) as peer:
+            peer.sendall(struct.pack(">I", len(frame)) + frame)
+            answers = peer.makefile("rb")
+            return answers.read(int.from_bytes(answers.read(4), "big"))[9:]
+
+    def heartbeat(self) -> bool:
+        """Returns true if the coordinator has accepted it."""
+        unchanged = b"\0\0" + struct.pack(">i", -1) + bytes(2)
+        settings = (unchanged if self.epoch else self.subscription) + b"\0" + self.owned
+        answer = self.call(
+            CONSUMER_HEARTBEAT, 1, compact(self.name) + struct.pack(">i", self.epoch) + settings)
+        if answer[:2] != bytes(2):
+            return False
+        rest = answer[3 + max(answer[3], 1):]
+        self.epoch, _interval, has_assignment = struct.unpack_from(">iib", rest)
+        if has_assignment == 1:
+            self.owned = rest[9:-2]
+        return True
+
+    def commit(self, topic: str, offset: int) -> None:
+        partition = struct.pack(">iqi", 0, offset, -1) + b"\1\0"
+        member = struct.pack(">i", self.epoch) + compact(self.name) + b"\0"
+        answer = self.call(
+            OFFSET_COMMIT, 9, member + b"\2" + compact(topic) + b"\2" + partition + b"\0")
+        assert answer[-5:-3] == bytes(2), answer
+
+
 def run(program: str, line: str, given: str = "", address: str = "") -> str:
     env = {**os.environ, "RINGLOG_SERVER": address} if address else None
     return subprocess.run([program, *line.split()], input=given, stdout=subprocess.PIPE, env=env,
@@ -95,6 +143,11 @@ def run(program: str, line: str, given: str = "", address: str = "") -> str:
 
 def string(text: str) -> bytes:
     return struct.pack(">H", len(text)) + text.encode()
+
+
+def compact(text: str) -> bytes:
+    """A short string in Kafka's flexible encoding."""
+    return bytes([len(text) + 1]) + text.encode()
 
 
 def keyed(count: int, word: str) -> str:
@@ -118,13 +171,41 @@ def pack(home: Path, out: Path) -> None:
             tar.add(path, path.name, filter=plain)
 
 
-def crashed(program: str, home: Path) -> dict[str, str]:
-    """Leaves a committed, an aborted, a prepared and an open transaction, and acked records that
-    are only in the journal."""
+def add_users(program: str, home: Path) -> None:
     for line in ["user add alice --password-stdin", "acl grant alice read --topic paid",
                  "acl grant ANONYMOUS admin --all"]:
         run(program, f"{line} --data-dir {home}/a", "correct horse\n")
-    flags = ["--flush-method", "journal", "--login", "optional"]
+
+
+def metric_types(port: int, prefix: str) -> str:
+    with socket.create_connection(("127.0.0.1", port), 60) as peer:
+        peer.sendall(b"GET /metrics HTTP/1.1\r\nHost: ringlog\r\nConnection: close\r\n\r\n")
+        return "".join(line for line in peer.makefile() if line.startswith(f"# TYPE {prefix}"))
+
+
+def store_flags(prefix: str) -> str:
+    return f"--remote s3://ringlog/{prefix} --remote-endpoint {os.environ['ENDPOINT']}"
+
+
+def download(prefix: str, home: Path) -> None:
+    """Copies the objects below `prefix` into the folder `bucket`."""
+    def get(path: str) -> bytes:
+        keys = f"{os.environ['AWS_ACCESS_KEY_ID']}:{os.environ['AWS_SECRET_ACCESS_KEY']}"
+        return subprocess.run(
+            ["curl", "-fsS", "--max-time", "20", "--aws-sigv4", "aws:amz:us-east-1:s3", "-u", keys,
+             "-H", "x-amz-content-sha256:UNSIGNED-PAYLOAD",
+             f"{os.environ['ENDPOINT']}/ringlog{path}"],
+            stdout=subprocess.PIPE, check=True).stdout
+    for key in re.findall(f"<Key>({prefix}/.*?)</Key>", get("?list-type=2").decode()):
+        (home / "bucket" / key).parent.mkdir(parents=True, exist_ok=True)
+        (home / "bucket" / key).write_bytes(get(f"/{key}"))
+
+
+def crashed(program: str, home: Path, io: str) -> dict[str, str]:
+    """Leaves a committed, an aborted, a prepared and an open transaction, and acked records that
+    are only in the journal."""
+    add_users(program, home)
+    flags = ["--io", io, "--flush-method", "journal", "--login", "optional"]
     server = Server(program, home, *flags)
     server.run("topic create paid --partitions 2")
     Transaction(server, "committed").end(server, True)
@@ -140,14 +221,14 @@ def crashed(program: str, home: Path) -> dict[str, str]:
     server.run("topic create journaled --partitions 4")
     wait_until(lambda: server.run("produce journaled -K :", keyed(8, "early")) != "" and
                re.search(r"journal_commits +(?![0-3]\b)", server.run("stats")) is not None)
-    flushed = {log: log.stat().st_size for log in home.glob(f"a/journaled-*/{SEGMENT}")}
+    flushed = {log: log.read_bytes() for log in home.glob(f"a/journaled-*/{SEGMENT}")}
     for _ in range(3):
         server.run("produce journaled -K :", keyed(20, "late"))
     wanted = server.transcript("consume journaled --json")
     assert "PrepareCommit" in server.run("groups --transactions --json")
     server.kill()
-    for log, size in flushed.items():
-        os.truncate(log, size)  # what a power cut may do to unflushed bytes
+    for log, before in flushed.items():
+        log.write_bytes(before)  # what a power cut may do to unflushed bytes
     (home / "away").rename(home / "b")
 
     with tempfile.TemporaryDirectory(dir=".") as copy:
@@ -162,13 +243,36 @@ def crashed(program: str, home: Path) -> dict[str, str]:
             "groups --transactions --json", f"explore {copy}/a/paid-0 --transactions --json",
             f"dump {copy}/a/__transaction_state-0/{SEGMENT} --transaction-log-decoder --json")
         server.kill()
-    return {"crashed.txt": wanted, "crashed-json.txt": samples.replace(copy, "{home}")}
+    if io == "direct":
+        return {".txt": wanted}  # Whether `dump` sees padding depends on the last write.
+    return {".txt": wanted, "-json.txt": samples.replace(copy, "{home}")}
+
+
+def consumers(program: str, home: Path) -> dict[str, str]:
+    """Leaves a member with a list of topics and a static one with a pattern, both with commits."""
+    server = Server(program, home, "--kafka", "127.0.0.1:0")
+    port, timeout = server.next_port(), struct.pack(">i", 3_600_000)
+    for topic in "events", "prices":
+        server.run(f"topic create {topic} --partitions 2")
+        server.run(f"produce {topic} --partition 0 -K :", keyed(9, topic))
+    members = {
+        "events": Member(port, "listed", b"\0\0" + timeout + b"\2" + compact("events") + b"\0"),
+        "prices": Member(port, "matching",
+                         compact("host-1") + b"\0" + timeout + b"\1" + compact("pri.*")),
+    }
+    wait_until(lambda: all(member.heartbeat() for member in members.values()) and
+               '"Stable"' in server.run("groups billing --json"))
+    for offset, (topic, member) in enumerate(members.items(), 4):
+        member.commit(topic, offset)
+    wanted = server.transcript("groups billing --json")
+    server.kill()
+    epochs = "".join(f"{one.name} {one.epoch}\n" for one in members.values())
+    return {".txt": wanted, "-epochs.txt": epochs}
 
 
 def tiered(program: str, home: Path) -> dict[str, str]:
-    """Leaves evicted segments, a compacted topic, and active segments in tail pieces."""
-    endpoint, prefix = os.environ["ENDPOINT"], "released"
-    store = f"--remote s3://ringlog/{prefix} --remote-endpoint {endpoint}"
+    """Leaves evicted segments, a compacted topic, and active segments in ticks."""
+    store = store_flags("released")
     server = Server(program, home, *store.split(), "--metrics", "127.0.0.1:0",
                     "--remote-interval", "200ms", "--retention-check-interval", "100ms",
                     "--compaction-interval", "1s", "--topic-default", "remote.storage.enable=true",
@@ -189,7 +293,7 @@ def tiered(program: str, home: Path) -> dict[str, str]:
     def is_copied() -> bool:
         partitions = json.loads(server.run("remote status --json"))["partitions"]
         end = json.loads(server.run("offsets events --json"))["offset"]
-        return (len(partitions) == 6 and any(one["copied_end"] == end for one in partitions)
+        return (len(partitions) >= 6 and any(one["copied_end"] == end for one in partitions)
                 and all(one["copied_end"] == one["end"] for one in partitions))
     for count in 40, 10, 1:
         server.run("produce events -K :", keyed(count, "tail"))
@@ -199,33 +303,65 @@ def tiered(program: str, home: Path) -> dict[str, str]:
         "consume events --json", "consume prices --json", "groups billing --json",
         "consume paid --isolation read_committed --json", "offsets events --time earliest --json")
     samples = server.transcript("remote status --json")
-    with socket.create_connection(("127.0.0.1", server.metrics_port()), 60) as peer:
-        peer.sendall(b"GET /metrics HTTP/1.1\r\nHost: ringlog\r\nConnection: close\r\n\r\n")
-        types = [line for line in peer.makefile() if line.startswith("# TYPE ringlog_remote")]
+    types = metric_types(server.next_port(), "ringlog_remote")
     server.kill()
-
-    def get(path: str) -> bytes:
-        keys = f"{os.environ['AWS_ACCESS_KEY_ID']}:{os.environ['AWS_SECRET_ACCESS_KEY']}"
-        return subprocess.run(
-            ["curl", "-fsS", "--max-time", "20", "--aws-sigv4", "aws:amz:us-east-1:s3", "-u", keys,
-             "-H", "x-amz-content-sha256:UNSIGNED-PAYLOAD", f"{endpoint}/ringlog{path}"],
-            stdout=subprocess.PIPE, check=True).stdout
-    for key in re.findall(f"<Key>({prefix}/.*?)</Key>", get("?list-type=2").decode()):
-        (home / "bucket" / key).parent.mkdir(parents=True, exist_ok=True)
-        (home / "bucket" / key).write_bytes(get(f"/{key}"))
+    download("released", home)
     with tempfile.TemporaryDirectory(dir=".") as empty:
         for command, more in ("verify", ""), ("restore", f"--force --data-dir {empty}"):
             printed = run(program, f"remote {command} --json {store} {more}")
             samples += f"$ remote {command} --json\n{printed}"
-    return {"tiered.txt": wanted, "tiered-json.txt": samples, "tiered-metrics.txt": "".join(types)}
+    return {".txt": wanted, "-json.txt": samples, "-metrics.txt": types}
+
+
+def acked(program: str, home: Path) -> dict[str, str]:
+    """Leaves the bucket of a lost machine. Nothing is sealed, so only ticks hold its records."""
+    with tempfile.TemporaryDirectory(dir=".") as lost:
+        add_users(program, Path(lost))
+        flags = [*store_flags("acked").split(), "--login", "optional"]
+        server = Server(program, Path(lost), *flags, "--remote-interval", "1h")
+        for topic in "paid", "journaled":
+            server.run(f"topic create {topic} --partitions 2 --config remote.acks=true")
+        Transaction(server, "committed").end(server, True)
+        Transaction(server, "aborted").end(server, False)
+        Transaction(server, "open")
+        server.run("user add bob")
+        server.run("acl grant bob write --topic journaled")
+        for _ in range(3):
+            server.run("produce journaled -K :", keyed(8, "acked"))
+        server.run("groups billing --reset 5 --topic journaled:0")
+        wanted = server.transcript(
+            "consume journaled --json", "consume paid --isolation read_committed --json",
+            "groups billing --json", "user list --json", "acl list --json")
+        server.kill()
+    download("acked", home)
+
+    # A standby prints no addresses before its takeover, so its port is chosen here.
+    with socket.create_server(("127.0.0.1", 0)) as unused:
+        port = unused.getsockname()[1]
+    with tempfile.TemporaryDirectory(dir=".") as empty:
+        standby = subprocess.Popen([program, "serve", "--data-dir", empty, *flags, "--standby",
+                                    "--listen", "127.0.0.1:0", "--metrics", f"127.0.0.1:{port}"])
+        atexit.register(standby.kill)
+
+        def has_page() -> bool:
+            with suppress(ConnectionRefusedError):
+                return "standby" in metric_types(port, "ringlog_")
+            return False
+        wait_until(has_page)
+        types = metric_types(port, "ringlog_")
+        standby.kill()
+        standby.wait()
+    return {".txt": wanted, "-metrics.txt": types}
 
 
 def main() -> None:
     name, program, out = sys.argv[1:]
+    recorders: dict[str, Callable[[str, Path], dict[str, str]]] = {
+        "crashed": partial(crashed, io="buffered"), "crashed-direct": partial(crashed, io="direct"),
+        "consumers": consumers, "tiered": tiered, "acked": acked}
     with tempfile.TemporaryDirectory(dir=".") as home:
-        record = {"crashed": crashed, "tiered": tiered}[name]
-        for file, text in record(os.path.abspath(program), Path(home)).items():
-            Path(out, file).write_text(text)
+        for suffix, text in recorders[name](os.path.abspath(program), Path(home)).items():
+            Path(out, name + suffix).write_text(text)
         pack(Path(home), Path(out, f"{name}.tar.gz"))
 
 

@@ -486,7 +486,8 @@ def outputs(program, out):
 
 
 # Fields that are there or not, depending on the machine and on how the run went.
-UNSTEADY = r"\.(facts|stalls|flush_latency|calls)\.|\.(warnings|flags|invalid|slices)\[|\.disturbed"
+UNSTEADY = (r"\.(facts|stalls|flush_latency|calls)\.|\.(warnings|flags|invalid|slices)\["
+            r"|\.(disturbed|stopped)")
 
 
 def bench(program: str, out: str) -> None:

@@ -2,7 +2,7 @@
 //! bucket. `scripts/record_features.py` has recorded them.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use ringlog::client::{Backoff, Client, Options};
@@ -13,17 +13,27 @@ use tempfile::TempDir;
 
 use crate::data_dirs::{compare, unpack};
 use crate::fields::{check_fields, fields_of};
+use crate::ports::ReservedPorts;
 use crate::s3::S3;
-use crate::server::{Server, ringlog};
+use crate::server::{Server, get_metrics, ringlog};
 use crate::{released, released_text};
 
-const VERSION: &str = "0.3.0";
+/// The releases that have tiered storage.
+const TIERED: [&str; 2] = ["0.3.0", "0.4.0"];
+/// The recordings with a live journal, each with the `--io` that opens it.
+const CRASHED: [(&str, &str, &str); 4] = [
+    ("0.3.0", "crashed", "buffered"),
+    ("0.4.0", "crashed", "buffered"),
+    ("0.4.0", "crashed-direct", "direct"),
+    ("0.4.0", "crashed-direct", "buffered"),
+];
 const LOGIN: [&str; 2] = ["--login", "optional"];
 const COMMITTED: [&str; 4] = ["consume", "paid", "--isolation", "read_committed"];
 
-fn unpacked(name: &str) -> TempDir {
+pub fn unpacked(version: &str, name: &str) -> TempDir {
     let home = tempfile::tempdir().expect("a directory");
-    unpack(&released(VERSION, name), home.path());
+    println!("{name} of version {version}");
+    unpack(&released(version, &format!("{name}.tar.gz")), home.path());
     home
 }
 
@@ -36,8 +46,8 @@ fn wait_until(what: &str, mut holds: impl FnMut() -> bool) {
 }
 
 /// Runs each command of a recording, and compares the fields of its output.
-fn check_json(name: &str, mut run: impl FnMut(&str) -> String) {
-    for asked in released_text(VERSION, name).split("$ ").skip(1) {
+fn check_json(version: &str, name: &str, mut run: impl FnMut(&str) -> String) {
+    for asked in released_text(version, &format!("{name}-json.txt")).split("$ ").skip(1) {
         let (line, old) = asked.split_once('\n').expect("a command and its output");
         check_fields(line, &run(line), fields_of(old).iter().map(String::as_str));
     }
@@ -45,25 +55,43 @@ fn check_json(name: &str, mut run: impl FnMut(&str) -> String) {
 
 /// Starts a server on the crashed directories, and waits until it has completed the prepared
 /// transaction.
-fn after_the_crash(home: &Path) -> Server {
-    let server = Server::over(home, &LOGIN);
+fn after_the_crash(home: &Path, io: &str) -> Server {
+    let server = Server::over(home, &[&LOGIN[..], &["--io", io]].concat());
     wait_until("both markers", || server.ok(&COMMITTED).matches("prepared").count() == 2);
     server
 }
 
 #[test]
 fn a_live_journal_is_replayed_and_each_transaction_ends_as_it_was_decided() {
-    let home = unpacked("crashed.tar.gz");
-    let wanted = released_text(VERSION, "crashed.txt");
-    for _ in 0..2 {
-        compare(&after_the_crash(home.path()), &wanted, false);
-    }
-    let server = after_the_crash(home.path());
-    check_json("crashed-json.txt", |line| {
-        let line = line.replace("{home}", home.path().to_str().expect("a plain path"));
-        server.ok(&line.split(' ').collect::<Vec<_>>())
-    });
+    CRASHED.into_iter().for_each(|(version, name, io)| recovers(version, name, io));
+}
 
+/// Returns true if a file below `dir` whose path has `part` contains `text`.
+fn is_stored(dir: &Path, part: &str, text: &str) -> bool {
+    let has_text = |bytes: Vec<u8>| bytes.windows(text.len()).any(|it| it == text.as_bytes());
+    let wanted = |path: &&PathBuf| path.strip_prefix(dir).unwrap().to_string_lossy().contains(part);
+    files(dir).iter().filter(wanted).any(|path| has_text(fs::read(path).expect("a file")))
+}
+
+fn recovers(version: &str, name: &str, io: &str) {
+    let home = unpacked(version, name);
+    assert!(!is_stored(home.path(), ".log", "late 19"), "only the journal has the last records");
+    let wanted = released_text(version, &format!("{name}.txt"));
+    for _ in 0..2 {
+        compare(&after_the_crash(home.path(), io), &wanted, false);
+    }
+    let server = after_the_crash(home.path(), io);
+    if name == "crashed" {
+        check_json(version, name, |line| {
+            let line = line.replace("{home}", home.path().to_str().expect("a plain path"));
+            server.ok(&line.split(' ').collect::<Vec<_>>())
+        });
+    }
+    commit_the_open_transaction(&server);
+    wait_until("the commit", || server.ok(&COMMITTED) == "committed\nprepared\nopen\n".repeat(2));
+}
+
+fn commit_the_open_transaction(server: &Server) {
     let open = server.ok(&["groups", "--transactions", "--json"]);
     let open = open.lines().find(|line| line.contains("Ongoing")).expect("an open transaction");
     let open: Value = serde_json::from_str(open).expect("JSON");
@@ -78,13 +106,17 @@ fn a_live_journal_is_replayed_and_each_transaction_ends_as_it_was_decided() {
     let mut connection = client.open(client.info().shard).expect("a connection");
     connection.call(&request).expect("its producer can commit it after an upgrade");
     let _: InitProducerResponse = connection.response().expect("the next epoch");
-    wait_until("the commit", || server.ok(&COMMITTED) == "committed\nprepared\nopen\n".repeat(2));
 }
 
 #[test]
 fn users_keep_their_passwords_and_their_rights() {
-    let home = unpacked("crashed.tar.gz");
-    let server = Server::over(home.path(), &LOGIN);
+    for version in TIERED {
+        let home = unpacked(version, "crashed");
+        check_alice(&Server::over(home.path(), &LOGIN));
+    }
+}
+
+fn check_alice(server: &Server) {
     let is_allowed = |topic, password| {
         let mut command = ringlog();
         command.args(["consume", topic, "--user", "alice", "--server", server.address()]);
@@ -94,24 +126,24 @@ fn users_keep_their_passwords_and_their_rights() {
     assert!(!is_allowed("paid", "wrong horse") && !is_allowed("journaled", "correct horse"));
 }
 
-/// Puts the files below `dir` into the mock's bucket.
-fn upload(s3: &S3, bucket: &Path, dir: &Path) {
-    for entry in fs::read_dir(dir).expect("a directory") {
-        let path = entry.expect("an entry").path();
-        if path.is_dir() {
-            upload(s3, bucket, &path);
-        } else {
-            let key = path.strip_prefix(bucket).expect("below the bucket");
-            s3.put(key.to_str().expect("a plain key"), fs::read(&path).expect("a file"));
-        }
-    }
+fn files(dir: &Path) -> Vec<PathBuf> {
+    let paths = fs::read_dir(dir).expect("a directory").map(|it| it.expect("an entry").path());
+    paths.flat_map(|path| if path.is_dir() { files(&path) } else { vec![path] }).collect()
 }
 
-/// The recorded directories, and the flags for a mock that has the recorded bucket.
-fn tiered() -> (TempDir, [&'static str; 4]) {
-    let (home, s3) = (unpacked("tiered.tar.gz"), S3::start());
-    upload(&s3, &home.path().join("bucket"), &home.path().join("bucket"));
-    (home, ["--remote", "s3://ringlog/released", "--remote-endpoint", s3.endpoint().leak()])
+/// A recording, and the flags for a mock that has its bucket at `url`.
+fn with_bucket(version: &str, name: &str, url: &'static str) -> (TempDir, [&'static str; 4]) {
+    let (home, s3) = (unpacked(version, name), S3::start());
+    let bucket = home.path().join("bucket");
+    for path in files(&bucket) {
+        let key = path.strip_prefix(&bucket).expect("below the bucket");
+        s3.put(key.to_str().expect("a plain key"), fs::read(&path).expect("a file"));
+    }
+    (home, ["--remote", url, "--remote-endpoint", s3.endpoint().leak()])
+}
+
+fn tiered(version: &str) -> (TempDir, [&'static str; 4]) {
+    with_bucket(version, "tiered", "s3://ringlog/released")
 }
 
 fn remote_command(line: &str, store: [&str; 4], restore_to: &Path) -> String {
@@ -127,18 +159,24 @@ fn remote_command(line: &str, store: [&str; 4], restore_to: &Path) -> String {
 
 #[test]
 fn a_bucket_restores_whole() {
-    let ((_home, store), empty) = (tiered(), tempfile::tempdir().expect("a directory"));
-    remote_command("remote restore", store, empty.path());
-    compare(&Server::over(empty.path(), &store), &released_text(VERSION, "tiered.txt"), false);
+    for version in TIERED {
+        let ((_home, store), empty) = (tiered(version), tempfile::tempdir().expect("a directory"));
+        remote_command("remote restore", store, empty.path());
+        compare(&Server::over(empty.path(), &store), &released_text(version, "tiered.txt"), false);
+    }
 }
 
 #[test]
 fn a_tiered_directory_serves_its_evicted_segments_and_continues_its_copy() {
-    let ((home, store), empty) = (tiered(), tempfile::tempdir().expect("a directory"));
+    TIERED.into_iter().for_each(continues_its_copy);
+}
+
+fn continues_its_copy(version: &str) {
+    let ((home, store), empty) = (tiered(version), tempfile::tempdir().expect("a directory"));
     let more = ["--remote-interval=100ms", "--metrics=127.0.0.1:0"];
     let copying = ["--topic-default", "remote.storage.enable=true"];
     let mut server = Server::over(home.path(), &[&store[..], &more, &copying].concat());
-    compare(&server, &released_text(VERSION, "tiered.txt"), false);
+    compare(&server, &released_text(version, "tiered.txt"), false);
     server.fed(&["produce", "events"], "one more\n");
     wait_until("a commit of the new record", || {
         let status = server.ok(&["remote", "status", "events", "--json"]);
@@ -146,14 +184,68 @@ fn a_tiered_directory_serves_its_evicted_segments_and_continues_its_copy() {
         status["partitions"][0]["copied_end"] == 252
     });
     let (page, records) = (server.metrics_page(), server.ok(&["consume", "events"]));
-    for line in released_text(VERSION, "tiered-metrics.txt").lines() {
+    for line in released_text(version, "tiered-metrics.txt").lines() {
         assert!(page.contains(line), "dashboards and alerts that use this lose it: {line}");
     }
     let status = server.ok(&["remote", "status", "--json"]);
     drop(server);
-    check_json("tiered-json.txt", |line| match line {
+    check_json(version, "tiered", |line| match line {
         "remote status --json" => status.clone(),
         _ => remote_command(line, store, empty.path()),
     });
     assert_eq!(Server::over(empty.path(), &store).ok(&["consume", "events"]), records);
+}
+
+/// The bucket of a lost machine, in which only ticks hold the acked records.
+fn acked() -> (TempDir, [&'static str; 4]) {
+    let (home, store) = with_bucket("0.4.0", "acked", "s3://ringlog/acked");
+    assert!(is_stored(home.path(), "", "acked 7") && !is_stored(home.path(), ".log", "acked 7"));
+    (home, store)
+}
+
+/// Checks a server that has taken that bucket over, and that its own acks survive the next loss.
+fn check_successor(server: Server, store: [&str; 4]) {
+    compare(&server, &released_text("0.4.0", "acked.txt"), false);
+    check_alice(&server);
+    commit_the_open_transaction(&server);
+    let committed = "committed\nopen\n".repeat(2);
+    wait_until("the commit", || server.ok(&COMMITTED) == committed);
+    server.fed(&["produce", "journaled"], "one more\n");
+    let records = server.ok(&["consume", "journaled"]);
+    drop(server);
+
+    let empty = tempfile::tempdir().expect("a directory");
+    remote_command("remote restore", store, empty.path());
+    let server = Server::over(empty.path(), &[&store[..], &LOGIN].concat());
+    assert_eq!(server.ok(&["consume", "journaled"]), records);
+    wait_until("the restored commit", || server.ok(&COMMITTED) == committed);
+}
+
+#[test]
+fn a_restore_finds_the_records_users_and_transactions_that_only_ticks_hold() {
+    let (home, store) = acked();
+    remote_command("remote verify --deep", store, home.path());
+    remote_command("remote restore", store, home.path());
+    check_successor(Server::over(home.path(), &[&store[..], &LOGIN].concat()), store);
+}
+
+#[test]
+fn an_upgraded_standby_takes_over_from_a_released_owner() {
+    let ((home, store), port) = (acked(), ReservedPorts::reserve());
+    let standby = ["--standby", "--metrics", &port.address];
+    let mut server = Server::spawn_over(home.path(), &[&store[..], &LOGIN, &standby].concat());
+    let mut page = String::new();
+    wait_until("the standby follows", || {
+        page = get_metrics(&port.address).unwrap_or_default();
+        page.contains("ringlog_standby_lag_seconds")
+    });
+    for line in released_text("0.4.0", "acked-metrics.txt").lines() {
+        assert!(page.contains(line), "dashboards and alerts that use this lose it: {line}");
+    }
+    let mut promote = ringlog();
+    promote.args(["remote", "promote", "--force", "--data-dir"]).arg(home.path().join("a"));
+    let output = promote.output().expect("runs");
+    assert!(output.status.success(), "{output:?}");
+    server.await_listening();
+    check_successor(server, store);
 }

@@ -193,7 +193,7 @@ fn read(request: &[u8], answer: &[u8]) -> Result<Vec<(String, String)>, String> 
 }
 
 /// One frame off a stream, or nothing at its end.
-fn frame(stream: &mut TcpStream) -> Option<Vec<u8>> {
+pub fn frame(stream: &mut TcpStream) -> Option<Vec<u8>> {
     let mut bytes = vec![0; 4];
     stream.read_exact(&mut bytes).ok()?;
     let len = u32::from_be_bytes(bytes[..4].try_into().expect("four bytes")) as usize;
@@ -222,6 +222,7 @@ fn old_clients_understand_todays_answers() {
     replay_requests("0.1.0", 16);
     replay_requests("0.2.0", 18);
     replay_requests("0.3.0", 20);
+    replay_requests("0.4.0", 20);
 }
 
 fn replay_requests(version: &str, api_count: u8) {

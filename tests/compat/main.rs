@@ -8,11 +8,14 @@
 #[allow(warnings, clippy::all, reason = "it is generated, and only has to compile")]
 mod api;
 mod command_lines;
+mod consumers;
 mod data_dirs;
 mod features;
 mod fields;
 mod frames;
 mod outputs;
+#[path = "../support/ports.rs"]
+mod ports;
 #[path = "../support/s3/mod.rs"]
 #[allow(dead_code, reason = "these tests inject no faults")]
 mod s3;
@@ -22,7 +25,7 @@ mod settings;
 use std::collections::BTreeSet;
 use std::path::Path;
 
-const RELEASES: [&str; 3] = ["0.1.0", "0.2.0", "0.3.0"];
+const RELEASES: [&str; 4] = ["0.1.0", "0.2.0", "0.3.0", "0.4.0"];
 
 /// A recorded file of a release.
 fn released(version: &str, name: &str) -> Vec<u8> {

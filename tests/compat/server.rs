@@ -21,6 +21,12 @@ pub fn ringlog() -> Command {
     command
 }
 
+pub fn get_metrics(address: &str) -> std::io::Result<String> {
+    let mut stream = TcpStream::connect(address)?;
+    write!(stream, "GET /metrics HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n")?;
+    std::io::read_to_string(stream)
+}
+
 /// A server in a process of its own, killed when the test ends.
 pub struct Server {
     child: Child,
@@ -33,6 +39,13 @@ pub struct Server {
 impl Server {
     /// Starts `ringlog serve` on two data directories below `home`, as the released one had them.
     pub fn over(home: &Path, args: &[&str]) -> Server {
+        let mut server = Server::spawn_over(home, args);
+        server.await_listening();
+        server
+    }
+
+    /// Like [`Server::over`], but returns before the server has an address.
+    pub fn spawn_over(home: &Path, args: &[&str]) -> Server {
         let mut command = ringlog();
         let dirs = format!("{0}/a,{0}/b", home.display());
         // Nothing is measured at the start, and nothing is too old for the day of the test.
@@ -42,11 +55,16 @@ impl Server {
             .args(["--topic-default", "retention.ms=-1", "--producer-expiration", "30000days"])
             .args(["--group-retention", "30000days", "--transactional-id-retention", "30000days"])
             .args(args);
-        Server::start(command, home)
+        Server::spawn(command, home)
     }
 
-    /// Waits until it says that it is ready, as scripts do.
-    pub fn start(mut command: Command, home: &Path) -> Server {
+    pub fn start(command: Command, home: &Path) -> Server {
+        let mut server = Server::spawn(command, home);
+        server.await_listening();
+        server
+    }
+
+    fn spawn(mut command: Command, home: &Path) -> Server {
         let log = home.join("server.log");
         let errors = std::fs::File::create(&log).expect("a log");
         let mut child =
@@ -58,13 +76,16 @@ impl Server {
                 let _ = send.send(line); // nobody listens once the test has read what it wants
             }
         });
-        let mut server = Server { child, lines, log, address: String::new() };
-        let first = server.next_line();
-        server.address = match first.strip_prefix("listening on ") {
+        Server { child, lines, log, address: String::new() }
+    }
+
+    /// Waits until it says that it is ready, as scripts do.
+    pub fn await_listening(&mut self) {
+        let first = self.next_line();
+        self.address = match first.strip_prefix("listening on ") {
             Some(address) => address.to_string(),
             None => panic!("scripts wait for `listening on HOST:PORT`; it printed {first:?}"),
         };
-        server
     }
 
     pub fn next_line(&mut self) -> String {
@@ -77,14 +98,11 @@ impl Server {
     /// The page of a server that was started with `--metrics`. This works once.
     pub fn metrics_page(&mut self) -> String {
         let line = self.next_line();
-        let page = line
+        let address = line
             .strip_prefix("metrics on http://")
+            .and_then(|url| url.strip_suffix("/metrics"))
             .expect("scripts wait for `metrics on http://HOST:PORT/metrics`");
-        let (address, path) = page.split_once('/').expect("an address and a path");
-        let mut stream = TcpStream::connect(address).expect("connects");
-        write!(stream, "GET /{path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n")
-            .expect("sent");
-        std::io::read_to_string(stream).expect("a page")
+        get_metrics(address).expect("a page")
     }
 
     pub fn address(&self) -> &str {

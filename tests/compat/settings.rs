@@ -56,6 +56,8 @@ const SETTINGS: &[(&str, &str)] = &[
     ("kafka-any-replication", "true"),
     ("transaction-timeout-max", "1min"),
     ("transactional-id-retention", "1day"),
+    ("group-session-timeout", "1min"),
+    ("group-heartbeat-interval", "2s"),
 ];
 
 /// Settings that need files, users or a bucket, or that have no effect without one. Their values
@@ -70,6 +72,8 @@ const CHECKED: &[(&str, &str)] = &[
     ("remote-lag-max", "1m"),
     ("remote-rate", "9MiB"),
     ("remote-cache", "9GiB"),
+    ("standby", "true"),
+    ("standby-after", "2m"),
 ];
 
 /// Settings that name a file, and what stands before its path.
@@ -182,7 +186,8 @@ fn the_settings_of_security_and_tiering_are_taken_from_variables_and_from_the_fi
         let output = command.arg(home.path().join("data")).output().expect("runs");
         let printed = String::from_utf8_lossy(&output.stdout);
         for (name, value) in &settings {
-            assert!(printed.contains(&format!("{name} = {value:?}")), "{name}: {output:?}");
+            let value = if value == "true" { value.clone() } else { format!("{value:?}") };
+            assert!(printed.contains(&format!("{name} = {value}")), "{name}: {output:?}");
         }
     }
 }

@@ -6,7 +6,8 @@ use std::process::Command;
 
 /// What the examples read from or write to. `~` is the same directory.
 const DIRS: &str = "d/events-0 d/prices-0 .zfunc .config/fish/completions .local/share/man/man1 \
-                    .local/share/bash-completion/completions";
+                    .local/share/bash-completion/completions target/release";
+const FILES: [&str; 3] = ["new.password", "ringlog-0.1", "target/release/ringlog"];
 
 fn help(program: &Path, command: &[String], columns: &str) -> String {
     let mut asked = Command::new(program);
@@ -35,7 +36,7 @@ fn commands(program: &Path, command: Vec<String>) -> Vec<Vec<String>> {
 pub fn paste_all_examples(program: &str) -> usize {
     let (program, home) = (Path::new(program), tempfile::tempdir().unwrap());
     DIRS.split_whitespace().for_each(|dir| fs::create_dir_all(home.path().join(dir)).unwrap());
-    fs::write(home.path().join("new.password"), "").unwrap();
+    FILES.iter().for_each(|file| fs::write(home.path().join(file), "").unwrap());
     let name = program.file_name().unwrap().display();
     let stubs = ["tail", "find", "jq", "man"].map(|other| format!("{other}() {{ :; }}\n")).concat();
     let mut count = 0;

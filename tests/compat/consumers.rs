@@ -1,0 +1,48 @@
+//! A group of the consumer protocol continues after an upgrade, without a rebalance.
+
+use std::io::Write;
+use std::net::TcpStream;
+
+use ringlog_kafka::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
+use ringlog_kafka::{Code, ExtraHead};
+
+use crate::data_dirs::compare;
+use crate::features::unpacked;
+use crate::frames::frame;
+use crate::released_text;
+use crate::server::Server;
+
+#[test]
+fn members_keep_their_epochs_their_partitions_and_their_offsets() {
+    let home = unpacked("0.4.0", "consumers");
+    let wanted = released_text("0.4.0", "consumers.txt");
+    // The second start loads what this version has written after the released records.
+    for _ in 0..2 {
+        let flags = ["--kafka=127.0.0.1:0", "--group-session-timeout=1h"];
+        let mut server = Server::over(home.path(), &flags);
+        let kafka = server.next_line().replace("kafka on ", "");
+        compare(&server, &wanted, false);
+        for line in released_text("0.4.0", "consumers-epochs.txt").lines() {
+            let (member, epoch) = line.split_once(' ').expect("a member and its epoch");
+            let epoch = epoch.parse().expect("a number");
+            assert_eq!(heartbeat(&kafka, member, epoch), (Code::NONE, epoch), "{member}");
+        }
+        compare(&server, &wanted, false);
+    }
+}
+
+/// Sends a heartbeat that says that nothing has changed. Returns its result and the new epoch.
+fn heartbeat(address: &str, member: &str, member_epoch: i32) -> (Code, i32) {
+    let request = ringlog_kafka::message!(ConsumerGroupHeartbeatRequest {
+        group_id: "billing".into(),
+        member_id: member.into(),
+        member_epoch,
+    });
+    let request = request.into();
+    let head = ExtraHead::new(&request, 1, 0);
+    let mut socket = TcpStream::connect(address).expect("connects");
+    socket.write_all(&head.request("recorder", &request)).expect("sent");
+    let answer = head.read_response(&frame(&mut socket).expect("a response")).expect("it parses");
+    let answer: ConsumerGroupHeartbeatResponse = answer.try_into().expect("of its API");
+    (answer.error_code, answer.member_epoch)
+}
