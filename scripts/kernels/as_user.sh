@@ -17,6 +17,8 @@ for dir in docs scripts src tests target/debug; do
   [ -d "/run/repo/$dir" ] || continue
   mkdir -p "$disk/repo/$dir" && mount --bind "/run/repo/$dir" "$disk/repo/$dir"
 done
+# The tests start the build in RINGLOG_BIN_DIR. Their own is too slow for emulated CPUs.
+[ ! -e $disk/repo/target/debug/ringlog ] || mount --bind /run/bin/ringlog $disk/repo/target/debug/ringlog
 mount -t tmpfs -o mode=755 top "/$(echo "$repo" | cut -d / -f 2)"
 mount --bind $disk/tmp /tmp
 mkdir -p "$repo" && mount --rbind $disk/repo "$repo"

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use crate::support::engines::engines;
 use crate::support::process::free_address;
+use crate::support::wait::wait_until;
 use ringlog::client::{
     Backoff, Client, Consumer, ConsumerOptions, Options, Producer, ProducerOptions, Start,
     Transport,
@@ -163,6 +164,11 @@ fn killed_again_and_again(flags: (&str, &[&str]), seed: u64) {
     let marker = data.join(".kafka_cleanshutdown");
     let address = free_address();
     let mut next = [0; PARTITIONS as usize];
+    let segments = |partition: u32| {
+        let dir = data.join(format!("{TOPIC}-{partition}"));
+        let names = std::fs::read_dir(dir).expect("a partition").flatten();
+        names.filter(|entry| entry.path().extension().is_some_and(|name| name == "log")).count()
+    };
     for round in 0..ROUNDS {
         let server = Server::start(&data, &address, flags);
         if round == 0 {
@@ -174,6 +180,10 @@ fn killed_again_and_again(flags: (&str, &[&str]), seed: u64) {
         let producers: Vec<_> = (0..PARTITIONS)
             .map(|at| produce_until_killed(server.addresses[0].clone(), at, next[at as usize]))
             .collect();
+        // On a slow machine, the pauses alone would let no segment fill.
+        if round == ROUNDS / 2 {
+            wait_until("each partition rolls", || (0..PARTITIONS).all(|at| segments(at) > 2));
+        }
         std::thread::sleep(Duration::from_millis(20 + random.below(400)));
         server.kill();
         assert!(!marker.exists(), "round {round}: a killed server claims a clean stop");
@@ -200,11 +210,6 @@ fn killed_again_and_again(flags: (&str, &[&str]), seed: u64) {
         }
     }
     assert!(next.iter().all(|&count| count > 0), "nothing was ever acked: {next:?}");
-    let segments = |partition: u32| {
-        let dir = data.join(format!("{TOPIC}-{partition}"));
-        let names = std::fs::read_dir(dir).expect("a partition").flatten();
-        names.filter(|entry| entry.path().extension().is_some_and(|name| name == "log")).count()
-    };
     assert!((0..PARTITIONS).all(|at| segments(at) > 1), "no kill fell behind a roll");
 }
 

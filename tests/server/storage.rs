@@ -85,7 +85,7 @@ fn a_size_limit_inside_a_sector_refuses_direct_appends_and_poisons_nothing() {
         let limited = |command: &mut Command| confine::with_file_size(command, 300_100);
         let args = ["--io", "direct", "--engine", engine, "--autotune", "off"];
         let server = Server::start(&dir.path().join("data"), 1, &args, limited);
-        server.client().create_topic("t", 1, &[]).unwrap();
+        server.client().create_topic("t", 1, &[("retention.ms", "-1")]).unwrap();
         assert!(append(&server, 0, &[b'a'; 200_000]));
         let input = dir.path().join("input");
         std::fs::write(&input, [b'b'; 400_000]).unwrap();
