@@ -276,8 +276,7 @@ fn serve(
         }
     }
     drop((calibrating, cleaner));
-    threads.join();
-    drop(downloader);
+    drop((threads, downloader));
     finish(&control, uploader)
 }
 

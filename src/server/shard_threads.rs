@@ -79,8 +79,8 @@ impl ShardThreads {
         certificates: Option<&Certificates>,
         control: &SyncSender<FromShard>,
     ) -> Result<ShardThreads, RunError> {
-        let logins = LoginThreads::start(config, certificates)?;
-        let mut threads = ShardThreads { logins, ..ShardThreads::default() };
+        let mut threads = ShardThreads::default();
+        threads.logins = LoginThreads::start(config, certificates)?;
         for (shard, &core) in config.cores.iter().enumerate() {
             let id = ShardId(shard as u16);
             let (ready, is_ready) = sync_channel(1);
@@ -137,9 +137,15 @@ impl ShardThreads {
             let _ = start.send((hello.clone(), cluster.clone(), downloads.clone(), inbox));
         }
     }
+}
 
-    pub fn join(self) {
-        for handle in self.handles {
+/// Waits for the threads to end. After a failed start it has to stop them first, or they would keep
+/// their ports and the locks of the data directories for as long as the process lives.
+impl Drop for ShardThreads {
+    fn drop(&mut self) {
+        self.start_senders.clear();
+        self.mailboxes.iter().for_each(|mailbox| mailbox.send(ToShard::Stop));
+        for handle in self.handles.drain(..) {
             // The shard has already reported any panic.
             let _ = handle.join();
         }
