@@ -42,7 +42,7 @@ struct Spent {
 impl Spent {
     /// Megabytes per CPU second.
     fn rate(self) -> u32 {
-        (self.bytes / self.us.max(1)) as u32
+        self.bytes.div_ceil(self.us.max(1)) as u32
     }
 }
 

@@ -102,7 +102,13 @@ pub fn cancels_race_with_ops_under_way<B: Fixture>(fixture: B) {
 pub fn a_full_queue_gives_the_op_back<B: Fixture>(fixture: B) {
     const QUEUE: usize = 8;
     let mut rig = Rig::with_queue(fixture, QUEUE);
-    let at = rig.io.now().plus(Micros::from_ms(20));
+    // The timers must outlast the loop, so their time follows the speed of this machine.
+    let began = rig.io.now();
+    for _ in 0..256 {
+        rig.ok(Op::Timeout { at: began });
+    }
+    let now = rig.io.now();
+    let at = now.plus(Micros(20_000 + 50 * now.since(began).0));
     let mut accepted = 0;
     // An engine may take more operations than asked for, because the size of a ring is rounded up.
     // But there is a limit.
