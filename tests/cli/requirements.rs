@@ -1,4 +1,4 @@
-//! `ringlog probe` and the page of requirements agree. The stage `kernels` runs this on old kernels.
+//! `ringlog probe` and the page of requirements agree. The stage `kernels` runs this too.
 
 use ringlog::io::host::kernel::{self, UringRestrictions, Version};
 

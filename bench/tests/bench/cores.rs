@@ -76,11 +76,12 @@ fn a_log_is_cut_to_fit_into_max_write() {
 }
 
 /// Each of these appends writes a whole block. With direct I/O the server's own counter is exact,
-/// so that other programs' writes to the device do not count.
+/// so that other programs' writes to the device do not count. The linger keeps the warm-up of a
+/// fast machine below the limit.
 #[test]
 fn write_amplification_counts_against_max_write() {
     let words = "produce --smoke --seconds 600 --record 10 --batch 1 --connections 1 --window 1";
-    let flags = "--flags=--io direct --prealloc none --flush-method fdatasync --autotune off";
+    let flags = "--flags=--io direct --flush group:2ms --prealloc none --flush-method fdatasync";
     let report = report(&format!("{words} --max-write 4MiB"), &[flags]);
     assert!(report["verdict"]["disturbed"].as_str().unwrap().contains("ended early"));
     let requests = report["rows"][0]["row"]["requests"].as_u64().unwrap();
