@@ -105,7 +105,7 @@ impl SwapGate {
     }
 
     /// The log must not close meanwhile.
-    pub(super) fn is_running(&self) -> bool {
+    pub(crate) fn is_running(&self) -> bool {
         self.state == SwapState::Running
     }
 

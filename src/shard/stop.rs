@@ -37,10 +37,18 @@ impl<I: Io> Shard<I> {
         if !is_due && !are_logs_closed {
             return;
         }
+        let is_stuck = is_due && !are_logs_closed && self.partitions.check_stuck();
+        if is_stuck {
+            tracing::error!(
+                "shard {}: giving up on partitions that cannot close; the server probably lacks \
+                 file descriptors or memory",
+                self.config.id
+            );
+        }
         let (refs, _) = &mut self.split();
         let all_closed = refs.connections.close_finished(&mut refs.cx, is_due);
         let is_quiet = all_closed && self.events.has_no_backlog();
-        if are_logs_closed && (is_quiet || is_due && is_late) {
+        if is_stuck || are_logs_closed && (is_quiet || is_due && is_late) {
             let closed = self.partitions.take_closed();
             self.control.send(FromShard::Stopped { shard: self.config.id, closed });
             self.lifecycle = Lifecycle::Ended;

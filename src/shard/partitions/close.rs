@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use super::{Closing, LogEvents, Partitions, handle_index};
+use super::{Closing, LogEvents, OpenPartition, Partitions, handle_index};
 use crate::io::Io;
 use crate::shard::context::Context;
 use crate::shard::mailbox::{Closed, FromShard};
@@ -13,13 +13,26 @@ use crate::types::{Handle, Micros};
 /// Most partitions that a shutdown closes concurrently, file descriptors permitting.
 const CLOSED_AT_ONCE: usize = 64;
 
+/// A shutdown is stuck after this many checks in a row without progress or a wait for the disk.
+const STALLS_MAX: u32 = 10;
+
 /// The progress of a shutdown.
 #[derive(Debug, Default)]
 pub(super) struct Stopping {
+    has_begun: bool,
     /// Slots of partitions that are still to be closed.
     left: Vec<u32>,
-    /// Number of partitions that are being closed.
-    closing: usize,
+    /// Slots of the partitions that are being closed.
+    closing: Vec<u32>,
+    /// Since the last check, an operation has failed for lack of descriptors or memory.
+    has_shortage: bool,
+    stalls: u32,
+}
+
+impl Stopping {
+    pub fn note_shortage(&mut self) {
+        self.has_shortage = true;
+    }
 }
 
 impl Partitions {
@@ -59,22 +72,32 @@ impl Partitions {
     /// Begins to close every partition: each flushes and trims its log.
     pub fn stop(&mut self, files_max: usize, now: Micros) {
         self.journals.stop();
-        self.stopping.left = self.slots_in_use();
+        (self.stopping.has_begun, self.stopping.left) = (true, self.slots_in_use());
         for slot in self.slots_in_use() {
             self.schedule(slot);
         }
         self.close_more(files_max, now);
     }
 
+    /// Closes a new partition if the shutdown has overtaken the creation of its topic.
+    pub(super) fn close_if_stopping(&mut self, slot: u32, files_max: usize, now: Micros) {
+        if self.stopping.has_begun {
+            self.stopping.left.push(slot);
+            self.close_more(files_max, now);
+        }
+    }
+
     /// Closes a few logs at a time, because closing opens files.
     fn close_more(&mut self, files_max: usize, now: Micros) {
         let at_once = CLOSED_AT_ONCE.min(files_max / 2).max(1);
-        while self.stopping.closing < at_once
+        while self.stopping.closing.len() < at_once
             && let Some(slot) = self.stopping.left.pop()
         {
-            if let Some(partition) = self.get(slot) {
+            if !self.stopping.closing.contains(&slot)
+                && let Some(partition) = self.get(slot)
+            {
                 partition.close(Closing::Stop, now);
-                self.stopping.closing += 1;
+                self.stopping.closing.push(slot);
                 self.schedule(slot);
             }
         }
@@ -107,9 +130,13 @@ impl Partitions {
                 partition.iter().for_each(|one| self.uploads.report_closed(one, now));
                 self.remove(slot, handle);
                 self.closed.push(Closed { handle, clean });
-                self.stopping.closing -= 1;
-                self.close_more(cx.config.files_max, cx.events.now());
             }
+        }
+        // A partition that the shutdown began to close may have been deleted since.
+        if self.stopping.has_begun {
+            self.stopping.closing.retain(|other| *other != slot);
+            self.stopping.stalls = 0;
+            self.close_more(cx.config.files_max, cx.events.now());
         }
     }
 
@@ -137,8 +164,20 @@ impl Partitions {
         self.slots.iter().all(Option::is_none) && self.journals.is_idle()
     }
 
-    /// The partitions that the shutdown has closed, and whether each closed cleanly.
+    /// Returns true if a shutdown cannot end. A slow disk is no reason: it is stuck only if its
+    /// logs lack descriptors or memory, or wait for nothing. Call this about once a second.
+    pub fn check_stuck(&mut self) -> bool {
+        let awaits_disk =
+            self.slots.iter().flatten().any(OpenPartition::awaits_disk) || !self.journals.is_idle();
+        let is_stalled = std::mem::take(&mut self.stopping.has_shortage) || !awaits_disk;
+        self.stopping.stalls = if is_stalled { self.stopping.stalls + 1 } else { 0 };
+        self.stopping.stalls >= STALLS_MAX
+    }
+
+    /// The partitions of the shutdown, and whether each closed cleanly. Those still open did not.
     pub fn take_closed(&mut self) -> Vec<Closed> {
+        let open = self.slots.iter().flatten();
+        self.closed.extend(open.map(|one| Closed { handle: one.handle(), clean: false }));
         std::mem::take(&mut self.closed)
     }
 }

@@ -81,6 +81,7 @@ impl Partitions {
                 partition.publish();
                 let slot = self.add(partition);
                 self.free_space.place(slot, dir);
+                self.close_if_stopping(slot, cx.config.files_max, now);
                 self.schedule(slot);
                 Ok(producer_id)
             }

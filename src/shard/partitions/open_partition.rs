@@ -290,6 +290,11 @@ impl OpenPartition {
         }
     }
 
+    /// Returns true while an operation of the log, or the cleaner's swap of its files, is running.
+    pub(super) fn awaits_disk(&self) -> bool {
+        self.in_flight > 0 || self.log.swap_gate().is_running()
+    }
+
     /// Returns true if the log is closed, and no operation or journal commit refers to it.
     pub(super) fn is_closed(&self) -> bool {
         self.log.is_closed()

@@ -66,6 +66,9 @@ impl Partitions {
         result: Result<Outcome, Errno>,
         now: Micros,
     ) {
+        if result.as_ref().is_err_and(|errno| errno.is_resource_limit()) {
+            self.stopping.note_shortage();
+        }
         let Some(partition) = self.get(slot) else { return };
         partition.on_done(local, op, result, now);
         self.schedule(slot);

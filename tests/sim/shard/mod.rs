@@ -13,6 +13,7 @@ mod kafka;
 mod remote;
 mod reserves;
 mod sessions;
+mod stopping;
 mod storage;
 mod stored;
 mod transactions;

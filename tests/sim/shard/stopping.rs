@@ -1,0 +1,70 @@
+//! A stop waits for a slow disk, and for nothing else.
+
+use ringlog::io::blocking::BlockingFs;
+use ringlog::io::buffers::Pool;
+use ringlog::shard::catalogue;
+use ringlog::shard::mailbox::{FromShard, ToShard};
+use ringlog::types::Micros;
+
+use super::SEED;
+use super::harness::{ID, Setup, SimShard, batch, partition_dir};
+
+/// More partitions than a stop closes at once, each with a record that is not flushed.
+fn with_dirty_logs() -> (SimShard, Setup) {
+    let setup = Setup { partitions: 70, ..Setup::default() }.flush("os");
+    let mut server = SimShard::create(SEED, &setup);
+    let mut wire = server.connect();
+    for handle in server.handles.clone() {
+        server.produce(&mut wire, handle, &batch(&[b"value"]));
+    }
+    (server, setup)
+}
+
+/// Returns how many partitions closed cleanly, and how many did not.
+fn await_stop(server: &mut SimShard) -> (usize, usize) {
+    for _ in 0..50_000 {
+        server.turns(1);
+        if let Some(FromShard::Stopped { closed, .. }) = server.heard.last() {
+            let clean = closed.iter().filter(|one| one.clean).count();
+            return (clean, closed.len() - clean);
+        }
+        server.world.advance(Micros::from_ms(100));
+    }
+    panic!("the stop does not end");
+}
+
+#[test]
+fn a_stop_outlasts_flushes_that_take_longer_than_its_timeout() {
+    let (mut server, _) = with_dirty_logs();
+    server.world.faults(|faults| faults.fdatasync_us = 30_000_000);
+    server.mail.send(ToShard::Stop);
+    assert_eq!(await_stop(&mut server), (70, 0));
+}
+
+#[test]
+fn a_partition_that_is_created_during_a_stop_is_closed_too() {
+    let (mut server, setup) = with_dirty_logs();
+    let mut io = server.world.engine();
+    let mut blocking = BlockingFs::new(&mut io, Pool::new(1 << 20));
+    ringlog::log::create(&mut blocking, &partition_dir(99), ID, 0).unwrap();
+    server.mail.send(ToShard::Stop);
+    server.open_in(&setup, catalogue::handle(99, 1), &partition_dir(99));
+    assert_eq!(await_stop(&mut server), (71, 0));
+}
+
+#[test]
+fn partitions_that_are_deleted_during_a_stop_do_not_hold_up_the_others() {
+    let (mut server, _) = with_dirty_logs();
+    server.mail.send(ToShard::Stop);
+    server.handles[3..].iter().for_each(|handle| server.mail.send(ToShard::Drop(*handle)));
+    let (clean, unclean) = await_stop(&mut server);
+    assert!(clean >= 3 && unclean == 0, "{clean}, {unclean}");
+}
+
+#[test]
+fn a_stop_without_descriptors_ends_and_is_not_clean() {
+    let (mut server, _) = with_dirty_logs();
+    server.world.faults(|faults| faults.files_max = 0);
+    server.mail.send(ToShard::Stop);
+    assert_eq!(await_stop(&mut server), (0, 70));
+}
