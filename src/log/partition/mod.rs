@@ -266,7 +266,7 @@ impl Partition {
             Task::FirstBlock(id) => write.on_first_block_read(segments, id, op, result),
             Task::Flush(id) => durable.on_flushed(segments, id, result, retention.start(), dir),
             Task::Preallocate(id) => prealloc.on_preallocated(segments, id, &op, result, dir, now),
-            Task::Truncate(id) => prealloc.on_truncated(segments, id, &op, result),
+            Task::Truncate(id) => prealloc.on_truncated(segments, id, &op, result, now),
             other => {
                 self.on_background_done(other, op, result, now);
                 Ok(())

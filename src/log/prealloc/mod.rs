@@ -39,6 +39,8 @@ pub(super) struct Preallocation {
     paused: Micros,
     /// The disk is nearly full.
     is_space_low: bool,
+    /// The segment whose preallocated space is being returned for that reason.
+    releasing: Option<u32>,
     /// The file system does not support `fallocate`.
     lacks_fallocate: bool,
     /// The number of segments that got a preallocated file, and how many of those were recycled.
@@ -89,10 +91,10 @@ impl Preallocation {
 
     /// Preallocates in the active segment, and truncates the unused space of finished segments.
     pub fn plan(&mut self, segments: &mut Segments, cx: &mut Context<'_>) {
-        if self.is_space_low {
-            plan_release(segments, cx);
-        } else {
+        if !self.is_space_low {
             self.plan_space(segments, cx);
+        } else if cx.now >= self.paused && plan_release(segments, cx) {
+            self.releasing = Some(segments.active_number());
         }
         plan_truncations(segments, cx);
     }
@@ -182,10 +184,12 @@ impl Preallocation {
         id: u32,
         op: &Op,
         result: Result<Outcome, Errno>,
+        now: Micros,
     ) -> Result<(), Failure> {
         let &Op::Truncate { len, .. } = op else { unreachable!("{op:?} is not a truncation") };
         let (number, segment) = segments.live_by_id(id);
         segment.space_mut().set_truncating(false);
+        let is_release = self.releasing.take_if(|releasing| *releasing == number).is_some();
         match result {
             Ok(_) => {
                 segment.space_mut().clear();
@@ -198,6 +202,11 @@ impl Preallocation {
                 Ok(())
             }
             Err(errno) if errno.is_transient() || errno.is_resource_limit() => Ok(()),
+            // A truncation may need space itself. The records do not depend on this one.
+            Err(errno) if is_release && Shortage::of(errno).is_some() => {
+                self.paused = now.plus(Micros(SHORTAGE_RETRY_US));
+                Ok(())
+            }
             Err(errno) => {
                 let pos = segment.progress().staged().pos;
                 Err(Failure::Fatal { segment: number, pos, errno })
@@ -213,7 +222,8 @@ fn used_bytes(segment: &Segment) -> u64 {
 }
 
 /// Truncates the active segment's preallocated space, at a moment when all appends are written.
-fn plan_release(segments: &mut Segments, cx: &mut Context<'_>) {
+/// Returns true if it has begun.
+fn plan_release(segments: &mut Segments, cx: &mut Context<'_>) -> bool {
     let (number, segment) = (segments.active_number(), segments.active_mut());
     let (len, progress) = (used_bytes(segment), segment.progress());
     let is_due = cx.is_idle && !cx.is_closing() && progress.written() == progress.staged();
@@ -224,7 +234,9 @@ fn plan_release(segments: &mut Segments, cx: &mut Context<'_>) {
     {
         segment.space_mut().set_truncating(true);
         cx.out.push(Task::Truncate(number), Op::Truncate { file, len });
+        return true;
     }
+    false
 }
 
 /// Truncates files to their records, after a roll and at shutdown.

@@ -11,6 +11,8 @@ const FREE_BYTES_MIN: u64 = 1 << 30;
 /// Preallocation resumes with this much. With the same limit, the space that it has just returned
 /// would turn it on again.
 const RESUME_BYTES: u64 = 2 * FREE_BYTES_MIN;
+/// A quota may end below what statvfs(3) shows, so a refused append counts for this long.
+const LOW_AFTER_REFUSAL: Micros = Micros(10_000_000);
 const CHECK_INTERVAL: Micros = Micros(100_000);
 
 #[derive(Debug)]
@@ -20,6 +22,7 @@ struct DirSpace {
     usable_bytes: u64,
     /// Its logs must do without preallocated space.
     is_low: bool,
+    low_until: Micros,
 }
 
 #[derive(Debug, Default)]
@@ -45,7 +48,12 @@ impl FreeSpace {
         self.dirs.iter().position(|dir| dir.path == path).unwrap_or_else(|| {
             let usable_bytes = io.usable_bytes(path).unwrap_or(u64::MAX);
             let is_low = usable_bytes < FREE_BYTES_MIN;
-            self.dirs.push(DirSpace { path: path.to_owned(), usable_bytes, is_low });
+            self.dirs.push(DirSpace {
+                path: path.to_owned(),
+                usable_bytes,
+                is_low,
+                low_until: Micros(0),
+            });
             self.dirs.len() - 1
         })
     }
@@ -63,7 +71,7 @@ impl FreeSpace {
         }
         self.check_at = now.plus(CHECK_INTERVAL);
         for index in 0..self.dirs.len() {
-            self.update(index, io.usable_bytes(&self.dirs[index].path).unwrap_or(u64::MAX));
+            self.update(index, io.usable_bytes(&self.dirs[index].path).unwrap_or(u64::MAX), now);
         }
     }
 
@@ -72,15 +80,23 @@ impl FreeSpace {
     }
 
     /// Counts space that a log is about to take. Thousands of logs can reserve gigabytes between
-    /// two checks, and a quota may end below what statvfs(3) shows.
-    pub fn take(&mut self, slot: u32, bytes: u64) {
+    /// two checks.
+    pub fn take(&mut self, slot: u32, bytes: u64, now: Micros) {
         let index = self.dir_of(slot);
-        self.update(index, self.dirs[index].usable_bytes.saturating_sub(bytes));
+        self.update(index, self.dirs[index].usable_bytes.saturating_sub(bytes), now);
     }
 
-    fn update(&mut self, index: usize, usable_bytes: u64) {
+    /// Notes that a log refuses appends for lack of space.
+    pub fn note_refusal(&mut self, slot: u32, now: Micros) {
+        let index = self.dir_of(slot);
+        self.dirs[index].low_until = now.plus(LOW_AFTER_REFUSAL);
+        self.take(slot, 0, now);
+    }
+
+    fn update(&mut self, index: usize, usable_bytes: u64, now: Micros) {
         let dir = &mut self.dirs[index];
-        let is_low = usable_bytes < if dir.is_low { RESUME_BYTES } else { FREE_BYTES_MIN };
+        let bytes_min = if dir.is_low { RESUME_BYTES } else { FREE_BYTES_MIN };
+        let is_low = usable_bytes < bytes_min || now < dir.low_until;
         if is_low != dir.is_low {
             let change = if is_low { SpaceChange::Filled } else { SpaceChange::Freed };
             self.change = self.change.max(Some(change));

@@ -136,7 +136,7 @@ impl Partitions {
         log_events.acks.extend(self.acks.drain(..).map(|ack| (ack, log_start)));
         for (local, op) in self.ops.drain() {
             if let Op::Allocate { len, .. } = op {
-                self.free_space.take(slot, len);
+                self.free_space.take(slot, len, now);
             }
             let client = || Client::of(partition.log().first_flush_waiter());
             self.flushes.submit(cx.events, op, Label::Log { slot, local }, client);
@@ -170,7 +170,7 @@ impl Partitions {
         partition.report(cx, &mut log_events.woken);
         self.scheduler.set_deadlines(slot, partition.next_deadline(), partition.retain_at());
         if *partition.log().state() == PartitionState::NoSpace {
-            self.free_space.take(slot, u64::MAX);
+            self.free_space.note_refusal(slot, cx.events.now());
             self.report_disk_full(cx);
         }
     }

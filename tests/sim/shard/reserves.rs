@@ -1,5 +1,7 @@
 //! Preallocated space gives way before an append is refused.
 
+use ringlog::io::Errno;
+use ringlog::io::sim::{FaultEffect, On};
 use ringlog::policy::prealloc::Prealloc;
 use ringlog::shard::JournalConfig;
 use ringlog::shard::mailbox::{FromShard, ToShard};
@@ -65,5 +67,20 @@ fn idle_partitions_return_their_reserves_when_the_disk_fills_and_get_new_ones_la
         server.run_us(100_000);
         append_to_all(&mut server);
         assert!(segment_bytes(&server) > 3 * ROUND_BYTES_MAX, "preallocation stays off");
+    }
+}
+
+#[test]
+fn a_partition_that_cannot_return_its_reserve_still_takes_appends() {
+    for setup in setups() {
+        let mut server = SimShard::create(SEED, &setup);
+        append_to_all(&mut server);
+        server.world.faults(|faults| {
+            faults.space_bytes = Some(500 << 20);
+            faults.plan(On::Truncate, "t-0/", 1, FaultEffect::Fail(Errno::ENOSPC));
+        });
+        server.mail.send(ToShard::RemoveNow);
+        server.run_us(10_000);
+        append_to_all(&mut server);
     }
 }
