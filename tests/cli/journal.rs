@@ -168,3 +168,23 @@ fn verify_does_not_take_a_write_in_flight_for_lost_records() {
     });
     assert_eq!(code, 0, "{said}");
 }
+
+#[test]
+fn verify_reports_a_damaged_last_batch_although_another_is_appended_meanwhile() {
+    let dir = tempfile::tempdir().unwrap();
+    let (data, input) = (dir.path().join("data"), dir.path().join("input"));
+    std::fs::write(&input, "a record\n").unwrap();
+    let server = Server::start(&data, 1, &["--flush", "os"], |_| ());
+    let append = || ask(&server, &["produce", "t", "--file", input.to_str().unwrap()]);
+    ask(&server, &["topic", "create", "t"]);
+    append();
+    let log = std::fs::File::options().write(true).open(data.join("t-0/00000000000000000000.log"));
+    log.unwrap().write_all_at(b"?", 70).unwrap();
+    let (code, said, _) = std::thread::scope(|scope| {
+        let verifying = scope.spawn(|| run(&["verify", data.to_str().unwrap()]));
+        std::thread::sleep(Duration::from_millis(500));
+        append();
+        verifying.join().unwrap()
+    });
+    assert_eq!(code, 1, "{said}");
+}

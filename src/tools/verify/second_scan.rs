@@ -8,7 +8,7 @@ use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use crate::tools::findings::{Finding, Reporter};
+use crate::tools::findings::{Finding, FindingKind, Reporter};
 
 /// Twice the longest time for which write-behind holds records back.
 const PAUSE: Duration = Duration::from_secs(2);
@@ -60,7 +60,10 @@ struct Scan<'a> {
 
 impl Reporter for Scan<'_> {
     fn finding(&mut self, finding: Finding) {
-        let place = (finding.kind.name(), finding.path.clone(), finding.pos);
+        // The same bad bytes are a torn tail at first, and damage once a batch follows them.
+        let kind =
+            if finding.kind == FindingKind::TornTail { FindingKind::Damage } else { finding.kind };
+        let place = (kind.name(), finding.path.clone(), finding.pos);
         if !self.is_second {
             self.suspects.insert(place);
         } else if self.suspects.contains(&place) {
