@@ -151,7 +151,10 @@ pub fn call<'a, R: Request<'a>, T>(
     encode_request(request, 1, &mut frame).map_err(io::Error::other)?;
     stream.write_all(&frame)?;
     let mut head = [0; HEAD_LEN];
-    stream.read_exact(&mut head)?;
+    stream.read_exact(&mut head).map_err(|error| match error.kind() {
+        io::ErrorKind::WouldBlock => io::Error::other("the server has not responded in time"),
+        _ => error,
+    })?;
     let len = response_len(&head)?.unwrap_or(HEAD_LEN);
     let mut body = vec![0; len - HEAD_LEN];
     stream.read_exact(&mut body)?;

@@ -21,8 +21,11 @@ use crate::sys;
 const LISTENING: &str = "listening on ";
 /// A server with `--metrics` then prints this, followed by the URL of its page.
 const METRICS: &str = "metrics on ";
-const START_MAX: Duration = Duration::from_secs(15);
-const STOP_MAX: Duration = Duration::from_secs(15);
+/// A start and a stop take as long as the disk needs for all partitions. Only a hung server reaches
+/// these limits, and a signal ends the wait sooner.
+const START_MAX: Duration = Duration::from_secs(600);
+const STOP_MAX: Duration = Duration::from_secs(600);
+const STOP_MAX_INTERRUPTED: Duration = Duration::from_secs(15);
 /// Number of lines kept from the server's standard error, to explain an exit.
 const STDERR_LINES: usize = 8;
 
@@ -161,8 +164,9 @@ impl ServerProcess {
     /// Asks the server to stop (SIGTERM), and waits until it has.
     pub fn stop(mut self) -> io::Result<()> {
         sys::terminate(&self.child)?;
-        let deadline = Instant::now() + STOP_MAX;
-        while Instant::now() < deadline {
+        let began = Instant::now();
+        while began.elapsed() < if sys::is_interrupted() { STOP_MAX_INTERRUPTED } else { STOP_MAX }
+        {
             if let Some(status) = self.child.try_wait()? {
                 return if status.success() {
                     Ok(())
