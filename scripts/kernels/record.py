@@ -9,6 +9,7 @@ import fcntl
 import os
 import random
 import re
+import shutil
 import struct
 import subprocess
 import sys
@@ -17,7 +18,17 @@ from pathlib import Path
 
 import native
 from native import Partition, Server
-from recording import SMALL_BATCHES, TOPICS, Ack, Appended, Committed, Created, Ledger, Trimmed
+from recording import (
+    PIPELINED_MAX,
+    SMALL_BATCHES,
+    TOPICS,
+    Ack,
+    Appended,
+    Committed,
+    Created,
+    Ledger,
+    Trimmed,
+)
 
 OUT, MOUNT = Path("/run/out"), Path("/run/recorded")
 DATA_DIR, SERVER_LOG = MOUNT / "d", Path("/tmp/log")
@@ -26,6 +37,16 @@ DM_TARGET_MSG, DM_IOCTL_BYTES = 0xC138FD0E, 312
 LIFETIMES_S = (18, 6)
 # What the calibration would have stored, and the server's words for the result.
 COMMITS = {"fua": ((1, 100), "RWF_DSYNC"), "flush": ((100, 1), "write and fdatasync")}
+
+
+def fill_disk(is_wanted: bool) -> None:
+    """Leaves so little space that the logs truncate what they have preallocated, or frees it."""
+    filler = MOUNT / "filler"
+    if not is_wanted:
+        filler.unlink(missing_ok=True)
+    elif not filler.exists():
+        with filler.open("wb") as file:
+            os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(MOUNT).free - (500 << 20))
 
 
 class Load:
@@ -83,6 +104,7 @@ class Load:
         others = [topic for topic in TOPICS if topic not in ("small", "large", "atomic")]
         began = time.monotonic()
         while (elapsed := time.monotonic() - began) < seconds:
+            fill_disk(13 <= elapsed < 16)
             action = self.rng.random() if elapsed % 3 >= 2 else 1
             if action < 0.03:
                 topic = f"new{len(self.ledger.acks)}"
@@ -95,7 +117,7 @@ class Load:
             elif action < 0.35:
                 self.append(server, ["large"], 2)
             elif action < 0.9:
-                self.append(server, self.rng.sample(others, 2), 16)
+                self.append(server, self.rng.sample(others, 2), PIPELINED_MAX)
             else:
                 self.append(server, ["small"] * 15 + ["unflushed"], self.rng.choice([1, 8, 40]))
 

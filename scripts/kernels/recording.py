@@ -8,6 +8,9 @@ from pathlib import Path
 
 from native import Partition, batch
 
+RETENTION_BYTES = 64 << 10
+# The most appends that are in flight, except in the topic `small`.
+PIPELINED_MAX = 16
 # The last is acked without a flush. The replay must find its losses, or it could find none at all.
 TOPICS: dict[str, tuple[int, dict[str, str]]] = {
     "small": (24, {"segment.bytes": "256KiB"}),
@@ -21,7 +24,11 @@ TOPICS: dict[str, tuple[int, dict[str, str]]] = {
     ),
     "expiring": (
         2,
-        {"segment.bytes": "16KiB", "retention.bytes": "32KiB", "file.delete.delay.ms": "100"},
+        {
+            "segment.bytes": "16KiB",
+            "retention.bytes": str(RETENTION_BYTES),
+            "file.delete.delay.ms": "100",
+        },
     ),
     "trimmed": (2, {"segment.bytes": "32KiB"}),
     "atomic": (2, {}),

@@ -20,7 +20,17 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from native import CONTROL, HEADER_BYTES, Partition, Server
-from recording import KEYS, Ack, Appended, Committed, Created, Ledger, Trimmed
+from recording import (
+    KEYS,
+    PIPELINED_MAX,
+    RETENTION_BYTES,
+    Ack,
+    Appended,
+    Committed,
+    Created,
+    Ledger,
+    Trimmed,
+)
 
 MAGIC, FLUSH, FUA, DISCARD, MARK = 0x6A736677736872, 1, 2, 4, 8
 
@@ -81,13 +91,25 @@ def is_committed(server: Server, handle: int, offsets: list[int]) -> bool:
     return False
 
 
+def retained_from(ledger: Ledger, acks: list[Appended]) -> int:
+    """The highest log start offset that retention allows, whatever was in flight at the cut."""
+    later = (it for it in ledger.acks if isinstance(it, Appended) and it.offset > acks[-1].offset)
+    in_flight = [it for it in later if it.partition == acks[-1].partition][:PIPELINED_MAX]
+    kept_bytes = 0
+    for ack in reversed(acks + in_flight):
+        kept_bytes += len(ledger.batches[ack.batch])
+        if kept_bytes >= RETENTION_BYTES:
+            return min(ack.offset, acks[-1].offset)
+    return 0
+
+
 def losses(server: Server, ledger: Ledger, acked: list[Ack]) -> Iterator[tuple[str, str]]:
     """Yields a topic and what it has lost."""
     handles = server.handles()
     appended: dict[Partition, list[Appended]] = defaultdict(list)
     for ack in acked:
         if isinstance(ack, Created) and (ack.topic, 0) not in handles:
-            yield ack.topic, "the topic is gone"
+            yield "topics", f"{ack.topic} is gone"
             return
         if isinstance(ack, Appended):
             appended[ack.partition].append(ack)
@@ -100,7 +122,7 @@ def losses(server: Server, ledger: Ledger, acked: list[Ack]) -> Iterator[tuple[s
         trims = [it for it in ledger.acks[: len(acked) + 1] if isinstance(it, Trimmed)]
         start = max((it.start for it in trims if it.partition == partition), default=0)
         if topic == "expiring":
-            start = min(server.log_start(handle), acks[-1].offset)
+            start = min(server.log_start(handle), retained_from(ledger, acks))
         newest = {}
         if topic == "compacted":
             numbers = {batch[HEADER_BYTES:]: at for at, batch in enumerate(ledger.batches)}
