@@ -50,12 +50,13 @@ for file in "$out"/*.drive; do
     -device "nvme,drive=d$name,serial=$name,logical_block_size=$sector,physical_block_size=4096")
 done
 # With a thread for each CPU, QEMU 7.2 can crash a kernel that patches its own code.
+# Without random addresses, it translates a program once, and not at each start.
 timeout 2h qemu-system-x86_64 -nodefaults -nic none -display none -serial stdio -no-reboot \
   -machine q35 -accel tcg,thread=single -cpu Nehalem,+aes,+pclmulqdq -smp 2 -m 4G "${drives[@]}" \
   -virtfs local,path=/,mount_tag=host,security_model=none,readonly=on,multidevs=remap \
   -virtfs "local,path=$out,mount_tag=out,security_model=none" \
   -kernel "$cache"/kernel/boot/vmlinuz-* -initrd "$cache/initrd" \
-  -append "console=ttyS0 quiet loglevel=1 panic=-1 mitigations=off" </dev/null |
+  -append "console=ttyS0 quiet loglevel=1 panic=-1 mitigations=off norandmaps" </dev/null |
   sed -u -e 's/\r//' -e '/sysrq: Power Off/d'
 [ -e "$out/exit-code" ] || { echo "Linux $series ended before the command did" >&2; exit 1; }
 exit "$(cat "$out/exit-code")"

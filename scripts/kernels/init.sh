@@ -38,6 +38,6 @@ echo "${PIPESTATUS[0]}" >/run/out/exit-code
 sync
 echo 0 >/proc/sys/kernel/printk
 echo o >/proc/sysrq-trigger
-sleep 60
+while :; do :; done
 END
 exec switch_root /host /bin/bash /run/start

@@ -26,10 +26,10 @@ kafka() {
 case $1 in
 quick) ask 'cached reads [0-9KMx ,.]+ MB/s .* cold reads [0-9KMx ,.]+ MB/s' quick --budget 20s --max-write 1GiB ;;
 flush) ask 'group' flush --rate 200 --p99 2s --max-loss none --partitions 20 --budget 20s ;;
-hotcold) ask ' hot [0-9].* cold [0-9]' hotcold --log 32MiB --rounds 1 ;;
+hotcold) ask ' hot [0-9].* cold [0-9]' hotcold --log 16MiB --rounds 1 ;;
 tailing) ask '[Ss]ustained' run tailing --rate 200 --duration 12s ;;
 soak) ask '[Ss]ustained' soak --batch 250 --duration 15s --space 1GiB ;;
-tls) ask 'TLS' run tls --rounds 1 ;;
+tls) ask 'TLS' run tls --rounds 1 --max-write 512MiB ;;
 transactions) ask 'transaction' run transactions --rounds 1 ;;
 compare) ask 'old .* new' compare old=/run/bin/ringlog new=/run/bin/ringlog --rounds 1 ;;
 kafka) kafka --partitions 20 --key 16 --batch 500 --seconds 2 ;;
