@@ -55,6 +55,8 @@ class Load:
         self.control = os.open("/dev/mapper/control", os.O_RDWR)
         self.rng = random.Random(name)
         self.ends: dict[Partition, int] = {}
+        self.handles: dict[Partition, int] = {}
+        self.producer: native.Producer = (-1, -1)
 
     def note(self, ack: Ack) -> None:
         """Marks the log at once, since a later flush would hide that this ack lacked one."""
