@@ -42,7 +42,10 @@ sleep 3
 block=$(filefrag -e -b4096 $disk/d/t-0/*.log | awk '$1 == "0:" { printf "%x", $4 }')
 route "$block:1"
 echo second | append t
-for _ in $(seq 100); do is_delaying || sleep 0.1; done
+for _ in $(seq 100); do
+  if is_delaying; then break; fi
+  sleep 0.1
+done
 route "$block:0"
 seq -f 'acked-%g' 10 | append t
 kill -9 $server

@@ -35,6 +35,8 @@ DATA_DIR, SERVER_LOG = MOUNT / "d", Path("/tmp/log")
 DM_TARGET_MSG, DM_IOCTL_BYTES = 0xC138FD0E, 312
 # The first server lives until journal files are retired, and is killed. The second one stops.
 LIFETIMES_S = (18, 6)
+# On a busy host, each lives longer, until it has sent this many acks.
+ACKS_MIN = 1000
 # What the calibration would have stored, and the server's words for the result.
 COMMITS = {"fua": ((1, 100), "RWF_DSYNC"), "flush": ((100, 1), "write and fdatasync")}
 
@@ -86,7 +88,7 @@ class Load:
         for partition, number in sent:
             (offset,) = server.receive().take("q")
             self.ends[partition] = offset
-            self.note(Appended(partition, offset, number))
+            self.note(Appended(partition, offset, number, count == 1))
 
     def trim(self, server: Server) -> None:
         partition = "trimmed", self.rng.randrange(2)
@@ -104,8 +106,8 @@ class Load:
         """In two seconds of three only the journal commits, so that few flushes reach the drive."""
         self.handles, self.producer = server.handles(), server.init_producer("atomic")
         others = [topic for topic in TOPICS if topic not in ("small", "large", "atomic")]
-        began = time.monotonic()
-        while (elapsed := time.monotonic() - began) < seconds:
+        began, goal = time.monotonic(), len(self.ledger.acks) + ACKS_MIN
+        while (elapsed := time.monotonic() - began) < seconds or len(self.ledger.acks) < goal:
             fill_disk(13 <= elapsed < 16)
             action = self.rng.random() if elapsed % 3 >= 2 else 1
             if action < 0.03:
@@ -120,6 +122,8 @@ class Load:
                 self.append(server, ["large"], 2)
             elif action < 0.9:
                 self.append(server, self.rng.sample(others, 2), PIPELINED_MAX)
+            elif self.rng.random() < 0.1:
+                self.append(server, ["unflushed"], 1)
             else:
                 self.append(server, ["small"] * 15 + ["unflushed"], self.rng.choice([1, 8, 40]))
 

@@ -47,6 +47,8 @@ class Appended:
     partition: Partition
     offset: int
     batch: int
+    # No other request was in flight.
+    was_alone: bool
 
 
 @dataclass

@@ -6,6 +6,7 @@ dm-log-writes logs a FUA write when it completes, and any other write only with 
 each prefix of its log is a state in which a power cut can leave a drive with a write cache.
 """
 
+import itertools
 import mmap
 import os
 import random
@@ -77,6 +78,19 @@ def choose_cuts(entries: list[Entry], count: int, rng: random.Random) -> list[in
     while len(cuts) < count:
         cuts.add(rng.randint(first + 1, len(entries)))
     return sorted(cuts)
+
+
+def control_cuts(entries: list[Entry], ledger: Ledger, rng: random.Random) -> list[int]:
+    """Cuts right after acks that no flush has preceded, where the check must find a loss."""
+    candidates = [
+        at + 1
+        for at, (before, entry) in enumerate(itertools.pairwise(entries), start=1)
+        if before.flags & entry.flags & MARK
+        and isinstance(ack := ledger.acks[entry.acks - 1], Appended)
+        and ack.was_alone
+        and ack.partition[0] == "unflushed"
+    ]
+    return rng.sample(candidates, min(2, len(candidates)))
 
 
 def is_committed(server: Server, handle: int, offsets: list[int]) -> bool:
@@ -172,7 +186,9 @@ def replay(out: Path, name: str, cuts: int, work: Path) -> bool:
     image = os.open(work / "image", os.O_WRONLY | os.O_CREAT)
     os.ftruncate(image, (out / "data.drive").stat().st_size)
     applied, lost, unflushed = 0, [], 0
-    for cut in choose_cuts(entries, cuts, random.Random(name)):
+    rng = random.Random(name)
+    points = sorted({*choose_cuts(entries, cuts, rng), *control_cuts(entries, ledger, rng)})
+    for cut in points:
         for entry in entries[applied:cut]:
             os.pwrite(image, entry.data, entry.pos)
         applied = cut
@@ -184,8 +200,8 @@ def replay(out: Path, name: str, cuts: int, work: Path) -> bool:
         lost.append("no cut took a record that was acked without a flush, so the check is blind")
     fua, flushes = (sum(bool(entry.flags & flag) for entry in entries) for flag in (FUA, FLUSH))
     print(
-        f"{'FAILED' if lost else 'ok    '} {name}: {cuts} cuts among {len(ledger.acks)} acks, "
-        f"{fua} FUA writes and {flushes} flushes; {unflushed} cuts took records of the policy os",
+        f"{'FAILED' if lost else 'ok    '} {name}: {len(points)} cuts among {len(ledger.acks)} "
+        f"acks, {fua} FUA writes and {flushes} flushes; {unflushed} took records of the policy os",
         *lost[:5],
         sep="\n       ",
         flush=True,
