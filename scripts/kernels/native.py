@@ -18,6 +18,10 @@ Producer = tuple[int, int]
 Partition = tuple[str, int]
 
 
+def run(*command: str | Path) -> str:
+    return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
+
+
 def batch(key: bytes, value: bytes, time_ms: int, producer: Producer | None = None) -> bytes:
     """A batch of one record. With a producer, it is the first of a transaction."""
     attributes, identity = (TRANSACTIONAL, (*producer, 0)) if producer else (0, (-1, -1, -1))

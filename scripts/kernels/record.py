@@ -11,13 +11,12 @@ import random
 import re
 import shutil
 import struct
-import subprocess
 import sys
 import time
 from pathlib import Path
 
 import native
-from native import Partition, Server
+from native import Partition, Server, run
 from recording import (
     PIPELINED_MAX,
     SMALL_BATCHES,
@@ -126,10 +125,6 @@ class Load:
                 self.append(server, ["unflushed"], 1)
             else:
                 self.append(server, ["small"] * 15 + ["unflushed"], self.rng.choice([1, 8, 40]))
-
-
-def run(*command: str) -> str:
-    return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
 
 
 def force_commit(flags: list[str], costs: tuple[int, int]) -> None:

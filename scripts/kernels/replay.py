@@ -11,7 +11,6 @@ import mmap
 import os
 import random
 import struct
-import subprocess
 import sys
 import tempfile
 import time
@@ -20,7 +19,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from native import CONTROL, HEADER_BYTES, Partition, Server
+from native import CONTROL, HEADER_BYTES, Partition, Server, run
 from recording import (
     KEYS,
     PIPELINED_MAX,
@@ -151,10 +150,6 @@ def losses(server: Server, ledger: Ledger, acked: list[Ack]) -> Iterator[tuple[s
     for index, offsets in enumerate(zip(*commits, strict=True)):
         if not is_committed(server, handles["atomic", index], list(offsets)):
             yield "atomic", f"partition {index} lacks a committed transaction"
-
-
-def run(*command: str | Path) -> str:
-    return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
 
 
 def check_cut(work: Path, sector_bytes: int, ledger: Ledger, acks: int) -> list[tuple[str, str]]:

@@ -237,7 +237,8 @@ fn hotcold_credits_no_direct_read_to_the_page_cache() {
         "{text}"
     );
     assert_eq!(verdict["next"], json!([]));
-    assert_eq!(verdict["table"]["entries"][2]["remark"], "not measured", "dontcache has no effect");
+    assert_eq!(verdict["table"]["entries"][2]["remark"], "not measured");
+    assert!(text.contains("--cold-reads has no effect here"), "{text}");
 }
 
 #[test]
