@@ -356,9 +356,8 @@ fn exit_status(testbed: &Testbed, run: &RunResults<'_>, is_smoke: bool) -> Resul
     }
     let is_fatal = |(case, why): &&(Case, String)| !measured(case) || why.starts_with(CHECK_FAILED);
     let has_result = trials.iter().any(|trial| trial.row.is_valid());
-    let is_excused = |case: &Case| match testbed.supports(case) {
-        _ if is_smoke => true,
-        supported => !supported && has_result && !experiment.plan.asks_about(case),
+    let is_excused = |case: &Case| {
+        is_smoke || (!testbed.supports(case) && has_result && !experiment.plan.asks_about(case))
     };
     let failed = testbed.failures().iter().find(is_fatal).map(|(case, why)| (case, why));
     let mut lacking = trials.iter().filter(|it| !measured(&it.case) && !is_excused(&it.case));

@@ -65,8 +65,8 @@ pub fn warm(files: &[File]) -> io::Result<Option<f64>> {
     let (mut cached, mut all) = (0, 0);
     for file in files {
         let len = file.metadata()?.len();
-        let is_there = sys::cached_pages(file, len)
-            .is_ok_and(|pages| pages >= len.div_ceil(sys::page_bytes()));
+        let file_pages = len.div_ceil(sys::page_bytes());
+        let is_there = sys::cached_pages(file, len).is_ok_and(|pages| pages >= file_pages);
         let mut pos = if is_there { len } else { 0 };
         while pos < len && !sys::stopped() {
             match file.read_at(&mut buf, pos)? {
@@ -74,7 +74,7 @@ pub fn warm(files: &[File]) -> io::Result<Option<f64>> {
                 n => pos += n as u64,
             }
         }
-        all += len.div_ceil(sys::page_bytes());
+        all += file_pages;
         match sys::cached_pages(file, len) {
             Ok(pages) => cached += pages,
             Err(_) => return Ok(None),
