@@ -1,4 +1,5 @@
-//! What to type instead of the flags of Kafka's tools, kcat and rpk. The first match counts.
+//! The tips that an error gives for a flag of Kafka's tools, kcat or rpk: they name ringlog's own
+//! way to do the same. If several tips match a command line, the first one is shown.
 
 use super::usage::Tip;
 

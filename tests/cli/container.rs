@@ -12,7 +12,7 @@ fn instruction(name: &str) -> impl Iterator<Item = &'static str> {
         .flat_map(str::split_whitespace)
 }
 
-/// What `serve --check` prints in the image's environment.
+/// Runs `serve --check` with the environment that the image sets, and returns what it prints.
 fn settings(args: &[&str]) -> String {
     let (dir, mut command) = (tempfile::tempdir().unwrap(), ringlog());
     for (name, value) in instruction("ENV ").map(|pair| pair.split_once('=').unwrap()) {

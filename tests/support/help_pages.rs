@@ -4,7 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-/// What the examples read from or write to. `~` is the same directory.
+/// The help pages' examples expect these directories and files in their working directory, which
+/// is also their home directory.
 const DIRS: &str = "d/events-0 d/prices-0 .zfunc .config/fish/completions .local/share/man/man1 \
                     .local/share/bash-completion/completions target/release";
 const FILES: [&str; 3] = ["new.password", "ringlog-0.1", "target/release/ringlog"];

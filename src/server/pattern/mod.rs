@@ -27,7 +27,8 @@ fn compile(pattern: &str, alphabet: Alphabet, compiled_bytes_max: usize) -> Resu
     if pattern.len() > PATTERN_BYTES_MAX {
         return Err(format!("it has more than {PATTERN_BYTES_MAX} bytes"));
     }
-    // What has no translation either uses an extension of `regex_lite`, or gets its error from it.
+    // A pattern that cannot be translated from RE2 goes to `regex_lite` as it is, because it either
+    // uses an extension of that library or is invalid, and then the library explains why.
     let pattern = re2::translate(pattern, alphabet).unwrap_or_else(|| pattern.into());
     let build = |text: &str| RegexBuilder::new(text).size_limit(compiled_bytes_max).build();
     // A pattern with unbalanced parentheses could be valid inside the group.

@@ -53,7 +53,8 @@ impl Bounds {
     }
 }
 
-/// What was acked at some moment, in each log of "plain" that was in the cut.
+/// A snapshot of the acked offsets in each log of the topic "plain" that ticks cover. A tick that
+/// begins after the snapshot must protect them against a failover.
 #[derive(Copy, Clone, Debug)]
 pub struct Moment {
     process: u32,
