@@ -24,6 +24,9 @@ impl<I: Io> Shard<I> {
     /// # Errors
     /// Fails if the I/O engine is broken; the shard must then exit.
     pub fn tick(&mut self) -> Result<(), Errno> {
+        if self.step_ended() {
+            return Ok(());
+        }
         self.reap()?;
         self.partitions.take_cut_if_due();
         self.dispatch_completions();

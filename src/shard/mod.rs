@@ -328,7 +328,8 @@ impl<I: Io> Shard<I> {
         self.config.connections_max
     }
 
+    /// Returns true once the shard has stopped, and the control thread's mailbox has its report.
     pub fn is_ended(&self) -> bool {
-        matches!(self.lifecycle, Lifecycle::Ended)
+        matches!(self.lifecycle, Lifecycle::Ended) && self.control.has_room()
     }
 }

@@ -22,6 +22,17 @@ impl<I: Io> Shard<I> {
         self.partitions.stop(self.config.files_max, now);
     }
 
+    /// Returns true if the shard has ended, and then only retries its report. The control thread
+    /// may be blocked on the shard's own mailbox, so that is emptied.
+    pub(super) fn step_ended(&mut self) -> bool {
+        let has_ended = matches!(self.lifecycle, Lifecycle::Ended);
+        if has_ended {
+            self.inbox.try_iter().for_each(drop);
+            self.control.push_held();
+        }
+        has_ended
+    }
+
     /// Ends the shard once every partition is closed, and every response is sent or given up.
     pub(super) fn step_stop(&mut self) {
         let Lifecycle::Stopping { deadline, is_late } = self.lifecycle else { return };

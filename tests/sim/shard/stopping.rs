@@ -68,3 +68,25 @@ fn a_stop_without_descriptors_ends_and_is_not_clean() {
     server.mail.send(ToShard::Stop);
     assert_eq!(await_stop(&mut server), (0, 70));
 }
+
+#[test]
+fn the_report_of_a_stop_reaches_a_control_thread_whose_mailbox_was_full() {
+    let (mut server, _) = with_dirty_logs();
+    // Each of these gets a reply, which nobody takes.
+    for _ in 0..1100 {
+        server.mail.send(ToShard::OpenedAll);
+        server.shard.tick().unwrap();
+    }
+    server.mail.send(ToShard::Stop);
+    // The control thread goes on sending, and would block for ever if the shard did not receive.
+    for _ in 0..5000 {
+        if !server.shard.is_ended() {
+            server.mail.send(ToShard::RemoveNow);
+            server.world.advance(Micros::from_ms(1));
+            server.shard.tick().unwrap();
+        }
+    }
+    assert!(!server.shard.is_ended(), "its thread would exit, and take the report with it");
+    assert_eq!(await_stop(&mut server), (70, 0));
+    assert!(server.shard.is_ended());
+}
