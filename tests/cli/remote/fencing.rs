@@ -100,3 +100,14 @@ fn an_old_backup_replaces_the_copy_on_request_unless_it_lacks_a_topic_or_a_takeo
         }
     }
 }
+
+#[test]
+fn a_stop_that_a_takeover_has_overtaken_does_not_end_with_0() {
+    let site = copied_site(&[], "a");
+    let mut server = site.serve("a", &["--remote-interval", "1h"]);
+    wait_for_state(&server, "ok");
+    put(&server, "b");
+    assert_eq!(restore(&site, "b", &["--force"]).0, 0);
+    assert_eq!(server.stop().code(), Some(1), "{}", server.log_text());
+    assert_eq!(server.lines("has taken over without them").len(), 1, "{}", server.log_text());
+}

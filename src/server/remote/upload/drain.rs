@@ -16,7 +16,7 @@ const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
 const STALL_TIMEOUT: Duration = Duration::from_secs(8);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-/// Fails if records remain that only this server has, and that it would have copied.
+/// Fails if records remain that only this server has, and that it should have copied.
 pub(super) async fn run(
     cx: &Rc<UploadContext>,
     has_ended: impl Fn() -> bool,
@@ -51,13 +51,16 @@ pub(super) async fn run(
         let row = pending(&partition).map(|it| it.row).filter(|it| it.copied_end < it.end);
         let bytes = row.map_or(0, |row| row.pending_bytes);
         all += bytes;
-        copyable += if partition.is_halted() || cx.monitor.is_fenced() { 0 } else { bytes };
+        copyable += if partition.is_halted() { 0 } else { bytes };
     }
     let message = format!("stopped with {all} bytes that are not copied to {}", cx.url);
     if copyable > 0 {
-        return Err(format!(
-            "{message}. They are safe on the disk, and the next start copies them"
-        ));
+        let outlook = if cx.monitor.is_fenced() {
+            "Another server has taken over without them; salvage them with `ringlog dump`"
+        } else {
+            "They are safe on the disk, and the next start copies them"
+        };
+        return Err(format!("{message}. {outlook}"));
     } else if all > 0 {
         tracing::warn!("{message}");
     }
