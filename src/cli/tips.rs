@@ -14,6 +14,12 @@ const ONE_COPY: &str = "ringlog keeps one copy, so leave this out. For a second 
 
 pub(super) const TIPS: &[Tip] = &[
     tip("serve", "--bootstrap-server --server --port", "the server's address is '--listen'"),
+    tip("serve", "--override", "each setting has a flag of its own: see 'ringlog serve --help'"),
+    tip(
+        "",
+        "--command-config --consumer.config --producer.config",
+        "the settings for a connection are flags, such as '--user' and '--tls-ca'",
+    ),
     tip(
         "",
         "--bootstrap-server --broker-list --brokers -b",
@@ -24,7 +30,11 @@ pub(super) const TIPS: &[Tip] = &[
         "--from-beginning",
         "leave it out: consume starts at the earliest record, or at the offsets of its --group",
     ),
-    tip("consume", "-e --exit", "leave it out: consume stops at the end unless it has --follow"),
+    tip(
+        "consume",
+        "-e --exit --timeout-ms",
+        "leave it out: consume stops at the end unless it has --follow",
+    ),
     tip("consume", "--max-messages --num", "use '--count N'"),
     tip("consume", "--isolation-level", "use '--isolation LEVEL'"),
     tip("consume", "--property --formatter", "use '--key-separator', '--format' or '--json'"),
@@ -47,7 +57,14 @@ pub(super) const TIPS: &[Tip] = &[
     tip("groups", "--describe --group -g", "'ringlog groups NAME' describes a group"),
     tip(
         "groups",
-        "--reset-offsets --to-earliest --to-latest --to-offset --to-datetime --shift-by --execute",
-        "use 'ringlog groups NAME' with '--reset', '--reset-time' or '--shift'",
+        "--execute",
+        "leave it out: a reset takes effect at once, unless it has --dry-run",
     ),
+    tip(
+        "groups",
+        "--reset-offsets --to-earliest --to-latest --to-offset --to-datetime --shift-by",
+        "use 'ringlog groups NAME' with '--reset', '--reset-time' or '--shift'. These take effect \
+         at once, so try them with '--dry-run' first",
+    ),
+    tip("acl", "--add --remove --list", "use 'ringlog acl grant', 'revoke' or 'list'"),
 ];

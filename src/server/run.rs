@@ -424,10 +424,12 @@ fn listed(all: &[impl ToString]) -> String {
     all.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
 }
 
-/// Logs the flush policy's guarantee, and warns about directories that cannot give it.
+/// Logs the flush policy's guarantee, or warns about directories that cannot give it.
 fn log_guarantee(config: &ServerConfig, dirs: &[DirFacts]) {
     let (policy, guarantee) = (config.flush, config.flush.promise());
-    tracing::info!("flush policy {policy}: {guarantee}");
+    if dirs.iter().all(|facts| facts.durable.holds) {
+        tracing::info!("flush policy {policy}: {guarantee}");
+    }
     for facts in dirs.iter().filter(|facts| !facts.durable.holds) {
         let (path, why) = (facts.path.display(), &facts.durable.why);
         tracing::warn!(

@@ -126,6 +126,10 @@ fn a_flag_of_another_tool_gets_one_tip_that_says_what_to_do() {
         ("topic --list", "without dashes"),
         ("groups describe g", "'ringlog groups NAME'"),
         ("groups g --reset-offsets", "'--reset'"),
+        ("groups g --reset earliest --execute", "--dry-run"),
+        ("consume t --timeout-ms 100", "leave it out"),
+        ("acl --add", "'ringlog acl grant'"),
+        ("topic list --command-config x", "'--user'"),
         ("consume t --folow", "'--follow'"),
     ] {
         let (code, _, error) = run(&line.split(' ').collect::<Vec<_>>());

@@ -183,8 +183,8 @@ fn checked(partition: u32, destinations: &Destinations) -> Result<u32, BadLine> 
     let count = destinations.by_key.as_ref().map_or(1, |(count, _)| *count);
     if partition >= count {
         let reason = format!(
-            "was not sent: it names partition {partition}, but the topic has {count}, counted \
-             from 0"
+            "was not sent: it names partition {partition}, but the topic's last one is {}",
+            count.saturating_sub(1)
         );
         let when = ", after adding partitions or the flag --ignore partition";
         return Err(BadLine::Unroutable { reason, when });
