@@ -150,7 +150,8 @@ inside() {
   seq 200000 >input
   start_systemd
   check_service RINGLOG_ENGINE=uring
-  check_service RINGLOG_ENGINE=uring RINGLOG_IO=direct RINGLOG_FETCH_PATH=splice
+  check_service RINGLOG_ENGINE=uring RINGLOG_IO=direct
+  check_service RINGLOG_ENGINE=uring RINGLOG_FETCH_PATH=splice
   check_service RINGLOG_ENGINE=syscall RINGLOG_RECALIBRATE=true
   rm -r /run/systemd/system
 
