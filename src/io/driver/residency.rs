@@ -76,6 +76,15 @@ mod tests {
     use super::*;
     use std::os::fd::AsRawFd;
 
+    /// A probe that misses starts a read, and succeeds if that completes before the call returns.
+    /// So the cache is dropped, and the question asked, a few times.
+    fn misses(fd: RawFd, mut is_resident: impl FnMut() -> bool) -> bool {
+        (0..10).any(|_| {
+            sys::drop_cache(fd).unwrap();
+            !is_resident()
+        })
+    }
+
     #[test]
     fn what_was_dropped_from_the_cache_is_not_there_until_it_is_read() {
         // The crate's directory is on a disk, unlike some directories for temporary files.
@@ -88,12 +97,11 @@ mod tests {
             let mut residency = ResidencyCheck { has_cachestat };
             assert!(residency.is_resident(fd, 5, 1_000_000), "just written or read");
             file.sync_all().unwrap();
-            sys::drop_cache(fd).unwrap();
-            if probe_byte(fd, 0) != Some(false) {
+            if !misses(fd, || probe_byte(fd, 0) != Some(false)) {
                 return println!("skipped: this file system keeps its cache, or cannot say");
             }
-            assert!(!residency.is_resident(fd, 0, 1 << 20));
-            assert!(!residency.is_resident(fd, 700_000, 1));
+            assert!(misses(fd, || residency.is_resident(fd, 0, 1 << 20)));
+            assert!(misses(fd, || residency.is_resident(fd, 700_000, 1)));
             assert_eq!(std::fs::read(&path).unwrap().len(), 1 << 20);
         }
     }
