@@ -4,7 +4,7 @@ use super::history::{History, LOCAL_BYTES, remote_state, wait_for_state};
 use super::restore::restore;
 use super::site::{Site, wait_until};
 use super::stored::BucketCopy;
-use super::upload::{copied_site, put};
+use super::upload::{copied_site, pause_records, put, wait_for_upload_request};
 use crate::support::process::Server;
 use crate::support::s3::Fault;
 
@@ -104,10 +104,12 @@ fn an_old_backup_replaces_the_copy_on_request_unless_it_lacks_a_topic_or_a_takeo
 #[test]
 fn a_stop_that_a_takeover_has_overtaken_does_not_end_with_0() {
     let site = copied_site(&[], "a");
-    let mut server = site.serve("a", &["--remote-interval", "1h"]);
-    wait_for_state(&server, "ok");
+    let mut server = site.serve("a", &[]);
+    pause_records(&site);
     put(&server, "b");
+    wait_for_upload_request(&site, &server);
     assert_eq!(restore(&site, "b", &["--force"]).0, 0);
+    site.s3.heal();
     assert_eq!(server.stop().code(), Some(1), "{}", server.log_text());
     assert_eq!(server.lines("has taken over without them").len(), 1, "{}", server.log_text());
 }

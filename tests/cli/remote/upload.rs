@@ -92,11 +92,11 @@ pub(super) fn copied_site(configs: &[(&str, &str)], keys: &str) -> Site {
     site
 }
 
-fn wait_for_upload_request(site: &Site, server: &Server) {
+pub(super) fn wait_for_upload_request(site: &Site, server: &Server) {
     wait_until(server, "an upload begins", || site.s3.count(|it| it.fault.is_some()) > 0);
 }
 
-fn pause_records(site: &Site) {
+pub(super) fn pause_records(site: &Site) {
     site.s3.inject(|it| (it.is_tick() && has_records(&it.body, "t")).then_some(Fault::Pause));
 }
 
