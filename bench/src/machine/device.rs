@@ -253,7 +253,11 @@ struct FlushProbe {
 impl FlushProbe {
     fn create(path: &Path) -> io::Result<Self> {
         let file = OpenOptions::new().write(true).create(true).truncate(true).open(path)?;
-        file.write_all_at(&vec![0x5a; PROBE_BLOCK * PROBE_BLOCKS as usize], 0)?;
+        // One large write would get one large folio, and the kernel would charge all of it to
+        // `--max-write` for each overwrite.
+        for block in 0..PROBE_BLOCKS {
+            file.write_all_at(&[0x5a; PROBE_BLOCK], block * PROBE_BLOCK as u64)?;
+        }
         file.sync_all()?;
         Ok(Self { file, next: 0 })
     }
