@@ -27,6 +27,21 @@ impl Member {
         self.protocols.iter().find(|one| one.name == protocol).map(|one| &one.metadata)
     }
 
+    /// Each name once, though a client may list one twice.
+    pub fn protocol_names(&self) -> impl Iterator<Item = &str> {
+        let is_first =
+            |at: &usize| self.protocols[..*at].iter().all(|it| it.name != self.protocols[*at].name);
+        (0..self.protocols.len()).filter(is_first).map(|at| self.protocols[at].name.as_str())
+    }
+
+    /// Version 0 of JoinGroup has only the session timeout.
+    pub fn rebalance_timeout(&self) -> i32 {
+        match self.stored.rebalance_timeout {
+            ..=0 => self.stored.session_timeout,
+            timeout => timeout,
+        }
+    }
+
     /// A member with a pending request sends no heartbeats, so its session does not expire.
     pub fn expires_at(&self) -> Option<MonotonicMs> {
         let waits = self.joining.is_some() || self.syncing.is_some();

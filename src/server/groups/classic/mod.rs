@@ -10,6 +10,7 @@
 //! A *static* member has an instance id, and may rejoin under it without a rebalance.
 
 mod member;
+mod roster;
 
 use std::collections::{BTreeMap, HashSet};
 use std::rc::Rc;
@@ -19,13 +20,14 @@ use ringlog_kafka::consumer::{PROTOCOL_TYPE, Subscription};
 use ringlog_kafka::messages::*;
 use ringlog_kafka::stored::{StoredGroup, StoredMember};
 
-use super::budget::{MEMBERS_MAX, NAME_BYTES_MAX, btree_bytes};
+use super::budget::{MEMBERS_MAX, NAME_BYTES_MAX};
 use super::round::{MonotonicMs, Round};
 use crate::format::random;
-use crate::shard::groups_mailbox::{allocated, string_bytes};
+use crate::shard::groups_mailbox::string_bytes;
 use crate::shard::kafka::Caller;
 use crate::types::WallMs;
 use member::Member;
+use roster::ClassicRoster;
 
 pub(super) use member::join_refused;
 
@@ -83,9 +85,7 @@ pub(super) struct Members {
     protocol_type: String,
     protocol: String,
     leader: String,
-    members: BTreeMap<String, Member>,
-    /// Member ids that were issued but have not joined yet, with their expiry times.
-    pending_ids: BTreeMap<String, MonotonicMs>,
+    members: ClassicRoster,
 }
 
 impl Members {
@@ -108,7 +108,7 @@ impl Members {
     /// Empties a loaded group. Its members must rejoin.
     pub fn expel_all(&mut self, wall: WallMs) {
         (self.state, self.since_wall) = (State::Empty, wall);
-        self.members.clear();
+        self.members.remove_where(|_| true);
     }
 
     fn enter(&mut self, state: State, round: &Round<'_>) {
@@ -118,18 +118,19 @@ impl Members {
     pub fn from_stored(group: &Rc<str>, stored: StoredGroup) -> Members {
         let mut protocol = stored.protocol.unwrap_or_default();
         protocol.truncate(protocol.floor_char_boundary(NAME_BYTES_MAX));
-        let member = |mut stored: StoredMember| {
+        let mut members = ClassicRoster::default();
+        for mut stored in stored.members {
             let metadata = std::mem::take(&mut stored.subscription);
             let protocols = vec![JoinGroupRequestProtocol { name: protocol.clone(), metadata }];
-            (stored.member_id.clone(), Member { stored, protocols, ..Member::default() })
-        };
+            members.insert(Member { stored, protocols, ..Member::default() });
+        }
         Members {
-            state: if stored.members.is_empty() { State::Empty } else { State::Stable },
+            state: if members.is_empty() { State::Empty } else { State::Stable },
             since_wall: stored.current_state_timestamp,
             generation: stored.generation,
             protocol_type: stored.protocol_type,
             leader: stored.leader.unwrap_or_default(),
-            members: stored.members.into_iter().map(member).collect(),
+            members,
             protocol,
             ..Members::new(group)
         }
@@ -137,7 +138,7 @@ impl Members {
 
     /// Gives each member a full session timeout to reconnect after a restart.
     pub fn resume(&mut self, now: MonotonicMs) {
-        self.members.values_mut().for_each(|member| member.last_heartbeat = now);
+        self.members.update_all(|member| member.last_heartbeat = now);
     }
 
     /// Handles JoinGroup. On an error, the caller sends the response.
@@ -158,11 +159,11 @@ impl Members {
             // The client rejoins with this id, so that its retries cannot add a second member.
             if instance.is_none() && caller.head.version >= 4 {
                 round.respond(*caller, join_refused(Code::MEMBER_ID_REQUIRED, &id));
-                self.pending_ids.insert(id, round.now + i64::from(request.session_timeout_ms));
+                self.members.add_pending(id, round.now + i64::from(request.session_timeout_ms));
                 return Ok(());
             }
         }
-        self.pending_ids.remove(&id);
+        self.members.remove_pending(&id);
         if joining.delay_ms > 0 && (self.state == State::Empty || self.delayed_until.is_some()) {
             self.delayed_until = Some(round.now + joining.delay_ms);
         }
@@ -185,21 +186,25 @@ impl Members {
         if request.protocols.len() > PROTOCOLS_MAX || names.any(|one| one.len() > NAME_BYTES_MAX) {
             return Err(Code::INVALID_REQUEST);
         }
-        let is_pending = self.pending_ids.contains_key(id);
+        let is_pending = self.members.is_pending(id);
         let known = if id.is_empty() || is_pending {
-            instance.and_then(|instance| self.by_instance(instance))
+            instance.and_then(|instance| self.members.by_instance(instance))
         } else {
             Some(self.identify(id, instance).map(|()| id)?)
         };
-        let others = || self.members.iter().filter(|(id, _)| Some(*id) != known);
-        let is_shared = |name| others().all(|(_, other)| other.metadata(name).is_some());
+        let own = known.and_then(|id| self.members.get(id));
+        let others = self.members.len() - usize::from(own.is_some());
+        let is_shared = |name| {
+            let is_own = own.is_some_and(|member| member.metadata(name).is_some());
+            self.members.supporters(name) - usize::from(is_own) == others
+        };
         if request.protocol_type.is_empty()
-            || (others().next().is_some() && request.protocol_type != self.protocol_type)
+            || (others > 0 && request.protocol_type != self.protocol_type)
             || !request.protocols.iter().any(|one| is_shared(&one.name))
         {
             return Err(Code::INCONSISTENT_GROUP_PROTOCOL);
         }
-        let is_full = self.members.len() + self.pending_ids.len() >= MEMBERS_MAX;
+        let is_full = self.members.len() + self.members.pending_ids() >= MEMBERS_MAX;
         let fits = if known.is_some() { capacity.for_known } else { capacity.for_new };
         if !fits || (is_full && known.is_none() && !is_pending) {
             return Err(Code::GROUP_MAX_SIZE_REACHED);
@@ -234,7 +239,7 @@ impl Members {
         (member.protocols, member.last_heartbeat) = (request.protocols, round.now);
         let has_same_topics = topics_before.is_some_and(|before| before == self.topics_of(&member));
         self.protocol_type = request.protocol_type;
-        self.members.insert(id.clone(), member);
+        self.members.insert(member);
         let leads = known.as_ref() == Some(&self.leader);
         let old_leader = self.leader.clone();
         if leads {
@@ -258,7 +263,7 @@ impl Members {
                 round.respond(caller, self.joined(&id));
             }
             _ => {
-                self.members.entry(id).and_modify(|member| member.joining = Some(caller));
+                self.members.update(&id, |member| member.joining = Some(caller));
                 self.rebalance(round);
             }
         }
@@ -268,12 +273,10 @@ impl Members {
     fn rebalance(&mut self, round: &mut Round<'_>) {
         if self.state != State::PreparingRebalance {
             self.enter(State::PreparingRebalance, round);
-            for member in self.members.values_mut() {
-                member.refuse_sync(Code::REBALANCE_IN_PROGRESS, round);
-            }
+            self.members.update_all(|one| one.refuse_sync(Code::REBALANCE_IN_PROGRESS, round));
         }
-        let expects_more = !self.pending_ids.is_empty() || self.delayed_until.is_some();
-        if !expects_more && self.members.values().all(|one| one.joining.is_some()) {
+        let expects_more = self.members.pending_ids() > 0 || self.delayed_until.is_some();
+        if !expects_more && self.members.have_all_joined() {
             self.next_generation(round);
         }
     }
@@ -282,9 +285,10 @@ impl Members {
     /// their session expires.
     fn next_generation(&mut self, round: &mut Round<'_>) {
         self.members
-            .retain(|_, one| one.joining.is_some() || one.stored.group_instance_id.is_some());
+            .remove_where(|one| one.joining.is_none() && one.stored.group_instance_id.is_none());
         (self.since, self.delayed_until) = (round.now, None);
-        let joined = self.members.iter().filter_map(|(id, one)| Some((id.clone(), one.joining?)));
+        let joined =
+            self.members.values().filter_map(|it| Some((it.stored.member_id.clone(), it.joining?)));
         let joined: BTreeMap<String, Caller> = joined.collect();
         if joined.is_empty() && !self.members.is_empty() {
             return; // no member can lead, so the timeout restarts
@@ -299,11 +303,11 @@ impl Members {
             return self.store(round);
         }
         self.enter(State::CompletingRebalance, round);
-        for member in self.members.values_mut() {
+        self.members.update_all(|member| {
             member.owes_sync = member.joining.take().is_some();
             member.last_heartbeat =
                 if member.owes_sync { round.now } else { member.last_heartbeat };
-        }
+        });
         for (id, caller) in joined {
             round.respond(caller, self.joined(&id));
         }
@@ -312,7 +316,7 @@ impl Members {
     /// Selects the protocol that most members prefer among those that all support.
     fn vote(&self) -> String {
         let offered = self.members.values().take(1).flat_map(|first| &first.protocols);
-        let is_shared = |name: &&String| self.members.values().all(|m| m.metadata(name).is_some());
+        let is_shared = |name: &&String| self.members.supporters(name) == self.members.len();
         let shared: Vec<&String> = offered.map(|one| &one.name).filter(is_shared).collect();
         let votes = |name: &&&String| {
             let choices = self.members.values().filter_map(|member| {
@@ -355,19 +359,21 @@ impl Members {
         {
             return Err(Code::INCONSISTENT_GROUP_PROTOCOL);
         }
-        let member = self.members.get_mut(id).expect("its heartbeat was taken");
-        member.refuse_sync(Code::REBALANCE_IN_PROGRESS, round);
-        (member.syncing, member.owes_sync) = (Some(caller), false);
-        if self.state == State::CompletingRebalance && *id == self.leader {
-            self.members.values_mut().for_each(|member| member.stored.assignment = Vec::new());
+        self.members.update(id, |member| {
+            member.refuse_sync(Code::REBALANCE_IN_PROGRESS, round);
+            (member.syncing, member.owes_sync) = (Some(caller), false);
+        });
+        let has_assignments = self.state == State::CompletingRebalance && *id == self.leader;
+        if has_assignments {
+            self.members.update_all(|member| member.stored.assignment = Vec::new());
             for SyncGroupRequestAssignment { member_id, assignment } in request.assignments {
-                self.members.entry(member_id).and_modify(|one| one.stored.assignment = assignment);
+                self.members.update(&member_id, |member| member.stored.assignment = assignment);
             }
             self.enter(State::Stable, round);
             self.store(round);
         }
-        for member in self.members.values_mut().filter(|_| self.state == State::Stable) {
-            let Some(caller) = member.syncing.take() else { continue };
+        let respond = |member: &mut Member| {
+            let Some(caller) = member.syncing.take() else { return };
             member.last_heartbeat = round.now;
             let response = SyncGroupResponse {
                 protocol_type: Some(self.protocol_type.clone()),
@@ -376,6 +382,11 @@ impl Members {
                 ..Default::default()
             };
             round.respond(caller, response);
+        };
+        if has_assignments {
+            self.members.update_all(respond);
+        } else if self.state == State::Stable {
+            self.members.update(id, respond);
         }
         Ok(())
     }
@@ -402,7 +413,7 @@ impl Members {
         refused_in: State,
     ) -> Result<(), Code> {
         self.check_claim(claim)?;
-        self.members.get_mut(claim.member).expect("it was identified").last_heartbeat = now;
+        self.members.update(claim.member, |member| member.last_heartbeat = now);
         if self.state == refused_in { Err(Code::REBALANCE_IN_PROGRESS) } else { Ok(()) }
     }
 
@@ -412,16 +423,11 @@ impl Members {
     }
 
     fn identify(&self, id: &str, instance: Option<&str>) -> Result<(), Code> {
-        match instance.map(|instance| self.by_instance(instance)) {
+        match instance.map(|instance| self.members.by_instance(instance)) {
             Some(Some(holder)) if holder != id => Err(Code::FENCED_INSTANCE_ID),
-            Some(Some(_)) | None if self.members.contains_key(id) => Ok(()),
+            Some(Some(_)) | None if self.members.get(id).is_some() => Ok(()),
             _ => Err(Code::UNKNOWN_MEMBER_ID),
         }
-    }
-
-    fn by_instance(&self, instance: &str) -> Option<&String> {
-        let has_it = |one: &&Member| one.stored.group_instance_id.as_deref() == Some(instance);
-        self.members.values().find(has_it).map(|member| &member.stored.member_id)
     }
 
     /// An administrator may remove a static member by instance id alone.
@@ -431,53 +437,49 @@ impl Members {
         instance: Option<&str>,
         round: &mut Round<'_>,
     ) -> Result<(), Code> {
-        let holder = instance.filter(|_| id.is_empty()).and_then(|one| self.by_instance(one));
+        let holder = instance.filter(|_| id.is_empty()).and_then(|it| self.members.by_instance(it));
         let id = holder.map_or(id, String::as_str).to_owned();
-        if self.pending_ids.remove(&id).is_none() {
+        if !self.members.remove_pending(&id) {
             self.identify(&id, instance)?;
         }
-        self.remove(|member| member.stored.member_id == id, round);
+        let removed = Vec::from_iter(self.members.remove(&id));
+        self.on_removed(removed, round);
         Ok(())
     }
 
-    /// Removes members and starts a rebalance, or advances the running one.
-    fn remove(&mut self, is_out: impl Fn(&Member) -> bool, round: &mut Round<'_>) {
-        let before = self.members.len();
-        for (_, mut member) in self.members.extract_if(.., |_, member| is_out(member)) {
-            member.refuse_waiting(Code::UNKNOWN_MEMBER_ID, round);
-        }
-        if self.members.len() < before || self.state == State::PreparingRebalance {
+    /// Starts a rebalance for members that were removed, or advances the running one.
+    fn on_removed(&mut self, mut removed: Vec<Member>, round: &mut Round<'_>) {
+        removed.iter_mut().for_each(|one| one.refuse_waiting(Code::UNKNOWN_MEMBER_ID, round));
+        if !removed.is_empty() || self.state == State::PreparingRebalance {
             self.rebalance(round);
         }
     }
 
     /// The deadline of the join or sync phase.
     fn step_ends_at(&self) -> Option<MonotonicMs> {
-        let owed = self.members.values().any(|member| member.owes_sync);
-        let timeout = |member: &Member| match member.stored.rebalance_timeout {
-            ..=0 => member.stored.session_timeout,
-            timeout => timeout,
-        };
-        let longest = || self.members.values().map(timeout).max().unwrap_or(0).max(1);
-        (owed || self.state == State::PreparingRebalance).then(|| self.since + i64::from(longest()))
+        let is_running = self.members.is_sync_owed() || self.state == State::PreparingRebalance;
+        let longest = self.members.longest_rebalance_timeout().unwrap_or(0).max(1);
+        is_running.then(|| self.since + i64::from(longest))
     }
 
     pub fn next_deadline(&self) -> Option<MonotonicMs> {
-        let sessions = self.members.values().filter_map(Member::expires_at);
-        let waits = self.pending_ids.values().copied().chain(self.delayed_until);
-        sessions.chain(waits).chain(self.step_ends_at()).min()
+        let deadlines = [self.members.expires_from(), self.delayed_until, self.step_ends_at()];
+        deadlines.into_iter().flatten().min()
     }
 
     /// Handles expired sessions and rebalance timeouts.
     pub fn expire(&mut self, round: &mut Round<'_>) {
         let now = round.now;
-        self.pending_ids.retain(|_, until| *until > now);
         self.delayed_until.take_if(|until| *until <= now);
-        self.remove(|member| member.expires_at().is_some_and(|at| at <= now), round);
+        let expired = self.members.expire(now);
+        self.on_removed(expired, round);
         match self.state {
             _ if self.step_ends_at().is_none_or(|at| at > now) => {}
             State::PreparingRebalance => self.next_generation(round),
-            _ => self.remove(|member| member.owes_sync, round),
+            _ => {
+                let late = self.members.remove_where(|member| member.owes_sync);
+                self.on_removed(late, round);
+            }
         }
     }
 
@@ -565,7 +567,7 @@ impl Members {
 
     /// Returns true if no member has ever joined or is about to.
     pub fn is_unused(&self) -> bool {
-        self.protocol_type.is_empty() && self.pending_ids.is_empty()
+        self.protocol_type.is_empty() && self.members.pending_ids() == 0
     }
 
     pub fn waiting(&self) -> impl Iterator<Item = Caller> {
@@ -575,23 +577,14 @@ impl Members {
     /// The heap size of the members and the group's strings.
     pub fn bytes(&self) -> usize {
         let texts = [&self.protocol_type, &self.protocol, &self.leader].into_iter();
-        let texts: usize = texts.chain(self.pending_ids.keys()).map(string_bytes).sum();
-        let maps = btree_bytes(self.members.len(), size_of::<(String, Member)>())
-            + btree_bytes(self.pending_ids.len(), size_of::<(String, MonotonicMs)>());
-        texts + maps + self.members.values().map(Member::bytes).sum::<usize>()
+        texts.map(string_bytes).sum::<usize>() + self.members.bytes()
     }
 
     pub fn assignments_bytes(&self) -> usize {
-        self.members.values().map(|member| allocated(member.stored.assignment.capacity())).sum()
+        self.members.assignment_bytes()
     }
 
-    /// An emptied `BTreeMap` keeps its last node, which `bytes` does not count.
     pub fn release_empty_maps(&mut self) {
-        if self.members.is_empty() {
-            self.members = BTreeMap::new();
-        }
-        if self.pending_ids.is_empty() {
-            self.pending_ids = BTreeMap::new();
-        }
+        self.members.release_empty_maps();
     }
 }

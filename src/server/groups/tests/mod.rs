@@ -4,6 +4,7 @@
 mod consumers;
 #[path = "../../../../tests/allocations/counting.rs"]
 mod counting;
+mod large_group;
 mod transactions;
 
 use std::cell::{Cell, RefCell};
@@ -136,6 +137,15 @@ impl Fixture {
     }
 
     fn frame<R: ApiRequest>(&mut self, head: RequestHead, request: R) -> Result<Vec<u8>, String> {
+        self.frames(head, request).remove(0)
+    }
+
+    /// Returns all responses that a request causes, its own or those of other members.
+    fn frames<R: ApiRequest>(
+        &mut self,
+        head: RequestHead,
+        request: R,
+    ) -> Vec<Result<Vec<u8>, String>> {
         let caller = Caller { shard: ShardId(0), waiter: Waiter(0), head };
         let (request, client_id, peer) = (request.into(), String::new(), String::new());
         let (mailbox, inbox) = GroupsMailbox::new(MIB);
@@ -144,7 +154,8 @@ impl Fixture {
         let mut round = Round::new(self.clocks.get(), &mut self.store);
         let Some(AnyQueuedCall::Plain(queued)) = inbox.try_recv() else { unreachable!() };
         self.groups.take(queued, &self.log.catalogue, &mut round);
-        round.finish().replies.remove(0).result.map_err(|error| error.why)
+        let replies = round.finish().replies.into_iter();
+        replies.map(|reply| reply.result.map_err(|error| error.why)).collect()
     }
 
     /// Advances both clocks.
