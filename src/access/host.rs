@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 /// The client addresses that a binding covers.
-#[derive(Copy, Clone, Debug)]
+#[derive(Copy, Clone, Debug, PartialEq)]
 pub(super) enum HostPattern {
     Any,
     /// The addresses of one family that differ from `address` only in their last `free_bits`.

@@ -25,6 +25,8 @@ struct Patterns {
     literal: HashMap<String, Vec<Entry>>,
     prefixed: HashMap<String, Vec<Entry>>,
     prefix_lengths: BTreeSet<usize>,
+    /// The distinct hosts of all entries.
+    hosts: Vec<HostPattern>,
 }
 
 impl Patterns {
@@ -47,6 +49,9 @@ impl AclIndex {
         let AclBinding { resource, principal, permission, .. } = binding;
         let patterns = self.0.entry(resource.kind).or_default();
         let patterns = patterns.entry(principal.clone()).or_default();
+        if !patterns.hosts.contains(&host) {
+            patterns.hosts.push(host);
+        }
         let entries = match resource.pattern {
             PatternType::Literal if resource.name == WILDCARD => &mut patterns.wildcard,
             PatternType::Literal => patterns.literal.entry(resource.name.clone()).or_default(),
@@ -76,6 +81,13 @@ pub(super) struct ClientBindings<'a> {
 }
 
 impl ClientBindings<'_> {
+    /// Says of each host in the bindings whether it covers the client. Clients of one principal
+    /// that agree in this have the same rights.
+    pub(super) fn covering_hosts(&self) -> Vec<bool> {
+        let hosts = self.patterns.iter().flatten().flat_map(|patterns| &patterns.hosts);
+        hosts.map(|host| host.covers(self.host)).collect()
+    }
+
     /// The bits of the operations that some binding allows and none denies.
     pub(super) fn on(&self, name: &str, pattern: PatternType) -> i32 {
         let (mut allowed, mut denied) = (0, 0);

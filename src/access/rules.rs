@@ -102,6 +102,11 @@ impl AccessRules {
         self.index.of_client(who, host, ResourceType::Topic).on_any(operation)
     }
 
+    /// A value that is equal for two hosts from which a principal has the same rights on topics.
+    pub(crate) fn host_class(&self, who: &Principal, host: IpAddr) -> Vec<bool> {
+        self.index.of_client(who, host, ResourceType::Topic).covering_hosts()
+    }
+
     /// The value of Kafka's `authorized_operations` fields.
     pub(crate) fn authorized_operations(
         &self,

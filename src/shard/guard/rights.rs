@@ -37,6 +37,13 @@ pub(crate) enum Rights {
     Limited(Arc<Grantee>),
 }
 
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct RightsClass<'a> {
+    is_unrestricted: bool,
+    /// The generation of the rules, the principal, and the class of its host.
+    grantee: Option<(u64, &'a str, Vec<bool>)>,
+}
+
 /// A client under one generation of the rules.
 #[derive(Debug)]
 pub(crate) struct Grantee {
@@ -111,6 +118,16 @@ impl Rights {
             }
             _ => std::mem::discriminant(self) == std::mem::discriminant(other),
         }
+    }
+
+    /// Clients of one class have the same rights on all topics.
+    pub fn topic_class(&self) -> RightsClass<'_> {
+        let Rights::Limited(one) = self else {
+            return RightsClass { is_unrestricted: self.is_unrestricted(), grantee: None };
+        };
+        let hosts = one.rules.host_class(&one.principal, one.host);
+        let grantee = Some((one.rules.generation(), one.principal.as_str(), hosts));
+        RightsClass { is_unrestricted: false, grantee }
     }
 
     pub fn heap_bytes(&self) -> usize {

@@ -78,22 +78,23 @@ impl<'a> Resolver<'a> {
     ) -> Result<BTreeMap<TopicList, Vec<usize>>, TooLarge> {
         let mut alike: BTreeMap<_, Vec<usize>> = BTreeMap::new();
         for (at, member) in members.iter().enumerate() {
-            let has_own_matches =
-                member.pattern().is_some() && !matches!(member.rights, Some(Rights::All));
+            // The matches depend on the rights, and those of a loaded member on its own target.
+            let rights = member.rights.as_ref().map(Rights::topic_class).ok_or(at);
+            let view = member.pattern().map(|_| rights);
             let names = &member.stored.subscribed_topic_names;
-            alike
-                .entry((member.pattern(), names, has_own_matches.then_some(at)))
-                .or_default()
-                .push(at);
+            alike.entry((member.pattern(), names, view)).or_default().push(at);
         }
         let mut subscribers: BTreeMap<_, Vec<usize>> = BTreeMap::new();
         let (mut last_pattern, mut matches) = (None, Vec::new());
         for ((pattern, names, _), positions) in alike {
             if std::mem::replace(&mut last_pattern, pattern) != pattern {
                 matches = self.patterns.matches(pattern.unwrap_or_default());
+                matches.sort_unstable_by_key(|topic| topic.id);
             }
-            self.steps += names.len() + matches.len();
-            let list = self.topics_of(members[positions[0]], &matches);
+            let member = members[positions[0]];
+            let list = self.topics_of(member, &matches);
+            self.steps +=
+                names.len() + member.rights.as_ref().map_or(list.len(), |_| matches.len());
             if !subscribers.contains_key(&list) {
                 self.charge(2 * size_of_val(&list[..]))?;
             }
@@ -102,13 +103,20 @@ impl<'a> Resolver<'a> {
         Ok(subscribers)
     }
 
-    /// Until a loaded member is heard, its target stands in for its rights.
+    /// Until a loaded member is heard, its target stands in for its rights. `matches` are sorted by
+    /// id.
     fn topics_of(&self, member: &Member, matches: &[&TopicEntry]) -> TopicList {
-        let targeted: Vec<_> = member.target_topics().collect();
-        let matches = matches.iter().copied().filter(|topic| match &member.rights {
-            Some(rights) => rights.allows(Describe, Resource::Topic(&topic.name)),
-            None => targeted.binary_search(&topic.id).is_ok(),
-        });
+        let matches: Vec<&TopicEntry> = match &member.rights {
+            Some(rights) => {
+                let is_allowed =
+                    |it: &&TopicEntry| rights.allows(Describe, Resource::Topic(&it.name));
+                matches.iter().copied().filter(is_allowed).collect()
+            }
+            None => {
+                let position = |id| matches.binary_search_by_key(&id, |topic| topic.id).ok();
+                member.target_topics().filter_map(position).map(|at| matches[at]).collect()
+            }
+        };
         let names = member.stored.subscribed_topic_names.iter();
         let named = names.filter_map(|name| self.catalogue.topic(name)).map(|topic| &**topic);
         let mut list: TopicList =
