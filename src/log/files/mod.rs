@@ -29,8 +29,8 @@ const RETIRED_POLL_US: u64 = 20_000;
 
 #[derive(Debug, Default)]
 pub(super) struct Files {
-    /// The number of segments with an open file.
-    open: usize,
+    /// The base offsets of the segments with an open file.
+    open: Vec<Offset>,
     /// Open files that no segment owns. Each is closed after its last reader.
     retired: Vec<SharedFile>,
     /// The LRU clock, which counts lookups.
@@ -42,12 +42,36 @@ pub(super) struct Files {
 
 impl Files {
     pub fn new(segments: &Segments) -> Files {
-        let open = segments.iter().filter(|segment| segment.open_file().is_some()).count();
-        Files { open, ..Files::default() }
+        let open = segments.iter().filter(|segment| segment.open_file().is_some());
+        Files { open: open.map(Segment::base).collect(), ..Files::default() }
     }
 
     pub fn open(&self) -> usize {
-        self.open
+        self.open.len()
+    }
+
+    /// The segments with an open file, and their numbers.
+    fn open_segments<'s>(&self, all: &'s Segments) -> impl Iterator<Item = (u32, &'s Segment)> {
+        let segments = self.open.iter().filter_map(|base| all.by_base(*base));
+        segments.filter(|(_, segment)| segment.open_file().is_some())
+    }
+
+    fn note_closed(&mut self, segment: &Segment) {
+        self.open.retain(|base| *base != segment.base());
+    }
+
+    fn detach_where(
+        &mut self,
+        segments: &mut Segments,
+        wake: &mut Wakeup,
+        is_wanted: impl Fn(&Segment) -> bool,
+    ) {
+        let find = |files: &Files, segments: &Segments| {
+            files.open_segments(segments).find(|(_, one)| is_wanted(one)).map(|(number, _)| number)
+        };
+        while let Some(number) = find(self, segments) {
+            self.detach(segments, number, wake);
+        }
     }
 
     pub fn retired(&self) -> usize {
@@ -66,7 +90,7 @@ impl Files {
         match segments.get_mut(number) {
             Some(segment) if segment.open_file().is_none() => {
                 segment.file_mut().set_stage(Stage::Open(file));
-                self.open += 1;
+                self.open.push(segment.base());
             }
             // Another lookup was faster, or the segment is gone.
             _ => drop(self.adopt_temporary(file.id(), wake)),
@@ -97,8 +121,10 @@ impl Files {
 
     /// Retires a segment's file. A later lookup or append reopens it.
     pub fn detach(&mut self, segments: &mut Segments, number: u32, wake: &mut Wakeup) {
-        if let Some(file) = segments.get_mut(number).and_then(|one| one.file_mut().take()) {
-            self.open -= 1;
+        if let Some(segment) = segments.get_mut(number)
+            && let Some(file) = segment.file_mut().take()
+        {
+            self.note_closed(segment);
             self.retire(file, wake);
         }
     }
@@ -112,7 +138,7 @@ impl Files {
         wake: &mut Wakeup,
     ) {
         let keep = config.sealed_files_max;
-        if self.open > keep {
+        if self.open() > keep {
             self.close_least_used(segments, keep, Some(spared), wake);
         }
     }
@@ -126,10 +152,9 @@ impl Files {
         wake: &mut Wakeup,
     ) {
         let mut open: Vec<(u64, u32)> = Vec::new();
-        for number in segments.numbers() {
-            let segment = segments.get(number).expect("numbers are of segments");
+        for (number, segment) in self.open_segments(segments) {
             let may_close = segment.phase() == Phase::Sealed && segment.file().is_name_durable();
-            if may_close && Some(number) != spared && segment.open_file().is_some() {
+            if may_close && Some(number) != spared {
                 open.push((segment.file().last_use(), number));
             }
         }
@@ -142,23 +167,14 @@ impl Files {
 
     /// Closes the files of all segments whose directory entries are durable.
     pub fn close_all_durable(&mut self, segments: &mut Segments, wake: &mut Wakeup) {
-        for number in segments.numbers() {
-            if segments.get(number).is_some_and(|segment| segment.file().is_name_durable()) {
-                self.detach(segments, number, wake);
-            }
-        }
+        self.detach_where(segments, wake, |segment| segment.file().is_name_durable());
     }
 
     /// Closes the files of sealed segments that were opened without `O_DIRECT`.
     pub fn close_buffered(&mut self, segments: &mut Segments, wake: &mut Wakeup) {
-        let is_buffered = |one: &Segment| {
+        self.detach_where(segments, wake, |one| {
             one.phase() == Phase::Sealed && one.file().is_name_durable() && !one.file().is_direct()
-        };
-        for number in segments.numbers() {
-            if segments.get(number).is_some_and(is_buffered) {
-                self.detach(segments, number, wake);
-            }
-        }
+        });
     }
 
     /// Retires the files of segments that compaction has replaced. Those of the `many` new ones
@@ -173,14 +189,14 @@ impl Files {
     ) {
         for mut segment in old {
             if let Some(file) = segment.file_mut().take() {
-                self.open -= 1;
+                self.note_closed(&segment);
                 self.retire(file, wake);
             }
         }
         for number in (from..).take(many) {
             if let Some(segment) = segments.get_mut(number) {
                 segment.file_mut().set_name_durable(false);
-                self.open += 1;
+                self.open.push(segment.base());
             }
         }
     }
@@ -191,6 +207,7 @@ impl Files {
             segment.file_mut().set_name_durable(true);
             segment.note_final_names();
         }
+        segments.recount();
     }
 
     /// Closes the retired files that have no readers left.
@@ -218,7 +235,7 @@ impl Files {
             if let Some(file) = segment.open_file().filter(|_| is_flushed) {
                 out.push(Task::Close, Op::Close { file });
                 segment.file_mut().set_stage(Stage::Closed);
-                self.open -= 1;
+                self.note_closed(segment);
             }
         }
         for held in self.retired.drain(..) {
@@ -230,7 +247,7 @@ impl Files {
     pub fn roll_back(&mut self, segment: &Segment, dir: &Path, steps: &mut VecDeque<Op>) {
         if let Some(file) = segment.open_file() {
             // The file is about to be unlinked, so no write-back error matters.
-            self.open -= 1;
+            self.note_closed(segment);
             steps.push_back(Op::Close { file });
         }
         // Unlink even if the creation failed, so that no stray file remains.

@@ -14,8 +14,8 @@ use crate::types::Offset;
 /// Keeps the damage list on disk up to date while the log is open.
 #[derive(Debug)]
 pub(in crate::log) struct DamageList {
-    /// Some segment has known damage.
-    has_damage: bool,
+    /// The base offsets of the segments with known damage, in order.
+    segments: Vec<Offset>,
     /// The file lacks damage that the segments know of.
     is_outdated: bool,
     file: Option<FileReplacement>,
@@ -25,13 +25,17 @@ pub(in crate::log) struct DamageList {
 
 impl DamageList {
     pub fn new(segments: &Segments) -> DamageList {
-        let has_damage =
-            segments.iter().any(|segment| segment.damage().first_offsets().count() > 0);
-        DamageList { has_damage, is_outdated: false, file: None, early_eof: None }
+        let damaged = segments.iter().filter(|one| one.damage().first_offsets().count() > 0);
+        let segments = damaged.map(|segment| segment.base()).collect();
+        DamageList { segments, is_outdated: false, file: None, early_eof: None }
     }
 
     pub fn is_empty(&self) -> bool {
-        !self.has_damage
+        self.segments.is_empty()
+    }
+
+    pub fn segments(&self) -> &[Offset] {
+        &self.segments
     }
 
     pub fn take_early_eof(&mut self) -> Option<(u32, u64)> {
@@ -104,7 +108,10 @@ impl LogRef<'_> {
             "damage found while reading: these offsets are lost, all others are served"
         );
         let list = &mut self.lookup.damage;
-        (list.has_damage, list.is_outdated) = (true, true);
+        if let Err(at) = list.segments.binary_search(&base) {
+            list.segments.insert(at, base);
+        }
+        list.is_outdated = true;
         self.wake.soon();
     }
 }

@@ -86,6 +86,11 @@ impl Lookup {
         self.has_readers
     }
 
+    /// The base offsets of the segments in which damage was found, in order. Some may be deleted.
+    pub fn damaged(&self) -> &[Offset] {
+        self.damage.segments()
+    }
+
     pub fn has_damage(&self) -> bool {
         !self.damage.is_empty()
     }

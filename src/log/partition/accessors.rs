@@ -92,7 +92,8 @@ impl Partition {
         if !self.lookup.has_damage() {
             return (0, Offset::ZERO);
         }
-        let mut ranges = self.segments.iter().flat_map(|segment| segment.damage().first_offsets());
+        let damaged = self.lookup.damaged().iter().filter_map(|base| self.segments.by_base(*base));
+        let mut ranges = damaged.flat_map(|(_, segment)| segment.damage().first_offsets());
         let first = ranges.next();
         (first.map_or(0, |_| 1 + ranges.count() as u64), first.unwrap_or(Offset::ZERO))
     }
@@ -144,7 +145,7 @@ impl Partition {
 
     /// The size of all `.log` files, including staged bytes.
     pub fn size_bytes(&self) -> u64 {
-        self.segments.iter().map(|segment| segment.progress().staged().pos).sum()
+        self.segments.size_bytes()
     }
 
     /// The memory used by indexes, including the active segment's and its aborted transactions.

@@ -47,7 +47,7 @@ impl Partition {
         match self.common.closing {
             CloseState::Open | CloseState::Closed { .. } => {}
             CloseState::Flushing => {
-                let is_sealed = self.segments.iter().all(|one| one.phase() == Phase::Sealed);
+                let is_sealed = self.segments.live().all(|one| one.phase() == Phase::Sealed);
                 let is_stuck = !self.health.is_writable() || self.seal.has_failed();
                 if is_sealed || is_stuck {
                     self.close_files(is_sealed && !self.health.is_poisoned(), now, out);

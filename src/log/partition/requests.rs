@@ -130,7 +130,7 @@ impl Partition {
             && self.health.allows_io()
             && !self.health.is_poisoned()
             && self.segments.live().all(|segment| segment.space().is_idle())
-            && self.segments.iter().all(|segment| segment.progress().is_flushed());
+            && self.segments.live().all(|segment| segment.progress().is_flushed());
         if is_idle {
             self.files.close_all_durable(&mut self.segments, &mut self.common.wake);
         }

@@ -1,12 +1,13 @@
 //! The ordered list of a log's segments, which all parts share.
 //!
 //! Each segment has a number, by which operations in flight refer to it. The *live* segments are
-//! the unsealed ones and the last one.
+//! the unsealed ones and the last one. The others may be thousands, so no request walks them: the
+//! list keeps their sums.
 
 pub(super) mod index;
 pub(super) mod segment;
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::Path;
 
@@ -32,6 +33,11 @@ pub(super) struct Segments {
     rolls: u64,
     /// Incremented whenever compaction renumbers the sealed segments.
     generation: u32,
+    /// The size of the segments before the live ones.
+    sealed_bytes: u64,
+    /// The index memory of those that have any, by number, and its sum.
+    cached: BTreeMap<u32, usize>,
+    cached_bytes: usize,
 }
 
 impl Segments {
@@ -46,8 +52,16 @@ impl Segments {
             segment
         };
         let list = found.into_iter().map(segment).collect();
-        let mut segments =
-            Segments { list, first: FIRST_NUMBER, live: FIRST_NUMBER, rolls: 0, generation: 0 };
+        let mut segments = Segments {
+            list,
+            first: FIRST_NUMBER,
+            live: FIRST_NUMBER,
+            rolls: 0,
+            generation: 0,
+            sealed_bytes: 0,
+            cached: BTreeMap::new(),
+            cached_bytes: 0,
+        };
         segments.pass_sealed();
         segments
     }
@@ -127,6 +141,30 @@ impl Segments {
             && self.get(self.live).is_some_and(|segment| segment.phase() == Phase::Sealed)
         {
             self.live += 1;
+            self.sealed_bytes += self.size_of(self.live - 1);
+            self.recount_index(self.live - 1);
+        }
+    }
+
+    fn size_of(&self, number: u32) -> u64 {
+        self.get(number).map_or(0, |segment| segment.progress().staged().pos)
+    }
+
+    fn recount_index(&mut self, number: u32) {
+        let bytes = self.get(number).filter(|_| number < self.live).map_or(0, Segment::index_bytes);
+        let before = match bytes {
+            0 => self.cached.remove(&number),
+            _ => self.cached.insert(number, bytes),
+        };
+        self.cached_bytes = self.cached_bytes + bytes - before.unwrap_or(0);
+    }
+
+    /// Computes the sums again, after many sealed segments have changed.
+    pub fn recount(&mut self) {
+        (self.sealed_bytes, self.cached, self.cached_bytes) = Default::default();
+        for number in self.first..self.live {
+            self.sealed_bytes += self.size_of(number);
+            self.recount_index(number);
         }
     }
 
@@ -139,7 +177,10 @@ impl Segments {
         }
         assert!(self.list.len() > 1, "a log keeps at least one segment");
         let segment = self.list.pop_back().expect("checked above");
-        self.live = self.live.min(self.active_number());
+        if self.live > self.active_number() {
+            self.live = self.active_number();
+            self.recount();
+        }
         Some(segment)
     }
 
@@ -148,7 +189,8 @@ impl Segments {
         let segment = self.list.pop_front().expect("checked above");
         assert_eq!(segment.phase(), Phase::Sealed, "only sealed segments are removed");
         self.first += 1;
-        self.live = self.live.max(self.first);
+        self.sealed_bytes -= segment.progress().staged().pos;
+        self.recount_index(self.first - 1);
         segment
     }
 
@@ -187,6 +229,7 @@ impl Segments {
         }
         self.list.extend(later);
         self.generation = self.generation.wrapping_add(1);
+        self.recount();
         old.into()
     }
 
@@ -207,13 +250,13 @@ impl Segments {
     }
 
     pub fn live(&self) -> impl Iterator<Item = &Segment> {
-        self.list.iter().skip((self.live - self.first) as usize)
+        self.list.range((self.live - self.first) as usize..)
     }
 
     pub fn live_mut(&mut self) -> impl Iterator<Item = (u32, &mut Segment)> {
         let live = self.live;
         let skip = (live - self.first) as usize;
-        self.list.iter_mut().skip(skip).enumerate().map(move |(i, s)| (live + i as u32, s))
+        self.list.range_mut(skip..).enumerate().map(move |(i, s)| (live + i as u32, s))
     }
 
     /// Finds a segment by the id in an operation's tag. It stays live until the completion.
@@ -239,25 +282,41 @@ impl Segments {
         self.get(number + 1).map(Segment::base)
     }
 
-    /// Evicts sealed indexes, oldest first, down to `bytes_max`. That of `spared` stays.
+    /// Evicts sealed indexes, oldest first, down to `bytes_max`. That of `spared` stays. Call this
+    /// for each segment whose index was just loaded or replaced.
     pub fn trim_indexes(&mut self, bytes_max: usize, spared: u32) {
-        let first = self.first;
-        let mut held: usize = self.list.iter().map(sealed_index_bytes).sum();
-        for (i, segment) in self.list.iter_mut().enumerate() {
-            if held <= bytes_max {
-                break;
-            }
+        self.recount_index(spared);
+        let mut held = self.cached_bytes + self.live().map(sealed_index_bytes).sum::<usize>();
+        let mut from = self.first;
+        while held > bytes_max {
+            let cached = self.cached.range(from..).next();
+            let number = cached.map_or(from.max(self.live), |(number, _)| *number);
+            let Some(segment) = self.get_mut(number) else { return };
             let bytes = sealed_index_bytes(segment);
-            if bytes > 0 && first + i as u32 != spared {
+            if bytes > 0 && number != spared {
                 segment.drop_entries();
+                self.recount_index(number);
                 held -= bytes;
             }
+            from = number + 1;
         }
     }
 
     /// The size of all cached index entries.
     pub fn index_bytes(&self) -> usize {
-        self.list.iter().map(Segment::index_bytes).sum()
+        self.cached_bytes + self.live().map(Segment::index_bytes).sum::<usize>()
+    }
+
+    /// The size of all `.log` files, including staged bytes.
+    #[inline]
+    pub fn size_bytes(&self) -> u64 {
+        self.sealed_bytes + self.live().map(|segment| segment.progress().staged().pos).sum::<u64>()
+    }
+
+    /// The segment with this base offset, and its number.
+    pub fn by_base(&self, base: Offset) -> Option<(u32, &Segment)> {
+        let number = self.floor(base);
+        self.get(number).filter(|segment| segment.base() == base).map(|segment| (number, segment))
     }
 
     pub fn len(&self) -> usize {

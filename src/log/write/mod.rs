@@ -222,7 +222,7 @@ impl Writer {
     ) -> Result<(), Failure> {
         let Op::Read { pos, into, .. } = op else { unreachable!("a block is read") };
         self.is_reading_block = false;
-        let segment = segments.numbers().find(|number| Task::is(id, *number));
+        let segment = segments.numbers().rfind(|number| Task::is(id, *number));
         let (Some(segment), Some(blocks)) = (segment, &mut self.blocks) else { return Ok(()) };
         match result {
             Ok(_) if blocks.fill_gap(segment, into.bytes()) => Ok(()),
