@@ -31,6 +31,9 @@ pub(crate) const ENTRY_HEAD_BYTES: usize = 48;
 /// The size limit of a journal file, so that a reader may load one whole.
 pub(crate) const FILE_BYTES_MAX: usize = 16 << 20;
 
+/// No shard writes a longer commit.
+pub(crate) const COMMIT_BYTES_MAX: usize = 4 << 20;
+
 const MAGIC: [u8; 8] = *b"ringlogJ";
 const VERSION: u32 = 1;
 const HEADER_BYTES: usize = 24;

@@ -12,14 +12,15 @@ use ringlog::types::{AckLevel, Micros};
 
 use super::server::{JOURNAL_DIR, Server, tiny_journal};
 use crate::support::log_capture::warnings;
-use crate::support::simulated::{Options, on_ext4};
+use crate::support::simulated::{Options, files, on_ext4};
 
 const LOG: &str = "/data/t-0/00000000000000000000.log";
 const PARTITIONS: usize = 3;
 
 fn journal() -> JournalConfig {
     JournalConfig {
-        file_bytes: 64 << 10,
+        // The first files have 64 KiB.
+        file_bytes: 1 << 20,
         checkpoint_interval: Micros::from_ms(100_000),
         ..tiny_journal(0)
     }
@@ -74,6 +75,24 @@ fn a_clean_stop_leaves_only_files_that_a_broker_opens() {
     assert!(names.contains(&".kafka_cleanshutdown".to_owned()), "{names:?}");
     assert!(!names.contains(&"ringlog-journal".to_owned()), "{names:?}");
     assert_eq!(ids(&mut start(&world), 0), Some(vec![0, 1, 2, 3]));
+}
+
+#[test]
+fn the_journals_files_grow_with_the_traffic() {
+    const LARGEST: usize = 1 << 20;
+    let (world, checkpoint_interval) = (World::new(1), Micros::from_ms(2000));
+    let config = JournalConfig { file_bytes: LARGEST as u64, checkpoint_interval, ..journal() };
+    let mut server = load(Server::start(&world, 1, config).unwrap(), &world);
+    let largest = || files(&world, JOURNAL_DIR.as_ref()).values().map(Vec::len).max().unwrap();
+    for id in 4..60 {
+        world.advance(Micros::from_ms(100));
+        assert_eq!(append(&mut server, id), PARTITIONS);
+    }
+    assert_eq!(largest(), LARGEST / 16);
+    (60..400).for_each(|id| assert_eq!(append(&mut server, id), PARTITIONS));
+    assert_eq!(largest(), LARGEST);
+    world.power_cut();
+    assert_eq!(ids(&mut start(&world), 0), Some((0..400).collect()));
 }
 
 #[test]

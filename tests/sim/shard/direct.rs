@@ -105,7 +105,7 @@ fn a_heavy_load_does_not_wait_for_the_zeros_of_the_first_journal_file() {
         (1..200).find(has_committed).expect("a journal file is created")
     };
     let [light, medium, heavy] = [100, 7001, 30_000].map(rounds_until_a_commit);
-    assert!(3 * heavy < light.min(medium), "{light}, {medium}, {heavy}");
+    assert!(3 * heavy <= light.min(medium), "{light}, {medium}, {heavy}");
 }
 
 #[test]

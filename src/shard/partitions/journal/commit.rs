@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use super::files::{JournalFiles, TRIES_MAX, whole};
 use super::{Slots, linked};
 use crate::format::journal::{BLOCK_BYTES, COMMIT_HEAD_BYTES, ENTRY_HEAD_BYTES};
-use crate::format::journal::{CommitEnd, EntryHead, seal_commit};
+use crate::format::journal::{COMMIT_BYTES_MAX, CommitEnd, EntryHead, seal_commit};
 use crate::io::buffers::{BufList, Pool, Window};
 use crate::io::{Completion, Errno, Op, WriteHow};
 use crate::policy::group_commit::GroupCommitDelay;
@@ -15,7 +15,7 @@ use crate::types::Micros;
 
 /// A commit has at most this many bytes, unless the pool has huge pages for more. Logs that do not
 /// fit wait for the next one.
-const COMMIT_BYTES_MAX: u64 = 1 << 20;
+const SMALL_PAGES_COMMIT_BYTES_MAX: u64 = 1 << 20;
 
 /// After a smaller commit, the next one waits a moment for the producers that it has acked. Larger
 /// ones gain more by overlapping with the shard's work on the next.
@@ -118,7 +118,9 @@ impl Committer {
         if self.delayed_until.is_some() {
             return Planned::Nothing;
         }
-        let bytes_max = pool.huge_bytes_max().map_or(COMMIT_BYTES_MAX, |bytes| bytes as u64);
+        let bytes_max =
+            pool.huge_bytes_max().map_or(SMALL_PAGES_COMMIT_BYTES_MAX, |bytes| bytes as u64);
+        let bytes_max = bytes_max.min(COMMIT_BYTES_MAX as u64);
         let Some(len) = self.choose(slots, files, bytes_max, now) else { return Planned::Full };
         if self.in_flight.is_empty() {
             return Planned::Nothing;

@@ -7,6 +7,9 @@
 //! A commit overwrites blocks that exist, so it changes no metadata. One operation is in flight at
 //! a time, and no append ever waits for it. Between large commits, `fallocate` replaces the zeros:
 //! they would take bandwidth that the commits need, to save each one a metadata update.
+//!
+//! The files grow with the traffic: the first are small, and a new one is sized to last for a fifth
+//! of the checkpoint interval. One that has become much too small is removed, and not reused.
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
@@ -22,6 +25,11 @@ use crate::types::Micros;
 const BLOCK: u64 = BLOCK_BYTES as u64;
 /// Zeros are written in steps of at least this size. A commit may queue behind one.
 const FILL_BYTES_MIN: u64 = 256 << 10;
+/// The smallest file is this part of the largest.
+const SMALLEST_PART: u64 = 16;
+/// A new file holds at least this many commits of the current size.
+const COMMITS_MIN: u64 = 16;
+const FILES_PER_CHECKPOINT: u64 = 5;
 /// After a creation has failed, the next one waits this long.
 const RETRY_AFTER: Micros = Micros(30_000_000);
 /// An operation that was interrupted or short is submitted at most this often.
@@ -31,6 +39,7 @@ pub(super) const TRIES_MAX: u8 = 16;
 struct File {
     id: FileId,
     path: PathBuf,
+    len: u64,
     salt: u64,
 }
 
@@ -56,18 +65,15 @@ enum Job {
     Create {
         path: PathBuf,
         id: Option<FileId>,
+        /// It is chosen at the first step of the zero-fill.
+        len: u64,
         filled: u64,
         salt: u64,
     },
     /// Gives a live file a new salt.
-    Retire {
-        generation: u64,
-        salt: u64,
-    },
+    Retire { generation: u64, salt: u64 },
     /// Unlinks a live file.
-    Remove {
-        generation: u64,
-    },
+    Remove { generation: u64 },
     /// Unlinks a file without commits. An error does no harm.
     Discard,
 }
@@ -80,6 +86,8 @@ pub(super) struct JournalFiles {
     has_guard: bool,
     free: VecDeque<File>,
     live: VecDeque<LiveFile>,
+    /// The size of the next file. It never shrinks.
+    wanted_bytes: u64,
     next_generation: u64,
     job: Option<Job>,
     steps: VecDeque<Op>,
@@ -102,7 +110,9 @@ pub(super) struct Demand {
 
 impl JournalFiles {
     pub fn new(data_dir: &Path, shard: u16, config: JournalConfig) -> JournalFiles {
+        let fits_entry = config.large_commit_bytes() + 2 * BLOCK;
         JournalFiles {
+            wanted_bytes: config.file_size(fits_entry.max(config.file_bytes / SMALLEST_PART)),
             config,
             dir: data_dir.join(DIR_NAME),
             shard,
@@ -126,6 +136,10 @@ impl JournalFiles {
 
     pub fn count(&self) -> usize {
         self.free.len() + self.live.len()
+    }
+
+    pub fn file_bytes(&self) -> u64 {
+        self.live.iter().map(|live| &live.file).chain(&self.free).map(|file| file.len).sum()
     }
 
     /// Bytes of the commits that a start would replay.
@@ -175,14 +189,19 @@ impl JournalFiles {
 
     /// Makes a file current that has `bytes` left, and returns how many it has.
     pub fn reserve(&mut self, bytes: u64, now: Micros) -> Option<u64> {
-        let left = |live: &LiveFile| self.config.file_bytes - live.pos;
-        let current = self.live.back().filter(|live| !live.is_closed);
-        if let Some(left) = current.map(left).filter(|left| *left >= bytes) {
-            return Some(left);
+        if let Some(current) = self.live.back().filter(|live| !live.is_closed) {
+            let left = current.file.len - current.pos;
+            if left >= bytes {
+                return Some(left);
+            }
+            let lasted_us = now.since(current.first_commit_at).0.max(1);
+            let to_last_us = self.config.checkpoint_interval.0 / FILES_PER_CHECKPOINT;
+            let bytes = current.file.len.saturating_mul(to_last_us) / lasted_us;
+            self.wanted_bytes = self.wanted_bytes.max(self.config.file_size(bytes));
         }
         self.close_current();
         let file = self.free.pop_front_if(|_| !self.is_draining)?;
-        let generation = self.next_generation;
+        let (generation, left) = (self.next_generation, file.len - BLOCK);
         self.next_generation += 1;
         let live = LiveFile {
             file,
@@ -193,7 +212,7 @@ impl JournalFiles {
             pins: 0,
         };
         self.live.push_back(live);
-        Some(self.config.file_bytes - BLOCK)
+        Some(left)
     }
 
     pub fn current_generation(&self) -> u64 {
@@ -247,7 +266,7 @@ impl JournalFiles {
         let unused =
             self.live.iter().find(|live| live.is_closed && live.pins == 0 && is_written(live));
         if let Some(&LiveFile { ref file, generation, .. }) = unused {
-            if self.is_draining {
+            if self.is_draining || 2 * file.len <= self.wanted_bytes {
                 let sync = Op::SyncDir { path: self.dir.clone() };
                 self.steps.extend([Op::Unlink { path: file.path.clone() }, sync]);
                 return Some(Job::Remove { generation });
@@ -281,22 +300,26 @@ impl JournalFiles {
         let path = self.dir.join(name);
         let how = OpenHow { exclusive: true, direct: self.config.direct, ..how };
         self.steps.push_back(Op::Open { path: path.clone(), how });
-        Job::Create { path, id: None, filled: 0, salt: journal::new_salt() }
+        Job::Create { path, id: None, len: 0, filled: 0, salt: journal::new_salt() }
     }
 
     /// Adds the next step of a zero-fill. Its size keeps it ahead of the commits.
     fn fill(&mut self, commit_bytes: u64, pool: &Pool) {
-        let Some(Job::Create { id: Some(file), filled, salt, .. }) = self.job else { return };
-        let len = FILL_BYTES_MIN.max(2 * commit_bytes.next_multiple_of(BLOCK));
-        match len.min(self.config.file_bytes - filled) {
+        let Some(Job::Create { id: Some(file), ref mut len, filled, salt, .. }) = self.job else {
+            return;
+        };
+        if filled == 0 {
+            *len = self.wanted_bytes.max(self.config.file_size(COMMITS_MIN * commit_bytes));
+        }
+        let left = *len - filled;
+        match FILL_BYTES_MIN.max(2 * commit_bytes.next_multiple_of(BLOCK)).min(left) {
             0 => self.steps.extend([
                 Op::Fdatasync { file },
                 Op::SyncDir { path: self.dir.clone() },
                 write_header(file, salt, pool),
             ]),
             _ if commit_bytes >= self.config.large_commit_bytes() && !self.lacks_fallocate => {
-                let len = self.config.file_bytes - filled;
-                self.steps.push_back(Op::Allocate { file, pos: filled, len });
+                self.steps.push_back(Op::Allocate { file, pos: filled, len: left });
             }
             len => {
                 let (bufs, how) = (pool.zeros_of(len), WriteHow::Ahead);
@@ -356,8 +379,8 @@ impl JournalFiles {
     fn end_job(&mut self) {
         match self.job.take().expect("the caller has looked") {
             Job::Guard => self.has_guard = true,
-            Job::Create { path, id, salt, .. } => {
-                self.free.push_back(File { id: id.expect("it was opened"), path, salt });
+            Job::Create { path, id, len, salt, .. } => {
+                self.free.push_back(File { id: id.expect("it was opened"), path, len, salt });
             }
             Job::Retire { generation, salt } => {
                 let file = self.take_live(generation);

@@ -21,7 +21,8 @@ use std::collections::VecDeque;
 use super::Slots;
 use super::free_space::FreeSpace;
 use super::open_partition::OpenPartition;
-use crate::format::journal::{FILE_BYTES_MAX, PartitionKey};
+use crate::format::journal::COMMIT_BYTES_MAX;
+use crate::format::journal::{BLOCK_BYTES, FILE_BYTES_MAX, PartitionKey};
 use crate::io::{Completion, Errno, Io};
 use crate::log::{JournalMode, Partition};
 use crate::shard::catalogue::Catalogue;
@@ -51,7 +52,8 @@ const WRITES_PER_ITERATION: usize = 8;
 #[doc(hidden)]
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct JournalConfig {
-    /// A multiple of 4096, and at least 8 KiB more than four times `in_place_bytes`.
+    /// The size of the largest file. A multiple of 4096, and at least 8 KiB more than four times
+    /// `in_place_bytes`.
     pub file_bytes: u64,
     pub files_max: usize,
     /// The files are opened with `O_DIRECT`.
@@ -84,6 +86,11 @@ impl JournalConfig {
     /// From this size on, a commit's time depends on the device's bandwidth more than its latency.
     fn large_commit_bytes(&self) -> u64 {
         4 * self.in_place_bytes
+    }
+
+    /// The nearest size that a file may have.
+    fn file_size(&self, bytes: u64) -> u64 {
+        bytes.min(self.file_bytes).next_multiple_of(BLOCK_BYTES as u64)
     }
 }
 
@@ -213,7 +220,8 @@ impl Journals {
             && !lacks_descriptors
             && !journal.files.is_draining();
         let mode = JournalMode {
-            in_place_bytes: config.in_place_bytes,
+            // What one log offers must fit a commit, whose size a replay relies on.
+            in_place_bytes: config.in_place_bytes.min(COMMIT_BYTES_MAX as u64 / 8),
             write_behind,
             stagger: link.stagger,
         };
@@ -323,8 +331,7 @@ impl Journals {
     }
 
     pub fn add_gauges(&self, counters: &mut ShardCounters) {
-        let file_bytes = self.config.map_or(0, |config| config.file_bytes);
-        counters.journal_file_bytes = self.open_files() as u64 * file_bytes;
+        counters.journal_file_bytes = self.journals.iter().map(|one| one.files.file_bytes()).sum();
         counters.journal_live_bytes = self.journals.iter().map(|one| one.files.live_bytes()).sum();
     }
 }
