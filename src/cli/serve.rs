@@ -114,7 +114,8 @@ fn resolve(
         ServerFlags::from(Flags { data_dir: flags.base.data_dir.clone(), ..Flags::default() });
     // The file may be used elsewhere, so it must not depend on this machine's memory.
     if is_sample {
-        return Ok((flags.resolve(&cores)?, plain.resolve(&cores)?));
+        let fitted = |flags| ServerConfig::fitted_to_cpus(flags, &cores);
+        return Ok((fitted(flags)?, fitted(plain)?));
     }
     Ok((ServerConfig::fitted(flags, &cores)?, ServerConfig::fitted(plain, &cores)?))
 }
@@ -127,7 +128,8 @@ fn check(config: &ServerConfig, settings_file: Option<&Path>) {
     }
     let warnings = preflight::check_security(config).unwrap_or_else(|why| refuse(&why));
     let denied = preflight::check_permissions(config, settings_file);
-    for warning in config.contradictions().into_iter().chain(warnings).chain(denied) {
+    let few = preflight::check_descriptors(config).unwrap_or_else(|why| refuse(&why));
+    for warning in config.contradictions().into_iter().chain(warnings).chain(denied).chain(few) {
         eprint_line(&format!("warning: {warning}"));
     }
 }

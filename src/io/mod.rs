@@ -37,6 +37,7 @@ use std::path::Path;
 use crate::types::{Micros, WallMs};
 use buffers::Window;
 use op::{IoCounters, Waker};
+pub(crate) use sys::now;
 
 #[doc(hidden)]
 pub use crate::compat::io::{
@@ -129,6 +130,13 @@ pub trait Io {
     /// Free space that this process may use on the file system of `dir`, if known.
     fn usable_bytes(&self, dir: &Path) -> Option<u64> {
         host::volume::space(dir).ok().map(|space| space.usable_bytes)
+    }
+
+    /// The dirty page cache of the whole machine, which a `syncfs` may have to write. An engine
+    /// that does not know says 0.
+    #[doc(hidden)]
+    fn dirty_bytes(&self) -> u64 {
+        0
     }
 
     /// The first extent of a file that ends after `from` and awaits delayed allocation: the disk

@@ -13,9 +13,10 @@ use crate::format::identity::render_partition_metadata;
 use crate::format::name::{FileKind, file_name, is_of_system};
 use crate::io::blocking::BlockingFs;
 use crate::io::op::OpenHow;
-use crate::io::{Errno, FileId, Io};
+use crate::io::{Errno, Io};
 
 pub const METADATA_NAME: &str = "partition.metadata";
+const STAGED_METADATA_NAME: &str = "partition.metadata.tmp";
 
 /// The files of an empty log after a clean shutdown, so that the first open needs no recovery.
 const FILES: [FileKind; 3] = [FileKind::OffsetIndex, FileKind::TimeIndex, FileKind::Log];
@@ -41,58 +42,27 @@ pub fn create<I: Io>(
     topic_id: Uuid,
     leader_epoch: i32,
 ) -> Result<(), CreateError> {
-    create_identity(b, dir, topic_id, leader_epoch)?;
+    stage_identity(b, dir, topic_id, leader_epoch)?;
+    commit_identity(b, dir)?;
     create_files(b, dir)?;
     b.sync_dir(dir).map_err(io("syncing", dir))?;
     let parent = dir.parent().unwrap_or(Path::new("."));
     b.sync_dir(parent).map_err(io("syncing", parent))
 }
 
-/// Like [`create`], for many logs of one topic on one file system: two `syncfs` calls make them all
-/// durable. An unrelated file can make `syncfs` fail, so a failure falls back to [`create`].
+/// Like [`create`], for many logs of one topic.
 pub fn create_many<I: Io>(
     b: &mut BlockingFs<'_, I>,
     dirs: &[PathBuf],
     topic_id: Uuid,
     leader_epoch: i32,
 ) -> Result<(), CreateError> {
-    let Some(first) = dirs.first() else { return Ok(()) };
-    create_identity(b, first, topic_id, leader_epoch)?;
-    // `syncfs` only reports write-back errors that occur after its descriptor was opened.
-    let path = first.join(METADATA_NAME);
-    let witness = b.open(&path, OpenHow::default()).map_err(io("opening", &path))?;
-    let made = create_together(b, dirs, witness, topic_id, leader_epoch);
-    b.close(witness).map_err(io("closing", &path))?;
-    match made? {
-        Ok(()) => Ok(()),
-        Err(errno) => {
-            tracing::warn!("syncfs: {errno}; syncing each new log separately");
-            dirs.iter().try_for_each(|dir| create(b, dir, topic_id, leader_epoch))
-        }
-    }
+    dirs.iter().try_for_each(|dir| create(b, dir, topic_id, leader_epoch))
 }
 
-/// Creates all but the identity of the first log, which exists. The inner error is that of
-/// `syncfs`: the new files may not be durable.
-fn create_together<I: Io>(
-    b: &mut BlockingFs<'_, I>,
-    dirs: &[PathBuf],
-    witness: FileId,
-    topic_id: Uuid,
-    leader_epoch: i32,
-) -> Result<Result<(), Errno>, CreateError> {
-    b.with_deferred_syncs(|b| {
-        dirs.iter().skip(1).try_for_each(|dir| create_identity(b, dir, topic_id, leader_epoch))
-    })?;
-    if let Err(errno) = b.sync_fs(witness) {
-        return Ok(Err(errno));
-    }
-    b.with_deferred_syncs(|b| dirs.iter().try_for_each(|dir| create_files(b, dir)))?;
-    Ok(b.sync_fs(witness))
-}
-
-/// Creates a partition directory with its leader epochs and `partition.metadata`, but no segment.
-fn create_identity<I: Io>(
+/// The first step of [`create`]: the directory, its leader epochs, and `partition.metadata` under a
+/// temporary name. A start removes a directory that has got no further.
+pub(crate) fn stage_identity<I: Io>(
     b: &mut BlockingFs<'_, I>,
     dir: &Path,
     topic_id: Uuid,
@@ -107,20 +77,37 @@ fn create_identity<I: Io>(
     cache.assign(leader_epoch.max(0), 0);
     let path = dir.join(epochs::FILE_NAME);
     b.replace_file(&path, cache.render().as_bytes()).map_err(io("writing", &path))?;
-    let path = dir.join(METADATA_NAME);
-    let metadata = render_partition_metadata(topic_id);
-    b.replace_file(&path, metadata.as_bytes()).map_err(io("writing", &path))
+    write_file(b, &dir.join(STAGED_METADATA_NAME), render_partition_metadata(topic_id).as_bytes())
 }
 
-fn create_files<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<(), CreateError> {
-    for kind in FILES {
-        let path = dir.join(file_name(0, kind));
-        let how = OpenHow { write: true, create: true, truncate: true, ..OpenHow::default() };
-        let file = b.open(&path, how).map_err(io("creating", &path))?;
-        b.fdatasync(file).map_err(io("flushing", &path))?;
-        b.close(file).map_err(io("closing", &path))?;
-    }
-    Ok(())
+/// The second step, which makes the directory a partition.
+pub(crate) fn commit_identity<I: Io>(
+    b: &mut BlockingFs<'_, I>,
+    dir: &Path,
+) -> Result<(), CreateError> {
+    let path = dir.join(METADATA_NAME);
+    let renamed = b.rename(&dir.join(STAGED_METADATA_NAME), &path);
+    renamed.and_then(|()| b.sync_dir(dir)).map_err(io("writing", &path))
+}
+
+/// The third step: the files of the first segment.
+pub(crate) fn create_files<I: Io>(
+    b: &mut BlockingFs<'_, I>,
+    dir: &Path,
+) -> Result<(), CreateError> {
+    FILES.into_iter().try_for_each(|kind| write_file(b, &dir.join(file_name(0, kind)), &[]))
+}
+
+fn write_file<I: Io>(
+    b: &mut BlockingFs<'_, I>,
+    path: &Path,
+    bytes: &[u8],
+) -> Result<(), CreateError> {
+    let how = OpenHow { write: true, create: true, truncate: true, ..OpenHow::default() };
+    let file = b.open(path, how).map_err(io("creating", path))?;
+    let written = b.write_at(file, 0, bytes).map_err(io("writing", path));
+    let flushed = written.and_then(|()| b.fdatasync(file).map_err(io("flushing", path)));
+    flushed.and(b.close(file).map_err(io("closing", path)))
 }
 
 /// Returns true if `dir` holds only files that [`create`] writes before the first segment.

@@ -61,6 +61,7 @@ pub use acks::{AckTimes, LogAck, Waiter};
 pub use batches::{AppendBatches, BatchSummary, Summaries};
 pub use config::LogConfig;
 pub use create::{CreateError, METADATA_NAME, create, create_many, is_incomplete_dir};
+pub(crate) use create::{commit_identity, create_files, stage_identity};
 pub use damage::Damage;
 pub use error::{AckError, AppendError};
 pub use files::shared::SharedFile;

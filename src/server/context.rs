@@ -4,6 +4,7 @@ use super::config::ServerConfig;
 use super::dirs::{DataDirs, Removals};
 use super::error::AdminResult;
 use super::producer_ids::ProducerIds;
+use super::published::Published;
 use crate::errors::ErrorCode;
 use crate::io::Io;
 use crate::io::blocking::BlockingFs;
@@ -19,6 +20,7 @@ pub(super) struct Context<I> {
     pub dirs: DataDirs,
     pub removals: Removals,
     pub producer_ids: ProducerIds,
+    pub published: Published,
     pub shards: Vec<ShardBox>,
 }
 

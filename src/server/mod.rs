@@ -5,7 +5,8 @@
 //! | Folder | Responsibility |
 //! |---|---|
 //! | `config/` | flags, the settings file, the memory budget |
-//! | `control/` | the control thread: dispatches messages and admin requests |
+//! | `control/` | the control thread: admin requests and the server-wide disk work |
+//! | `dispatcher/` | the thread before it, which answers all that needs no disk work |
 //! | `topics/` | creates, grows, alters and deletes topics; publishes the catalogue |
 //! | `topic_file/` | `ringlog-topics.toml` and its change log |
 //! | `topic_config/` | topic settings: names, bounds, defaults |
@@ -19,7 +20,7 @@
 //! | `transactions/` | the transaction coordinator, on the groups' thread |
 //! | `pattern/` | the regular expressions that select topics and transactional ids |
 //! | `state_store/` | a thread's state in a compacted internal topic |
-//! | `cleaner/` | the log cleaner thread |
+//! | `cleaner/` | the log cleaner's threads |
 //! | `remote/` | tiered storage: its threads |
 
 pub(crate) mod access;
@@ -30,6 +31,7 @@ pub(crate) mod context;
 pub mod control;
 #[doc(hidden)]
 pub mod dirs;
+mod dispatcher;
 pub(crate) mod error;
 mod groups;
 mod kafka;
@@ -40,6 +42,7 @@ mod pattern;
 pub(crate) mod preflight;
 #[doc(hidden)]
 pub mod producer_ids;
+mod published;
 pub(crate) mod remote;
 mod run;
 mod shard_threads;

@@ -9,8 +9,12 @@ use rustix::io::Errno;
 use super::access::{self, ACCESS_FILE_NAME};
 use super::config::ServerConfig;
 use super::login::Certificates;
+use super::metrics;
 use super::remote::commit::{self, STATE_FILE};
-use crate::io::process::owner;
+use super::remote::{download, upload};
+use super::tuning::descriptors::{DescriptorBudget, DescriptorDemand};
+use crate::io::host::kernel;
+use crate::io::process::{owner, signal};
 use crate::log::datadir::UNFINISHED_MARKER;
 use crate::tools::findings::{Finding, FindingKind, Reporter};
 use crate::tools::verify;
@@ -24,6 +28,25 @@ pub(crate) fn check_security(config: &ServerConfig) -> Result<Vec<String>, Strin
     let opened = access::open_for_start(config.security.login(), &dirs);
     warnings.extend(opened.map_err(|error| error.to_string())?.warnings);
     Ok(warnings)
+}
+
+/// Divides the limit on open files among the shards.
+pub(super) fn descriptors(config: &ServerConfig) -> Result<DescriptorBudget, String> {
+    let metrics = config.metrics.as_ref().map_or(0, |_| metrics::DESCRIPTORS_MAX);
+    let uploads = config.remote().map_or(0, |_| upload::DESCRIPTORS_MAX);
+    let demand = DescriptorDemand {
+        shards: config.shards.into(),
+        connections_max: config.connections_max as u64,
+        services: metrics + uploads + download::descriptors_max(config),
+    };
+    DescriptorBudget::new(kernel::nofile().soft, demand).map_err(|few| few.to_string())
+}
+
+/// Returns the warning about the limit on open files that a start would log, or its error.
+pub(crate) fn check_descriptors(config: &ServerConfig) -> Result<Option<String>, String> {
+    // A start raises the soft limit too, and goes on if it cannot.
+    let _ = signal::raise_nofile();
+    descriptors(config).map(|budget| budget.shortage(0))
 }
 
 /// Returns a warning for each file that root, who runs this, can use and the user of the data

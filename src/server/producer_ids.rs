@@ -3,12 +3,14 @@
 //!
 //! Ids are reserved in blocks. A durable file holds an upper bound of all allocated ids. After a
 //! crash, allocation resumes at that bound, or above the highest id in any partition or
-//! stored transaction.
+//! stored transaction. The control thread reserves the next block early, so that the dispatcher can
+//! hand out ids without waiting for the disk.
 //!
 //! A Kafka cluster counts its ids from 0 and ignores those in its logs. To keep a directory usable
 //! by both, ringlog's ids start at [`FIRST`]. Brokers accept any id that they find in a log.
 
 use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use serde::{Deserialize, Serialize};
 
@@ -16,13 +18,13 @@ use super::error::{AdminResult, ControlError, invalid_request, path_error, stora
 use crate::errors::ErrorCode;
 use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, Io};
-use crate::protocol::offsets::{InitProducerRequest, InitProducerResponse};
+use crate::protocol::offsets::InitProducerResponse;
 
 /// The reservation file, next to the topic file. Brokers ignore it.
 pub const FILE_NAME: &str = "ringlog-producer-ids.toml";
 const FILE_BYTES_MAX: usize = 4096;
 /// Ids reserved by one write of the file.
-const BLOCK: i64 = 1000;
+const BLOCK: i64 = 10_000;
 /// The lowest id that ringlog allocates, far above any that a Kafka cluster reaches.
 pub const FIRST: i64 = 1 << 40;
 /// No counter gets this far, so a higher id in a log was made up by a client.
@@ -35,12 +37,20 @@ struct File {
     next: i64,
 }
 
-#[derive(Debug)]
+/// All clones share the ids. Only the control thread reserves more.
+#[derive(Clone, Debug)]
 pub(super) struct ProducerIds {
     path: PathBuf,
+    range: Arc<Mutex<IdRange>>,
+}
+
+#[derive(Debug)]
+struct IdRange {
     next: i64,
     /// The bound in the file. Only ids below it may be allocated.
     reserved: i64,
+    /// The coordinator has yet to look for the ids in its topic.
+    awaits_stored: bool,
 }
 
 impl ProducerIds {
@@ -58,34 +68,72 @@ impl ProducerIds {
             None => 0,
         };
         let next = if next < FIRST { b.io.wall_ms().saturating_mul(1000).max(FIRST) } else { next };
-        Ok(ProducerIds { path, next, reserved: next })
+        let range = IdRange { next, reserved: next, awaits_stored: false };
+        Ok(ProducerIds { path, range: Arc::new(Mutex::new(range)) })
+    }
+
+    fn range(&self) -> MutexGuard<'_, IdRange> {
+        self.range.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn awaits_stored(&self) -> bool {
+        self.range().awaits_stored
+    }
+
+    pub fn set_awaits_stored(&self, awaits_stored: bool) {
+        self.range().awaits_stored = awaits_stored;
     }
 
     /// Excludes an id found in a partition, and all lower ones, from allocation. A batch may have
     /// any id, and one that is out of reach must not use up those of all other producers.
-    pub fn found(&mut self, id: i64) {
+    pub fn found(&self, id: i64) {
         if id <= FOUND_MAX {
-            self.next = self.next.max(id + 1);
+            let mut range = self.range();
+            range.next = range.next.max(id + 1);
         }
     }
 
     /// No id at or above this one has been handed out.
     pub fn next(&self) -> i64 {
-        self.next
+        self.range().next
+    }
+
+    pub fn has_reserved(&self) -> bool {
+        let range = self.range();
+        range.next < range.reserved
+    }
+
+    /// Returns a new id if one is reserved, and whether it is time to reserve more.
+    pub fn take_reserved(&self) -> Option<(i64, bool)> {
+        let mut range = self.range();
+        let id = Some(range.next).filter(|next| *next < range.reserved)?;
+        range.next += 1;
+        Some((id, range.reserved - id == BLOCK / 2))
+    }
+
+    /// Durably reserves a block, unless more than half of one is left.
+    pub fn reserve<I: Io>(&self, b: &mut BlockingFs<'_, I>) -> Result<(), Errno> {
+        let IdRange { next, reserved, .. } = *self.range();
+        if reserved - next <= BLOCK / 2 {
+            let bound = next.checked_add(BLOCK).ok_or(Errno(libc::EOVERFLOW))?;
+            b.replace_file(&self.path, render(bound).as_bytes())?;
+            self.range().reserved = bound;
+        }
+        Ok(())
     }
 
     /// Returns a new id, after reserving it durably.
-    fn take<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) -> Result<i64, Errno> {
-        if self.next >= self.reserved {
-            let next = self.next.checked_add(BLOCK).ok_or(Errno(libc::EOVERFLOW))?;
-            b.replace_file(&self.path, render(next).as_bytes())?;
-            self.reserved = next;
+    fn take<I: Io>(&self, b: &mut BlockingFs<'_, I>) -> Result<i64, Errno> {
+        loop {
+            match self.take_reserved() {
+                Some((id, false)) => return Ok(id),
+                // An id that is skipped does no harm.
+                Some((_, true)) | None => self.reserve(b)?,
+            }
         }
-        self.next += 1;
-        Ok(self.next - 1)
     }
 
-    pub fn allocate<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) -> AdminResult<i64> {
+    pub fn allocate<I: Io>(&self, b: &mut BlockingFs<'_, I>) -> AdminResult<i64> {
         self.take(b).map_err(|errno| {
             let why = format!("reserving producer ids in {}: {errno}", self.path.display());
             tracing::error!("{why}");
@@ -93,32 +141,26 @@ impl ProducerIds {
         })
     }
 
-    /// Handles the native InitProducer without a transactional id. A client without a producer id
-    /// gets a new one with epoch 0, and one with an id gets its next epoch, also on a retry.
-    pub fn init_producer<I: Io>(
-        &mut self,
-        b: &mut BlockingFs<'_, I>,
-        request: InitProducerRequest<'_>,
-    ) -> AdminResult<InitProducerResponse> {
-        let (producer_id, epoch) = match (request.producer_id, request.epoch) {
-            (-1, -1) => (self.allocate(b)?, 0),
-            (id, epoch) if id < 0 || epoch < 0 => {
-                let why = format!("producer id {id}, epoch {epoch}: send both or none");
-                return Err(invalid_request(why));
+    /// Handles the native InitProducer without a transactional id. A client with a producer id gets
+    /// its next epoch, also on a retry. `None` says that it needs a new id, with epoch 0.
+    pub fn next_epoch(&self, (id, epoch): (i64, i16)) -> AdminResult<Option<InitProducerResponse>> {
+        match (id, epoch) {
+            (-1, -1) => Ok(None),
+            _ if id < 0 || epoch < 0 => {
+                Err(invalid_request(format!("producer id {id}, epoch {epoch}: send both or none")))
             }
-            (id, _) if !self.was_handed_out(id) => {
+            _ if !self.was_handed_out(id) => {
                 let why = format!("producer id {id} is not from this server: ask for a new one");
-                return Err((ErrorCode::InvalidProducerIdMapping, why));
+                Err((ErrorCode::InvalidProducerIdMapping, why))
             }
             // As in Kafka, the highest epoch is never used.
-            (_, epoch) if epoch >= i16::MAX - 1 => (self.allocate(b)?, 0),
-            (id, epoch) => (id, epoch + 1),
-        };
-        Ok(InitProducerResponse { producer_id, epoch })
+            _ if epoch >= i16::MAX - 1 => Ok(None),
+            _ => Ok(Some(InitProducerResponse { producer_id: id, epoch: epoch + 1 })),
+        }
     }
 
     fn was_handed_out(&self, id: i64) -> bool {
-        (0..self.next).contains(&id)
+        (0..self.next()).contains(&id)
     }
 }
 
@@ -145,7 +187,7 @@ mod tests {
         for _ in 0..3 {
             let mut io = world.engine();
             let mut b = BlockingFs::new(&mut io, Pool::new(1 << 20));
-            let Ok(mut ids) = ProducerIds::load(&mut b, Path::new("/d")) else { return };
+            let Ok(ids) = ProducerIds::load(&mut b, Path::new("/d")) else { return };
             for _ in 0..BLOCK + 2 {
                 let Ok(id) = ids.take(&mut b) else { return };
                 handed_out.push(id);
@@ -191,12 +233,12 @@ mod tests {
             }
             let mut io = world.engine();
             let mut b = BlockingFs::new(&mut io, Pool::new(1 << 20));
-            let mut ids = ProducerIds::load(&mut b, Path::new("/d")).unwrap();
+            let ids = ProducerIds::load(&mut b, Path::new("/d")).unwrap();
             ids.found(5000);
             let id = ids.take(&mut b).unwrap();
             assert!(id >= FIRST, "{file:?}: {id}");
             assert!(ids.was_handed_out(2999), "a producer from before the move keeps its id");
-            let mut again = ProducerIds::load(&mut b, Path::new("/d")).unwrap();
+            let again = ProducerIds::load(&mut b, Path::new("/d")).unwrap();
             assert_eq!(again.take(&mut b), Ok(id + BLOCK), "behind what was reserved");
         }
     }
@@ -207,15 +249,14 @@ mod tests {
         world.make_dir_durably("/d");
         let mut io = world.engine();
         let mut b = BlockingFs::new(&mut io, Pool::new(1 << 20));
-        let mut ids = ProducerIds::load(&mut b, Path::new("/d")).unwrap();
+        let ids = ProducerIds::load(&mut b, Path::new("/d")).unwrap();
         let first = ids.take(&mut b).unwrap();
         ids.found(first + 4000);
         assert_eq!(ids.take(&mut b), Ok(first + 4001));
         ids.found(17);
         assert_eq!(ids.take(&mut b), Ok(first + 4002));
         assert!(ids.was_handed_out(first + 4002) && !ids.was_handed_out(first + 4003));
-        ids.next = i64::MAX;
-        ids.reserved = i64::MAX;
+        ids.range().next = i64::MAX;
         assert!(ids.take(&mut b).is_err(), "none is left");
         world.write_file_durably("/d/ringlog-producer-ids.toml", "next = -3\n");
         let error = ProducerIds::load(&mut b, Path::new("/d")).unwrap_err().to_string();

@@ -14,15 +14,17 @@ use super::cleaner::Cleaner;
 use super::config::{EngineFlag, Flags, ServerConfig, ServerFlags, Storage};
 use super::control::{Control, Phase};
 use super::dirs::DataDirs;
+use super::dispatcher::{DispatcherThread, Work};
 use super::error::RunError;
 use super::login::Certificates;
-use super::metrics::{self, MetricsEndpoint, PageGuard, Readiness};
+use super::metrics::{MetricsEndpoint, PageGuard, Readiness};
 use super::notify::Notifier;
+use super::preflight;
 use super::remote::RemoteMonitor;
 use super::remote::commit::Committer;
-use super::remote::download::{self, Downloader};
+use super::remote::download::Downloader;
 use super::remote::standby::stand_by;
-use super::remote::upload::{self, UploadParams, Uploader};
+use super::remote::upload::{UploadParams, Uploader};
 use super::shard_threads::{ShardThreads, ShardTuning};
 use super::tuning::calibration;
 use super::tuning::descriptors::DescriptorBudget;
@@ -162,7 +164,8 @@ fn launch(
     let certificates = Certificates::start(&config)?;
     let endpoint = |at| {
         let guard = PageGuard::new(&config.security, certificates.clone(), rules.clone());
-        MetricsEndpoint::start(at, guard, to_control.clone(), readiness.clone(), remote.clone())
+        let (control, cpus) = (to_control.clone(), config.layout.others().to_vec());
+        MetricsEndpoint::start(at, guard, control, readiness.clone(), remote.clone(), cpus)
     };
     let metrics = config.metrics.as_deref().map(endpoint).transpose()?;
     let (ready, is_ready) = sync_channel(1);
@@ -170,7 +173,7 @@ fn launch(
         (to_control.clone(), Reports { ready, readiness, remote, rules, certificates });
     let thread = std::thread::Builder::new()
         .name("control".to_string())
-        .spawn(move || serve(config, sender, &from_shards, &reports, before_listening))
+        .spawn(move || serve(config, sender, from_shards, &reports, before_listening))
         .map_err(|e| RunError::Failed(format!("starting the control thread: {e}")))?;
     match is_ready.recv() {
         Ok((addresses, kafka)) => {
@@ -213,13 +216,13 @@ fn switch_user(config: &ServerConfig) -> Result<(), RunError> {
 fn serve(
     mut config: ServerConfig,
     sender: SyncSender<FromShard>,
-    messages: &Receiver<FromShard>,
+    messages: Receiver<FromShard>,
     Reports { ready, readiness, remote, rules, certificates }: &Reports,
     before_listening: impl FnOnce(SyncSender<FromShard>) -> Result<(), RunError>,
 ) -> Result<(), RunError> {
     switch_user(&config)?;
     let mut chosen = choose_engine(&config)?;
-    let descriptors = descriptors(&config)?;
+    let descriptors = preflight::descriptors(&config).map_err(RunError::Failed)?;
     let mut before_listening = Some(before_listening);
     let mut watch_signals = || before_listening.take().map_or(Ok(()), |it| it(sender.clone()));
     if let Some((_, monitor)) = config.remote().filter(|it| it.is_standby).zip(remote.as_ref()) {
@@ -229,6 +232,9 @@ fn serve(
             return Ok(());
         }
     }
+    // This counts the thread's CPUs, so it comes before those are narrowed.
+    let polls_busily = busy_poll::choose(config.busy_poll, chosen.kind);
+    affinity::confine(config.layout.others());
     let mut io = control_engine()?;
     let mut blocking = BlockingFs::new(&mut io, Pool::new(64 << 20));
     let (data_dirs, topics) = DataDirs::open_locked(&mut blocking, &config)?;
@@ -241,11 +247,12 @@ fn serve(
     config.storage = Storage::choose(&config, &dirs, kernel::running(), &results);
     let tuning = ShardTuning {
         write_path: write_path::choose(config.write_path, chosen.kind, &dirs),
-        polls_busily: busy_poll::choose(config.busy_poll, chosen.kind),
+        polls_busily,
         descriptors,
         rates: results.fetch,
         cold_reads: cold_reads::choose(config.cold_reads, config.storage.is_direct(), &dirs),
         io_locks: data_dirs.io_locks(),
+        online_dirs: dirs.iter().map(|dir| dir.path.clone()).collect(),
     };
     let mut threads = start_shards(&config, &mut chosen, &tuning, certificates.as_ref(), &sender)?;
     config.storage = config.storage.note_ineffective(&config, chosen.kind, tuning.cold_reads);
@@ -254,30 +261,36 @@ fn serve(
     threads.begin_serving(&config, hello(&config, &chosen, &data_dirs, &addresses), downloads);
     log_partition_count(&config, descriptors, data_dirs.found().count());
     let mut control = Control::new(io, config, data_dirs, topics, mailboxes.clone())?;
-    control.set_own_mailbox(sender.clone());
+    control.watch_descriptors(descriptors);
     control.load_access(rules.clone())?;
     let uploader = start_uploader(&mut control, remote, &sender, &mailboxes)?;
-    control.open_all();
+    let (_dispatcher, work) = start_dispatcher(&mut control, &sender, messages)?;
     let (mut calibrating, mut cleaner) = (None, None);
     let mut next_checkpoint = Instant::now() + control.config().checkpoint_interval;
+    control.open_all();
     while control.phase() != Phase::Ended {
-        if !step(&mut control, messages, &mut next_checkpoint) {
-            break;
-        }
+        step(&mut control, &work, &mut next_checkpoint)?;
         readiness.set(control.phase() == Phase::Serving);
         if control.phase() == Phase::Serving && cleaner.is_none() {
             watch_signals()?;
             let _ = ready.send(announce(&threads));
-            calibrating = calibration.take().map(|pending| pending.start(sender.clone()));
+            calibrating = calibration.take().map(|it| it.start(sender.clone()));
             cleaner = Some(Cleaner::start(control.config(), sender.clone(), mailboxes.clone()));
         }
-        if matches!(control.phase(), Phase::Stopping { .. }) {
-            cleaner.iter().for_each(Cleaner::stop);
-        }
+        let is_stopping = matches!(control.phase(), Phase::Stopping { .. });
+        cleaner.iter().filter(|_| is_stopping).for_each(Cleaner::stop);
     }
-    drop((calibrating, cleaner));
-    drop((threads, downloader));
+    drop((calibrating, cleaner, threads, downloader));
     finish(&control, uploader)
+}
+
+fn start_dispatcher(
+    control: &mut Control<SyscallIo>,
+    sender: &SyncSender<FromShard>,
+    messages: Receiver<FromShard>,
+) -> Result<(DispatcherThread, Receiver<Work>), RunError> {
+    DispatcherThread::start(control.take_dispatcher(sender.clone()), sender.clone(), messages)
+        .map_err(|error| RunError::Failed(format!("starting the dispatcher: {error}")))
 }
 
 /// Uploads the last records, and decides the exit code of a server whose shards have ended.
@@ -294,25 +307,27 @@ fn finish(control: &Control<SyscallIo>, uploader: Option<Uploader>) -> Result<()
     }
 }
 
-/// Waits for messages or a timer, and handles them. Returns false if all senders are gone.
+/// Waits for work or a timer, and handles it.
 fn step(
     control: &mut Control<SyscallIo>,
-    messages: &Receiver<FromShard>,
+    work: &Receiver<Work>,
     next_checkpoint: &mut Instant,
-) -> bool {
+) -> Result<(), RunError> {
     let left = next_checkpoint.saturating_duration_since(Instant::now());
     let wait = control.removal_due().map_or(left, |due| due.min(left));
-    match messages.recv_timeout(wait) {
-        Ok(message) => control.handle_all(message, messages.try_iter()),
+    match work.recv_timeout(wait) {
+        Ok(first) => control.do_all([first].into_iter().chain(work.try_iter())),
         Err(RecvTimeoutError::Timeout) if Instant::now() >= *next_checkpoint => {
             let interval = control.config().checkpoint_interval;
             let pause = if control.checkpoint() { interval } else { CHECKPOINT_RETRY };
             *next_checkpoint = Instant::now() + pause.min(interval);
         }
         Err(RecvTimeoutError::Timeout) => control.remove_some(),
-        Err(RecvTimeoutError::Disconnected) => return false,
+        Err(RecvTimeoutError::Disconnected) => {
+            return Err(RunError::Failed("the dispatcher panicked".to_owned()));
+        }
     }
-    true
+    Ok(())
 }
 
 fn control_engine() -> Result<SyscallIo, RunError> {
@@ -347,6 +362,7 @@ fn start_shards(
     certificates: Option<&Certificates>,
     sender: &SyncSender<FromShard>,
 ) -> Result<ShardThreads, RunError> {
+    tracing::info!("{}", config.layout.line(&config.cores));
     let may_fall_back = config.engine == EngineFlag::Auto && chosen.kind != EngineKind::Syscall;
     match ShardThreads::start(config, chosen, tuning, certificates, sender) {
         // The probe's ring worked, but `RLIMIT_MEMLOCK` may not allow one per shard.
@@ -463,14 +479,4 @@ fn hello(
         promise: config.flush.promise(),
         shards: (0..).zip(at).map(advertised).collect(),
     }
-}
-
-fn descriptors(config: &ServerConfig) -> Result<DescriptorBudget, RunError> {
-    let metrics = config.metrics.as_ref().map_or(0, |_| metrics::DESCRIPTORS_MAX);
-    let uploads = config.remote().map_or(0, |_| upload::DESCRIPTORS_MAX);
-    let remote = uploads + download::descriptors_max(config);
-    let limit = kernel::nofile().soft.map(|limit| limit.saturating_sub(metrics + remote));
-    let descriptors =
-        DescriptorBudget::new(limit, u64::from(config.shards), config.connections_max as u64);
-    descriptors.map_err(|few| RunError::Failed(few.to_string()))
 }

@@ -4,12 +4,13 @@
 use std::fs::File;
 use std::net::SocketAddr;
 use std::panic::AssertUnwindSafe;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use super::config::{ServerConfig, ValidateFlag};
+use super::config::{ServerConfig, ValidateFlag, shard_ports};
 use super::error::RunError;
 use super::login::{Certificates, LoginThreads};
 use super::tuning::descriptors::DescriptorBudget;
@@ -27,12 +28,16 @@ use crate::log::datadir::META;
 use crate::shard::downloads::DownloadLink;
 use crate::shard::kafka::cluster::Cluster;
 use crate::shard::mailbox::{ControlBox, FromShard, ShardBox, ToShard};
+use crate::shard::mailbox_wait::WaitFlag;
 use crate::shard::security::ShardSecurity;
 use crate::shard::{ColdReads, FetchConfig, Hello, Shard, ShardConfig, ShardLimits};
 use crate::types::{Micros, ShardId};
 
 /// Zero-copy sends may pin at most this fraction (1/n) of a shard's memory.
 const PINNED_FRACTION: usize = 4;
+
+/// At a shutdown, a `syncfs` replaces this many flushes or more.
+const STOP_SYNCFS_FLUSHES_MIN: usize = 8;
 
 /// How long `bind` is retried on `EADDRINUSE`.
 const BIND_RETRY_TIMEOUT: Duration = Duration::from_secs(2);
@@ -48,6 +53,7 @@ pub(super) struct ShardTuning {
     pub cold_reads: ColdReads,
     /// The I/O locks of the data directories.
     pub io_locks: Vec<Arc<File>>,
+    pub online_dirs: Vec<PathBuf>,
 }
 
 /// A shard thread's report that its engine and listeners exist.
@@ -57,7 +63,14 @@ struct ShardReady {
     kafka: Option<SocketAddr>,
 }
 
-type StartSignal = (Hello, Cluster, Option<DownloadLink>, Receiver<ToShard>);
+/// What a shard gets once all have their addresses.
+struct StartSignal {
+    hello: Hello,
+    cluster: Cluster,
+    downloads: Option<DownloadLink>,
+    inbox: Receiver<ToShard>,
+    wait_flag: WaitFlag,
+}
 
 #[derive(Default)]
 pub(super) struct ShardThreads {
@@ -132,9 +145,10 @@ impl ShardThreads {
             ports: (0..).zip(&self.kafka).map(port).collect(),
             creates_topics: config.kafka.creates_topics,
         };
-        let inboxes = self.inboxes.drain(..);
-        for (inbox, start) in inboxes.zip(self.start_senders.drain(..)) {
-            let _ = start.send((hello.clone(), cluster.clone(), downloads.clone(), inbox));
+        let inboxes = self.inboxes.drain(..).zip(self.mailboxes.iter().map(ShardBox::wait_flag));
+        for ((inbox, wait_flag), start) in inboxes.zip(self.start_senders.drain(..)) {
+            let (hello, cluster, downloads) = (hello.clone(), cluster.clone(), downloads.clone());
+            let _ = start.send(StartSignal { hello, cluster, downloads, inbox, wait_flag });
         }
     }
 }
@@ -167,7 +181,9 @@ struct ShardThread {
 
 impl ShardThread {
     fn run(self) {
-        if let Err(errno) = affinity::pin(self.core) {
+        if self.config.layout.is_pinned()
+            && let Err(errno) = affinity::pin(self.core)
+        {
             tracing::warn!("shard {} is not pinned to core {}: {errno}", self.id, self.core);
         }
         let (id, control) = (self.id, self.control.clone());
@@ -190,7 +206,10 @@ impl ShardThread {
         // Each direct write in flight takes a thread, and must leave some for reads and flushes.
         let workers_max = options.workers_max + self.config.storage.direct_writes_max();
         match SyscallIo::new(SyscallOptions { pipes_max, workers_max, ..options }) {
-            Ok(io) => self.serve(io, pool),
+            Ok(mut io) => {
+                io.confine_workers(&self.worker_cpus());
+                self.serve(io, pool)
+            }
             Err(errno) => self.report_engine_error(&format!("system calls: {errno}")),
         }
     }
@@ -212,10 +231,15 @@ impl ShardThread {
         if let Err(errno) = io.hold_locks(&self.tuning.io_locks) {
             return self.report_engine_error(&format!("io_uring_register: {errno}"));
         }
+        io.confine_workers(&self.worker_cpus());
         if self.tuning.polls_busily {
             io.enable_busy_poll();
         }
         self.serve(io, pool)
+    }
+
+    fn worker_cpus(&self) -> Vec<usize> {
+        self.config.layout.for_workers(self.core, self.config.cores.len())
     }
 
     fn report_engine_error(self, why: &str) -> Result<(), String> {
@@ -230,11 +254,15 @@ impl ShardThread {
         mut addr: SocketAddr,
         flag: &str,
     ) -> Result<(FileId, SocketAddr), RunError> {
-        if addr.port() != 0 {
-            addr.set_port(addr.port().saturating_add(self.id.0));
+        let (first, shards) = (addr.port(), self.config.shards);
+        if first != 0 {
+            addr.set_port(first.saturating_add(self.id.0));
         }
         let (listener, bound) = listen(io, addr).map_err(|errno| {
-            let why = format!("{errno}; choose another address with --{flag}");
+            let mut why = format!("{errno}; choose another address with --{flag}");
+            if first != 0 && shards > 1 {
+                why += &format!(", or fewer --shards: {}", shard_ports(flag, first, shards));
+            }
             RunError::Listen { addr, why }
         })?;
         if self.config.memory.shard.socket_bytes.is_some() {
@@ -287,15 +315,19 @@ impl ShardThread {
         };
         let _ = self.ready.send(Ok(ShardReady { waker: io.waker(), address, kafka }));
         // The channel closes if startup failed elsewhere.
-        let Ok((hello, cluster, downloads, inbox)) = self.start_signal.recv() else {
-            return Ok(());
-        };
+        let Ok(signal) = self.start_signal.recv() else { return Ok(()) };
+        let StartSignal { hello, cluster, downloads, inbox, wait_flag } = signal;
 
         let config = self.shard_config(hello);
         let control = ControlBox::new(self.control.clone());
         let wanted = config.connections_max;
         let mut shard = Shard::new(io, pool, config, listener, inbox, control);
         shard.set_limits(self.config.memory.shard);
+        shard.await_mailboxes_with(wait_flag);
+        shard.report_saturation(self.config.layout.spare_cores());
+        if self.config.storage.shares_syncs() {
+            shard.share_stop_flushes(&self.tuning.online_dirs, STOP_SYNCFS_FLUSHES_MIN);
+        }
         if let Some(listener) = kafka_listener {
             shard.listen_for_kafka(listener, cluster);
         }

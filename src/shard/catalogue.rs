@@ -39,6 +39,8 @@ macro_rules! marks {
             /// The topic has `remote.acks`. The control thread sets this before it has the shard
             /// open or alter the partition.
             pub(crate) remote_acks: AtomicBool,
+            /// The control thread has just created the log, so all its files are durable.
+            pub(crate) is_new: AtomicBool,
             /// The fields hold an open log's values. Otherwise they are placeholders or stale.
             is_open: AtomicBool,
         }
@@ -135,6 +137,10 @@ pub struct TopicEntry {
 }
 
 impl TopicEntry {
+    pub(crate) fn has_config(&self, name: &str) -> bool {
+        self.configs.iter().any(|(key, _)| key == name)
+    }
+
     pub(crate) fn has_remote_acks(&self) -> bool {
         self.partitions.first().is_some_and(|first| first.marks.remote_acks.load(Ordering::Relaxed))
     }
@@ -167,10 +173,10 @@ impl Catalogue {
         catalogue
     }
 
-    /// Returns a copy with this topic added or replaced.
-    pub(crate) fn with(&self, topic: Arc<TopicEntry>) -> Catalogue {
+    /// Returns a copy with these topics added or replaced.
+    pub(crate) fn with(&self, topics: impl IntoIterator<Item = Arc<TopicEntry>>) -> Catalogue {
         let mut catalogue = self.clone();
-        catalogue.insert(topic);
+        topics.into_iter().for_each(|topic| catalogue.insert(topic));
         catalogue
     }
 

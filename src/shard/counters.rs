@@ -322,4 +322,6 @@ counters! {
 
     // The rows above are the fields of a released struct. New ones go below.
     @added
+    /// Partitions that the shard serves.
+    partitions_open: Now,
 }

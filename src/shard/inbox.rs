@@ -57,9 +57,11 @@ impl<I: Io> Shard<I> {
         self.events.stay_awake();
     }
 
-    /// Retries the messages that did not fit the control thread's mailbox.
+    /// Retries the messages that did not fit the control thread's mailbox. While any are left, or a
+    /// connection waits to forward a request, the receivers are asked to wake the shard.
     pub(super) fn retry_held_messages(&mut self) {
-        if !self.control.push_held() {
+        let is_waiting = !self.control.push_held() || self.connections.awaits_mailbox();
+        if is_waiting && self.mailbox_wait.begin() {
             self.events.stay_awake();
         }
     }
@@ -92,6 +94,7 @@ impl<I: Io> Shard<I> {
             ToShard::RemoveNow => partitions.remove_now(),
             ToShard::Catalogue(catalogue) => {
                 guard.forget_verdicts();
+                partitions.on_catalogue(&catalogue, now);
                 self.catalogue = catalogue;
             }
             ToShard::Access(rules) => {

@@ -24,8 +24,8 @@ impl<I: Io> Shard<I> {
     /// # Errors
     /// Fails if the I/O engine is broken; the shard must then exit.
     pub fn tick(&mut self) -> Result<(), Errno> {
-        if self.step_ended() {
-            return Ok(());
+        if matches!(self.lifecycle, Lifecycle::Ended) {
+            return self.step_ended();
         }
         self.reap()?;
         self.partitions.take_cut_if_due();
@@ -65,7 +65,22 @@ impl<I: Io> Shard<I> {
         let idle = self.events.reap(wait)?;
         self.metrics.count(|sum| sum.idle_us += idle.0);
         self.connections.retry_blocked();
+        if self.connections.awaits_mailbox() && self.mailbox_wait.is_over() {
+            self.connections.retry_forwarding();
+        }
+        if self.saturation.is_due(self.events.now()) {
+            self.check_saturation();
+        }
         Ok(())
+    }
+
+    #[cold]
+    fn check_saturation(&mut self) {
+        let (idle_us, partitions) = (self.metrics.counters().idle_us, self.partitions.count());
+        let advice = self.saturation.check(self.events.now(), idle_us, partitions);
+        if let (Some(advice), Lifecycle::Serving) = (advice, &self.lifecycle) {
+            tracing::info!("shard {} {advice}", self.config.id);
+        }
     }
 
     fn next_deadline(&mut self) -> Micros {
@@ -108,6 +123,7 @@ impl<I: Io> Shard<I> {
             }
             Label::Log { slot, local } => refs.partitions.done(slot, local, done, cx.events.now()),
             Label::SyncFs => refs.partitions.synced(cx, done.result),
+            Label::StopSyncFs => refs.partitions.stop_synced(cx, done.result.err()),
             Label::JournalCommit(index) => refs.partitions.committed(cx, index, done),
             Label::JournalFile(index) => refs.partitions.journal_file_done(cx, index, done),
             Label::Fetch(id) => parts.fetches.done(refs, id, done),

@@ -37,6 +37,8 @@ pub(super) enum Label {
     /// The load of a file range into a cache, by its number among those in flight.
     Load(u32),
     SyncFs,
+    /// A `syncfs` for the logs that a shutdown closes.
+    StopSyncFs,
     /// A read or open for an internal request.
     InternalRead,
     /// A commit of the journal with this index.
@@ -68,6 +70,7 @@ impl Label {
             Label::InternalRead => (10, 0),
             Label::JournalCommit(index) => (11, u64::from(index)),
             Label::JournalFile(index) => (12, u64::from(index)),
+            Label::StopSyncFs => (13, 0),
         };
         Tag(kind << KIND_SHIFT | rest)
     }
@@ -90,6 +93,7 @@ impl Label {
             10 => Label::InternalRead,
             11 => Label::JournalCommit(low as u16),
             12 => Label::JournalFile(low as u16),
+            13 => Label::StopSyncFs,
             kind => unreachable!("no op of a shard has kind {kind}"),
         }
     }

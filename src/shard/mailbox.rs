@@ -1,8 +1,9 @@
 //! Messages between the control thread and the shards, and the data that they carry.
 //!
-//! Mailboxes are bounded. When one is full, the control thread blocks; a shard keeps its message
-//! and retries in its next iteration. Clients' appends and fetches never cross shards: a client
-//! that asks the wrong shard is redirected. Only those for internal topics do: see `internal`.
+//! Mailboxes are bounded. When one is full, a shard keeps its message until the receiver wakes it
+//! (see `mailbox_wait`), and any other thread blocks. Clients' appends and fetches never cross
+//! shards: a client that asks the wrong shard is redirected. Only those for internal topics do: see
+//! `internal`.
 //!
 //! [`ToShard`] and [`FromShard`] are released, and get no more variants. A new message to a shard
 //! is an `InternalRequest`, and one to the control thread a `ControlRequest`.
@@ -32,6 +33,7 @@ use crate::shard::counters::ShardCounters;
 use crate::shard::guard::Rights;
 use crate::shard::histograms::{Buckets, Counters, Stages};
 use crate::shard::internal::{InternalCall, InternalError};
+use crate::shard::mailbox_wait::WaitFlag;
 use crate::shard::upload::{Inventory, UploadCall};
 use crate::types::{Handle, Offset, ShardId};
 
@@ -172,6 +174,10 @@ pub(crate) enum ControlRequest {
     Lag(oneshot::Sender<LagReport>),
     /// The upload thread asks for the topics, unless it has this revision of them.
     Inventory { known: u64, to: oneshot::Sender<Inventory> },
+    /// A cleaner has reported the last pass of its round, so their offsets may be checkpointed.
+    CompactionRoundEnded,
+    /// The control thread has ended.
+    EndDispatcher,
 }
 
 impl From<ControlRequest> for FromShard {
@@ -186,6 +192,8 @@ pub(crate) struct Scrape {
     pub snapshot: MetricsSnapshot,
     /// All counters, by shard.
     pub counters: Vec<ShardCounters>,
+    /// The number of further shards that the machine has cores for.
+    pub spare_cores: usize,
 }
 
 /// The lag of all consumer groups, and the state of the transaction coordinator beside them.
@@ -460,27 +468,34 @@ pub struct MetricsSnapshot {
 pub struct ShardBox {
     sender: SyncSender<ToShard>,
     waker: Waker,
+    waiting: WaitFlag,
 }
 
 impl ShardBox {
     pub fn new(waker: Waker) -> (ShardBox, Receiver<ToShard>) {
         let (sender, receiver) = sync_channel(MAILBOX_MESSAGES_MAX);
-        (ShardBox { sender, waker }, receiver)
+        (ShardBox { sender, waker, waiting: WaitFlag::default() }, receiver)
     }
 
     /// Blocks while the mailbox is full. Drops the message if the shard has exited.
-    pub fn send(&self, mut message: ToShard) {
-        loop {
-            match self.sender.try_send(message) {
-                Ok(()) | Err(TrySendError::Disconnected(_)) => break,
-                Err(TrySendError::Full(back)) => {
-                    message = back;
-                    self.waker.wake();
-                    std::thread::sleep(std::time::Duration::from_micros(200));
-                }
-            }
+    pub fn send(&self, message: ToShard) {
+        if let Err(TrySendError::Full(message)) = self.sender.try_send(message) {
+            // A shard that is awake reads until its mailbox is empty.
+            self.waker.wake();
+            let _ = self.sender.send(message);
         }
         self.waker.wake();
+    }
+
+    pub(crate) fn wait_flag(&self) -> WaitFlag {
+        self.waiting.clone()
+    }
+
+    /// A thread that shards send to calls this after it has handled messages.
+    pub(crate) fn wake_if_waiting(&self) {
+        if self.waiting.take() {
+            self.waker.wake();
+        }
     }
 }
 

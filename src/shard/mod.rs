@@ -41,6 +41,7 @@ pub mod mailbox;
 pub(crate) mod counters;
 pub(crate) mod guard;
 pub(crate) mod internal;
+pub(crate) mod mailbox_wait;
 pub(crate) mod security;
 pub(crate) mod upload;
 
@@ -66,9 +67,11 @@ mod refusals;
 mod remote_acks;
 mod requests;
 mod response;
+mod saturation;
 mod stop;
 mod transactions;
 
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::mpsc::Receiver;
 
@@ -77,6 +80,7 @@ use crate::io::buffers::Pool;
 use crate::io::op::OpenHow;
 use crate::io::{FileId, Io};
 use crate::log::Partition;
+use crate::log::datadir::META;
 use crate::types::{Handle, Micros};
 use brokers::cluster::Cluster;
 use catalogue::Catalogue;
@@ -90,10 +94,12 @@ use guard::{Guard, Rights};
 use ids::ConnId;
 use internal_requests::InternalRequests;
 use mailbox::{ControlBox, ToShard};
+use mailbox_wait::{MailboxWait, WaitFlag};
 use metrics::ShardMetrics;
 use partitions::{LogEvents, Partitions};
 use produce::Produce;
 use remote_acks::RemoteAcks;
+use saturation::SaturationWatch;
 use transactions::markers::PendingMarkers;
 
 pub(crate) use config::ShardLimits;
@@ -107,6 +113,8 @@ pub use partitions::{JournalConfig, traffic};
 const IDLE_PART: usize = 4;
 /// Most files of the chunk cache that stay open.
 const CHUNK_FILES_MAX: usize = 64;
+/// The shard spends at most one in this many of its files on the `syncfs` calls of a shutdown.
+const FILES_PER_WITNESS: usize = 32;
 
 #[derive(Debug)]
 enum Lifecycle {
@@ -143,6 +151,8 @@ pub struct Shard<I: Io> {
     catalogue: Arc<Catalogue>,
     inbox: Receiver<ToShard>,
     control: ControlBox,
+    mailbox_wait: MailboxWait,
+    saturation: SaturationWatch,
     lifecycle: Lifecycle,
 }
 
@@ -213,6 +223,8 @@ impl<I: Io> Shard<I> {
             catalogue: Arc::default(),
             inbox,
             control,
+            mailbox_wait: MailboxWait::default(),
+            saturation: SaturationWatch::OFF,
             lifecycle: Lifecycle::Opening,
         }
     }
@@ -221,6 +233,32 @@ impl<I: Io> Shard<I> {
     pub(crate) fn set_limits(&mut self, limits: ShardLimits) {
         self.connections.set_limits(limits);
         self.partitions.set_limits(&limits);
+    }
+
+    /// Lets the shard sleep while a mailbox is full. `flag` is that of its own
+    /// [`mailbox::ShardBox`].
+    pub(crate) fn await_mailboxes_with(&mut self, flag: WaitFlag) {
+        self.mailbox_wait = MailboxWait::new(flag);
+    }
+
+    /// Has the shard log when it is saturated, if the machine has cores for more shards.
+    pub(crate) fn report_saturation(&mut self, spare_cores: usize) {
+        self.saturation = SaturationWatch::new(spare_cores, self.events.now());
+    }
+
+    /// Lets a shutdown replace `flushes_min` or more flushes in these data directories by a
+    /// syncfs(2). Call this before any partition is opened.
+    #[doc(hidden)]
+    pub fn share_stop_flushes(&mut self, dirs: &[PathBuf], flushes_min: usize) {
+        // Each directory takes a descriptor from the share of the logs.
+        for dir in dirs.iter().take(self.config.files_max / FILES_PER_WITNESS) {
+            let path = dir.join(META);
+            match self.events.run_blocking(&self.pool, |b| b.open(&path, OpenHow::default())) {
+                Ok(witness) => self.partitions.share_stop_flushes(dir, witness, flushes_min),
+                Err(errno) => tracing::warn!("{}: {errno}", path.display()),
+            }
+            self.config.files_max -= 1;
+        }
     }
 
     /// Adds a listener for Kafka's clients, before the shard serves. It belongs to its engine.

@@ -3,7 +3,7 @@
 
 use super::mailbox::FromShard;
 use super::{Lifecycle, Shard};
-use crate::io::Io;
+use crate::io::{Errno, Io, Wait};
 use crate::types::Micros;
 
 /// The kernel may take this long to complete the operations of closed connections.
@@ -22,15 +22,15 @@ impl<I: Io> Shard<I> {
         self.partitions.stop(self.config.files_max, now);
     }
 
-    /// Returns true if the shard has ended, and then only retries its report. The control thread
-    /// may be blocked on the shard's own mailbox, so that is emptied.
-    pub(super) fn step_ended(&mut self) -> bool {
-        let has_ended = matches!(self.lifecycle, Lifecycle::Ended);
-        if has_ended {
-            self.inbox.try_iter().for_each(drop);
-            self.control.push_held();
+    /// A shard that has ended only retries its report. The receiver may be blocked on the shard's
+    /// own mailbox, so that is emptied.
+    pub(super) fn step_ended(&mut self) -> Result<(), Errno> {
+        self.inbox.try_iter().for_each(drop);
+        if !self.control.push_held() && !self.mailbox_wait.begin() {
+            self.events.reap(Wait::Forever)?;
+            drop(self.events.take_done());
         }
-        has_ended
+        Ok(())
     }
 
     /// Ends the shard once every partition is closed, and every response is sent or given up.

@@ -184,7 +184,7 @@ pub(crate) struct Inventory {
     pub topics: Option<Vec<InventoryTopic>>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct InventoryTopic {
     pub entry: Arc<TopicEntry>,
     /// The effective settings.

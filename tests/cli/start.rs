@@ -6,14 +6,15 @@ use super::ringlog;
 use super::server::Server;
 
 #[test]
-fn a_normal_start_says_where_the_data_is_the_flush_policy_and_the_address() {
+fn a_normal_start_says_where_the_data_is_the_flush_policy_the_shards_and_the_address() {
     let mut server = Server::start();
     for start in ["first", "second"] {
         let log = server.log();
         let lines: Vec<&str> = log.lines().filter(|line| line.contains(" INFO ")).collect();
-        let [data, policy, address] = lines[..] else { panic!("{start} start: {log}") };
+        let [data, policy, shards, address] = lines[..] else { panic!("{start} start: {log}") };
         assert!(data.contains(&server.path("data").display().to_string()), "{data}");
         assert!(policy.contains("flush policy group: "), "{policy}");
+        assert!(shards.contains("1 shard (--shards)"), "{shards}");
         assert!(
             address.contains("listening on ") && address.contains(&server.address),
             "{address}"

@@ -509,7 +509,8 @@ fn parts_keep_their_fields_to_themselves() {
             continue;
         };
         let body = text.lines().enumerate().skip(head + 1).take_while(|(_, line)| *line != "}");
-        let open = body.filter(|(_, line)| line.trim_start().starts_with("pub"));
+        let open =
+            body.filter(|(_, line)| line.trim_start().split([' ', '(']).next() == Some("pub"));
         faults.extend(open.map(|(at, line)| format!("{path}:{}: {name}: {line}", at + 1)));
     }
     report("fields that others can change", faults);

@@ -3,6 +3,7 @@
 //! Each thread gets a physical core of its own while there are enough, the drive's NUMA node first.
 //! Shards choose before load threads. Only then are SMT siblings used, and then shared CPUs.
 
+use ringlog::io::host::topology::cpu_list;
 use serde::{Deserialize, Serialize};
 
 use super::topology::{Cpu, Topology};
@@ -86,24 +87,12 @@ impl Placement {
     pub fn text(&self) -> String {
         let part = |cpus: &[usize], noun| {
             let plural = if distinct(cpus.iter().copied()) > 1 { "s" } else { "" };
-            let text = format!("{} on CPU{plural} {}", counted(cpus.len(), noun), ranges(cpus));
+            let text = format!("{} on CPU{plural} {}", counted(cpus.len(), noun), cpu_list(cpus));
             (!cpus.is_empty()).then_some(text)
         };
         let parts = [part(&self.shards, "shard"), part(&self.clients, "load thread")];
         parts.into_iter().flatten().collect::<Vec<_>>().join(", ")
     }
-}
-
-/// A set of CPUs in the notation of `taskset -c`.
-fn ranges(cpus: &[usize]) -> String {
-    let mut cpus = cpus.to_vec();
-    cpus.sort_unstable();
-    cpus.dedup();
-    let text = |run: &[usize]| match run {
-        [first, .., last] => format!("{first}-{last}"),
-        _ => run[0].to_string(),
-    };
-    cpus.chunk_by(|a, b| a + 1 == *b).map(text).collect::<Vec<_>>().join(",")
 }
 
 #[cfg(test)]

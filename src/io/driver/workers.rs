@@ -8,6 +8,7 @@ use std::thread::JoinHandle;
 use super::calls::{CallOutput, FileCall};
 use super::wake::Wake;
 use crate::io::op::{Errno, Token};
+use crate::io::process::affinity;
 
 type Finished = (Token, Result<CallOutput, Errno>);
 
@@ -36,6 +37,8 @@ pub(crate) struct Workers {
     results: Receiver<Finished>,
     threads: Vec<JoinHandle<()>>,
     threads_max: usize,
+    /// Without any, a worker inherits the CPUs of the engine's thread.
+    cpus: Vec<usize>,
 }
 
 impl Workers {
@@ -43,7 +46,12 @@ impl Workers {
     pub fn new(threads_max: usize, wake: Arc<Wake>) -> Workers {
         let (sender, results) = channel();
         let shared = Arc::new(Shared { queue: Mutex::default(), ready: Condvar::new(), wake });
-        Workers { shared, sender, results, threads: Vec::new(), threads_max }
+        Workers { shared, sender, results, threads: Vec::new(), threads_max, cpus: Vec::new() }
+    }
+
+    /// Applies to the workers that start from now on.
+    pub fn confine(&mut self, cpus: &[usize]) {
+        self.cpus = cpus.to_vec();
     }
 
     pub fn are_inline(&self) -> bool {
@@ -76,9 +84,12 @@ impl Workers {
     /// If spawning fails, the other workers or the caller run the call.
     fn start_one(&mut self) {
         let shared = Arc::clone(&self.shared);
-        let sender = self.sender.clone();
+        let (sender, cpus) = (self.sender.clone(), self.cpus.clone());
         let name = format!("io-worker-{}", self.threads.len());
-        let spawned = std::thread::Builder::new().name(name).spawn(move || work(&shared, &sender));
+        let spawned = std::thread::Builder::new().name(name).spawn(move || {
+            affinity::confine(&cpus);
+            work(&shared, &sender);
+        });
         self.threads.extend(spawned.ok());
     }
 

@@ -48,10 +48,14 @@ impl Quota {
     }
 }
 
-/// `MemTotal` from `/proc/meminfo`.
 pub(crate) fn machine_memory_bytes() -> Option<u64> {
+    meminfo_bytes("MemTotal")
+}
+
+/// A field of `/proc/meminfo`.
+pub(in crate::io) fn meminfo_bytes(field: &str) -> Option<u64> {
     let info = std::fs::read_to_string("/proc/meminfo").ok()?;
-    let total = info.lines().find_map(|line| line.strip_prefix("MemTotal:"))?;
+    let total = info.lines().find_map(|line| line.strip_prefix(field)?.strip_prefix(':'))?;
     total.trim().strip_suffix(" kB")?.parse::<u64>().ok().map(|kib| kib << 10)
 }
 

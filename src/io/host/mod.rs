@@ -6,4 +6,6 @@ pub mod kernel;
 // Public for `ringlog-bench`.
 #[doc(hidden)]
 pub mod mounts;
+#[doc(hidden)]
+pub mod topology;
 pub mod volume;

@@ -23,11 +23,26 @@ pub fn allowed_cores() -> Result<Vec<usize>, Errno> {
 
 /// Pins the calling thread to one core.
 pub fn pin(core: usize) -> Result<(), Errno> {
-    if core >= CORES_MAX {
-        return Err(Errno::EINVAL);
-    }
+    set_allowed(&[core])
+}
+
+/// Restricts the calling thread, and the threads that it spawns later, to `cpus`. An empty list, or
+/// one that the kernel refuses, changes nothing: the thread works anywhere.
+pub(crate) fn confine(cpus: &[usize]) {
+    let _ = set_allowed(cpus);
+}
+
+/// The kernel's bit array for a set of CPUs.
+pub(in crate::io) fn mask_of(cpus: &[usize]) -> Result<Mask, Errno> {
     let mut mask: Mask = [0; CORES_MAX / 64];
-    mask[core / 64] |= 1 << (core % 64);
+    for cpu in cpus {
+        *mask.get_mut(cpu / 64).ok_or(Errno::EINVAL)? |= 1 << (cpu % 64);
+    }
+    Ok(mask)
+}
+
+fn set_allowed(cpus: &[usize]) -> Result<(), Errno> {
+    let mask = mask_of(cpus)?;
     // SAFETY: `mask` is a local of exactly the given size, and cpu_set_t is a bit array of words.
     match unsafe { libc::sched_setaffinity(0, size_of::<Mask>(), mask.as_ptr().cast()) } {
         0 => Ok(()),

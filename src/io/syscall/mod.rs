@@ -96,6 +96,11 @@ pub struct SyscallIo {
 }
 
 impl SyscallIo {
+    /// Restricts the worker threads to `cpus`, unless that is empty.
+    pub(crate) fn confine_workers(&mut self, cpus: &[usize]) {
+        self.workers.confine(cpus);
+    }
+
     pub fn new(options: SyscallOptions) -> Result<SyscallIo, Errno> {
         let wake = Wake::new(true)?;
         let epoll = Epoll::new()?;
@@ -331,6 +336,10 @@ impl Io for SyscallIo {
 
     fn now(&self) -> Micros {
         sys::now()
+    }
+
+    fn dirty_bytes(&self) -> u64 {
+        super::host::cgroup::meminfo_bytes("Dirty").unwrap_or(0)
     }
 
     fn wall_ms(&self) -> WallMs {

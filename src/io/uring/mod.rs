@@ -229,6 +229,14 @@ impl UringIo {
         if fds.is_empty() { Ok(()) } else { self.ring.hold_files(&fds) }
     }
 
+    /// Restricts the kernel's and the engine's worker threads to `cpus`, unless that is empty.
+    pub(crate) fn confine_workers(&mut self, cpus: &[usize]) {
+        if !cpus.is_empty() {
+            self.ring.confine_workers(cpus);
+            self.workers.confine(cpus);
+        }
+    }
+
     /// The io_uring_setup flags that the kernel accepted.
     pub fn flags(&self) -> SetupFlags {
         self.ring.flags()

@@ -9,6 +9,7 @@ use io_uring::{IoUring, Probe, squeue};
 use super::setup::{self, RingSize, SetupError, SetupFlags};
 use crate::io::host::kernel::{self, Version};
 use crate::io::op::Errno;
+use crate::io::process::affinity;
 use crate::io::sys::errno_of;
 
 /// Fixed files are used from this kernel on. On older ones, any pending receive on the ring delayed
@@ -98,6 +99,17 @@ impl Ring {
             fixed_files,
             has_file_table: fixed_files > 0,
         })
+    }
+
+    /// Restricts the io-wq workers to `cpus`. If the kernel refuses, they run on any CPU.
+    pub fn confine_workers(&self, cpus: &[usize]) {
+        const REGISTER_IOWQ_AFF: libc::c_uint = 17;
+        let Ok(mask) = affinity::mask_of(cpus) else { return };
+        let (fd, bytes) = (self.uring.as_raw_fd(), size_of_val(&mask));
+        // SAFETY: the kernel reads at most `bytes` of `mask`, which is a local of that size.
+        unsafe {
+            libc::syscall(libc::SYS_io_uring_register, fd, REGISTER_IOWQ_AFF, mask.as_ptr(), bytes)
+        };
     }
 
     pub fn flags(&self) -> SetupFlags {

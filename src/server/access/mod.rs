@@ -148,10 +148,6 @@ impl AccessService {
         Ok(AccessService { store, shared })
     }
 
-    pub(super) fn generation(&self) -> u64 {
-        self.store.as_ref().map_or(0, |store| store.rules.generation())
-    }
-
     pub(super) fn handle(&mut self, call: &Call, shards: &[ShardBox]) {
         let Some(store) = &mut self.store else {
             let why = "the server runs with --login off, so it has no users or ACLs";

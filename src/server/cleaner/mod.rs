@@ -1,7 +1,8 @@
-//! The log cleaner: the thread that compacts topics with `cleanup.policy=compact`.
+//! The log cleaner: the threads that compact topics with `cleanup.policy=compact`.
 //!
-//! It has its own engine and blocks on I/O. A shard only reports a log's segments and swaps in the
-//! new ones. The cleaner is rate-limited, to leave disk bandwidth to appends and fetches.
+//! Each has its own engine and its own logs, and blocks on I/O. A shard only reports a log's
+//! segments and swaps in the new ones. The threads share a rate limit, to leave disk bandwidth to
+//! appends and fetches.
 //!
 //! `rounds` chooses the logs, `pass` compacts one, and `link` talks to the other threads.
 
@@ -19,48 +20,53 @@ use super::config::ServerConfig;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::shard::mailbox::{FromShard, ShardBox};
 use link::Mailboxes;
+use rounds::CleanerShare;
 pub(super) use rounds::Rounds;
 
 /// How often the cleaner checks for shutdown while it waits for another thread.
 const STOP_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Dropping this stops the thread.
+/// Dropping this stops the threads.
 pub(super) struct Cleaner {
     is_stopped: Arc<AtomicBool>,
-    thread: Option<JoinHandle<()>>,
+    threads: Vec<JoinHandle<()>>,
 }
 
 impl Cleaner {
-    /// If the thread cannot be spawned, the server runs without compaction.
+    /// If a thread cannot be spawned, its logs are not compacted.
     pub fn start(
         config: &ServerConfig,
         control: SyncSender<FromShard>,
         shards: Vec<ShardBox>,
     ) -> Cleaner {
         let is_stopped = Arc::new(AtomicBool::new(false));
-        let mailboxes = Mailboxes { control, shards, timeout: STOP_CHECK_INTERVAL };
-        let rounds = Rounds::new(config, mailboxes);
-        let (interval, flag) = (config.compaction_interval, Arc::clone(&is_stopped));
-        let thread = std::thread::Builder::new().name("cleaner".to_string());
-        let thread = thread.spawn(move || run(rounds, interval, &flag));
-        let thread = thread.inspect_err(|error| tracing::error!("compaction is disabled: {error}"));
-        Cleaner { is_stopped, thread: thread.ok() }
+        let start = |share| {
+            let (control, shards) = (control.clone(), shards.clone());
+            let mailboxes = Mailboxes { control, shards, timeout: STOP_CHECK_INTERVAL };
+            let rounds = Rounds::new(config, mailboxes, share);
+            let (interval, flag) = (config.compaction_interval, Arc::clone(&is_stopped));
+            let thread = std::thread::Builder::new().name("cleaner".to_string());
+            let thread = thread.spawn(move || run(rounds, interval, &flag));
+            thread.inspect_err(|error| tracing::error!("compaction is disabled: {error}")).ok()
+        };
+        let threads = CleanerShare::each(config.memory.cleaner_threads).filter_map(start).collect();
+        Cleaner { is_stopped, threads }
     }
 
     /// Aborts the running pass. A segment swap that has begun still completes.
     pub fn stop(&self) {
         self.is_stopped.store(true, Ordering::Release);
-        self.thread.iter().for_each(|thread| thread.thread().unpark());
+        self.threads.iter().for_each(|thread| thread.thread().unpark());
     }
 }
 
 impl Drop for Cleaner {
     fn drop(&mut self) {
         self.stop();
-        if let Some(thread) = self.thread.take()
-            && thread.join().is_err()
-        {
-            tracing::error!("the log cleaner panicked");
+        for thread in self.threads.drain(..) {
+            if thread.join().is_err() {
+                tracing::error!("the log cleaner panicked");
+            }
         }
     }
 }

@@ -4,6 +4,7 @@
 //! which protects the records. The pass also polls for changes, to abort early.
 
 use std::collections::HashMap;
+use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::time::Duration;
 
 use super::link::Link;
@@ -31,15 +32,15 @@ pub(super) struct Resources {
     pub memory_bytes: usize,
     /// The part of `memory_bytes` that the key map may use.
     pub key_map_bytes: usize,
-    /// Bytes read and written per second.
+    /// Bytes read and written per second, by all passes together.
     pub rate_bytes: u64,
 }
 
 impl Resources {
-    pub fn of(config: &ServerConfig) -> Resources {
+    pub fn of(config: &ServerConfig, threads: usize) -> Resources {
         Resources {
-            memory_bytes: config.memory.compaction_bytes,
-            key_map_bytes: config.compaction_memory_bytes,
+            memory_bytes: config.memory.compaction_bytes / threads,
+            key_map_bytes: config.compaction_memory_bytes / threads,
             rate_bytes: config.compaction_rate_bytes,
         }
     }
@@ -76,6 +77,7 @@ pub(super) fn run<I: Io>(
     link: &mut Link<'_>,
     due: DueLog<'_>,
     resources: Resources,
+    passes: &AtomicU32,
 ) -> Result<PassResult, Error> {
     let DueLog { log, state, part, may_have_copy } = due;
     if may_have_copy {
@@ -111,7 +113,8 @@ pub(super) fn run<I: Io>(
     };
     let began = b.io.now();
     let rate_bytes = resources.rate_bytes;
-    let mut host = ServedLog { link, log, rate_bytes, began, moved_bytes: 0, checked_at: began };
+    let mut host =
+        ServedLog { link, log, rate_bytes, passes, began, charged_bytes: 0, checked_at: began };
     let budget = PassBudget::new(resources.memory_bytes, producers.len());
     match compaction::run_within(b, &job, budget, &mut host) {
         // Retention may delete a segment before the pass has opened it.
@@ -153,9 +156,11 @@ struct ServedLog<'a, 'l> {
     link: &'a mut Link<'l>,
     log: &'a ToCompact,
     rate_bytes: u64,
+    /// The number of running passes, this one included.
+    passes: &'a AtomicU32,
     began: Micros,
-    /// Bytes read and written since the pass began.
-    moved_bytes: u64,
+    /// Bytes read and written since the pass began, each times the passes that ran then.
+    charged_bytes: u64,
     /// When the shard last confirmed the settings.
     checked_at: Micros,
 }
@@ -169,12 +174,12 @@ impl ServedLog<'_, '_> {
 
 impl<I: Io> PassHost<I> for ServedLog<'_, '_> {
     fn moved(&mut self, b: &mut BlockingFs<'_, I>, bytes: u64) -> Result<(), Error> {
-        self.moved_bytes += bytes;
+        self.charged_bytes += bytes * u64::from(self.passes.load(Relaxed));
         let now = b.io.now();
         if now.since(self.checked_at) >= SETTINGS_CHECK_INTERVAL {
             self.check_settings(now)?;
         }
-        let due = Duration::from_secs_f64(self.moved_bytes as f64 / self.rate_bytes as f64);
+        let due = Duration::from_secs_f64(self.charged_bytes as f64 / self.rate_bytes as f64);
         let ahead = due.saturating_sub(Duration::from_micros(now.since(self.began).0));
         let pause = if ahead > AHEAD_MAX { ahead } else { Duration::ZERO };
         if (self.link.sleep)(pause) { Err(Error::Stopped) } else { Ok(()) }

@@ -5,6 +5,8 @@
 
 use std::cmp::Reverse;
 use std::collections::HashSet;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::sync::mpsc::SyncSender;
 use std::time::Duration;
 
@@ -20,7 +22,10 @@ use crate::io::buffers::Pool;
 use crate::io::op::OpenHow;
 use crate::policy::compaction::{Cleanable, CleanerOffsets, CleanerSegment, cleanable};
 use crate::server::config::ServerConfig;
-use crate::shard::mailbox::{CompactionOrder, FromShard, LogToCompact, ShardBox, ToCompact};
+use crate::shard::catalogue::handle_index;
+use crate::shard::mailbox::{
+    CompactionOrder, ControlRequest, FromShard, LogToCompact, ShardBox, ToCompact,
+};
 use crate::types::Handle;
 
 /// The size of the buffer pool. A pass has one operation in flight.
@@ -28,8 +33,28 @@ const POOL_BYTES: usize = 2 << 20;
 /// The key map of a log with large batches shrinks by this factor.
 const SMALL_KEY_MAP_FACTOR: usize = 16;
 
-/// The cleaner's state between rounds.
+/// One thread's part of the logs.
+pub(super) struct CleanerShare {
+    index: usize,
+    threads: usize,
+    /// The passes that run on any thread, and so share the rate.
+    passes: Arc<AtomicU32>,
+}
+
+impl CleanerShare {
+    pub fn each(threads: usize) -> impl Iterator<Item = CleanerShare> {
+        let passes = Arc::default();
+        (0..threads).map(move |index| CleanerShare { index, threads, passes: Arc::clone(&passes) })
+    }
+
+    fn has(&self, log: Handle) -> bool {
+        handle_index(log) % self.threads == self.index
+    }
+}
+
+/// The state of a cleaner thread between rounds.
 pub struct Rounds {
+    share: CleanerShare,
     mailboxes: Mailboxes,
     resources: Resources,
     has_bucket: bool,
@@ -45,9 +70,10 @@ struct Failures {
 }
 
 impl Rounds {
-    pub(super) fn new(config: &ServerConfig, mailboxes: Mailboxes) -> Rounds {
-        let (resources, has_bucket) = (Resources::of(config), config.remote().is_some());
-        Rounds { mailboxes, resources, has_bucket, failures: Failures::default() }
+    pub(super) fn new(config: &ServerConfig, mailboxes: Mailboxes, share: CleanerShare) -> Rounds {
+        let resources = Resources::of(config, share.threads);
+        let has_bucket = config.remote().is_some();
+        Rounds { share, mailboxes, resources, has_bucket, failures: Failures::default() }
     }
 
     /// Creates a cleaner that never blocks, for the simulator.
@@ -58,7 +84,8 @@ impl Rounds {
         memory_bytes: usize,
     ) -> Rounds {
         let mailboxes = Mailboxes { control, shards, timeout: Duration::ZERO };
-        let mut rounds = Rounds::new(config, mailboxes);
+        let share = CleanerShare { index: 0, threads: 1, passes: Arc::default() };
+        let mut rounds = Rounds::new(config, mailboxes, share);
         rounds.resources.memory_bytes = memory_bytes;
         rounds
     }
@@ -69,7 +96,8 @@ impl Rounds {
         let b = &mut BlockingFs::with_retries(io, Pool::new(POOL_BYTES));
         let link = &mut Link { mailboxes: &self.mailboxes, sleep };
         let mut has_progress = false;
-        for log in due_logs(b, link, &self.failures.uncleanable) {
+        let is_wanted = |log| self.share.has(log) && !self.failures.uncleanable.contains(&log);
+        for log in due_logs(b, link, is_wanted) {
             // The log and its settings may have changed during earlier passes.
             let Some(state) = pass::query_if_unchanged(link, &log, true) else { continue };
             let Some(part) = due_part(b, &log, &state) else { continue };
@@ -78,13 +106,19 @@ impl Rounds {
                 resources.key_map_bytes = resources.key_map_bytes_max() / SMALL_KEY_MAP_FACTOR;
             }
             let due = DueLog { log: &log, state, part, may_have_copy: self.has_bucket };
-            has_progress |= match pass::run(b, link, due, resources) {
+            self.share.passes.fetch_add(1, Relaxed);
+            let result = pass::run(b, link, due, resources, &self.share.passes);
+            self.share.passes.fetch_sub(1, Relaxed);
+            has_progress |= match result {
                 Ok(done) => {
                     report(link, &log, done);
                     true
                 }
                 Err(error) => self.failures.note(&log, &error),
             };
+        }
+        if has_progress {
+            link.send_to_control(ControlRequest::CompactionRoundEnded.into());
         }
         has_progress && !link.is_stopped()
     }
@@ -113,7 +147,7 @@ impl Failures {
 fn due_logs<I: Io>(
     b: &mut BlockingFs<'_, I>,
     link: &mut Link<'_>,
-    uncleanable: &HashSet<Handle>,
+    is_wanted: impl Fn(Handle) -> bool,
 ) -> Vec<ToCompact> {
     let mut due = Vec::new();
     let mut answered = HashSet::new();
@@ -121,7 +155,7 @@ fn due_logs<I: Io>(
     for _ in 0..2 {
         let mut is_complete = true;
         for log in link.compacted_logs() {
-            if uncleanable.contains(&log.handle) || answered.contains(&log.handle) {
+            if !is_wanted(log.handle) || answered.contains(&log.handle) {
                 continue;
             }
             let Some(state) = link.query_log(&log, false) else {

@@ -3,7 +3,7 @@
 
 use std::net::{IpAddr, Ipv6Addr, SocketAddr, ToSocketAddrs};
 
-use super::{ConfigError, ConfigResult, DEFAULT_LISTEN};
+use super::{ConfigError, ConfigResult, DEFAULT_LISTEN, ServerConfig};
 
 /// The longest DNS name.
 const HOST_BYTES_MAX: usize = 255;
@@ -88,6 +88,35 @@ pub(super) fn resolve_listener(text: &str, example: &str) -> Result<SocketAddr, 
     }
     let found = text.to_socket_addrs().map_err(|error| format!("{error}; {how}"))?;
     found.min_by_key(SocketAddr::is_ipv6).ok_or(how)
+}
+
+/// Describes the ports that begin at the value of `flag`.
+pub(crate) fn shard_ports(flag: &str, first: u16, shards: u16) -> String {
+    let last = first.saturating_add(shards - 1);
+    format!("each shard has a port of its own, so --{flag} takes {first} to {last}")
+}
+
+pub(super) fn may_share_address(one: SocketAddr, other: SocketAddr) -> bool {
+    one.ip() == other.ip() || one.ip().is_unspecified() || other.ip().is_unspecified()
+}
+
+/// Checks that the native ports exist, and that no shard needs the port of `--metrics`.
+pub(super) fn check_own_ports(config: &ServerConfig) -> ConfigResult<()> {
+    let (listen, shards) = (config.listen, config.shards);
+    let wrong = |name, given: String| move |why| ConfigError::Address { name, given, why };
+    check_ports(listen.port(), shards).map_err(wrong("listen", listen.to_string()))?;
+    let Some(given) = &config.metrics else { return Ok(()) };
+    let Ok(metrics) = resolve_listener(given, "") else { return Ok(()) };
+    for (flag, first) in [("listen", Some(listen)), ("kafka", config.kafka.listen)] {
+        let first = first.filter(|first| first.port() != 0 && may_share_address(*first, metrics));
+        if let Some(first) = first.map(|first| first.port())
+            && metrics.port().checked_sub(first).is_some_and(|shard| shard < shards)
+        {
+            let why = format!("{}: use another port", shard_ports(flag, first, shards));
+            return Err(wrong("metrics", given.clone())(why));
+        }
+    }
+    Ok(())
 }
 
 /// Checks that the consecutive ports of all shards are below 65536.

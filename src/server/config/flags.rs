@@ -243,7 +243,8 @@ flags! {
     /// Memory for compaction's key map; a log with more keys takes more passes [default: 128MiB,
     /// less under a low memory limit]
     compaction_memory: ByteSize, "RINGLOG_COMPACTION_MEMORY" [value_name = "SIZE"];
-    /// Limit on compaction I/O, in bytes read and written per second [default: 64MiB]
+    /// Limit on compaction I/O, in bytes read and written per second [default: 32MiB for each
+    /// shard, at least 64MiB]
     compaction_rate: ByteSize, "RINGLOG_COMPACTION_RATE" [value_name = "SIZE"];
 
     "Tiered storage":
@@ -271,9 +272,11 @@ flags! {
 
     "Threads and I/O":
     /// Number of shards. Each is a thread pinned to a core, with its own port and partitions
-    /// [default: one per core, at most 64; fewer under a CPU quota or a low memory limit]
+    /// [default: one per physical core, at most 8 per drive; fewer under a CPU quota or a low
+    /// memory limit]
     shards: u16, "RINGLOG_SHARDS" [value_name = "N"];
-    /// CPU cores to pin the shards to, in order, such as 0,2 [default: all allowed cores]
+    /// CPU cores to pin the shards to, in order, such as 0,2. All other threads run on the rest
+    /// [default: one per physical core, on the drives' NUMA nodes]
     cores: String, "RINGLOG_CORES" [value_name = "LIST"];
     /// I/O engine [default: auto]
     engine: EngineFlag, "RINGLOG_ENGINE" [];

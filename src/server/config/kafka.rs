@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use super::advertised::{AdvertisedAddress, check_ports, checked, resolve_listener};
+use super::advertised::{
+    AdvertisedAddress, check_ports, checked, may_share_address, resolve_listener,
+};
 use super::units::TimeSpan;
 use super::{
     ConfigError, DAY, DEFAULT_LISTEN, PARTITIONS_MAX, ServerFlags, as_duration, millis, within,
@@ -91,9 +93,8 @@ impl KafkaConfig {
 fn listening(text: &str, shards: u16, own: Option<SocketAddr>) -> Result<SocketAddr, String> {
     let address = resolve_listener(text, "127.0.0.1:9092")?;
     let overlaps = |own: &SocketAddr| {
-        let is_any = own.ip().is_unspecified() || address.ip().is_unspecified();
         let is_near = own.port() != 0 && own.port().abs_diff(address.port()) < shards;
-        is_near && (is_any || own.ip() == address.ip())
+        is_near && may_share_address(*own, address)
     };
     if let Some(own) = own.filter(overlaps) {
         return Err(format!("its {shards} ports overlap those of --listen {own}: use others"));

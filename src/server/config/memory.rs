@@ -38,7 +38,11 @@ const POOL_BYTES_MAX: u64 = 256 * MIB;
 /// Half of this holds offsets and members, enough for all that version 0.2.0 could store.
 const GROUPS_BYTES_MAX: u64 = GIB;
 const TRANSACTIONS_BYTES_MAX: u64 = 256 * MIB;
+/// For each cleaner thread.
 const COMPACTION_KEYS_BYTES_MAX: u64 = 128 * MIB;
+/// There is a cleaner thread for this many shards, if each gets this much memory for its keys.
+const SHARDS_PER_CLEANER: u64 = 4;
+const CLEANER_KEYS_BYTES_MIN: u64 = 32 * MIB;
 const CONNECTIONS_MAX: u64 = 8192;
 const DOWNLOADS_MAX: u64 = 32;
 const LARGE_UPLOADS_MAX: u64 = 3;
@@ -74,6 +78,8 @@ pub(crate) struct MemoryBudget {
     pub transactions_bytes: usize,
     /// All memory of the cleaner: its buffers, and `compaction_keys_bytes`.
     pub compaction_bytes: usize,
+    /// The threads that share that memory.
+    pub cleaner_threads: usize,
     /// Per-shard limits that have no flag.
     pub shard: ShardLimits,
     pub decompressed_bytes_max: u64,
@@ -146,7 +152,9 @@ impl MemoryBudget {
         let groups = (limit_bytes / 8).min(GROUPS_BYTES_MAX);
         let transactions = (limit_bytes / 128).min(TRANSACTIONS_BYTES_MAX);
         let coordinator = groups - groups / 16 + transactions;
-        let usual_keys = (limit_bytes / 32 / MIB * MIB).clamp(MIB, COMPACTION_KEYS_BYTES_MAX);
+        let cleaners = shards.div_ceil(SHARDS_PER_CLEANER);
+        let usual_keys = limit_bytes / 32 / MIB * MIB;
+        let usual_keys = usual_keys.clamp(MIB, cleaners * COMPACTION_KEYS_BYTES_MAX);
         let range = (MIB, 1024 * GIB);
         let keys = size_within("compaction-memory", flags.compaction_memory, usual_keys, range)?;
         let compaction = (limit_bytes / 16).max(2 * usual_keys) - usual_keys + keys;
@@ -175,6 +183,7 @@ impl MemoryBudget {
             groups_bytes: groups as usize,
             transactions_bytes: transactions as usize,
             compaction_bytes: compaction as usize,
+            cleaner_threads: (keys / CLEANER_KEYS_BYTES_MIN).clamp(1, cleaners) as usize,
             shard,
             decompressed_bytes_max: decompressed,
             downloads_max: downloads as usize,

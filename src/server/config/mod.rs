@@ -2,7 +2,7 @@
 //! Precedence: flag, environment variable, settings file, default.
 
 mod advertised;
-mod cgroup_defaults;
+mod cpu_layout;
 mod file;
 mod flags;
 mod kafka;
@@ -32,13 +32,14 @@ pub use super::tuning::prealloc::PreallocFlag;
 pub use super::tuning::write_path::WritePathFlag;
 use crate::log::LogConfig;
 use crate::policy::flush::FlushPolicy;
+use cpu_layout::{CpuLayout, SHARDS_MAX};
 use remote::RemoteConfig;
 use security::SecurityConfig;
 use units::{ByteSize, TimeSpan};
 
 #[doc(hidden)]
 pub use crate::compat::server_config::*;
-pub(crate) use advertised::AdvertisedAddress;
+pub(crate) use advertised::{AdvertisedAddress, shard_ports};
 pub use file::Sources;
 pub use flags::{
     AutotuneFlag, ColdReadsFlag, EngineFlag, Flags, LoginFlag, ServerFlags, TopicDefault,
@@ -67,6 +68,8 @@ pub struct ServerConfig {
     pub shards: u16,
     #[serde(serialize_with = "as_list")]
     pub cores: Vec<usize>,
+    #[serde(skip)]
+    pub(crate) layout: CpuLayout,
     pub engine: EngineFlag,
     #[serde(serialize_with = "as_text")]
     pub flush: FlushPolicy,
@@ -216,6 +219,11 @@ fn or_secs(given: Option<TimeSpan>, secs: u64) -> Duration {
     given.map_or(Duration::from_secs(secs), |span| span.0)
 }
 
+/// The cleaner must keep up with the shards, so by default its rate grows with their number.
+fn compaction_rate(given: Option<ByteSize>, shards: usize) -> ConfigResult<u64> {
+    size_within("compaction-rate", given, 32 * MIB * shards.max(2) as u64, (MIB, 1024 * GIB))
+}
+
 fn resolve_data_dirs(given: Vec<PathBuf>) -> ConfigResult<Vec<PathBuf>> {
     let given: Vec<PathBuf> = given.into_iter().filter(|dir| !dir.as_os_str().is_empty()).collect();
     if given.is_empty() {
@@ -263,7 +271,7 @@ fn resolve_cores(
     if cores.is_empty() {
         return Err(fault("no core is named".to_string()));
     }
-    let shards = shards.map_or(cores.len().min(64), usize::from);
+    let shards = shards.map_or(cores.len().min(SHARDS_MAX.into()), usize::from);
     // Surplus shards share cores round-robin.
     Ok((0..shards).map(|shard| cores[shard % cores.len()]).collect())
 }
@@ -313,14 +321,13 @@ impl ServerConfig {
         limit_bytes: u64,
     ) -> Result<ServerConfig, ConfigError> {
         let (remote, flags) = (RemoteConfig::resolve(&all)?, all.base.clone());
-        let shards = flags.shards.map(|shards| within("shards", shards, 1..=64)).transpose()?;
-        let cores = resolve_cores(flags.cores.as_deref(), shards, allowed)?;
+        let shards = flags.shards.map(|shards| within("shards", shards, 1..=SHARDS_MAX));
+        let cores = resolve_cores(flags.cores.as_deref(), shards.transpose()?, allowed)?;
         let memory = MemoryBudget::split(&flags, limit_bytes, cores.len() as u64)?;
         size_within("segment-bytes", flags.segment_bytes, GIB, (KIB, 2 * GIB - 1))?;
         let compaction_interval =
             millis("compaction-interval", flags.compaction_interval, Duration::from_secs(15))?;
-        let compaction_rate_bytes =
-            size_within("compaction-rate", flags.compaction_rate, 64 * MIB, (MIB, 1024 * GIB))?;
+        let compaction_rate_bytes = compaction_rate(flags.compaction_rate, cores.len())?;
         let producer_expiration = millis("producer-expiration", flags.producer_expiration, DAY)?;
         let topic_defaults = topic_defaults(&flags)?;
         if topic_defaults.get("remote.acks").is_some_and(|it| it == "true")
@@ -329,7 +336,6 @@ impl ServerConfig {
             return Err(ConfigError::TopicDefault("remote.acks=true needs --remote".into()));
         }
         let defaults = TopicDefaults::new(LogConfig::default(), &topic_defaults);
-        let defaults = defaults.map_err(ConfigError::TopicDefault)?.settings();
         let in_flight_max = within("in-flight-max", flags.in_flight_max.unwrap_or(256), 1..=65536)?;
         let config = ServerConfig {
             kafka: KafkaConfig::resolve(&all, cores.len() as u16)?,
@@ -343,8 +349,9 @@ impl ServerConfig {
             metrics: resolve_metrics(flags.metrics)?,
             shards: cores.len() as u16,
             cores,
+            layout: CpuLayout::default(),
             engine: flags.engine.unwrap_or(EngineFlag::Auto),
-            flush: defaults.log.flush,
+            flush: defaults.map_err(ConfigError::TopicDefault)?.settings().log.flush,
             io: flags.io.unwrap_or(IoFlag::Buffered),
             prealloc: flags.prealloc.unwrap_or(PreallocFlag::Auto),
             flush_method: flags.flush_method.unwrap_or(FlushMethodFlag::Auto),
@@ -380,7 +387,7 @@ impl ServerConfig {
             stop_timeout: or_secs(flags.stop_timeout, 10),
             allow_unlocked: flags.allow_unlocked.unwrap_or(false),
         };
-        config.with_paths_checked()
+        advertised::check_own_ports(&config).and_then(|()| config.with_paths_checked())
     }
 
     /// The settings of tiered storage, if `--remote` is set.

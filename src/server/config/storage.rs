@@ -30,6 +30,7 @@ pub struct Storage {
     flushes_commits: bool,
     grows_durably: bool,
     flushes_together: bool,
+    shares_syncs: bool,
     /// The flags that ask for a method which this machine or another setting rules out.
     ineffective: [Option<&'static str>; 5],
 }
@@ -57,6 +58,7 @@ impl Storage {
                 .is_some_and(|dir| flush_method::flushes_commits(dir, measured)),
             grows_durably: dirs.iter().all(|dir| flush_method::grows_durably(dir, kernel)),
             flushes_together: flush_method::may_flush_together(config.flush_method, dirs, kernel),
+            shares_syncs: flush_method::may_syncfs(config.flush_method, dirs, kernel),
             ineffective: Default::default(),
         }
     }
@@ -139,6 +141,13 @@ impl Storage {
     /// Returns true if one `syncfs` may flush many logs.
     pub fn flushes_together(&self) -> bool {
         self.flushes_together
+    }
+
+    /// Returns true if a `syncfs` of each data directory may replace the many syncs of new
+    /// partitions, and of a shutdown.
+    #[doc(hidden)]
+    pub fn shares_syncs(&self) -> bool {
+        self.shares_syncs
     }
 
     #[doc(hidden)]

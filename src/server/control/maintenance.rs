@@ -61,13 +61,26 @@ impl<I: Io> Control<I> {
         self.on_dir_errors(errors);
     }
 
-    /// Checkpoints how far a log is compacted. Losing that only makes the next pass read more.
+    /// Notes how far a log is compacted. Losing that only makes the next pass read more, so the
+    /// passes of a round share one checkpoint.
     pub(super) fn on_compacted(&mut self, handle: Handle, clean_to: i64) {
-        let found = self.topics.name_of(handle).zip(Offset::new(clean_to));
-        let Some((partition, clean_to)) = found else { return };
-        let written =
-            self.cx.dirs.write_clean_to(&mut self.cx.disk.blocking(), partition, clean_to);
-        self.on_dir_errors(written.err());
+        if let Some((partition, clean_to)) = self.topics.name_of(handle).zip(Offset::new(clean_to))
+        {
+            self.cx.dirs.note_clean_to(partition, clean_to);
+        }
+    }
+
+    pub(super) fn checkpoint_compacted(&mut self) {
+        let errors = self.cx.dirs.write_changed(&mut self.cx.disk.blocking());
+        self.on_dir_errors(errors);
+    }
+
+    /// Reserves ids before a producer needs them. After an error the first one to need an id tries
+    /// again, and is told.
+    pub(super) fn reserve_producer_ids(&mut self) {
+        if let Err(errno) = self.cx.producer_ids.reserve(&mut self.cx.disk.blocking()) {
+            tracing::debug!("cannot reserve producer ids: {errno}");
+        }
     }
 
     /// Tests the data directory of a poisoned partition. If the directory has failed, all its

@@ -1,9 +1,9 @@
 //! The control thread. It serves admin requests, such as creating a topic, and does the server-wide
-//! disk work: checkpoints, file removal, clean-shutdown markers. Produce and fetch requests never
-//! reach it, so it may block on I/O.
+//! disk work: checkpoints, file removal, clean-shutdown markers. It may block on I/O, because
+//! appends and fetches never reach it, and the dispatcher answers what else must not wait.
 //!
 //! [`Control`] holds the parts and passes each message to the one that owns its state. `requests`
-//! has the native admin requests, `maintenance` the background work.
+//! has the admin requests, `maintenance` the background work.
 
 mod lifecycle;
 mod maintenance;
@@ -12,35 +12,28 @@ mod simulated;
 #[cfg(test)]
 mod tests;
 
+use std::collections::VecDeque;
 use std::path::Path;
 use std::sync::mpsc::{SyncSender, sync_channel};
-
-use ringlog_kafka::ApiKey;
 
 use super::access::AccessService;
 use super::cleaner::Rounds;
 use super::config::ServerConfig;
-use super::context::{Context, Disk, Requester};
+use super::context::{Context, Disk};
 use super::dirs::{DataDirs, Removals};
-use super::groups::LagRecipient;
-use super::kafka::{self, TopicJobs};
-use super::metrics::StatsCollector;
+use super::dispatcher::{AdminRequest, Dispatcher, Work};
+use super::kafka::TopicJobs;
 use super::producer_ids::ProducerIds;
+use super::published::Published;
 use super::remote::RemoteMonitor;
-use super::topics::{FinishedChange, ReplyTo, TopicFile, Topics};
+use super::topics::{TopicFile, Topics};
+use super::tuning::descriptors::{DescriptorBudget, DescriptorWarnings};
 use crate::access::SharedRules;
-use crate::errors::ErrorCode;
-use crate::format::remote::NodeState;
 use crate::io::Io;
 use crate::io::probe::ProbeResults;
 use crate::io::sim::World;
-use crate::protocol::api::Api;
-use crate::shard::AnyCall;
-use crate::shard::guard::Rights;
 use crate::shard::internal::InternalError;
-use crate::shard::mailbox::{
-    CalibrationUpdate, Closed, ControlRequest, FromShard, Recovered, Scrape,
-};
+use crate::shard::mailbox::{CalibrationUpdate, Closed, ControlRequest, FromShard, Recovered};
 use crate::shard::mailbox::{MAILBOX_MESSAGES_MAX, ShardBox, ToShard};
 use crate::shard::upload::Inventory;
 use crate::types::{Handle, ShardId};
@@ -58,15 +51,15 @@ pub struct Control<I: Io> {
     cx: Context<I>,
     lifecycle: Lifecycle,
     topics: Topics,
-    /// Requests for producer ids wait here while the coordinator looks for the ids in its topic.
-    id_requests: Option<Vec<FromShard>>,
-    stats: StatsCollector,
+    /// `None` once it has a thread of its own.
+    dispatcher: Option<Dispatcher>,
+    /// Clients' requests wait here, in their order, while earlier ones add partitions.
+    requests: VecDeque<AdminRequest>,
     kafka_jobs: TopicJobs,
     access: AccessService,
     /// Partitions whose log start offset awaits a checkpoint, each with its waiting shard.
     log_start_requests: Vec<(ShardId, Handle)>,
-    /// `None` without `--remote`.
-    remote: Option<RemoteMonitor>,
+    descriptors: Option<DescriptorWarnings>,
 }
 
 impl<I: Io> Control<I> {
@@ -79,22 +72,22 @@ impl<I: Io> Control<I> {
         file: TopicFile,
         shards: Vec<ShardBox>,
     ) -> Result<Control<I>, ControlError> {
-        let (lifecycle, stats) = (Lifecycle::new(), StatsCollector::new());
+        let (lifecycle, published) = (Lifecycle::new(), Published::new(&dirs));
         let (mut disk, removals) = (Disk::new(io), Removals::default());
         let producer_ids = ProducerIds::load(&mut disk.blocking(), dirs.first())?;
-        let mut cx = Context { config, disk, dirs, removals, producer_ids, shards };
+        let mut cx = Context { config, disk, dirs, removals, producer_ids, published, shards };
         let topics = Topics::recover(&mut cx, file)?;
-        let (kafka_jobs, access, log_start_requests, remote) = Default::default();
+        let (requests, kafka_jobs, access, log_start_requests, descriptors) = Default::default();
         let mut control = Control {
+            dispatcher: Some(Dispatcher::new(&cx, topics.groups().clone())),
             cx,
             lifecycle,
             topics,
-            id_requests: None,
-            stats,
+            requests,
             kafka_jobs,
             access,
             log_start_requests,
-            remote,
+            descriptors,
         };
         control.stop_if_all_dirs_failed();
         Ok(control)
@@ -129,33 +122,37 @@ impl<I: Io> Control<I> {
         self.cx.dirs.first()
     }
 
-    /// Sets the mailbox through which the group coordinator reaches this thread.
-    pub(super) fn set_own_mailbox(&mut self, mailbox: SyncSender<FromShard>) {
-        self.topics.set_control_mailbox(mailbox);
+    /// Hands the dispatcher to a thread, which reads `mailbox`. From now on only
+    /// [`Control::do_all`] gets work.
+    pub(super) fn take_dispatcher(&mut self, mailbox: SyncSender<FromShard>) -> Dispatcher {
+        self.topics.groups().set_control_mailbox(mailbox);
+        self.dispatcher.take().expect("it is taken once")
+    }
+
+    /// Warns, now and as partitions are added, if the limit on open files is too low.
+    pub(super) fn watch_descriptors(&mut self, budget: DescriptorBudget) {
+        self.descriptors = Some(DescriptorWarnings::new(budget));
     }
 
     /// Reads the users and ACLs, and sends them to the shards and to `shared`.
     pub(super) fn load_access(&mut self, shared: SharedRules) -> Result<(), ControlError> {
-        let Context { config, dirs, shards, .. } = &self.cx;
+        let Context { config, dirs, shards, published, .. } = &self.cx;
+        published.set_rules(shared.clone());
         self.access = AccessService::start(config.security.login(), dirs, shared, shards)?;
         Ok(())
     }
 
     pub(super) fn set_remote_monitor(&mut self, monitor: Option<RemoteMonitor>) {
-        self.remote = monitor;
+        self.dispatcher().set_remote_monitor(monitor);
+    }
+
+    fn dispatcher(&mut self) -> &mut Dispatcher {
+        self.dispatcher.as_mut().expect("the dispatcher has no thread")
     }
 
     /// Describes the server to the upload thread, which has the revision `known` of the topics.
     pub(super) fn inventory(&self, known: u64) -> Inventory {
-        let revision = self.topics.revision();
-        Inventory {
-            cluster_id: self.cx.dirs.cluster_id().to_string(),
-            node: NodeState { id: self.cx.dirs.node_id(), generation: self.topics.generation() },
-            next_producer_id: self.cx.producer_ids.next(),
-            revision,
-            access_generation: self.access.generation(),
-            topics: (revision != known).then(|| self.topics.inventory(&self.cx.dirs)),
-        }
+        self.cx.published.inventory(known, self.cx.producer_ids.next())
     }
 
     /// Creates a cleaner without a thread, for tests that step all threads themselves.
@@ -174,47 +171,77 @@ impl<I: Io> Control<I> {
         run_others: Box<dyn Fn() -> bool>,
     ) -> SimulatedCoordinator {
         let (sender, parts) = sync_channel(1);
-        self.topics.set_control_mailbox(control);
-        self.topics.simulate_coordinator(sender);
+        self.topics.groups().set_control_mailbox(control);
+        self.topics.groups().simulate(sender);
         SimulatedCoordinator::new(parts, world.clone(), run_others)
     }
 
     /// Handles the queued messages, then checkpoints all their log start offsets at once.
     pub fn handle_all(&mut self, first: FromShard, more: impl Iterator<Item = FromShard>) {
-        self.handle(first);
-        more.take(MAILBOX_MESSAGES_MAX).for_each(|message| self.handle(message));
-        self.checkpoint_log_starts();
+        self.dispatch(first);
+        more.take(MAILBOX_MESSAGES_MAX).for_each(|message| self.dispatch(message));
+        self.do_all(std::iter::empty());
     }
 
     /// Handles one message. Errors go to the client or the log.
     pub fn handle(&mut self, message: FromShard) {
-        self.handle_for(message, Rights::All);
+        self.dispatch(message);
+        self.advance();
     }
 
-    /// `rights` are those of the client whose request the message is.
-    fn handle_for(&mut self, message: FromShard, rights: Rights) {
-        let Some(message) = self.hold_id_request(message) else { return };
-        let Control { cx, topics, stats, .. } = self;
+    /// Like [`Control::handle_all`], for what the dispatcher's thread has passed on.
+    pub(super) fn do_all(&mut self, work: impl Iterator<Item = Work>) {
+        work.take(MAILBOX_MESSAGES_MAX).for_each(|work| self.do_one(work));
+        self.checkpoint_log_starts();
+        self.advance();
+        self.cx.shards.iter().for_each(ShardBox::wake_if_waiting);
+    }
+
+    fn dispatch(&mut self, message: FromShard) {
+        let now = self.cx.disk.now();
+        for work in Vec::from_iter(self.dispatcher().dispatch(message, now)) {
+            self.do_one(work);
+        }
+    }
+
+    fn do_one(&mut self, work: Work) {
+        match work {
+            Work::Message(message) => self.on_message(message),
+            Work::Request(request) => self.requests.push_back(request),
+            Work::ReserveIds(None) => self.reserve_producer_ids(),
+            Work::ReserveIds(Some((request, _ticket))) => {
+                let id = self.cx.producer_ids.allocate(&mut self.cx.disk.blocking());
+                request.respond(&self.cx.shards, id);
+            }
+        }
+        self.stop_if_all_dirs_failed();
+    }
+
+    /// Serves the waiting requests and advances the topics' changes, until both wait for the
+    /// shards.
+    fn advance(&mut self) {
+        loop {
+            self.serve_requests();
+            let finished = self.topics.advance(&mut self.cx);
+            if finished.is_empty() {
+                break;
+            }
+            finished.into_iter().for_each(|change| self.finish_change(change));
+        }
+        let partitions = self.topics.catalogue().partitions();
+        self.descriptors.iter_mut().for_each(|warnings| warnings.check(partitions));
+        self.stop_if_all_dirs_failed();
+    }
+
+    fn on_message(&mut self, message: FromShard) {
+        let Control { cx, topics, .. } = self;
         match message {
-            FromShard::Request { shard, waiter, api, body } => {
-                self.on_request(Requester { shard, waiter }, api, &body, rights);
-            }
-            FromShard::Kafka(call) if call.caller.head.api.is_about_access() => {
-                self.access.handle(&call, &cx.shards);
-            }
-            FromShard::Kafka(call) => {
-                kafka::handle(call, rights, cx, topics, &mut self.kafka_jobs);
-            }
             FromShard::Internal(call) => self.on_internal_request(call.0),
             FromShard::Opened { handle, result, .. } => {
                 result.iter().for_each(|highest_id| cx.producer_ids.found(*highest_id));
-                let finished = topics.on_opened(handle, result.err());
-                self.finish_change(finished);
+                topics.on_opened(cx, handle, result.err());
             }
-            FromShard::Dropped { handle, .. } => {
-                let finished = topics.on_closed(cx, handle);
-                self.finish_change(finished);
-            }
+            FromShard::Dropped { handle, .. } => topics.on_closed(cx, handle),
             FromShard::SaveStart { shard, handle } => self.log_start_requests.push((shard, handle)),
             FromShard::Poisoned { handle } => self.test_dir_of(handle),
             FromShard::LacksSpace => self.on_disk_full(),
@@ -222,10 +249,6 @@ impl<I: Io> Control<I> {
             FromShard::CompactionAsked(to) => drop(to.try_send(topics.compacted_logs(&cx.dirs))),
             FromShard::Compacted { handle, clean_to } => self.on_compacted(handle, clean_to),
             FromShard::Measured(results) => self.on_calibrated(&results),
-            FromShard::Snapshot { shard, stages, .. } => {
-                stats.on_snapshot(cx, topics.catalogue(), shard, stages);
-            }
-            FromShard::FiguresAsked(to) => self.scrape(|all| drop(to.send(all.snapshot))),
             FromShard::OpenedAll { recovered, .. } => self.on_shard_recovered(&recovered),
             FromShard::StopAsked => self.stop(),
             FromShard::Stopped { closed, .. } => self.on_shard_stopped(&closed),
@@ -235,51 +258,7 @@ impl<I: Io> Control<I> {
                 self.stop();
                 self.on_shard_stopped(&[]);
             }
-        }
-        self.stop_if_all_dirs_failed();
-    }
-
-    /// Returns the message, unless it asks for a producer id before all stored ones are known. Such
-    /// a request needs no rights beyond those that its shard has checked.
-    fn hold_id_request(&mut self, message: FromShard) -> Option<FromShard> {
-        let Some(held) = &mut self.id_requests else { return Some(message) };
-        let from = match &message {
-            &FromShard::Request { shard, waiter, api, .. } if api == Api::InitProducer as u8 => {
-                Requester { shard, waiter }
-            }
-            FromShard::Kafka(call)
-                if call.caller.head.api == ApiKey::InitProducerId
-                    && !call.request.is_for_coordinator() =>
-            {
-                Requester { shard: call.caller.shard, waiter: call.caller.waiter }
-            }
-            _ => return Some(message),
-        };
-        if held.len() < MAILBOX_MESSAGES_MAX {
-            held.push(message);
-        } else {
-            let why = "the server is loading its transactions: try again".to_owned();
-            self.cx.respond(from, Err((ErrorCode::Overloaded, why)));
-        }
-        None
-    }
-
-    /// Responds to a request that was waiting for shards to open or close partitions.
-    fn finish_change(&mut self, finished: Option<FinishedChange>) {
-        let Some(FinishedChange { reply_to, result }) = finished else { return };
-        match reply_to {
-            ReplyTo::Native(to) => self.cx.respond(to, result.and_then(requests::encode_outcome)),
-            ReplyTo::Kafka { caller, item } => {
-                self.kafka_jobs.finish_item(&self.cx, &self.topics, caller, item, result.err());
-            }
-            ReplyTo::Nobody => {}
-        }
-    }
-
-    /// During startup and shutdown this drops `reply`, which yields a 503.
-    fn scrape(&mut self, reply: impl FnOnce(Scrape) + Send + 'static) {
-        if self.phase() == Phase::Serving {
-            self.stats.on_scrape(&self.cx, reply);
+            message => unreachable!("the dispatcher handles {message:?}"),
         }
     }
 
@@ -293,33 +272,9 @@ impl<I: Io> Control<I> {
                 // The send fails only if the requesting thread has exited.
                 let _ = reply.try_send(prepared);
             }
-            ControlRequest::NewProducerId(reply) => {
-                let id = self.cx.producer_ids.allocate(&mut self.cx.disk.blocking());
-                // The send fails only if the coordinator has exited.
-                let _ = reply.try_send(id.map_err(|(code, why)| InternalError { code, why }));
-            }
-            ControlRequest::ProducerIdsLoaded(highest) => {
-                highest.into_iter().for_each(|id| self.cx.producer_ids.found(id));
-                self.id_requests.take().into_iter().flatten().for_each(|held| self.handle(held));
-            }
-            ControlRequest::Limited { request, rights } => self.handle_for(*request, rights),
-            ControlRequest::Extra { call, rights } => {
-                let call = AnyCall::Extra(call);
-                kafka::pass_to_coordinator(call, rights, &mut self.cx, &mut self.topics);
-            }
-            ControlRequest::Respond(to, reply) => to.reply(&self.cx.shards, reply),
             ControlRequest::OffsetsDeleted(ids) => self.topics.on_offsets_deleted(ids),
-            ControlRequest::Counters(shard, counters) => self.stats.on_counters(shard, *counters),
-            // The send fails only if the scrape has timed out.
-            ControlRequest::Scrape(to) => self.scrape(|all| drop(to.send(all))),
-            ControlRequest::Lag(to) if self.phase() == Phase::Serving => {
-                self.topics.request_lag(&self.cx, LagRecipient::Prometheus(to));
-            }
-            // The send fails only if the upload thread has stopped waiting.
-            ControlRequest::Inventory { known, to } if self.phase() == Phase::Serving => {
-                drop(to.send(self.inventory(known)));
-            }
-            ControlRequest::Lag(_) | ControlRequest::Inventory { .. } => {}
+            ControlRequest::CompactionRoundEnded => self.checkpoint_compacted(),
+            request => unreachable!("the dispatcher handles {request:?}"),
         }
     }
 
@@ -332,20 +287,32 @@ impl<I: Io> Control<I> {
 
     fn on_shard_recovered(&mut self, recovered: &Recovered) {
         if self.lifecycle.on_shard_recovered(recovered) {
-            self.topics.on_recovered(&mut self.cx);
-            self.id_requests = self.topics.resume_transactions(&self.cx).then(Vec::new);
+            // The coordinator may report its ids before `on_recovered` has returned.
+            self.cx.producer_ids.set_awaits_stored(true);
+            if !self.topics.on_recovered(&mut self.cx) {
+                self.cx.producer_ids.set_awaits_stored(false);
+            }
+            self.publish_health();
             self.cx.broadcast(|| ToShard::Serve);
+            self.reserve_producer_ids();
             self.refill_reserves();
         }
     }
 
     fn stop(&mut self) {
         if self.lifecycle.begin_stopping(self.cx.shards.len()) {
+            self.publish_health();
+            self.topics.stop(&self.cx);
             self.cx.broadcast(|| ToShard::Stop);
         }
     }
 
+    fn publish_health(&self) {
+        self.cx.published.set_health(self.phase() == Phase::Serving, &self.cx.dirs);
+    }
+
     fn stop_if_all_dirs_failed(&mut self) {
+        self.publish_health();
         if let (Some(why), None) = (self.cx.dirs.fatal_failure(), self.lifecycle.failure()) {
             tracing::error!("no data directory is left: stopping");
             self.lifecycle.fail(format!("no data directory is left: {why}"));

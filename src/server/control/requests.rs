@@ -1,69 +1,101 @@
-//! The native protocol's admin requests: decodes them, calls a part, and encodes the response. The
-//! shard has authorized them; here only the lists are limited to what the client may describe.
+//! Clients' admin requests: their order, and the native protocol's. For those it decodes, calls a
+//! part, and encodes the response. The shard has authorized them; here only the lists are limited
+//! to what the client may describe.
 
 use super::Control;
 use crate::access::{Operation, Resource};
 use crate::io::Io;
 use crate::protocol::api::{Api, Message};
 use crate::protocol::log_dirs::{LogDirsRequest, LogDirsResponse};
-use crate::protocol::stats::{LagRequest, RemoteRequest};
 use crate::protocol::topics::{
     AddPartitionsRequest, AlterRequest, AlterResponse, ConfigEntry, CreateRequest, CreateResponse,
     DeleteRequest, DeleteResponse, DescribeRequest, DescribeResponse, Notices, PartitionInfo,
     Placed,
 };
 use crate::server::context::{Requester, encode};
+use crate::server::dispatcher::{AdminBody, AdminRequest};
 use crate::server::error::{AdminResult, invalid_request};
-use crate::server::groups::LagRecipient;
+use crate::server::kafka;
 use crate::server::topic_config::{EffectiveSettings, SettingRow};
-use crate::server::topics::{ChangeOutcome, ReplyTo, Topics};
+use crate::server::topics::{ChangeOutcome, FinishedChange, ReplyTo, Topics};
 use crate::shard::CallReply;
 use crate::shard::catalogue::PartitionEntry;
 use crate::shard::guard::Rights;
 
 impl<I: Io> Control<I> {
-    pub(super) fn on_request(&mut self, from: Requester, api: u8, body: &[u8], rights: Rights) {
-        if let Some(result) = self.dispatch(from, api, body, rights).transpose() {
-            self.cx.respond(from, result);
+    /// Serves the requests in their order, as far as none could miss the effect of an earlier one.
+    pub(super) fn serve_requests(&mut self) {
+        while let Some(AdminRequest { body, rights, .. }) =
+            self.requests.pop_front_if(|next| may_begin(&next.body, &self.topics))
+        {
+            let Control { cx, topics, kafka_jobs, access, .. } = self;
+            match body {
+                AdminBody::Kafka(call) if call.caller.head.api.is_about_access() => {
+                    access.handle(&call, &cx.shards);
+                }
+                AdminBody::Kafka(call) => kafka::handle(call, rights, cx, topics, kafka_jobs),
+                AdminBody::Native { from, api, bytes } => {
+                    if let Some(result) = self.serve_native(from, api, &bytes, rights).transpose() {
+                        self.cx.respond(from, result);
+                    }
+                }
+            }
+        }
+    }
+
+    /// Responds to a request that was waiting for shards to open or close partitions.
+    pub(super) fn finish_change(&mut self, FinishedChange { reply_to, result }: FinishedChange) {
+        match reply_to {
+            // The client's next request may go to any shard, which must know the new catalogue.
+            ReplyTo::Native(to) => match result.and_then(encode_outcome) {
+                Ok(body) => {
+                    to.address().reply_when_applied(&self.cx.shards, CallReply::Frame(body))
+                }
+                Err(error) => self.cx.respond(to, Err(error)),
+            },
+            ReplyTo::Kafka { caller, item } => {
+                self.kafka_jobs.finish_item(&self.cx, &self.topics, caller, item, result);
+            }
+            ReplyTo::Nobody => {}
         }
     }
 
     /// Returns the response body, or `None` if the response has to wait for the shards.
-    fn dispatch(
+    fn serve_native(
         &mut self,
         from: Requester,
         api: u8,
         body: &[u8],
         rights: Rights,
     ) -> AdminResult<Option<Vec<u8>>> {
-        let Control { cx, topics, stats, .. } = self;
+        let Control { cx, topics, .. } = self;
         match Api::from_wire(api) {
             Some(Api::CreateTopic) => {
                 let request: CreateRequest<'_> = parse(body)?;
                 let plan = topics.plan(cx, request.name, request.partitions, &request.configs)?;
-                topics.create(cx, ReplyTo::Native(from), plan).map(|()| None)
+                topics.create(ReplyTo::Native(from), plan);
+                Ok(None)
             }
             Some(Api::AddPartitions) => {
                 let AddPartitionsRequest { name, partitions } = parse(body)?;
-                let (entry, dirs) = topics.plan_growth(cx, name, partitions)?;
-                topics.add_partitions(cx, ReplyTo::Native(from), &entry, &dirs).map(|()| None)
+                let entry = topics.plan_growth(cx, name, partitions)?;
+                topics.add_partitions(ReplyTo::Native(from), entry, partitions);
+                Ok(None)
             }
             Some(Api::DeleteTopic) => {
                 let request: DeleteRequest<'_> = parse(body)?;
-                topics.delete(cx, ReplyTo::Native(from), request.name).map(|()| None)
+                topics.delete(cx, vec![(ReplyTo::Native(from), topics.plan_delete(request.name)?)]);
+                Ok(None)
             }
             Some(Api::DescribeTopic) => describe(topics, parse(body)?, &rights).map(Some),
             Some(Api::AlterTopic) => {
                 let request: AlterRequest<'_> = parse(body)?;
-                let settings = topics.alter(cx, request.name, &request.changes)?;
+                topics.alter(cx, [topics.plan_alter(request.name, &request.changes)?])?;
+                let settings = topics.settings(request.name);
                 let (configs, notices) = config_entries(&settings);
                 let body = encode(&AlterResponse { configs, notices })?;
                 from.address().reply_when_applied(&cx.shards, CallReply::Frame(body));
                 Ok(None)
-            }
-            Some(Api::InitProducer) => {
-                encode(&cx.producer_ids.init_producer(&mut cx.disk.blocking(), parse(body)?)?)
-                    .map(Some)
             }
             Some(Api::LogDirs) => {
                 let request: LogDirsRequest<'_> = parse(body)?;
@@ -73,31 +105,30 @@ impl<I: Io> Control<I> {
                 let dirs = cx.dirs.describe(&visible, &request.topics, &paths);
                 encode(&LogDirsResponse { dirs }).map(Some)
             }
-            Some(Api::Stats) => {
-                if let Ok(RemoteRequest { topic }) = RemoteRequest::parse(body) {
-                    let off = || invalid_request("this server runs without --remote");
-                    let monitor = self.remote.as_ref().ok_or_else(off)?;
-                    return encode(&monitor.status().response(monitor.url(), topic, &rights))
-                        .map(Some);
-                }
-                match LagRequest::parse(body) {
-                    Ok(LagRequest { lags_max }) => {
-                        topics.request_lag(cx, LagRecipient::Client { to: from, lags_max, rights });
-                    }
-                    Err(_) => stats.on_request(cx, topics.catalogue(), from, parse(body)?, rights),
-                }
-                Ok(None)
-            }
             _ => Err(invalid_request(format!("api {api} is not a control request"))),
         }
     }
+}
+
+/// While partitions are being added, only requests for other new topics begin: they share the
+/// syncs.
+fn may_begin(request: &AdminBody, topics: &Topics) -> bool {
+    let is_taken = |name: &str| topics.is_adding_to(name);
+    !topics.is_adding()
+        || match request {
+            AdminBody::Kafka(call) => kafka::only_creates(&call.request, is_taken),
+            AdminBody::Native { api, bytes, .. } => {
+                *api == Api::CreateTopic.to_wire()
+                    && CreateRequest::parse(bytes).is_ok_and(|request| !is_taken(request.name))
+            }
+        }
 }
 
 fn parse<'a, M: Message<'a>>(body: &'a [u8]) -> AdminResult<M> {
     M::parse(body).map_err(invalid_request)
 }
 
-pub(super) fn encode_outcome(outcome: ChangeOutcome) -> AdminResult<Vec<u8>> {
+fn encode_outcome(outcome: ChangeOutcome) -> AdminResult<Vec<u8>> {
     let ChangeOutcome::Created { entry, notices } = outcome else { return encode(&DeleteResponse) };
     let partitions = entry.partitions.iter().map(|p| Placed { handle: p.handle, shard: p.shard });
     let notices = notices.iter().map(String::as_str).collect();

@@ -278,16 +278,8 @@ impl LoadedDir {
         self.rows(Checkpoint::Cleaner).get(&key(topic, index)).copied()
     }
 
-    /// Checkpoints the offset up to which a partition is compacted.
-    pub fn write_clean_to<I: Io>(
-        &mut self,
-        b: &mut BlockingFs<'_, I>,
-        topic: &str,
-        index: u32,
-        clean_to: Offset,
-    ) -> DirResult {
+    pub fn set_clean_to(&mut self, topic: &str, index: u32, clean_to: Offset) {
         self.rows[Checkpoint::Cleaner as usize].set(key(topic, index), clean_to);
-        self.write_changed(b)
     }
 
     /// Raises recovery points to the end offsets of a journal replay, so that recovery never
@@ -320,19 +312,6 @@ impl LoadedDir {
         // would apply them to the new partition.
         self.write_changed(b)?;
         Ok(crate::log::create(b, &self.log_dir(topic, index), id, 0)?)
-    }
-
-    /// Like `create` for many partitions, with one `syncfs` for all their files.
-    pub fn create_many<I: Io>(
-        &mut self,
-        b: &mut BlockingFs<'_, I>,
-        topic: &str,
-        indexes: &[u32],
-        id: Uuid,
-    ) -> DirResult {
-        self.write_changed(b)?;
-        let dirs: Vec<PathBuf> = indexes.iter().map(|at| self.log_dir(topic, *at)).collect();
-        Ok(crate::log::create_many(b, &dirs, id, 0)?)
     }
 
     /// Writes `partition.metadata` for a partition that lacks it, as a broker does.
@@ -369,15 +348,14 @@ impl LoadedDir {
 
     /// Durably renames partition directories to `*-delete`, then rewrites the checkpoints so that a
     /// new topic of the same name finds no stale rows. Returns the paths to remove.
-    pub fn delete<I: Io>(
+    pub fn delete<'t, I: Io>(
         &mut self,
         b: &mut BlockingFs<'_, I>,
-        topic: &str,
-        indexes: &[u32],
-    ) -> DirResult<Vec<PathBuf>> {
+        partitions: &[(&'t str, u32)],
+    ) -> DirResult<Vec<(&'t str, PathBuf)>> {
         let mut gone = Vec::new();
-        for &index in indexes {
-            gone.extend(self.mark_deleted(b, topic, index)?);
+        for &(topic, index) in partitions {
+            gone.extend(self.mark_deleted(b, topic, index)?.map(|path| (topic, path)));
         }
         self.dir.sync(b)?;
         let written = self.write_changed(b);
@@ -405,7 +383,7 @@ impl LoadedDir {
         self.write_changed(b)
     }
 
-    fn write_changed<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) -> DirResult {
+    pub(super) fn write_changed<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) -> DirResult {
         for (rows, which) in self.rows.iter_mut().zip(Checkpoint::ALL) {
             if !rows.is_written {
                 self.dir.replace_checkpoint(b, which, &rows.offsets)?;

@@ -3,6 +3,7 @@
 //!
 //! A directory is identified by its index in `--data-dir` order, called `at`.
 
+mod creation;
 mod describe;
 mod journal_replay;
 mod loaded_dir;
@@ -11,7 +12,7 @@ mod open_dirs;
 mod removal;
 mod reserve;
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::path::{Path, PathBuf};
 
 use uuid::Uuid;
@@ -23,7 +24,8 @@ use crate::io::{Errno, Io};
 use crate::log::datadir::{DataDirError, io};
 use crate::types::Offset;
 
-pub(super) use journal_replay::ReplayedJournal;
+pub(super) use creation::{CreationSyncs, NewPartition, syncfs_pays};
+pub(super) use journal_replay::{ReplayThreads, ReplayedJournal};
 pub(crate) use loaded_dir::{CheckpointRow, FoundPartition, LoadedDir, LogStart};
 pub(super) use removal::Removals;
 
@@ -34,10 +36,6 @@ pub type DirFailure = (usize, DataDirError);
 pub type PartitionName<'a> = (&'a str, u32);
 /// Partitions on disk that must not be served, each with the reason.
 pub(super) type Unservable = HashMap<(String, u32), String>;
-
-/// From this many partitions on, one `syncfs` makes a new topic durable. For fewer it does not pay,
-/// because it also writes back the dirty pages of all other files.
-pub(super) const SYNCFS_PARTITIONS_MIN: usize = 8;
 
 #[derive(Debug)]
 pub struct Dir {
@@ -220,29 +218,9 @@ impl DataDirs {
         together: bool,
     ) -> Result<(), DirFailure> {
         let (topic, places) = topic_and_dirs;
-        if !together || places.len() < SYNCFS_PARTITIONS_MIN {
-            let mut each = (0..).zip(places);
-            return each.try_for_each(|(index, &at)| {
-                self.create(b, at, (topic, index), id).map_err(|error| (at, error))
-            });
-        }
-        for at in 0..self.dirs.len() {
-            let here = (0..).zip(places).filter(|(_, place)| **place == at);
-            let indexes: Vec<u32> = here.map(|(index, _)| index).collect();
-            if indexes.is_empty() {
-                continue;
-            }
-            let created = self.writable(at).and_then(|dir| dir.create_many(b, topic, &indexes, id));
-            for index in indexes {
-                let is_own =
-                    |path| self.loaded(at).is_some_and(|dir| dir.log_dir(topic, index) == path);
-                if !matches!(&created, Err(DataDirError::Exists { path }) if is_own(path.clone())) {
-                    self.record_placement(topic, index, at);
-                }
-            }
-            created.map_err(|error| (at, error))?;
-        }
-        Ok(())
+        let new = |(index, &at)| NewPartition { topic, topic_id: id, index, at };
+        let syncs = if together { CreationSyncs::Shared } else { CreationSyncs::Separate };
+        self.create_all(b, &Vec::from_iter((0..).zip(places).map(new)), syncs)
     }
 
     fn writable(&mut self, at: usize) -> DirResult<&mut LoadedDir> {
@@ -262,18 +240,33 @@ impl DataDirs {
         b: &mut BlockingFs<'_, I>,
         topic: &str,
     ) -> (Vec<PathBuf>, Vec<DirFailure>) {
-        let places = self.placement.remove(topic).unwrap_or_default();
+        let (gone, failed) = self.delete_all(b, &[topic]);
+        (gone.into_iter().map(|(_, path)| path).collect(), failed)
+    }
+
+    /// Like [`DataDirs::delete`] for many topics, which share the syncs and the checkpoints. Each
+    /// path comes with its topic.
+    pub(super) fn delete_all<'t, I: Io>(
+        &mut self,
+        b: &mut BlockingFs<'_, I>,
+        topics: &[&'t str],
+    ) -> (Vec<(&'t str, PathBuf)>, Vec<DirFailure>) {
+        let mut by_dir = vec![Vec::new(); self.dirs.len()];
+        for &topic in topics {
+            for (index, at) in self.placement.remove(topic).unwrap_or_default() {
+                by_dir[at].push((topic, index));
+            }
+        }
+        let names: HashSet<&str> = topics.iter().copied().collect();
         let (mut gone, mut failed) = (Vec::new(), Vec::new());
-        for at in 0..self.dirs.len() {
-            let here = |(index, place): (&u32, &usize)| (*place == at).then_some(*index);
-            let indexes: Vec<u32> = places.iter().filter_map(here).collect();
-            self.dirs[at].partition_count -= indexes.len();
-            let Some(loaded) = self.dirs[at].online_mut() else { continue };
+        for (at, (dir, partitions)) in self.dirs.iter_mut().zip(by_dir).enumerate() {
+            dir.partition_count -= partitions.len();
+            let Some(loaded) = dir.online_mut() else { continue };
             // A directory also has rows of partitions that are missing from it.
-            if !loaded.retain_rows(|name, _| name != topic) && indexes.is_empty() {
+            if !loaded.retain_rows(|name, _| !names.contains(name)) && partitions.is_empty() {
                 continue;
             }
-            match loaded.delete(b, topic, &indexes) {
+            match loaded.delete(b, &partitions) {
                 Ok(mut paths) => gone.append(&mut paths),
                 Err(error) => failed.push((at, error)),
             }
@@ -332,10 +325,20 @@ impl DataDirs {
         partition: PartitionName<'_>,
         clean_to: Offset,
     ) -> Result<(), DirFailure> {
-        let (topic, index) = partition;
-        let Some(at) = self.place(topic, index) else { return Ok(()) };
-        let Some(dir) = self.dirs[at].online_mut() else { return Ok(()) };
-        dir.write_clean_to(b, topic, index, clean_to).map_err(|error| (at, error))
+        self.note_clean_to(partition, clean_to);
+        self.write_changed(b).into_iter().next().map_or(Ok(()), Err)
+    }
+
+    /// Like [`DataDirs::write_clean_to`], but leaves the write to [`DataDirs::write_changed`] or to
+    /// the next checkpoint.
+    pub(super) fn note_clean_to(&mut self, (topic, index): PartitionName<'_>, clean_to: Offset) {
+        let dir = self.place(topic, index).and_then(|at| self.dirs[at].online_mut());
+        dir.into_iter().for_each(|dir| dir.set_clean_to(topic, index, clean_to));
+    }
+
+    /// Rewrites the checkpoint files whose rows have changed.
+    pub(super) fn write_changed<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) -> Vec<DirFailure> {
+        self.each_online(|_, loaded| loaded.write_changed(b))
     }
 
     /// Writes the clean-shutdown marker of each directory that `is_clean` and has no journal files

@@ -23,7 +23,8 @@ use crate::shard::catalogue::Catalogue;
 use crate::shard::groups_mailbox::{AnyQueuedCall, GroupsInbox};
 use crate::shard::guard::Rights;
 use crate::shard::internal::{InternalError, InternalRequest};
-use crate::shard::mailbox::{ControlRequest, InternalTopic, LagReport, MAILBOX_MESSAGES_MAX};
+use crate::shard::mailbox::{ControlRequest, InternalTopic, LagReport};
+use crate::shard::mailbox::{MAILBOX_MESSAGES_MAX, ShardBox};
 use crate::shard::{CallReply, ReturnAddress};
 
 pub(super) const TOPIC: InternalTopic =
@@ -117,6 +118,7 @@ impl Worker {
     pub(super) fn run(mut self) {
         loop {
             let wait_ms = self.step();
+            self.link.shards().iter().for_each(ShardBox::wake_if_waiting);
             if self.next.is_none() {
                 match self.inbox.recv_timeout(Duration::from_millis(wait_ms as u64)) {
                     Err(RecvTimeoutError::Disconnected) => return,

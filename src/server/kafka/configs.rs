@@ -13,7 +13,7 @@ use crate::protocol::topics::ConfigSource;
 use crate::server::config::KafkaConfig;
 use crate::server::config::security::Service;
 use crate::server::topic_config::{SettingKind, SettingRow, broker_name, kind_of};
-use crate::server::topics::Topics;
+use crate::server::topics::{AlterPlan, Topics};
 use crate::shard::guard::Rights;
 use crate::shard::kafka::named::once_each;
 use crate::shard::security::{ListenerSecurity, LoginMode};
@@ -202,14 +202,15 @@ pub(super) fn replace<I: Io>(
     request: AlterConfigsRequest,
 ) -> AlterConfigsResponse {
     let asked = distinct(&request.resources, |one| (one.resource_type, &one.resource_name));
-    let responses = asked.map(|(asked, is_once)| {
+    let planned = asked.map(|(asked, is_once)| {
         let (kind, name) = (asked.resource_type, &asked.resource_name);
         let own = admin.topics.file().find(name).map(|topic| topic.configs.keys());
         let mut changes: Changes = own.into_iter().flatten().map(|k| (k.clone(), None)).collect();
         changes.extend(asked.configs.iter().cloned().map(|one| (one.name, one.value)));
-        alter(admin, kind, name, request.validate_only, |_| is_once.map(|()| changes))
+        (kind, name, plan(admin, kind, name, |_| is_once.map(|()| changes)))
     });
-    AlterConfigsResponse { throttle_time_ms: 0, responses: responses.collect() }
+    let responses = apply(planned.collect(), admin, request.validate_only);
+    AlterConfigsResponse { throttle_time_ms: 0, responses }
 }
 
 /// Handles IncrementalAlterConfigs.
@@ -218,41 +219,52 @@ pub(super) fn update<I: Io>(
     request: IncrementalAlterConfigsRequest,
 ) -> IncrementalAlterConfigsResponse {
     let asked = distinct(&request.resources, |one| (one.resource_type, &one.resource_name));
-    let responses = asked.map(|(asked, is_once)| {
+    let planned = asked.map(|(asked, is_once)| {
         let (kind, name) = (asked.resource_type, &asked.resource_name);
-        alter(admin, kind, name, request.validate_only, |rows| {
+        let plan = plan(admin, kind, name, |rows| {
             is_once?;
             asked.configs.iter().map(|one| Ok((one.name.clone(), new_value(one, rows)?))).collect()
-        })
+        });
+        (kind, name, plan)
     });
-    IncrementalAlterConfigsResponse { throttle_time_ms: 0, responses: responses.collect() }
+    let responses = apply(planned.collect(), admin, request.validate_only);
+    IncrementalAlterConfigsResponse { throttle_time_ms: 0, responses }
 }
 
 /// `changes` receives the topic's effective settings.
-fn alter<I: Io>(
-    admin: &mut Admin<'_, I>,
+fn plan<I>(
+    admin: &Admin<'_, I>,
     resource_type: i8,
     name: &str,
-    validate_only: bool,
     changes: impl FnOnce(&[SettingRow]) -> ItemResult<Changes>,
-) -> AlteredResource {
-    let alter = || {
-        check(admin.rights, Operation::AlterConfigs, resource_type, name)?;
-        if resource_type != TOPIC {
-            let why = "only topics can be altered; other settings are flags of `ringlog serve`";
-            return Err(invalid(why));
-        }
-        let changes = changes(&admin.topics.settings(&admin.topics.get(name)?.name).rows)?;
-        let changes: Vec<_> = changes.iter().map(|(k, v)| (k.as_str(), v.as_deref())).collect();
-        if validate_only {
-            admin.topics.plan_alter(name, &changes)?;
-        } else {
-            admin.topics.alter(admin.cx, name, &changes)?;
-        }
-        Ok(())
-    };
-    let (error_code, error_message) = error_fields(&alter());
-    AlteredResource { error_code, error_message, resource_type, resource_name: name.to_owned() }
+) -> ItemResult<AlterPlan> {
+    check(admin.rights, Operation::AlterConfigs, resource_type, name)?;
+    if resource_type != TOPIC {
+        let why = "only topics can be altered; other settings are flags of `ringlog serve`";
+        return Err(invalid(why));
+    }
+    let changes = changes(&admin.topics.settings(&admin.topics.get(name)?.name).rows)?;
+    let changes: Vec<_> = changes.iter().map(|(k, v)| (k.as_str(), v.as_deref())).collect();
+    Ok(admin.topics.plan_alter(name, &changes)?)
+}
+
+/// Applies the valid plans together. Each has the type and the name of its resource.
+fn apply<I: Io>(
+    planned: Vec<(i8, &String, ItemResult<AlterPlan>)>,
+    admin: &mut Admin<'_, I>,
+    validate_only: bool,
+) -> Vec<AlteredResource> {
+    let (mut responses, mut plans) = (Vec::new(), Vec::new());
+    for (resource_type, name, plan) in planned {
+        let ((error_code, error_message), resource_name) = (error_fields(&plan), name.clone());
+        responses.push(AlteredResource { error_code, error_message, resource_type, resource_name });
+        plans.extend(plan.ok().filter(|_| !validate_only));
+    }
+    let altered = admin.topics.alter(admin.cx, plans).map_err(ItemError::from);
+    for response in responses.iter_mut().filter(|one| one.error_code == Code::NONE) {
+        (response.error_code, response.error_message) = error_fields(&altered);
+    }
+    responses
 }
 
 fn new_value(change: &ConfigChange, rows: &[SettingRow]) -> ItemResult<Option<String>> {

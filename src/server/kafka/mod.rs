@@ -1,5 +1,5 @@
-//! Kafka's admin requests: topics, configs, producer ids and log directories. They are translated
-//! to the same operations that the native protocol uses.
+//! Kafka's admin requests: topics, configs and log directories. They are translated to the
+//! same operations that the native protocol uses.
 
 mod configs;
 mod topics;
@@ -17,8 +17,6 @@ use super::topic_file::absolute;
 use super::topics::{ReplyTo, Topics};
 use crate::errors::ErrorCode;
 use crate::io::Io;
-use crate::policy::place::shard_of;
-use crate::shard::AnyCall;
 use crate::shard::guard::{Denied, Rights};
 use crate::shard::kafka::cluster::Cluster;
 use crate::shard::kafka::named::code;
@@ -91,9 +89,6 @@ pub(super) fn handle<I: Io>(
     jobs: &mut TopicJobs,
 ) {
     let caller = call.caller;
-    if call.request.is_for_coordinator() {
-        return pass_to_coordinator(AnyCall::Plain(call), rights, cx, topics);
-    }
     let cluster = &call.cluster.expect("the native protocol carries only group requests");
     let admin = &mut Admin { cx, topics, caller, cluster, rights: &rights };
     let response: Response = match call.request {
@@ -107,9 +102,8 @@ pub(super) fn handle<I: Io>(
         }
         Request::AlterConfigs(request) => configs::replace(admin, request).into(),
         Request::IncrementalAlterConfigs(request) => configs::update(admin, request).into(),
-        Request::InitProducerId(_) => init_producer_id(cx).into(),
         Request::DescribeLogDirs(request) => describe_log_dirs(admin, &request).into(),
-        _ => unreachable!("shards answer {:?}", caller.head.api),
+        _ => unreachable!("other threads answer {:?}", caller.head.api),
     };
     if matches!(caller.head.api, ApiKey::AlterConfigs | ApiKey::IncrementalAlterConfigs) {
         return caller.respond_when_applied(&cx.shards, &response);
@@ -117,32 +111,14 @@ pub(super) fn handle<I: Io>(
     caller.respond(&cx.shards, &response);
 }
 
-/// The coordinator's requests come here only until the shards know its mailbox.
-pub(super) fn pass_to_coordinator<I: Io>(
-    call: AnyCall,
-    rights: Rights,
-    cx: &mut Context<I>,
-    topics: &mut Topics,
-) {
-    let from = match &call {
-        AnyCall::Plain(call) => call.caller.address(),
-        AnyCall::Extra(call) => call.from,
-    };
-    let sent = topics.coordinator(cx).and_then(|coordinator| {
-        let busy = |_| "the group coordinator is busy: try again".into();
-        coordinator.mailbox().try_send(call, rights).map_err(busy)
-    });
-    sent.unwrap_or_else(|why| from.fail(&cx.shards, ErrorCode::Overloaded, &why));
-}
-
-/// Without a transactional id, a broker allocates a new id even to a producer that has one.
-fn init_producer_id<I: Io>(cx: &mut Context<I>) -> InitProducerIdResponse {
-    let id = cx.producer_ids.allocate(&mut cx.disk.blocking()).map_err(|(error, _)| code(error));
-    InitProducerIdResponse {
-        throttle_time_ms: 0,
-        error_code: Code::of(id),
-        producer_id: id.unwrap_or(-1),
-        producer_epoch: if id.is_ok() { 0 } else { -1 },
+/// Returns true if a request only creates topics, and none for which `is_taken` holds.
+pub(super) fn only_creates(request: &Request, is_taken: impl Fn(&str) -> bool) -> bool {
+    match request {
+        Request::CreateTopics(request) => !request.topics.iter().any(|one| is_taken(&one.name)),
+        Request::Metadata(request) => {
+            !request.topics.iter().flatten().flat_map(|one| &one.name).any(|name| is_taken(name))
+        }
+        _ => false,
     }
 }
 
@@ -158,8 +134,9 @@ fn describe_log_dirs<I>(
     }
     let is_wanted = |topic: &str, index: u32| {
         let is_asked = asked.get(topic).is_some_and(|all| all.contains(&(index as i32)));
-        (is_asked || request.topics.is_none())
-            && shard_of(topic, index, cx.shards.len() as u16) == shard
+        let entry = admin.topics.catalogue().topic(topic);
+        let partition = entry.and_then(|entry| entry.partitions.get(index as usize));
+        (is_asked || request.topics.is_none()) && partition.is_some_and(|one| one.shard == shard)
     };
     let paths: Vec<String> =
         cx.dirs.dirs().iter().map(|dir| absolute(&dir.path).display().to_string()).collect();

@@ -1,6 +1,7 @@
 //! CreateTopics, CreatePartitions, DeleteTopics, and auto-creation by Metadata. A request may list
 //! many topics, and stays a [`Job`] until the shards have opened or closed all of them.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use ringlog_kafka::messages::*;
@@ -12,10 +13,10 @@ use super::{Admin, ItemError, ItemResult, distinct, error_fields, invalid};
 use crate::access::{Operation, Resource};
 use crate::io::Io;
 use crate::server::context::Context;
-use crate::server::error::AdminError;
+use crate::server::error::AdminResult;
 use crate::server::topic_config::{INTERNAL_TOPIC_SETTINGS, SettingRow};
 use crate::server::topic_file::topic_id;
-use crate::server::topics::{ReplyTo, Topics};
+use crate::server::topics::{ChangeOutcome, ReplyTo, Topics};
 use crate::shard::guard::Rights;
 use crate::shard::kafka::Caller;
 use crate::shard::kafka::cluster::Cluster;
@@ -24,8 +25,7 @@ use crate::throttle::LogThrottle;
 
 /// The topic limit of CreateTopics, whose response lists all settings of each topic.
 const CREATED_MAX: usize = 10_000;
-/// The auto-creation limit of one Metadata request. The client retries for the rest, and the
-/// control thread serves other requests in between.
+/// The auto-creation limit of one Metadata request. The client retries for the rest.
 const AUTO_CREATED_MAX: usize = 100;
 
 #[derive(Default)]
@@ -69,18 +69,23 @@ impl Outcome {
 
 impl TopicJobs {
     /// Records the result for one topic of a request, and responds after the last.
-    pub fn finish_item<I>(
+    pub fn finish_item<I: Io>(
         &mut self,
         cx: &Context<I>,
         topics: &Topics,
         caller: Caller,
         item: usize,
-        error: Option<AdminError>,
+        result: AdminResult<ChangeOutcome>,
     ) {
         let Some(at) = self.jobs.iter().position(|job| job.caller == caller) else { return };
         let mut job = self.jobs.swap_remove(at);
-        if let Some(error) = error {
-            job.outcome.fail(item, error.into());
+        match (result, &job.outcome) {
+            (Ok(ChangeOutcome::Created { entry, .. }), Outcome::Metadata(..)) => {
+                tracing::info!("created topic {}, which a Kafka client asked for", entry.name);
+            }
+            (Err((_, why)), Outcome::Metadata(..)) => self.log_not_created(cx, "a topic", &why),
+            (Err(error), _) => job.outcome.fail(item, error.into()),
+            (Ok(_), _) => {}
         }
         self.respond_or_wait(cx, topics, Job { left: job.left - 1, ..job });
     }
@@ -96,7 +101,15 @@ impl TopicJobs {
                 cluster.metadata_for(&rights, topics.catalogue(), &request, version).into()
             }
         };
-        job.caller.respond(&cx.shards, &response);
+        // The client's next request may go to any shard, which must know the new catalogue.
+        job.caller.respond_when_applied(&cx.shards, &response);
+    }
+
+    /// A Metadata response has no field for the reason.
+    fn log_not_created<I: Io>(&mut self, cx: &Context<I>, what: &str, why: &str) {
+        if self.auto_create_log.allow(cx.disk.now()).is_some() {
+            tracing::warn!("{what}, which a Kafka client asks for, is not created: {why}");
+        }
     }
 
     fn start<I>(&mut self, admin: &Admin<'_, I>, left: usize, outcome: Outcome) {
@@ -117,20 +130,12 @@ impl TopicJobs {
             } else {
                 (admin.cx.config.kafka.partitions, &[][..])
             };
-            let plan = admin.topics.plan(admin.cx, name, partitions, settings);
-            let reply_to = admin.reply_to(0);
-            match plan.and_then(|plan| admin.topics.create(admin.cx, reply_to, plan)) {
-                Ok(()) => {
+            match admin.topics.plan(admin.cx, name, partitions, settings) {
+                Ok(plan) => {
+                    admin.topics.create(admin.reply_to(0), plan);
                     left += 1;
-                    tracing::info!("created topic {name}, which a Kafka client asked for");
                 }
-                // A Metadata response has no field for the reason.
-                Err((_, why)) if self.auto_create_log.allow(admin.cx.disk.now()).is_some() => {
-                    tracing::warn!(
-                        "topic {name}, which a Kafka client asks for, is not created: {why}"
-                    );
-                }
-                Err(_) => {}
+                Err((_, why)) => self.log_not_created(admin.cx, &format!("topic {name}"), &why),
             }
         }
         let outcome = Outcome::Metadata(Arc::clone(admin.cluster), request, rights.clone());
@@ -173,7 +178,7 @@ impl TopicJobs {
     pub(super) fn delete<I: Io>(&mut self, admin: &mut Admin<'_, I>, request: DeleteTopicsRequest) {
         let by_name = request.topic_names.into_iter().map(|name| (Some(name), NO_ID));
         let asked = request.topics.into_iter().map(|one| (one.name, one.topic_id)).chain(by_name);
-        let (mut responses, mut left) = (Vec::new(), 0);
+        let (mut responses, mut topics, mut ids) = (Vec::new(), Vec::new(), HashSet::new());
         for (item, (name, id)) in once_each(asked, Clone::clone).enumerate() {
             let catalogue = Arc::clone(admin.topics.catalogue());
             let (rights, asked) = (admin.rights, name.as_deref().unwrap_or_default());
@@ -181,15 +186,20 @@ impl TopicJobs {
             let deleted = found.map_err(not_found).and_then(|topic| {
                 rights.check_topic(Operation::Delete, &topic.name)?;
                 not_internal(&topic.name)?;
-                Ok(admin.topics.delete(admin.cx, admin.reply_to(item), &topic.name)?)
+                let entry = admin.topics.plan_delete(&topic.name)?;
+                if !ids.insert(entry.id) {
+                    return Err(invalid("the request lists it by its name and by its id"));
+                }
+                topics.push((admin.reply_to(item), entry));
+                Ok(())
             });
-            left += usize::from(deleted.is_ok());
             let (error_code, error_message) = error_fields(&deleted);
             let (name, topic_id) = found.map_or((name, id), |t| (Some(t.name.clone()), t.id));
             responses.push(DeletableTopicResult { name, topic_id, error_code, error_message });
         }
         let outcome = Outcome::Deleted(DeleteTopicsResponse { responses, ..Default::default() });
-        self.start(admin, left, outcome);
+        admin.topics.delete(admin.cx, topics);
+        self.start(admin, ids.len(), outcome);
     }
 }
 
@@ -225,7 +235,9 @@ fn create_one<I: Io>(
     } else {
         result.topic_config_error_code = Code::TOPIC_AUTHORIZATION_FAILED;
     }
-    reply_to.map_or(Ok(()), |reply_to| admin.topics.create(admin.cx, reply_to, plan))?;
+    if let Some(reply_to) = reply_to {
+        admin.topics.create(reply_to, plan);
+    }
     Ok(result)
 }
 
@@ -236,14 +248,15 @@ fn grow_one<I: Io>(
 ) -> ItemResult {
     admin.rights.check_topic(Operation::Alter, &asked.name)?;
     let total = u32::try_from(asked.count).unwrap_or(0);
-    let (entry, dirs) = admin.topics.plan_growth(admin.cx, &asked.name, total)?;
+    let entry = admin.topics.plan_growth(admin.cx, &asked.name, total)?;
     if let Some(assigned) = &asked.assignments {
         let brokers = assigned.iter().map(|one| &one.broker_ids[..]);
-        check_replicas(admin, brokers, assigned.len() == dirs.len())?;
+        check_replicas(admin, brokers, entry.partitions.len() + assigned.len() == total as usize)?;
     }
-    Ok(reply_to.map_or(Ok(()), |reply_to| {
-        admin.topics.add_partitions(admin.cx, reply_to, &entry, &dirs)
-    })?)
+    if let Some(reply_to) = reply_to {
+        admin.topics.add_partitions(reply_to, entry, total);
+    }
+    Ok(())
 }
 
 fn not_found(code: Code) -> ItemError {

@@ -1,22 +1,21 @@
 //! Collects the shards' counters and histograms for Stats requests and Prometheus scrapes. A shard
 //! swaps its histograms for empty ones, so it never copies them or blocks.
 
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use super::busiest::busiest;
-use crate::io::Io;
 use crate::protocol::stats::{
     Counter, Histogram, PARTITIONS_MAX, StatsRequest, StatsResponse, flags,
 };
-use crate::server::context::{Context, Requester, encode};
-use crate::shard::catalogue::{Catalogue, STATE_NAMES};
+use crate::server::context::{Requester, encode};
+use crate::server::published::Published;
+use crate::shard::catalogue::STATE_NAMES;
 use crate::shard::counters::ShardCounters;
 use crate::shard::guard::Rights;
 use crate::shard::histograms::Stages;
-use crate::shard::mailbox::{MetricsSnapshot, Scrape, ToShard};
-use crate::types::ShardId;
+use crate::shard::mailbox::{MetricsSnapshot, Scrape, ShardBox, ToShard};
+use crate::types::{Micros, ShardId};
 
 enum Recipient {
     Client(Requester, StatsRequest, Rights),
@@ -31,6 +30,9 @@ struct PendingRequest {
 }
 
 pub(in crate::server) struct StatsCollector {
+    shards: Vec<ShardBox>,
+    published: Published,
+    spare_cores: usize,
     started: Instant,
     /// Each shard's totals up to its latest snapshot.
     totals: Vec<(Stages, ShardCounters)>,
@@ -40,38 +42,45 @@ pub(in crate::server) struct StatsCollector {
 }
 
 impl StatsCollector {
-    pub fn new() -> StatsCollector {
+    pub fn new(shards: Vec<ShardBox>, published: Published, spare_cores: usize) -> StatsCollector {
         let (totals, spare, pending) = Default::default();
-        StatsCollector { started: Instant::now(), totals, spare, pending }
+        StatsCollector {
+            shards,
+            published,
+            spare_cores,
+            started: Instant::now(),
+            totals,
+            spare,
+            pending,
+        }
     }
 
-    pub fn on_request<I: Io>(
+    pub fn on_request(
         &mut self,
-        cx: &Context<I>,
-        catalogue: &Arc<Catalogue>,
         from: Requester,
         request: StatsRequest,
         rights: Rights,
+        now: Micros,
     ) {
         let shards = match request.flags & flags::THIS_SHARD {
-            0 => (0..cx.shards.len()).collect(),
+            0 => (0..self.shards.len()).collect(),
             _ => vec![usize::from(from.shard.0)],
         };
         match request.flags & (flags::COUNTERS | flags::HISTOGRAMS) {
             // Shards publish partition metrics continuously, so no snapshot is needed.
-            0 => self.respond(cx, &rights.visible(catalogue), from, &request, &shards),
-            _ => self.request_snapshots(cx, Recipient::Client(from, request, rights), shards),
+            0 => self.respond(from, &request, &rights, &shards, now),
+            _ => self.request_snapshots(Recipient::Client(from, request, rights), shards),
         }
     }
 
-    pub fn on_scrape<I>(&mut self, cx: &Context<I>, reply: impl FnOnce(Scrape) + Send + 'static) {
+    pub fn on_scrape(&mut self, reply: impl FnOnce(Scrape) + Send + 'static) {
         let recipient = Recipient::Prometheus(Box::new(reply));
-        self.request_snapshots(cx, recipient, (0..cx.shards.len()).collect());
+        self.request_snapshots(recipient, (0..self.shards.len()).collect());
     }
 
-    fn request_snapshots<I>(&mut self, cx: &Context<I>, recipient: Recipient, shards: Vec<usize>) {
+    fn request_snapshots(&mut self, recipient: Recipient, shards: Vec<usize>) {
         for &shard in &shards {
-            cx.shards[shard].send(ToShard::Snapshot(self.spare.pop().unwrap_or_default()));
+            self.shards[shard].send(ToShard::Snapshot(self.spare.pop().unwrap_or_default()));
         }
         self.pending.push(PendingRequest { recipient, missing: shards.clone(), shards });
     }
@@ -89,13 +98,7 @@ impl StatsCollector {
     }
 
     /// Snapshots carry no request id: each counts for the oldest request that lacks its shard.
-    pub fn on_snapshot<I: Io>(
-        &mut self,
-        cx: &Context<I>,
-        catalogue: &Arc<Catalogue>,
-        shard: ShardId,
-        mut delta: Stages,
-    ) {
+    pub fn on_snapshot(&mut self, shard: ShardId, mut delta: Stages, now: Micros) {
         self.totals_of(shard).0.merge(&delta);
         let shard = usize::from(shard.0);
         if self.spare.len() < self.totals.len() {
@@ -110,23 +113,24 @@ impl StatsCollector {
             let PendingRequest { recipient, shards, .. } = self.pending.remove(at);
             match recipient {
                 Recipient::Client(to, request, rights) => {
-                    self.respond(cx, &rights.visible(catalogue), to, &request, &shards)
+                    self.respond(to, &request, &rights, &shards, now)
                 }
                 Recipient::Prometheus(reply) => reply(Scrape {
-                    snapshot: self.server_metrics(cx, catalogue),
+                    snapshot: self.server_metrics(),
+                    spare_cores: self.spare_cores,
                     counters: self.totals.iter().map(|(_, counters)| *counters).collect(),
                 }),
             }
         }
     }
 
-    fn respond<I: Io>(
+    fn respond(
         &self,
-        cx: &Context<I>,
-        catalogue: &Catalogue,
         to: Requester,
         request: &StatsRequest,
+        rights: &Rights,
         shards: &[usize],
+        now: Micros,
     ) {
         let totals = || shards.iter().filter_map(|&shard| self.totals.get(shard));
         let (mut counters, mut histograms) = (Vec::new(), Vec::new());
@@ -134,6 +138,7 @@ impl StatsCollector {
             let mut sum = ShardCounters::default();
             totals().for_each(|(_, counters)| sum.add(counters));
             counters = sum.named();
+            counters.push(("spare_cores", self.spare_cores as u64));
         }
         if request.flags & flags::HISTOGRAMS != 0 {
             let mut sum = Stages::default();
@@ -142,26 +147,27 @@ impl StatsCollector {
         }
         let histograms = histograms.iter().map(|(name, data)| Histogram { name, unit: "us", data });
         let partitions_max = request.partitions_max.map(|max| max.min(PARTITIONS_MAX));
+        let catalogue = rights.visible(&self.published.catalogue());
         let response = StatsResponse {
             uptime_ms: self.started.elapsed().as_millis() as u64,
             shards: shards.len() as u16,
             counters: counters.iter().map(|&(name, value)| Counter { name, value }).collect(),
             histograms: histograms.collect(),
-            busiest: partitions_max.map(|max| busiest(catalogue, usize::from(max), cx.disk.now())),
+            busiest: partitions_max.map(|max| busiest(&catalogue, usize::from(max), now)),
         };
-        cx.respond(to, encode(&response));
+        to.respond(&self.shards, encode(&response));
     }
 
-    fn server_metrics<I>(&self, cx: &Context<I>, catalogue: &Arc<Catalogue>) -> MetricsSnapshot {
-        let mut states = [0; STATE_NAMES.len()];
+    fn server_metrics(&self) -> MetricsSnapshot {
+        let (catalogue, mut states) = (self.published.catalogue(), [0; STATE_NAMES.len()]);
         for partition in catalogue.topics().iter().flat_map(|topic| &topic.partitions) {
             states[partition.marks.state.load(Ordering::Relaxed) as usize] += 1;
         }
-        let (dirs, shards) = (cx.dirs.dirs().iter(), self.totals.iter());
+        let shards = self.totals.iter();
         MetricsSnapshot {
             states,
-            catalogue: Arc::clone(catalogue),
-            dirs: dirs.map(|dir| (dir.path.clone(), dir.failure().is_none())).collect(),
+            catalogue,
+            dirs: self.published.dirs(),
             uptime: self.started.elapsed(),
             partitions: states.iter().sum(),
             shards: shards

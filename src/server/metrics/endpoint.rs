@@ -69,6 +69,7 @@ impl MetricsEndpoint {
         control: SyncSender<FromShard>,
         readiness: Readiness,
         remote: Option<RemoteMonitor>,
+        cpus: Vec<usize>,
     ) -> Result<MetricsEndpoint, RunError> {
         let failed = |why| RunError::Metrics { address: at.to_string(), why };
         let listener = std::net::TcpListener::bind(at).map_err(failed)?;
@@ -83,6 +84,7 @@ impl MetricsEndpoint {
         let runtime = runtime.map_err(failed)?;
         let (stop, stopped) = oneshot::channel::<()>();
         let serve = move || {
+            affinity::confine(&cpus);
             runtime.block_on(async {
                 let listener = match TcpListener::from_std(listener) {
                     Ok(listener) => listener,

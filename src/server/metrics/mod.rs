@@ -1,5 +1,5 @@
 //! Metrics, for the Stats request and for Prometheus. `collector` merges the shards' counters and
-//! histograms on the control thread; `endpoint` serves them over HTTP from its own thread.
+//! histograms for the dispatcher; `endpoint` serves them over HTTP from its own thread.
 //! `guard` decides who may read them.
 //! `prometheus` renders the page, with the parts `topics`, `groups`, `transactions`, `remote` and
 //! `process`.

@@ -30,14 +30,14 @@ const LABELLED: [(&str, &str, &str, &str); 4] = [
 
 /// Reads `/proc` and calls `statvfs`, so it may block.
 pub(super) fn text(
-    Scrape { snapshot: metrics, counters }: Scrape,
+    Scrape { snapshot: metrics, counters, spare_cores }: Scrape,
     lag: Option<LagReport>,
     stall: Duration,
     remote: Option<RemoteMonitor>,
     tls_expiry: Option<i64>,
     started: SystemTime,
 ) -> String {
-    with_process(Page { metrics, counters, lag, stall, remote, tls_expiry }, started)
+    with_process(Page { metrics, counters, spare_cores, lag, stall, remote, tls_expiry }, started)
 }
 
 pub(super) fn with_process(page: impl Collector, started: SystemTime) -> String {
@@ -55,6 +55,7 @@ pub(super) fn with_process(page: impl Collector, started: SystemTime) -> String 
 struct Page {
     metrics: MetricsSnapshot,
     counters: Vec<ShardCounters>,
+    spare_cores: usize,
     lag: Option<LagReport>,
     /// The longest stall of a last stable offset.
     stall: Duration,
@@ -89,6 +90,8 @@ impl Page {
         let uptime = self.metrics.uptime.as_secs_f64();
         gauge(encoder, "uptime_seconds", "Time since the server's start.", uptime)?;
         gauge(encoder, "partitions", "Partitions of all topics.", self.metrics.partitions as f64)?;
+        let help = "Further shards that would have a core of their own.";
+        gauge(encoder, "spare_cores", help, self.spare_cores as u64)?;
         let help =
             "Partitions by state, as in ringlog topic describe. Any state but open is a fault.";
         let states = STATE_NAMES.iter().zip(self.metrics.states);

@@ -113,13 +113,15 @@ impl StateStore {
         limits: StoreLimits,
         catalogue: &Catalogue,
     ) -> StateStore {
+        let topic = catalogue.topic(spec.name).cloned();
+        let has_settings = |it: &Arc<TopicEntry>| spec.settings.iter().all(|s| it.has_config(s.0));
         StateStore {
             transport,
             spec,
             limits,
             split_bytes: limits.append_bytes_max,
-            topic: catalogue.topic(spec.name).cloned(),
-            is_prepared: false,
+            is_prepared: topic.as_ref().is_some_and(has_settings),
+            topic,
             batches: BTreeMap::new(),
             buffered_bytes: 0,
             in_flight: None,

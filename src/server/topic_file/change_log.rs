@@ -1,11 +1,11 @@
 //! The topic file's change log, which makes the cost of a change independent of the topic count.
 //!
 //! Each change is a line in `ringlog-topics.changes`: a hexadecimal CRC-32C, a space, and the
-//! topic's new state as JSON. The next checkpoint rewrites the topic file. Each version of that
-//! file has a random log id, and lines with another id are ignored. A clean shutdown leaves neither
-//! a log nor an id.
+//! topic's new state as JSON, or an array of states if several topics change at once. The next
+//! checkpoint rewrites the topic file. Each version of that file has a random log id, and lines
+//! with another id are ignored. A clean shutdown leaves neither a log nor an id.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
@@ -68,27 +68,21 @@ impl TopicWriter {
         Ok(())
     }
 
-    /// Durably appends the state of a topic. Returns false on an error or if the log is full; the
-    /// caller then rewrites the topic file.
+    /// Durably appends the state of these distinct topics, as one line. Returns false on an error
+    /// or if the log is full; the caller then rewrites the topic file.
     pub fn append<I: Io>(
         &mut self,
         b: &mut BlockingFs<'_, I>,
         dir: &Path,
         file: &TopicFile,
-        name: &str,
+        names: &[&str],
     ) -> bool {
-        let Some(log) = file.change_log.clone() else { return false };
-        // A topic that is being created is last in the list.
-        let topic = file.topics.iter().rfind(|topic| topic.name == name);
-        let change = Change {
-            log,
-            generation: file.generation,
-            name: name.to_owned(),
-            topic: topic.cloned(),
-            is_compaction_paused: topic.is_some_and(|one| file.compaction_paused.contains(&one.id)),
-            deleted: file.deleted.iter().filter(|one| one.name == name).cloned().collect(),
+        let Some(log) = &file.change_log else { return false };
+        let json = match &states(file, log, names)[..] {
+            [only] => serde_json::to_string(only),
+            all => serde_json::to_string(all),
         };
-        let json = serde_json::to_string(&change).expect("strings, numbers and maps always render");
+        let json = json.expect("strings, numbers and maps always render");
         let line = format!("{:08x} {json}\n", crc32c(json.as_bytes()));
         let end = self.log_bytes + line.len() as u64;
         if end > self.log_bytes_max || self.write(b, dir, line.as_bytes()).is_err() {
@@ -110,6 +104,29 @@ impl TopicWriter {
         let written = b.write_at(log, self.log_bytes, line).and_then(|()| b.fdatasync(log));
         written.and(b.close(log))
     }
+}
+
+fn states(file: &TopicFile, log: &str, names: &[&str]) -> Vec<Change> {
+    let wanted: HashSet<&str> = names.iter().copied().collect();
+    // Topics that are being created are last in the list.
+    let topics = file.topics.iter().rev().filter(|topic| wanted.contains(&*topic.name));
+    let topics: HashMap<&str, _> = topics.take(names.len()).map(|it| (&*it.name, it)).collect();
+    let mut deleted: HashMap<&str, Vec<Deleted>> = HashMap::new();
+    for one in file.deleted.iter().filter(|one| wanted.contains(&*one.name)) {
+        deleted.entry(&one.name).or_default().push(one.clone());
+    }
+    let state = |&name: &&str| {
+        let topic = topics.get(name).copied();
+        Change {
+            log: log.to_owned(),
+            generation: file.generation,
+            name: name.to_owned(),
+            topic: topic.cloned(),
+            is_compaction_paused: topic.is_some_and(|one| file.compaction_paused.contains(&one.id)),
+            deleted: deleted.remove(name).unwrap_or_default(),
+        }
+    };
+    names.iter().map(state).collect()
 }
 
 /// Creates the log if it is missing. Existing lines stay valid until the topic file is replaced.
@@ -134,15 +151,19 @@ pub(crate) fn replay(file: &mut TopicFile, bytes: &[u8]) -> Result<(), String> {
             invalid.get_or_insert(number);
             continue;
         };
-        let change: Change =
-            serde_json::from_slice(json).map_err(|error| format!("line {number}: {error}"))?;
-        if file.change_log.as_ref() != Some(&change.log) {
+        let parsed = match json.first() {
+            Some(b'[') => serde_json::from_slice(json),
+            _ => serde_json::from_slice(json).map(|change| vec![change]),
+        };
+        let mut line: Vec<Change> = parsed.map_err(|error| format!("line {number}: {error}"))?;
+        line.retain(|change| file.change_log.as_ref() == Some(&change.log));
+        if line.is_empty() {
             continue;
         }
         if let Some(invalid) = invalid {
             return Err(format!("line {invalid} is damaged"));
         }
-        changes.push(change);
+        changes.append(&mut line);
     }
     let names = file.topics.iter().enumerate().map(|(at, topic)| (topic.name.clone(), at));
     let mut slot_of: HashMap<String, usize> = names.collect();

@@ -1,28 +1,29 @@
-//! Adds partitions to a topic: creates their directories in index order, then updates the topic
-//! file. Startup adopts partitions that the file does not list, so after a crash the topic has a
-//! gapless prefix of the new ones.
+//! Adds partitions to topics: creates their directories in index order, then updates the topic
+//! file. Startup adopts partitions that the file does not list, so after a crash a topic has a
+//! gapless prefix of the new ones. The rest is as for a new topic.
 
 use std::sync::Arc;
 
 use ringlog_kafka::stored::is_internal_topic;
 
+use super::queue::Addition;
 use super::{ReplyTo, Topics};
 use crate::errors::ErrorCode;
 use crate::io::Io;
 use crate::server::context::Context;
+use crate::server::dirs::CreationSyncs;
 use crate::server::error::{AdminResult, invalid_request, storage_error};
-use crate::server::topic_file::topic_id;
+use crate::server::topic_file::StoredTopic;
 use crate::shard::catalogue::TopicEntry;
 
 impl Topics {
-    /// Checks that a topic can grow to `total` partitions. Returns it with the data directory of
-    /// each new partition.
+    /// Checks that a topic can grow to `total` partitions, and returns it.
     pub fn plan_growth<I>(
         &self,
         cx: &Context<I>,
         name: &str,
         total: u32,
-    ) -> AdminResult<(Arc<TopicEntry>, Vec<usize>)> {
+    ) -> AdminResult<Arc<TopicEntry>> {
         if is_internal_topic(name) {
             let why =
                 "this internal topic holds groups or transactions and is managed by the server";
@@ -34,33 +35,37 @@ impl Topics {
             let why = format!("topic {name} has {has} partitions: give a greater number");
             return Err((ErrorCode::InvalidPartitions, why));
         }
-        Ok((entry, self.plan_partitions(cx, total - has)?))
+        self.check_partition_limit(cx, total - has).map(|()| entry)
     }
 
-    /// `entry` and `dirs` come from [`Topics::plan_growth`].
-    pub fn add_partitions<I: Io>(
+    /// Queues the growth that [`Topics::plan_growth`] has allowed. [`Topics::advance`] ends the
+    /// request.
+    pub fn add_partitions(&mut self, reply_to: ReplyTo, entry: Arc<TopicEntry>, total: u32) {
+        let stored = self.file().topics[self.file().position(&entry.name)].clone();
+        let topic = StoredTopic { partitions: total, ..stored };
+        self.queue.push(Addition { reply_to, topic, existing: Some(entry), notices: Vec::new() });
+    }
+
+    /// `chosen` has a data directory for each new partition.
+    pub(super) fn grow_durably<I: Io>(
         &mut self,
         cx: &mut Context<I>,
-        reply_to: ReplyTo,
-        entry: &TopicEntry,
-        dirs: &[usize],
-    ) -> AdminResult {
-        let mut topic = self.file().topics[self.file().position(&entry.name)].clone();
-        let (name, id) = (entry.name.as_str(), topic_id(&topic.id));
-        for (index, &at) in (topic.partitions..).zip(dirs) {
-            // Reuse the directory of a failed attempt: a partition in two would abort startup.
-            let at = cx.dirs.place(name, index).unwrap_or(at);
-            let created = cx.dirs.create(&mut cx.disk.blocking(), at, (name, index), id);
-            if let Err(error) = created {
-                let why = format!("creating partition {index} of {name:?}: {error}");
-                self.on_dir_errors(cx, [(at, error)]);
-                return Err(storage_error(why));
-            }
-            topic.partitions += 1;
-            topic.dirs.extend(self.file().numbers_of(cx.dirs.number(at).into_iter()));
+        step: &mut [Addition],
+        chosen: &[usize],
+    ) -> AdminResult<Vec<AdminResult>> {
+        // Reuse the directory of a failed attempt: a partition in two would abort startup.
+        let earlier = step.iter().flat_map(|addition| {
+            addition.new_indexes().map(|index| cx.dirs.place(&addition.topic.name, index))
+        });
+        let dirs: Vec<usize> = earlier.zip(chosen).map(|(at, new)| at.unwrap_or(*new)).collect();
+        let topics = self.place_in_dirs(cx, step, &dirs);
+        let created = self.create_dirs(cx, step, &dirs, CreationSyncs::SharedInOrder);
+        let results = self.report(cx, &topics, created);
+        let grown = topics.into_iter().zip(&results).filter(|(_, result)| result.is_ok());
+        let grown: Vec<StoredTopic> = grown.map(|(topic, _)| topic).collect();
+        if !grown.is_empty() {
+            self.store.grow(&mut cx.disk, &grown).map_err(storage_error)?;
         }
-        self.store.grow(&mut cx.disk, &topic).map_err(storage_error)?;
-        self.open_new(cx, reply_to, &topic, Some(entry), Vec::new());
-        Ok(())
+        Ok(results)
     }
 }

@@ -1,4 +1,4 @@
-//! Changes a topic's settings: durably in the topic file first, then on the shards.
+//! Changes the settings of topics: durably in the topic file first, then on the shards.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -8,7 +8,7 @@ use crate::io::Io;
 use crate::policy::FlushPolicy;
 use crate::server::context::Context;
 use crate::server::error::{AdminResult, invalid_config, storage_error};
-use crate::server::topic_config::{EffectiveSettings, known_name, stored_override};
+use crate::server::topic_config::{known_name, stored_override};
 use crate::server::topic_file::StoredTopic;
 use crate::shard::catalogue::TopicEntry;
 use crate::shard::mailbox::ToShard;
@@ -16,9 +16,15 @@ use crate::shard::mailbox::ToShard;
 /// New values by setting name; `None` removes the override.
 type Changes<'a> = [(&'a str, Option<&'a str>)];
 
+/// A topic as it will be with validated changes.
+pub(crate) struct AlterPlan {
+    entry: Arc<TopicEntry>,
+    topic: StoredTopic,
+    sets_cleanup_policy: bool,
+}
+
 impl Topics {
-    /// Validates the changes, and returns the topic as it would be with them.
-    pub fn plan_alter(&self, name: &str, changes: &Changes<'_>) -> AdminResult<StoredTopic> {
+    pub fn plan_alter(&self, name: &str, changes: &Changes<'_>) -> AdminResult<AlterPlan> {
         let entry = self.get(name)?;
         let before = &self.file().topics[self.file().position(name)];
         let mut topic = before.clone();
@@ -35,37 +41,49 @@ impl Topics {
         let has_evicted = marks.any(|marks| marks.local_start > marks.start);
         let checked = self.defaults.check_change(&before.configs, &topic.configs, has_evicted);
         checked.map_err(invalid_config)?;
+        let sets_cleanup_policy = changes.iter().any(|(key, _)| *key == adoption::CLEANUP_POLICY);
         match self.defaults.resolve(&topic.configs) {
             // Settings that were already invalid, from an edited file, must not block a change.
             Err(why) if self.defaults.resolve(&before.configs).is_ok() => Err(invalid_config(why)),
-            _ => Ok(topic),
+            _ => Ok(AlterPlan { entry, topic, sets_cleanup_policy }),
         }
     }
 
-    /// Applies the changes and returns the effective settings.
+    /// Applies the plans of distinct topics, all or none.
     pub fn alter<I: Io>(
         &mut self,
         cx: &mut Context<I>,
-        name: &str,
-        changes: &Changes<'_>,
-    ) -> AdminResult<EffectiveSettings> {
-        let (entry, mut topic) = (self.get(name)?, self.plan_alter(name, changes)?);
-        let effective = self.defaults.resolve_lenient(&topic.configs);
-        let flush_before = self.settings(name).settings.log.flush;
-        // Recovery relies on the window, so it must be durable before a shard uses the new policy.
-        window::widen(&mut topic, &effective.settings, cx.config.frame_bytes_max);
-        let sets_policy = changes.iter().any(|(key, _)| *key == adoption::CLEANUP_POLICY);
-        self.store.alter(&mut cx.disk, &topic, sets_policy).map_err(storage_error)?;
-        log_weaker_acks(&topic, flush_before, effective.settings.log.flush);
-        // Only the coordinator reads settings from the catalogue, so the shards keep their copies.
-        let altered = TopicEntry { configs: Vec::from_iter(topic.configs), ..(*entry).clone() };
-        self.set_catalogue(self.catalogue().with(Arc::new(altered)));
-        for partition in &entry.partitions {
-            partition.marks.remote_acks.store(effective.has_remote_acks(name), Relaxed);
-            let settings = Box::new(effective.settings.clone());
-            cx.send(partition.shard, ToShard::Alter(partition.handle, settings));
+        plans: impl IntoIterator<Item = AlterPlan>,
+    ) -> AdminResult {
+        let (mut topics, mut resumed, mut altered) = (Vec::new(), Vec::new(), Vec::new());
+        for AlterPlan { entry, mut topic, sets_cleanup_policy } in plans {
+            let effective = self.defaults.resolve_lenient(&topic.configs);
+            // Recovery relies on the window, so it must be durable before a shard uses the policy.
+            window::widen(&mut topic, &effective.settings, cx.config.frame_bytes_max);
+            resumed.extend(sets_cleanup_policy.then(|| topic.id.clone()));
+            altered.push((entry, effective));
+            topics.push(topic);
         }
-        Ok(effective)
+        if topics.is_empty() {
+            return Ok(());
+        }
+        self.store.alter(&mut cx.disk, &topics, resumed).map_err(storage_error)?;
+        let entries = topics.iter().zip(&altered).map(|(topic, (entry, effective))| {
+            let before = self.defaults.resolve_lenient(&entry.configs.iter().cloned().collect());
+            log_weaker_acks(topic, before.settings.log.flush, effective.settings.log.flush);
+            let configs = Vec::from_iter(topic.configs.clone());
+            Arc::new(TopicEntry { configs, ..(**entry).clone() })
+        });
+        // The shards do not read settings from the catalogue, so they keep their copies.
+        self.set_catalogue(cx, self.catalogue().with(entries));
+        for (entry, effective) in &altered {
+            for partition in &entry.partitions {
+                partition.marks.remote_acks.store(effective.has_remote_acks(&entry.name), Relaxed);
+                let settings = Box::new(effective.settings.clone());
+                cx.send(partition.shard, ToShard::Alter(partition.handle, settings));
+            }
+        }
+        Ok(())
     }
 }
 

@@ -1,18 +1,25 @@
-//! Creates a topic: the topic file lists it as unfinished, its partitions are created and synced,
-//! it enters the catalogue, and the shards open it. After a crash, startup creates what is missing.
+//! Creates topics: the topic file lists them as unfinished, their partitions are created and
+//! synced, the shards open them, and they enter the catalogue. After a crash, startup creates what
+//! is missing.
+//!
+//! Requests only queue their topics. [`Topics::advance`] does the disk work in steps, each for many
+//! topics, and begins a step when the partitions of the last one are open.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ringlog_kafka::stored::is_internal_topic;
 
 use super::alter::log_weaker_acks;
-use super::{ChangeOutcome, FinishedChange, ReplyTo, Topics, check_name, window};
+use super::opening::Opening;
+use super::queue::Addition;
+use super::{FinishedChange, ReplyTo, Topics, check_name, window};
 use crate::errors::ErrorCode;
 use crate::format::identity::render_uuid;
 use crate::io::Io;
 use crate::server::context::Context;
-use crate::server::error::{AdminResult, invalid_config, storage_error};
+use crate::server::dirs::{CreationSyncs, DirFailure, NewPartition, syncfs_pays};
+use crate::server::error::{AdminError, AdminResult, invalid_config, storage_error};
 use crate::server::topic_config::{EffectiveSettings, stored_override};
 use crate::server::topic_file::{StoredTopic, random_id, topic_id};
 use crate::shard::catalogue::TopicEntry;
@@ -24,17 +31,6 @@ use crate::types::Handle;
 pub(crate) struct TopicPlan {
     pub topic: StoredTopic,
     pub settings: EffectiveSettings,
-    /// The data directory of each partition.
-    dirs: Vec<usize>,
-}
-
-/// A request that waits for the shards to open new partitions.
-pub(super) struct PendingCreate {
-    reply_to: ReplyTo,
-    name: String,
-    unopened: HashSet<Handle>,
-    error: Option<String>,
-    notices: Vec<String>,
 }
 
 impl Topics {
@@ -46,14 +42,14 @@ impl Topics {
         overrides: &[(&str, &str)],
     ) -> AdminResult<TopicPlan> {
         check_name(name)?;
-        if self.catalogue().topic(name).is_some() || self.is_deleting(name) {
+        let exists = self.catalogue().topic(name).is_some();
+        if exists || self.is_adding_to(name) || self.is_deleting(name) {
             return Err((ErrorCode::TopicAlreadyExists, format!("topic {name:?} exists already")));
         }
         // Groups and transactions must work even on a server that has reached `--partitions-max`.
         if !is_internal_topic(name) || partitions != 1 {
             self.check_partition_limit(cx, partitions)?;
         }
-        let dirs = choose_dirs(cx, partitions)?;
         let mut configs = BTreeMap::new();
         for (key, value) in overrides {
             let stored = stored_override(key, value, None).map_err(invalid_config)?;
@@ -65,22 +61,21 @@ impl Topics {
             id: render_uuid(random_id()),
             partitions,
             making: true,
-            dirs: self.file().numbers_of(dirs.iter().filter_map(|&at| cx.dirs.number(at))),
+            dirs: Vec::new(),
             configs,
             unflushed_bytes: window::of(&settings.settings, cx.config.frame_bytes_max),
             shows_durable: settings.settings.log.flush.promises_durable(),
         };
-        Ok(TopicPlan { topic, settings, dirs })
+        Ok(TopicPlan { topic, settings })
     }
 
-    /// Checks the limit on partitions, and chooses a data directory for each new one.
-    pub fn plan_partitions<I>(&self, cx: &Context<I>, count: u32) -> AdminResult<Vec<usize>> {
-        self.check_partition_limit(cx, count)?;
-        choose_dirs(cx, count)
-    }
-
-    fn check_partition_limit<I>(&self, cx: &Context<I>, count: u32) -> AdminResult {
-        let left = cx.config.partitions_max.saturating_sub(self.catalogue().partitions());
+    pub(super) fn check_partition_limit<I>(&self, cx: &Context<I>, count: u32) -> AdminResult {
+        let known =
+            |entry: &TopicEntry| self.catalogue().topic(&entry.name).map(|it| &it.partitions);
+        let added =
+            |entry: &Arc<TopicEntry>| entry.partitions.len() - known(entry).map_or(0, Vec::len);
+        let pending = self.queue.partitions() + self.unpublished().map(added).sum::<usize>();
+        let left = cx.config.partitions_max.saturating_sub(self.catalogue().partitions() + pending);
         if (1..=left).contains(&(count as usize)) {
             return Ok(());
         }
@@ -89,103 +84,204 @@ impl Topics {
         Err((ErrorCode::InvalidPartitions, why))
     }
 
-    /// Creates a topic durably, or rolls it back. [`Topics::on_opened`] ends the request.
-    pub fn create<I: Io>(
+    /// Queues a new topic. [`Topics::advance`] ends the request.
+    pub fn create(&mut self, reply_to: ReplyTo, TopicPlan { topic, settings }: TopicPlan) {
+        log_weaker_acks(&topic, self.defaults.settings().log.flush, settings.settings.log.flush);
+        self.queue.push(Addition { reply_to, topic, existing: None, notices: settings.notices });
+    }
+
+    fn unpublished(&self) -> impl Iterator<Item = &Arc<TopicEntry>> {
+        self.opening.iter().flat_map(Opening::unpublished)
+    }
+
+    /// Returns true while requests have topics or partitions that the catalogue lacks.
+    pub fn is_adding(&self) -> bool {
+        !self.queue.is_empty() || self.unpublished().next().is_some()
+    }
+
+    pub fn is_adding_to(&self, name: &str) -> bool {
+        self.queue.has(name) || self.unpublished().any(|entry| entry.name == name)
+    }
+
+    /// Records a shard's result for a partition.
+    pub fn on_opened<I>(&mut self, cx: &Context<I>, handle: Handle, error: Option<String>) {
+        self.opening.iter_mut().for_each(|it| it.on_opened(&cx.shards, handle, error.as_ref()));
+        error.into_iter().for_each(|why| self.table.set_offline(handle, why));
+    }
+
+    /// Publishes the topics that are open. Returns the requests that have ended; if there are none,
+    /// it first does the next step.
+    pub fn advance<I: Io>(&mut self, cx: &mut Context<I>) -> Vec<FinishedChange> {
+        while self.finished.is_empty() {
+            if let Some(at) = self.opening.iter().position(Opening::is_done) {
+                let mut opening = self.opening.remove(at);
+                self.add_to_catalogue(cx, opening.take_for_catalogue(&cx.shards));
+                self.finished.extend(opening.finish());
+            } else if !self.queue.is_empty() && (self.opening.is_empty() || self.is_stopping) {
+                let step = self.queue.take_step();
+                self.add(cx, step);
+            } else {
+                break;
+            }
+        }
+        std::mem::take(&mut self.finished)
+    }
+
+    /// Sends the shards all their orders, and publishes the topics without waiting for the results.
+    pub(super) fn publish_opening<I>(&mut self, cx: &Context<I>) {
+        let entries = self.opening.iter_mut().flat_map(|it| it.take_for_catalogue(&cx.shards));
+        let entries = entries.collect();
+        self.add_to_catalogue(cx, entries);
+    }
+
+    fn add_to_catalogue<I>(&mut self, cx: &Context<I>, entries: Vec<Arc<TopicEntry>>) {
+        if !entries.is_empty() {
+            self.publish(cx, self.catalogue().with(entries));
+        }
+    }
+
+    /// Does the disk work of one step, and has the shards open its partitions.
+    fn add<I: Io>(&mut self, cx: &mut Context<I>, mut step: Vec<Addition>) {
+        let count = step.iter().map(|addition| addition.new_indexes().len() as u32).sum();
+        let results = match cx.dirs.choose(count) {
+            _ if self.is_stopping => {
+                Err((ErrorCode::ShuttingDown, "the server is stopping".into()))
+            }
+            None => Err(storage_error("every data directory is offline")),
+            Some(dirs) if step[0].existing.is_none() => self.create_durably(cx, &mut step, &dirs),
+            Some(dirs) => self.grow_durably(cx, &mut step, &dirs),
+        };
+        let results = results.unwrap_or_else(|error| vec![Err(error); step.len()]);
+        let mut opening = Opening::new(cx.shards.len());
+        for (Addition { reply_to, topic, existing, notices }, result) in
+            step.into_iter().zip(results)
+        {
+            if let Err(error) = result {
+                self.finished.push(FinishedChange { reply_to, result: Err(error) });
+                continue;
+            }
+            let (file, defaults) = (self.store.file(), &self.defaults);
+            let existing = existing.as_ref().map_or(&[][..], |entry| &entry.partitions);
+            let assigned = self.table.assign(cx, file, defaults, &topic, Some(existing));
+            opening.add(&cx.shards, reply_to, assigned, notices);
+        }
+        opening.begin(&cx.shards);
+        self.opening.push(opening);
+    }
+
+    /// Creates each topic, or rolls it back. `dirs` has the data directory of each new partition.
+    fn create_durably<I: Io>(
         &mut self,
         cx: &mut Context<I>,
-        reply_to: ReplyTo,
-        plan: TopicPlan,
-    ) -> AdminResult {
-        let TopicPlan { topic, settings, dirs } = plan;
-        let (name, id) = (topic.name.as_str(), topic_id(&topic.id));
-        self.store.begin_create(&mut cx.disk, &topic).map_err(storage_error)?;
-        let may_syncfs = cx.config.storage.flushes_together();
-        let created = cx.dirs.create_topic(&mut cx.disk.blocking(), (name, &dirs), id, may_syncfs);
-        if let Err((at, error)) = created {
-            let why = format!("creating {name:?}: {error}");
-            self.store.abort_create(&mut cx.disk, name);
-            self.delete_dirs(cx, name, id.into_bytes(), 0);
-            self.on_dir_errors(cx, [(at, error)]);
-            return Err(storage_error(why));
-        }
-        self.store.finish_create(&mut cx.disk, name);
-        log_weaker_acks(&topic, self.defaults.settings().log.flush, settings.settings.log.flush);
-        self.open_new(cx, reply_to, &topic, None, settings.notices);
-        Ok(())
+        step: &mut [Addition],
+        dirs: &[usize],
+    ) -> AdminResult<Vec<AdminResult>> {
+        let topics = self.place_in_dirs(cx, step, dirs);
+        self.store.begin_create(&mut cx.disk, &topics).map_err(storage_error)?;
+        let created = self.create_dirs(cx, step, dirs, CreationSyncs::Shared);
+        self.store.end_create(&mut cx.disk, &Vec::from_iter(created.iter().map(Result::is_ok)));
+        let failed = topics.iter().zip(&created).filter(|(_, created)| created.is_err());
+        let failed = failed.map(|(topic, _)| (&*topic.name, topic_id(&topic.id).into_bytes(), 0));
+        self.delete_dirs(cx, &Vec::from_iter(failed));
+        Ok(self.report(cx, &topics, created))
     }
 
-    /// Publishes a new topic, or the partitions added to an `existing` one, and has them opened.
-    pub(super) fn open_new<I>(
-        &mut self,
+    /// Notes the directories of the new partitions in their topics, and returns those.
+    pub(super) fn place_in_dirs<I>(
+        &self,
         cx: &Context<I>,
-        reply_to: ReplyTo,
-        topic: &StoredTopic,
-        existing: Option<&TopicEntry>,
-        notices: Vec<String>,
-    ) {
-        let first_new = Some(existing.map_or(0, |entry| entry.partitions.len() as u32));
-        let (mut entry, orders) =
-            self.table.assign(cx, self.store.file(), &self.defaults, topic, first_new);
-        let (name, unopened) = (topic.name.clone(), entry.partitions.iter().map(|p| p.handle));
-        let unopened = unopened.collect();
-        self.creating.push(PendingCreate { reply_to, name, unopened, error: None, notices });
-        if let Some(existing) = existing {
-            let partitions = [&existing.partitions[..], &entry.partitions].concat();
-            entry = TopicEntry { partitions, ..existing.clone() };
-        }
-        self.publish(cx, self.catalogue().with(Arc::new(entry)), orders);
-    }
-
-    /// Records a shard's result for a partition. Returns the request that this ends, if any.
-    pub fn on_opened(&mut self, handle: Handle, error: Option<String>) -> Option<FinishedChange> {
-        if let Some(why) = &error {
-            self.table.set_offline(handle, why.clone());
-        }
-        let at = self.creating.iter_mut().position(|one| one.unopened.remove(&handle))?;
-        let pending = &mut self.creating[at];
-        pending.error = pending.error.take().or(error);
-        if !pending.unopened.is_empty() {
-            return None;
-        }
-        let PendingCreate { reply_to, name, error, notices, .. } = self.creating.remove(at);
-        let result = match (error, self.catalogue().topic(&name).cloned()) {
-            (None, Some(entry)) => Ok(ChangeOutcome::Created { entry, notices }),
-            (Some(why), _) => Err(storage_error(why)),
-            (None, None) => {
-                let why = format!("topic {name:?} was deleted while it was being created");
-                Err((ErrorCode::UnknownTopicOrPartition, why))
-            }
+        step: &mut [Addition],
+        dirs: &[usize],
+    ) -> Vec<StoredTopic> {
+        let mut numbers = dirs.iter().filter_map(|&at| cx.dirs.number(at));
+        let place = |addition: &mut Addition| {
+            let own: Vec<u16> = numbers.by_ref().take(addition.new_indexes().len()).collect();
+            addition.topic.dirs.extend(self.file().numbers_of(own.into_iter()));
+            addition.topic.clone()
         };
-        Some(FinishedChange { reply_to, result })
+        step.iter_mut().map(place).collect()
     }
 
-    /// Creates an internal topic, or adds the settings that it lacks. The shards get their orders
-    /// before the caller gets the result, so they are ready for its first append.
+    /// Creates the directories of a step, with the `shared` syncs where those pay. Returns the
+    /// result for each topic.
+    pub(super) fn create_dirs<I: Io>(
+        &self,
+        cx: &mut Context<I>,
+        step: &[Addition],
+        dirs: &[usize],
+        shared: CreationSyncs,
+    ) -> Vec<Result<(), DirFailure>> {
+        let each = step.iter().flat_map(|it| it.new_indexes().map(move |index| (&it.topic, index)));
+        let partitions = Vec::from_iter(each.zip(dirs).map(|((topic, index), &at)| NewPartition {
+            topic: &topic.name,
+            topic_id: topic_id(&topic.id),
+            index,
+            at,
+        }));
+        let b = &mut cx.disk.blocking();
+        // The dirty pages that the first `syncfs` writes are gone for the later steps too.
+        let pays = syncfs_pays(b.io, partitions.len() + self.queue.partitions());
+        let is_shared = pays && cx.config.storage.shares_syncs();
+        let syncs = if is_shared { shared } else { CreationSyncs::Separate };
+        if is_shared && step.len() > 1 && cx.dirs.create_all(b, &partitions, syncs).is_ok() {
+            return step.iter().map(|_| Ok(())).collect();
+        }
+        let topics = partitions.chunk_by(|one, next| one.topic == next.topic);
+        topics.map(|partitions| cx.dirs.create_all(b, partitions, syncs)).collect()
+    }
+
+    /// Takes failed directories offline, and words each topic's error.
+    pub(super) fn report<I>(
+        &mut self,
+        cx: &mut Context<I>,
+        topics: &[StoredTopic],
+        created: Vec<Result<(), DirFailure>>,
+    ) -> Vec<AdminResult> {
+        let mut fail = |name: &str, (at, error): DirFailure| -> AdminError {
+            let why = format!("creating partitions of {name:?}: {error}");
+            self.on_dir_errors(cx, [(at, error)]);
+            storage_error(why)
+        };
+        let results = topics.iter().zip(created);
+        results
+            .map(|(topic, result)| result.map_err(|failure| fail(&topic.name, failure)))
+            .collect()
+    }
+
+    /// Creates an internal topic ahead of the queue, or adds the settings that it lacks. The shards
+    /// get their orders before the caller gets the result, so they are ready for its first append.
     pub fn prepare_internal<I: Io>(
         &mut self,
         cx: &mut Context<I>,
-        topic: InternalTopic,
+        InternalTopic { name, settings }: InternalTopic,
     ) -> Result<Arc<TopicEntry>, InternalError> {
-        let Some(entry) = self.catalogue().topic(topic.name).cloned() else {
-            let plan = self.plan(cx, topic.name, 1, topic.settings);
-            let created = plan.and_then(|plan| self.create(cx, ReplyTo::Nobody, plan));
-            let entry = created.and_then(|()| self.get(topic.name));
-            return entry.map_err(|(_, why)| InternalError::storage(why));
-        };
+        let failed = |(_, why): AdminError| InternalError::storage(why);
+        if self.catalogue().topic(name).is_none() {
+            if !self.is_adding_to(name) {
+                self.create(ReplyTo::Nobody, self.plan(cx, name, 1, settings).map_err(failed)?);
+            }
+            let finished = self.finished.len();
+            if let Some(addition) = self.queue.take(name) {
+                self.add(cx, vec![addition]);
+            }
+            if let Some(FinishedChange { result: Err(error), .. }) = self.finished.get(finished) {
+                return Err(failed(error.clone()));
+            }
+            let has_it = |it: &&mut Opening| it.unpublished().any(|entry| entry.name == name);
+            let opening = self.opening.iter_mut().find(has_it);
+            let entries = opening.map(|it| it.take_for_catalogue(&cx.shards)).unwrap_or_default();
+            self.add_to_catalogue(cx, entries);
+        }
+        let entry = self.get(name).map_err(failed)?;
         // A client may have created the topic, or an older version adopted it without them.
-        let own = self.file().find(topic.name).map(|topic| &topic.configs);
-        let missing =
-            topic.settings.iter().filter(|(key, _)| own.is_none_or(|own| !own.contains_key(*key)));
+        let missing = settings.iter().filter(|(key, _)| !entry.has_config(key));
         let changes: Vec<_> = missing.map(|(key, value)| (*key, Some(*value))).collect();
         if !changes.is_empty()
-            && let Err((_, why)) = self.alter(cx, topic.name, &changes)
+            && let Err((_, why)) =
+                self.plan_alter(name, &changes).and_then(|it| self.alter(cx, [it]))
         {
-            tracing::warn!("topic {} keeps its current settings: {why}", topic.name);
+            tracing::warn!("topic {name} keeps its current settings: {why}");
         }
         Ok(entry)
     }
-}
-
-fn choose_dirs<I>(cx: &Context<I>, count: u32) -> AdminResult<Vec<usize>> {
-    cx.dirs.choose(count).ok_or_else(|| storage_error("every data directory is offline"))
 }

@@ -1,11 +1,11 @@
 //! Deletes a topic: the topic file lists its id as deleted, it leaves the catalogue, the shards
 //! close it, and its directories are renamed for later removal. After a crash, startup renames
-//! the directories that have this id.
+//! the directories that have this id. The topics of one request take each step together.
 //!
 //! The id stays listed until both the directories and the committed offsets are gone, so a data
 //! directory that is offline now is cleaned up when it returns.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use ringlog_kafka::TopicId;
@@ -16,32 +16,23 @@ use crate::errors::ErrorCode;
 use crate::io::Io;
 use crate::server::context::Context;
 use crate::server::error::{AdminResult, storage_error};
-use crate::server::groups::CoordinatorHandle;
 use crate::shard::catalogue::{Catalogue, TopicEntry};
 use crate::shard::mailbox::ToShard;
 use crate::types::Handle;
 
-/// A request that waits for the shards to close a topic's partitions.
+/// A request that waits for the shards to close the partitions of its topics.
 pub(super) struct PendingDelete {
-    reply_to: ReplyTo,
-    entry: Arc<TopicEntry>,
+    topics: Vec<(ReplyTo, Arc<TopicEntry>)>,
+    /// Kafka's `file.delete.delay.ms`, by the topic's name.
+    delays_ms: HashMap<String, i64>,
     unclosed: HashSet<Handle>,
-    /// Kafka's `file.delete.delay.ms`.
-    delay_ms: i64,
 }
 
 impl Topics {
-    /// Deletes a topic durably. [`Topics::on_closed`] ends the request.
-    pub fn delete<I: Io>(
-        &mut self,
-        cx: &mut Context<I>,
-        reply_to: ReplyTo,
-        name: &str,
-    ) -> AdminResult {
+    /// Checks that a topic can be deleted, and returns it.
+    pub fn plan_delete(&self, name: &str) -> AdminResult<Arc<TopicEntry>> {
         let entry = self.get(name)?;
-        if name == TRANSACTIONS_TOPIC
-            && self.coordinator(cx).is_ok_and(CoordinatorHandle::has_open_transactions)
-        {
+        if name == TRANSACTIONS_TOPIC && self.groups.has_open_transactions() {
             let why = format!(
                 "{name} is not deleted, because its open transactions would never end: \
                  `ringlog groups --transactions` lists them. Stop their producers, and wait until \
@@ -49,51 +40,74 @@ impl Topics {
             );
             return Err((ErrorCode::PolicyViolation, why));
         }
-        let delay_ms = self.settings(name).settings.log.file_delete_delay_ms;
-        self.store.delete(&mut cx.disk, name).map_err(storage_error)?;
-        let others = self.catalogue().topics().iter().filter(|topic| topic.name != name);
-        let catalogue = Catalogue::new(others.cloned().collect());
-        self.publish(cx, catalogue, Vec::new());
-        self.groups.delete_offsets(cx, name, entry.id);
-        entry.partitions.iter().for_each(|one| cx.send(one.shard, ToShard::Drop(one.handle)));
-        let unclosed = entry.partitions.iter().map(|one| one.handle).collect();
-        self.deleting.push(PendingDelete { reply_to, entry, unclosed, delay_ms });
-        Ok(())
+        Ok(entry)
+    }
+
+    /// Durably deletes distinct topics, all or none. [`Topics::advance`] ends the requests.
+    pub fn delete<I: Io>(&mut self, cx: &mut Context<I>, topics: Vec<(ReplyTo, Arc<TopicEntry>)>) {
+        let entries = || topics.iter().map(|(_, entry)| entry);
+        let names: HashSet<&str> = entries().map(|entry| &*entry.name).collect();
+        if names.is_empty() {
+            return;
+        }
+        if let Err(error) = self.store.delete(&mut cx.disk, &names) {
+            let fail =
+                |(reply_to, _)| FinishedChange { reply_to, result: Err(storage_error(&error)) };
+            return self.finished.extend(topics.into_iter().map(fail));
+        }
+        let others = self.catalogue().topics().iter().filter(|it| !names.contains(&*it.name));
+        self.publish(cx, Catalogue::new(others.cloned().collect()));
+        let (mut delays_ms, mut unclosed) = (HashMap::new(), HashSet::new());
+        for entry in entries() {
+            let settings = self.defaults.resolve_lenient(&entry.configs.iter().cloned().collect());
+            delays_ms.insert(entry.name.clone(), settings.settings.log.file_delete_delay_ms);
+            self.groups.delete_offsets(&entry.name, entry.id);
+            for partition in &entry.partitions {
+                cx.send(partition.shard, ToShard::Drop(partition.handle));
+                unclosed.insert(partition.handle);
+            }
+        }
+        self.deleting.push(PendingDelete { topics, delays_ms, unclosed });
     }
 
     pub(super) fn is_deleting(&self, name: &str) -> bool {
-        self.deleting.iter().any(|pending| pending.entry.name == name)
+        self.deleting.iter().any(|pending| pending.delays_ms.contains_key(name))
     }
 
-    /// Records that a shard has closed a partition. Returns the request that this ends.
-    pub fn on_closed<I: Io>(
-        &mut self,
-        cx: &mut Context<I>,
-        handle: Handle,
-    ) -> Option<FinishedChange> {
-        let at = self.deleting.iter_mut().position(|one| one.unclosed.remove(&handle))?;
-        if !self.deleting[at].unclosed.is_empty() {
-            return None;
-        }
-        let PendingDelete { reply_to, entry, delay_ms, .. } = self.deleting.remove(at);
-        self.table.release(&entry);
-        self.delete_dirs(cx, &entry.name, entry.id, delay_ms);
-        Some(FinishedChange { reply_to, result: Ok(ChangeOutcome::Deleted) })
+    /// Records that a shard has closed a partition.
+    pub fn on_closed<I: Io>(&mut self, cx: &mut Context<I>, handle: Handle) {
+        let at = self.deleting.iter_mut().position(|one| one.unclosed.remove(&handle));
+        let Some(at) = at.filter(|at| self.deleting[*at].unclosed.is_empty()) else { return };
+        let PendingDelete { topics, delays_ms, .. } = self.deleting.remove(at);
+        topics.iter().for_each(|(_, entry)| self.table.release(entry));
+        let dirs = topics.iter().map(|(_, it)| (&*it.name, it.id, delays_ms[&it.name]));
+        self.delete_dirs(cx, &Vec::from_iter(dirs));
+        let finish =
+            |(reply_to, _)| FinishedChange { reply_to, result: Ok(ChangeOutcome::Deleted) };
+        self.finished.extend(topics.into_iter().map(finish));
     }
 
-    /// Renames a topic's partition directories and schedules their removal.
+    /// Renames the partition directories of topics, and schedules their removal. Each topic has its
+    /// name, its id, and the delay in milliseconds.
     pub(super) fn delete_dirs<I: Io>(
         &mut self,
         cx: &mut Context<I>,
-        name: &str,
-        id: TopicId,
-        delay_ms: i64,
+        topics: &[(&str, TopicId, i64)],
     ) {
-        let (renamed, errors) = cx.dirs.delete(&mut cx.disk.blocking().with_reserve(), name);
-        cx.removals.schedule(renamed, cx.disk.now(), delay_ms);
+        if topics.is_empty() {
+            return;
+        }
+        let names: Vec<&str> = topics.iter().map(|(name, ..)| *name).collect();
+        let delays_ms: HashMap<&str, i64> =
+            topics.iter().map(|&(name, _, ms)| (name, ms)).collect();
+        let (renamed, errors) = cx.dirs.delete_all(&mut cx.disk.blocking().with_reserve(), &names);
+        for (name, path) in renamed {
+            cx.removals.schedule(vec![path], cx.disk.now(), delays_ms[name]);
+        }
         let are_gone = errors.is_empty() && cx.dirs.are_all_online(self.file());
-        let is_finished = are_gone && self.groups.on_dirs_deleted(id);
-        self.store.forget_deleted(&is_finished.then_some(id).into_iter().collect());
+        let ids = topics.iter().map(|(_, id, _)| *id);
+        let finished = ids.filter(|id| are_gone && self.groups.on_dirs_deleted(*id)).collect();
+        self.store.forget_deleted(&finished);
         self.on_dir_errors(cx, errors);
     }
 

@@ -1,23 +1,30 @@
-//! The control thread's link to the group coordinator: starts it on demand, sends it topic changes,
-//! and tracks deleted topics until their committed offsets are gone.
+//! The link to the group coordinator: starts it on demand, sends it topic changes, and tracks
+//! deleted topics until their committed offsets are gone. The control thread and the dispatcher
+//! share it, and neither does disk work while it holds the lock.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::sync::mpsc::SyncSender;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use ringlog_kafka::TopicId;
 use ringlog_kafka::stored::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 
 use crate::errors::ErrorCode;
-use crate::server::context::Context;
+use crate::server::config::ServerConfig;
 use crate::server::groups::{CoordinatorHandle, DeletedTopic, LagRecipient, WorkerParts};
 use crate::server::state_store::Mailboxes;
 use crate::server::topic_file::{TopicFile, topic_id};
+use crate::shard::AnyCall;
 use crate::shard::catalogue::Catalogue;
-use crate::shard::mailbox::{FromShard, LagReport, ToShard};
+use crate::shard::guard::Rights;
+use crate::shard::mailbox::{FromShard, LagReport, ShardBox, ToShard};
 
-#[derive(Default)]
-pub(super) struct GroupsLink {
+#[derive(Clone)]
+pub(in crate::server) struct GroupsLink(Arc<Mutex<LinkState>>);
+
+struct LinkState {
+    config: ServerConfig,
+    shards: Vec<ShardBox>,
     control: Option<SyncSender<FromShard>>,
     catalogue: Arc<Catalogue>,
     coordinator: Option<CoordinatorHandle>,
@@ -32,33 +39,25 @@ struct Deletion {
     are_dirs_gone: bool,
 }
 
-impl GroupsLink {
-    pub fn set_control_mailbox(&mut self, mailbox: SyncSender<FromShard>) {
-        self.control = Some(mailbox);
-    }
-
-    pub fn simulate(&mut self, simulator: SyncSender<WorkerParts>) {
-        self.simulator = Some(simulator);
-    }
-
+impl LinkState {
     /// Starts the coordinator on first use. From then on the shards send it requests directly.
-    pub fn coordinator<I>(&mut self, cx: &Context<I>) -> Result<&CoordinatorHandle, String> {
+    fn coordinator(&mut self) -> Result<&CoordinatorHandle, String> {
         if self.coordinator.is_none() {
             let control = self.control.clone().ok_or("this server has no groups")?;
-            let mailboxes = Mailboxes { shards: cx.shards.clone(), control };
+            let mailboxes = Mailboxes { shards: self.shards.clone(), control };
             let deleted = self.deletions.iter();
             let deleted = deleted.map(|(id, one)| DeletedTopic { name: one.name.clone(), id: *id });
             let (catalogue, deleted) = (Arc::clone(&self.catalogue), deleted.collect());
             let started = if let Some(simulator) = &self.simulator {
                 let (handle, parts) =
-                    CoordinatorHandle::new(&cx.config, mailboxes, catalogue, deleted);
+                    CoordinatorHandle::new(&self.config, mailboxes, catalogue, deleted);
                 simulator.try_send(parts).map_err(|_| "the simulation has ended")?;
                 handle
             } else {
-                CoordinatorHandle::start(&cx.config, mailboxes, catalogue, deleted)
+                CoordinatorHandle::start(&self.config, mailboxes, catalogue, deleted)
                     .map_err(|error| format!("starting the group coordinator: {error}"))?
             };
-            cx.broadcast(|| ToShard::Groups(started.mailbox().clone()));
+            self.shards.iter().for_each(|it| it.send(ToShard::Groups(started.mailbox().clone())));
             self.coordinator = Some(started);
         }
         Ok(self.coordinator.as_ref().expect("it was just started"))
@@ -68,75 +67,116 @@ impl GroupsLink {
         self.coordinator.is_some() || self.catalogue.topic(OFFSETS_TOPIC).is_some()
     }
 
-    /// Starts the coordinator if groups are stored: they have a lag before any member returns.
-    pub fn request_lag<I>(&mut self, cx: &Context<I>, recipient: LagRecipient) {
-        if !self.may_have_groups() {
-            return recipient.respond(&cx.shards, &LagReport::NO_GROUPS);
+    fn start_for_deletions(&mut self) {
+        if let Err(why) = self.coordinator() {
+            tracing::error!("{why}; offsets in deleted topics are deleted when it starts");
         }
-        match self.coordinator(cx) {
+    }
+}
+
+impl GroupsLink {
+    pub(super) fn new(config: ServerConfig, shards: Vec<ShardBox>) -> GroupsLink {
+        let (control, catalogue, coordinator, simulator, deletions) = Default::default();
+        let state =
+            LinkState { config, shards, control, catalogue, coordinator, simulator, deletions };
+        GroupsLink(Arc::new(Mutex::new(state)))
+    }
+
+    fn lock(&self) -> MutexGuard<'_, LinkState> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Sets the mailbox through which the coordinator reaches the rest of the server.
+    pub fn set_control_mailbox(&self, mailbox: SyncSender<FromShard>) {
+        self.lock().control = Some(mailbox);
+    }
+
+    pub fn simulate(&self, simulator: SyncSender<WorkerParts>) {
+        self.lock().simulator = Some(simulator);
+    }
+
+    /// The coordinator's requests come here only until the shards know its mailbox.
+    pub fn forward(&self, shards: &[ShardBox], call: AnyCall, rights: Rights) {
+        let from = match &call {
+            AnyCall::Plain(call) => call.caller.address(),
+            AnyCall::Extra(call) => call.from,
+        };
+        let sent = self.lock().coordinator().and_then(|coordinator| {
+            let busy = |_| "the group coordinator is busy: try again".into();
+            coordinator.mailbox().try_send(call, rights).map_err(busy)
+        });
+        sent.unwrap_or_else(|why| from.fail(shards, ErrorCode::Overloaded, &why));
+    }
+
+    /// Starts the coordinator if groups are stored: they have a lag before any member returns.
+    pub fn request_lag(&self, shards: &[ShardBox], recipient: LagRecipient) {
+        let mut state = self.lock();
+        if !state.may_have_groups() {
+            return recipient.respond(shards, &LagReport::NO_GROUPS);
+        }
+        match state.coordinator() {
             Ok(coordinator) => coordinator.request_lag(recipient).unwrap_or_else(|refused| {
                 let why = "the group coordinator is busy: try again".to_owned();
-                refused.fail(&cx.shards, ErrorCode::Overloaded, why);
+                refused.fail(shards, ErrorCode::Overloaded, why);
             }),
-            Err(why) => recipient.fail(&cx.shards, ErrorCode::UnknownServerError, why),
+            Err(why) => recipient.fail(shards, ErrorCode::UnknownServerError, why),
         }
     }
 
-    pub fn topics_changed(&mut self, catalogue: &Arc<Catalogue>) {
-        self.catalogue = Arc::clone(catalogue);
-        self.coordinator.iter().for_each(|coordinator| coordinator.topics_changed(catalogue));
+    pub(super) fn has_open_transactions(&self) -> bool {
+        self.lock().coordinator().is_ok_and(CoordinatorHandle::has_open_transactions)
+    }
+
+    pub(super) fn topics_changed(&self, catalogue: &Arc<Catalogue>) {
+        let mut state = self.lock();
+        state.catalogue = Arc::clone(catalogue);
+        state.coordinator.iter().for_each(|coordinator| coordinator.topics_changed(catalogue));
     }
 
     /// Has the coordinator delete the offsets of a topic that has left the catalogue.
-    pub fn delete_offsets<I>(&mut self, cx: &Context<I>, name: &str, id: TopicId) {
-        if !self.may_have_groups() {
+    pub(super) fn delete_offsets(&self, name: &str, id: TopicId) {
+        let mut state = self.lock();
+        if !state.may_have_groups() {
             return;
         }
-        self.deletions.insert(id, Deletion { name: name.to_owned(), are_dirs_gone: false });
-        match &self.coordinator {
+        state.deletions.insert(id, Deletion { name: name.to_owned(), are_dirs_gone: false });
+        match &state.coordinator {
             Some(running) => running.topic_deleted(DeletedTopic { name: name.to_owned(), id }),
-            None => self.start_for_deletions(cx),
+            None => state.start_for_deletions(),
         }
     }
 
     /// At startup, resumes the deletions that the topic file still lists.
-    pub fn resume_deletions<I>(&mut self, cx: &Context<I>, file: &TopicFile) {
-        if file.deleted.is_empty() || self.catalogue.topic(OFFSETS_TOPIC).is_none() {
+    pub(super) fn resume_deletions(&self, file: &TopicFile, are_dirs_gone: bool) {
+        let mut state = self.lock();
+        if file.deleted.is_empty() || state.catalogue.topic(OFFSETS_TOPIC).is_none() {
             return;
         }
-        let are_dirs_gone = cx.dirs.are_all_online(file);
         for deleted in &file.deleted {
             let deletion = Deletion { name: deleted.name.clone(), are_dirs_gone };
-            self.deletions.insert(topic_id(&deleted.id).into_bytes(), deletion);
+            state.deletions.insert(topic_id(&deleted.id).into_bytes(), deletion);
         }
-        self.start_for_deletions(cx);
+        state.start_for_deletions();
     }
 
     /// At startup, starts the coordinator if transactions are stored: some may lack their markers,
     /// and others must time out. Returns true if it is loading them.
-    pub fn resume_transactions<I>(&mut self, cx: &Context<I>) -> bool {
-        self.catalogue.topic(TRANSACTIONS_TOPIC).is_some()
-            && self
-                .coordinator(cx)
+    pub(super) fn resume_transactions(&self) -> bool {
+        let mut state = self.lock();
+        state.catalogue.topic(TRANSACTIONS_TOPIC).is_some()
+            && state
+                .coordinator()
                 .inspect_err(|why| tracing::error!("{why}; open transactions end when it starts"))
                 .is_ok()
     }
 
-    fn start_for_deletions<I>(&mut self, cx: &Context<I>) {
-        if let Err(why) = self.coordinator(cx) {
-            tracing::error!("{why}; offsets in deleted topics are deleted when it starts");
-        }
-    }
-
     /// Returns true if the topic's offsets are gone too, which finishes its deletion.
-    pub fn on_dirs_deleted(&mut self, id: TopicId) -> bool {
-        let Some(deletion) = self.deletions.get_mut(&id) else { return true };
-        deletion.are_dirs_gone = true;
-        false
+    pub(super) fn on_dirs_deleted(&self, id: TopicId) -> bool {
+        self.lock().deletions.get_mut(&id).map(|it| it.are_dirs_gone = true).is_none()
     }
 
     /// Returns true if the topic's directories are gone too, which finishes its deletion.
-    pub fn on_offsets_deleted(&mut self, id: TopicId) -> bool {
-        self.deletions.remove(&id).is_some_and(|deletion| deletion.are_dirs_gone)
+    pub(super) fn on_offsets_deleted(&self, id: TopicId) -> bool {
+        self.lock().deletions.remove(&id).is_some_and(|deletion| deletion.are_dirs_gone)
     }
 }

@@ -4,6 +4,7 @@
 //! | File                                           | Job                                         |
 //! |------------------------------------------------|---------------------------------------------|
 //! | `create`, `add_partitions`, `alter`, `delete`  | the operations, and their crash safety      |
+//! | `queue`, `opening`                             | new partitions before and after the disk    |
 //! | `store`                                        | makes changes of the topic file durable     |
 //! | `partitions`                                   | the catalogue, handles, offline partitions  |
 //! | `groups_link`                                  | tells the group coordinator about topics    |
@@ -16,38 +17,43 @@ mod alter;
 mod create;
 mod delete;
 mod groups_link;
+mod opening;
 mod partitions;
+mod queue;
 mod startup;
 mod store;
 pub(super) mod window;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
-use std::sync::mpsc::SyncSender;
+
+use uuid::Uuid;
 
 use super::context::{Context, Requester};
 use super::dirs::{DataDirs, DirFailure};
 use super::error::{AdminResult, ControlError};
-use super::groups::{CoordinatorHandle, LagRecipient, WorkerParts};
 use super::topic_config::{EffectiveSettings, TopicDefaults};
 use crate::errors::ErrorCode;
+use crate::format::identity::render_uuid;
 use crate::format::name::check_topic;
 use crate::io::Io;
 use crate::shard::catalogue::{Catalogue, PartitionEntry, TopicEntry};
 use crate::shard::kafka::Caller;
-use crate::shard::mailbox::{FromShard, ToCompact, ToShard};
+use crate::shard::mailbox::{ToCompact, ToShard};
 use crate::shard::upload::InventoryTopic;
 use crate::types::{Handle, Offset};
-use create::PendingCreate;
 use delete::PendingDelete;
-use groups_link::GroupsLink;
+use opening::Opening;
 use partitions::{OpenOrders, PartitionTable};
+use queue::AdditionQueue;
 use store::TopicStore;
 
 pub use super::topic_file::{Deleted, Directory, FILE_BYTES_MAX, FILE_NAME, NOWHERE};
 pub use super::topic_file::{StoredTopic, TopicFile};
 #[doc(hidden)]
 pub use crate::compat::server_topics::*;
+pub(super) use alter::AlterPlan;
+pub(super) use groups_link::GroupsLink;
 
 /// The request that waits for the shards to open or close a topic's partitions.
 #[derive(Copy, Clone)]
@@ -77,8 +83,11 @@ pub(super) struct Topics {
     store: TopicStore,
     table: PartitionTable,
     groups: GroupsLink,
-    creating: Vec<PendingCreate>,
+    queue: AdditionQueue,
+    opening: Vec<Opening>,
     deleting: Vec<PendingDelete>,
+    finished: Vec<FinishedChange>,
+    is_stopping: bool,
 }
 
 impl Topics {
@@ -91,9 +100,20 @@ impl Topics {
         let mut unservable = startup::reconcile(cx, &mut file, &defaults)?;
         let mut store = TopicStore::open(&mut cx.disk, cx.dirs.first(), file)?;
         startup::replay_journals(cx, &mut store, &mut unservable)?;
-        let (groups, creating, deleting) = Default::default();
-        let table = PartitionTable::new(unservable);
-        Ok(Topics { defaults, store, table, groups, creating, deleting })
+        let (queue, opening, deleting, finished, is_stopping) = Default::default();
+        let table = PartitionTable::new(unservable, cx.shards.len());
+        let groups = GroupsLink::new(cx.config.clone(), cx.shards.clone());
+        Ok(Topics {
+            defaults,
+            store,
+            table,
+            groups,
+            queue,
+            opening,
+            deleting,
+            finished,
+            is_stopping,
+        })
     }
 
     /// Builds the catalogue and sends every partition to its shard for recovery.
@@ -105,32 +125,37 @@ impl Topics {
             Arc::new(entry)
         });
         let catalogue = Catalogue::new(entries.collect());
-        self.publish(cx, catalogue, orders);
-    }
-
-    /// Called when all partitions are recovered and none has taken an append yet.
-    pub fn on_recovered<I: Io>(&mut self, cx: &mut Context<I>) {
-        window::reset_all(cx, &mut self.store, self.table.catalogue(), &self.defaults);
-        self.groups.resume_deletions(cx, self.store.file());
-    }
-
-    /// Returns true if the coordinator is now loading stored transactions.
-    pub fn resume_transactions<I>(&mut self, cx: &Context<I>) -> bool {
-        self.groups.resume_transactions(cx)
-    }
-
-    /// Replaces the catalogue of this thread and of the coordinator.
-    fn set_catalogue(&mut self, catalogue: Catalogue) {
-        self.table.set_catalogue(catalogue);
-        self.groups.topics_changed(self.table.catalogue());
-    }
-
-    /// Replaces the catalogue on all threads, then has the shards open new partitions.
-    fn publish<I>(&mut self, cx: &Context<I>, catalogue: Catalogue, orders: OpenOrders) {
-        // The coordinator comes first: a client that knows of a topic may commit offsets for it.
-        self.set_catalogue(catalogue);
-        cx.broadcast(|| ToShard::Catalogue(Arc::clone(self.catalogue())));
+        self.publish(cx, catalogue);
         orders.into_iter().for_each(|(shard, order)| cx.send(shard, order));
+    }
+
+    /// Called when all partitions are recovered and none has taken an append yet. Returns true if
+    /// the coordinator is now loading stored transactions.
+    pub fn on_recovered<I: Io>(&mut self, cx: &mut Context<I>) -> bool {
+        window::reset_all(cx, &mut self.store, self.table.catalogue(), &self.defaults);
+        self.groups.resume_deletions(self.file(), cx.dirs.are_all_online(self.file()));
+        self.groups.resume_transactions()
+    }
+
+    /// Replaces the catalogue of all threads but the shards.
+    fn set_catalogue<I>(&mut self, cx: &Context<I>, catalogue: Catalogue) {
+        self.table.set_catalogue(catalogue);
+        self.groups.topics_changed(self.catalogue());
+        let inventory = cx.config.remote().map(|_| self.inventory(cx)).unwrap_or_default();
+        cx.published.set_topics(Arc::clone(self.catalogue()), self.file().generation, inventory);
+    }
+
+    /// Replaces the catalogue on all threads. The shards come last: a client that knows of a topic
+    /// may commit offsets for it, and the next tick must name the topic of each record.
+    fn publish<I>(&mut self, cx: &Context<I>, catalogue: Catalogue) {
+        self.set_catalogue(cx, catalogue);
+        cx.broadcast(|| ToShard::Catalogue(Arc::clone(self.catalogue())));
+    }
+
+    /// Call this before the shards are told to stop. No more partitions are created.
+    pub fn stop<I>(&mut self, cx: &Context<I>) {
+        self.is_stopping = true;
+        self.publish_opening(cx);
     }
 
     /// Folds the change log into the topic file.
@@ -151,26 +176,14 @@ impl Topics {
     ) {
         for (at, error) in errors {
             if let Some(why) = cx.dirs.on_error(at, &error) {
+                self.publish_opening(cx);
                 self.table.take_dir_offline(cx, at, &why);
             }
         }
     }
 
-    pub fn set_control_mailbox(&mut self, mailbox: SyncSender<FromShard>) {
-        self.groups.set_control_mailbox(mailbox);
-    }
-
-    pub fn simulate_coordinator(&mut self, simulator: SyncSender<WorkerParts>) {
-        self.groups.simulate(simulator);
-    }
-
-    /// Returns the group coordinator, which is started on first use.
-    pub fn coordinator<I>(&mut self, cx: &Context<I>) -> Result<&CoordinatorHandle, String> {
-        self.groups.coordinator(cx)
-    }
-
-    pub fn request_lag<I>(&mut self, cx: &Context<I>, recipient: LagRecipient) {
-        self.groups.request_lag(cx, recipient);
+    pub fn groups(&self) -> &GroupsLink {
+        &self.groups
     }
 
     pub fn catalogue(&self) -> &Arc<Catalogue> {
@@ -184,7 +197,12 @@ impl Topics {
 
     /// The topic name and index of a partition.
     pub fn name_of(&self, handle: Handle) -> Option<(&str, u32)> {
-        self.partitions().find(|(_, one)| one.handle == handle).map(|(name, one)| (name, one.index))
+        let topic = self.catalogue().topic_of(handle)?;
+        topic
+            .partitions
+            .iter()
+            .find(|one| one.handle == handle)
+            .map(|one| (&*topic.name, one.index))
     }
 
     pub fn state_of(&self, partition: &PartitionEntry) -> String {
@@ -215,35 +233,28 @@ impl Topics {
         settings
     }
 
-    pub fn revision(&self) -> u64 {
-        self.store.revision()
-    }
-
-    /// All topics, as the root in the object store describes them.
-    pub fn inventory(&self, dirs: &DataDirs) -> Vec<InventoryTopic> {
-        let describe = |StoredTopic { name, id, configs, .. }: &StoredTopic| {
-            let entry = Arc::clone(self.catalogue().topic(name)?);
-            let effective = self.defaults.resolve_lenient(configs);
-            let mut settings = effective.to_restore();
+    /// All topics, as the root in the object store describes them. Those that have not changed keep
+    /// their published descriptions.
+    fn inventory<I>(&self, cx: &Context<I>) -> Vec<Arc<InventoryTopic>> {
+        let published = cx.published.inventory_topics();
+        let known: HashMap<_, _> =
+            published.iter().map(|it| (Arc::as_ptr(&it.entry), it)).collect();
+        let describe = |entry: &Arc<TopicEntry>| {
+            let effective = self.defaults.resolve_lenient(&entry.configs.iter().cloned().collect());
+            let (mut settings, name, dirs) = (effective.to_restore(), &entry.name, &cx.dirs);
             // A restore must not confirm a policy that was only inferred.
-            if self.file().compaction_paused.contains(id) {
+            if self.file().compaction_paused.contains(&render_uuid(Uuid::from_bytes(entry.id))) {
                 settings.insert(adoption::CLEANUP_POLICY.to_owned(), String::new());
             }
             let dir = |index| Some(dirs.online(dirs.place(name, index)?)?.log_dir(name, index));
             let dirs = entry.partitions.iter().map(|one| dir(one.index)).collect();
-            Some(InventoryTopic {
-                entry,
-                settings,
-                mode: effective.settings.log.tiering.mode,
-                dirs,
-            })
+            let mode = effective.settings.log.tiering.mode;
+            Arc::new(InventoryTopic { entry: Arc::clone(entry), settings, mode, dirs })
         };
-        self.file().topics.iter().filter_map(describe).collect()
-    }
-
-    /// The generation of new partitions' handles.
-    pub fn generation(&self) -> u32 {
-        self.file().generation
+        let topics = self.catalogue().topics().iter();
+        topics
+            .map(|it| known.get(&Arc::as_ptr(it)).map_or_else(|| describe(it), |it| Arc::clone(it)))
+            .collect()
     }
 
     /// The partitions that the log cleaner may compact.

@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use super::adoption;
 use crate::log::Visibility;
-use crate::policy::place::shard_of;
+use crate::policy::place::ShardLoads;
 use crate::server::context::Context;
 use crate::server::dirs::Unservable;
 use crate::server::topic_config::{EffectiveSettings, TopicDefaults};
@@ -19,19 +19,21 @@ use crate::types::{Handle, ShardId};
 /// Messages that tell shards to open partitions, or why those stay offline.
 pub(super) type OpenOrders = Vec<(ShardId, ToShard)>;
 
-#[derive(Default)]
 pub(super) struct PartitionTable {
     catalogue: Arc<Catalogue>,
     /// Handle indexes of deleted partitions, for reuse.
     free_indexes: Vec<u32>,
     next_index: u32,
+    loads: ShardLoads,
     unservable: Unservable,
     offline: HashMap<Handle, String>,
 }
 
 impl PartitionTable {
-    pub fn new(unservable: Unservable) -> PartitionTable {
-        PartitionTable { unservable, ..PartitionTable::default() }
+    pub fn new(unservable: Unservable, shards: usize) -> PartitionTable {
+        let (catalogue, free_indexes, next_index, offline) = Default::default();
+        let loads = ShardLoads::new(shards);
+        PartitionTable { catalogue, free_indexes, next_index, loads, unservable, offline }
     }
 
     pub fn catalogue(&self) -> &Arc<Catalogue> {
@@ -42,24 +44,26 @@ impl PartitionTable {
         self.catalogue = Arc::new(catalogue);
     }
 
-    /// Assigns handles to a topic's partitions: to all at startup, or with `first_new` to the newly
-    /// created ones, which need no recovery. The returned entry holds only those.
+    /// Assigns handles and shards to a topic's partitions: to all at startup, or to those that were
+    /// just added to the `existing` ones, and need no recovery.
     pub fn assign<I>(
         &mut self,
         cx: &Context<I>,
         file: &TopicFile,
         defaults: &TopicDefaults,
         topic: &StoredTopic,
-        first_new: Option<u32>,
+        existing: Option<&[PartitionEntry]>,
     ) -> (TopicEntry, OpenOrders) {
         let (name, effective) = (&topic.name, resolve_and_log(file, defaults, topic));
-        let (mut partitions, mut orders) = (Vec::new(), Vec::new());
-        for index in first_new.unwrap_or(0)..topic.partitions {
+        let (mut partitions, mut orders) = (existing.unwrap_or_default().to_vec(), Vec::new());
+        let first = partitions.len() as u32;
+        let taken = partitions.iter().map(|partition| partition.shard);
+        for (index, shard) in (first..).zip(self.loads.place(taken, topic.partitions - first)) {
             let handle = catalogue::handle(self.allocate_index(), file.generation);
-            let shard = shard_of(name, index, cx.shards.len() as u16);
             let entry = PartitionEntry { index, handle, shard, marks: Arc::default() };
             entry.marks.first_new_producer.store(cx.producer_ids.next(), Relaxed);
             entry.marks.remote_acks.store(effective.has_remote_acks(name), Relaxed);
+            entry.marks.is_new.store(existing.is_some(), Relaxed);
             let unservable = self.unservable.get(&(name.clone(), index)).cloned();
             let order = match unservable.map_or_else(|| cx.dirs.locate(file, topic, index), Err) {
                 Ok(dir) => ToShard::Open(Box::new(PartitionSpec {
@@ -68,7 +72,7 @@ impl PartitionTable {
                     topic: name.clone(),
                     index,
                     settings: effective.settings.clone(),
-                    clean: first_new.is_some() || dir.was_clean(),
+                    clean: existing.is_some() || dir.was_clean(),
                     unflushed_max: topic.unflushed_bytes,
                     shown: if topic.shows_durable {
                         Visibility::Durable
@@ -105,6 +109,7 @@ impl PartitionTable {
     pub fn release(&mut self, topic: &TopicEntry) {
         for partition in &topic.partitions {
             self.free_indexes.push(catalogue::handle_index(partition.handle) as u32);
+            self.loads.release(partition.shard);
             self.offline.remove(&partition.handle);
             self.unservable.remove(&(topic.name.clone(), partition.index));
         }

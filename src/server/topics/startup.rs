@@ -17,7 +17,7 @@ use crate::policy::tiering::TieringConfig;
 use crate::server::config::ServerConfig;
 use crate::server::context::Context;
 use crate::server::dirs::{
-    DataDirs, DirResult, FoundPartition, ReplayedJournal, SYNCFS_PARTITIONS_MIN, Unservable,
+    DataDirs, DirResult, FoundPartition, ReplayThreads, ReplayedJournal, Unservable, syncfs_pays,
 };
 use crate::server::error::{ControlError, path_error};
 use crate::server::topic_config::TopicDefaults;
@@ -147,10 +147,10 @@ fn resume_create<I: Io>(cx: &mut Context<I>, file: &TopicFile, topic: &StoredTop
         let listed = || dirs.online_by_number(file.place_of(topic, index)?.number);
         dirs.place(name, index).or_else(listed)
     };
-    // The fast path with one `syncfs` fails if a partition already exists.
+    // The fast path with one `syncfs` fails if a partition already has records.
     let all: Option<Vec<usize>> = (0..partitions).map(|index| dir_of(&cx.dirs, index)).collect();
-    if let Some(all) = all.filter(|all| all.len() >= SYNCFS_PARTITIONS_MIN)
-        && cx.config.storage.flushes_together()
+    if let Some(all) = all.filter(|all| syncfs_pays(b.io, all.len()))
+        && cx.config.storage.shares_syncs()
         && cx.dirs.create_topic(b, (name, &all), id, true).is_ok()
     {
         return true;
@@ -214,8 +214,9 @@ fn replay_journal<I: Io>(
     store: &mut TopicStore,
     unservable: &mut Unservable,
 ) -> DirResult {
-    let applied =
-        ReplayedJournal::apply(cx.disk.blocking(), &cx.dirs, at, store.file(), unservable);
+    let threads = ReplayThreads { count: cx.shards.len(), cpus: cx.config.layout.all() };
+    let (b, file) = (&mut cx.disk.blocking(), store.file());
+    let applied = ReplayedJournal::apply(b, &threads, &cx.dirs, at, file, unservable);
     let Some(replayed) = applied? else { return Ok(()) };
     if replayed.has_damage() {
         // Consumers may have seen records that are now lost, so every log gets a new leader epoch.

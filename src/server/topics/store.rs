@@ -1,7 +1,7 @@
 //! The topic file in memory, and its durable changes. A change goes to the change log, or rewrites
 //! the file if that fails. If both fail, the change is rolled back in memory.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 
 use ringlog_kafka::TopicId;
@@ -29,8 +29,6 @@ pub(super) struct TopicStore {
     /// The file on disk lacks changes, so the next checkpoint rewrites it.
     is_dirty: bool,
     is_closed: bool,
-    /// This grows with every change, whether or not it is rolled back.
-    revision: u64,
 }
 
 impl TopicStore {
@@ -42,8 +40,7 @@ impl TopicStore {
     ) -> Result<Self, ControlError> {
         file.generation = file.generation.wrapping_add(1);
         let (dir, writer) = (dir.to_path_buf(), TopicWriter::default());
-        let mut store =
-            TopicStore { dir, file, writer, is_dirty: true, is_closed: false, revision: 1 };
+        let mut store = TopicStore { dir, file, writer, is_dirty: true, is_closed: false };
         match store.rewrite(disk.blocking()) {
             // A full disk must not abort startup: records can still be read, and the next change
             // writes the file. A restart before that reuses the handles, for the same topics.
@@ -59,77 +56,83 @@ impl TopicStore {
         &self.file
     }
 
-    pub fn revision(&self) -> u64 {
-        self.revision
+    /// Adds topics whose partitions do not exist yet.
+    pub fn begin_create<I: Io>(&mut self, disk: &mut Disk<I>, topics: &[StoredTopic]) -> Saved {
+        let before = self.file.topics.len();
+        self.file.topics.extend_from_slice(topics);
+        self.commit(disk, topics, IfFull::Fail).inspect_err(|_| self.file.topics.truncate(before))
     }
 
-    /// Adds a topic whose partitions do not exist yet.
-    pub fn begin_create<I: Io>(&mut self, disk: &mut Disk<I>, topic: &StoredTopic) -> Saved {
-        self.file.topics.push(topic.clone());
-        self.commit(disk, &topic.name, IfFull::Fail).inspect_err(|_| drop(self.file.topics.pop()))
-    }
-
-    /// Marks the topic of `begin_create` as complete.
-    pub fn finish_create<I: Io>(&mut self, disk: &mut Disk<I>, name: &str) {
-        if let Some(topic) = self.file.topics.last_mut() {
-            topic.making = false;
+    /// Marks each topic of `begin_create` as complete, or else as deleted.
+    pub fn end_create<I: Io>(&mut self, disk: &mut Disk<I>, are_complete: &[bool]) {
+        let begun = self.file.topics.split_off(self.file.topics.len() - are_complete.len());
+        for (topic, is_complete) in begun.iter().cloned().zip(are_complete) {
+            if *is_complete {
+                self.file.topics.push(StoredTopic { making: false, ..topic });
+            } else {
+                self.file.deleted.push(Deleted { name: topic.name, id: topic.id });
+            }
         }
-        if let Err(error) = self.commit(disk, name, IfFull::Fail) {
-            tracing::warn!("{error}; {name:?} is created, and the next checkpoint records it");
-        }
-    }
-
-    /// Marks the topic of `begin_create` as deleted.
-    pub fn abort_create<I: Io>(&mut self, disk: &mut Disk<I>, name: &str) {
-        let Some(topic) = self.file.topics.pop() else { return };
-        self.file.deleted.push(Deleted { name: topic.name, id: topic.id });
-        if let Err(error) = self.commit(disk, name, IfFull::Fail) {
-            tracing::error!(
+        let Err(error) = self.commit(disk, &begun, IfFull::Fail) else { return };
+        match begun.iter().zip(are_complete).find(|(_, is_complete)| !**is_complete) {
+            None => tracing::warn!("{error}; the next checkpoint records the new topics"),
+            Some((StoredTopic { name, .. }, _)) => tracing::error!(
                 "{error}; if the server restarts before this is written, topic {name:?} may come \
                  back"
-            );
+            ),
         }
     }
 
-    /// Replaces a topic that has gained partitions.
-    pub fn grow<I: Io>(&mut self, disk: &mut Disk<I>, topic: &StoredTopic) -> Saved {
-        self.replace(disk, topic, IfFull::Fail)
+    /// Replaces topics that have gained partitions.
+    pub fn grow<I: Io>(&mut self, disk: &mut Disk<I>, topics: &[StoredTopic]) -> Saved {
+        self.replace(disk, topics, IfFull::Fail)
     }
 
-    /// Replaces a topic whose settings have changed.
+    /// Replaces topics whose settings have changed. Those with the ids `resumed` may be compacted.
     pub fn alter<I: Io>(
         &mut self,
         disk: &mut Disk<I>,
-        topic: &StoredTopic,
-        resumes_compaction: bool,
+        topics: &[StoredTopic],
+        mut resumed: Vec<String>,
     ) -> Saved {
-        let was_paused = resumes_compaction && self.file.compaction_paused.remove(&topic.id);
-        self.replace(disk, topic, IfFull::UseReserve).inspect_err(|_| {
-            self.file.compaction_paused.extend(was_paused.then(|| topic.id.clone()));
-        })
+        resumed.retain(|id| self.file.compaction_paused.remove(id));
+        let saved = self.replace(disk, topics, IfFull::UseReserve);
+        saved.inspect_err(|_| self.file.compaction_paused.extend(resumed))
     }
 
     fn replace<I: Io>(
         &mut self,
         disk: &mut Disk<I>,
-        topic: &StoredTopic,
+        topics: &[StoredTopic],
         if_full: IfFull,
     ) -> Saved {
-        let at = self.file.position(&topic.name);
-        let before = std::mem::replace(&mut self.file.topics[at], topic.clone());
-        self.commit(disk, &topic.name, if_full).inspect_err(|_| self.file.topics[at] = before)
+        let before = self.exchange(topics);
+        self.commit(disk, topics, if_full).inspect_err(|_| drop(self.exchange(&before)))
     }
 
-    /// Moves a topic to the list of deletions, and begins a new generation of handles.
-    pub fn delete<I: Io>(&mut self, disk: &mut Disk<I>, name: &str) -> Saved {
-        let at = self.file.position(name);
-        let topic = self.file.topics.remove(at);
-        self.file.deleted.push(Deleted { name: topic.name.clone(), id: topic.id.clone() });
-        self.file.generation = self.file.generation.wrapping_add(1);
-        self.commit(disk, name, IfFull::UseReserve).inspect_err(|_| {
-            self.file.generation = self.file.generation.wrapping_sub(1);
-            self.file.deleted.pop();
-            self.file.topics.insert(at, topic);
+    /// Returns the topics that had these names.
+    fn exchange(&mut self, topics: &[StoredTopic]) -> Vec<StoredTopic> {
+        let by_name: HashMap<&str, _> = topics.iter().map(|topic| (&*topic.name, topic)).collect();
+        let exchange = |topic: &mut StoredTopic| {
+            by_name.get(&*topic.name).map(|new| std::mem::replace(topic, (*new).clone()))
+        };
+        self.file.topics.iter_mut().filter_map(exchange).collect()
+    }
+
+    /// Moves topics to the list of deletions, and begins a new generation of handles.
+    pub fn delete<I: Io>(&mut self, disk: &mut Disk<I>, names: &HashSet<&str>) -> Saved {
+        let TopicFile { topics, deleted, generation, .. } = &mut self.file;
+        let is_named = |topic: &StoredTopic| names.contains(&*topic.name);
+        let positions: Vec<usize> = (0..topics.len()).filter(|at| is_named(&topics[*at])).collect();
+        let gone: Vec<StoredTopic> = topics.extract_if(.., |topic| is_named(topic)).collect();
+        deleted.extend(gone.iter().map(|it| Deleted { name: it.name.clone(), id: it.id.clone() }));
+        *generation = generation.wrapping_add(1);
+        let saved = self.commit(disk, &gone, IfFull::UseReserve);
+        saved.inspect_err(|_| {
+            let TopicFile { topics, deleted, generation, .. } = &mut self.file;
+            *generation = generation.wrapping_sub(1);
+            deleted.truncate(deleted.len() - gone.len());
+            positions.into_iter().zip(gone).for_each(|(at, topic)| topics.insert(at, topic));
         })
     }
 
@@ -146,7 +149,6 @@ impl TopicStore {
         edit: impl FnOnce(&mut TopicFile),
     ) -> Saved {
         edit(&mut self.file);
-        self.revision += 1;
         self.rewrite(disk.blocking()).map_err(|errno| self.error(errno))
     }
 
@@ -162,11 +164,16 @@ impl TopicStore {
         (self.is_dirty, self.is_closed) = (true, true);
     }
 
-    /// Makes the current state of one topic name durable.
-    fn commit<I: Io>(&mut self, disk: &mut Disk<I>, name: &str, if_full: IfFull) -> Saved {
+    /// Makes the current state of these topics' names durable, with one sync for all.
+    fn commit<I: Io>(
+        &mut self,
+        disk: &mut Disk<I>,
+        topics: &[StoredTopic],
+        if_full: IfFull,
+    ) -> Saved {
         self.is_dirty = true;
-        self.revision += 1;
-        if self.writer.append(&mut disk.blocking(), &self.dir, &self.file, name) {
+        let names: Vec<&str> = topics.iter().map(|topic| topic.name.as_str()).collect();
+        if self.writer.append(&mut disk.blocking(), &self.dir, &self.file, &names) {
             return Ok(());
         }
         let b = disk.blocking();

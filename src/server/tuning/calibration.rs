@@ -86,7 +86,9 @@ pub(crate) fn load<I: Io>(
             figures.flush
         });
     }
-    let calibration = Calibration { dir: dir.to_path_buf(), engine, machine, figures };
+    // The trial of the fetch paths needs two CPUs, even if one of them is a shard's.
+    let cpus = if config.layout.others().len() < 2 { config.layout.all() } else { Vec::new() };
+    let calibration = Calibration { dir: dir.to_path_buf(), engine, machine, figures, cpus };
     if config.fetch_path == FetchPathFlag::Auto {
         if fetch.is_none() || is_noisy {
             return (figures, Some(calibration));
@@ -109,6 +111,8 @@ pub struct Calibration {
     engine: EngineKind,
     machine: Machine,
     figures: ProbeResults,
+    /// The CPUs of its thread, or none to keep those of the starting thread.
+    cpus: Vec<usize>,
 }
 
 impl Calibration {
@@ -116,6 +120,7 @@ impl Calibration {
     pub fn start(self, control: SyncSender<FromShard>) -> CalibrationThread {
         let (stop, is_stopped) = sync_channel(0);
         let run = move || {
+            affinity::confine(&self.cpus);
             affinity::lower_priority();
             let Ok(figures) = self.run(&is_stopped) else { return };
             let mut message = FromShard::Measured(Box::new(figures));

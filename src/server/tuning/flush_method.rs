@@ -72,10 +72,17 @@ pub(crate) fn may_flush_together(
     kernel: Version,
 ) -> bool {
     let is_same = |dir: &DirFacts| dir.source == dirs[0].source && dir.has_journal.is_some();
+    may_syncfs(flag, dirs, kernel) && dirs.iter().all(is_same)
+}
+
+/// Returns true if a `syncfs`, with the `fdatasync` after it, makes all of a directory durable. On
+/// XFS the first forces the log, and the second flushes the device (`xfs_file_fsync`).
+pub(crate) fn may_syncfs(flag: FlushMethodFlag, dirs: &[DirFacts], kernel: Version) -> bool {
+    let is_known = |dir: &DirFacts| dir.has_journal.is_some() || dir.fs == "xfs";
     matches!(flag, FlushMethodFlag::Auto | FlushMethodFlag::Journal)
         && kernel >= SYNCFS_REPORTS_ERRORS
         && !dirs.is_empty()
-        && dirs.iter().all(|dir| is_same(dir) && dir.durable.holds)
+        && dirs.iter().all(|dir| is_known(dir) && dir.durable.holds)
 }
 
 /// Returns true if an extending `O_DIRECT` write with `RWF_DSYNC` also makes the new file size

@@ -78,6 +78,8 @@ pub(super) struct Connections {
     to_read: VecDeque<ConnId>,
     /// Connections under backpressure from the pool or a partition. They retry in each iteration.
     blocked: Vec<ConnId>,
+    /// Connections whose request does not fit another thread's mailbox.
+    awaiting_mailbox: Vec<ConnId>,
     /// The connection that may exceed the pool's limit until its frame is complete.
     past_bound: Option<ConnId>,
     /// Connections with responses to send, without duplicates.
@@ -111,6 +113,7 @@ impl Connections {
             is_serving: false,
             to_read: VecDeque::new(),
             blocked: Vec::new(),
+            awaiting_mailbox: Vec::new(),
             past_bound: None,
             to_send: VecDeque::new(),
             scratch: Vec::new(),

@@ -179,6 +179,23 @@ impl Connections {
         }
     }
 
+    /// Like [`Connections::pause_reading`], until [`Connections::retry_forwarding`].
+    pub fn pause_for_mailbox<I: Io>(&mut self, cx: &mut Context<'_, I>, id: ConnId, frame: Slice) {
+        let Some(connection) = self.get(id) else { return };
+        connection.block_on(frame);
+        cx.metrics.count(|sum| sum.backpressure += 1);
+        self.awaiting_mailbox.push(id);
+    }
+
+    #[inline]
+    pub fn awaits_mailbox(&self) -> bool {
+        !self.awaiting_mailbox.is_empty()
+    }
+
+    pub fn retry_forwarding(&mut self) {
+        self.to_read.extend(self.awaiting_mailbox.drain(..));
+    }
+
     pub fn take_verification(&mut self, id: ConnId) -> Option<Box<VerificationState>> {
         self.get(id)?.verification().take()
     }

@@ -129,7 +129,7 @@ impl Forwarder {
         is_sent
     }
 
-    /// Returns false if the mailbox is full; `frame` is then retried soon.
+    /// Returns false if the mailbox is full; `frame` is then retried when it may have room.
     pub fn forward<I: Io>(
         &mut self,
         refs: &mut ShardRefs<'_, I>,
@@ -180,7 +180,7 @@ impl Forwarder {
             matches!(&call, AnyCall::Plain(call) if call.caller.head.api == ApiKey::OffsetCommit);
         let rights = refs.rights(conn);
         if !is_allowed || !self.send(refs, call, rights) {
-            refs.connections.pause_reading(&mut refs.cx, conn, frame);
+            refs.connections.pause_for_mailbox(&mut refs.cx, conn, frame);
             return false;
         }
         refs.connections.push(conn, header, refs.cx.events.now(), RequestState::Deferred);

@@ -2,16 +2,22 @@
 //!
 //! A log closes over several iterations: it flushes, writes its indexes and closes its files.
 
+use std::path::Path;
 use std::sync::Arc;
 
+use super::flush_queue::Client;
+use super::stop_flushes::{HeldFlush, Released};
 use super::{Closing, LogEvents, OpenPartition, Partitions, handle_index};
-use crate::io::Io;
+use crate::io::{Errno, FileId, Io, Outcome};
 use crate::shard::context::Context;
+use crate::shard::label::Label;
 use crate::shard::mailbox::{Closed, FromShard};
 use crate::types::{Handle, Micros};
 
 /// Most partitions that a shutdown closes concurrently, file descriptors permitting.
 const CLOSED_AT_ONCE: usize = 64;
+/// The same if they share their flushes.
+const CLOSED_TOGETHER: usize = 1024;
 
 /// A shutdown is stuck after this many checks in a row without progress or a wait for the disk.
 const STALLS_MAX: u32 = 10;
@@ -20,6 +26,7 @@ const STALLS_MAX: u32 = 10;
 #[derive(Debug, Default)]
 pub(super) struct Stopping {
     has_begun: bool,
+    shares_flushes: bool,
     /// Slots of partitions that are still to be closed.
     left: Vec<u32>,
     /// Slots of the partitions that are being closed.
@@ -72,11 +79,49 @@ impl Partitions {
     /// Begins to close every partition: each flushes and trims its log.
     pub fn stop(&mut self, files_max: usize, now: Micros) {
         self.journals.stop();
+        self.stopping.shares_flushes = self.stop_flushes.begin(self.count());
         (self.stopping.has_begun, self.stopping.left) = (true, self.slots_in_use());
         for slot in self.slots_in_use() {
             self.schedule(slot);
         }
         self.close_more(files_max, now);
+    }
+
+    /// `witness` is a file in the data directory `dir`: see `stop_flushes`.
+    pub fn share_stop_flushes(&mut self, dir: &Path, witness: FileId, flushes_min: usize) {
+        self.stop_flushes.add_witness(dir, witness, flushes_min);
+    }
+
+    pub(super) fn submit_stop_flushes<I: Io>(&mut self, cx: &mut Context<'_, I>) {
+        let is_working =
+            |slot: &u32| self.slots[*slot as usize].iter().any(OpenPartition::is_working);
+        let working = self.stopping.closing.iter().copied().filter(is_working);
+        let released = self.stop_flushes.submit(cx.events, working);
+        self.release_stop_flushes(cx, released);
+    }
+
+    /// Handles the completion of a shutdown's syncfs(2).
+    pub fn stop_synced<I: Io>(&mut self, cx: &mut Context<'_, I>, error: Option<Errno>) {
+        let released = self.stop_flushes.synced(error);
+        self.release_stop_flushes(cx, released);
+    }
+
+    fn release_stop_flushes<I: Io>(&mut self, cx: &mut Context<'_, I>, released: Option<Released>) {
+        match released {
+            Some(Released::Durable(flushes)) => {
+                cx.metrics.count(|sum| sum.flushes_together += flushes.len() as u64);
+                for HeldFlush { slot, local, op } in flushes {
+                    self.deliver(slot, local, op, Ok(Outcome::Nothing), cx.events.now());
+                }
+            }
+            Some(Released::Separate(flushes)) => {
+                for HeldFlush { slot, local, op } in flushes {
+                    let label = Label::Log { slot, local };
+                    self.flushes.submit(cx.events, op, label, || Client::of(None));
+                }
+            }
+            None => {}
+        }
     }
 
     /// Closes a new partition if the shutdown has overtaken the creation of its topic.
@@ -89,7 +134,8 @@ impl Partitions {
 
     /// Closes a few logs at a time, because closing opens files.
     fn close_more(&mut self, files_max: usize, now: Micros) {
-        let at_once = CLOSED_AT_ONCE.min(files_max / 2).max(1);
+        let at_once = if self.stopping.shares_flushes { CLOSED_TOGETHER } else { CLOSED_AT_ONCE };
+        let at_once = at_once.min(files_max / 2).max(1);
         while self.stopping.closing.len() < at_once
             && let Some(slot) = self.stopping.left.pop()
         {

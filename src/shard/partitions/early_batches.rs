@@ -1,4 +1,5 @@
-//! Remembers producers' first batches that were refused because their partition was not open yet.
+//! Remembers producers' first batches that were refused because their partition was not open, or
+//! not in the shard's catalogue yet.
 //!
 //! A producer may have a second batch in flight, which arrives when the partition is open. The log
 //! must refuse that one too, or the retry of the first could never be stored (KAFKA-15591).
@@ -42,7 +43,7 @@ impl EarlyBatches {
         self.0.push_back(EarlyBatch { topic: topic.into(), index, batch });
     }
 
-    /// Passes a partition's batches to its log, which has just been opened.
+    /// Passes a partition's batches to its log, which clients can reach from now on.
     pub(super) fn hand_over(&mut self, spec: &PartitionSpec, log: &mut Partition, now: Micros) {
         let has_remote_acks = spec.marks.remote_acks.load(Relaxed);
         self.0.retain(|early| {

@@ -21,6 +21,7 @@ mod parallel_recovery;
 mod plan;
 mod reopen;
 mod scheduler;
+mod stop_flushes;
 mod totals;
 mod upload;
 
@@ -47,6 +48,7 @@ use log_memory::LogMemory;
 use open_files::OpenFiles;
 use parallel_recovery::ParallelRecovery;
 use scheduler::Scheduler;
+use stop_flushes::StopFlushes;
 use totals::Totals;
 use upload::Uploads;
 use watchers::{Watch, Watcher};
@@ -97,7 +99,10 @@ pub(super) struct Partitions {
     /// Partitions that cannot be served here, and why.
     offline: HashMap<Handle, Arc<str>>,
     early_batches: EarlyBatches,
+    /// New partitions that are open, and not in the shard's catalogue yet.
+    unlisted: Vec<Handle>,
     flushes: Flushes,
+    stop_flushes: StopFlushes,
     free_space: FreeSpace,
     journals: Journals,
     uploads: Uploads,
@@ -142,6 +147,10 @@ impl Partitions {
 
     fn get(&mut self, slot: u32) -> Option<&mut OpenPartition> {
         self.slots.get_mut(slot as usize)?.as_mut()
+    }
+
+    pub fn count(&self) -> usize {
+        self.slots.len() - self.free.len()
     }
 
     fn slots_in_use(&self) -> Vec<u32> {
@@ -264,6 +273,7 @@ impl Partitions {
     pub fn totals(&self) -> ShardCounters {
         let mut counters = *self.totals.counters();
         self.journals.add_gauges(&mut counters);
+        counters.partitions_open = self.count() as u64;
         counters
     }
 

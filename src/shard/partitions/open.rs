@@ -3,12 +3,16 @@
 //! Opening blocks the shard. At start-up no client is served yet; later, only new, empty partitions
 //! are opened, and read-only ones are reopened: see `reopen`.
 
+use std::sync::atomic::Ordering::Relaxed;
+
 use super::open_partition::OpenPartition;
 use super::parallel_recovery::ParallelRecovery;
 use super::reopen::Reopen;
 use super::{LogEvents, Partitions, handle_index};
 use crate::io::Io;
+use crate::io::blocking::BlockingFs;
 use crate::log::{OpenError, OpenReport, Partition, PartitionState};
+use crate::shard::catalogue::Catalogue;
 use crate::shard::context::Context;
 use crate::shard::mailbox::{FromShard, PartitionSpec, Recovered};
 use crate::types::{Handle, Micros};
@@ -67,7 +71,11 @@ impl Partitions {
         let now = cx.events.now();
         let result = match log {
             Ok(mut log) => {
-                self.early_batches.hand_over(&spec, &mut log, now);
+                if cx.catalogue.topic_of(handle).is_some() {
+                    self.early_batches.hand_over(&spec, &mut log, now);
+                } else {
+                    self.unlisted.push(handle);
+                }
                 let producer_id = log.greatest_producer_id();
                 let is_read_only = *log.state() == PartitionState::ReadOnly;
                 let usable = is_read_only.then(|| cx.events.io().usable_bytes(&spec.dir)).flatten();
@@ -91,6 +99,21 @@ impl Partitions {
             }
         };
         cx.control.send(FromShard::Opened { shard, handle, result });
+    }
+
+    /// A new partition is open before the catalogue has it. Only then it gets its early batches,
+    /// and a plan in which the journal learns its topic's id.
+    pub fn on_catalogue(&mut self, catalogue: &Catalogue, now: Micros) {
+        for handle in std::mem::take(&mut self.unlisted) {
+            let Some(slot) = self.find(handle) else { continue };
+            if catalogue.topic_of(handle).is_none() {
+                self.unlisted.push(handle);
+            } else if let Some(partition) = &mut self.slots[slot as usize] {
+                let (spec, log) = partition.spec_and_log();
+                self.early_batches.hand_over(spec, log, now);
+                self.schedule(slot);
+            }
+        }
     }
 
     fn add(&mut self, partition: OpenPartition) -> u32 {
@@ -155,15 +178,14 @@ impl Partitions {
         cx: &mut Context<'_, I>,
         spec: &PartitionSpec,
     ) -> Result<Partition, String> {
-        let opened = cx.events.run_blocking(cx.pool, |blocking| {
-            crate::log::open_with_visibility(
-                blocking,
-                &spec.dir,
-                &spec.open_params(),
-                spec.shown,
-                cx.pool,
-            )
-        });
+        let open = |b: &mut BlockingFs<'_, I>| {
+            crate::log::open_with_visibility(b, &spec.dir, &spec.open_params(), spec.shown, cx.pool)
+        };
+        // A new log is durable as it is, and a sync would block the shard's clients.
+        let is_new = spec.marks.is_new.swap(false, Relaxed);
+        let opened = cx
+            .events
+            .run_blocking(cx.pool, |b| if is_new { b.with_deferred_syncs(open) } else { open(b) });
         self.record_recovery(spec, opened)
     }
 

@@ -119,6 +119,10 @@ impl OpenPartition {
         &self.spec
     }
 
+    pub(super) fn spec_and_log(&mut self) -> (&PartitionSpec, &mut Partition) {
+        (&self.spec, &mut self.log)
+    }
+
     pub(super) fn link(&self) -> Option<&JournalLink> {
         self.link.as_ref()
     }
@@ -293,6 +297,11 @@ impl OpenPartition {
     /// Returns true while an operation of the log, or the cleaner's swap of its files, is running.
     pub(super) fn awaits_disk(&self) -> bool {
         self.in_flight > 0 || self.log.swap_gate().is_running()
+    }
+
+    /// Returns true if the log has an operation in flight, or is about to submit one.
+    pub(super) fn is_working(&self) -> bool {
+        self.in_flight > 0 || self.log.has_work()
     }
 
     /// Returns true if the log is closed, and no operation or journal commit refers to it.

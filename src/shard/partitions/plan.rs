@@ -1,8 +1,10 @@
 //! Drives the logs: submits the operations that each plans, delivers their completions, and
 //! collects the acks.
 
+use super::Closing;
 use super::flush_queue::Client;
 use super::free_space::SpaceChange;
+use super::stop_flushes::{self, HeldFlush};
 use super::{LogEvents, Partitions};
 use crate::io::{Completion, Errno, Io, Op, Outcome};
 use crate::log::{LocalTag, PartitionState};
@@ -58,7 +60,7 @@ impl Partitions {
         }
     }
 
-    fn deliver(
+    pub(super) fn deliver(
         &mut self,
         slot: u32,
         local: LocalTag,
@@ -107,6 +109,9 @@ impl Partitions {
         }
         self.journals.plan(cx, &mut self.slots, &self.free_space, lacks_descriptors);
         self.schedule_journaled();
+        if self.stop_flushes.has_held() {
+            self.submit_stop_flushes(cx);
+        }
         self.flushes.submit_queued(cx.events, cx.metrics);
     }
 
@@ -134,12 +139,25 @@ impl Partitions {
         }
         let log_start = partition.log().log_start();
         log_events.acks.extend(self.acks.drain(..).map(|ack| (ack, log_start)));
+        let mut needless = Vec::new();
         for (local, op) in self.ops.drain() {
             if let Op::Allocate { len, .. } = op {
                 self.free_space.take(slot, len, now);
             }
+            // The topic's deletion is durable, so no start will read these files.
+            if partition.closing() == Closing::Deleted && stop_flushes::is_flush(&op) {
+                needless.push((local, op));
+                continue;
+            }
+            if let Some(witness) = self.stop_flushes.witness_for(&op, &partition.spec().dir) {
+                self.stop_flushes.hold(HeldFlush { slot, local, op }, witness, now);
+                continue;
+            }
             let client = || Client::of(partition.log().first_flush_waiter());
             self.flushes.submit(cx.events, op, Label::Log { slot, local }, client);
+        }
+        for (local, op) in needless {
+            self.deliver(slot, local, op, Ok(Outcome::Nothing), now);
         }
         // A plan may leave work that no completion will trigger.
         self.schedule_if_work(slot);

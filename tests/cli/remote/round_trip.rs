@@ -89,7 +89,8 @@ fn thread_names(server: &Server) -> Vec<String> {
 fn without_a_store_no_thread_is_started_and_no_file_is_written() {
     let site = Site::new();
     let traces = |name: &str, server: &Server| {
-        let known = ["ringlog", "control", "shard-", "groups", "cleaner", "signals", "io-"];
+        let known =
+            ["ringlog", "control", "dispatcher", "shard-", "groups", "cleaner", "signals", "io-"];
         let mut traces = thread_names(server);
         traces.retain(|name| !known.iter().any(|known| name.starts_with(known)));
         for dir in [site.path(name), site.path(name).join("t-0")] {

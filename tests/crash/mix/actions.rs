@@ -13,14 +13,15 @@ use super::audit::audit;
 use super::writer::{Habits, run_writer};
 use super::{
     COMPACT_EAGERLY, KEPT, KEYS, LOGS, PLAIN, Scene, Simulation, disk, remote_acks, standbys,
+    topic_batches,
 };
 use crate::settings::values::{Change, TIERED, random_changes, random_tiering_changes};
 use crate::support::kafka::frame;
 use crate::support::simulated::Server;
+use crate::transactions::PARTITIONS;
 use crate::transactions::client::{Client, Network, Role, alteration, until};
 use crate::transactions::consumer::Consumer;
 use crate::transactions::producer::{LONG_TIMEOUT, NewBatch, Producer, Protocol, SHORT_TIMEOUT};
-use crate::transactions::{PARTITIONS, shard_of};
 
 /// An action must not wait: it spawns a task for what takes time.
 type Action = fn(&mut Simulation, &mut Server);
@@ -40,6 +41,7 @@ const ACTIONS: &[(u64, Action)] = &[
     (3, remote_acks::switch),
     (3, |it, _| it.spawn_alone(Role::Janitor, delete_records)),
     (1, recreate_plain),
+    (5, topic_batches::start),
     (2, plan_fault),
     (2, fill_disk),
     (1, |it, _| it.spawn_alone(Role::SlowDisk, disk::slow_down)),
@@ -301,7 +303,7 @@ async fn delete_before(scene: &Scene, log: usize, offset: i64) -> Result<(), Cod
     let request = DeleteRecordsRequest { topics, timeout_ms: 1000 };
     let error_of = |response: &DeleteRecordsResponse| response.topics[0].partitions[0].error_code;
     let mut client = Client::new(&scene.network);
-    client.call(shard_of(name, partition_index), 2, request, error_of).await.map(drop)
+    client.call_leader((name, partition_index), 2, request, error_of).await.map(drop)
 }
 
 fn plan_fault(it: &mut Simulation, _: &mut Server) {

@@ -13,7 +13,6 @@ use super::{LOGS, Scene};
 use crate::support::kafka::{fetch, fetched, frame};
 use crate::transactions::client::{Client, is_retriable};
 use crate::transactions::consumer::log_start;
-use crate::transactions::shard_of;
 
 const FETCH_VERSION: i16 = 12;
 
@@ -30,7 +29,7 @@ async fn try_audit(scene: &Scene, client: &mut Client, log: usize) -> Option<()>
     let name @ (topic, index) = LOGS[log];
     let due = scene.ledger().due(log);
     let damaged = scene.ledger().damaged(log).to_vec();
-    let (shard, mut position, mut found) = (shard_of(topic, index), 0, BTreeMap::new());
+    let (mut position, mut found) = (0, BTreeMap::new());
     loop {
         // Damage may cost its own batch, and nothing before or after it.
         while let Some(lost) = damaged.iter().find(|offsets| offsets.contains(&position)) {
@@ -39,6 +38,7 @@ async fn try_audit(scene: &Scene, client: &mut Client, log: usize) -> Option<()>
         }
         let mut request = FetchRequest { max_bytes: 1 << 20, ..fetch(&[(index, position)]) };
         request.topics[0].topic = topic.into();
+        let shard = scene.network.leader(name);
         client.send(shard, &frame(FETCH_VERSION, request, &[])).await;
         let (batches, head) = fetched(FETCH_VERSION, &client.receive(shard).await?).remove(0);
         scene.ledger().is_current(&due).then_some(())?;

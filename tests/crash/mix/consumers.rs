@@ -12,7 +12,7 @@ use super::Scene;
 use crate::support::member::Member;
 use crate::support::simulated::GROUP_SESSION;
 use crate::transactions::client::{Client, is_retriable};
-use crate::transactions::shard_of;
+use crate::transactions::coordinator_of;
 
 pub const MEMBERS: usize = 3;
 const GROUP: &str = "consumers";
@@ -82,7 +82,7 @@ async fn consume(
                 member.reset(0);
             }
             Some((code, _)) => assert!(is_retriable(code) || code == Code::UNRELEASED_INSTANCE_ID),
-            None => client.disconnect(shard_of(GROUP, 0)),
+            None => client.disconnect(coordinator_of(GROUP)),
         }
         lease(scene, number, member, until);
         scene.network.sleep(Micros::from_ms(prng.below(20))).await;

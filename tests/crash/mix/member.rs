@@ -11,7 +11,7 @@ use ringlog_kafka::messages::*;
 use super::{KEPT, LOGS, Scene};
 use crate::support::member::Member;
 use crate::transactions::client::{Client, first_error, is_retriable, result};
-use crate::transactions::shard_of;
+use crate::transactions::coordinator_of;
 
 const GROUP: &str = "members";
 const TOPIC: &str = LOGS[KEPT].0;
@@ -27,7 +27,7 @@ pub async fn run_member(scene: Rc<Scene>, mut prng: Prng) {
         if prng.coin() {
             let (group_id, member_id) = (GROUP.into(), std::mem::take(&mut member_id));
             let leave = LeaveGroupRequest { group_id, member_id, members: Vec::new() };
-            _ = client.call(shard_of(GROUP, 0), 1, leave, |it| it.error_code).await;
+            _ = client.call(coordinator_of(GROUP), 1, leave, |it| it.error_code).await;
             let ended = use_consumer_protocol(&scene, &mut client, &mut prng).await;
             assert!(matches!(ended, Ok(()) | Err(Code::UNKNOWN_MEMBER_ID)), "{ended:?}");
         }
@@ -64,7 +64,7 @@ async fn take_part(
     member_id: &mut String,
     prng: &mut Prng,
 ) -> Result<(), Code> {
-    let shard = shard_of(GROUP, 0);
+    let shard = coordinator_of(GROUP);
     let join = JoinGroupRequest {
         group_id: GROUP.into(),
         session_timeout_ms: 10_000,
@@ -90,7 +90,7 @@ async fn commit_some(
     generation_id: i32,
     prng: &mut Prng,
 ) -> Result<(), Code> {
-    let shard = shard_of(GROUP, 0);
+    let shard = coordinator_of(GROUP);
     while prng.below(5) > 0 {
         // A start lowers an offset that is past the end of its log, so the metadata counts.
         let (number, committed_offset) = scene.ledger().new_commit(KEPT);
@@ -132,7 +132,8 @@ pub async fn check_offset(scene: Rc<Scene>) {
         let partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
         first_error(partitions.map(|one| one.error_code).chain([response.error_code]))
     };
-    let response = Client::new(&scene.network).call(shard_of(GROUP, 0), 7, request, error_of).await;
+    let response =
+        Client::new(&scene.network).call(coordinator_of(GROUP), 7, request, error_of).await;
     let found = response.unwrap().topics.remove(0).partitions.remove(0);
     let number = found.metadata.and_then(|text| text.parse().ok());
     assert!(number >= acked, "the group has commit {number:?}, but {acked:?} was acked");

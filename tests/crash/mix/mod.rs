@@ -10,6 +10,7 @@
 //! | `t`     | transactions and other records; any settings, so compaction and retention too    |
 //! | `kept`  | transactions and other records; it never loses one                               |
 //! | `plain` | no transactions, and only durable acks; it is damaged, deleted and created again |
+//! | `b0`... | one record in each partition; one request creates, grows, alters or deletes many |
 //!
 //! `actions` lists what may happen. `ledger` checks the records outside transactions, through
 //! `audit`, and `transactions::history` the others. `RINGLOG_SEED=n` runs one seed, always in the
@@ -23,6 +24,7 @@ mod ledger;
 mod member;
 mod remote_acks;
 mod standbys;
+mod topic_batches;
 mod writer;
 
 use std::cell::{Cell, RefCell, RefMut};
@@ -61,10 +63,12 @@ use standbys::Standbys;
 const SITUATIONS: &[&str] = &[
     "alterations in a transaction",
     "audits of compacted records",
+    "changes of many topics",
     "changes of protocol",
     "checkpoints during recovery",
     "compacted commits",
     "crashes aimed at a syncfs",
+    "crashes in a change of many topics",
     "crashes in a commit",
     "crashes in a start",
     "crowds",
@@ -78,6 +82,7 @@ const SITUATIONS: &[&str] = &[
     "full disks",
     "log starts in a transaction",
     "markers read from the bucket",
+    "new leaders",
     "offset commits",
     "passes of internal topics",
     "power cuts after a syncfs",
@@ -94,6 +99,7 @@ const SITUATIONS: &[&str] = &[
 const FAILOVER_SITUATIONS: &[&str] = &[
     "asynchronous acks that a failover may lose",
     "asynchronous acks that a failover must keep",
+    "changes of many topics",
     "commits",
     "crashes in a takeover",
     "failovers",
@@ -135,6 +141,7 @@ struct Scene {
     network: Rc<Network>,
     ledger: RefCell<Ledger>,
     leases: RefCell<consumers::Leases>,
+    topic_batches: topic_batches::Expectations,
     coverage: RefCell<Coverage>,
     /// A failed flush is planned in this process.
     may_fail_a_flush: Cell<bool>,
@@ -193,6 +200,7 @@ impl Simulation {
                 network,
                 ledger,
                 leases: RefCell::default(),
+                topic_batches: Default::default(),
                 coverage,
                 may_fail_a_flush,
                 has_remote_acks,
@@ -260,6 +268,8 @@ impl Simulation {
             sole_writer_after: (self.prng.below(4) == 0).then(|| Micros(self.prng.below(3000))),
             // With the small value every commit is large, so checkpoints flush in groups.
             in_place_bytes: self.pick(&[2048, 2048, 768]),
+            // With the larger value, small files are replaced as the journal grows.
+            file_bytes: self.pick(&[20 << 10, 20 << 10, 48 << 10]),
             ..tiny_journal(write_behind_logs)
         });
         let storage = on_ext4(flags);
@@ -268,6 +278,7 @@ impl Simulation {
             syncfs_by: storage.flushes_together().then(|| Path::new(DIRS[0]).join(META)),
             // A shard here has only a few logs, which the usual minimum keeps from `syncfs`.
             syncfs_min: self.pick(&[journal.map_or(Some(1), |_| None), Some(1), Some(1), Some(2)]),
+            stop_syncfs_min: self.pick(&[None, Some(1), Some(1), Some(3)]),
             flushes_commits: self.prng.below(3) == 0,
             storage,
             standby_after: (self.scene.has_remote_acks && self.prng.coin()).then_some("1h"),
@@ -339,6 +350,8 @@ impl Simulation {
         self.world.faults(|faults| faults.forget_plans());
         let in_doubt = self.scene.network.history.borrow().count(Outcome::InDoubt);
         self.scene.count_if(self.world.stopped() && in_doubt > 0, "crashes in a commit");
+        let is_in_batch = self.world.stopped() && self.scene.topic_batches.is_changing();
+        self.scene.count_if(is_in_batch, "crashes in a change of many topics");
         let (is_cut, has_failed_flush) =
             (self.prng.below(4) > 0, self.scene.may_fail_a_flush.take());
         info!(is_cut, has_crashed = self.world.stopped(), "the process ends");
@@ -455,13 +468,15 @@ impl Simulation {
 
     /// Ends all trouble, lets all transactions time out, and reads everything.
     fn check(&mut self) {
-        self.tasks.kill_all_but(Role::Janitor);
+        self.tasks.kill_all_but(&[Role::Janitor, Role::Operator]);
         disk::repair(&self.world);
         self.bucket.iter().for_each(|bucket| bucket.set_losses(0));
         let (mut server, scene) =
             (self.start(Micros::from_ms(5000)).unwrap(), Rc::clone(&self.scene));
         self.tasks.spawn(Role::Janitor, outwait(Rc::clone(&scene.network), LONG_TIMEOUT));
         self.tasks.finish(&mut server, Role::Janitor).unwrap();
+        self.tasks.finish(&mut server, Role::Operator).unwrap();
+        self.tasks.spawn(Role::Auditor, topic_batches::check(Rc::clone(&scene)));
         self.tasks.spawn(Role::Auditor, read_everything(Rc::clone(&scene.network)));
         self.tasks.spawn(Role::Auditor, member::check_offset(Rc::clone(&scene)));
         self.tasks.spawn(Role::Auditor, consumers::check_convergence(Rc::clone(&scene)));

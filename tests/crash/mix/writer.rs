@@ -23,13 +23,12 @@ use crate::settings::process::REFUSALS;
 use crate::support::kafka::{frame, produced};
 use crate::support::simulated::Response;
 use crate::transactions::client::{Client, is_retriable};
-use crate::transactions::shard_of;
 
 const PRODUCE_VERSION: i16 = 11;
 /// The number of batches that Kafka's clients keep in flight.
 const KAFKA_DEPTH_MAX: u64 = 5;
-const NATIVE_RETRIABLE: [ErrorCode; 3] =
-    [ErrorCode::StaleHandle, ErrorCode::ShuttingDown, ErrorCode::Overloaded];
+const NATIVE_RETRIABLE: [ErrorCode; 4] =
+    [ErrorCode::StaleHandle, ErrorCode::NotOwner, ErrorCode::ShuttingDown, ErrorCode::Overloaded];
 
 /// How a producer behaves.
 #[derive(Copy, Clone, Debug)]
@@ -101,7 +100,6 @@ pub async fn run_writer(scene: Rc<Scene>, mut prng: Prng, mut habits: Habits) {
     let request = InitProducerIdRequest::default();
     let given = Client::new(&scene.network).call(0, 4, request, |it| it.error_code).await.unwrap();
     scene.ledger().producer_id_given(given.producer_id);
-    let (topic, index) = LOGS[habits.log];
     let client = if habits.is_native { Client::native } else { Client::new }(&scene.network);
     habits.depth = if habits.is_native { habits.depth } else { habits.depth.min(KAFKA_DEPTH_MAX) };
     let mut writer = Writer {
@@ -109,7 +107,7 @@ pub async fn run_writer(scene: Rc<Scene>, mut prng: Prng, mut habits: Habits) {
         client,
         prng: Prng::new(prng.draw()),
         habits,
-        shard: shard_of(topic, index),
+        shard: scene.network.leader(LOGS[habits.log]),
         id: given.producer_id,
         epoch: given.producer_epoch,
         sequence: 0,
@@ -131,6 +129,8 @@ pub async fn run_writer(scene: Rc<Scene>, mut prng: Prng, mut habits: Habits) {
 impl Writer {
     fn disconnect(&mut self) {
         self.client.disconnect(self.shard);
+        let leader = self.scene.network.leader(LOGS[self.habits.log]);
+        self.scene.count_if(std::mem::replace(&mut self.shard, leader) != leader, "new leaders");
         (self.handle, self.is_confirmed) = (None, false);
         self.unacked.iter_mut().for_each(|unacked| unacked.is_held = false);
         self.unacked.retain(|_| self.habits.is_idempotent);

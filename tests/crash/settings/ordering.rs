@@ -36,7 +36,8 @@ fn call_kafka(server: &mut Server, shard: usize, request: &[u8]) -> Vec<u8> {
 /// returns the error of an append that exceeds the limit.
 fn append_after_alteration(partition: usize, admin_shard: usize, is_kafka: bool) -> i16 {
     let world = World::new(0);
-    let options = Options { shards: SHARDS, clients: Some(Rc::new(|_| ())), ..Options::default() };
+    let options =
+        Options { shards: SHARDS, clients: Some(Rc::new(|_, _| ())), ..Options::default() };
     let server = &mut Server::start(&world, &options).unwrap();
     let create = CreateRequest { name: "t", partitions: SHARDS.into(), configs: Vec::new() };
     server.call_control(&create).unwrap();

@@ -6,17 +6,19 @@ use std::collections::BTreeMap;
 use std::future::poll_fn;
 use std::pin::Pin;
 use std::rc::Rc;
+use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
 use ringlog::errors::ErrorCode;
 use ringlog::io::sim::World;
 use ringlog::protocol::api::{Request, encode_request};
+use ringlog::shard::catalogue::Catalogue;
 use ringlog::types::Micros;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{ApiRequest, Code};
 
 use super::history::History;
-use super::{SHARDS, shard_of};
+use super::{SHARDS, coordinator_of};
 use crate::settings::values::Change;
 use crate::support::kafka::{extra_frame, frame, response};
 use crate::support::simulated::{Connection, Crashed, Listeners, Options, Response, Server};
@@ -64,6 +66,7 @@ pub struct Network {
     pub world: World,
     /// The listeners of each shard; `None` while no server runs.
     listeners: Cell<Option<[Listeners; SHARDS]>>,
+    catalogue: RefCell<Arc<Catalogue>>,
     /// The moments at which clients have got responses, and the last of them.
     responses: Cell<(u64, Micros)>,
     cut_at_response: Cell<Option<u64>>,
@@ -72,9 +75,16 @@ pub struct Network {
 
 impl Network {
     pub fn new(seed: u64, history: History) -> Rc<Network> {
-        let (listeners, responses, cut_at_response) = Default::default();
+        let (listeners, catalogue, responses, cut_at_response) = Default::default();
         let (world, history) = (World::new(seed), RefCell::new(history));
-        Rc::new(Network { world, listeners, responses, cut_at_response, history })
+        Rc::new(Network { world, listeners, catalogue, responses, cut_at_response, history })
+    }
+
+    /// The shard of a partition, or 0 for an unknown one. A restart may move it.
+    pub fn leader(&self, (topic, index): (&str, i32)) -> usize {
+        let catalogue = self.catalogue.borrow();
+        let partition = catalogue.topic(topic).and_then(|it| it.partitions.get(index as usize));
+        partition.map_or(0, |partition| partition.shard.0.into())
     }
 
     /// Stops the machine at the `nth` response from now. Simultaneous ones count once.
@@ -128,6 +138,8 @@ pub enum Role {
     Member,
     /// It deletes records or a topic.
     Janitor,
+    /// It changes many topics at once.
+    Operator,
     /// These two end a state of the disk after a while.
     FullDisk,
     SlowDisk,
@@ -166,8 +178,8 @@ impl Tasks {
         self.0.borrow_mut().retain(|task| task.0 != role);
     }
 
-    pub fn kill_all_but(&self, role: Role) {
-        self.0.borrow_mut().retain(|task| task.0 == role);
+    pub fn kill_all_but(&self, roles: &[Role]) {
+        self.0.borrow_mut().retain(|task| roles.contains(&task.0));
     }
 
     /// Lets the clients notice that the server is gone.
@@ -179,7 +191,8 @@ impl Tasks {
     /// The options of a server that runs these clients.
     pub fn options(&self, network: &Rc<Network>) -> Options {
         let (tasks, network) = (self.clone(), Rc::clone(network));
-        let clients = Rc::new(move |listeners: &[Listeners]| {
+        let clients = Rc::new(move |listeners: &[Listeners], catalogue: &Arc<Catalogue>| {
+            network.catalogue.replace(Arc::clone(catalogue));
             network.listeners.set(listeners.try_into().ok());
             tasks.poll();
         });
@@ -258,11 +271,33 @@ impl Client {
         request: R,
         error_of: impl Fn(&R::Response) -> Code,
     ) -> Result<R::Response, Code> {
+        self.repeat::<R>(|_| shard, version, &frame(version, request, &[]), error_of).await
+    }
+
+    /// Like [`Client::call`], to the shard that has the partition at each attempt.
+    pub async fn call_leader<R: ApiRequest>(
+        &mut self,
+        partition: (&str, i32),
+        version: i16,
+        request: R,
+        error_of: impl Fn(&R::Response) -> Code,
+    ) -> Result<R::Response, Code> {
         let request = frame(version, request, &[]);
+        self.repeat::<R>(|network| network.leader(partition), version, &request, error_of).await
+    }
+
+    pub async fn repeat<R: ApiRequest>(
+        &mut self,
+        shard: impl Fn(&Network) -> usize,
+        version: i16,
+        request: &[u8],
+        error_of: impl Fn(&R::Response) -> Code,
+    ) -> Result<R::Response, Code> {
         let mut attempts = 0;
         loop {
             attempts += 1;
-            self.send(shard, &request).await;
+            let shard = shard(&self.network);
+            self.send(shard, request).await;
             if let Some(frame) = self.receive(shard).await {
                 let response = response::<R>(version, &frame);
                 let error = error_of(&response);
@@ -282,7 +317,7 @@ impl Client {
         &mut self,
         request: ConsumerGroupHeartbeatRequest,
     ) -> Option<ConsumerGroupHeartbeatResponse> {
-        let shard = shard_of(&request.group_id, 0);
+        let shard = coordinator_of(&request.group_id);
         let (frame, decode) = extra_frame(1, request);
         self.send(shard, &frame).await;
         self.receive(shard).await.map(|frame| decode(&frame))

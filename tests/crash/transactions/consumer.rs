@@ -12,7 +12,7 @@ use ringlog_kafka::stored::OFFSETS_TOPIC;
 
 use super::client::{Client, Network, first_error, is_retriable};
 use super::history::Record;
-use super::{PARTITIONS, SHARDS, shard_of};
+use super::{PARTITIONS, SHARDS, coordinator_of};
 use crate::support::kafka::{fetch, fetched, frame};
 
 const FETCH_VERSION: i16 = 12;
@@ -53,8 +53,8 @@ impl Consumer {
     /// Fetches once, and returns the high watermark unless that fails. After a lost connection it
     /// reads the log again from its start, where all that it saw must still be.
     async fn poll(&mut self, max_wait_ms: i32) -> Option<i64> {
-        let name @ (topic, index) = PARTITIONS[self.partition];
-        let (shard, network) = (shard_of(topic, index), Rc::clone(&self.client.network));
+        let name = PARTITIONS[self.partition];
+        let (shard, network) = (self.client.network.leader(name), Rc::clone(&self.client.network));
         let request = committed_fetch(name, self.position, self.max_bytes);
         let request = FetchRequest { max_wait_ms, min_bytes: 1, ..request };
         self.client.send(shard, &frame(FETCH_VERSION, request, &[])).await;
@@ -115,14 +115,14 @@ pub async fn log_start(client: &mut Client, (name, partition_index): (&str, i32)
     let topics = vec![ListOffsetsTopic { name: name.into(), partitions: vec![earliest] }];
     let request = ListOffsetsRequest { replica_id: -1, topics, ..Default::default() };
     let error_of = |response: &ListOffsetsResponse| response.topics[0].partitions[0].error_code;
-    let response = client.call(shard_of(name, partition_index), 7, request, error_of).await;
+    let response = client.call_leader((name, partition_index), 7, request, error_of).await;
     response.unwrap().topics[0].partitions[0].offset
 }
 
 /// Reads the offsets of this transactional id's group, and waits while some are pending.
 pub async fn read_stable_offsets(client: &mut Client, id: usize) {
     let (group_id, acked) = (group_name(id), client.network.history.borrow().with_offsets(id));
-    let (shard, name, partition_indexes) = (shard_of(&group_id, 0), "t".into(), vec![0, 1]);
+    let (shard, name, partition_indexes) = (coordinator_of(&group_id), "t".into(), vec![0, 1]);
     let topic = OffsetFetchRequestTopic { name, partition_indexes, ..Default::default() };
     let topics = Some(vec![topic]);
     let request =
@@ -162,7 +162,7 @@ pub async fn read_everything(network: Rc<Network>) {
         head => head.error_code,
     };
     let request = committed_fetch((OFFSETS_TOPIC, 0), 0, 1);
-    client.call(shard_of(OFFSETS_TOPIC, 0), FETCH_VERSION, request, error_of).await.unwrap();
+    client.call_leader((OFFSETS_TOPIC, 0), FETCH_VERSION, request, error_of).await.unwrap();
     for (partition, name) in PARTITIONS.iter().enumerate() {
         let mut consumer = Consumer::new(&network, partition, 1 << 20);
         while consumer.poll(0).await != Some(consumer.position) {}

@@ -20,6 +20,7 @@ mod sweep;
 pub const PARTITIONS: [(&str, i32); 3] = [("t", 0), ("t", 1), ("kept", 0)];
 const SHARDS: usize = 2;
 
-pub fn shard_of(name: &str, index: i32) -> usize {
-    ringlog::policy::place::shard_of(name, index as u32, SHARDS as u16).0.into()
+/// The shard that a group or a transactional id connects to.
+pub fn coordinator_of(name: &str) -> usize {
+    ringlog::policy::place::shard_of(name, 0, SHARDS as u16).0.into()
 }

@@ -15,7 +15,7 @@ use ringlog_kafka::{Code, RecordsRange};
 use super::client::{Client, Network, first_error, is_retriable};
 use super::consumer::{group_name, read_stable_offsets};
 use super::history::{History, Inits, Outcome, Record};
-use super::{PARTITIONS, SHARDS, shard_of};
+use super::{PARTITIONS, SHARDS, coordinator_of};
 use crate::settings::process::REFUSALS;
 use crate::support::kafka::{frame, response};
 
@@ -104,7 +104,7 @@ impl Producer {
     }
 
     fn coordinator(&self) -> usize {
-        shard_of(&self.name(), 0)
+        coordinator_of(&self.name())
     }
 
     fn version(&self, v1: i16, v2: i16) -> i16 {
@@ -236,7 +236,8 @@ impl Producer {
     /// Sends all batches at once, and removes those that are acked. Returns the first error that is
     /// not retriable.
     async fn produce(&mut self, batches: &mut Vec<Batch>) -> Code {
-        let (version, requests) = (self.version(11, 12), requests_for(batches));
+        let (version, requests) =
+            (self.version(11, 12), requests_for(batches, &self.client.network));
         for (shard, members) in &requests {
             let frame = self.produce_frame(version, members.iter().map(|at| &batches[*at]));
             self.client.send(*shard, &frame).await;
@@ -296,7 +297,7 @@ impl Producer {
             committed_metadata: Some(self.transaction.to_string()),
             ..Default::default()
         });
-        let (name, partitions, shard) = ("t".into(), partitions.into(), shard_of(&group_id, 0));
+        let (name, partitions, shard) = ("t".into(), partitions.into(), coordinator_of(&group_id));
         let request = TxnOffsetCommitRequest {
             transactional_id,
             group_id,
@@ -352,12 +353,11 @@ fn is_fencing(code: Code) -> bool {
 
 /// Groups batches, by their positions, into requests for each shard. A request has at most one
 /// batch of a partition.
-fn requests_for(batches: &[Batch]) -> Vec<(usize, Vec<usize>)> {
+fn requests_for(batches: &[Batch], network: &Network) -> Vec<(usize, Vec<usize>)> {
     let mut requests: [Vec<Vec<usize>>; SHARDS] = Default::default();
     let mut counts = [0; PARTITIONS.len()];
     for (at, Batch { partition, .. }) in batches.iter().enumerate() {
-        let (topic, index) = PARTITIONS[*partition];
-        let of_shard = &mut requests[shard_of(topic, index)];
+        let of_shard = &mut requests[network.leader(PARTITIONS[*partition])];
         counts[*partition] += 1;
         of_shard.resize(of_shard.len().max(counts[*partition]), Vec::new());
         of_shard[counts[*partition] - 1].push(at);

@@ -52,6 +52,8 @@ pub struct Options {
     pub syncfs_by: Option<PathBuf>,
     /// Replaces the number of concurrent flushes from which a shard tries a syncfs.
     pub syncfs_min: Option<usize>,
+    /// From this many on, the flushes of a shard's stop share a syncfs.
+    pub stop_syncfs_min: Option<usize>,
     pub storage: Storage,
     pub pool_bytes: usize,
     /// With it, the server has tiered storage.
@@ -76,6 +78,7 @@ impl Default for Options {
             flushes_commits: false,
             syncfs_by: None,
             syncfs_min: None,
+            stop_syncfs_min: None,
             storage: Storage::default(),
             pool_bytes: 64 << 20,
             bucket: None,

@@ -30,8 +30,9 @@ use ringlog::types::{AckLevel, Micros, ShardId};
 
 use super::{Options, Response};
 
-/// Runs the clients once. They get the listeners of each shard, or none while the server stops.
-pub type Clients = Rc<dyn Fn(&[Listeners])>;
+/// Runs the clients once. They get the listeners of each shard, or none while the server stops, and
+/// the catalogue in place of a Metadata request.
+pub type Clients = Rc<dyn Fn(&[Listeners], &Arc<Catalogue>)>;
 
 #[derive(Copy, Clone, Debug)]
 pub struct Listeners {
@@ -142,6 +143,9 @@ impl ShardThread {
         options.journal.into_iter().for_each(|journal| shard.use_journal(journal));
         shard.flush_commits(options.flushes_commits);
         options.syncfs_min.into_iter().for_each(|flushes| shard.lower_syncfs_min(flushes));
+        if let Some(flushes) = options.stop_syncfs_min {
+            shard.share_stop_flushes(&options.dirs, flushes);
+        }
         let (shard, stalled_steps, flushes_by_syncfs) = (Some(shard), 0, 0);
         let thread = ShardThread { shard, waker, sent, mailbox, stalled_steps, flushes_by_syncfs };
         (thread, intercepted, Listeners { native: native.1, kafka: kafka.map(|kafka| kafka.1) })
@@ -328,7 +332,7 @@ impl Threads {
         let is_up =
             !self.world.stopped() && matches!(phase, Phase::Opening { .. } | Phase::Serving);
         if let Some(clients) = &self.options.clients {
-            clients(if is_up { &self.listeners } else { &[] });
+            clients(if is_up { &self.listeners } else { &[] }, &self.catalogue);
         }
         !self.world.stopped() && phase != Phase::Ended
     }

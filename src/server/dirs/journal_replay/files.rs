@@ -1,0 +1,111 @@
+//! Lists, reads and removes the files of a data directory's journals.
+
+use std::path::{Path, PathBuf};
+
+use crate::format::journal::JournalFile;
+use crate::format::journal::{COMMIT_BYTES_MAX, DIR_NAME, EXTENSION, FILE_BYTES_MAX, GUARD_NAME};
+use crate::io::blocking::BlockingFs;
+use crate::io::op::OpenHow;
+use crate::io::{Errno, FileId, Io};
+use crate::log::datadir::io;
+use crate::server::dirs::DirResult;
+
+/// Reads the first `bytes_max` bytes of a file. One that is missing is empty.
+pub(super) fn read<I: Io>(
+    b: &mut BlockingFs<'_, I>,
+    path: &Path,
+    bytes_max: usize,
+) -> DirResult<Vec<u8>> {
+    read_while(b, path, |_| bytes_max)
+}
+
+/// Reads the commits of a file, and as much behind them as the largest commit has: after a damaged
+/// commit, the next one begins there. The rest is zeros or retired commits. A file with damage is
+/// read whole.
+pub(super) fn read_live<I: Io>(b: &mut BlockingFs<'_, I>, path: &Path) -> DirResult<Vec<u8>> {
+    read_while(b, path, |bytes| match JournalFile::parse(bytes) {
+        _ if bytes.is_empty() => BEHIND_BYTES,
+        // The salt is 0 if there are only zeros.
+        Ok(JournalFile { end, damage: None, .. }) if end.salt != 0 => {
+            end.pos as usize + BEHIND_BYTES
+        }
+        _ => FILE_BYTES_MAX,
+    })
+}
+
+/// One commit may be damaged, and the next must be read whole to be found valid.
+const BEHIND_BYTES: usize = 2 * COMMIT_BYTES_MAX;
+
+/// Reads until the file ends, or `wanted` asks for no more than the bytes that it is shown.
+fn read_while<I: Io>(
+    b: &mut BlockingFs<'_, I>,
+    path: &Path,
+    wanted: impl Fn(&[u8]) -> usize,
+) -> DirResult<Vec<u8>> {
+    let file = match b.open(path, OpenHow::default()) {
+        Err(Errno::ENOENT) => return Ok(Vec::new()),
+        opened => opened.map_err(io("reading", path))?,
+    };
+    let bytes = read_open(b, file, wanted);
+    b.close(file).and(bytes).map_err(io("reading", path))
+}
+
+fn read_open<I: Io>(
+    b: &mut BlockingFs<'_, I>,
+    file: FileId,
+    wanted: impl Fn(&[u8]) -> usize,
+) -> Result<Vec<u8>, Errno> {
+    let len = usize::try_from(b.len(file)?).ok().filter(|len| *len <= FILE_BYTES_MAX);
+    let (len, mut bytes) = (len.ok_or(Errno(libc::EFBIG))?, Vec::new());
+    while bytes.len() < len {
+        let (from, until) = (bytes.len(), wanted(&bytes).min(len));
+        if until <= from {
+            break;
+        }
+        bytes.reserve_exact(until - from);
+        bytes.resize(until, 0);
+        let read = b.read_at(file, from as u64, &mut bytes[from..])?;
+        if from + read < until {
+            bytes.truncate(from + read);
+            break;
+        }
+    }
+    Ok(bytes)
+}
+
+/// Lists the journal files. Returns `None` if `dir` does not exist.
+pub(super) fn list<I: Io>(
+    b: &mut BlockingFs<'_, I>,
+    dir: &Path,
+) -> DirResult<Option<Vec<PathBuf>>> {
+    let entries = match b.list(dir) {
+        Err(Errno::ENOENT) => return Ok(None),
+        entries => entries.map_err(io("listing", dir))?,
+    };
+    let files = entries.iter().filter(|entry| entry.name.ends_with(EXTENSION));
+    Ok(Some(files.map(|entry| dir.join(&entry.name)).collect()))
+}
+
+/// Removes the journal directory unless it holds journal files, so that a Kafka broker or an older
+/// ringlog can open the data. Returns true if no journal file is left.
+pub(in crate::server::dirs) fn remove_if_empty<I: Io>(
+    b: &mut BlockingFs<'_, I>,
+    data_dir: &Path,
+) -> DirResult<bool> {
+    let dir = data_dir.join(DIR_NAME);
+    match list(b, &dir)? {
+        None => return Ok(true),
+        Some(files) if !files.is_empty() => return Ok(false),
+        Some(_) => b.sync_dir(&dir).map_err(io("syncing", &dir))?,
+    }
+    for entry in b.list(&dir).map_err(io("listing", &dir))? {
+        if entry.name == GUARD_NAME || entry.name.ends_with(&format!("{EXTENSION}.tmp")) {
+            b.unlink(&dir.join(&entry.name)).map_err(io("removing", &dir))?;
+        }
+    }
+    match b.remove_dir(&dir) {
+        Ok(()) => b.sync_dir(data_dir).map_err(io("syncing", data_dir))?,
+        Err(errno) => tracing::warn!("{}: {errno}; a Kafka broker refuses it", dir.display()),
+    }
+    Ok(true)
+}

@@ -1,0 +1,229 @@
+//! The dispatcher takes all messages for the control thread, and answers those that need no disk
+//! work: producer ids, metrics, the uploader's inventory, and the first requests for the
+//! coordinator. So these never wait while the control thread creates topics or writes checkpoints.
+//!
+//! A real server gives it a thread. In the simulator the control thread calls it.
+
+mod id_request;
+mod thread;
+mod work;
+
+use std::sync::Arc;
+
+use ringlog_kafka::ApiKey;
+
+use super::context::{Context, Requester, encode};
+use super::error::{AdminResult, invalid_request};
+use super::groups::LagRecipient;
+use super::metrics::StatsCollector;
+use super::producer_ids::ProducerIds;
+use super::published::Published;
+use super::remote::RemoteMonitor;
+use super::topics::GroupsLink;
+use crate::errors::ErrorCode;
+use crate::protocol::api::{Api, Message};
+use crate::protocol::offsets::InitProducerRequest;
+use crate::protocol::stats::{LagRequest, RemoteRequest, StatsRequest};
+use crate::shard::guard::Rights;
+use crate::shard::mailbox::{ControlCall, ControlRequest, FromShard, MAILBOX_MESSAGES_MAX};
+use crate::shard::mailbox::{Scrape, ShardBox};
+use crate::shard::{AnyCall, ReturnAddress};
+use crate::types::Micros;
+use work::Ticket;
+
+pub(super) use id_request::IdRequest;
+pub(super) use thread::DispatcherThread;
+pub(super) use work::{AdminBody, AdminRequest, Work};
+
+pub(super) struct Dispatcher {
+    shards: Vec<ShardBox>,
+    published: Published,
+    groups: GroupsLink,
+    producer_ids: ProducerIds,
+    /// Clients' requests wait here while the coordinator looks for the ids in its topic.
+    id_requests: Vec<(IdRequest, Ticket)>,
+    stats: StatsCollector,
+    /// `None` without `--remote`.
+    remote: Option<RemoteMonitor>,
+    tickets: Ticket,
+    work: Vec<Work>,
+}
+
+impl Dispatcher {
+    pub fn new<I>(cx: &Context<I>, groups: GroupsLink) -> Dispatcher {
+        let (shards, published) = (cx.shards.clone(), cx.published.clone());
+        let spare_cores = cx.config.layout.spare_cores();
+        Dispatcher {
+            stats: StatsCollector::new(shards.clone(), published.clone(), spare_cores),
+            shards,
+            published,
+            groups,
+            producer_ids: cx.producer_ids.clone(),
+            id_requests: Vec::new(),
+            remote: None,
+            tickets: Ticket::default(),
+            work: Vec::new(),
+        }
+    }
+
+    pub fn set_remote_monitor(&mut self, monitor: Option<RemoteMonitor>) {
+        self.remote = monitor;
+    }
+
+    /// Handles one message, and returns what is left to the control thread.
+    pub fn dispatch(&mut self, message: FromShard, now: Micros) -> impl Iterator<Item = Work> {
+        self.dispatch_for(message, Rights::All, now);
+        self.work.drain(..)
+    }
+
+    fn wake_waiting_shards(&self) {
+        self.shards.iter().for_each(ShardBox::wake_if_waiting);
+    }
+
+    /// `rights` are those of the client whose request the message is.
+    fn dispatch_for(&mut self, message: FromShard, rights: Rights, now: Micros) {
+        match message {
+            FromShard::Request { shard, waiter, api, body } => {
+                let from = Requester { shard, waiter };
+                if let Err(error) = self.on_native(from, api, body, rights, now) {
+                    from.respond(&self.shards, Err(error));
+                }
+            }
+            FromShard::Kafka(call) if call.request.is_for_coordinator() => {
+                self.groups.forward(&self.shards, AnyCall::Plain(call), rights);
+            }
+            FromShard::Kafka(call) if call.caller.head.api == ApiKey::InitProducerId => {
+                self.admit_id_request(call.caller.address(), IdRequest::Kafka(call.caller));
+            }
+            FromShard::Kafka(call) => {
+                self.pass_on(call.caller.address(), AdminBody::Kafka(call), rights);
+            }
+            FromShard::Snapshot { shard, stages, .. } => self.stats.on_snapshot(shard, stages, now),
+            FromShard::FiguresAsked(to) => self.scrape(|all| drop(to.send(all.snapshot))),
+            FromShard::Internal(ControlCall(request)) => self.on_internal(request, now),
+            message => self.work.push(Work::Message(message)),
+        }
+    }
+
+    fn on_native(
+        &mut self,
+        from: Requester,
+        api: u8,
+        bytes: Vec<u8>,
+        rights: Rights,
+        now: Micros,
+    ) -> AdminResult {
+        match Api::from_wire(api) {
+            Some(Api::InitProducer) => {
+                let request = InitProducerRequest::parse(&bytes).map_err(invalid_request)?;
+                let known = (request.producer_id, request.epoch);
+                self.admit_id_request(from.address(), IdRequest::Native(from, known));
+            }
+            Some(Api::Stats) => self.on_stats(from, &bytes, rights, now)?,
+            _ => self.pass_on(from.address(), AdminBody::Native { from, api, bytes }, rights),
+        }
+        Ok(())
+    }
+
+    fn on_stats(
+        &mut self,
+        from: Requester,
+        body: &[u8],
+        rights: Rights,
+        now: Micros,
+    ) -> AdminResult {
+        if let Ok(RemoteRequest { topic }) = RemoteRequest::parse(body) {
+            let off = || invalid_request("this server runs without --remote");
+            let monitor = self.remote.as_ref().ok_or_else(off)?;
+            let body = encode(&monitor.status().response(monitor.url(), topic, &rights));
+            from.respond(&self.shards, body);
+        } else if let Ok(LagRequest { lags_max }) = LagRequest::parse(body) {
+            let recipient = LagRecipient::Client { to: from, lags_max, rights };
+            self.groups.request_lag(&self.shards, recipient);
+        } else {
+            let request = StatsRequest::parse(body).map_err(invalid_request)?;
+            self.stats.on_request(from, request, rights, now);
+        }
+        Ok(())
+    }
+
+    fn on_internal(&mut self, request: ControlRequest, now: Micros) {
+        match request {
+            ControlRequest::NewProducerId(to) => {
+                self.serve_id_request(IdRequest::Coordinator(to), Ticket::default());
+            }
+            ControlRequest::ProducerIdsLoaded(highest) => {
+                highest.into_iter().for_each(|id| self.producer_ids.found(id));
+                self.producer_ids.set_awaits_stored(false);
+                for (request, ticket) in std::mem::take(&mut self.id_requests) {
+                    self.serve_id_request(request, ticket);
+                }
+            }
+            ControlRequest::Limited { request, rights } => self.dispatch_for(*request, rights, now),
+            ControlRequest::Extra { call, rights } => {
+                self.groups.forward(&self.shards, AnyCall::Extra(call), rights);
+            }
+            ControlRequest::Respond(to, reply) => to.reply(&self.shards, reply),
+            ControlRequest::Counters(shard, counters) => self.stats.on_counters(shard, *counters),
+            // The send fails only if the scrape has timed out.
+            ControlRequest::Scrape(to) => self.scrape(|all| drop(to.send(all))),
+            ControlRequest::Lag(_) | ControlRequest::Inventory { .. }
+                if !self.published.is_serving() => {}
+            ControlRequest::Lag(to) => {
+                self.groups.request_lag(&self.shards, LagRecipient::Prometheus(to));
+            }
+            // The send fails only if the upload thread has stopped waiting.
+            ControlRequest::Inventory { known, to } => {
+                drop(to.send(self.published.inventory(known, self.producer_ids.next())));
+            }
+            request => self.work.push(Work::Message(request.into())),
+        }
+    }
+
+    /// During startup and shutdown this drops `reply`, which yields a 503.
+    fn scrape(&mut self, reply: impl FnOnce(Scrape) + Send + 'static) {
+        if self.published.is_serving() {
+            self.stats.on_scrape(reply);
+        }
+    }
+
+    /// Returns `None`, and fails the request, if too many wait already.
+    fn ticket(&self, from: ReturnAddress) -> Option<Ticket> {
+        if Arc::strong_count(&self.tickets) > MAILBOX_MESSAGES_MAX {
+            from.fail(&self.shards, ErrorCode::Overloaded, "the control thread is busy: try again");
+            return None;
+        }
+        Some(Arc::clone(&self.tickets))
+    }
+
+    fn pass_on(&mut self, from: ReturnAddress, body: AdminBody, rights: Rights) {
+        let request = self.ticket(from).map(|_ticket| AdminRequest { body, rights, _ticket });
+        self.work.extend(request.map(Work::Request));
+    }
+
+    /// Such a request needs no rights beyond those that its shard has checked.
+    fn admit_id_request(&mut self, from: ReturnAddress, request: IdRequest) {
+        if !self.producer_ids.awaits_stored() && self.producer_ids.has_reserved() {
+            return self.serve_id_request(request, Ticket::default());
+        }
+        let Some(ticket) = self.ticket(from) else { return };
+        if self.producer_ids.awaits_stored() {
+            self.id_requests.push((request, ticket));
+        } else {
+            self.serve_id_request(request, ticket);
+        }
+    }
+
+    fn serve_id_request(&mut self, request: IdRequest, ticket: Ticket) {
+        if let IdRequest::Native(from, known) = request
+            && let Some(result) = self.producer_ids.next_epoch(known).transpose()
+        {
+            return from.respond(&self.shards, result.and_then(|response| encode(&response)));
+        }
+        let Some((id, runs_low)) = self.producer_ids.take_reserved() else {
+            return self.work.push(Work::ReserveIds(Some((request, ticket))));
+        };
+        request.respond(&self.shards, Ok(id));
+        self.work.extend(runs_low.then_some(Work::ReserveIds(None)));
+    }
+}

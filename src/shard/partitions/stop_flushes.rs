@@ -1,0 +1,124 @@
+//! Replaces the flushes of a shutdown by a few syncfs(2) calls. A closing log syncs its records,
+//! each of its index files and its directory, one after the other. So many logs take these steps
+//! together: their flushes wait until none of them can go on, and one `syncfs` completes them all.
+//!
+//! Each data directory has a *witness*: a file that was opened before the logs and is used for
+//! nothing else, so its `syncfs` reports every write-back error of the run. After an error, all
+//! further flushes are separate, because only an `fdatasync` tells which file has lost bytes.
+
+use std::collections::HashSet;
+use std::path::{Path, PathBuf};
+
+use crate::io::{Errno, FileId, Io, Op};
+use crate::log::LocalTag;
+use crate::shard::event_loop::EventLoop;
+use crate::shard::label::Label;
+use crate::types::Micros;
+
+/// Flushes wait at most this long for logs that are still working.
+const GATHER_MAX: Micros = Micros(200_000);
+
+/// An `fdatasync` or a directory's `fsync` of the log in `slot`.
+pub(super) struct HeldFlush {
+    pub slot: u32,
+    pub local: LocalTag,
+    pub op: Op,
+}
+
+pub(super) fn is_flush(op: &Op) -> bool {
+    matches!(op, Op::Fdatasync { .. } | Op::SyncDir { .. })
+}
+
+#[derive(Default)]
+pub(super) struct StopFlushes {
+    witnesses: Vec<(PathBuf, FileId)>,
+    flushes_min: usize,
+    is_on: bool,
+    /// The flushes for the next round, with their slots, their witnesses and the time of the first.
+    held: Vec<HeldFlush>,
+    slots: HashSet<u32>,
+    wanted: Vec<FileId>,
+    since: Micros,
+    /// The flushes of the running round, and the number of its calls that have not completed.
+    covered: Vec<HeldFlush>,
+    calls_left: usize,
+}
+
+/// What is to become of flushes that were held.
+pub(super) enum Released {
+    Durable(Vec<HeldFlush>),
+    /// Each must be submitted by itself.
+    Separate(Vec<HeldFlush>),
+}
+
+impl StopFlushes {
+    pub fn add_witness(&mut self, dir: &Path, file: FileId, flushes_min: usize) {
+        self.witnesses.push((dir.to_path_buf(), file));
+        self.flushes_min = flushes_min;
+    }
+
+    /// Returns true if the shutdown of this many logs shares their flushes.
+    pub fn begin(&mut self, logs: usize) -> bool {
+        self.is_on = !self.witnesses.is_empty() && logs >= self.flushes_min;
+        self.is_on
+    }
+
+    /// The witness for an operation of the log in `dir`, if that is a flush to hold.
+    #[inline]
+    pub fn witness_for(&self, op: &Op, dir: &Path) -> Option<FileId> {
+        if !self.is_on || !is_flush(op) {
+            return None;
+        }
+        self.witnesses.iter().find(|(own, _)| Some(&**own) == dir.parent()).map(|(_, file)| *file)
+    }
+
+    pub fn hold(&mut self, flush: HeldFlush, witness: FileId, now: Micros) {
+        if self.held.is_empty() {
+            self.since = now;
+        }
+        if !self.wanted.contains(&witness) {
+            self.wanted.push(witness);
+        }
+        self.slots.insert(flush.slot);
+        self.held.push(flush);
+    }
+
+    #[inline]
+    pub fn has_held(&self) -> bool {
+        !self.held.is_empty()
+    }
+
+    /// Begins a round, unless one of the `working` logs may soon add a flush to it. Returns the
+    /// flushes instead if they are too few for a round.
+    pub fn submit<I: Io>(
+        &mut self,
+        events: &mut EventLoop<I>,
+        mut working: impl Iterator<Item = u32>,
+    ) -> Option<Released> {
+        let may_wait = self.is_on && events.now() < self.since.plus(GATHER_MAX);
+        if self.calls_left > 0 || may_wait && working.any(|slot| !self.slots.contains(&slot)) {
+            return None;
+        }
+        let (flushes, wanted) = (std::mem::take(&mut self.held), std::mem::take(&mut self.wanted));
+        self.slots.clear();
+        if !self.is_on || flushes.len() < self.flushes_min {
+            return Some(Released::Separate(flushes));
+        }
+        (self.covered, self.calls_left) = (flushes, wanted.len());
+        wanted.into_iter().for_each(|file| events.submit(Op::SyncFs { file }, Label::StopSyncFs));
+        None
+    }
+
+    /// Handles the completion of a `syncfs`. The last one of a round releases its flushes.
+    pub fn synced(&mut self, error: Option<Errno>) -> Option<Released> {
+        if let Some(errno) = error {
+            tracing::warn!(
+                "syncfs failed: {errno}; the stop continues with one fdatasync per file"
+            );
+            self.is_on = false;
+        }
+        self.calls_left -= 1;
+        let flushes = (self.calls_left == 0).then(|| std::mem::take(&mut self.covered))?;
+        Some(if self.is_on { Released::Durable(flushes) } else { Released::Separate(flushes) })
+    }
+}
