@@ -324,3 +324,23 @@ tests:
           - exp_labels: {severity: critical, instance: copied}
             exp_annotations:
               summary: A transaction that nobody will end blocks read_committed consumers. Run kafka-transactions.sh find-hanging.
+  - name: a saturated shard alerts if its partitions could be spread over spare cores
+    interval: 1m
+    input_series:
+      - {series: 'ringlog_spare_cores{instance="large"}', values: 8x20}
+      - {series: 'ringlog_idle_seconds_total{instance="large",shard="0"}', values: 0+3x20}
+      - {series: 'ringlog_partitions_open{instance="large",shard="0"}', values: 9x20}
+      - {series: 'ringlog_idle_seconds_total{instance="large",shard="1"}', values: 0+30x20}
+      - {series: 'ringlog_partitions_open{instance="large",shard="1"}', values: 9x20}
+      - {series: 'ringlog_idle_seconds_total{instance="large",shard="2"}', values: 0+3x20}
+      - {series: 'ringlog_partitions_open{instance="large",shard="2"}', values: 1x20}
+      - {series: 'ringlog_spare_cores{instance="full"}', values: 0x20}
+      - {series: 'ringlog_idle_seconds_total{instance="full",shard="0"}', values: 0+3x20}
+      - {series: 'ringlog_partitions_open{instance="full",shard="0"}', values: 9x20}
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: RinglogShardSaturated
+        exp_alerts:
+          - exp_labels: {severity: info, instance: large, shard: "0"}
+            exp_annotations:
+              summary: Shard 0 hardly sleeps. ringlog top says whether more shards would help.

@@ -60,6 +60,15 @@ groups:
         annotations:
           summary: The p99 of produce requests is above 1 s. See the stages in ringlog top.
 
+      - alert: RinglogShardSaturated
+        expr: >-
+          rate(ringlog_idle_seconds_total[2m]) < 0.1 and ringlog_partitions_open > 1
+          and ignoring (shard) ringlog_spare_cores > 0
+        for: 10m
+        labels: {severity: info}
+        annotations:
+          summary: "Shard {{ $labels.shard }} hardly sleeps. ringlog top says whether more shards would help."
+
       - alert: RinglogFileDescriptorsLow
         expr: process_open_fds{job="ringlog"} / process_max_fds > 0.95
         for: 10m

@@ -27,6 +27,8 @@ pub struct IntervalMetrics {
     pub partitions: Vec<PartitionMetrics>,
     /// The lag at the end of the interval.
     pub consumer_lag: ConsumerLag,
+    /// What would relieve the busiest shard, if that is saturated.
+    pub advice: Option<String>,
 }
 
 /// The rates of an interval, and the backlog at its end.
@@ -57,6 +59,8 @@ pub struct ShardMetrics {
     pub shard: usize,
     #[serde(flatten)]
     pub flow: IntervalRates,
+    /// The number of its open partitions; `None` if the server is too old to tell.
+    pub partitions: Option<u64>,
     pub latencies: Vec<LatencySummary>,
 }
 
@@ -73,8 +77,14 @@ pub struct PartitionMetrics {
     pub records_unflushed: u64,
 }
 
+impl PartitionMetrics {
+    pub fn bytes_per_second(&self) -> f64 {
+        self.bytes_in_per_second.unwrap_or(0.0) + self.bytes_out_per_second.unwrap_or(0.0)
+    }
+}
+
 impl IntervalMetrics {
-    pub fn between(before: &Sample, now: &Sample, partitions_max: u16) -> IntervalMetrics {
+    pub fn between(before: &Sample, now: &Sample) -> IntervalMetrics {
         let mut total = IntervalRates::default();
         let mut merged: Vec<(&str, &str, Histogram<u64>)> = Vec::new();
         let mut shards = Vec::new();
@@ -85,7 +95,8 @@ impl IntervalMetrics {
             total.add(&flow);
             let stages: Vec<_> = timed_between(known, shard).collect();
             let latencies = stages.iter().map(latency).collect();
-            shards.push(ShardMetrics { shard: at, flow, latencies });
+            let partitions = shard.find("partitions_open");
+            shards.push(ShardMetrics { shard: at, flow, partitions, latencies });
             if merged.is_empty() {
                 merged = stages;
                 continue;
@@ -106,7 +117,8 @@ impl IntervalMetrics {
             latencies: merged.iter().map(latency).collect(),
             shards,
             partitions_known: now.busiest.of,
-            partitions: partitions(before, now, partitions_max),
+            partitions: partitions(before, now),
+            advice: None,
             consumer_lag: ConsumerLag::default(),
         }
     }
@@ -190,7 +202,7 @@ fn latency((name, unit, since): &(&str, &str, Histogram<u64>)) -> LatencySummary
     LatencySummary::of(name, unit, since, TAIL_SAMPLES_MIN)
 }
 
-fn partitions(before: &Sample, now: &Sample, max: u16) -> Vec<PartitionMetrics> {
+fn partitions(before: &Sample, now: &Sample) -> Vec<PartitionMetrics> {
     let (Some(was), Some(is)) = (before.shards.first(), now.shards.first()) else {
         return Vec::new();
     };
@@ -230,11 +242,7 @@ fn partitions(before: &Sample, now: &Sample, max: u16) -> Vec<PartitionMetrics> 
         })
         .collect();
     // The server ranks partitions over its own window; rank them by this interval.
-    let moved = |one: &PartitionMetrics| {
-        one.bytes_in_per_second.unwrap_or(0.0) + one.bytes_out_per_second.unwrap_or(0.0)
-    };
-    found.sort_by(|a, b| moved(b).total_cmp(&moved(a)));
-    found.truncate(usize::from(max));
+    found.sort_by(|a, b| b.bytes_per_second().total_cmp(&a.bytes_per_second()));
     found
 }
 
@@ -269,8 +277,7 @@ mod tests {
 
     #[test]
     fn rates_and_samples_are_those_of_the_interval() {
-        let metrics =
-            IntervalMetrics::between(&sample(1000, 500, 7, 1), &sample(3000, 900, 7, 1), 9);
+        let metrics = IntervalMetrics::between(&sample(1000, 500, 7, 1), &sample(3000, 900, 7, 1));
         assert_eq!((metrics.interval_ms, metrics.latencies[0].count), (2000, 400));
         assert_eq!(metrics.total.records_in_per_second, 200.0);
         let one = &metrics.partitions[0];
@@ -280,7 +287,7 @@ mod tests {
 
     #[test]
     fn a_restarted_server_counts_from_its_start() {
-        let metrics = IntervalMetrics::between(&sample(9000, 500, 7, 1), &sample(500, 10, 9, 1), 9);
+        let metrics = IntervalMetrics::between(&sample(9000, 500, 7, 1), &sample(500, 10, 9, 1));
         assert_eq!((metrics.interval_ms, metrics.latencies[0].count), (500, 10));
         assert_eq!(metrics.latencies[0].max, Some(9));
         assert_eq!(metrics.total.records_in_per_second, 20.0);
@@ -293,7 +300,7 @@ mod tests {
         for (of, rate) in [(0, Some(900.0)), (5, None)] {
             let mut before = sample(1000, 500, 7, of);
             before.busiest.partitions.clear();
-            let metrics = IntervalMetrics::between(&before, &sample(2000, 900, 7, 5), 9);
+            let metrics = IntervalMetrics::between(&before, &sample(2000, 900, 7, 5));
             assert_eq!(metrics.partitions[0].records_in_per_second, rate, "{of}");
         }
     }

@@ -1,8 +1,9 @@
 //! `ringlog top`: shows the server's current rates, latencies and consumer lag, live or once.
 //!
 //! `sample` reads the server's counters, `metrics` subtracts two samples, `lag` reads the consumer
-//! lag, `page` formats the result, and `screen` draws it.
+//! lag, `advice` looks for a saturated shard, `page` formats the result, and `screen` draws it.
 
+mod advice;
 mod lag;
 mod metrics;
 mod page;
@@ -100,7 +101,10 @@ impl Sampler {
         thread::sleep(self.next_at.saturating_duration_since(Instant::now()));
         self.next_at = Instant::now() + self.every;
         let now = Sample::take(&mut self.client, self.partitions)?;
-        let metrics = IntervalMetrics::between(&self.last, &now, self.partitions);
+        let mut metrics = IntervalMetrics::between(&self.last, &now);
+        let spare_cores = now.shards.first().and_then(|shard| shard.find("spare_cores"));
+        metrics.advice = advice::for_saturation(&metrics.shards, &metrics.partitions, spare_cores);
+        metrics.partitions.truncate(self.partitions.into());
         self.last = now;
         Ok(IntervalMetrics { consumer_lag: self.lag.read(&mut self.client), ..metrics })
     }

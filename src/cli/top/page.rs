@@ -52,6 +52,8 @@ pub fn lines(metrics: &IntervalMetrics, viewport: Viewport) -> Vec<ScreenLine> {
     lines.extend(missing_percentiles(&metrics.latencies, TAIL_SAMPLES_MIN).map(plain));
     lines.push(plain(String::new()));
     add_table(&mut lines, &shards(&metrics.shards));
+    lines
+        .extend(metrics.advice.as_deref().map(|advice| plain(render::escaped(advice).to_string())));
     lines.push(plain(String::new()));
     let left = height.saturating_sub(lines.len() + 1);
     let shown = &metrics.partitions[..metrics.partitions.len().min(left)];
@@ -174,7 +176,7 @@ fn shards(all: &[ShardMetrics]) -> comfy_table::Table {
         shown.sort_by(|a, b| b.flow.busy.total_cmp(&a.flow.busy));
         shown.truncate(SHARDS_SHOWN);
     }
-    for ShardMetrics { shard, flow, latencies } in shown {
+    for ShardMetrics { shard, flow, latencies, .. } in shown {
         let produce = latencies.iter().find(|latency| latency.stage == "produce.total");
         let p99 = produce.and_then(|latency| latency.p99);
         table.add_row([

@@ -1,0 +1,70 @@
+//! Says what would relieve a saturated shard.
+
+use super::metrics::{PartitionMetrics, ShardMetrics};
+use crate::policy::place::SATURATED_PERCENT_MIN;
+
+/// From this share of a shard's bytes on, more shards would only move the partition elsewhere.
+const HOT_SHARE_MIN: f64 = 0.8;
+
+/// Returns the advice for the busiest shard, if it is saturated. `partitions` has the busiest
+/// first. `spare_cores` is `None` for a server that is too old to tell.
+pub fn for_saturation(
+    shards: &[ShardMetrics],
+    partitions: &[PartitionMetrics],
+    spare_cores: Option<u64>,
+) -> Option<String> {
+    let ShardMetrics { shard, flow, .. } =
+        shards.iter().max_by(|a, b| a.flow.busy.total_cmp(&b.flow.busy))?;
+    if flow.busy * 100.0 < SATURATED_PERCENT_MIN as f64 {
+        return None;
+    }
+    let bytes = flow.bytes_in_per_second + flow.bytes_out_per_second;
+    let busiest = partitions.iter().find(|partition| usize::from(partition.shard) == *shard);
+    let hot = busiest.filter(|one| bytes > 0.0 && one.bytes_per_second() >= HOT_SHARE_MIN * bytes);
+    let remedy = match (hot, spare_cores?) {
+        (Some(PartitionMetrics { topic, partition, .. }), _) => {
+            format!("{topic}-{partition} alone causes that: spread its load over more partitions")
+        }
+        (None, 0) => "no core is left for another shard".to_owned(),
+        (None, cores) => format!("raise --shards: the machine has cores for {cores} more"),
+    };
+    Some(format!("shard {shard} is saturated; {remedy}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::metrics::IntervalRates;
+    use super::*;
+
+    fn advice(busy: f64, hottest_bytes: f64, spare_cores: Option<u64>) -> Option<String> {
+        let shards = [(0, 0.1), (1, busy)].map(|(shard, busy)| {
+            let flow = IntervalRates { busy, bytes_in_per_second: 100.0, ..Default::default() };
+            ShardMetrics { shard, flow, partitions: Some(5), latencies: Vec::new() }
+        });
+        let partitions = [(0, 100.0), (1, hottest_bytes)].map(|(shard, bytes)| PartitionMetrics {
+            topic: "t".to_owned(),
+            partition: shard.into(),
+            shard,
+            records_in_per_second: None,
+            bytes_in_per_second: Some(bytes),
+            bytes_out_per_second: None,
+            records_unwritten: 0,
+            records_unflushed: 0,
+        });
+        for_saturation(&shards, &partitions, spare_cores)
+    }
+
+    #[test]
+    fn more_shards_are_advised_only_where_they_would_help() {
+        assert_eq!(advice(0.85, 20.0, Some(6)), None);
+        assert_eq!(advice(0.95, 20.0, None), None);
+        for (hottest_bytes, spare_cores, remedy) in [
+            (20.0, 6, "shard 1 is saturated; raise --shards: the machine has cores for 6 more"),
+            (20.0, 0, "no core is left"),
+            (90.0, 6, "t-1 alone causes that"),
+        ] {
+            let advice = advice(0.95, hottest_bytes, Some(spare_cores)).unwrap();
+            assert!(advice.contains(remedy), "{advice}");
+        }
+    }
+}
