@@ -148,3 +148,15 @@ fn a_stopped_servers_data_opens_whole() {
 fn data_written_with_direct_io_opens_whole() {
     RELEASES.iter().for_each(|version| opens_whole_and_continues(version, "direct"));
 }
+
+#[test]
+fn a_killed_servers_data_opens_whole_with_any_number_of_shards() {
+    for (version, shards) in RELEASES.iter().zip(["3", "2", "16", "5"].into_iter().cycle()) {
+        let home = tempfile::tempdir().expect("a directory");
+        unpack(&released(version, "killed.tar.gz"), home.path());
+        for shards in [shards, "4"] {
+            let server = Server::over(home.path(), &["--shards", shards]);
+            compare(&server, &released_text(version, "killed.txt"), false);
+        }
+    }
+}

@@ -50,7 +50,8 @@ impl Server {
         let dirs = format!("{0}/a,{0}/b", home.display());
         // Nothing is measured at the start, and nothing is too old for the day of the test.
         command
-            .args(["serve", "--data-dir", &dirs, "--listen", "127.0.0.1:0", "--shards", "1"])
+            .args(["serve", "--data-dir", &dirs, "--listen", "127.0.0.1:0"])
+            .args((!args.contains(&"--shards")).then_some("--shards=1"))
             .args(["--fetch-path", "send", "--prealloc", "none"])
             .args(["--topic-default", "retention.ms=-1", "--producer-expiration", "30000days"])
             .args(["--group-retention", "30000days", "--transactional-id-retention", "30000days"])

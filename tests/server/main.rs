@@ -14,6 +14,7 @@ mod kafka;
 mod kill;
 mod memory;
 mod metrics;
+mod scale;
 mod security;
 mod signals;
 mod storage;

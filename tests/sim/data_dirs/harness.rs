@@ -17,7 +17,7 @@ use ringlog::shard::kafka::{Call, Caller};
 use ringlog::shard::mailbox::{FromShard, ToShard};
 use ringlog::types::{Handle, Micros, ShardId};
 use ringlog_kafka::messages::{CreatePartitionsRequest, CreatePartitionsTopic};
-use ringlog_kafka::{ApiKey, Code, RequestHead, Response};
+use ringlog_kafka::{ApiRequest, Code, RequestHead};
 
 use crate::support::simulated::{self, Crashed, Options, Threads, on_ext4};
 
@@ -105,21 +105,25 @@ impl Server {
 
     /// Asks for more partitions, as only Kafka's clients can. True if that was acked.
     pub fn grow(&mut self, name: &str, count: i32) -> bool {
-        let head = RequestHead { api: ApiKey::CreatePartitions, version: 3, correlation: 0 };
         let topics = vec![CreatePartitionsTopic { name: name.into(), count, assignments: None }];
+        let response = self.ask_kafka(3, CreatePartitionsRequest { topics, ..Default::default() });
+        response.is_some_and(|all| all.results[0].error_code == Code::NONE)
+    }
+
+    /// Returns `None` if the machine stops first.
+    pub fn ask_kafka<R: ApiRequest>(&mut self, version: i16, request: R) -> Option<R::Response> {
+        let head = RequestHead { api: R::API, version, correlation: 0 };
         let (id, host, ports) = Default::default();
         let cluster = Cluster { id, first_node: 1, host, ports, creates_topics: false };
         self.control.handle(FromShard::Kafka(Box::new(Call {
             caller: Caller { shard: ShardId(0), waiter: Threads::TEST, head },
-            request: CreatePartitionsRequest { topics, ..Default::default() }.into(),
+            request: request.into(),
             client_id: String::new(),
             peer: String::new(),
             cluster: Some(Arc::new(cluster)),
             counted: None,
         })));
-        let response = self.answer().map(|frame| head.read_response(&frame.unwrap()).unwrap());
-        let Some(Response::CreatePartitions(all)) = response else { return false };
-        all.results[0].error_code == Code::NONE
+        head.read_response(&self.answer()?.unwrap()).unwrap().try_into().ok()
     }
 
     pub fn delete(&mut self, name: &str) -> Answer {

@@ -3,6 +3,7 @@
 //! checkpoints.
 
 mod adoption;
+mod batches;
 mod checkpoints;
 mod crash;
 mod epochs;

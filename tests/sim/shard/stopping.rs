@@ -1,13 +1,19 @@
 //! A stop waits for a slow disk, and for nothing else.
 
+use std::path::{Path, PathBuf};
+
+use ringlog::io::Errno;
 use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
+use ringlog::io::sim::{FaultEffect, On};
+use ringlog::log::datadir::META;
 use ringlog::shard::catalogue;
 use ringlog::shard::mailbox::{FromShard, ToShard};
 use ringlog::types::Micros;
 
 use super::SEED;
-use super::harness::{ID, Setup, SimShard, batch, partition_dir};
+use super::harness::{DATA_DIR, ID, Setup, SimShard, batch, partition_dir};
+use crate::support::simulated::files;
 
 /// More partitions than a stop closes at once, each with a record that is not flushed.
 fn with_dirty_logs() -> (SimShard, Setup) {
@@ -31,6 +37,36 @@ fn await_stop(server: &mut SimShard) -> (usize, usize) {
         server.world.advance(Micros::from_ms(100));
     }
     panic!("the stop does not end");
+}
+
+/// Like [`with_dirty_logs`], for a shard whose stop shares its flushes. Returns the files too.
+fn sharing_flushes() -> (SimShard, impl Iterator<Item = PathBuf>) {
+    let (mut server, _) = with_dirty_logs();
+    server.world.write_file_durably(Path::new(DATA_DIR).join(META), "");
+    server.shard.share_stop_flushes(&[DATA_DIR.into()], 8);
+    (server, (0..70).map(|index| partition_dir(index).join("00000000000000000000.log")))
+}
+
+#[test]
+fn a_stop_makes_many_logs_durable_with_few_flushes() {
+    let (mut server, mut logs) = sharing_flushes();
+    // Separately, each log would take several.
+    server.world.faults(|faults| faults.fail_fdatasync("/t-", 30, Errno::EIO));
+    server.world.faults(|faults| faults.plan(On::SyncFs, "", 15, FaultEffect::Fail(Errno::EIO)));
+    server.mail.send(ToShard::Stop);
+    assert_eq!(await_stop(&mut server), (70, 0));
+    let before = files(&server.world, Path::new(DATA_DIR));
+    server.world.power_cut();
+    assert_eq!(files(&server.world, Path::new(DATA_DIR)), before);
+    assert!(logs.all(|log| !before[&log].is_empty()));
+}
+
+#[test]
+fn a_log_whose_write_back_has_failed_is_not_clean_after_a_shared_flush() {
+    let (mut server, mut logs) = sharing_flushes();
+    server.world.fail_writeback(logs.nth(17).unwrap());
+    server.mail.send(ToShard::Stop);
+    assert_eq!(await_stop(&mut server), (69, 1));
 }
 
 #[test]
