@@ -107,6 +107,15 @@ impl Crashed {
     }
 }
 
+/// An earlier start puts all entries that it cannot apply into one commit.
+#[test]
+fn a_commit_that_fills_its_file_is_replayed() {
+    let (crashed, segment) = (Crashed::new(), batches(0..1, 1, 10 << 20));
+    crashed.put("/b/ringlog-journal/unapplied-0.journal", crashed.journal(SALT, &segment, 0));
+    crashed.restart();
+    assert!(crashed.read(&log("/b", 0)) == segment[0]);
+}
+
 #[test]
 fn a_damaged_header_loses_no_commit() {
     let segment = batches(0..3, 1, 100);

@@ -20,14 +20,16 @@ pub(super) fn read<I: Io>(
 }
 
 /// Reads the commits of a file, and as much behind them as the largest commit has: after a damaged
-/// commit, the next one begins there. The rest is zeros or retired commits. A file with damage is
-/// read whole.
+/// commit, the next one begins there. The rest is zeros or retired commits. A file is read whole if
+/// it has damage, or a commit that is invalid so far: one of unapplied entries can fill its file.
 pub(super) fn read_live<I: Io>(b: &mut BlockingFs<'_, I>, path: &Path) -> DirResult<Vec<u8>> {
     read_while(b, path, |bytes| match JournalFile::parse(bytes) {
         _ if bytes.is_empty() => BEHIND_BYTES,
         // The salt is 0 if there are only zeros.
         Ok(JournalFile { end, damage: None, .. }) if end.salt != 0 => {
-            end.pos as usize + BEHIND_BYTES
+            let next = bytes.get(end.pos as usize..).unwrap_or_default();
+            let has_commit = next.starts_with(&end.salt.to_be_bytes());
+            if has_commit { FILE_BYTES_MAX } else { end.pos as usize + BEHIND_BYTES }
         }
         _ => FILE_BYTES_MAX,
     })

@@ -21,7 +21,6 @@ use std::collections::VecDeque;
 use super::Slots;
 use super::free_space::FreeSpace;
 use super::open_partition::OpenPartition;
-use crate::format::journal::COMMIT_BYTES_MAX;
 use crate::format::journal::{BLOCK_BYTES, FILE_BYTES_MAX, PartitionKey};
 use crate::io::{Completion, Errno, Io};
 use crate::log::{JournalMode, Partition};
@@ -220,8 +219,7 @@ impl Journals {
             && !lacks_descriptors
             && !journal.files.is_draining();
         let mode = JournalMode {
-            // What one log offers must fit a commit, whose size a replay relies on.
-            in_place_bytes: config.in_place_bytes.min(COMMIT_BYTES_MAX as u64 / 8),
+            in_place_bytes: config.in_place_bytes,
             write_behind,
             stagger: link.stagger,
         };
