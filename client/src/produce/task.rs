@@ -517,18 +517,26 @@ impl<N: Net> SendTask<N> {
         let owners = self.session.owners(&self.topic, self.topic_id).await?;
         let added = self.growth.added_among(&owners);
         self.add_partitions(&added);
-        let mut moved = Vec::new();
-        for partition in self.sending.partitions_of(shard) {
-            let missing = || Cause::NoPartition { topic: self.topic.clone(), partition };
-            let at = owners.binary_search_by_key(&partition, |owner| owner.index);
-            let owner = &owners[at.map_err(|_| missing())?];
-            if !self.links.iter().any(|link| link.shard() == owner.shard) {
-                self.links.push(self.session.open(owner.shard).await?);
+        // The partitions of a shard that gets its connection here would never be looked up.
+        let (mut stale, mut moves, mut links) = (vec![shard], Vec::new(), Vec::<Link<_>>::new());
+        while let Some(old) = stale.pop() {
+            let mut moved = Vec::new();
+            for partition in self.sending.partitions_of(old) {
+                let missing = || Cause::NoPartition { topic: self.topic.clone(), partition };
+                let at = owners.binary_search_by_key(&partition, |owner| owner.index);
+                let owner = &owners[at.map_err(|_| missing())?];
+                if !self.links.iter().chain(&links).any(|link| link.shard() == owner.shard) {
+                    links.push(self.session.open(owner.shard).await?);
+                    stale.extend((owner.shard != shard).then_some(owner.shard));
+                }
+                moved.push(*owner);
             }
-            moved.push(*owner);
+            moves.extend((!moved.is_empty()).then_some((old, moved)));
         }
+        self.links.append(&mut links);
         self.session.close_pooled();
-        self.sending.moved(shard, &moved);
+        moves.iter().for_each(|(old, _)| self.sending.lost(*old));
+        moves.iter().for_each(|(old, moved)| self.sending.moved(*old, moved));
         let shards: Vec<ShardId> = self.sending.shards().collect();
         self.links.retain(|link| shards.contains(&link.shard()));
         self.metadata_from.take_if(|from| !shards.contains(from));

@@ -11,3 +11,4 @@ mod idempotence;
 mod kill;
 mod lagging;
 mod logs;
+mod moved;
