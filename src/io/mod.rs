@@ -132,6 +132,12 @@ pub trait Io {
         host::volume::space(dir).ok().map(|space| space.usable_bytes)
     }
 
+    /// Returns true if a `syncfs` in the parent of `dir` would miss it. Not for the hot path.
+    #[doc(hidden)]
+    fn is_mount_point(&self, dir: &Path) -> bool {
+        host::volume::is_mount_point(dir)
+    }
+
     /// The dirty page cache of the whole machine, which a `syncfs` may have to write. An engine
     /// that does not know says 0.
     #[doc(hidden)]

@@ -1,4 +1,4 @@
-//! The size and free space of a file system, from statvfs(3).
+//! The size and free space of a file system, from statvfs(3), and where it begins.
 
 use std::path::Path;
 
@@ -16,6 +16,12 @@ pub fn space(dir: &Path) -> Result<Space, Errno> {
     let stat = rustix::fs::statvfs(dir).map_err(errno_of)?;
     let bytes = |blocks: u64| blocks.saturating_mul(stat.f_frsize);
     Ok(Space { total_bytes: bytes(stat.f_blocks), usable_bytes: bytes(stat.f_bavail) })
+}
+
+/// Returns true if a directory is on another file system than its parent.
+pub(crate) fn is_mount_point(dir: &Path) -> bool {
+    let device = |path: &Path| rustix::fs::stat(path).ok().map(|stat| stat.st_dev);
+    device(dir).zip(dir.parent().and_then(device)).is_some_and(|(own, parents)| own != parents)
 }
 
 #[cfg(test)]

@@ -260,6 +260,10 @@ impl Io for SimIo {
         self.machine.borrow().in_flight(self.engine)
     }
 
+    fn is_mount_point(&self, _: &Path) -> bool {
+        false
+    }
+
     fn now(&self) -> Micros {
         self.machine.borrow().now
     }

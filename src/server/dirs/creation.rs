@@ -88,7 +88,8 @@ impl DataDirs {
         Ok(())
     }
 
-    /// Returns false if a `syncfs` has failed, which an unrelated file can cause.
+    /// Returns false if a `syncfs` would miss a partition, or has failed, which an unrelated file
+    /// can cause.
     fn create_together<I: Io>(
         &mut self,
         b: &mut BlockingFs<'_, I>,
@@ -108,6 +109,9 @@ impl DataDirs {
                 self.record_placement(topic, index, at);
             }
             staged.map_err(|error| (at, error.into()))?;
+            if b.io.is_mount_point(&dir) {
+                return Ok(false);
+            }
             dirs.push((at, dir));
         }
         let each = |b: &mut BlockingFs<'_, I>, step: Step<I>| {

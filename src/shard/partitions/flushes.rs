@@ -116,6 +116,11 @@ impl Flushes {
         Flushes { syncfs_file, ..Flushes::default() }
     }
 
+    /// Call this for a log that is on another file system. The file stays open, unused.
+    pub fn forbid_syncfs(&mut self) {
+        self.syncfs_file = None;
+    }
+
     #[cfg(feature = "unstable-internals")]
     pub fn lower_syncfs_min(&mut self, flushes: usize) {
         self.lowered_min = Some(flushes);

@@ -76,6 +76,14 @@ impl Partitions {
                 } else {
                     self.unlisted.push(handle);
                 }
+                if cx.events.io().is_mount_point(&spec.dir) {
+                    tracing::info!(
+                        "{} is a mount point, so shard {shard} flushes each log by itself",
+                        spec.dir.display()
+                    );
+                    self.flushes.forbid_syncfs();
+                    self.stop_flushes.forbid();
+                }
                 let producer_id = log.greatest_producer_id();
                 let is_read_only = *log.state() == PartitionState::ReadOnly;
                 let usable = is_read_only.then(|| cx.events.io().usable_bytes(&spec.dir)).flatten();

@@ -57,6 +57,11 @@ impl StopFlushes {
         self.flushes_min = flushes_min;
     }
 
+    /// No further flush is held, because a log is beyond the reach of the witnesses.
+    pub fn forbid(&mut self) {
+        self.witnesses.clear();
+    }
+
     /// Returns true if the shutdown of this many logs shares their flushes.
     pub fn begin(&mut self, logs: usize) -> bool {
         self.is_on = !self.witnesses.is_empty() && logs >= self.flushes_min;

@@ -60,6 +60,26 @@ fn shards_have_equally_many_partitions_also_after_deletions_and_a_restart() {
 }
 
 #[test]
+fn a_partition_on_a_file_system_of_its_own_is_not_left_to_a_syncfs() {
+    let dir = tempfile::tempdir().unwrap();
+    // Where a user may not mount, there is nothing to test.
+    let script = r#"mount -t tmpfs none "$1" || exit 77
+        umount "$1"
+        "$0" serve --data-dir "$1/d" --shards=1 --listen=127.0.0.1:0 >"$1/out" &
+        until grep -qs listening "$1/out"; do kill -0 $! || exit; sleep 0.1; done
+        mkdir "$1/d/t-3" && mount -t tmpfs none "$1/d/t-3"
+        "$0" topic create t --partitions=9 --server "$(cut -d' ' -f3 "$1/out")"
+        kill $! && wait $!"#;
+    let mut command = Command::new("unshare");
+    command.args(["-rm", "sh", "-c", script, env!("CARGO_BIN_EXE_ringlog")]).arg(dir.path());
+    let may_mount =
+        Command::new("unshare").args(["-rm", "true"]).status().is_ok_and(|it| it.success());
+    let Some(ended) = may_mount.then(|| command.output().unwrap()) else { return };
+    let is_noticed = output_of(&ended).contains("t-3 is a mount point");
+    assert!(ended.status.success() && is_noticed || ended.status.code() == Some(77), "{ended:?}");
+}
+
+#[test]
 fn a_taken_port_is_reported_with_the_range_that_the_shards_need() {
     let (ports, dir) = (ReservedPorts::reserve(), tempfile::tempdir().unwrap());
     let first: u16 = ports.address.rsplit(':').next().unwrap().parse().unwrap();
