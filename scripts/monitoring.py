@@ -14,6 +14,7 @@ import contextlib
 import functools
 import itertools
 import json
+import multiprocessing
 import os
 import re
 import select
@@ -270,9 +271,29 @@ def append_p99(server: Server, frames: Iterator[bytes]) -> float:
     return statistics.quantiles(latencies, n=100)[-1]
 
 
+@contextlib.contextmanager
+def scraping(url: str, cpus: list[int]) -> Iterator[None]:
+    """Scrapes during the block, in a process of its own that holds no lock of the load's."""
+    def scrape() -> None:
+        os.sched_setaffinity(0, cpus)
+        while True:
+            get(url)
+            time.sleep(1 / SCRAPES_PER_SECOND)
+
+    process = multiprocessing.get_context("fork").Process(target=scrape)
+    process.start()
+    try:
+        yield
+        require(process.is_alive(), "a scrape failed")
+    finally:
+        process.kill()
+        process.join()
+
+
 def latency(stack: contextlib.ExitStack, home: Path) -> None:
     # Without flushes the p99 is short enough to show a stall of the event loop.
-    server = Server(stack, home, ["--flush", "os", "--partitions-max", "20000"])
+    server = Server(stack, home, ["--flush", "os", "--partitions-max", "20000",
+                                  "--cores", str(min(os.sched_getaffinity(0)))])
     batch, frames = kafka.plain_batch(100), []
     for topic in (f"topic-{number}" for number in range(TOPICS)):
         server.create(topic, PARTITIONS_PER_TOPIC)
@@ -284,11 +305,13 @@ def latency(stack: contextlib.ExitStack, home: Path) -> None:
     require(page.count(b"\nringlog_group_lag_records{") == TOPICS, "the page lacks lags")
     os.sync()
     load = itertools.cycle(frames)
+    # The load shares the shard's CPU, so that the scrape has the others to itself.
+    cpus = sorted(os.sched_getaffinity(0))
+    os.sched_setaffinity(0, cpus[:1])
     append_p99(server, load)
 
     def trial(is_scraped: bool) -> float:
-        scraper = repeating(lambda: get(server.page), 1 / SCRAPES_PER_SECOND)
-        with scraper if is_scraped else contextlib.nullcontext():
+        with scraping(server.page, cpus[1:]) if is_scraped else contextlib.nullcontext():
             return append_p99(server, load)
 
     ratios = []
