@@ -3,8 +3,8 @@
 #
 # Usage: guest.sh SERIES SECTOR_BYTES DIR COMMAND...       such as: guest.sh 6.1 512 out uname -r
 #
-# Each file DIR/NAME.drive becomes an NVMe drive with a write cache and FUA, /dev/drive/NAME. The
-# guest has no network but its loopback. It sees this machine's files read-only, and these:
+# Each file DIR/NAME.drive becomes /dev/drive/NAME. `data` is an NVMe drive with a write cache and FUA.
+# The guest has no network but its loopback. It sees this machine's files read-only, and these:
 #   /run/repo   the repository, where the command starts
 #   /run/bin    RINGLOG_BIN_DIR, which is in the PATH
 #   /run/out    DIR, writable
@@ -46,8 +46,10 @@ drives=()
 for file in "$out"/*.drive; do
   [ -e "$file" ] || continue
   name=$(basename "$file" .drive)
+  # As the log of dm-log-writes, QEMU 7.2's NVMe drive can slow down to one write a minute.
+  [ "$name" = data ] && model=nvme || model=virtio-blk-pci
   drives+=(-drive "file=$file,format=raw,if=none,id=d$name,discard=unmap,cache=unsafe"
-    -device "nvme,drive=d$name,serial=$name,logical_block_size=$sector,physical_block_size=4096")
+    -device "$model,drive=d$name,serial=$name,logical_block_size=$sector,physical_block_size=4096")
 done
 # With a thread for each CPU, QEMU 7.2 can crash a kernel that patches its own code.
 # Without random addresses, it translates a program once, and not at each start.

@@ -26,11 +26,11 @@ hostname guest
 
 cat >/host/run/start <<'END'
 export PATH=/run/bin:/usr/sbin:/usr/bin HOME=/tmp MODPROBE_OPTIONS="-d /run/kernel" DM_DISABLE_UDEV=1
-modprobe --all nvme crc32c_generic ext4 xfs
+modprobe --all nvme virtio_blk crc32c_generic ext4 xfs
 for drive in /run/out/*.drive; do
   [ -e "$drive" ] || continue
   name=$(basename "$drive" .drive)
-  until serial=$(grep -ls "^$name *$" /sys/block/nvme*/device/serial); do sleep 0.2; done
+  until serial=$(grep -ls "^$name *$" /sys/block/{nvme*/device,vd*}/serial | grep .); do sleep 0.2; done
   ln -s "/dev/$(echo "$serial" | cut -d / -f 4)" "/dev/drive/$name"
 done
 cd /run/repo && bash /run/out/command 2>&1 | cat
