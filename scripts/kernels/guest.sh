@@ -3,8 +3,8 @@
 #
 # Usage: guest.sh SERIES SECTOR_BYTES DIR COMMAND...       such as: guest.sh 6.1 512 out uname -r
 #
-# Each file DIR/NAME.drive becomes /dev/drive/NAME. `data` is an NVMe drive with a write cache and FUA.
-# The guest has no network but its loopback. It sees this machine's files read-only, and these:
+# Each file DIR/NAME.drive becomes /dev/drive/NAME. `data` is an NVMe drive with a write cache and
+# FUA. The guest has no network but its loopback. It sees this machine's files read-only, and these:
 #   /run/repo   the repository, where the command starts
 #   /run/bin    RINGLOG_BIN_DIR, which is in the PATH
 #   /run/out    DIR, writable

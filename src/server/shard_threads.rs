@@ -346,7 +346,8 @@ impl ShardThread {
         }
         shard.recover_in_parallel();
         let taken = shard.connections_max();
-        if taken < wanted {
+        // A ring's size is a power of two, so a few are often missing.
+        if taken < wanted - wanted / 10 {
             tracing::warn!(
                 "shard {}: accepts only {taken} connections at once, not {wanted}, because its \
                  ring or its memory is too small; raise `ulimit -l` or --shard-memory, or lower \
