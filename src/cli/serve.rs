@@ -110,12 +110,19 @@ fn resolve(
     if is_sample {
         flags.base.data_dir.get_or_insert_with(|| vec![SAMPLE_DIR.into()]);
     }
-    let plain =
+    let mut plain =
         ServerFlags::from(Flags { data_dir: flags.base.data_dir.clone(), ..Flags::default() });
     // The file may be used elsewhere, so it must not depend on this machine's memory.
     if is_sample {
-        let fitted = |flags| ServerConfig::fitted_to_cpus(flags, &cores);
-        return Ok((fitted(flags)?, fitted(plain)?));
+        let (has_shards, has_cores) = (flags.base.shards.is_some(), flags.base.cores.is_some());
+        let config = ServerConfig::fitted_to_cpus(flags, &cores)?;
+        // What follows from the number of shards stays a default, and so follows a later change.
+        plain.base.shards = Some(config.shards);
+        let mut defaults = ServerConfig::fitted_to_cpus(plain, &cores)?;
+        // These two are printed if they were given, because another machine has other defaults.
+        defaults.shards = if has_shards { 0 } else { defaults.shards };
+        defaults.cores.retain(|_| !has_cores);
+        return Ok((config, defaults));
     }
     Ok((ServerConfig::fitted(flags, &cores)?, ServerConfig::fitted(plain, &cores)?))
 }

@@ -13,6 +13,7 @@ use super::metrics;
 use super::remote::commit::{self, STATE_FILE};
 use super::remote::{download, upload};
 use super::tuning::descriptors::{DescriptorBudget, DescriptorDemand};
+use crate::format::name::PartitionDir;
 use crate::io::host::kernel;
 use crate::io::process::{owner, signal};
 use crate::log::datadir::UNFINISHED_MARKER;
@@ -46,7 +47,10 @@ pub(super) fn descriptors(config: &ServerConfig) -> Result<DescriptorBudget, Str
 pub(crate) fn check_descriptors(config: &ServerConfig) -> Result<Option<String>, String> {
     // A start raises the soft limit too, and goes on if it cannot.
     let _ = signal::raise_nofile();
-    descriptors(config).map(|budget| budget.shortage(0))
+    let entries = config.data_dirs.iter().flat_map(std::fs::read_dir).flatten().flatten();
+    let is_partition = |name: &str| PartitionDir::parse(name).is_ok() && !name.ends_with("-delete");
+    let partitions = entries.filter(|entry| entry.file_name().to_str().is_some_and(is_partition));
+    descriptors(config).map(|budget| budget.shortage(partitions.count()))
 }
 
 /// Returns a warning for each file that root, who runs this, can use and the user of the data

@@ -1,10 +1,13 @@
 //! Says what would relieve a saturated shard.
 
+use std::time::Duration;
+
 use super::metrics::{PartitionMetrics, ShardMetrics};
 use crate::policy::place::SATURATED_PERCENT_MIN;
 
 /// From this share of a shard's bytes on, more shards would only move the partition elsewhere.
 const HOT_SHARE_MIN: f64 = 0.8;
+const SLOW_SAMPLE: Duration = Duration::from_secs(2);
 
 /// Returns the advice for the busiest shard, if it is saturated. `partitions` has the busiest
 /// first. `spare_cores` is `None` for a server that is too old to tell.
@@ -29,6 +32,14 @@ pub fn for_saturation(
         (None, cores) => format!("raise --shards: the machine has cores for {cores} more"),
     };
     Some(format!("shard {shard} is saturated; {remedy}"))
+}
+
+/// Shards report between their requests, so a backlog can end before its interval begins.
+pub fn for_slow_sample(took: Duration) -> Option<String> {
+    (took >= SLOW_SAMPLE).then(|| {
+        let seconds = took.as_secs();
+        format!("the server took {seconds} s to report: a shard was saturated or stalled meanwhile")
+    })
 }
 
 #[cfg(test)]

@@ -84,26 +84,32 @@ struct Sampler {
     last: Sample,
     lag: LagReader,
     next_at: Instant,
+    /// The time that the sample `last` took.
+    last_took: Duration,
 }
 
 impl Sampler {
     fn begin(args: &TopArgs) -> Result<Sampler, Failure> {
+        let began = Instant::now();
         let mut client = args.server.connect_raw()?;
         let last = Sample::take(&mut client, args.partitions)?;
         let every = Duration::from_secs(args.every);
         let next_at = Instant::now() + every;
-        let lag = LagReader::default();
-        Ok(Sampler { client, every, partitions: args.partitions, last, lag, next_at })
+        let (lag, last_took) = (LagReader::default(), began.elapsed());
+        Ok(Sampler { client, every, partitions: args.partitions, last, lag, next_at, last_took })
     }
 
     /// Waits for the end of the interval and returns its metrics.
     fn next(&mut self) -> Result<IntervalMetrics, Failure> {
         thread::sleep(self.next_at.saturating_duration_since(Instant::now()));
-        self.next_at = Instant::now() + self.every;
+        let began = Instant::now();
+        self.next_at = began + self.every;
         let now = Sample::take(&mut self.client, self.partitions)?;
         let mut metrics = IntervalMetrics::between(&self.last, &now);
         let spare_cores = now.shards.first().and_then(|shard| shard.find("spare_cores"));
-        metrics.advice = advice::for_saturation(&metrics.shards, &metrics.partitions, spare_cores);
+        let took = std::mem::replace(&mut self.last_took, began.elapsed()).max(self.last_took);
+        metrics.advice = advice::for_saturation(&metrics.shards, &metrics.partitions, spare_cores)
+            .or_else(|| advice::for_slow_sample(took));
         metrics.partitions.truncate(self.partitions.into());
         self.last = now;
         Ok(IntervalMetrics { consumer_lag: self.lag.read(&mut self.client), ..metrics })

@@ -49,7 +49,7 @@ impl Resources {
     fn limits(&self) -> Vec<(usize, String)> {
         let cores = self.cores();
         let by_cores = if cores <= SMALL_MACHINE_CORES {
-            (cores, "one for each physical core".to_owned())
+            (cores, "one for each physical core that it may use".to_owned())
         } else {
             let spare = cores.div_ceil(CORES_PER_SPARE);
             (cores - spare, format!("{cores} physical cores, less {spare} for the other threads"))
@@ -107,7 +107,7 @@ impl Resources {
         let is_floating = has_quota && !has_cores;
         let others = if is_floating { Vec::new() } else { self.cpus_beside(&config.cores) };
         let possible = self.limits().into_iter().map(|(shards, _)| shards).min().unwrap_or(0);
-        let spare_cores = possible.saturating_sub(config.cores.len());
+        let spare_cores = possible.saturating_sub(BTreeSet::from_iter(&config.cores).len());
         config.layout = CpuLayout { cpus: self.cpus, is_floating, others, spare_cores, why };
         Ok(config)
     }
@@ -151,6 +151,17 @@ impl CpuLayout {
         self.spare_cores
     }
 
+    /// Returns a warning if shards share a CPU while cores are free. `shards` has the CPU of each.
+    pub fn crowding(&self, shards: &[usize]) -> Option<String> {
+        let (count, cpus) = (shards.len(), BTreeSet::from_iter(shards).len());
+        (cpus < count && self.spare_cores > 0).then(|| {
+            format!(
+                "--cores has only {cpus} for {count} shards, so they take turns although other \
+                 cores are free. Add CPUs to that setting, or remove it"
+            )
+        })
+    }
+
     /// Says what was chosen, and why. `shards` has the CPU of each.
     pub fn line(&self, shards: &[usize]) -> String {
         let plural = |many: bool| if many { "s" } else { "" };
@@ -167,10 +178,11 @@ impl CpuLayout {
             _ => format!(" of NUMA node{} {}", plural(own.len() > 1), cpu_list(&own)),
         };
         let others = match &self.others[..] {
-            [] => "the other threads share them".to_owned(),
+            [] => "no CPU is left for the other threads alone".to_owned(),
             others => format!("the other threads on {}", cpu_list(others)),
         };
-        format!("{count} on CPU{} {}{numa}; {others}", plural(shards.len() > 1), cpu_list(shards))
+        let has_many = shards.iter().any(|cpu| *cpu != shards[0]);
+        format!("{count} on CPU{} {}{numa}; {others}", plural(has_many), cpu_list(shards))
     }
 }
 
@@ -267,7 +279,11 @@ mod tests {
         let config = fit(machine(32, &[Some(1)]), Some(32), None);
         assert_eq!(BTreeSet::from_iter(config.cores), BTreeSet::from_iter(0..32));
         assert_eq!(fit(machine(32, &[Some(1)]), None, Some("1,0,5")).cores, [1, 0, 5]);
-        assert_eq!(fit(machine(32, &[Some(1)]), Some(3), Some("7,9")).cores, [7, 9, 7]);
-        assert_eq!(fit(machine(2, &[None]), Some(3), None).cores, [0, 1, 0]);
+        assert_eq!(fit(machine(32, &[Some(1)]), None, Some("9,2-4")).cores, [9, 2, 3, 4]);
+        let crowded = fit(machine(32, &[Some(1)]), Some(3), Some("7,9"));
+        assert_eq!(crowded.cores, [7, 9, 7]);
+        assert!(crowded.contradictions()[0].contains("only 2 for 3 shards"));
+        let small = fit(machine(2, &[None]), Some(3), None);
+        assert_eq!((small.contradictions().len(), small.cores), (0, vec![0, 1, 0]));
     }
 }

@@ -240,8 +240,8 @@ flags! {
     retention_check_interval: TimeSpan, "RINGLOG_RETENTION_CHECK_INTERVAL" [value_name = "TIME"];
     /// Interval between checks for logs to compact (cleanup.policy=compact) [default: 15s]
     compaction_interval: TimeSpan, "RINGLOG_COMPACTION_INTERVAL" [value_name = "TIME"];
-    /// Memory for compaction's key map; a log with more keys takes more passes [default: 128MiB,
-    /// less under a low memory limit]
+    /// Memory for compaction's key map; a log with more keys takes more passes [default: 128MiB
+    /// for every four shards, less under a low memory limit]
     compaction_memory: ByteSize, "RINGLOG_COMPACTION_MEMORY" [value_name = "SIZE"];
     /// Limit on compaction I/O, in bytes read and written per second [default: 32MiB for each
     /// shard, at least 64MiB]
@@ -271,12 +271,12 @@ flags! {
     remote_cache: ByteSize, "RINGLOG_REMOTE_CACHE" [value_name = "SIZE"];
 
     "Threads and I/O":
-    /// Number of shards. Each is a thread pinned to a core, with its own port and partitions
-    /// [default: one per physical core, at most 8 per drive; fewer under a CPU quota or a low
-    /// memory limit]
+    /// Number of shards, from 1 to 64. Each is a thread pinned to a core, with its own port and
+    /// partitions [default: one per physical core, at most 8 per drive; fewer under a CPU quota or
+    /// a low memory limit]
     shards: u16, "RINGLOG_SHARDS" [value_name = "N"];
-    /// CPU cores to pin the shards to, in order, such as 0,2. All other threads run on the rest
-    /// [default: one per physical core, on the drives' NUMA nodes]
+    /// CPU cores to pin the shards to, in order, such as 0,2,4-7. All other threads run on the
+    /// rest [default: one per physical core, on the drives' NUMA nodes]
     cores: String, "RINGLOG_CORES" [value_name = "LIST"];
     /// I/O engine [default: auto]
     engine: EngineFlag, "RINGLOG_ENGINE" [];

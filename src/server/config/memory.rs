@@ -254,6 +254,7 @@ impl ServerConfig {
                 self.partitions_max,
             ));
         }
+        found.extend(self.layout.crowding(&self.cores));
         let request_bytes = shard.kafka_request_bytes_max as u64;
         if self.kafka.listen.is_some() && request_bytes < KAFKA_REQUEST_BYTES {
             found.push(format!(

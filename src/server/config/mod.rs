@@ -155,7 +155,7 @@ pub enum ConfigError {
     NoDataDir,
     #[error("--data-dir {} is named twice", dir.display())]
     DataDirTwice { dir: PathBuf },
-    #[error("--cores {given:?}: {why}; choose from {allowed:?}, written like 0,1")]
+    #[error("--cores {given:?}: {why}; choose from {allowed:?}, written like 0,2,4-7")]
     Cores { given: String, why: String, allowed: Vec<usize> },
     #[error("--metrics {0:?}: write HOST:PORT, for example 127.0.0.1:9440")]
     Metrics(String),
@@ -260,20 +260,29 @@ fn resolve_cores(
     };
     let cores = match given {
         None => allowed.to_vec(),
-        Some(list) => list
-            .split(',')
-            .map(|core| core.trim().parse().map_err(|_| fault(format!("{core:?} is not a number"))))
-            .collect::<Result<Vec<usize>, _>>()?,
+        Some(list) => {
+            let ranges = list.split(',').map(|range| core_range(range, allowed).map_err(fault));
+            ranges.collect::<Result<Vec<_>, _>>()?.concat()
+        }
     };
-    if let Some(core) = cores.iter().find(|core| !allowed.contains(core)) {
-        return Err(fault(format!("core {core} is not allowed for this process")));
-    }
     if cores.is_empty() {
         return Err(fault("no core is named".to_string()));
     }
     let shards = shards.map_or(cores.len().min(SHARDS_MAX.into()), usize::from);
     // Surplus shards share cores round-robin.
     Ok((0..shards).map(|shard| cores[shard % cores.len()]).collect())
+}
+
+/// Parses `4` or `4-7`.
+fn core_range(text: &str, allowed: &[usize]) -> Result<Vec<usize>, String> {
+    let (first, last) = text.split_once('-').unwrap_or((text, text));
+    let number = |core: &str| core.trim().parse().map_err(|_| format!("{text:?} is not a number"));
+    let range = number(first)?..=number(last)?;
+    match range.clone().find(|core| !allowed.contains(core)) {
+        Some(core) => Err(format!("core {core} is not allowed for this process")),
+        None if range.is_empty() => Err(format!("{text:?} must begin with the lower number")),
+        None => Ok(range.collect()),
+    }
 }
 
 /// Merges `--topic-default`, `--flush` and `--segment-bytes`.

@@ -60,7 +60,8 @@ impl DescriptorDemand {
 #[derive(Copy, Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "the limit on open files is {limit}, but {shards} shards with these settings need at least \
-     {needed}, and {enough} for their clients: raise `ulimit -n`, or run fewer --shards"
+     {needed} to start: raise `ulimit -n` to {enough}, which leaves room for clients, or run fewer \
+     --shards"
 )]
 pub(crate) struct TooFewDescriptors {
     limit: u64,
@@ -101,8 +102,8 @@ impl DescriptorBudget {
             .then(|| format!("each shard accepts only {connections_per_shard} connections"));
         let files = ((files_per_shard as u64) < demand.files_for(partitions)).then(|| {
             format!(
-                "each shard keeps only {files_per_shard} files open, so if all {partitions} \
-                 partitions are in use, each needs its own fdatasync in place of the journal"
+                "each shard keeps only {files_per_shard} files open, so durable appends to many \
+                 partitions are slow: they cannot share the journal's commits"
             )
         });
         let effects: Vec<String> = connections.into_iter().chain(files).collect();

@@ -36,7 +36,7 @@ fn append(client: &mut Client, topic: &str, records: &[u8]) {
     let place = client.partition(topic, 0).unwrap();
     let mut connection = client.open(place.shard).unwrap();
     let request = ProduceRequest { handle: place.handle, ack: AckLevel::Written, batches: records };
-    (0..100).for_each(|_| _ = connection.call(&request).unwrap());
+    (0..100).for_each(|_| connection.call(&request).unwrap());
 }
 
 #[test]

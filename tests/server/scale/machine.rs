@@ -115,7 +115,21 @@ fn the_limit_on_open_files_that_a_refusal_names_is_enough() {
     assert!(!passes, "{refusal}");
     let after = |words| refusal.split_once(words).unwrap().1.split([',', ' ']).next().unwrap();
     let (passes, warning) = check(after("need at least "));
-    assert!(passes && warning.contains(&format!("to {} or more", after(", and "))), "{warning}");
-    let (passes, said) = check(after(", and "));
+    assert!(passes && warning.contains(&format!("to {} or more", after("-n` to "))), "{warning}");
+    let (passes, said) = check(after("-n` to "));
     assert!(passes && !said.contains("open files"), "{said}");
+}
+
+#[test]
+fn a_printed_settings_file_leaves_what_follows_from_the_shards_to_the_defaults() {
+    let set = |args: &[&str]| {
+        let printed = ringlog(&["serve", "--print-config"]).args(args).output().unwrap();
+        let text = String::from_utf8(printed.stdout).unwrap();
+        let keys = text.lines().filter_map(|line| line.split_once(" = ")).map(|(key, _)| key);
+        keys.filter(|key| !key.starts_with('#')).collect::<Vec<_>>().join(" ")
+    };
+    let first = allowed_cores().unwrap()[0].to_string();
+    assert_eq!(set(&[]), "data-dir");
+    assert_eq!(set(&["--shards", "8"]), "data-dir shards");
+    assert_eq!(set(&["--shards", "1", "--cores", &first]), "data-dir shards cores");
 }
