@@ -253,9 +253,10 @@ impl Partition {
         self.remote.is_unconfirmed()
     }
 
-    /// Returns true if recovery may have left some of a producer's last batches out of its window.
+    /// Returns true if the log was opened with `remote.acks`, and recovery may have left some of a
+    /// producer's last batches out of its window.
     pub(crate) fn has_recovered_window(&self, producer_id: i64) -> bool {
-        self.producers.has_window_before(producer_id, self.remote.unconfirmed_end().get())
+        self.producers.has_window_before(producer_id, self.remote.recovered_end().get())
     }
 
     /// Returns the last batch of each recent producer that has none among the offsets `kept`. The

@@ -40,6 +40,9 @@ pub(super) struct RemoteTier {
     tail_end: Option<Offset>,
     /// Recovery has put the high watermark here, although readers may see only copied records.
     unconfirmed_end: Offset,
+    /// The same offset, which stays if `remote.acks` is turned off: producers still retry the
+    /// batches that waited for the copy before the start.
+    recovered_end: Offset,
     refusal: Option<AppendRefusal>,
     /// Appends are refused while an uncopied record is older than this.
     lag_max: Option<Micros>,
@@ -81,11 +84,11 @@ impl RemoteTier {
     }
 
     pub fn set_unconfirmed_end(&mut self, end: Offset) {
-        self.unconfirmed_end = end;
+        (self.unconfirmed_end, self.recovered_end) = (end, end.max(self.recovered_end));
     }
 
-    pub fn unconfirmed_end(&self) -> Offset {
-        self.unconfirmed_end
+    pub fn recovered_end(&self) -> Offset {
+        self.recovered_end
     }
 
     pub fn is_unconfirmed(&self) -> bool {

@@ -33,7 +33,6 @@ pub(super) fn is_forgotten_duplicate(
     };
     // Sequences wrap at 2^31, so after a gap the distance lies in the upper half.
     let distance = (next.wrapping_sub(first) & i32::MAX) as u64;
-    partition.has_remote_acks()
-        && partition.log().has_recovered_window(producer_id)
+    partition.log().has_recovered_window(producer_id)
         && (records..i32::MAX as u64 / 2).contains(&distance)
 }

@@ -56,6 +56,15 @@ fn with_remote_acks_a_retry_that_no_snapshot_has_is_a_duplicate_and_a_gap_is_ref
 }
 
 #[test]
+fn such_a_retry_is_a_duplicate_also_after_remote_acks_are_turned_off() {
+    let (site, address) = (Site::new(), free_address());
+    let server = successor(&site, &address, &[REMOTE_ACKS]);
+    server.client().alter_topic("t", &[("remote.acks", Some("false"))]).unwrap();
+    assert_eq!([1, 3].map(|sequence| send(&address, sequence, "b")), [DUPLICATE, Code::NONE]);
+    assert_eq!(read(&server, ReadUncommitted), "a a a b");
+}
+
+#[test]
 fn without_remote_acks_only_the_first_batch_may_follow_lost_ones() {
     for first in [3, 5] {
         let (site, address) = (Site::new(), free_address());
