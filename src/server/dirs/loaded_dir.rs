@@ -314,6 +314,18 @@ impl LoadedDir {
         Ok(crate::log::create(b, &self.log_dir(topic, index), id, 0)?)
     }
 
+    /// Makes a partition's directory and the names of its files durable.
+    pub fn sync_partition<I: Io>(
+        &self,
+        b: &mut BlockingFs<'_, I>,
+        topic: &str,
+        index: u32,
+    ) -> DirResult {
+        let dir = self.log_dir(topic, index);
+        b.sync_dir(&dir).map_err(io("syncing", &dir))?;
+        self.dir.sync(b)
+    }
+
     /// Writes `partition.metadata` for a partition that lacks it, as a broker does.
     pub fn write_topic_id<I: Io>(
         &self,

@@ -106,6 +106,7 @@ fn adopt_partitions<I: Io>(
         found.iter().filter(was_compacted).map(|(_, one)| one.topic.clone()).collect();
     let names = file.topics.iter().map(|topic| topic.name.clone());
     let mut by_name: HashMap<String, usize> = names.zip(0..).collect();
+    let listed: Vec<u32> = file.topics.iter().map(|topic| topic.partitions).collect();
     let mut unservable = Unservable::new();
     for (at, FoundPartition { topic: name, index, topic_id: own_id, .. }) in found {
         let position = *by_name.entry(name.clone()).or_insert_with(|| {
@@ -115,6 +116,13 @@ fn adopt_partitions<I: Io>(
         });
         let topic = &mut file.topics[position];
         topic.partitions = topic.partitions.max(index.saturating_add(1));
+        // A killed server may have added it without a sync, and the file is about to list it.
+        if listed.get(position).is_some_and(|listed| index >= *listed)
+            && let Some(dir) = cx.dirs.loaded(at)
+            && let Err(error) = dir.sync_partition(&mut cx.disk.blocking(), &name, index)
+        {
+            cx.dirs.on_error(at, &error);
+        }
         let id = topic_id(&topic.id);
         match own_id {
             Ok(Some(own_id)) if own_id == id => {}

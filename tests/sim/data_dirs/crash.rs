@@ -323,6 +323,25 @@ fn a_topic_that_grows_during_a_crash_has_only_sound_partitions_and_all_that_were
 }
 
 #[test]
+fn a_partition_that_a_start_adopts_after_a_kill_outlasts_a_power_cut() {
+    for seed in 0.. {
+        let world = World::new(seed);
+        let mut server = Server::start(&world, &DIRS).unwrap();
+        server.create("t", 1, &[]).unwrap();
+        world.cut_after(seed / 3);
+        if server.grow("t", 3) {
+            return;
+        }
+        drop(server);
+        world.kill();
+        drop(Server::spawn(&world, &DIRS).unwrap());
+        world.power_cut();
+        let server = Server::start(&world, &DIRS).unwrap();
+        assert!(server.offline.is_empty(), "seed {seed}: {:?}", server.offline);
+    }
+}
+
+#[test]
 fn a_start_with_a_new_directory_completes_an_interrupted_creation() {
     for steps in 0.. {
         let world = World::new(steps);
