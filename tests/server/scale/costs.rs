@@ -5,7 +5,6 @@ use ringlog::client::Client;
 use ringlog::format::batch::{Codec, assign};
 use ringlog::protocol::produce::ProduceRequest;
 use ringlog::types::AckLevel;
-use ringlog_kafka::Code;
 
 use super::{counter, create, in_memory, threads};
 use crate::kafka::{Served, eventually};
@@ -78,7 +77,6 @@ fn a_new_topic_costs_a_group_of_logged_in_members_its_matches_only_once() {
         Vec::from_iter((0..count).map(member))
     });
     let [small, large] = cheapest(|round| {
-        // A group puts off its next assignment for a time that follows from the last one's work.
         for members in &mut groups {
             eventually("the group is stable", || {
                 for member in &mut *members {
@@ -88,11 +86,17 @@ fn a_new_topic_costs_a_group_of_logged_in_members_its_matches_only_once() {
                 members.iter().map(|member| member.owned.len()).sum::<usize>() == 400 + round
             });
         }
+        // A group puts off its next assignment for a time that follows from the last one's work.
         std::thread::sleep(std::time::Duration::from_millis(100));
         create(&served, &format!("t{round}-"), 1);
-        groups.each_ref().map(|members| {
-            let beat = || assert_eq!(peer.ask_extra(1, members[0].bare()).error_code, Code::NONE);
-            cpu_ns(&served.server, "groups", beat)
+        groups.each_mut().map(|members| {
+            let (before, member) = (members[0].epoch(), &mut members[0]);
+            let is_new = || {
+                member.take(&peer.ask_extra(1, member.full()));
+                member.revoke();
+                member.epoch() > before
+            };
+            cpu_ns(&served.server, "groups", || eventually("there is a new assignment", is_new))
         })
     });
     assert!(large <= 4 * small, "{small} ns with 2 members, {large} ns with 100");
