@@ -28,8 +28,15 @@ const SETTING: &str = "segment.ms";
 #[derive(Clone, Debug)]
 struct Topic {
     setting: String,
-    /// The offset and the value of the acked record in each partition.
-    records: Vec<(i64, String)>,
+    /// The acked record of each partition.
+    records: Vec<Acked>,
+}
+
+#[derive(Clone, Debug)]
+struct Acked {
+    offset: i64,
+    value: String,
+    shard: usize,
 }
 
 /// What the acks have promised.
@@ -181,7 +188,8 @@ async fn fill(scene: &Scene, name: &str, topic: &mut Topic, partitions: usize) {
             (frame(11, request, batch), |it: &Network| it.leader((name, index)));
         let error_of = |all: &ProduceResponse| all.responses[0].partition_responses[0].error_code;
         let acked = client.repeat::<ProduceRequest>(leader, 11, &request, error_of).await.unwrap();
-        topic.records.push((acked.responses[0].partition_responses[0].base_offset, value));
+        let offset = acked.responses[0].partition_responses[0].base_offset;
+        topic.records.push(Acked { offset, value, shard: leader(&scene.network) });
     }
 }
 
@@ -200,11 +208,13 @@ pub async fn check(scene: Rc<Scene>) {
         let request = DescribeConfigsRequest { resources, ..Default::default() };
         let found = client.call(0, 4, request, |all| all.results[0].error_code).await.unwrap();
         assert_eq!(found.results[0].configs[0].value, Some(setting), "{SETTING} of {name}");
-        for (index, (offset, value)) in (0..).zip(records) {
+        for (index, Acked { offset, value, shard }) in (0..).zip(records) {
             let batches = read(&mut client, (&name, index), offset).await;
             let first = scan(&batches).next().map(|batch| batch.payload().to_vec());
             let has_it = first.is_some_and(|it| String::from_utf8_lossy(&it).contains(&value));
             assert!(has_it, "{name}-{index} has lost {value:?} at {offset}");
+            let has_moved = scene.network.leader((&name, index)) != shard;
+            scene.count_if(has_moved, "reads of moved partitions");
         }
     }
 }
