@@ -116,7 +116,7 @@ fn resolve(
     if is_sample {
         let (has_shards, has_cores) = (flags.base.shards.is_some(), flags.base.cores.is_some());
         let config = ServerConfig::fitted_to_cpus(flags, &cores)?;
-        // What follows from the number of shards stays a default, and so follows a later change.
+        // Settings that derive from the shard count stay commented out, so they change with it.
         plain.base.shards = Some(config.shards);
         let mut defaults = ServerConfig::fitted_to_cpus(plain, &cores)?;
         // These two are printed if they were given, because another machine has other defaults.

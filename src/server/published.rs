@@ -1,5 +1,5 @@
-//! What the control thread publishes for the dispatcher, which answers from it. A change is
-//! published before any shard acts on it. Nobody holds the lock during disk work.
+//! The topics and the health of the server, which the control thread publishes for the dispatcher.
+//! A change is published before any shard acts on it. Nobody holds the lock during disk work.
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

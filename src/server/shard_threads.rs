@@ -63,7 +63,7 @@ struct ShardReady {
     kafka: Option<SocketAddr>,
 }
 
-/// What a shard gets once all have their addresses.
+/// The message that starts a shard, once the addresses of all shards are known.
 struct StartSignal {
     hello: Hello,
     cluster: Cluster,

@@ -27,7 +27,7 @@ pub struct IntervalMetrics {
     pub partitions: Vec<PartitionMetrics>,
     /// The lag at the end of the interval.
     pub consumer_lag: ConsumerLag,
-    /// What would relieve the busiest shard, if that is saturated.
+    /// The remedy for a saturated shard, or a notice that the server was slow to report.
     pub advice: Option<String>,
 }
 

@@ -18,7 +18,7 @@ const SHARDS_PER_DRIVE: usize = 8;
 const SMALL_MACHINE_CORES: usize = 4;
 const CORES_PER_SPARE: usize = 16;
 
-/// What this process may use.
+/// The CPUs, drives and memory that this process may use.
 struct Resources {
     cpus: Vec<Cpu>,
     /// The NUMA node of each drive.

@@ -1,4 +1,4 @@
-//! What the dispatcher passes on to the control thread.
+//! The messages and requests that the dispatcher passes on to the control thread.
 
 use std::sync::Arc;
 

@@ -26,7 +26,7 @@ pub(crate) struct DescriptorBudget {
     demand: DescriptorDemand,
 }
 
-/// What the settings ask for.
+/// The settings that determine how many file descriptors the server needs.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct DescriptorDemand {
     pub shards: u64,

@@ -44,7 +44,7 @@ pub(super) struct StopFlushes {
     calls_left: usize,
 }
 
-/// What is to become of flushes that were held.
+/// Flushes that are no longer held: either a `syncfs` has completed them, or they must still run.
 pub(super) enum Released {
     Durable(Vec<HeldFlush>),
     /// Each must be submitted by itself.

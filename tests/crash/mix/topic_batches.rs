@@ -39,7 +39,7 @@ struct Acked {
     shard: usize,
 }
 
-/// What the acks have promised.
+/// The topics, settings and records that acks have promised, and that each check must find.
 #[derive(Default)]
 pub struct Expectations {
     topics: RefCell<BTreeMap<String, Topic>>,

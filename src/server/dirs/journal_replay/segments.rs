@@ -72,7 +72,7 @@ pub(super) struct Replay<'r> {
     bytes: u64,
 }
 
-/// What a replay has done.
+/// The result of a replay: its partitions, and the journal files that may be removed.
 #[derive(Default)]
 pub(super) struct Replayed {
     /// The partitions, each with its index.
