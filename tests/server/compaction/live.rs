@@ -8,23 +8,26 @@ use std::time::{Duration, Instant, SystemTime};
 
 use ringlog::server::config::Flags;
 use ringlog::server::{Running, start};
-use ringlog_client::{Isolation, Start, blocking::Client};
+use ringlog_client::{Isolation, Record, Start, blocking::Client};
 
 use crate::support::compacted::{TOPICS, batches, stored_files};
 use crate::support::golden::{copy_dir, golden};
 use crate::support::wait::STUCK_AFTER;
 
-/// Starts a server that looks for work all the time.
-fn serve(dir: &Path, defaults: &[&str]) -> Running {
-    let flags = Flags {
+/// The flags of a server that looks for work all the time.
+fn eager(dir: &Path, defaults: &[&str]) -> Flags {
+    Flags {
         data_dir: Some(vec![dir.into()]),
         listen: Some("127.0.0.1:0".parse().unwrap()),
         shards: Some(1),
         compaction_interval: Some("20ms".parse().unwrap()),
         topic_default: Some(defaults.iter().map(|one| one.parse().unwrap()).collect()),
         ..Flags::default()
-    };
-    start(flags).unwrap()
+    }
+}
+
+fn serve(dir: &Path, defaults: &[&str]) -> Running {
+    start(eager(dir, defaults)).unwrap()
 }
 
 pub fn wait_for(what: &str, mut is_there: impl FnMut() -> bool) {
@@ -102,8 +105,9 @@ fn a_brokers_topics_are_compacted_as_the_broker_does_it() {
     }
 }
 
-/// Values only increase. A reader that reaches the end must see at least the last acked value of
-/// each key, whatever compaction does meanwhile.
+/// One record in `KEYS` has a key of its own, so a reader that reaches the end must see all such
+/// records, whatever compaction does meanwhile. Any other may give way to a record beyond the end at
+/// which the reader stops.
 #[test]
 fn readers_miss_nothing_while_segments_are_exchanged() {
     const KEYS: u64 = 40;
@@ -132,25 +136,26 @@ fn readers_miss_nothing_while_segments_are_exchanged() {
                 while !is_over.load(Ordering::Acquire) {
                     let known = acked.load(Ordering::Acquire);
                     let consumer = client.consumer("t").from(start.clone()).stop_at_end();
-                    let (mut newest, mut last) = (BTreeMap::new(), -1);
+                    let (mut kept, mut last) = (0, -1);
                     for record in consumer.open().unwrap() {
                         let record = record.unwrap();
                         assert!(record.offset > last, "{} behind {last}", record.offset);
                         last = record.offset;
                         let value: u64 = record.text().parse().unwrap();
-                        newest.insert(value % KEYS, value);
+                        if value.is_multiple_of(KEYS) {
+                            assert_eq!(value, kept * KEYS, "a record is missing");
+                            kept += 1;
+                        }
                     }
-                    for value in known.saturating_sub(KEYS)..known {
-                        let found = newest.get(&(value % KEYS)).copied();
-                        assert!(found >= Some(value), "key {}: {found:?}", value % KEYS);
-                    }
+                    assert!(kept >= known.div_ceil(KEYS), "{kept} among {known} records");
                 }
             });
         }
         let mut producer = client.producer("t").open().unwrap();
         let (mut count, mut counted_at) = (0, Instant::now());
         for value in 0u64.. {
-            producer.send(((value % KEYS).to_string(), value.to_string())).unwrap();
+            let key = if value.is_multiple_of(KEYS) { value } else { value % KEYS };
+            producer.send((key.to_string(), value.to_string())).unwrap();
             acked.store(value + 1, Ordering::Release);
             if value % 500 == 0 && compactions() > count {
                 (count, counted_at) = (compactions(), Instant::now());
@@ -164,7 +169,37 @@ fn readers_miss_nothing_while_segments_are_exchanged() {
     assert!(compactions() >= 30, "{}", compactions());
     // An offset that compaction has removed leads to the next record that is left.
     let mut from = client.consumer("t").from(Start::Offset(1)).stop_at_end().open().unwrap();
-    assert!(from.next().unwrap().unwrap().offset > 100, "the first records are outdated");
-    drop((from, client));
+    assert_eq!(from.next().unwrap().unwrap().offset, KEYS as i64, "the first ones are outdated");
+    // With nothing beyond the end, each key's last value is there too.
+    let values: Vec<u64> = from.map(|record| record.unwrap().text().parse().unwrap()).collect();
+    let end = acked.into_inner();
+    assert!(values.ends_with(&Vec::from_iter(end - KEYS..end)), "{end}: {values:?}");
+    drop(client);
+    server.stop().unwrap();
+}
+
+#[test]
+fn the_cleaners_threads_together_compact_every_partition() {
+    const PARTITIONS: u32 = 9;
+    let dir = tempfile::tempdir().unwrap();
+    let flags = Flags { shards: Some(8), ..eager(dir.path(), &[]) };
+    let server = start(flags).unwrap();
+    let client = Client::connect(&server.addresses[0].to_string()).unwrap();
+    let settings = [
+        ("cleanup.policy", "compact"),
+        ("segment.bytes", "1024"),
+        ("min.cleanable.dirty.ratio", "0"),
+        ("flush.policy", "os"),
+    ];
+    client.ensure_topic("t", PARTITIONS, &settings).unwrap();
+    let mut producer = client.producer("t").open().unwrap();
+    for number in 0..50 * PARTITIONS {
+        producer.send(Record::new("value").key("key").partition(number % PARTITIONS)).unwrap();
+    }
+    wait_for("every partition has lost its first record", || {
+        let mut records = client.consumer("t").stop_at_end().open().unwrap();
+        records.all(|record| record.unwrap().offset > 0)
+    });
+    drop((producer, client));
     server.stop().unwrap();
 }
