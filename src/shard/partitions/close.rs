@@ -26,7 +26,6 @@ const STALLS_MAX: u32 = 10;
 #[derive(Debug, Default)]
 pub(super) struct Stopping {
     has_begun: bool,
-    shares_flushes: bool,
     /// Slots of partitions that are still to be closed.
     left: Vec<u32>,
     /// Slots of the partitions that are being closed.
@@ -79,7 +78,7 @@ impl Partitions {
     /// Begins to close every partition: each flushes and trims its log.
     pub fn stop(&mut self, files_max: usize, now: Micros) {
         self.journals.stop();
-        self.stopping.shares_flushes = self.stop_flushes.begin(self.count());
+        self.stop_flushes.begin(self.count());
         (self.stopping.has_begun, self.stopping.left) = (true, self.slots_in_use());
         for slot in self.slots_in_use() {
             self.schedule(slot);
@@ -134,7 +133,7 @@ impl Partitions {
 
     /// Closes a few logs at a time, because closing opens files.
     fn close_more(&mut self, files_max: usize, now: Micros) {
-        let at_once = if self.stopping.shares_flushes { CLOSED_TOGETHER } else { CLOSED_AT_ONCE };
+        let at_once = if self.stop_flushes.is_on() { CLOSED_TOGETHER } else { CLOSED_AT_ONCE };
         let at_once = at_once.min(files_max / 2).max(1);
         while self.stopping.closing.len() < at_once
             && let Some(slot) = self.stopping.left.pop()

@@ -62,9 +62,12 @@ impl StopFlushes {
         self.witnesses.clear();
     }
 
-    /// Returns true if the shutdown of this many logs shares their flushes.
-    pub fn begin(&mut self, logs: usize) -> bool {
+    /// Decides whether the shutdown of this many logs shares their flushes.
+    pub fn begin(&mut self, logs: usize) {
         self.is_on = !self.witnesses.is_empty() && logs >= self.flushes_min;
+    }
+
+    pub fn is_on(&self) -> bool {
         self.is_on
     }
 
