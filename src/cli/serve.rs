@@ -11,7 +11,7 @@ use super::connection::ServerArgs;
 use super::connection::security::PASSWORD_VARIABLE;
 use super::output::{eprint_line, print_line};
 use crate::io::process::affinity;
-use crate::server::config::{ConfigError, Flags, ServerConfig, ServerFlags, Sources, sample};
+use crate::server::config::{ConfigError, Flags, ServerConfig, ServerFlags, Sources, sample_with};
 use crate::server::remote::store::Store;
 use crate::server::{RunError, preflight};
 
@@ -82,7 +82,13 @@ impl ServeArgs {
                     check(&config, self.config.as_deref());
                     report(&sources, &config, &defaults)
                 }
-                Ok((config, defaults)) => print_line(sample(&config, &defaults).trim_end()),
+                Ok((config, defaults)) => {
+                    // Another machine has other defaults for these two.
+                    let Flags { shards, cores, .. } = &sources.all.base;
+                    let given = [shards.map(|_| "shards"), cores.as_ref().map(|_| "cores")];
+                    let pinned: Vec<&str> = given.into_iter().flatten().collect();
+                    print_line(sample_with(&config, &defaults, &pinned).trim_end())
+                }
                 Err(error) => refuse(&sources.explain(&error)),
             };
         }
@@ -114,15 +120,10 @@ fn resolve(
         ServerFlags::from(Flags { data_dir: flags.base.data_dir.clone(), ..Flags::default() });
     // The file may be used elsewhere, so it must not depend on this machine's memory.
     if is_sample {
-        let (has_shards, has_cores) = (flags.base.shards.is_some(), flags.base.cores.is_some());
         let config = ServerConfig::fitted_to_cpus(flags, &cores)?;
         // Settings that derive from the shard count stay commented out, so they change with it.
         plain.base.shards = Some(config.shards);
-        let mut defaults = ServerConfig::fitted_to_cpus(plain, &cores)?;
-        // These two are printed if they were given, because another machine has other defaults.
-        defaults.shards = if has_shards { 0 } else { defaults.shards };
-        defaults.cores.retain(|_| !has_cores);
-        return Ok((config, defaults));
+        return Ok((config, ServerConfig::fitted_to_cpus(plain, &cores)?));
     }
     Ok((ServerConfig::fitted(flags, &cores)?, ServerConfig::fitted(plain, &cores)?))
 }

@@ -48,6 +48,7 @@ pub use flags::{
 pub use kafka::KafkaConfig;
 pub(crate) use memory::MemoryBudget;
 pub use sample::sample;
+pub(crate) use sample::sample_with;
 pub use storage::Storage;
 
 pub const DEFAULT_LISTEN: &str = "127.0.0.1:7440";

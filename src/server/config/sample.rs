@@ -21,6 +21,15 @@ a topic's effective settings, including those not listed here.";
 /// Returns a settings file that documents every setting. The data directory and non-default values
 /// are set; the rest are commented out.
 pub fn sample(config: &ServerConfig, defaults: &ServerConfig) -> String {
+    sample_with(config, defaults, &[])
+}
+
+/// Returns a [`sample`] that also sets the keys in `pinned`, whatever their values.
+pub(crate) fn sample_with(
+    config: &ServerConfig,
+    defaults: &ServerConfig,
+    pinned: &[&str],
+) -> String {
     let (set, defaults) = (config.settings(), defaults.settings());
     let mut text = String::new();
     comment(&mut text, HEAD);
@@ -41,7 +50,8 @@ pub fn sample(config: &ServerConfig, defaults: &ServerConfig) -> String {
         let line = set.iter().find(|(known, _)| known == key);
         let (_, value) = line.cloned().unwrap_or((String::new(), "\"\"".to_string()));
         let is_default = defaults.iter().any(|(known, usual)| known == key && *usual == value);
-        let mark = if line.is_none() || is_default && key != "data-dir" { "# " } else { "" };
+        let is_pinned = key == "data-dir" || pinned.contains(&key);
+        let mark = if line.is_none() || is_default && !is_pinned { "# " } else { "" };
         text.push_str(&format!("{mark}{key} = {value}\n"));
     }
     text.push('\n');
