@@ -66,6 +66,12 @@ mod tests {
     }
 
     #[test]
+    fn a_report_that_took_seconds_is_named_as_a_sign_of_saturation() {
+        assert_eq!(for_slow_sample(Duration::from_millis(1900)), None);
+        assert!(for_slow_sample(Duration::from_millis(3200)).unwrap().contains("took 3 s"));
+    }
+
+    #[test]
     fn more_shards_are_advised_only_where_they_would_help() {
         assert_eq!(advice(0.85, 20.0, Some(6)), None);
         assert_eq!(advice(0.95, 20.0, None), None);
