@@ -91,6 +91,18 @@ impl World {
         std::mem::swap(&mut one.write_errors, &mut other.write_errors);
     }
 
+    /// Makes `dir` a mount point, whenever it exists: a `syncfs` misses the files in it.
+    #[doc(hidden)]
+    pub fn mount(&self, dir: impl AsRef<Path>) {
+        self.0.borrow_mut().mount_points.push(dir.as_ref().to_path_buf());
+    }
+
+    /// Sets the dirty page cache of other programs, which a `syncfs` would have to write.
+    #[doc(hidden)]
+    pub fn set_foreign_dirty_bytes(&self, bytes: u64) {
+        self.0.borrow_mut().foreign_dirty_bytes = bytes;
+    }
+
     /// Number of completed steps: creates, writes, truncates, syncs, renames and unlinks. A crash
     /// test cuts the power after each one.
     pub fn ops(&self) -> u64 {
@@ -260,8 +272,12 @@ impl Io for SimIo {
         self.machine.borrow().in_flight(self.engine)
     }
 
-    fn is_mount_point(&self, _: &Path) -> bool {
-        false
+    fn is_mount_point(&self, dir: &Path) -> bool {
+        self.machine.borrow().mount_points.iter().any(|point| point == dir)
+    }
+
+    fn dirty_bytes(&self) -> u64 {
+        self.machine.borrow().foreign_dirty_bytes
     }
 
     fn now(&self) -> Micros {

@@ -303,9 +303,13 @@ impl Tree {
     }
 
     /// Makes all data and directory changes before `until` durable.
-    pub fn sync_all(&mut self, until: u64) {
-        for entry in self.entries.values_mut() {
-            if let Node::File(file) = &mut entry.node {
+    pub fn sync_all(&mut self, until: u64, mount_points: &[std::path::PathBuf]) {
+        let mounted = mount_points.iter().filter_map(|dir| self.dir(self.lookup(dir).ok()?).ok());
+        let missed: Vec<Inode> = mounted.flat_map(|names| names.values().copied()).collect();
+        for (inode, entry) in &mut self.entries {
+            if let Node::File(file) = &mut entry.node
+                && !missed.contains(inode)
+            {
                 file.flush(until);
             }
         }

@@ -36,6 +36,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use ringlog::format::batch::scan;
+use ringlog::format::checksum::crc32c;
 use ringlog::internals::simulation::SimulatedBucket;
 use ringlog::io::sim::{Prng, World};
 use ringlog::log::datadir::META;
@@ -195,6 +196,10 @@ impl Simulation {
         let (network, mut prng) = (Network::new(seed, History::with_removals()), Prng::new(!seed));
         let (world, (ledger, coverage, may_fail_a_flush, standbys)) =
             (network.world.clone(), Default::default());
+        if seed % 5 == 3 {
+            DIRS.iter().for_each(|dir| world.mount(Path::new(dir).join("kept-0")));
+        }
+        world.set_foreign_dirty_bytes(if seed % 7 == 5 { 1 << 40 } else { 0 });
         Simulation {
             scene: Rc::new(Scene {
                 network,
@@ -466,7 +471,7 @@ impl Simulation {
         Ok(())
     }
 
-    /// Ends all trouble, lets all transactions time out, and reads everything.
+    /// Ends all trouble, lets all transactions time out, compacts, and reads everything.
     fn check(&mut self) {
         self.tasks.kill_all_but(&[Role::Janitor, Role::Operator]);
         disk::repair(&self.world);
@@ -476,6 +481,12 @@ impl Simulation {
         self.tasks.spawn(Role::Janitor, outwait(Rc::clone(&scene.network), LONG_TIMEOUT));
         self.tasks.finish(&mut server, Role::Janitor).unwrap();
         self.tasks.finish(&mut server, Role::Operator).unwrap();
+        if !scene.has_remote_acks {
+            server.cleaner()(&mut |pause| {
+                self.world.advance(Micros(pause.as_micros() as u64));
+                server.step().is_err()
+            });
+        }
         self.tasks.spawn(Role::Auditor, topic_batches::check(Rc::clone(&scene)));
         self.tasks.spawn(Role::Auditor, read_everything(Rc::clone(&scene.network)));
         self.tasks.spawn(Role::Auditor, member::check_offset(Rc::clone(&scene)));
@@ -575,6 +586,7 @@ fn run_seeds(has_standbys: bool, situations: &[&str]) {
     assert_eq!(situations.iter().find(is_rare), None, "these runs test little");
 }
 
+/// The printed checksum tells whether a refactoring has changed what is stored.
 #[test]
 fn two_runs_of_a_seed_leave_identical_disks() {
     for seed in seeds(1..2) {
@@ -587,5 +599,6 @@ fn two_runs_of_a_seed_leave_identical_disks() {
         let (first, second) = (run(), run());
         assert!(first.keys().eq(second.keys()), "{:#?} {:#?}", first.keys(), second.keys());
         first.iter().for_each(|(path, bytes)| assert!(second[path] == *bytes, "{path:?} differs"));
+        println!("seed {seed}: {:08x}", crc32c(&first.into_values().flatten().collect::<Vec<_>>()));
     }
 }

@@ -119,7 +119,7 @@ impl Machine {
                 }
             }
             Op::SyncFs { .. } => {
-                self.tree.sync_all(request.until.unwrap_or(self.tree.seq()));
+                self.tree.sync_all(request.until.unwrap_or(self.tree.seq()), &self.mount_points);
                 if self.write_errors.check_and_advance(&file.error_cursor) | file.write_error.take()
                 {
                     return Err(Errno::EIO);
