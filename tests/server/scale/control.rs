@@ -72,7 +72,7 @@ fn the_first_of_two_creations_is_answered_before_the_second_is_done() {
     assert!([["a", "b"], ["c", "d"], ["e", "f"]].into_iter().any(is_first));
 }
 
-/// Several shards fill the mailboxes of the dispatcher and of the coordinator, and then sleep.
+/// Offset commits are pipelined, so they fill the coordinator's mailbox, and the shards sleep.
 #[test]
 fn a_flood_of_forwarded_requests_is_answered_whole() {
     let served = in_memory(&[], |_| ());
@@ -80,7 +80,13 @@ fn a_flood_of_forwarded_requests_is_answered_whole() {
     let mut peers = Vec::from_iter((0..400).map(|at| served.connect(at % 2)));
     let id = frame(4, InitProducerIdRequest::default(), &[]);
     let offsets = frame(7, OffsetFetchRequest { group_id: "g".into(), ..Default::default() }, &[]);
-    let requests = [id, offsets].map(|request| request.repeat(10)).concat();
+    let partitions = vec![OffsetCommitRequestPartition::default()];
+    let commit = OffsetCommitRequest {
+        group_id: "g".into(),
+        topics: vec![OffsetCommitRequestTopic { name: "t".into(), topic_id: [0; 16], partitions }],
+        ..Default::default()
+    };
+    let requests = [id.repeat(10), offsets.repeat(10), frame(7, commit, &[]).repeat(50)].concat();
     peers.iter_mut().for_each(|Peer(stream)| stream.write_all(&requests).unwrap());
     let mut ids = std::collections::BTreeSet::new();
     for peer in &mut peers {
@@ -89,5 +95,6 @@ fn a_flood_of_forwarded_requests_is_answered_whole() {
             assert!(response.error_code == Code::NONE && ids.insert(response.producer_id));
         }
         (0..10).for_each(|_| drop(peer.receive::<OffsetFetchRequest>(7)));
+        (0..50).for_each(|_| drop(peer.receive::<OffsetCommitRequest>(7)));
     }
 }

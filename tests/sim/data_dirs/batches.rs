@@ -36,7 +36,11 @@ fn a_request_for_many_topics_takes_few_syncs_and_its_ack_outlasts_a_power_cut() 
         };
         let request =
             CreateTopicsRequest { topics: names().map(topic).collect(), ..Default::default() };
-        server.ask_kafka(7, request).unwrap().topics.iter().map(|it| it.error_code).collect()
+        let response = server.ask_kafka(7, request).unwrap();
+        // An append's ack relies on the name of the first segment.
+        let segments = server.specs.values().map(|spec| spec.dir.join(format!("{:020}.log", 0)));
+        assert_eq!(segments.filter_map(|path| world.durable_file(path)).count(), TOPICS);
+        response.topics.iter().map(|it| it.error_code).collect()
     });
     let altered = syncs(&mut restart(), |server| {
         let (name, value) = ("segment.ms".to_owned(), Some("5000".to_owned()));
