@@ -5,8 +5,9 @@
 
 use std::time::Duration;
 
+use super::progress::{CatchUpGoal, Membership};
 use super::shared::UploadContext;
-use super::tracked::{CatchUpGoal, CopyPhase, Membership, Tracked};
+use super::tracked::Tracked;
 use crate::format::checksum::crc32c;
 use crate::format::remote::LogTail;
 use crate::policy::tiering::TieringMode;
@@ -21,13 +22,12 @@ const TAIL_AGE: Duration = Duration::from_secs(3600);
 
 pub(super) fn step(cx: &UploadContext, partition: &Tracked, view: &LogView) {
     if partition.id.mode(view.state.mode) != TieringMode::Copy || partition.is_halted() {
-        partition.progress.borrow_mut().goal = None;
+        partition.progress.borrow_mut().set_goal(None);
         return;
     }
     let head = cx.head.borrow();
     let tail = head.journal.tails.get(&partition.id.prefix);
-    let membership = partition.progress.borrow().membership;
-    let roll_before = match membership {
+    let roll_before = match partition.membership() {
         Membership::Inside => tail.and_then(|tail| aged_end(partition, tail)),
         Membership::Outside => approach(cx, partition, view, tail),
         _ => None,
@@ -53,31 +53,31 @@ fn approach(
     tail: Option<&LogTail>,
 ) -> Option<i64> {
     let (log, progress) = (&view.state, &mut *partition.progress.borrow_mut());
-    if !matches!(progress.phase, CopyPhase::Idle) || log.is_swapping {
+    if !progress.may_join() || log.is_swapping {
         return None;
     }
-    let committed = progress.committed.as_deref();
+    let (committed, last_goal) = (progress.committed(), progress.goal());
     let copied_end = committed.and_then(|it| it.segments_end()).unwrap_or(0).max(log.log_start);
-    if let Some(goal) = progress.goal.filter(|goal| copied_end < goal.end.min(log.staged_end)) {
+    if let Some(goal) = last_goal.filter(|goal| copied_end < goal.end.min(log.staged_end)) {
         return Some(goal.end);
     }
     let sealed = log.sealed.iter().filter(|segment| segment.end > copied_end);
     let backlog_bytes =
         sealed.clone().map(|segment| segment.bytes).sum::<u64>() + log.unsealed_bytes;
     let is_large = backlog_bytes > BACKLOG_BYTES_MAX
-        && progress.goal.is_none_or(|goal| backlog_bytes < goal.backlog_bytes / 2);
+        && last_goal.is_none_or(|goal| backlog_bytes < goal.backlog_bytes / 2);
     let ends_in_segment = committed.is_some_and(|it| !it.tail.is_empty())
         || tail.is_some_and(|it| !it.segments.is_empty() || it.end > log.tail.base);
     // Segments from before the first goal may be compacted or damaged, which their upload handles.
-    let has_old_segments = progress.goal.is_none() && sealed.count() > 0;
+    let has_old_segments = last_goal.is_none() && sealed.count() > 0;
     if !is_large && !ends_in_segment && !has_old_segments {
-        (progress.membership, progress.goal) = (Membership::Joining, None);
+        progress.join();
         cx.link.signal().request_tick();
         return None;
     }
     // The active segment may commit a transaction whose records have replaced others.
     let rolls = is_large || ends_in_segment || log.is_compacted;
     let end = if rolls { log.staged_end } else { log.tail.base };
-    progress.goal = Some(CatchUpGoal { end, backlog_bytes });
+    progress.set_goal(Some(CatchUpGoal { end, backlog_bytes }));
     Some(end)
 }

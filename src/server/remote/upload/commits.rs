@@ -10,9 +10,10 @@ use futures_util::StreamExt;
 use futures_util::stream::iter;
 
 use super::garbage::NeededTicks;
+use super::progress::{CommitFacts, backoff};
 use super::settle::settle;
 use super::shared::{Health, Revision, UploadContext};
-use super::tracked::{CopyPhase, Membership, Tracked, backoff};
+use super::tracked::Tracked;
 use crate::format::remote::{BucketState, Manifest};
 use crate::server::remote::commit::{CommitError, Committer};
 use crate::server::remote::host::{now, sleep, timeout};
@@ -159,11 +160,7 @@ impl CommitLoop {
         self.revision = revision;
         for (manifest, partition) in staged {
             manifest.inspect(|it| cx.head.borrow_mut().journal.trim(&partition.id.prefix, it));
-            let mut progress = partition.progress.borrow_mut();
-            if matches!(progress.phase, CopyPhase::Staged(_)) {
-                progress.phase = CopyPhase::Unsettled;
-            }
-            progress.uploads.clear();
+            partition.progress.borrow_mut().on_committed();
         }
         cx.proofs.borrow_mut().drain(..proofs).for_each(|proof| _ = proof.send(()));
         let mut garbage = cx.garbage.borrow_mut();
@@ -175,38 +172,30 @@ impl CommitLoop {
         Ok(true)
     }
 
-    /// Returns a partition's staged manifest, unless that would be ahead of the last cut.
+    /// Returns a partition's staged manifest, or asks for the tick that it has to wait for.
     fn ready_manifest(&self, partition: &Tracked) -> Option<Option<Arc<Manifest>>> {
         let (progress, head) = (partition.progress.borrow(), self.cx.head.borrow());
-        let CopyPhase::Staged(manifest) = &progress.phase else { return None };
-        let in_cut = head.journal.tails.get(&partition.id.prefix).filter(|tail| tail.is_in_cut);
+        if !progress.is_staged() {
+            return None;
+        }
         let marks = &partition.id.entry.marks;
-        // A failed write may have rolled the log back.
-        let needs_end = progress.staged_needs_end.min(marks.now().staged);
-        // The tick with the log start offset has the producers of the segments that are dropped.
-        let needs_start = match (manifest, marks.if_open()) {
-            (Some(new), Some(log)) if marks.remote_acks.load(Relaxed) => {
-                new.log_start.min(log.start)
-            }
-            _ => 0,
-        };
-        let is_ready = match progress.membership {
-            Membership::Inside => {
-                in_cut.is_some_and(|tail| tail.end >= needs_end && tail.log_start >= needs_start)
-            }
-            Membership::Outside => in_cut.is_none() && self.cx.is_announced(&partition.id),
-            _ => false,
-        };
-        if !is_ready {
+        let acked = marks.if_open().filter(|_| marks.remote_acks.load(Relaxed));
+        let ready = progress.ready_manifest(CommitFacts {
+            tail: head.journal.tails.get(&partition.id.prefix),
+            is_announced: self.cx.is_announced(&partition.id),
+            staged_end: marks.now().staged,
+            acked_start: acked.map(|log| log.start),
+        });
+        if ready.is_none() {
             self.cx.link.signal().request_tick();
         }
-        is_ready.then(|| manifest.clone())
+        ready
     }
 
     /// Returns true if no saved manifest of an open log names what the last commit dropped.
     async fn settle_all(&self) -> bool {
         let mut unsettled = self.cx.partitions();
-        unsettled.retain(|one| matches!(one.progress.borrow().phase, CopyPhase::Unsettled));
+        unsettled.retain(|one| one.progress.borrow().is_unsettled());
         let settling = iter(&unsettled).map(|partition| async move {
             let settled =
                 settle(&self.cx, partition, self.committer.manifest(&partition.id.prefix)).await;

@@ -3,9 +3,10 @@
 use std::rc::Rc;
 use std::time::Duration;
 
+use super::progress::Membership;
 use super::shared::UploadContext;
 use super::survey::survey;
-use super::tracked::{CopyPhase, Membership, Tracked};
+use super::tracked::Tracked;
 use crate::policy::tiering::TieringMode;
 use crate::server::remote::host::{now, sleep};
 use crate::server::remote::status::RemoteState;
@@ -21,7 +22,7 @@ pub(super) async fn run(
     cx: &Rc<UploadContext>,
     has_ended: impl Fn() -> bool,
 ) -> Result<(), String> {
-    cx.partitions().iter().for_each(|partition| partition.progress.borrow_mut().retry_at = None);
+    cx.partitions().iter().for_each(|partition| partition.progress.borrow_mut().end_pause());
     cx.wake_commits.notify_one();
     let (began, counters) = (now(), cx.monitor.counters());
     let (mut progress_at, mut uploaded) = (began, counters.uploaded_bytes());
@@ -69,7 +70,7 @@ pub(super) async fn run(
 
 fn is_catching_up(partition: &Tracked) -> bool {
     let progress = partition.progress.borrow();
-    let is_working = !matches!(progress.phase, CopyPhase::Idle | CopyPhase::Halted);
-    let is_copied = progress.mode == TieringMode::Copy && progress.view.is_some();
-    is_copied && is_working && progress.membership != Membership::Inside
+    let is_working = !progress.is_idle() && !progress.is_halted();
+    let is_copied = partition.mode.get() == TieringMode::Copy && partition.view.borrow().is_some();
+    is_copied && is_working && progress.membership() != Membership::Inside
 }

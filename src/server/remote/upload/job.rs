@@ -4,9 +4,10 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use super::plan::{UploadPlan, first_local, plan, trimmed};
+use super::progress::{JobOutcome, Membership};
 use super::rewritten;
 use super::shared::UploadContext;
-use super::tracked::{CopyPhase, Membership, Tracked, conflict, explain};
+use super::tracked::{Tracked, conflict, explain};
 use super::transfer::UploadRoute;
 use crate::format::remote::{Document, Manifest, UploadId};
 use crate::policy::tiering::TieringMode;
@@ -22,17 +23,18 @@ pub(super) fn start_if_due(
     are_rewrites_due: bool,
 ) {
     let mut progress = partition.progress.borrow_mut();
-    let is_waiting = progress.retry_at.is_some_and(|at| cx.link.is_closed() || now() < at);
-    if is_waiting || !matches!(progress.phase, CopyPhase::Idle) {
+    let is_waiting = progress.retry_at().is_some_and(|at| cx.link.is_closed() || now() < at);
+    if is_waiting || !progress.is_idle() {
         return;
     }
-    let (Some(view), committed) = (progress.view.clone(), progress.committed.clone()) else {
+    let (Some(view), committed) = (partition.view.borrow().clone(), progress.committed().cloned())
+    else {
         return;
     };
     let (log, none) = (&view.state, Manifest::default());
     // The ticks carry the log start offset too, so their logs need a manifest only to drop a
     // segment.
-    let is_trimmed = committed.as_ref().is_some_and(|copy| match progress.membership {
+    let is_trimmed = committed.as_ref().is_some_and(|copy| match progress.membership() {
         Membership::Inside => copy.segments.first().is_some_and(|first| first.end <= log.log_start),
         _ => copy.log_start < log.log_start,
     });
@@ -53,18 +55,17 @@ pub(super) fn start_if_due(
             let ready = planned.as_ref().ok().and_then(Option::as_ref);
             is_rewrite = ready.is_some_and(|plan| plan.is_rewrite);
             let has_segments = ready.is_some_and(|plan| !plan.segments.is_empty());
-            let may_be_stale = view.swaps != progress.checked_swaps && !copy.segments.is_empty();
+            let may_be_stale = view.swaps != progress.checked_swaps() && !copy.segments.is_empty();
             (are_rewrites_due && (is_rewrite || may_be_stale))
                 || planned.is_err()
                 || (!is_rewrite && (has_segments || is_trimmed))
         }
     };
     if has_work {
-        progress.phase = CopyPhase::Uploading;
+        progress.begin_job();
         tokio::task::spawn_local(run(Rc::clone(cx), Rc::clone(partition), is_rewrite));
     } else {
-        drop(progress);
-        partition.succeed();
+        progress.on_success();
     }
 }
 
@@ -73,28 +74,20 @@ pub(super) fn start_if_due(
 async fn run(cx: Rc<UploadContext>, partition: Rc<Tracked>, pins: bool) {
     let _permit = cx.jobs.acquire().await;
     let job = UploadJob { cx: &cx, partition: &partition };
-    let mut staged = Ok(None);
+    let mut staged = Ok(JobOutcome::Nothing);
     if cx.may_upload() {
         pins.then(|| job.order(LogOrder::Pin(true)));
         staged = job.stage().await;
         pins.then(|| job.order(LogOrder::Pin(false)));
     }
-    let phase = staged.unwrap_or_else(|error| {
+    let outcome = staged.unwrap_or_else(|error| {
         partition.fail(error, cx.poll);
-        None
+        JobOutcome::Nothing
     });
-    if partition.is_halted() {
-        return;
+    partition.progress.borrow_mut().end_job(outcome, now());
+    if !partition.is_halted() {
+        cx.wake_commits.notify_one();
     }
-    cx.wake_commits.notify_one();
-    let mut progress = partition.progress.borrow_mut();
-    if phase.is_none() {
-        progress.uploads.clear();
-        progress.retry_at.get_or_insert_with(now);
-    } else {
-        progress.retry_at = None;
-    }
-    progress.phase = phase.unwrap_or(CopyPhase::Idle);
 }
 
 struct UploadJob<'a> {
@@ -103,10 +96,9 @@ struct UploadJob<'a> {
 }
 
 impl UploadJob<'_> {
-    /// Returns `None` if there is nothing to commit.
-    async fn stage(&self) -> Result<Option<CopyPhase>, StoreError> {
-        let Some(view) = self.view().await else { return Ok(None) };
-        let committed = self.partition.progress.borrow().committed.clone();
+    async fn stage(&self) -> Result<JobOutcome, StoreError> {
+        let Some(view) = self.view().await else { return Ok(JobOutcome::Nothing) };
+        let committed = self.partition.committed();
         let manifest = match (self.partition.id.mode(view.state.mode), &committed) {
             (TieringMode::Copy, _) => {
                 self.copy(committed.as_deref().cloned().unwrap_or_default(), &view).await?
@@ -115,10 +107,10 @@ impl UploadJob<'_> {
             (TieringMode::Keep, Some(copy)) => {
                 Some(trimmed(Manifest::clone(copy), view.state.log_start))
             }
-            (TieringMode::Delete, Some(_)) => return Ok(Some(self.forget(&view).await)),
+            (TieringMode::Delete, Some(_)) => return Ok(self.forget(&view).await),
         };
         let Some(manifest) = manifest.filter(|new| committed.as_deref() != Some(new)) else {
-            return Ok(None);
+            return Ok(JobOutcome::Nothing);
         };
         manifest
             .validate()
@@ -132,23 +124,20 @@ impl UploadJob<'_> {
         if is_compacted && view.state.tail.end < view.state.staged_end {
             self.order(LogOrder::Flush);
         }
-        self.partition.progress.borrow_mut().staged_needs_end =
+        let needs_end =
             if is_compacted { view.state.staged_end } else { manifest.segments_end().unwrap_or(0) };
-        Ok(Some(CopyPhase::Staged(Some(Arc::new(manifest)))))
+        Ok(JobOutcome::Uploaded { manifest: Arc::new(manifest), needs_end })
     }
 
     /// Switches tiering off. The log has let go of the copy, and so must its saved manifest before
     /// the commit does. Otherwise a restart could rely on objects that are deleted.
-    async fn forget(&self, view: &LogView) -> CopyPhase {
+    async fn forget(&self, view: &LogView) -> JobOutcome {
         let empty = Manifest { log_start: view.state.log_start, ..Manifest::default() };
         let Err(error) = self.partition.id.save(&self.cx.url, Some(&empty)).await else {
-            self.partition.progress.borrow_mut().membership = Membership::Dropping;
-            return CopyPhase::Staged(None);
+            return JobOutcome::GivenUp;
         };
-        // It is unknown which manifest the file has now.
         self.partition.fail(error, self.cx.poll);
-        self.partition.progress.borrow_mut().was_settled = false;
-        CopyPhase::Unsettled
+        JobOutcome::Unsaved
     }
 
     async fn copy(
@@ -193,7 +182,7 @@ impl UploadJob<'_> {
         let mut manifest = trimmed(manifest, after.state.log_start);
         let (end, epochs) = (manifest.end(), view.state.epochs.iter());
         manifest.epochs = epochs.filter(|one| one.start_offset <= end).copied().collect();
-        self.partition.progress.borrow_mut().checked_swaps = view.swaps;
+        self.partition.progress.borrow_mut().on_swaps_checked(view.swaps);
         Ok(Some(manifest))
     }
 
@@ -217,7 +206,7 @@ impl UploadJob<'_> {
 
     fn new_id(&self) -> UploadId {
         let id = UploadId::random();
-        self.partition.progress.borrow_mut().uploads.push(id);
+        self.partition.progress.borrow_mut().on_upload_begun(id);
         id
     }
 

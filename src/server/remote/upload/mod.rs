@@ -1,6 +1,6 @@
 //! The upload thread. It copies logs to the store; no shard ever waits for it.
 //!
-//! Each partition cycles through the phases in `tracked`. These tasks share one runtime:
+//! Each partition cycles through the phases in `progress`. These tasks share one runtime:
 //!
 //! | Task        | Job                                                                        |
 //! |-------------|----------------------------------------------------------------------------|
@@ -21,6 +21,7 @@ mod job;
 mod journal;
 mod link;
 mod plan;
+mod progress;
 mod rewritten;
 mod saved;
 mod scan;

@@ -6,8 +6,9 @@ use std::sync::Arc;
 use super::catch_up;
 use super::divergence::{self, Continuity};
 use super::plan::first_local;
+use super::progress::Membership;
 use super::shared::UploadContext;
-use super::tracked::{CopyPhase, Membership, Tracked, conflict};
+use super::tracked::{Tracked, conflict};
 use crate::format::remote::{Manifest, SAVED_MANIFEST_FILE, SavedManifest};
 use crate::policy::tiering::TieringMode;
 use crate::server::remote::store::{StoreError, StoreErrorKind};
@@ -22,13 +23,13 @@ pub(super) async fn settle(
     partition: &Tracked,
     committed: Result<Option<Arc<Manifest>>, StoreError>,
 ) -> Result<(), StoreError> {
-    let (id, was_settled) = (&partition.id, partition.progress.borrow().was_settled);
-    let (mut saved, mut first_view) = (partition.progress.borrow().committed.clone(), None);
+    let (id, was_settled) = (&partition.id, partition.progress.borrow().was_settled());
+    let (mut saved, mut first_view) = (partition.committed(), None);
     if !was_settled {
         let Some(view) = cx.link.view(&id.entry).await else {
             // A partition that is offline keeps its copy as it is.
             if id.entry.marks.if_open().is_none() && cx.is_announced(id) {
-                partition.leave_cut();
+                partition.progress.borrow_mut().leave_cut();
             }
             return Ok(());
         };
@@ -41,16 +42,12 @@ pub(super) async fn settle(
     if saved != committed {
         id.save(&cx.url, committed.as_deref()).await?;
     }
-    if partition.is_halted() {
+    if !partition.progress.borrow_mut().on_settled(committed.clone()) {
         return Ok(());
     }
     if let Some(manifest) = &committed {
         cx.link.order(&id.entry, LogOrder::Committed(Arc::clone(manifest)));
     }
-    partition.succeed();
-    let mut progress = partition.progress.borrow_mut();
-    (progress.phase, progress.committed, progress.was_settled) = (CopyPhase::Idle, committed, true);
-    drop(progress);
     first_view.inspect(|view| catch_up::step(cx, partition, view));
     Ok(())
 }
@@ -66,16 +63,13 @@ async fn check(
         Ok(committed) => compare(cx, partition, view, committed.as_deref()).await,
         Err(error) => divergence::check_lost(&partition.id, view, error).await,
     };
-    let is_hopeless = partition.progress.borrow().failures >= FAILED_CHECKS_MAX;
+    let is_hopeless = partition.progress.borrow().failures() >= FAILED_CHECKS_MAX;
     let error = match continuity {
         Ok(Continuity::Continues) => return Ok(true),
         Ok(Continuity::Unknown) => return Ok(false),
         Ok(Continuity::Replaced(rest)) => {
             tracing::warn!("{}: the log replaces its copy", partition.id.dir.display());
-            let mut progress = partition.progress.borrow_mut();
-            (progress.membership, progress.uploads) =
-                (Membership::Dropping, rest.uploads().collect());
-            progress.phase = CopyPhase::Staged(Some(Arc::new(rest)));
+            partition.progress.borrow_mut().on_replaced(rest);
             return Ok(false);
         }
         Ok(Continuity::Diverges(why)) => conflict(why),
@@ -103,7 +97,7 @@ async fn compare(
         return Ok(Continuity::Diverges(why));
     }
     cx.include_if_new(partition);
-    if partition.progress.borrow().membership != Membership::Unchecked {
+    if partition.membership() != Membership::Unchecked {
         return Ok(Continuity::Continues);
     }
     let tail = cx.head.borrow().journal.tails.get(&id.prefix).cloned();
@@ -113,8 +107,7 @@ async fn compare(
     }
     if matches!(continuity, Continuity::Continues) {
         let stays = tail.is_some_and(|it| it.is_in_cut && id.compacted_to.get() <= it.end);
-        partition.progress.borrow_mut().membership =
-            if stays { Membership::Inside } else { Membership::Outside };
+        partition.progress.borrow_mut().on_checked(stays);
     }
     Ok(continuity)
 }

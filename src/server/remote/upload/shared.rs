@@ -13,7 +13,8 @@ use uuid::Uuid;
 
 use super::garbage::Garbage;
 use super::link::UploadLink;
-use super::tracked::{CopyPhase, Identity, Membership, Tracked};
+use super::progress::Membership;
+use super::tracked::{Identity, Tracked};
 use super::transfer::Transfers;
 use crate::format::identity::render_uuid;
 use crate::format::remote::{BucketState, PartitionPrefix, RootTopic, TickCatalogue, UploadId};
@@ -136,41 +137,33 @@ impl UploadContext {
 
     /// A log that is younger than this run or the last tick is in the cut from its first record on.
     pub fn include_if_new(&self, partition: &Tracked) {
-        let mut progress = partition.progress.borrow_mut();
-        if progress.membership == Membership::Unchecked
-            && progress.mode == TieringMode::Copy
+        if partition.membership() == Membership::Unchecked
+            && partition.mode.get() == TieringMode::Copy
             && (partition.id.is_new || self.head.borrow().journal.has_ticks)
             && !self.is_announced(&partition.id)
         {
-            progress.membership = Membership::Inside;
+            partition.progress.borrow_mut().on_checked(true);
         }
     }
 
     /// Leaves a partition's copy as it is until a restart.
     pub fn halt(&self, partition: &Tracked) {
-        partition.progress.borrow_mut().phase = CopyPhase::Halted;
-        partition.leave_cut();
+        partition.progress.borrow_mut().halt();
         self.link.order(&partition.id.entry, LogOrder::Halted);
     }
 
     /// Tells the shards how far the journal has their logs, after a tick for the last cut.
     pub fn tell_copied_ends(&self) {
         let (head, known) = (self.head.borrow(), self.topics.borrow());
-        let is_included = |it: &Tracked| {
-            it.progress.borrow().membership == Membership::Inside
-                && head.journal.tails.get(&it.id.prefix).is_some_and(|tail| tail.is_in_cut)
-        };
         let mut internal =
             known.partitions.values().filter(|it| is_internal_topic(&it.id.topic.name));
-        let has_internal_topics = internal.all(|it| is_included(it));
+        let has_internal_topics = internal
+            .all(|it| it.progress.borrow().is_in_last_cut(head.journal.tails.get(&it.id.prefix)));
         let news = known.partitions.iter().filter_map(|(prefix, partition)| {
             let (entry, tail) = (&partition.id.entry, head.journal.tails.get(prefix));
-            if partition.progress.borrow().told_end == tail.map(|it| it.end)
-                || tail.is_some() && !is_included(partition)
-            {
+            if !partition.progress.borrow_mut().tell_end(tail) {
                 return None;
             }
-            partition.progress.borrow_mut().told_end = tail.map(|it| it.end);
             let end = tail.and_then(|it| Offset::new(it.end)).unwrap_or_default();
             let position = tail.and_then(|it| it.segments.last()).map_or(0, |last| last.bytes);
             Some((entry.shard, entry.handle, CopiedEnd { end, position }))
@@ -186,7 +179,8 @@ impl UploadContext {
     }
 
     pub fn uncommitted(&self) -> HashSet<UploadId> {
-        self.partitions().iter().flat_map(|one| one.progress.borrow().uploads.clone()).collect()
+        let uploads = |one: &Rc<Tracked>| one.progress.borrow().uncommitted_uploads().to_vec();
+        self.partitions().iter().flat_map(uploads).collect()
     }
 
     /// Fetches the topics from the control thread. Returns false if they may be stale.
@@ -218,9 +212,9 @@ impl UploadContext {
                     let (topic, entry) = (Arc::clone(&topic.entry), entry.clone());
                     let (prefix, dir) = (prefix.clone(), dir.unwrap_or_default());
                     let id = Identity { topic, entry, prefix, dir, is_new, compacted_to: 0.into() };
-                    Rc::new(Tracked { id, progress: RefCell::default() })
+                    Rc::new(Tracked::new(id))
                 });
-                partition.progress.borrow_mut().mode = partition.id.mode(topic.mode);
+                partition.mode.set(partition.id.mode(topic.mode));
                 known.partitions.insert(prefix, partition);
             }
             let partitions = vec![None; topic.entry.partitions.len()];
@@ -267,7 +261,7 @@ impl UploadContext {
         if health.state == RemoteState::Ok {
             let failed = all.iter().find_map(|one| {
                 let (Health { state, error }, id) =
-                    (Health::of(one.progress.borrow().error.as_ref()?), &one.id);
+                    (Health::of(one.progress.borrow().error()?), &one.id);
                 Some(Health {
                     state,
                     error: format!("{}-{}: {error}", id.topic.name, id.entry.index),

@@ -32,9 +32,8 @@ pub(super) async fn run(cx: Rc<UploadContext>) {
 pub(super) async fn survey(cx: &Rc<UploadContext>, are_rewrites_due: bool) {
     let partitions = cx.partitions();
     let wanted = partitions.iter().filter(|partition| {
-        let progress = partition.progress.borrow();
-        progress.mode != TieringMode::Keep
-            || progress.committed.is_some()
+        partition.mode.get() != TieringMode::Keep
+            || partition.progress.borrow().committed().is_some()
             || cx.head.borrow().journal.tails.contains_key(&partition.id.prefix)
     });
     let logs = wanted.map(|one| (one.id.entry.shard, one.id.entry.handle)).collect();
@@ -44,7 +43,7 @@ pub(super) async fn survey(cx: &Rc<UploadContext>, are_rewrites_due: bool) {
     for partition in &partitions {
         let view = views.get(&partition.id.entry.handle).cloned();
         view.iter().for_each(|view| catch_up::step(cx, partition, view));
-        partition.progress.borrow_mut().view = view;
+        partition.view.replace(view);
         if are_checked && cx.may_upload() {
             job::start_if_due(cx, partition, are_rewrites_due);
         }
@@ -53,6 +52,8 @@ pub(super) async fn survey(cx: &Rc<UploadContext>, are_rewrites_due: bool) {
 }
 
 fn blocks_ticks(cx: &UploadContext, partition: &Tracked) -> bool {
-    let membership = partition.progress.borrow().membership;
-    membership.blocks_ticks(cx.head.borrow().journal.tails.get(&partition.id.prefix))
+    partition
+        .progress
+        .borrow()
+        .blocks_ticks(cx.head.borrow().journal.tails.get(&partition.id.prefix))
 }

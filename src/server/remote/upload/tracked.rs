@@ -1,16 +1,17 @@
-//! What the upload thread knows of one partition.
+//! What the upload thread knows of one partition: its names, its log, and its copy's `progress`.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use ringlog_kafka::stored::is_internal_topic;
 
+use super::progress::{CopyProgress, Membership};
 use super::saved;
 use super::transfer::on_disk;
-use crate::format::remote::{LogTail, Manifest, PartitionPrefix, SavedManifest, UploadId};
+use crate::format::remote::{LogTail, Manifest, PartitionPrefix, SavedManifest};
 use crate::policy::tiering::TieringMode;
 use crate::protocol::stats::CopiedPartition;
 use crate::server::remote::host::now;
@@ -58,119 +59,55 @@ impl Identity {
     }
 }
 
-/// The steps of a partition's cycle, in order.
-#[derive(Clone, Debug, Default)]
-pub(super) enum CopyPhase {
-    /// The committed manifest is yet to be saved and sent to the shard.
-    #[default]
-    Unsettled,
-    Idle,
-    Uploading,
-    /// The uploads are done, and this manifest awaits its commit. `None` drops the copy.
-    Staged(Option<Arc<Manifest>>),
-    /// The disk and the bucket disagree. Neither is changed until a restart.
-    Halted,
-}
-
-/// A log's place in the remote journal.
-#[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-pub(super) enum Membership {
-    /// The log has not been compared with its copy yet.
-    #[default]
-    Unchecked,
-    /// It is not copied, or is catching up by its sealed segments.
-    Outside,
-    /// The next cut will include it.
-    Joining,
-    Inside,
-    /// The next tick gives its tail up. Until then, its manifest must stay.
-    Dropping,
-}
-
-impl Membership {
-    /// Returns true if no cut can be taken until the log with this tail has been checked.
-    pub fn blocks_ticks(self, tail: Option<&LogTail>) -> bool {
-        self == Membership::Unchecked && tail.is_some_and(|it| it.is_in_cut)
-    }
-}
-
-/// One round of catching up.
-#[derive(Copy, Clone, Debug)]
-pub(super) struct CatchUpGoal {
-    /// The offset that the sealed segments are to reach.
-    pub end: i64,
-    pub backlog_bytes: u64,
-}
-
-/// The part of a partition's state that changes.
-#[derive(Default)]
-pub(super) struct CopyProgress {
-    pub phase: CopyPhase,
-    /// The mode by the topic's settings. A view's mode may be newer.
-    pub mode: TieringMode,
-    pub committed: Option<Arc<Manifest>>,
-    /// The shard has had a committed manifest of this run, or there was none.
-    pub was_settled: bool,
-    /// The latest view; `None` if the log is not open or was not surveyed.
-    pub view: Option<Rc<LogView>>,
-    /// The ids of this cycle's uploads, which the sweep must not delete.
-    pub uploads: Vec<UploadId>,
-    pub membership: Membership,
-    pub goal: Option<CatchUpGoal>,
-    /// The staged manifest would be ahead of the cut until the journal has reached this offset.
-    pub staged_needs_end: i64,
-    /// The end of the copy as the shard knows it.
-    pub told_end: Option<i64>,
-    /// The number of the cleaner's swaps that a job has compared with the copy.
-    pub checked_swaps: u64,
-    pub error: Option<StoreError>,
-    pub failures: u32,
-    pub retry_at: Option<Instant>,
-}
-
 pub(super) struct Tracked {
     pub id: Identity,
-    pub progress: std::cell::RefCell<CopyProgress>,
+    /// The mode by the topic's settings. A view's mode may be newer.
+    pub mode: Cell<TieringMode>,
+    /// The latest view; `None` if the log is not open or was not surveyed.
+    pub view: RefCell<Option<Rc<LogView>>>,
+    pub progress: RefCell<CopyProgress>,
 }
 
 impl Tracked {
+    pub fn new(id: Identity) -> Tracked {
+        Tracked {
+            id,
+            mode: Cell::default(),
+            view: RefCell::default(),
+            progress: RefCell::default(),
+        }
+    }
+
     /// Records an error, and logs it unless it continues a series.
     pub fn fail(&self, error: StoreError, pause: Duration) {
         let mut progress = self.progress.borrow_mut();
-        if progress.error.as_ref().is_none_or(|last| last.kind != error.kind) {
+        if progress.error().is_none_or(|last| last.kind != error.kind) {
             tracing::warn!("{}-{} is not copied: {error}", self.id.topic.name, self.id.entry.index);
         }
-        progress.retry_at = Some(now() + backoff(pause, progress.failures));
-        progress.failures = progress.failures.saturating_add(1);
-        progress.error = Some(error);
-    }
-
-    pub fn succeed(&self) {
-        let mut progress = self.progress.borrow_mut();
-        (progress.error, progress.failures, progress.retry_at) = (None, 0, None);
+        progress.on_failure(error, now(), pause);
     }
 
     pub fn is_halted(&self) -> bool {
-        matches!(self.progress.borrow().phase, CopyPhase::Halted)
+        self.progress.borrow().is_halted()
     }
 
-    pub fn leave_cut(&self) {
-        let membership = &mut self.progress.borrow_mut().membership;
-        if *membership != Membership::Dropping {
-            *membership = Membership::Outside;
-        }
+    pub fn membership(&self) -> Membership {
+        self.progress.borrow().membership()
+    }
+
+    pub fn committed(&self) -> Option<Arc<Manifest>> {
+        self.progress.borrow().committed().cloned()
     }
 
     /// Returns `None` if the partition is not open, or is not copied and has no copy.
     pub fn status(&self, tail: Option<&LogTail>) -> Option<PartitionStatus> {
-        let progress = self.progress.borrow();
-        let view = progress.view.as_ref()?;
+        let (progress, view) = (self.progress.borrow(), self.view.borrow().clone()?);
         let (log, none) = (&view.state, Manifest::default());
         let is_copied = self.id.mode(log.mode) == TieringMode::Copy;
-        let saved = view.manifest.as_deref().filter(|_| !progress.was_settled);
-        let copy = progress.committed.as_deref().or(saved);
+        let saved = view.manifest.as_deref().filter(|_| !progress.was_settled());
+        let copy = progress.committed().map(Arc::as_ref).or(saved);
         let copy =
-            copy.or((is_copied || tail.is_some() || progress.error.is_some()).then_some(&none))?;
+            copy.or((is_copied || tail.is_some() || progress.error().is_some()).then_some(&none))?;
         let segments_end = copy.segments_end().unwrap_or(copy.log_start);
         let pieces_bytes: u64 = copy.tail.iter().map(|piece| piece.bytes).sum();
         let journaled = tail.iter().flat_map(|tail| &tail.segments);
@@ -193,14 +130,9 @@ impl Tracked {
             lag_ms: if is_copied { view.lag.as_millis() as u64 } else { 0 },
             error: "",
         };
-        let error = progress.error.as_ref().map(ToString::to_string).unwrap_or_default();
+        let error = progress.error().map(ToString::to_string).unwrap_or_default();
         Some(PartitionStatus { topic: Arc::clone(&self.id.topic), error, row })
     }
-}
-
-/// The pause after a failure that follows `failures` others: from `least` up to sixteen times that.
-pub(super) fn backoff(least: Duration, failures: u32) -> Duration {
-    least * (1 << failures.min(4))
 }
 
 /// Adds the operator's choices to the description of a difference.

@@ -9,8 +9,9 @@ use super::TickError;
 use crate::format::remote::{CutStatus, LogTail, TailChange, TickExtent};
 use crate::policy::tiering::TieringMode;
 use crate::server::remote::store::{StoreError, StoreErrorKind};
+use crate::server::remote::upload::progress::Membership;
 use crate::server::remote::upload::shared::UploadContext;
-use crate::server::remote::upload::tracked::{Identity, Membership, Tracked, conflict, explain};
+use crate::server::remote::upload::tracked::{Identity, Tracked, conflict, explain};
 use crate::shard::upload::{CopiedOffsets, LogCut};
 
 /// A log's change, whose extents have no place in an object and no checksum yet.
@@ -31,13 +32,7 @@ struct Candidate {
 /// Returns the logs that have changed.
 pub(super) async fn take(cx: &UploadContext) -> Result<Vec<Draft>, TickError> {
     let was_closed = cx.link.is_closed();
-    // A log that joins from now on may have copied segments that lie beyond this cut.
-    for partition in cx.partitions() {
-        let membership = &mut partition.progress.borrow_mut().membership;
-        if *membership == Membership::Joining {
-            *membership = Membership::Inside;
-        }
-    }
+    cx.partitions().iter().for_each(|partition| partition.progress.borrow_mut().on_cut_begun());
     cx.link.signal().begin_cut();
     // The inventory comes second, so that it has the topics and producer ids of the cut's records.
     if !cx.refresh().await {
@@ -63,19 +58,19 @@ fn candidate(cx: &UploadContext, partition: Rc<Tracked>) -> Result<Option<Candid
     cx.include_if_new(&partition);
     let (head, mut progress) = (cx.head.borrow(), partition.progress.borrow_mut());
     let tail = head.journal.tails.get(&partition.id.prefix);
-    match (progress.membership, tail) {
-        (membership, _) if membership.blocks_ticks(tail) => return Err(TickError::Outdated),
+    match (progress.membership(), tail) {
+        _ if progress.blocks_ticks(tail) => return Err(TickError::Outdated),
         (Membership::Unchecked, _) => return Ok(None),
-        (Membership::Dropping, None) => progress.membership = Membership::Outside,
+        (Membership::Dropping, None) => progress.on_tail_dropped(),
         _ => {}
     }
-    let sealed_end = progress.committed.as_ref().and_then(|manifest| manifest.segments_end());
-    let is_inside = progress.membership == Membership::Inside;
+    let sealed_end = progress.committed().and_then(|manifest| manifest.segments_end());
+    let is_inside = progress.membership() == Membership::Inside;
     let copied = CopiedOffsets {
         end: tail.map(|tail| tail.end).max(sealed_end).unwrap_or(0),
         deleted_before: is_inside.then(|| tail.map_or(0, LogTail::deleted_before)),
     };
-    let (membership, partition) = (progress.membership, Rc::clone(&partition));
+    let (membership, partition) = (progress.membership(), Rc::clone(&partition));
     let is_wanted = is_inside || tail.is_some();
     Ok(is_wanted.then_some(Candidate { partition, membership, copied }))
 }
@@ -125,7 +120,7 @@ fn draft(
         _ => {}
     }
     if is_inside && change.status != CutStatus::Included {
-        partition.leave_cut();
+        partition.progress.borrow_mut().leave_cut();
     }
     let (has_unwritten, is_direct) =
         cut.map_or((false, false), |cut| (cut.has_unwritten, cut.is_direct));

@@ -16,8 +16,9 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 
+use super::progress::backoff;
 use super::shared::{Health, UploadContext};
-use super::tracked::{Membership, backoff, conflict};
+use super::tracked::conflict;
 use super::transfer::on_disk;
 use crate::format::checksum::crc32c;
 use crate::format::remote::{AccessCopy, CutStatus, Document, Tick, TickCatalogue, UploadId};
@@ -137,7 +138,7 @@ impl JournalWriter<'_> {
         self.access_generation = Some(revision.access);
         for Draft { partition, change, .. } in &drafts {
             if change.status == CutStatus::Dropped {
-                partition.progress.borrow_mut().membership = Membership::Outside;
+                partition.progress.borrow_mut().on_tail_dropped();
             }
         }
         cx.tell_copied_ends();
