@@ -11,6 +11,7 @@ mod extents;
 mod host;
 mod reader;
 pub(crate) mod restore;
+mod role;
 #[cfg(feature = "unstable-internals")]
 pub(crate) mod simulated;
 pub(crate) mod standby;
@@ -19,4 +20,5 @@ pub(crate) mod store;
 pub(super) mod upload;
 pub(crate) mod verify;
 
-pub(super) use status::{RemoteMonitor, RemoteState, StandbyStatus};
+pub(super) use role::StandbyStatus;
+pub(super) use status::{RemoteMonitor, RemoteState};

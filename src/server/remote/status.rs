@@ -1,11 +1,10 @@
 //! The state of tiered storage, which the upload thread publishes for Stats requests and metrics.
 
 use std::cmp::Reverse;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Instant;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::host::now;
+use super::role::{Role, StandbyStatus};
 use super::store::StoreCounters;
 use crate::access::{Operation, Resource};
 use crate::protocol::stats::{CopiedPartition, PARTITIONS_MAX, RemoteResponse};
@@ -87,24 +86,13 @@ impl RemoteStatus {
     }
 }
 
-#[derive(Copy, Clone, Debug)]
-pub(crate) struct StandbyStatus {
-    /// The replica has all that the bucket had at this time.
-    pub caught_up_at: Instant,
-    /// The time at which a new tick or root was last seen.
-    pub heard_at: Instant,
-    /// The number of partitions of which a takeover may lose more than the last ticks.
-    pub unprotected: usize,
-}
-
-/// The latest status and the store's counters, shared among threads.
+/// The role, the latest status and the store's counters, shared among threads.
 #[derive(Clone)]
 pub(crate) struct RemoteMonitor {
     url: Arc<str>,
     status: Arc<Mutex<Arc<RemoteStatus>>>,
     counters: Arc<StoreCounters>,
-    is_fenced: Arc<AtomicBool>,
-    standby: Arc<Mutex<Option<StandbyStatus>>>,
+    role: Arc<Mutex<Role>>,
 }
 
 impl RemoteMonitor {
@@ -113,8 +101,7 @@ impl RemoteMonitor {
             url: url.into(),
             status: Arc::default(),
             counters: Arc::default(),
-            is_fenced: Arc::default(),
-            standby: Arc::default(),
+            role: Arc::default(),
         }
     }
 
@@ -130,27 +117,22 @@ impl RemoteMonitor {
         *self.status.lock().unwrap_or_else(PoisonError::into_inner) = Arc::new(status);
     }
 
-    /// Notes that the prefix is another server's, so that this one refuses all appends.
-    pub fn set_fenced(&self) {
-        self.is_fenced.store(true, Ordering::Relaxed);
+    /// The lock is held for one call.
+    pub(super) fn role(&self) -> MutexGuard<'_, Role> {
+        self.role.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub fn is_fenced(&self) -> bool {
-        self.is_fenced.load(Ordering::Relaxed)
+        self.role().is_fenced()
     }
 
     /// Returns `None` unless the server is a standby at the moment.
     pub fn standby(&self) -> Option<StandbyStatus> {
-        *self.standby.lock().unwrap_or_else(PoisonError::into_inner)
+        self.role().standby().cloned()
     }
 
     pub fn update_standby(&self, change: impl FnOnce(&mut StandbyStatus)) {
-        let first = StandbyStatus { caught_up_at: now(), heard_at: now(), unprotected: 0 };
-        change(self.standby.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(first));
-    }
-
-    pub fn end_standby(&self) {
-        self.standby.lock().unwrap_or_else(PoisonError::into_inner).take();
+        self.role().update_standby(now(), change);
     }
 
     pub fn counters(&self) -> &Arc<StoreCounters> {

@@ -50,7 +50,7 @@ impl Standby {
         if !former::reclaim(self).await? {
             Follower::new(self).run(promotions).await?;
         }
-        self.monitor.end_standby();
+        self.monitor.role().end_standby();
         Ok(())
     }
 }

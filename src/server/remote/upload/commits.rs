@@ -11,8 +11,9 @@ use futures_util::stream::iter;
 
 use super::garbage::NeededTicks;
 use super::progress::{CommitFacts, backoff};
+use super::run_state::{Health, Revision};
 use super::settle::settle;
-use super::shared::{Health, Revision, UploadContext};
+use super::shared::UploadContext;
 use super::tracked::Tracked;
 use crate::format::remote::{BucketState, Manifest};
 use crate::server::remote::commit::{CommitError, Committer};
@@ -79,14 +80,14 @@ fn report(cx: &UploadContext, error: CommitError) {
         CommitError::Fenced(_) => RemoteState::Fenced,
     };
     if matches!(error, CommitError::Occupied(_) | CommitError::Fenced(_)) {
-        cx.monitor.set_fenced();
+        cx.monitor.role().on_replaced();
         // A client gives up after a refusal, but reconnects after a stop.
         if cx.steps_down {
             return cx.wake_step_down.notify_one();
         }
         cx.link.fence();
         // This error is final, so it is logged even if another one had the same state.
-        cx.commit_health.take();
+        cx.state.borrow_mut().on_commit_attempt(Health::default());
     }
     cx.report_commit(Health { state, error: error.to_string() });
 }
@@ -103,7 +104,7 @@ impl CommitLoop {
         if self.settle_all().await {
             self.hand_over_garbage();
         }
-        self.cx.owns_journal.set(true);
+        self.cx.monitor.role().on_journal_fenced();
         Ok(has_committed)
     }
 
@@ -143,13 +144,13 @@ impl CommitLoop {
         let staged =
             cx.partitions().into_iter().filter_map(|one| Some((self.ready_manifest(&one)?, one)));
         let staged: Vec<_> = staged.collect();
-        let (revision, proofs) = (cx.journaled_revision.get(), cx.proofs.borrow().len());
+        let (revision, proofs) = (cx.state.borrow().journaled(), cx.proofs.borrow().len());
         let has_listing = cx.garbage.borrow().listed.is_some();
         let is_due = cx.head.borrow().journal.next
             >= self.committer.state().journal.next + CHECKPOINT_TICKS
             || revision != self.revision
-            || cx.is_tick_advancing.take()
-            || cx.commit_health.borrow().state != RemoteState::Ok;
+            || cx.state.borrow_mut().take_overdue_tick()
+            || !cx.state.borrow().do_commits_succeed();
         if staged.is_empty() && proofs == 0 && !has_listing && !is_due {
             return Ok(false);
         }
@@ -168,7 +169,7 @@ impl CommitLoop {
         if let Some(listed) = garbage.listed.take_if(|_| has_listing) {
             self.listed = listed;
         }
-        cx.commits.update(|count| count + 1);
+        cx.state.borrow_mut().on_written();
         Ok(true)
     }
 

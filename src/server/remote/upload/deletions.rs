@@ -5,7 +5,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use super::garbage::KEYS_MAX;
-use super::shared::{Health, UploadContext};
+use super::run_state::Health;
+use super::shared::UploadContext;
 use crate::format::remote::JOURNAL_DIR;
 use crate::server::remote::commit::is_probe_key;
 use crate::server::remote::host::{now, sleep};
@@ -64,6 +65,6 @@ fn report(cx: &UploadContext, error: Option<&StoreError>, failures: u32) {
         tracing::warn!("{}", text(error));
     }
     let denial = error.filter(|error| error.kind == StoreErrorKind::Denied);
-    cx.deletion_health
-        .replace(denial.map_or(Health::OK, |it| Health { error: text(it), ..Health::of(it) }));
+    let health = denial.map_or(Health::OK, |it| Health { error: text(it), ..Health::of(it) });
+    cx.state.borrow_mut().on_deletion_attempt(health);
 }

@@ -26,15 +26,15 @@ pub(super) async fn run(
     cx.wake_commits.notify_one();
     let (began, counters) = (now(), cx.monitor.counters());
     let (mut progress_at, mut uploaded) = (began, counters.uploaded_bytes());
-    let is_hopeless = || {
-        cx.monitor.is_fenced() || !cx.owns_journal.get() && cx.health().state == RemoteState::Failed
-    };
+    let is_hopeless =
+        || cx.monitor.is_fenced() || !cx.is_owner() && cx.health().state == RemoteState::Failed;
     while !has_ended() && !is_hopeless() && now() < progress_at + STALL_TIMEOUT {
-        if !cx.has_drained.get() {
+        if !cx.state.borrow().has_drained() {
             survey(cx, true).await;
-            let is_busy =
-                !cx.owns_journal.get() || cx.partitions().iter().any(|it| is_catching_up(it));
-            cx.has_drained.set(!is_busy || now() >= began + CATCH_UP_TIMEOUT);
+            let is_busy = !cx.is_owner() || cx.partitions().iter().any(|it| is_catching_up(it));
+            if !is_busy || now() >= began + CATCH_UP_TIMEOUT {
+                cx.state.borrow_mut().on_drained();
+            }
         }
         sleep(POLL_INTERVAL).await;
         // Before the journal is ours, only attempts to get it are uploaded.

@@ -23,6 +23,7 @@ mod link;
 mod plan;
 mod progress;
 mod rewritten;
+mod run_state;
 mod saved;
 mod scan;
 mod settle;
@@ -32,7 +33,7 @@ mod survey;
 mod tracked;
 mod transfer;
 
-use std::cell::{Cell, RefCell};
+use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::Arc;
@@ -51,7 +52,8 @@ use crate::shard::mailbox::{FromShard, ShardBox};
 use crate::shard::upload::Inventory;
 use crate::types::Micros;
 use link::{UploadLink, UploadMailboxes};
-use shared::{Health, UploadContext};
+use run_state::{Health, RunState};
+use shared::UploadContext;
 use transfer::Transfers;
 
 const POLL_MAX: Duration = Duration::from_secs(1);
@@ -150,7 +152,7 @@ impl UploadThread {
         if let Some(why) = committer.fenced() {
             tracing::error!("{why}");
             mailboxes.fence();
-            monitor.set_fenced();
+            monitor.role().on_replaced();
             (health.state, health.error) = (RemoteState::Fenced, why.to_owned());
         }
         let (stop, stopped) = oneshot::channel();
@@ -181,19 +183,12 @@ impl UploadThread {
             first_dir: self.first_dir,
             tick_objects_max: TICK_OBJECTS_PER_UPLOAD * self.large_max,
             head: RefCell::default(),
-            journaled_revision: Cell::default(),
-            owns_journal: Cell::default(),
-            has_drained: Cell::default(),
-            is_tick_advancing: Cell::default(),
+            state: RefCell::new(RunState::new(self.health)),
             wake_commits: Notify::new(),
             steps_down: self.config.is_standby,
             wake_step_down: Notify::new(),
             proofs: RefCell::default(),
             garbage: RefCell::default(),
-            commits: Cell::default(),
-            commit_health: RefCell::new(self.health),
-            journal_health: RefCell::default(),
-            deletion_health: RefCell::new(Health::OK),
         };
         run(Rc::new(cx), self.committer, self.config.standby_after, self.stopped).await
     }

@@ -1,6 +1,6 @@
-//! The state that the upload thread's tasks share: the topics, the bucket, and how each task fares.
+//! The state that the upload thread's tasks share: the topics, the bucket, and their links.
 
-use std::cell::{Cell, RefCell};
+use std::cell::RefCell;
 use std::collections::{BTreeMap, HashSet};
 use std::path::PathBuf;
 use std::rc::Rc;
@@ -14,6 +14,7 @@ use uuid::Uuid;
 use super::garbage::Garbage;
 use super::link::UploadLink;
 use super::progress::Membership;
+use super::run_state::{Health, Revision, RunState};
 use super::tracked::{Identity, Tracked};
 use super::transfer::Transfers;
 use crate::format::identity::render_uuid;
@@ -21,7 +22,6 @@ use crate::format::remote::{BucketState, PartitionPrefix, RootTopic, TickCatalog
 use crate::log::CopiedEnd;
 use crate::policy::tiering::TieringMode;
 use crate::server::remote::status::{RemoteMonitor, RemoteState, RemoteStatus};
-use crate::server::remote::store::{StoreError, StoreErrorKind};
 use crate::shard::upload::{Inventory, LogOrder, WrittenTick};
 use crate::types::Offset;
 
@@ -41,14 +41,7 @@ pub(super) struct UploadContext {
     pub topics: RefCell<KnownTopics>,
     /// The bucket after the last tick. Its ids of manifests are not kept up to date.
     pub head: RefCell<BucketState>,
-    /// The revision that the ticks of this run have written.
-    pub journaled_revision: Cell<Option<Revision>>,
-    /// This run has fenced the journal, and has compared the logs with their copies.
-    pub owns_journal: Cell<bool>,
-    /// The shutdown waits for no more segments.
-    pub has_drained: Cell<bool>,
-    /// An overdue tick is still uploading. A commit of the root then shows that the server lives.
-    pub is_tick_advancing: Cell<bool>,
+    pub state: RefCell<RunState>,
     pub wake_commits: Notify,
     /// The server stops when it is fenced, instead of refusing appends.
     pub steps_down: bool,
@@ -56,26 +49,6 @@ pub(super) struct UploadContext {
     /// Each is answered after a commit that began later.
     pub proofs: RefCell<Vec<tokio::sync::oneshot::Sender<()>>>,
     pub garbage: RefCell<Garbage>,
-    /// The number of ticks and roots that this run has written.
-    pub commits: Cell<u64>,
-    pub commit_health: RefCell<Health>,
-    pub journal_health: RefCell<Health>,
-    pub deletion_health: RefCell<Health>,
-}
-
-/// The result of a task's last attempt.
-#[derive(Clone, Default)]
-pub(super) struct Health {
-    pub state: RemoteState,
-    pub error: String,
-}
-
-/// The counts of the changes to the topics, and to the users and ACLs.
-#[derive(Copy, Clone, Default, PartialEq, Eq)]
-pub(super) struct Revision {
-    /// Zero until the first inventory has come.
-    pub topics: u64,
-    pub access: u64,
 }
 
 #[derive(Default)]
@@ -86,31 +59,13 @@ pub(super) struct KnownTopics {
     pub partitions: BTreeMap<PartitionPrefix, Rc<Tracked>>,
 }
 
-impl Health {
-    pub const OK: Health = Health { state: RemoteState::Ok, error: String::new() };
-
-    pub fn of(error: &StoreError) -> Health {
-        let state = match error.kind {
-            StoreErrorKind::Unreachable => RemoteState::Unreachable,
-            StoreErrorKind::Denied => RemoteState::Denied,
-            _ => RemoteState::Failed,
-        };
-        Health { state, error: error.to_string() }
-    }
-}
-
 impl UploadContext {
-    /// No segment is uploaded while commits fail or the store is down. That saves disk reads.
     pub fn may_upload(&self) -> bool {
-        let is_down = matches!(
-            self.journal_health.borrow().state,
-            RemoteState::Unreachable | RemoteState::Denied
-        );
-        self.commit_health.borrow().state == RemoteState::Ok && !is_down
+        self.state.borrow().may_upload()
     }
 
-    pub fn may_write_ticks(&self) -> bool {
-        self.owns_journal.get() && !self.monitor.is_fenced()
+    pub fn is_owner(&self) -> bool {
+        self.monitor.role().is_owner()
     }
 
     /// Returns once a new commit of the root has succeeded, so never on a fenced server.
@@ -224,19 +179,20 @@ impl UploadContext {
     }
 
     pub fn report_commit(&self, health: Health) {
-        self.report(&self.commit_health, health);
+        if self.state.borrow_mut().on_commit_attempt(health) {
+            self.announce_health();
+        }
     }
 
     pub fn report_journal(&self, health: Health) {
-        self.report(&self.journal_health, health);
+        if self.state.borrow_mut().on_tick_attempt(health) {
+            self.announce_health();
+        }
     }
 
-    fn report(&self, of_task: &RefCell<Health>, health: Health) {
-        let before = self.health().state;
-        of_task.replace(health);
+    fn announce_health(&self) {
         let Health { state, error } = self.health();
         match state {
-            _ if state == before => return,
             RemoteState::Starting => {}
             RemoteState::Ok => tracing::info!("copying to {}", self.url),
             RemoteState::Fenced | RemoteState::Failed => tracing::error!("{error}"),
@@ -245,14 +201,8 @@ impl UploadContext {
         self.publish();
     }
 
-    /// The state of the commits or, if they succeed, of the ticks.
     pub fn health(&self) -> Health {
-        let commits = self.commit_health.borrow().clone();
-        if commits.state == RemoteState::Ok {
-            self.journal_health.borrow().clone()
-        } else {
-            commits
-        }
+        self.state.borrow().health().clone()
     }
 
     /// While commits and ticks succeed, the first partition's error stands for the server.
@@ -267,10 +217,10 @@ impl UploadContext {
                     error: format!("{}-{}: {error}", id.topic.name, id.entry.index),
                 })
             });
-            health = failed.unwrap_or_else(|| self.deletion_health.borrow().clone());
+            health = failed.unwrap_or_else(|| self.state.borrow().deletion_health().clone());
         }
         let rows = all.iter().filter_map(|one| one.status(head.journal.tails.get(&one.id.prefix)));
-        let (Health { state, error }, commits) = (health, self.commits.get());
+        let (Health { state, error }, commits) = (health, self.state.borrow().writes());
         self.monitor.publish(RemoteStatus { state, error, commits, partitions: rows.collect() });
     }
 }

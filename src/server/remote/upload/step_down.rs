@@ -17,8 +17,8 @@ pub(super) async fn run(cx: Rc<UploadContext>, silence_max: Option<Duration>) ->
         }
         let is_recovering = cx.topics.borrow().revision.topics == 0;
         // A start needs many requests before its first tick.
-        let progress = match cx.owns_journal.get() {
-            true => cx.commits.get(),
+        let progress = match cx.is_owner() {
+            true => cx.state.borrow().writes(),
             false if cx.health().state == RemoteState::Starting => {
                 cx.monitor.counters().rows().map(|row| row.bytes).sum()
             }

@@ -20,7 +20,8 @@ pub(super) async fn run(cx: Rc<UploadContext>) {
         if are_rewrites_due {
             due_at = now() + cx.interval;
         }
-        if cx.refresh().await && cx.journaled_revision.get() != Some(cx.topics.borrow().revision) {
+        if cx.refresh().await && cx.state.borrow().journaled() != Some(cx.topics.borrow().revision)
+        {
             cx.link.signal().request_tick();
         }
         survey(&cx, are_rewrites_due).await;
@@ -39,7 +40,7 @@ pub(super) async fn survey(cx: &Rc<UploadContext>, are_rewrites_due: bool) {
     let logs = wanted.map(|one| (one.id.entry.shard, one.id.entry.handle)).collect();
     let views = cx.link.survey(logs).await;
     // The first tick waits for the logs' checks, whose reads would queue behind whole segments.
-    let are_checked = cx.owns_journal.get() && !partitions.iter().any(|it| blocks_ticks(cx, it));
+    let are_checked = cx.is_owner() && !partitions.iter().any(|it| blocks_ticks(cx, it));
     for partition in &partitions {
         let view = views.get(&partition.id.entry.handle).cloned();
         view.iter().for_each(|view| catch_up::step(cx, partition, view));

@@ -17,7 +17,8 @@ use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 
 use super::progress::backoff;
-use super::shared::{Health, UploadContext};
+use super::run_state::Health;
+use super::shared::UploadContext;
 use super::tracked::conflict;
 use super::transfer::on_disk;
 use crate::format::checksum::crc32c;
@@ -64,8 +65,7 @@ pub(super) async fn run(cx: Rc<UploadContext>) {
     let mut failures = 0;
     loop {
         let (began, is_closed) = (now(), cx.link.is_closed());
-        let written =
-            if cx.may_write_ticks() { writer.write().await } else { Err(TickError::Outdated) };
+        let written = if cx.is_owner() { writer.write().await } else { Err(TickError::Outdated) };
         match written {
             Ok(true) => return,
             Ok(false) => {
@@ -110,7 +110,7 @@ impl JournalWriter<'_> {
     async fn write(&mut self) -> Result<bool, TickError> {
         let (cx, began) = (self.cx, now());
         // Uploads that end during the shutdown may still let their logs join.
-        let is_last = cx.link.is_closed() && cx.has_drained.get();
+        let is_last = cx.link.is_closed() && cx.state.borrow().has_drained();
         let mut drafts = cut::take(cx).await?;
         let (revision, next_producer_id) = {
             let known = cx.topics.borrow();
@@ -125,7 +125,7 @@ impl JournalWriter<'_> {
             is_last,
             ..Tick::default()
         };
-        if cx.journaled_revision.get() != Some(revision) {
+        if cx.state.borrow().journaled() != Some(revision) {
             tick.catalogue = Some(self.catalogue(&tick, revision.access).await?);
         }
         if began >= self.due_at || is_last || tick.catalogue.is_some() || !drafts.is_empty() {
@@ -134,7 +134,7 @@ impl JournalWriter<'_> {
         if began >= self.due_at {
             (self.due_at, self.is_flushed) = (began + cx.interval, false);
         }
-        cx.journaled_revision.set(Some(revision));
+        cx.state.borrow_mut().on_journaled(revision);
         self.access_generation = Some(revision.access);
         for Draft { partition, change, .. } in &drafts {
             if change.status == CutStatus::Dropped {
@@ -172,7 +172,7 @@ impl JournalWriter<'_> {
                 self.puts
                     .put(&tick.object_key(object.number), std::mem::take(&mut read.bytes))
                     .await;
-                cx.is_tick_advancing.set(now() > self.due_at + cx.interval / 2);
+                cx.state.borrow_mut().on_tick_object(now() > self.due_at + cx.interval / 2);
             }
             Ok::<_, TickError>(read)
         });
@@ -194,7 +194,7 @@ impl JournalWriter<'_> {
             cx.head.borrow_mut().skip();
             return Err(TickError::Outdated);
         }
-        cx.commits.update(|count| count + 1);
+        cx.state.borrow_mut().on_written();
         Ok(cx.head.borrow_mut().apply(tick).map_err(bug)?)
     }
 }

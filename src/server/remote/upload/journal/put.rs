@@ -9,7 +9,8 @@ use crate::server::remote::host::sleep;
 use crate::server::remote::reader::{JournalObject, read_object};
 use crate::server::remote::store::{Hedge, StoreError, StoreErrorKind};
 use crate::server::remote::upload::progress::backoff;
-use crate::server::remote::upload::shared::{Health, UploadContext};
+use crate::server::remote::upload::run_state::Health;
+use crate::server::remote::upload::shared::UploadContext;
 
 pub(super) struct JournalPuts<'a> {
     cx: &'a UploadContext,
