@@ -39,12 +39,13 @@ use buffers::Window;
 use op::{IoCounters, Waker};
 pub(crate) use sys::now;
 
-#[doc(hidden)]
 pub use crate::compat::io::{
     Done, Refused, affinity, cgroup, cpu, hangup, heap, kernel, lock, sending, setup, signal,
     volume,
 };
 pub use op::{Completion, Errno, FileId, Op, Outcome, QueueFull, Tag, Token, Wait, WriteHow};
+#[doc(hidden)]
+pub(crate) use sys::boot_time;
 
 /// Queue slots reserved for file ops, accepts and cancels. See [`Io::sockets_max`].
 const OTHER_OPS_MIN: usize = 64;
@@ -130,6 +131,12 @@ pub trait Io {
     /// Free space that this process may use on the file system of `dir`, if known.
     fn usable_bytes(&self, dir: &Path) -> Option<u64> {
         host::volume::space(dir).ok().map(|space| space.usable_bytes)
+    }
+
+    /// The time by `CLOCK_BOOTTIME`, which also counts a suspend.
+    #[doc(hidden)]
+    fn boot_time(&self) -> Micros {
+        boot_time()
     }
 
     /// Returns true if a `syncfs` in the parent of `dir` would miss it. Not for the hot path.

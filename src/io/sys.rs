@@ -553,6 +553,11 @@ pub(crate) fn now() -> Micros {
     clock(libc::CLOCK_MONOTONIC)
 }
 
+/// Unlike [`now`], this also advances while the machine is suspended.
+pub(crate) fn boot_time() -> Micros {
+    clock(libc::CLOCK_BOOTTIME)
+}
+
 /// CPU time of the calling thread.
 pub(crate) fn thread_time() -> Micros {
     clock(libc::CLOCK_THREAD_CPUTIME_ID)

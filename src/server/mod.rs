@@ -39,6 +39,7 @@ mod login;
 mod metrics;
 mod notify;
 mod pattern;
+mod ports;
 pub(crate) mod preflight;
 #[doc(hidden)]
 pub mod producer_ids;

@@ -19,7 +19,6 @@ use super::error::RunError;
 use super::login::Certificates;
 use super::metrics::{MetricsEndpoint, PageGuard, Readiness};
 use super::notify::Notifier;
-use super::preflight;
 use super::remote::RemoteMonitor;
 use super::remote::commit::Committer;
 use super::remote::download::Downloader;
@@ -29,6 +28,7 @@ use super::shard_threads::{ShardThreads, ShardTuning};
 use super::tuning::calibration;
 use super::tuning::descriptors::DescriptorBudget;
 use super::tuning::{busy_poll, cold_reads, write_path};
+use super::{ports, preflight};
 use crate::access::SharedRules;
 use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
@@ -225,7 +225,9 @@ fn serve(
     let descriptors = preflight::descriptors(&config).map_err(RunError::Failed)?;
     let mut before_listening = Some(before_listening);
     let mut watch_signals = || before_listening.take().map_or(Ok(()), |it| it(sender.clone()));
+    let mut reserved_ports = Vec::new();
     if let Some((_, monitor)) = config.remote().filter(|it| it.is_standby).zip(remote.as_ref()) {
+        reserved_ports = ports::reserve(&config)?;
         watch_signals()?;
         let is_stopped = || messages.try_iter().any(|it| matches!(it, FromShard::StopAsked));
         if !stand_by(&config, monitor, rules, is_stopped).map_err(RunError::Failed)? {
@@ -254,6 +256,7 @@ fn serve(
         io_locks: data_dirs.io_locks(),
         online_dirs: dirs.iter().map(|dir| dir.path.clone()).collect(),
     };
+    drop(reserved_ports);
     let mut threads = start_shards(&config, &mut chosen, &tuning, certificates.as_ref(), &sender)?;
     config.storage = config.storage.note_ineffective(&config, chosen.kind, tuning.cold_reads);
     let (addresses, mailboxes) = (threads.addresses.clone(), threads.mailboxes.clone());

@@ -8,11 +8,12 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread::JoinHandle;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use super::config::{ServerConfig, ValidateFlag, shard_ports};
+use super::config::{ServerConfig, ValidateFlag};
 use super::error::RunError;
 use super::login::{Certificates, LoginThreads};
+use super::ports::PortRange;
 use super::tuning::descriptors::DescriptorBudget;
 use crate::format::validate::Depth;
 use crate::io::buffers::Pool;
@@ -23,7 +24,7 @@ use crate::io::process::affinity;
 use crate::io::send_path::SendRates;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::io::uring::{UringIo, UringOptions, WritePath};
-use crate::io::{Errno, FileId, Io};
+use crate::io::{FileId, Io};
 use crate::log::datadir::META;
 use crate::shard::downloads::DownloadLink;
 use crate::shard::kafka::cluster::Cluster;
@@ -38,10 +39,6 @@ const PINNED_FRACTION: usize = 4;
 
 /// At a shutdown, a `syncfs` replaces this many flushes or more.
 const STOP_SYNCFS_FLUSHES_MIN: usize = 8;
-
-/// How long `bind` is retried on `EADDRINUSE`.
-const BIND_RETRY_TIMEOUT: Duration = Duration::from_secs(2);
-const BIND_RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The choices that startup made for all shards.
 #[derive(Clone)]
@@ -247,24 +244,15 @@ impl ShardThread {
         Ok(())
     }
 
-    /// Opens this shard's listener. `addr` is the first shard's address, set by `flag`.
+    /// Opens this shard's listener. `first` is the first shard's address, set by `flag`.
     fn listen<I: Io>(
         &self,
         io: &mut I,
-        mut addr: SocketAddr,
+        first: SocketAddr,
         flag: &str,
     ) -> Result<(FileId, SocketAddr), RunError> {
-        let (first, shards) = (addr.port(), self.config.shards);
-        if first != 0 {
-            addr.set_port(first.saturating_add(self.id.0));
-        }
-        let (listener, bound) = listen(io, addr).map_err(|errno| {
-            let mut why = format!("{errno}; choose another address with --{flag}");
-            if first != 0 && shards > 1 {
-                why += &format!(", or fewer --shards: {}", shard_ports(flag, first, shards));
-            }
-            RunError::Listen { addr, why }
-        })?;
+        let ports = PortRange { flag, first, shards: self.config.shards };
+        let (listener, bound) = ports.bind(self.id.0, |addr| io.listen(addr))?;
         if self.config.memory.shard.socket_bytes.is_some() {
             io.restrict_socket_buffers(listener, ShardLimits::SOCKET_BUFFER_BYTES_MIN);
         }
@@ -359,18 +347,5 @@ impl ShardThread {
             shard.tick().map_err(|errno| format!("its engine: {errno}"))?;
         }
         Ok(())
-    }
-}
-
-/// Retries on `EADDRINUSE`, because the ring of a killed server holds its listeners for a moment.
-fn listen<I: Io>(io: &mut I, addr: SocketAddr) -> Result<(FileId, SocketAddr), Errno> {
-    let until = Instant::now() + BIND_RETRY_TIMEOUT;
-    loop {
-        match io.listen(addr) {
-            Err(Errno(libc::EADDRINUSE)) if Instant::now() < until => {
-                std::thread::sleep(BIND_RETRY_INTERVAL);
-            }
-            result => return result,
-        }
     }
 }

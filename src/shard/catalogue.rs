@@ -39,6 +39,8 @@ macro_rules! marks {
             /// The topic has `remote.acks`. The control thread sets this before it has the shard
             /// open or alter the partition.
             pub(crate) remote_acks: AtomicBool,
+            /// The topic is copied to the bucket. This is set together with `remote_acks`.
+            pub(crate) is_copied: AtomicBool,
             /// The control thread has just created the log, so all its files are durable.
             pub(crate) is_new: AtomicBool,
             /// The fields hold an open log's values. Otherwise they are placeholders or stale.
@@ -139,6 +141,10 @@ pub struct TopicEntry {
 impl TopicEntry {
     pub(crate) fn has_config(&self, name: &str) -> bool {
         self.configs.iter().any(|(key, _)| key == name)
+    }
+
+    pub(crate) fn is_copied(&self) -> bool {
+        self.partitions.first().is_some_and(|first| first.marks.is_copied.load(Ordering::Relaxed))
     }
 
     pub(crate) fn has_remote_acks(&self) -> bool {

@@ -82,6 +82,8 @@ impl<I: Io> Shard<I> {
             }
             ToShard::Serve => {
                 connections.serve(cx);
+                // The next iteration answers the first roll call of the lease.
+                cx.events.stay_awake();
                 self.lifecycle = Lifecycle::Serving;
             }
             ToShard::Drop(handle) => partitions.delete(cx, handle, parts.log_events),

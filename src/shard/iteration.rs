@@ -28,6 +28,9 @@ impl<I: Io> Shard<I> {
             return self.step_ended();
         }
         self.reap()?;
+        if self.partitions.lease().is_some() {
+            self.check_lease();
+        }
         self.partitions.take_cut_if_due();
         self.dispatch_completions();
         self.read_inbox();
@@ -72,6 +75,21 @@ impl<I: Io> Shard<I> {
             self.check_saturation();
         }
         Ok(())
+    }
+
+    /// Withholds all responses while the lease has run out, and answers its roll call. This follows
+    /// the reap, so whatever an iteration answers was received before a standby could take over.
+    #[inline(never)]
+    fn check_lease(&mut self) {
+        let Some(gate) = self.partitions.lease() else { return };
+        self.connections.withhold_responses(self.events.io().boot_time() >= gate.valid_until());
+        if !matches!(self.lifecycle, Lifecycle::Opening) {
+            // A takeover would cost a server that is stopping its last tick.
+            let is_stopping = !matches!(self.lifecycle, Lifecycle::Serving);
+            gate.answer(self.config.id, || {
+                is_stopping || !self.partitions.has_lost_a_copied_one(&self.catalogue)
+            });
+        }
     }
 
     #[cold]

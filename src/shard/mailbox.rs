@@ -487,6 +487,11 @@ impl ShardBox {
         self.waker.wake();
     }
 
+    /// Makes the shard run an iteration.
+    pub(crate) fn wake(&self) {
+        self.waker.wake();
+    }
+
     pub(crate) fn wait_flag(&self) -> WaitFlag {
         self.waiting.clone()
     }

@@ -27,6 +27,7 @@
 //! | messages of other threads                          | `inbox.rs`, `mailbox.rs`  |
 //! | appends and reads for internal topics              | `internal_requests.rs`    |
 //! | responses that wait for the bucket                 | `remote_acks.rs`          |
+//! | responses that wait for the lease                  | `lease.rs`                |
 //! | counters and latencies                             | `histograms.rs`           |
 //!
 //! Each folder is a part with private fields. [`Shard`] owns the parts and runs them in order.
@@ -41,6 +42,7 @@ pub mod mailbox;
 pub(crate) mod counters;
 pub(crate) mod guard;
 pub(crate) mod internal;
+pub(crate) mod lease;
 pub(crate) mod mailbox_wait;
 pub(crate) mod security;
 pub(crate) mod upload;

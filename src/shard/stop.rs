@@ -57,12 +57,14 @@ impl<I: Io> Shard<I> {
             );
         }
         let (refs, _) = &mut self.split();
-        let all_closed = refs.connections.close_finished(&mut refs.cx, is_due);
+        let is_hopeless = is_due || refs.connections.withholds_responses();
+        let all_closed = refs.connections.close_finished(&mut refs.cx, is_hopeless);
         let is_quiet = all_closed && self.events.has_no_backlog();
         if is_stuck || are_logs_closed && (is_quiet || is_due && is_late) {
             let closed = self.partitions.take_closed();
             self.control.send(FromShard::Stopped { shard: self.config.id, closed });
             self.lifecycle = Lifecycle::Ended;
+            self.partitions.lease().inspect(|gate| gate.end(self.config.id));
         }
     }
 }

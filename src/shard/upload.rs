@@ -15,6 +15,7 @@ use crate::format::remote::{DeletedBatches, Manifest, NodeState};
 use crate::log::{CopiedEnd, CopyState, SegmentPrefix};
 use crate::policy::tiering::TieringMode;
 use crate::shard::catalogue::TopicEntry;
+use crate::shard::lease::LeaseGate;
 use crate::types::{Handle, Micros};
 
 /// Makes all shards note their logs' durable ends, as one consistent cut.
@@ -65,6 +66,7 @@ pub(crate) enum UploadOrder {
         signal: Arc<CutSignal>,
         /// A log refuses appends while it has an uncopied record that is older than this.
         lag_max: Option<Micros>,
+        lease: Option<Arc<LeaseGate>>,
     },
     /// Asks for each log's part of the last cut.
     Cut {

@@ -5,6 +5,7 @@ mod idempotence;
 mod journal;
 mod log;
 mod mix;
+mod pair;
 mod settings;
 #[path = "../support/mod.rs"]
 mod support;

@@ -1,7 +1,8 @@
 //! The formats of tiered storage: what a bucket holds besides Kafka's segment files.
 //!
 //! ```text
-//! PREFIX/root                               the only object that is ever overwritten
+//! PREFIX/root                               overwritten by each commit
+//! PREFIX/lease                              overwritten by each renewal, with `--standby-after`
 //! PREFIX/TOPIC-TOPICID/PARTITION/UPLOAD/    holds one of:
 //!   a manifest:    manifest
 //!   a segment:     BASE.{log,index,timeindex,txnindex} END.snapshot chunks
@@ -18,6 +19,7 @@
 mod chunks;
 mod document;
 mod key;
+mod lease;
 mod manifest;
 mod producers;
 mod root;
@@ -27,6 +29,7 @@ mod tick;
 pub use chunks::{CHUNK_BYTES, ChunkRow, ChunkTable};
 pub use document::{DOCUMENT_BYTES_MAX, Document, DocumentError};
 pub use key::{PartitionPrefix, ROOT_KEY, UploadId, upload_of_key};
+pub(crate) use lease::{LEASE_KEY, Lease, LeaseState};
 pub(crate) use manifest::COMPACTED_FILE;
 pub use manifest::{Manifest, RemoteSegment, SAVED_MANIFEST_FILE, SavedManifest, TailPiece};
 pub(crate) use producers::{DeletedBatch, DeletedBatches};

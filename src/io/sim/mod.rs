@@ -276,6 +276,10 @@ impl Io for SimIo {
         self.machine.borrow().mount_points.iter().any(|point| point == dir)
     }
 
+    fn boot_time(&self) -> Micros {
+        self.now()
+    }
+
     fn dirty_bytes(&self) -> u64 {
         self.machine.borrow().foreign_dirty_bytes
     }

@@ -191,10 +191,12 @@ async fn serve_request(
     let response = match request {
         Err(rejection) => http::Response::rejection(rejection),
         Ok((request, login)) => match request.resource {
-            Resource::Liveness => http::Response::health(request, true),
+            Resource::Liveness => http::Response::health(request, None),
             Resource::Readiness => {
-                let is_fenced = cache.remote.as_ref().is_some_and(RemoteMonitor::is_fenced);
-                http::Response::health(request, cache.readiness.get() && !is_fenced)
+                let by_role = cache.remote.as_ref().and_then(RemoteMonitor::why_unready);
+                let by_phase =
+                    (!cache.readiness.get()).then_some("the server is starting or stopping\n");
+                http::Response::health(request, by_role.or(by_phase))
             }
             // The users are not known before the server is ready.
             Resource::Metrics if !cache.readiness.get() && cache.standby().is_none() => {

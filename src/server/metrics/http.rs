@@ -133,11 +133,10 @@ impl Response {
     }
 
     /// The result of a health check.
-    pub fn health(request: Request, is_ok: bool) -> Response {
-        let response = if is_ok {
-            Response::text("200 OK", "ok\n")
-        } else {
-            Response::text("503 Service Unavailable", "the server is starting or stopping\n")
+    pub fn health(request: Request, fault: Option<&'static str>) -> Response {
+        let response = match fault {
+            None => Response::text("200 OK", "ok\n"),
+            Some(why) => Response::text("503 Service Unavailable", why),
         };
         Response { head_only: request.head_only, ..response }
     }

@@ -2,13 +2,15 @@
 //!
 //! A server with `--remote` has two more threads, `upload` and `download`, each with its own client
 //! of the `store`. `commit` makes uploads visible, and fences. `restore` and `verify` run without a
-//! server, and `standby` before it. `host` is their seam for the simulator, and `simulated` its
+//! server, and `standby` before it. The `lease` decides when a standby takes over.
+//! `host` is their seam for the simulator, and `simulated` its
 //! other side.
 
 pub(crate) mod commit;
 pub(super) mod download;
 mod extents;
 mod host;
+mod lease;
 mod reader;
 pub(crate) mod restore;
 mod role;
@@ -16,6 +18,7 @@ mod role;
 pub(crate) mod simulated;
 pub(crate) mod standby;
 mod status;
+mod step_down;
 pub(crate) mod store;
 pub(super) mod upload;
 pub(crate) mod verify;

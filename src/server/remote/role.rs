@@ -34,48 +34,103 @@ enum State {
     Fenced,
 }
 
+/// The reason why a server with `--standby` stops by itself.
+#[derive(Clone, Debug)]
+pub(super) enum Resignation {
+    /// A successor has the lease or the root.
+    Replaced,
+    /// The lease has run out, with this error of the store.
+    CutOff(String),
+    /// The lease has run out, because no tick can be made from the logs.
+    CopyStuck,
+}
+
+impl Resignation {
+    pub fn explain(&self, url: &str) -> String {
+        match self {
+            Resignation::Replaced => format!("another server has taken {url} over"),
+            Resignation::CutOff(error) => format!(
+                "the lease on {url} was not renewed for --standby-after ({error}), so a standby may \
+                 have taken over"
+            ),
+            Resignation::CopyStuck => {
+                format!("the logs cannot be copied to {url}, so a failover would lose ever more")
+            }
+        }
+    }
+}
+
 #[derive(Clone, Debug, Default)]
-pub(super) struct Role(State);
+pub(super) struct Role {
+    state: State,
+    /// The ticks fail because of this machine, and not because of the store.
+    is_copy_stuck: bool,
+    resignation: Option<Resignation>,
+}
 
 impl Role {
     pub fn is_owner(&self) -> bool {
-        matches!(self.0, State::Owner)
+        matches!(self.state, State::Owner)
     }
 
     pub fn is_fenced(&self) -> bool {
-        matches!(self.0, State::Fenced)
+        matches!(self.state, State::Fenced)
     }
 
     pub fn standby(&self) -> Option<&StandbyStatus> {
-        if let State::Standby(status) = &self.0 { Some(status) } else { None }
+        if let State::Standby(status) = &self.state { Some(status) } else { None }
     }
 
     /// Makes a server that is starting a standby, and changes its status.
     pub fn update_standby(&mut self, now: Instant, change: impl FnOnce(&mut StandbyStatus)) {
-        if matches!(self.0, State::Starting) {
-            self.0 =
+        if matches!(self.state, State::Starting) {
+            self.state =
                 State::Standby(StandbyStatus { caught_up_at: now, heard_at: now, unprotected: 0 });
         }
-        if let State::Standby(status) = &mut self.0 {
+        if let State::Standby(status) = &mut self.state {
             change(status);
         }
     }
 
     pub fn end_standby(&mut self) {
         if self.standby().is_some() {
-            self.0 = State::Starting;
+            self.state = State::Starting;
         }
     }
 
     /// This run has fenced the journal, and has compared the logs with their copies.
     pub fn on_journal_fenced(&mut self) {
-        if matches!(self.0, State::Starting) {
-            self.0 = State::Owner;
+        if matches!(self.state, State::Starting) {
+            self.state = State::Owner;
         }
     }
 
     pub fn on_replaced(&mut self) {
-        self.0 = State::Fenced;
+        self.state = State::Fenced;
+    }
+
+    pub fn set_copy_stuck(&mut self, is_stuck: bool) {
+        self.is_copy_stuck = is_stuck;
+    }
+
+    pub fn is_copy_stuck(&self) -> bool {
+        self.is_copy_stuck
+    }
+
+    /// Returns true if a renewal of the lease may let the shards respond for longer.
+    pub fn may_ack(&self) -> bool {
+        !self.is_fenced() && !self.is_copy_stuck && self.resignation.is_none()
+    }
+
+    /// Returns true for the first reason, which is the one that is kept.
+    pub fn resign(&mut self, resignation: Resignation) -> bool {
+        let is_first = self.resignation.is_none();
+        self.resignation.get_or_insert(resignation);
+        is_first
+    }
+
+    pub fn resignation(&self) -> Option<&Resignation> {
+        self.resignation.as_ref()
     }
 }
 

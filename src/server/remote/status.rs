@@ -1,15 +1,17 @@
 //! The state of tiered storage, which the upload thread publishes for Stats requests and metrics.
 
 use std::cmp::Reverse;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
-use super::host::now;
-use super::role::{Role, StandbyStatus};
+use super::host::{host, now};
+use super::role::{Resignation, Role, StandbyStatus};
 use super::store::StoreCounters;
 use crate::access::{Operation, Resource};
 use crate::protocol::stats::{CopiedPartition, PARTITIONS_MAX, RemoteResponse};
 use crate::shard::catalogue::TopicEntry;
 use crate::shard::guard::Rights;
+use crate::shard::lease::LeaseGate;
+use crate::types::Micros;
 
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) enum RemoteState {
@@ -93,6 +95,8 @@ pub(crate) struct RemoteMonitor {
     status: Arc<Mutex<Arc<RemoteStatus>>>,
     counters: Arc<StoreCounters>,
     role: Arc<Mutex<Role>>,
+    /// This is set before the shards of a server with `--standby-after` serve.
+    lease: Arc<OnceLock<Arc<LeaseGate>>>,
 }
 
 impl RemoteMonitor {
@@ -102,6 +106,7 @@ impl RemoteMonitor {
             status: Arc::default(),
             counters: Arc::default(),
             role: Arc::default(),
+            lease: Arc::default(),
         }
     }
 
@@ -124,6 +129,29 @@ impl RemoteMonitor {
 
     pub fn is_fenced(&self) -> bool {
         self.role().is_fenced()
+    }
+
+    /// Returns the gate of the lease, which is closed at first.
+    pub(super) fn begin_lease(&self, shards: usize) -> Arc<LeaseGate> {
+        Arc::clone(self.lease.get_or_init(|| Arc::new(LeaseGate::new(shards))))
+    }
+
+    /// Ends the lease for the shards. Returns false if the server has resigned before.
+    pub(super) fn resign(&self, resignation: Resignation) -> bool {
+        let is_first = self.role().resign(resignation);
+        self.lease.get().inspect(|gate| gate.set_valid_until(Micros(0)));
+        is_first
+    }
+
+    /// Returns a sentence if the server's role keeps it from serving.
+    pub fn why_unready(&self) -> Option<&'static str> {
+        let has_no_lease =
+            self.lease.get().is_some_and(|it| host().boot_time() >= it.valid_until());
+        match &*self.role() {
+            role if role.standby().is_some() => Some("the server is a standby\n"),
+            role if role.is_fenced() => Some("another server has taken the bucket over\n"),
+            _ => has_no_lease.then_some("the server has no lease on the bucket\n"),
+        }
     }
 
     /// Returns `None` unless the server is a standby at the moment.

@@ -1,6 +1,7 @@
 //! Resolves each topic setting from three layers: topic override, server default, built-in default.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::Ordering::Relaxed;
 
 use ringlog_kafka::stored::is_internal_topic;
 
@@ -11,6 +12,7 @@ use super::value::Value;
 use super::{checks, notices};
 use crate::log::LogConfig;
 use crate::protocol::topics::ConfigSource;
+use crate::shard::catalogue::Marks;
 use crate::shard::mailbox::TopicSettings;
 
 /// The settings that define the flush policy together.
@@ -83,9 +85,12 @@ pub(crate) struct EffectiveSettings {
 }
 
 impl EffectiveSettings {
-    /// The coordinator's responses wait by the topics that they concern, not by its own.
-    pub fn has_remote_acks(&self, topic: &str) -> bool {
-        self.remote_acks && !is_internal_topic(topic)
+    /// Publishes the settings that other threads read without the catalogue's change.
+    pub fn mark(&self, topic: &str, marks: &Marks) {
+        let (is_internal, tiering) = (is_internal_topic(topic), &self.settings.log.tiering);
+        // The coordinator's responses wait by the topics that they concern, not by its own.
+        marks.remote_acks.store(self.remote_acks && !is_internal, Relaxed);
+        marks.is_copied.store(tiering.copies() || is_internal, Relaxed);
     }
 
     /// The overrides that give a topic these settings whatever a server's defaults are.

@@ -1,7 +1,6 @@
 //! Changes the settings of topics: durably in the topic file first, then on the shards.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering::Relaxed;
 
 use super::{Topics, adoption, window};
 use crate::io::Io;
@@ -78,7 +77,7 @@ impl Topics {
         self.set_catalogue(cx, self.catalogue().with(entries));
         for (entry, effective) in &altered {
             for partition in &entry.partitions {
-                partition.marks.remote_acks.store(effective.has_remote_acks(&entry.name), Relaxed);
+                effective.mark(&entry.name, &partition.marks);
                 let settings = Box::new(effective.settings.clone());
                 cx.send(partition.shard, ToShard::Alter(partition.handle, settings));
             }

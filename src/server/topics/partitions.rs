@@ -62,7 +62,7 @@ impl PartitionTable {
             let handle = catalogue::handle(self.allocate_index(), file.generation);
             let entry = PartitionEntry { index, handle, shard, marks: Arc::default() };
             entry.marks.first_new_producer.store(cx.producer_ids.next(), Relaxed);
-            entry.marks.remote_acks.store(effective.has_remote_acks(name), Relaxed);
+            effective.mark(name, &entry.marks);
             entry.marks.is_new.store(existing.is_some(), Relaxed);
             let unservable = self.unservable.get(&(name.clone(), index)).cloned();
             let order = match unservable.map_or_else(|| cx.dirs.locate(file, topic, index), Err) {

@@ -84,6 +84,8 @@ pub(super) struct Connections {
     past_bound: Option<ConnId>,
     /// Connections with responses to send, without duplicates.
     to_send: VecDeque<ConnId>,
+    /// The lease has run out, so those connections stay in the queue.
+    withholds_responses: bool,
     /// The buffer in which one connection's small responses are coalesced.
     scratch: Vec<u8>,
     /// The tasks of closed connections.
@@ -116,6 +118,7 @@ impl Connections {
             awaiting_mailbox: Vec::new(),
             past_bound: None,
             to_send: VecDeque::new(),
+            withholds_responses: false,
             scratch: Vec::new(),
             abandoned: Vec::new(),
             shortage: Shortage::default(),
@@ -144,7 +147,7 @@ impl Connections {
     }
 
     pub fn has_work(&self) -> bool {
-        !self.to_read.is_empty() || !self.to_send.is_empty()
+        !self.to_read.is_empty() || self.to_send() > 0
     }
 
     /// Adds an entry to a connection's request queue.

@@ -14,9 +14,17 @@ pub(crate) struct TruncatedSend {
 }
 
 impl Connections {
-    /// The number of connections that are scheduled for sending.
+    /// The number of connections that are scheduled for sending, and may send now.
     pub fn to_send(&self) -> usize {
-        self.to_send.len()
+        if self.withholds_responses { 0 } else { self.to_send.len() }
+    }
+
+    pub fn withhold_responses(&mut self, is_on: bool) {
+        self.withholds_responses = is_on;
+    }
+
+    pub fn withholds_responses(&self) -> bool {
+        self.withholds_responses
     }
 
     pub fn next_to_send(&mut self) -> Option<ConnId> {

@@ -7,8 +7,10 @@ use std::time::Duration;
 
 use super::log_memory::PRODUCER_SILENCE_MS;
 use super::{Closing, NOBODY, OpenPartition, Partitions};
-use crate::log::{LogAck, SegmentPrefix};
+use crate::log::{LogAck, PartitionState, SegmentPrefix};
+use crate::shard::catalogue::Catalogue;
 use crate::shard::ids::is_internal;
+use crate::shard::lease::LeaseGate;
 use crate::shard::upload::{
     ClosedLog, CopiedOffsets, CutSignal, LogCut, LogOrder, LogView, UnwrittenRange, UploadOrder,
     WrittenTick,
@@ -22,6 +24,7 @@ pub(super) struct Uploads {
     lag_max: Option<Micros>,
     closed: Option<Sender<ClosedLog>>,
     signal: Option<Arc<CutSignal>>,
+    lease: Option<Arc<LeaseGate>>,
     /// The number of the last cut that this shard has taken.
     cut_number: u64,
     /// This shard has asked for a tick after the cut with this number.
@@ -107,6 +110,21 @@ impl Partitions {
         self.uploads.last_tick
     }
 
+    /// Returns `None` without `--standby-after`.
+    #[inline]
+    pub fn lease(&self) -> Option<&LeaseGate> {
+        self.uploads.lease.as_deref()
+    }
+
+    /// Returns true if a partition that a standby could serve refuses appends until a restart.
+    pub fn has_lost_a_copied_one(&self, catalogue: &Catalogue) -> bool {
+        let is_poisoned =
+            |it: &OpenPartition| matches!(it.log().state(), PartitionState::Poisoned { .. });
+        let mut offline = self.offline.keys().filter_map(|handle| catalogue.topic_of(*handle));
+        offline.any(|topic| topic.is_copied())
+            || self.slots.iter().flatten().any(|it| is_poisoned(it) && it.is_copied())
+    }
+
     pub fn is_fenced(&self) -> bool {
         self.uploads.is_fenced
     }
@@ -118,9 +136,9 @@ impl Partitions {
 
     pub fn upload(&mut self, order: UploadOrder, now: Micros, wall: WallMs) {
         match order {
-            UploadOrder::Attach { closed, signal, lag_max } => {
+            UploadOrder::Attach { closed, signal, lag_max, lease } => {
                 (self.uploads.closed, self.uploads.signal) = (Some(closed), Some(signal));
-                self.uploads.lag_max = lag_max;
+                (self.uploads.lag_max, self.uploads.lease) = (lag_max, lease);
                 self.apply_refusals();
             }
             UploadOrder::Survey { handles, to } => {

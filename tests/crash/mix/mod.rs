@@ -189,6 +189,8 @@ struct Simulation {
     first_id: usize,
     /// The last process has used `syncfs`.
     has_used_syncfs: bool,
+    /// A server may hold a lease, and so stop by itself.
+    may_lease: bool,
 }
 
 impl Simulation {
@@ -221,6 +223,7 @@ impl Simulation {
             crowds_left: u64::from(seed.is_multiple_of(2)),
             first_id: 0,
             has_used_syncfs: false,
+            may_lease: false,
             prng,
         }
     }
@@ -286,7 +289,7 @@ impl Simulation {
             stop_syncfs_min: self.pick(&[None, Some(1), Some(1), Some(3)]),
             flushes_commits: self.prng.below(3) == 0,
             storage,
-            standby_after: (self.scene.has_remote_acks && self.prng.coin()).then_some("1h"),
+            standby_after: (self.may_lease && self.prng.coin()).then_some("400ms"),
             checkpoint_interval: Some(checkpoint_interval),
             stalls_per_mille: self.prng.below(30) as u32,
             ..self.options()
@@ -549,7 +552,9 @@ fn simulate(seed: u64, processes: usize, has_standbys: bool) -> Simulation {
     for number in 0..consumers::MEMBERS {
         simulation.spawn(Role::Member, |scene, prng| consumers::run_consumer(scene, number, prng));
     }
+    simulation.may_lease = has_standbys;
     (0..processes).for_each(|_| simulation.run());
+    simulation.may_lease = false;
     simulation.check();
     simulation
 }

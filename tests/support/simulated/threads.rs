@@ -228,6 +228,11 @@ impl Threads {
         self.shards[shard].shard.as_mut()
     }
 
+    /// The shard runs no further iteration.
+    pub fn hang_shard(&mut self, shard: usize) {
+        self.shards[shard].stalled_steps = u64::MAX;
+    }
+
     pub fn partition(&self, topic: &str, index: usize) -> Option<&PartitionEntry> {
         self.catalogue.topic(topic)?.partitions.get(index)
     }

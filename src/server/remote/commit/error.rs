@@ -7,7 +7,8 @@ pub(crate) enum CommitError {
     /// Another server owns the prefix. This is final.
     #[error("{0}")]
     Fenced(String),
-    /// The prefix was in use before this directory's first commit. This is final for the run.
+    /// The prefix is another cluster's, or was in use before this directory's first commit. This is
+    /// final for the run.
     #[error("{0}")]
     Occupied(String),
     /// Nothing can be committed until an operator has removed the cause.

@@ -21,19 +21,17 @@ use std::sync::Arc;
 use futures_util::{StreamExt, TryStreamExt, stream};
 
 use super::host::host;
-use super::reader::{
-    BucketView, Manifests, READ_AHEAD, StoredManifest, TickReader, read_manifests,
-};
+use super::reader::{Manifests, READ_AHEAD, StoredManifest, TickReader, read_manifests};
 use super::store::{ETag, Store, StoreError, StoreErrorKind};
 use crate::format::remote::{
     BucketState, Document, FENCE, Manifest, PartitionPrefix, ROOT_KEY, UploadId, sequence_of_key,
     tick_key, upload_of_key,
 };
-use ownership::Ownership;
+use ownership::{Ownership, foreign_cluster};
 
 pub(crate) use error::CommitError;
 pub(crate) use ownership::{STATE_FILE, check_state_file};
-pub(crate) use probe::{is_probe_key, probe};
+pub(crate) use probe::{is_probe_key, probe, test_write};
 
 /// Manifests that are uploaded at once.
 const MANIFESTS_IN_FLIGHT: usize = 16;
@@ -100,21 +98,32 @@ impl Committer {
     /// Claims the root for `data_dir`, if it is still the one that was `seen`. A `fence` and a
     /// commit must follow. No server starts on the directory before `finish_restore`: it would
     /// commit an incomplete list of topics, and delete the others. The caller has run `probe`.
+    ///
+    /// With the root's version, the claim is the very next request, so a busy owner cannot outrun
+    /// it. The manifests that are not `known` are read afterwards.
     pub(crate) async fn take_over(
         store: Store,
         data_dir: &Path,
-        seen: &BucketView,
+        (seen, tag): (&BucketState, Option<&ETag>),
+        known: &Manifests,
     ) -> CommitResult<Committer> {
+        let root = stamped(claimed(seen.clone()));
         let ownership = Ownership {
             url: store.url().to_string(),
-            committed: Some(seen.checkpoint.root.commit),
-            pending: Some(stamped(claimed(seen.checkpoint.clone()))),
+            committed: Some(seen.root.commit),
+            pending: Some(root.clone()),
             fenced_by: None,
             is_restoring: true,
+            leader_epoch: seen.journal.leader_epoch,
         };
         ownership.save(data_dir)?;
         let mut committer = Committer::new(store, data_dir, ownership);
-        committer.manifests.clone_from(&seen.manifests);
+        committer.manifests.clone_from(known);
+        if tag.is_some()
+            && let Ok(tag) = committer.store.put_if(ROOT_KEY, root.render().into(), tag).await
+        {
+            committer.adopt(root, tag, Manifests::new()).await?;
+        }
         committer.sync().await?;
         Ok(committer)
     }
@@ -124,6 +133,16 @@ impl Committer {
     pub(crate) fn unfinished_restore(data_dir: &Path) -> CommitResult<Vec<UploadId>> {
         let saved = Ownership::load(data_dir)?.filter(|it| it.is_restoring).unwrap_or_default();
         Ok(saved.committed.into_iter().chain(saved.pending.map(|it| it.root.commit)).collect())
+    }
+
+    /// Returns true if an unfinished restore into `data_dir` has written this root. One that has
+    /// only meant to has not fenced the owner, who may be alive.
+    pub(crate) fn has_claimed(data_dir: &Path, root: &BucketState) -> CommitResult<bool> {
+        let saved = Ownership::load(data_dir)?.filter(|it| it.is_restoring);
+        let is_pending =
+            |it: &Ownership| it.pending.iter().any(|it| it.root.commit == root.root.commit);
+        Ok(saved
+            .is_some_and(|it| is_pending(&it) || it.has_written(root) && root.journal.is_claimed))
     }
 
     pub(crate) fn finish_restore(&mut self) -> CommitResult<()> {
@@ -159,6 +178,14 @@ impl Committer {
         self.ownership.fenced_by
     }
 
+    pub(crate) fn leader_epoch(&self) -> i32 {
+        self.ownership.leader_epoch
+    }
+
+    pub(crate) fn manifests(&self) -> &Manifests {
+        &self.manifests
+    }
+
     /// The committed root, as of the last successful `sync` or `commit`.
     pub(crate) fn state(&self) -> &BucketState {
         &self.state
@@ -170,6 +197,26 @@ impl Committer {
         prefix: &PartitionPrefix,
     ) -> Result<Option<Arc<Manifest>>, StoreError> {
         self.manifests.get(prefix).map(|it| it.manifest.clone()).transpose()
+    }
+
+    pub(crate) fn has_committed(&self) -> bool {
+        self.ownership.committed.is_some()
+    }
+
+    /// Fails unless the root is still this directory's. It writes nothing to the bucket, where a
+    /// standby would take that for life.
+    pub(crate) async fn require_own_root(&mut self) -> CommitResult<()> {
+        let found = self.store.get_versioned::<BucketState>(ROOT_KEY).await?.map(|(root, _)| root);
+        let Some(root) = found.as_ref().filter(|root| self.ownership.has_written(root)) else {
+            return Err(self.on_foreign_root(found.as_ref()));
+        };
+        // The file of version 0.4.0 lacks the epoch. A root that is ours has also not fenced us.
+        let (epoch, ownership) = (root.journal.leader_epoch, &mut self.ownership);
+        if (ownership.leader_epoch, ownership.fenced_by) != (epoch, None) {
+            (ownership.leader_epoch, ownership.fenced_by, self.fenced) = (epoch, None, None);
+            ownership.save(&self.data_dir)?;
+        }
+        Ok(())
     }
 
     /// Claims the root again, which this directory has written in an earlier run.
@@ -209,14 +256,14 @@ impl Committer {
             let pending = self.ownership.pending.clone();
             let has_landed = pending.as_ref().is_some_and(|state| Some(state.root.commit) == id);
             if !has_landed && id != self.ownership.committed {
-                if let Some((root, tag)) = found.filter(|_| self.may_be_backup) {
+                if let Some((root, tag)) = found.clone().filter(|_| self.may_be_backup) {
                     let mut head = root.clone();
                     TickReader::default().advance(&self.store, &mut head, READ_AHEAD).await?;
                     if self.ownership.is_backup_of(&head) {
                         return self.adopt(root, tag, Manifests::new()).await;
                     }
                 }
-                return Err(self.on_foreign_root(id));
+                return Err(self.on_foreign_root(found.as_ref().map(|(root, _)| root)));
             }
             let (root, current) = match (found, pending.filter(|_| !has_landed)) {
                 (Some((root, tag)), None) => return self.adopt(root, tag, Manifests::new()).await,
@@ -305,7 +352,8 @@ impl Committer {
     /// Gives `root` a new id, and saves it durably. Only then may it be sent.
     fn save_pending(&mut self, root: BucketState) -> CommitResult<BucketState> {
         let root = stamped(root);
-        let ownership = Ownership { pending: Some(root.clone()), ..self.ownership.clone() };
+        let (pending, leader_epoch) = (Some(root.clone()), root.journal.leader_epoch);
+        let ownership = Ownership { pending, leader_epoch, ..self.ownership.clone() };
         ownership.save(&self.data_dir)?;
         self.ownership = ownership;
         Ok(root)
@@ -332,7 +380,7 @@ impl Committer {
     }
 
     /// Concludes from a root that is missing, or that this directory did not write.
-    fn on_foreign_root(&mut self, found: Option<UploadId>) -> CommitError {
+    fn on_foreign_root(&mut self, found: Option<&BucketState>) -> CommitError {
         let url = self.store.url();
         let Some(found) = found else {
             return CommitError::Refused(format!(
@@ -350,7 +398,14 @@ impl Committer {
                  another prefix, or take it over with `ringlog remote restore` into a new directory"
             ));
         }
-        self.ownership.fenced_by = Some(found);
+        if let Some(cluster) = foreign_cluster(&self.data_dir, found) {
+            return CommitError::Occupied(format!(
+                "{url} belongs to another cluster ({cluster:?}), so appends are refused; check \
+                 --remote and --remote-endpoint, and restart. Nothing was changed"
+            ));
+        }
+        // A standby has named its subdirectory after the first successor.
+        let found = *self.ownership.fenced_by.get_or_insert(found.root.commit);
         if let Err(error) = self.ownership.save(&self.data_dir) {
             tracing::error!("after a restart, only the store can tell that it is fenced: {error}");
         }

@@ -5,7 +5,9 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 use super::error::CommitError;
+use crate::format::identity::MetaProperties;
 use crate::format::remote::{BucketState, DOCUMENT_BYTES_MAX, Document, RootTopic, UploadId};
+use crate::log::datadir::META;
 use crate::server::remote::host::host;
 use crate::server::remote::store::{StoreError, StoreErrorKind};
 
@@ -24,6 +26,9 @@ pub(super) struct Ownership {
     pub fenced_by: Option<UploadId>,
     /// True from a takeover until the restore has written everything.
     pub is_restoring: bool,
+    /// The leader epoch of this directory's roots, by which it recognizes a successor's lease.
+    #[serde(default)]
+    pub leader_epoch: i32,
 }
 
 impl Document for Ownership {
@@ -50,6 +55,11 @@ impl Ownership {
         })
     }
 
+    pub(super) fn has_written(&self, root: &BucketState) -> bool {
+        let id = Some(root.root.commit);
+        id == self.committed || id == self.pending.as_ref().map(|it| it.root.commit)
+    }
+
     /// Returns true if no takeover lies between this directory and `later`, and the directory has
     /// all its partitions. A commit would delete the copies of the others.
     pub(super) fn is_backup_of(&self, later: &BucketState) -> bool {
@@ -70,6 +80,14 @@ impl Ownership {
         let path = data_dir.join(STATE_FILE);
         host().save(&path, &self.render()).map_err(|why| inaccessible(&path, &why))
     }
+}
+
+/// Returns the id of the root's cluster if the directory is known to be another's. A takeover keeps
+/// that id, so such a root is no successor's: the flags name the wrong store.
+pub(super) fn foreign_cluster<'a>(data_dir: &Path, root: &'a BucketState) -> Option<&'a str> {
+    let bytes = host().load(&data_dir.join(META), DOCUMENT_BYTES_MAX).ok()??;
+    let own = MetaProperties::parse(&bytes).ok()?.cluster_id?;
+    Some(root.root.cluster_id.as_str()).filter(|id| *id != own)
 }
 
 /// Checks the contents of [`STATE_FILE`].

@@ -5,7 +5,7 @@ use futures_util::future::{join, join_all};
 
 use super::error::CommitError;
 use crate::format::remote::UploadId;
-use crate::server::remote::store::{ETag, Store, StoreErrorKind};
+use crate::server::remote::store::{ETag, Store, StoreError, StoreErrorKind};
 
 const KEY_START: &str = "probe-";
 const RACERS: usize = 3;
@@ -13,6 +13,12 @@ const RACERS: usize = 3;
 /// Returns true for an object that an interrupted probe may have left.
 pub(crate) fn is_probe_key(key: &str) -> bool {
     key.strip_prefix(KEY_START).and_then(UploadId::parse).is_some()
+}
+
+/// Tells whether the store takes writes at the moment. The owner's sweep removes the object.
+pub(crate) async fn test_write(store: &Store) -> Result<(), StoreError> {
+    let key = format!("{KEY_START}{}", UploadId::random());
+    store.put(&key, key.clone().into()).await
 }
 
 pub(crate) async fn probe(store: &Store) -> Result<(), CommitError> {

@@ -13,10 +13,13 @@ use futures_util::future::{BoxFuture, Either, select};
 use tokio::sync::oneshot;
 
 use crate::tools::source::ReadAt;
-use crate::types::WallMs;
+use crate::types::{Micros, WallMs};
 
 pub(super) trait Host: Sync {
     fn now(&self) -> Instant;
+
+    /// The time by the clock of a shard's [`crate::io::Io::boot_time`].
+    fn boot_time(&self) -> Micros;
 
     fn wall_ms(&self) -> WallMs;
 

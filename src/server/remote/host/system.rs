@@ -20,13 +20,17 @@ use crate::io::buffers::Pool;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::server::access::write_private;
 use crate::tools::source::{self, ReadAt};
-use crate::types::WallMs;
+use crate::types::{Micros, WallMs};
 
 pub(super) struct System;
 
 impl Host for System {
     fn now(&self) -> Instant {
         Instant::now()
+    }
+
+    fn boot_time(&self) -> Micros {
+        crate::io::boot_time()
     }
 
     fn wall_ms(&self) -> WallMs {

@@ -75,10 +75,7 @@ impl BucketView {
                 break;
             }
             if checkpoint != self.checkpoint || self.is_damaged() {
-                self.manifests =
-                    read_manifests(store, &checkpoint.root, &[&self.manifests]).await?;
-                (self.head, self.checkpoint) = (checkpoint.clone(), checkpoint);
-                self.ticks.restart();
+                self.restart_at(store, checkpoint).await?;
             }
             self.ticks.advance(store, &mut self.head, READ_AHEAD).await?;
             if !self.is_damaged() {
@@ -86,6 +83,31 @@ impl BucketView {
             }
         }
         Ok(())
+    }
+
+    /// Reads the root without the later ticks, which a busy owner may write faster than they are
+    /// read from afar. Only a root without topics needs them.
+    pub async fn refresh_root(&mut self, store: &Store) -> Result<(), StoreError> {
+        let checkpoint: BucketState = store.get_document(ROOT_KEY).await?;
+        if checkpoint.root.cluster_id.is_empty() {
+            return self.refresh(store).await;
+        }
+        if checkpoint != self.checkpoint || self.is_damaged() {
+            self.restart_at(store, checkpoint).await?;
+        }
+        Ok(())
+    }
+
+    async fn restart_at(&mut self, store: &Store, root: BucketState) -> Result<(), StoreError> {
+        self.manifests = read_manifests(store, &root.root, &[&self.manifests]).await?;
+        (self.head, self.checkpoint) = (root.clone(), root);
+        self.ticks.restart();
+        Ok(())
+    }
+
+    /// The id of the root and the next sequence number. Every commit and tick changes this.
+    pub fn position(&self) -> (UploadId, u64) {
+        (self.checkpoint.root.commit, self.head.journal.next)
     }
 
     pub fn manifest(&self, prefix: &PartitionPrefix) -> Result<Option<&Arc<Manifest>>, StoreError> {

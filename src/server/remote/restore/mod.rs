@@ -21,6 +21,7 @@ use futures_util::future::join;
 
 use super::commit::{CommitError, Committer, probe};
 use super::host::host;
+use super::lease;
 use super::reader::BucketView;
 use super::store::{Store, StoreError, StoreErrorKind};
 use crate::format::name::is_of_system;
@@ -53,10 +54,19 @@ pub(crate) async fn restore(
     let _lock = lock_empty(dir)?;
     let own_roots = Committer::unfinished_restore(dir).map_err(|error| error.to_string())?;
     let refresh = async |view: &mut BucketView| {
-        view.refresh(store).await.map_err(|error| no_root(store, &error))?;
+        let before = (!view.head.root.cluster_id.is_empty()).then(|| view.position());
+        let read =
+            if options.force { view.refresh_root(store).await } else { view.refresh(store).await };
+        read.map_err(|error| no_root(store, &error))?;
         require_topics(store, &view.head)?;
-        let is_allowed = options.force || own_roots.contains(&view.checkpoint.root.commit);
-        if is_allowed { Ok(()) } else { require_silent_owner(store, &view.head) }
+        if options.force || own_roots.contains(&view.checkpoint.root.commit) {
+            return Ok(());
+        }
+        // A write during the download shows life, whatever the two machines' clocks say.
+        let has_written = before.is_some_and(|before| before != view.position());
+        let age_ms = host().wall_ms().saturating_sub(view.head.root.committed_ms);
+        let age = Duration::from_millis(if has_written { 0 } else { age_ms.max(0) as u64 });
+        require_silent_owner(store, &view.head, age)
     };
     let (mut view, mut last_refusal) = (BucketView::default(), String::new());
     refresh(&mut view).await?;
@@ -76,7 +86,9 @@ pub(crate) async fn restore(
     let mut damage = DamagePolicy { accepts: options.accept_damage, accepted: Vec::new() };
     for _ in 0..TAKEOVERS_MAX {
         refresh(&mut view).await?;
-        match Takeover::begin(store, &mut view, &mut replica, &mut damage).await {
+        let revoked = lease::revoke(store, view.head.journal.leader_epoch).await;
+        revoked.map_err(|error| unfinished(error.into()))?;
+        match Takeover::begin(store, &mut view, &mut replica, &mut damage, options.force).await {
             Ok(takeover) => {
                 return takeover.finish(store, &view, replica, damage).map_err(unfinished);
             }
@@ -134,10 +146,10 @@ fn no_root(store: &Store, error: &StoreError) -> String {
 /// one.
 pub(super) fn require_silent_owner(
     store: &Store,
-    state @ BucketState { root, .. }: &BucketState,
+    state: &BucketState,
+    age: Duration,
 ) -> Result<(), String> {
-    let age_ms = u64::try_from(host().wall_ms().saturating_sub(root.committed_ms)).unwrap_or(0);
-    let silence_ms = root.interval_ms.saturating_mul(2);
+    let (age_ms, silence_ms) = (age.as_millis() as u64, state.root.interval_ms.saturating_mul(2));
     if age_ms >= silence_ms || state.is_handed_over() {
         return Ok(());
     }

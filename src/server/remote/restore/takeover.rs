@@ -4,6 +4,7 @@ use super::error::DamagePolicy;
 use super::metadata::{self, RestoreReport};
 use super::replica::Replica;
 use crate::format::checksum::crc32c;
+use crate::format::remote::ROOT_KEY;
 use crate::log::TAKEOVER_EPOCHS;
 use crate::server::remote::commit::{CommitError, Committer};
 use crate::server::remote::host::host;
@@ -23,20 +24,26 @@ pub(crate) struct Takeover {
 }
 
 impl Takeover {
-    /// Fails with `Refused` if the root is no longer the view's. After any error but one of the
-    /// disk, it may be repeated with a refreshed view.
+    /// Fails with `Refused` if the root is no longer the view's; by force it takes the latest root.
+    /// After any error but one of the disk, it may be repeated with a refreshed view.
     pub async fn begin(
         store: &Store,
         view: &mut BucketView,
         replica: &mut Replica,
         damage: &mut DamagePolicy,
+        is_forced: bool,
     ) -> Result<Takeover, CommitError> {
-        let mut committer = Committer::take_over(store.clone(), replica.dir(), view).await?;
+        let latest = if is_forced { store.get_versioned(ROOT_KEY).await? } else { None };
+        let seen =
+            latest.as_ref().map_or((&view.checkpoint, None), |(root, tag)| (root, Some(tag)));
+        let (dir, known) = (replica.dir(), &view.manifests);
+        let mut committer = Committer::take_over(store.clone(), dir, seen, known).await?;
         let mut head = committer.fence(&mut view.ticks).await?;
         // The confirmation gives up the ticks after a damaged one.
         view.ticks.damage().map_or(Ok(()), |it| damage.on_error(it.error.clone()))?;
         // All logs get one epoch, because those without a copy have left no record of theirs.
-        let manifests = view.manifests.values().flat_map(|it| &it.manifest).map(|it| &it.epochs);
+        let manifests =
+            committer.manifests().values().flat_map(|it| &it.manifest).map(|it| &it.epochs);
         let epochs = manifests.chain(head.journal.tails.values().map(|tail| &tail.epochs));
         let newest = epochs.flatten().map(|it| it.epoch).fold(head.journal.leader_epoch, i32::max);
         head.journal.leader_epoch = newest.saturating_add(TAKEOVER_EPOCHS);
@@ -47,6 +54,7 @@ impl Takeover {
         head.root.next_producer_id = next_id.max(host().wall_ms().saturating_mul(1000));
         committer.commit(head, Vec::new()).await?;
         (view.checkpoint, view.head) = (committer.state().clone(), committer.state().clone());
+        view.manifests.clone_from(committer.manifests());
         replica.update(store, view, damage).await?;
         let access = read_access(store, view)
             .await

@@ -1,7 +1,7 @@
 //! An object store in memory, behind a network that delays and loses requests and responses.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -26,15 +26,37 @@ const DELAY_US_MAX: u64 = 600;
 #[derive(Clone, Debug, Default)]
 pub struct SimulatedBucket {
     objects: Arc<InMemory>,
-    losses_per_mille: Arc<AtomicU32>,
+    line: Arc<Line>,
     /// Writes that have failed for their senders, but are still on their way.
     late: Arc<Mutex<Vec<(Path, PutPayload, PutOptions)>>>,
 }
 
+/// The faults of one machine's way to the bucket.
+#[derive(Debug, Default)]
+struct Line {
+    losses_per_mille: AtomicU32,
+    upload_us_per_kib: AtomicU32,
+    refuses_writes: AtomicBool,
+}
+
 impl SimulatedBucket {
+    /// Returns the same bucket for a machine whose faults are its own.
+    pub fn over_another_line(&self) -> SimulatedBucket {
+        SimulatedBucket { line: Arc::default(), ..self.clone() }
+    }
+
+    /// Sets the time that a write takes for each KiB.
+    pub fn slow_uploads(&self, us_per_kib: u32) {
+        self.line.upload_us_per_kib.store(us_per_kib, Ordering::Relaxed);
+    }
+
+    pub fn refuse_writes(&self, is_on: bool) {
+        self.line.refuses_writes.store(is_on, Ordering::Relaxed);
+    }
+
     /// Sets the probability of each fault: a lost request or response, a conflict, a late write.
     pub fn set_losses(&self, per_mille: u32) {
-        self.losses_per_mille.store(per_mille, Ordering::Relaxed);
+        self.line.losses_per_mille.store(per_mille, Ordering::Relaxed);
     }
 
     /// All objects, by key.
@@ -54,7 +76,7 @@ impl SimulatedBucket {
     }
 
     fn is_unlucky(&self) -> bool {
-        draw(1000) < self.losses_per_mille.load(Ordering::Relaxed).into()
+        draw(1000) < self.line.losses_per_mille.load(Ordering::Relaxed).into()
     }
 
     async fn travel(&self) -> Result<()> {
@@ -113,6 +135,14 @@ impl ObjectStore for SimulatedBucket {
         options: PutOptions,
     ) -> BoxFuture<'f, Result<PutResult>> {
         let put = async move {
+            let us_per_kib = u64::from(self.line.upload_us_per_kib.load(Ordering::Relaxed));
+            if us_per_kib > 0 {
+                sleep(Duration::from_micros(payload.content_length() as u64 * us_per_kib / 1024))
+                    .await;
+            }
+            if self.line.refuses_writes.load(Ordering::Relaxed) {
+                return Err(connection_reset());
+            }
             // S3 may refuse a conditional write with 409, although no other one succeeds.
             if options.mode != PutMode::Overwrite && self.is_unlucky() {
                 return Err(Error::AlreadyExists { path: path.to_string(), source: "409".into() });

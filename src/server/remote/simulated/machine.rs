@@ -115,6 +115,10 @@ impl Host for Entered {
         host.origin + Duration::from_micros(host.world.now().0)
     }
 
+    fn boot_time(&self) -> Micros {
+        entered().world.now()
+    }
+
     fn wall_ms(&self) -> WallMs {
         entered().world.wall_ms()
     }

@@ -66,8 +66,18 @@ impl SimulatedTiering {
             control,
             shards,
         };
-        let (thread, stop) = host.enter(|| UploadThread::new(params, store))?;
-        let (downloads, uploads) = (runtime.spawn(serving), tasks.spawn_local(thread.run()));
+        let (mut thread, stop) = host.enter(|| UploadThread::new(params, store.clone()))?;
+        let (end_lease, ended) = oneshot::channel();
+        let lease = thread.take_lease_holder().map(|it| tasks.spawn_local(it.run(store, ended)));
+        let uploads = tasks.spawn_local(async {
+            let drained = thread.run().await;
+            drop(end_lease);
+            if let Some(lease) = lease {
+                lease.await.expect("the lease thread has panicked");
+            }
+            drained
+        });
+        let downloads = runtime.spawn(serving);
         Ok(SimulatedTiering { tasks, runtime, host, link, downloads, uploads, stop: Some(stop) })
     }
 

@@ -1,28 +1,26 @@
-//! Keeps a replica at the head of the journal, and decides when it takes over.
-//!
-//! The owner's silence is measured by this machine's monotonic clock, and only while the store
-//! answers promptly: an outage silences a live owner too. A wrong decision is safe, because the
-//! takeover fences the owner.
+//! Keeps a replica at the head of the journal, and takes over when its [`OwnerWatch`] or an operator
+//! says so. It first takes the lease, which stops the owner's acks, and then the root.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tokio::sync::mpsc::Receiver;
 
-use super::former::has_data;
+use super::former::{claim_first_root, has_data};
 use super::promotion::Promotion;
 use super::{POLL_MAX, Standby};
 use crate::format::remote::{AccessCopy, BucketState, UploadId};
 use crate::server::access::rules_of_file;
 use crate::server::config::remote::SILENT_INTERVALS_MIN;
-use crate::server::remote::commit::{CommitError, Committer, probe};
+use crate::server::remote::commit::{CommitError, Committer, probe, test_write};
 use crate::server::remote::host::{now, timeout};
+use crate::server::remote::lease::{self, BucketFacts, OwnerWatch, TakeoverReason};
 use crate::server::remote::reader::BucketView;
 use crate::server::remote::restore::{
     DamagePolicy, Replica, TAKEOVERS_MAX, Takeover, read_access, require_silent_owner,
     require_topics,
 };
-use crate::server::remote::store::{StoreError, StoreErrorKind};
+use crate::server::remote::store::{ETag, StoreError, StoreErrorKind};
 use crate::throttle::log_seldom;
 
 /// At least one in this many polls reads the root.
@@ -36,9 +34,13 @@ pub(super) struct Follower<'a> {
     access: Option<AccessCopy>,
     /// The root and the next sequence number that were last seen.
     position: Option<(UploadId, u64)>,
+    /// The time at which that position was first seen.
+    moved_at: Instant,
     /// The replica has all up to that position.
     is_updated: bool,
-    silent_since: Instant,
+    watch: OwnerWatch,
+    /// The version of the lease that the watch has last seen.
+    lease_tag: Option<ETag>,
     /// The start of the last poll that has read the root.
     checked_at: Instant,
     polls_until_root: u32,
@@ -53,8 +55,10 @@ impl<'a> Follower<'a> {
             replica: None,
             access: None,
             position: None,
+            moved_at: now(),
             is_updated: false,
-            silent_since: now(),
+            watch: OwnerWatch::new(now()),
+            lease_tag: None,
             checked_at: now(),
             polls_until_root: 0,
             is_following: false,
@@ -67,6 +71,7 @@ impl<'a> Follower<'a> {
             let began = now();
             let stepped = self.step(promotion.as_ref()).await;
             if let Some(promotion) = promotion {
+                self.watch.end_claim();
                 promotion.answer(stepped.as_ref().err().map(ToString::to_string).as_deref());
             }
             match stepped {
@@ -80,7 +85,8 @@ impl<'a> Follower<'a> {
                     // object.
                     if std::mem::replace(&mut has_failed, true) || self.was_slow(began) {
                         log_seldom!(warn, "the standby cannot follow: {error}");
-                        (self.silent_since, self.is_following) = (now(), false);
+                        self.watch.on_outage(now());
+                        self.is_following = false;
                     }
                     (self.polls_until_root, self.is_updated) = (0, false);
                 }
@@ -111,14 +117,14 @@ impl<'a> Follower<'a> {
     }
 
     fn deadline(&self) -> Option<Instant> {
-        Some(self.silent_since + self.silence_max()?)
+        Some(self.watch.deadline(self.silence_max()?))
     }
 
     /// Returns true if the directory now owns the bucket.
     async fn step(&mut self, promotion: Option<&Promotion>) -> Result<bool, CommitError> {
         let (store, began) = (&self.standby.store, now());
         let is_forced = promotion.is_some_and(|it| it.is_forced);
-        match self.poll(promotion.is_some()).await {
+        match self.poll(promotion.is_some(), is_forced).await {
             Err(error) if error.kind == StoreErrorKind::NotFound && self.position.is_none() => {
                 return self.claim_unused(is_forced).await.map(|()| true);
             }
@@ -130,34 +136,67 @@ impl<'a> Follower<'a> {
             self.is_updated = true;
         }
         self.report(began);
-        let own_roots = Committer::unfinished_restore(&self.standby.dirs[0])?;
-        let is_complete = outside_cut(&self.view.head).next().is_none();
-        let reason = match (promotion, self.deadline()) {
-            _ if own_roots.contains(&self.view.checkpoint.root.commit) => {
-                "its takeover is unfinished"
-            }
-            (Some(_), _) if is_forced => "it is promoted by force",
-            (Some(_), _) => {
-                require_silent_owner(store, &self.view.head).map_err(CommitError::Refused)?;
-                "it is promoted"
-            }
-            // Otherwise a mere restart of the owner would cost the records that only it has.
-            (None, Some(_)) if self.view.head.is_handed_over() && is_complete => {
-                "the owner has stopped"
-            }
-            (None, Some(deadline)) if self.checked_at >= deadline => "the owner is silent",
-            _ => return Ok(false),
+        let facts = BucketFacts {
+            read_at: self.checked_at,
+            is_handed_over: self.view.head.is_handed_over(),
+            is_complete: outside_cut(&self.view.head).next().is_none(),
         };
-        tracing::warn!("the standby takes {} over, because {reason}", store.url());
-        self.take_over(if is_forced { TAKEOVERS_MAX } else { 1 }).await.map(|()| true)
+        let ordered = match promotion {
+            _ if Committer::has_claimed(&self.standby.dirs[0], &self.view.checkpoint)? => {
+                Some(TakeoverReason::Unfinished)
+            }
+            Some(_) if is_forced => Some(TakeoverReason::Forced),
+            Some(_) => self.check_promotion().map(|()| Some(TakeoverReason::Promoted))?,
+            None => None,
+        };
+        if let Some(reason) = ordered {
+            self.claim_lease(reason).await?;
+        } else if let Some(after) = self.silence_max().filter(|_| !self.watch.has_claim(now()))
+            && let Some(reason) = self.watch.reason_to_claim(facts, after)
+        {
+            self.claim_lease(reason).await?;
+        }
+        match ordered.or(self.watch.reason_to_fence(facts, now())) {
+            Some(reason) => self.take_over(reason).await.map(|()| true),
+            None => Ok(false),
+        }
     }
 
-    async fn poll(&mut self, needs_root: bool) -> Result<(), StoreError> {
-        let (store, began) = (&self.standby.store, now());
+    /// Refuses a promotion without `--force` that may lose records.
+    fn check_promotion(&self) -> Result<(), CommitError> {
+        let (store, head) = (&self.standby.store, &self.view.head);
+        let silence = self.checked_at.saturating_duration_since(self.watch.heard_at());
+        require_silent_owner(store, head, silence).map_err(CommitError::Refused)?;
+        let left = self.watch.lease_ends_at().saturating_duration_since(now());
+        if !left.is_zero() {
+            return Err(CommitError::Refused(format!(
+                "the owner's lease runs for another {} s, so it may be alive. Wait, or fence it \
+                 with --force: what it has not copied is then lost",
+                left.as_secs() + 1
+            )));
+        }
+        Ok(())
+    }
+
+    async fn claim_lease(&mut self, reason: TakeoverReason) -> Result<(), CommitError> {
+        let (store, after) = (&self.standby.store, self.silence_max().unwrap_or_default());
+        let lease =
+            self.watch.begin_claim(reason, self.view.head.journal.leader_epoch, now(), after);
+        if reason == TakeoverReason::Forced {
+            lease::overwrite(store, lease).await?;
+        } else {
+            self.lease_tag = Some(lease::replace(store, lease, self.lease_tag.as_ref()).await?);
+        }
+        self.watch.on_lease(Some(lease), now());
+        Ok(())
+    }
+
+    async fn poll(&mut self, needs_root: bool, is_forced: bool) -> Result<(), StoreError> {
+        let (store, began, after) = (&self.standby.store, now(), self.silence_max());
         // The next tick may be missing because it is deleted already, which only the root tells.
-        // It is large, so it is read again only when the silence has doubled.
-        let checked = self.checked_at.saturating_duration_since(self.silent_since);
-        let is_overdue = began >= self.silent_since + 2 * checked.max(self.interval())
+        // It is large, so it is read again only when the journal's silence has doubled.
+        let checked = self.checked_at.saturating_duration_since(self.moved_at);
+        let is_overdue = began >= self.moved_at + 2 * checked.max(self.interval())
             || self.deadline().is_some_and(|deadline| began >= deadline);
         let mut needs_root = needs_root || is_overdue || self.polls_until_root == 0;
         if !needs_root {
@@ -165,17 +204,31 @@ impl<'a> Follower<'a> {
             self.view.ticks.advance(store, &mut self.view.head, 1).await?;
             needs_root = self.view.head.is_handed_over() || self.view.ticks.damage().is_some();
         }
-        if needs_root {
+        if is_forced {
+            self.view.refresh_root(store).await?;
+        } else if needs_root {
             self.view.refresh(store).await?;
+        }
+        if needs_root {
             (self.checked_at, self.polls_until_root) = (began, POLLS_PER_ROOT);
         }
-        let position = (self.view.checkpoint.root.commit, self.view.head.journal.next);
-        if self.position.replace(position) != Some(position) {
-            (self.silent_since, self.is_updated) = (now(), false);
-            self.standby.monitor.update_standby(|status| status.heard_at = now());
-        } else if self.was_slow(began) {
-            self.silent_since = now();
+        if self.position.replace(self.view.position()) != Some(self.view.position()) {
+            (self.moved_at, self.is_updated) = (now(), false);
+            self.watch.on_write_seen(now());
         }
+        if needs_root || after.is_some_and(|after| self.watch.is_lease_due(began, after)) {
+            let (lease, tag) = lease::read(store).await?.unzip();
+            self.lease_tag = tag;
+            self.watch.on_lease(lease, now());
+        }
+        if let Some(after) = after.filter(|after| self.watch.is_write_test_due(now(), *after)) {
+            test_write(store).await?;
+            self.watch.on_write_test_passed(now(), after);
+        }
+        if self.was_slow(began) {
+            self.watch.on_outage(now());
+        }
+        self.standby.monitor.update_standby(|status| status.heard_at = self.watch.heard_at());
         self.view.ticks.damage().map_or(Ok(()), |damage| Err(damage.error.clone()))
     }
 
@@ -226,18 +279,23 @@ impl<'a> Follower<'a> {
                 store.url()
             )));
         }
-        Committer::open(store.clone(), &dirs[0])?.claim().await
+        claim_first_root(store, &mut Committer::open(store.clone(), &dirs[0])?).await
     }
 
-    async fn take_over(&mut self, mut attempts: usize) -> Result<(), CommitError> {
+    async fn take_over(&mut self, reason: TakeoverReason) -> Result<(), CommitError> {
         let (store, mut damage) = (&self.standby.store, DamagePolicy::default());
+        tracing::warn!("the standby takes {} over, because {}", store.url(), reason.text());
+        // An unfit owner may still be committing.
+        let is_forced = matches!(reason, TakeoverReason::Forced | TakeoverReason::Unfit);
+        let mut attempts = if is_forced { TAKEOVERS_MAX } else { 1 };
         let replica = self.replica.as_mut().expect("it was just updated");
         (self.polls_until_root, self.is_updated) = (0, false);
         let takeover = loop {
             attempts -= 1;
-            match Takeover::begin(store, &mut self.view, replica, &mut damage).await {
-                Err(CommitError::Refused(_)) if attempts > 0 => self.view.refresh(store).await?,
+            match Takeover::begin(store, &mut self.view, replica, &mut damage, is_forced).await {
+                Err(CommitError::Refused(_)) if attempts > 0 => {}
                 Err(CommitError::Refused(_)) => {
+                    self.watch.on_root_lost();
                     let why =
                         format!("no takeover: another server has just written to {}", store.url());
                     return Err(CommitError::Refused(why));

@@ -1,22 +1,25 @@
-//! The directories of a former owner. They claim the bucket again. If another server has taken it
-//! over, their contents move into a subdirectory, because they may have records that the bucket
-//! lacks.
+//! The directories of a former owner. They serve again if the root is still theirs. If another server
+//! has taken it over, their contents move into a subdirectory, because they may have records that the
+//! bucket lacks.
 
 use std::io;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use super::promotion::SOCKET_NAME;
 use super::{POLL_MAX, Standby};
 use crate::format::name::{FileKind, PartitionDir, dir_name, file_name, is_of_system};
 use crate::format::remote::{
-    DOCUMENT_BYTES_MAX, Document, Manifest, SAVED_MANIFEST_FILE, SavedManifest, UploadId,
+    DOCUMENT_BYTES_MAX, Document, Lease, LeaseState, Manifest, SAVED_MANIFEST_FILE, SavedManifest,
+    UploadId,
 };
 use crate::log::datadir::{META, REMOTE_CACHE_DIR, UNFINISHED_MARKER};
 use crate::server::remote::commit::{CommitError, Committer, STATE_FILE};
-use crate::server::remote::host::{host, if_found, sleep};
+use crate::server::remote::host::{host, if_found, now, sleep};
+use crate::server::remote::lease::{self, OwnerWatch};
 use crate::server::remote::reader::BucketView;
 use crate::server::remote::restore::failed;
-use crate::server::remote::store::{StoreError, StoreErrorKind};
+use crate::server::remote::store::{Store, StoreError, StoreErrorKind};
 use crate::throttle::log_seldom;
 
 /// The subdirectory's name begins with this, and ends with the id of the commit that fenced it.
@@ -24,30 +27,49 @@ const FENCED_PREFIX: &str = "ringlog-fenced.";
 
 /// Returns true if the directories own the bucket. Otherwise they are free for a replica.
 pub(super) async fn reclaim(standby: &Standby) -> Result<bool, String> {
+    let mut watch = OwnerWatch::new(now());
     loop {
-        match try_reclaim(standby).await {
+        match try_reclaim(standby, &mut watch).await {
+            Ok(Some(is_owner)) => return Ok(is_owner),
+            Ok(None) => log_seldom!(warn, "a standby has begun to take over; waiting for it"),
             Err(CommitError::Store(error)) if error.kind != StoreErrorKind::Local => {
                 log_seldom!(warn, "waiting for the store to tell who owns it: {error}");
-                sleep(POLL_MAX.min(standby.config.interval)).await;
             }
-            Err(CommitError::Occupied(_)) => return Err(not_empty(&standby.dirs[0]).to_string()),
-            decided => return decided.map_err(|error| error.to_string()),
+            Err(error) => return Err(error.to_string()),
         }
+        sleep(POLL_MAX.min(standby.config.interval)).await;
     }
 }
 
-async fn try_reclaim(Standby { store, dirs, .. }: &Standby) -> Result<bool, CommitError> {
+/// Returns `None` while it is undecided.
+async fn try_reclaim(
+    Standby { store, dirs, .. }: &Standby,
+    watch: &mut OwnerWatch,
+) -> Result<Option<bool>, CommitError> {
     let names = contents(&dirs[0])?;
     let is_replica = names.iter().any(|name| name == UNFINISHED_MARKER)
         || !Committer::unfinished_restore(&dirs[0])?.is_empty();
     let is_unused = !has_data(&dirs[0])? && Committer::require_no_prefix(&dirs[0]).is_ok();
     if is_replica || is_unused {
         let used = dirs[1..].iter().find(|dir| has_data(dir).unwrap_or(true));
-        return used.map_or(Ok(false), |dir| Err(not_empty(dir)));
+        return used.map_or(Ok(Some(false)), |dir| Err(not_empty(dir)));
     }
     let mut committer = Committer::open(store.clone(), &dirs[0])?;
-    let claimed = committer.claim().await;
-    let Some(fenced_by) = committer.fenced_by() else { return claimed.map(|()| true) };
+    if !committer.has_committed() {
+        return match claim_first_root(store, &mut committer).await {
+            Err(CommitError::Occupied(_)) => Err(not_empty(&dirs[0])),
+            claimed => claimed.map(|()| Some(true)),
+        };
+    }
+    let fenced_by = match (committer.require_own_root().await, committer.fenced_by()) {
+        (Err(CommitError::Fenced(_)), Some(fenced_by)) => fenced_by,
+        (is_own, _) => {
+            is_own?;
+            return Ok(is_lease_ours(store, watch, committer.leader_epoch())
+                .await?
+                .then_some(true));
+        }
+    };
     let mut view = BucketView::default();
     view.refresh(store).await?;
     // The first directory has the file that tells a restart to continue this.
@@ -62,6 +84,33 @@ async fn try_reclaim(Standby { store, dirs, .. }: &Standby) -> Result<bool, Comm
             );
         }
     }
+    Ok(Some(false))
+}
+
+/// Begins a cluster on an unused prefix, where an earlier one may have left its lease.
+pub(super) async fn claim_first_root(
+    store: &Store,
+    committer: &mut Committer,
+) -> Result<(), CommitError> {
+    committer.claim().await?;
+    Ok(lease::revoke(store, committer.leader_epoch() - 1).await?)
+}
+
+/// Returns false while a successor has the lease. One that has let it run out without claiming the
+/// root has died, and its lease is released.
+async fn is_lease_ours(
+    store: &Store,
+    watch: &mut OwnerWatch,
+    leader_epoch: i32,
+) -> Result<bool, StoreError> {
+    let found = lease::read(store).await?.filter(|(lease, _)| lease.excludes(leader_epoch));
+    let Some((lease, tag)) = found else { return Ok(true) };
+    watch.on_lease(Some(lease), now());
+    if now() >= watch.lease_ends_at() {
+        let released = Lease::new(LeaseState::Released, leader_epoch, Duration::ZERO);
+        lease::replace(store, released, Some(&tag)).await?;
+    }
+    // The root is read again, because that successor may have claimed it in the last moment.
     Ok(false)
 }
 

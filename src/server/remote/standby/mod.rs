@@ -2,8 +2,8 @@
 //!
 //! | File        | Job                                                                       |
 //! |-------------|---------------------------------------------------------------------------|
-//! | `former`    | lets a used directory claim the bucket again, or else sets its data aside |
-//! | `follower`  | keeps a replica up to date, and decides when it takes over                |
+//! | `former`    | lets a used directory serve again, or else sets its data aside            |
+//! | `follower`  | keeps a replica up to date, and takes over                                |
 //! | `promotion` | the Unix socket of `ringlog remote promote`                               |
 
 mod follower;

@@ -125,12 +125,17 @@ impl Store {
         &self,
         key: &str,
     ) -> StoreResult<Option<(D, ETag)>> {
+        let Some((bytes, tag)) = self.get_tagged(key).await? else { return Ok(None) };
+        Ok(Some((D::parse(&bytes).map_err(|why| self.invalid(key, why))?, tag)))
+    }
+
+    /// Like [`Store::get_versioned`], for any bytes.
+    pub(crate) async fn get_tagged(&self, key: &str) -> StoreResult<Option<(Vec<u8>, ETag)>> {
         let (bytes, tag) = match self.read(key, None, Vec::new()).await {
             Err(error) if error.kind == StoreErrorKind::NotFound => return Ok(None),
             read => read?,
         };
-        let document = D::parse(&bytes).map_err(|why| self.invalid(key, why))?;
-        Ok(Some((document, self.require_tag(key, tag)?)))
+        Ok(Some((bytes, self.require_tag(key, tag)?)))
     }
 
     pub(crate) async fn put(&self, key: &str, bytes: Bytes) -> StoreResult<()> {

@@ -19,7 +19,9 @@ use crate::format::remote::{BucketState, Manifest};
 use crate::server::remote::commit::{CommitError, Committer};
 use crate::server::remote::host::{now, sleep, timeout};
 use crate::server::remote::reader::TickReader;
+use crate::server::remote::role::Resignation;
 use crate::server::remote::status::RemoteState;
+use crate::server::remote::step_down::step_down;
 
 /// The root is committed after this many ticks, which bounds what a start reads.
 const CHECKPOINT_TICKS: u64 = 32;
@@ -62,6 +64,9 @@ pub(super) async fn run(cx: Rc<UploadContext>, committer: Committer) {
             }
             Err(error) => {
                 report(&cx, error);
+                if cx.monitor.is_fenced() {
+                    break;
+                }
                 failures += u32::from(failures < u32::MAX);
                 backoff(cx.poll, failures - 1)
             }
@@ -70,6 +75,9 @@ pub(super) async fn run(cx: Rc<UploadContext>, committer: Committer) {
         if pause.is_zero() || cx.link.is_closed() {
             timeout(cx.poll, cx.wake_commits.notified()).await;
         }
+    }
+    if cx.steps_down {
+        step_down(&cx.monitor, cx.link.control(), Resignation::Replaced).await;
     }
 }
 
@@ -83,7 +91,7 @@ fn report(cx: &UploadContext, error: CommitError) {
         cx.monitor.role().on_replaced();
         // A client gives up after a refusal, but reconnects after a stop.
         if cx.steps_down {
-            return cx.wake_step_down.notify_one();
+            return;
         }
         cx.link.fence();
         // This error is final, so it is logged even if another one had the same state.

@@ -12,6 +12,7 @@ use tokio::sync::{Notify, oneshot};
 
 use crate::log::CopiedEnd;
 use crate::shard::catalogue::PartitionEntry;
+use crate::shard::lease::LeaseGate;
 use crate::shard::mailbox::{ControlRequest, FromShard, ShardBox, ToShard};
 use crate::shard::upload::{
     ClosedLog, CopiedOffsets, CutSignal, Inventory, LogCut, LogOrder, LogView, UnwrittenRange,
@@ -36,12 +37,13 @@ impl UploadMailboxes {
         control: SyncSender<FromShard>,
         shards: Vec<ShardBox>,
         lag_max: Option<Micros>,
+        lease: Option<&Arc<LeaseGate>>,
     ) -> UploadMailboxes {
         let (to, closed) = channel();
         let signal = Arc::<CutSignal>::default();
         for shard in &shards {
             let (closed, signal) = (to.clone(), Arc::clone(&signal));
-            send(shard, UploadOrder::Attach { closed, signal, lag_max });
+            send(shard, UploadOrder::Attach { closed, signal, lag_max, lease: lease.cloned() });
         }
         UploadMailboxes { control, shards, closed, signal }
     }
@@ -102,9 +104,8 @@ impl UploadLink {
         self.mailboxes.fence();
     }
 
-    /// Returns false if the control thread's mailbox is full.
-    pub fn stop_server(&self) -> bool {
-        self.mailboxes.control.try_send(FromShard::StopAsked).is_ok()
+    pub fn control(&self) -> &SyncSender<FromShard> {
+        &self.mailboxes.control
     }
 
     /// Returns `None` if the control thread's mailbox is full, or it is not serving.

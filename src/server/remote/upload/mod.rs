@@ -9,7 +9,6 @@
 //! | `job`       | uploads the sealed segments that `plan` finds, through `transfer`, `scan`  |
 //! | `commits`   | commits the jobs' manifests in the root; after `settle`, shards may evict  |
 //! | `deletions` | deletes the `garbage`                                                      |
-//! | `step_down` | with `--standby`, stops a server that has lost the bucket                  |
 
 mod catch_up;
 mod commits;
@@ -28,7 +27,6 @@ mod saved;
 mod scan;
 mod settle;
 mod shared;
-mod step_down;
 mod survey;
 mod tracked;
 mod transfer;
@@ -45,6 +43,8 @@ use tokio::sync::{Notify, Semaphore, oneshot};
 use tokio::task::{LocalSet, spawn_local};
 
 use super::commit::Committer;
+use super::lease::{LeaseHolder, LeaseThread};
+use super::role::Resignation;
 use super::status::{RemoteMonitor, RemoteState};
 use super::store::Store;
 use crate::server::config::remote::RemoteConfig;
@@ -81,15 +81,23 @@ pub(in crate::server) struct UploadParams<'a> {
 pub(in crate::server) struct Uploader {
     stop: Option<oneshot::Sender<Inventory>>,
     thread: Option<JoinHandle<Result<(), String>>>,
+    /// The lease is renewed until the last tick is written.
+    _lease: Option<LeaseThread>,
 }
 
 impl Uploader {
     /// Makes no request to the store. It must be called before the shards serve, because a server
     /// that was fenced in an earlier run must not ack a single append.
     pub fn start(params: UploadParams<'_>) -> Result<Uploader, String> {
-        let store = Store::open(&params.config.location, Arc::clone(params.monitor.counters()));
-        let (work, stop) = UploadThread::new(params, store.map_err(|error| error.to_string())?)?;
+        let open = || Store::open(&params.config.location, Arc::clone(params.monitor.counters()));
+        let lease_store = params.config.standby_after.map(|_| open()).transpose();
+        let stores = open().and_then(|store| Ok((store, lease_store?)));
+        let (store, lease_store) = stores.map_err(|error| error.to_string())?;
+        let (mut work, stop) = UploadThread::new(params, store)?;
         let failed = |error| format!("starting the upload thread: {error}");
+        let lease = work.take_lease_holder().zip(lease_store);
+        let lease = lease.map(|(holder, store)| LeaseThread::start(holder, store));
+        let _lease = lease.transpose().map_err(failed)?;
         let mut runtime = tokio::runtime::Builder::new_current_thread();
         let runtime = runtime.thread_name("upload-disk").enable_all().build().map_err(failed)?;
         let body = move || {
@@ -99,7 +107,7 @@ impl Uploader {
         };
         let thread =
             std::thread::Builder::new().name("upload".into()).spawn(body).map_err(failed)?;
-        Ok(Uploader { stop: Some(stop), thread: Some(thread) })
+        Ok(Uploader { stop: Some(stop), thread: Some(thread), _lease })
     }
 
     /// Copies the rest of the logs, which the shards have closed, and stops the thread.
@@ -130,6 +138,7 @@ pub(super) struct UploadThread {
     mailboxes: UploadMailboxes,
     first_dir: PathBuf,
     health: Health,
+    lease_holder: Option<LeaseHolder>,
     stopped: oneshot::Receiver<Inventory>,
 }
 
@@ -147,7 +156,16 @@ impl UploadThread {
         // The last append that a log accepts is acked a little later.
         let lag_max = config.lag_max.map(|most| most - poll_interval(&config));
         let lag_max = lag_max.map(|most| Micros(most.as_micros() as u64));
-        let mailboxes = UploadMailboxes::attach(control, shards, lag_max);
+        let lease_holder = config.standby_after.map(|duration| LeaseHolder {
+            duration,
+            leader_epoch: committer.leader_epoch(),
+            gate: monitor.begin_lease(shards.len()),
+            shards: shards.clone(),
+            control: control.clone(),
+            monitor: monitor.clone(),
+        });
+        let gate = lease_holder.as_ref().map(|holder| &holder.gate);
+        let mailboxes = UploadMailboxes::attach(control, shards, lag_max, gate);
         let mut health = Health::default();
         if let Some(why) = committer.fenced() {
             tracing::error!("{why}");
@@ -165,9 +183,15 @@ impl UploadThread {
             mailboxes,
             first_dir: first_dir.into(),
             health,
+            lease_holder,
             stopped,
         };
         Ok((thread, stop))
+    }
+
+    /// Returns the work of the lease thread, with `--standby-after`.
+    pub fn take_lease_holder(&mut self) -> Option<LeaseHolder> {
+        self.lease_holder.take()
     }
 
     pub async fn run(self) -> Result<(), String> {
@@ -186,11 +210,10 @@ impl UploadThread {
             state: RefCell::new(RunState::new(self.health)),
             wake_commits: Notify::new(),
             steps_down: self.config.is_standby,
-            wake_step_down: Notify::new(),
             proofs: RefCell::default(),
             garbage: RefCell::default(),
         };
-        run(Rc::new(cx), self.committer, self.config.standby_after, self.stopped).await
+        run(Rc::new(cx), self.committer, self.stopped).await
     }
 }
 
@@ -201,22 +224,26 @@ fn poll_interval(config: &RemoteConfig) -> Duration {
 async fn run(
     cx: Rc<UploadContext>,
     committer: Committer,
-    standby_after: Option<Duration>,
     stopped: oneshot::Receiver<Inventory>,
 ) -> Result<(), String> {
     let background =
         [spawn_local(survey::run(Rc::clone(&cx))), spawn_local(deletions::run(Rc::clone(&cx)))];
     spawn_local(commits::run(Rc::clone(&cx), committer));
     let journal = spawn_local(journal::run(Rc::clone(&cx)));
-    let step_down =
-        cx.steps_down.then(|| spawn_local(step_down::run(Rc::clone(&cx), standby_after)));
     let Ok(last) = stopped.await else { return Ok(()) };
-    if let Some(task) = step_down {
-        task.abort();
-        task.await.ok().map_or(Ok(()), Err)?;
-    }
+    let resignation = || cx.monitor.role().resignation().cloned();
     background.iter().for_each(|task| task.abort());
-    cx.link.close();
-    cx.update(last);
-    drain::run(&cx, || journal.is_finished()).await
+    // A successor that has only the lease so far waits for the last tick.
+    let mut drained = Ok(());
+    if resignation().is_none_or(|it| matches!(it, Resignation::Replaced)) {
+        cx.link.close();
+        cx.update(last);
+        drained = drain::run(&cx, || journal.is_finished()).await;
+    }
+    let Some(resignation) = resignation() else { return drained };
+    let loss = drained.err().map_or(String::new(), |error| format!("; {error}"));
+    Err(format!(
+        "{}{loss}. Start this server again: it becomes the standby if it has been replaced",
+        resignation.explain(&cx.url)
+    ))
 }

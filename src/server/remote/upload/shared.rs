@@ -45,7 +45,6 @@ pub(super) struct UploadContext {
     pub wake_commits: Notify,
     /// The server stops when it is fenced, instead of refusing appends.
     pub steps_down: bool,
-    pub wake_step_down: Notify,
     /// Each is answered after a commit that began later.
     pub proofs: RefCell<Vec<tokio::sync::oneshot::Sender<()>>>,
     pub garbage: RefCell<Garbage>,

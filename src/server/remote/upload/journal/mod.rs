@@ -25,12 +25,15 @@ use crate::format::checksum::crc32c;
 use crate::format::remote::{AccessCopy, CutStatus, Document, Tick, TickCatalogue, UploadId};
 use crate::server::access::{ACCESS_BYTES_MAX, ACCESS_FILE_NAME};
 use crate::server::remote::host::{host, now, sleep, timeout};
-use crate::server::remote::store::StoreError;
+use crate::server::remote::store::{StoreError, StoreErrorKind};
 use cut::Draft;
 use put::JournalPuts;
 
 /// The least time from one tick's start to the next, which bounds the rate of PUTs.
 const SPACING_MAX: Duration = Duration::from_millis(50);
+
+/// A disk error that outlasts this many ticks is no passing shortage.
+const LOCAL_FAILURES_MAX: u32 = 2;
 
 /// The reason why no tick was written.
 enum TickError {
@@ -70,11 +73,15 @@ pub(super) async fn run(cx: Rc<UploadContext>) {
             Ok(true) => return,
             Ok(false) => {
                 failures = 0;
+                cx.monitor.role().set_copy_stuck(false);
                 writer.wait().await;
             }
             Err(TickError::Outdated) => {}
             Err(TickError::Failed(error)) => {
                 cx.report_journal(Health::of(&error));
+                let is_stuck =
+                    error.kind == StoreErrorKind::Local && failures >= LOCAL_FAILURES_MAX;
+                cx.monitor.role().set_copy_stuck(is_stuck);
                 if is_closed {
                     return;
                 }
