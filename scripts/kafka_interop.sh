@@ -91,6 +91,7 @@ kafka() {
 
 rdata=$work/ringlog-data to=()
 serve() { # [FLAGS of ringlog serve]
+  : >"$work/serve.out"
   "$ringlog" serve --data-dir "$rdata" --listen 127.0.0.1:0 --shards 1 --flush group "$@" \
     >"$work/serve.out" 2>>"$work/serve.log" &
   server=$!
