@@ -23,7 +23,8 @@ pub(super) const PREDECESSOR_HEADER: &[u8] = b"last";
 pub(super) const OUTDATED_HEADER: &[u8] = b"outdated";
 /// A restore appends a tombstone for this id: the states before it may be outdated.
 pub(in crate::server) const TAKEOVER_ID: &str = "\0ringlog takeover";
-/// That tombstone has this header if some copies were damaged, or outside the consistent cut.
+/// That tombstone has this header if some copies were damaged, or outside the consistent cut. Its
+/// value lists their topics, with commas between them. Without a value it means any topic.
 pub(in crate::server) const PARTIAL_HEADER: &[u8] = b"partial";
 
 pub(super) fn encode_predecessor(ProducerEpoch { id, epoch }: ProducerEpoch) -> Vec<u8> {
@@ -42,7 +43,8 @@ pub(super) struct LoadFindings {
     pub highest_producer_id: Option<i64>,
     /// Finished ids that did not fit into memory.
     pub evicted: u64,
-    /// The ids whose last record precedes a takeover, and whether a copy was incomplete at one.
+    /// The ids whose last record precedes a takeover, and whether one of their topics had an
+    /// incomplete copy at one.
     pub taken_over: BTreeMap<Rc<str>, bool>,
 }
 
@@ -121,10 +123,15 @@ impl<'a> StateLoader<'a> {
         };
         if id == TAKEOVER_ID {
             let own = self.table.iter().filter(|(_, one)| one.state_partition == self.partition);
-            let is_partial =
-                record.headers.into_iter().flatten().any(|it| it.key == PARTIAL_HEADER);
-            return own.for_each(|(id, _)| {
-                *self.findings.taken_over.entry(Rc::clone(id)).or_default() |= is_partial
+            let partial = record.headers.into_iter().flatten().find(|it| it.key == PARTIAL_HEADER);
+            let is_partial = |topic: &Rc<str>| {
+                let is_listed =
+                    |list: &[u8]| list.split(|it| *it == b',').any(|it| it == topic.as_bytes());
+                partial.as_ref().is_some_and(|header| header.value.is_none_or(is_listed))
+            };
+            return own.for_each(|(id, transaction)| {
+                *self.findings.taken_over.entry(Rc::clone(id)).or_default() |=
+                    transaction.partitions.keys().any(is_partial)
             });
         }
         self.findings.taken_over.remove(id.as_str());

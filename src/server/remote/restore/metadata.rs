@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::Path;
 
-use ringlog_kafka::stored::TRANSACTIONS_TOPIC;
+use ringlog_kafka::stored::{TRANSACTIONS_TOPIC, is_internal_topic};
 
 use super::error::{DamagePolicy, failed};
 use super::layout::{EPOCHS_FILE, epochs, has_coordinator};
@@ -59,8 +59,9 @@ pub(super) fn write_logs(
     let (has_coordinator, epoch) = (has_coordinator(state), state.journal.leader_epoch);
     let (no_manifest, no_tail, mut coordinator_logs) =
         (Manifest::default(), LogTail::default(), Vec::new());
+    let mut partial_topics = Vec::new();
     for topic in &state.root.topics {
-        let mut partitions = Vec::new();
+        let (mut partitions, outside_before) = (Vec::new(), report.outside_cut);
         let has_remote_acks = topic.settings.get("remote.acks").is_some_and(|it| it == "true");
         for prefix in (0..topic.partitions.len() as u32).map(|index| topic.prefix(index)) {
             let (manifest, tail) = (view.manifest(&prefix)?, state.journal.tails.get(&prefix));
@@ -86,12 +87,16 @@ pub(super) fn write_logs(
             coordinator_logs
                 .extend((has_coordinator && topic.name == TRANSACTIONS_TOPIC).then_some(prefix));
         }
+        // No transaction continues in any other topic.
+        let may_continue = has_remote_acks || is_internal_topic(&topic.name);
+        let is_partial = report.outside_cut > outside_before;
+        partial_topics.extend((may_continue && is_partial).then_some(topic.name.as_str()));
         report.topics.push(RestoredTopic { name: topic.name.clone(), partitions });
     }
-    let is_partial = report.outside_cut > 0 || !damage.accepted.is_empty();
+    let partial = damage.accepted.is_empty().then_some(&partial_topics[..]);
     // Even a server that has stopped cleanly may have run again without reaching the store.
     for prefix in &coordinator_logs {
-        write_active(replica.log(prefix), vec![takeover_record(is_partial)], epoch)?;
+        write_active(replica.log(prefix), vec![takeover_record(partial)], epoch)?;
     }
     Ok(report)
 }

@@ -14,6 +14,9 @@ use crate::format::snapshot::ProducerEntry;
 use crate::server::remote::host::host;
 use crate::server::transactions::{PARTIAL_HEADER, TAKEOVER_ID};
 
+/// The record of a takeover must fit into a small segment.
+const LIST_BYTES_MAX: usize = 512;
+
 pub(super) fn abort_marker(producer: &ProducerEntry) -> Vec<u8> {
     let epoch = producer.producer_epoch.saturating_add(1);
     let marker = Marker { producer_id: producer.producer_id, epoch, commit: false };
@@ -21,13 +24,16 @@ pub(super) fn abort_marker(producer: &ProducerEntry) -> Vec<u8> {
 }
 
 /// The record which tells the coordinator that the old server may have acked more than its log has.
-pub(super) fn takeover_record(is_partial: bool) -> Vec<u8> {
+/// `partial` has the topics with an incomplete copy; `None` stands for any topic.
+pub(super) fn takeover_record(partial: Option<&[&str]>) -> Vec<u8> {
+    let list = partial.map(|topics| topics.join(",")).filter(|list| list.len() <= LIST_BYTES_MAX);
+    let header = (PARTIAL_HEADER, list.as_deref().map(str::as_bytes));
     let (key, mut builder) =
         (TransactionRecord { id: TAKEOVER_ID.into(), value: None }.key(), BatchBuilder::new());
     builder.append(
         Some(&key),
         None,
-        is_partial.then_some((PARTIAL_HEADER, None)).as_slice(),
+        (list.as_deref() != Some("")).then_some(header).as_slice(),
         host().wall_ms(),
     );
     builder.finish(Codec::None, None).expect("one short record fits a batch").to_vec()
