@@ -282,6 +282,11 @@ impl Partition {
         }
     }
 
+    /// Makes the next batch of each transaction ask the coordinator, which may have aborted it.
+    pub(crate) fn verify_transactions_again(&mut self) {
+        self.producers.verify_again(self.staged_end().get());
+    }
+
     /// Returns true if the last takeover has lost the batches before this one.
     pub(crate) fn allow_sequence_gap(&mut self, batch: FirstBatch) -> bool {
         self.producers.allow_gap(batch)

@@ -82,7 +82,8 @@ pub(in crate::log) struct Producers {
     rejected: RejectedFirstBatches,
     /// The producers that have sent nothing since a takeover.
     unheard: BTreeSet<i64>,
-    /// A transaction that began before this offset may have lost batches in that takeover.
+    /// A transaction that began before this offset may have lost batches in that takeover, or have
+    /// been open when `remote.acks` was turned off.
     takeover_offset: i64,
     transactions: UnstableTransactions,
     /// The eviction queue of producers with large windows. It may hold stale ids.

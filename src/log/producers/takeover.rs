@@ -17,6 +17,12 @@ impl Producers {
             self.known.iter().filter(|(_, it)| is_silent(it)).map(|(id, _)| *id).collect();
     }
 
+    /// Requires a new grant of each transaction that has begun before the offset `end`, or may begin.
+    pub fn verify_again(&mut self, end: i64) {
+        self.takeover_offset = end;
+        self.transactions.revoke_all();
+    }
+
     /// Forgets a producer whose first batch since then shows such a loss, so that it may continue
     /// with any sequence. librdkafka does not recover from OUT_OF_ORDER_SEQUENCE_NUMBER.
     pub fn allow_gap(

@@ -138,6 +138,10 @@ impl UnstableTransactions {
         self.grants.insert(producer_id, epoch);
     }
 
+    pub(super) fn revoke_all(&mut self) {
+        self.grants.clear();
+    }
+
     /// Removes a producer's grant, unless it is for an epoch after `epoch`.
     pub fn revoke(&mut self, producer_id: i64, epoch: i16) {
         if self.grants.get(&producer_id).is_some_and(|granted| *granted <= epoch) {

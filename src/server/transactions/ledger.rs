@@ -171,6 +171,12 @@ impl Ledger {
         let prepared = self.table.open().filter(|(_, one)| one.is_prepared());
         let prepared = prepared.filter(|(_, one)| loaded.contains(&one.state_partition));
         let prepared = prepared.map(|(id, _)| Rc::clone(id)).collect();
+        let open = self.table.open().filter(|(_, one)| loaded.contains(&one.state_partition));
+        for id in Vec::from_iter(open.map(|(id, _)| Rc::clone(id))) {
+            let (id, mut transaction) = self.table.remove(&id).expect("it was just listed");
+            transaction.local_topics = transaction.count_local_topics(catalogue);
+            self.table.insert(&id, transaction);
+        }
         for (id, is_partial) in findings.taken_over {
             let is_whole = |it: &&Transaction| {
                 it.status == TransactionStatus::Ongoing && it.is_all_remote(catalogue)
@@ -197,6 +203,19 @@ impl Ledger {
             self.decide(id, false, EpochChange::Keep, false);
         } else {
             self.write(id, transaction);
+        }
+    }
+
+    /// Aborts an open transaction if `remote.acks` was turned off for one of its topics. The bucket
+    /// may not know of that, and a successor would then commit it without its later records.
+    pub fn abort_if_released(&mut self, id: &str, catalogue: &Catalogue) {
+        let open = self.table.get(id).filter(|it| it.status == TransactionStatus::Ongoing);
+        if open.is_some_and(|it| it.count_local_topics(catalogue) > it.local_topics) {
+            tracing::warn!(
+                "{}: remote.acks was turned off, so its transaction is aborted",
+                logged(id)
+            );
+            self.outdate(id);
         }
     }
 
@@ -275,7 +294,9 @@ impl Ledger {
         producer: ProducerEpoch,
         partitions: &[(&str, i32)],
         addition: Addition,
+        catalogue: &Catalogue,
     ) -> Result<&Transaction, Code> {
+        self.abort_if_released(id, catalogue);
         let known = self.find(id)?;
         if known.is_outdated_for(producer) {
             return Err(OUTDATED);
@@ -288,6 +309,7 @@ impl Ledger {
         if !has_all && addition != Addition::VerifyOnly {
             let mut grown = known.clone();
             grown.add(partitions, addition == Addition::Implicit, self.clocks);
+            grown.local_topics = grown.count_local_topics(catalogue);
             if grown.record_bytes(id) > self.store.record_bytes_max() {
                 let (id, count) = (logged(id), grown.partition_count());
                 log_seldom!(warn, "{id}: a transaction cannot have {count} partitions: use fewer");

@@ -111,6 +111,7 @@ impl ProducerRequest<'_> {
     pub fn end(&mut self, request: &EndTxnRequest) -> Served {
         let id = &request.transactional_id;
         let producer = ProducerEpoch { id: request.producer_id, epoch: request.producer_epoch };
+        self.ledger.abort_if_released(id, self.catalogue);
         let result = self.ledger.end(id, producer, request.committed, self.version >= 5);
         self.depend_on(id);
         self.note_topics(id);
@@ -131,7 +132,7 @@ impl ProducerRequest<'_> {
         let producer = ProducerEpoch { id: request.producer_id, epoch: request.producer_epoch };
         let added = partition.and_then(|index| {
             let partitions = [(OFFSETS_TOPIC, index as i32)];
-            self.ledger.add(id, producer, &partitions, Addition::Explicit).map(drop)
+            self.ledger.add(id, producer, &partitions, Addition::Explicit, self.catalogue).map(drop)
         });
         self.depend_on(id);
         self.note_topics(id);
@@ -150,7 +151,8 @@ impl ProducerRequest<'_> {
         let addition = if self.version >= 5 { Addition::Implicit } else { Addition::VerifyOnly };
         let is_added = partition.and_then(|index| {
             let partitions = [(OFFSETS_TOPIC, index as i32)];
-            let transaction = self.ledger.add(id, producer, &partitions, addition)?;
+            let transaction =
+                self.ledger.add(id, producer, &partitions, addition, self.catalogue)?;
             Ok(transaction.contains(OFFSETS_TOPIC, index as i32))
         });
         self.depend_on(id);
@@ -243,7 +245,7 @@ impl ProducerRequest<'_> {
         let added = if addition == Addition::Explicit && found.len() < named.count() {
             Err(Code::OPERATION_NOT_ATTEMPTED)
         } else {
-            id.and_then(|id| self.ledger.add(id, producer, &found, addition))
+            id.and_then(|id| self.ledger.add(id, producer, &found, addition, catalogue))
         };
         // The ack of the batch covers its verification, if that ack waits too.
         self.awaits_copy |= added.is_ok_and(|open| match addition {

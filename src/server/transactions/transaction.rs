@@ -94,6 +94,9 @@ pub(super) struct Transaction {
     pub is_outdated: bool,
     /// Its producer commits offsets of a topic with `remote.acks`. This is not logged.
     pub has_remote_offsets: bool,
+    /// The number of its topics without `remote.acks`, when it last got a partition or was loaded.
+    /// This is not logged.
+    pub local_topics: usize,
 }
 
 impl Transaction {
@@ -120,6 +123,7 @@ impl Transaction {
             markers_left: 0,
             is_outdated: false,
             has_remote_offsets: false,
+            local_topics: 0,
         }
     }
 
@@ -243,6 +247,11 @@ impl Transaction {
     /// True if no step of the transaction is acked before the bucket has it.
     pub fn is_all_remote(&self, catalogue: &Catalogue) -> bool {
         self.remote_acks(catalogue).min() == Some(true)
+    }
+
+    pub fn count_local_topics(&self, catalogue: &Catalogue) -> usize {
+        let names = self.partitions.keys().filter(|name| &name[..] != OFFSETS_TOPIC);
+        names.filter_map(|name| catalogue.topic(name)).filter(|it| !it.has_remote_acks()).count()
     }
 
     pub fn partition_count(&self) -> usize {

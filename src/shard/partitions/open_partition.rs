@@ -29,6 +29,8 @@ pub(super) struct RemoteCopy {
     pub copied: CopiedEnd,
     /// Acks and readers wait for the copy.
     has_remote_acks: bool,
+    /// The acks of the records before this offset wait too, although `remote.acks` is off by now.
+    released_at: Option<Offset>,
     /// Nothing is copied until a restart.
     pub is_halted: bool,
 }
@@ -90,6 +92,7 @@ impl OpenPartition {
                 cut: log.durable_prefix(),
                 copied: CopiedEnd::default(),
                 has_remote_acks,
+                released_at: None,
                 is_halted: false,
             },
             retain_at,
@@ -214,7 +217,12 @@ impl OpenPartition {
         self.log.set_policy(settings.log.flush, NOBODY, now);
         self.log.swap_gate_mut().note_new_settings();
         self.settings = settings;
-        self.copy.has_remote_acks = self.marks.remote_acks.load(Relaxed);
+        let has_remote_acks = self.marks.remote_acks.load(Relaxed);
+        if std::mem::replace(&mut self.copy.has_remote_acks, has_remote_acks) && !has_remote_acks {
+            self.log.verify_transactions_again();
+            let staged_end = self.log.staged_end();
+            self.copy.released_at = (self.log.durable_end() < staged_end).then_some(staged_end);
+        }
         self.log.show_only_copied(self.copy.has_remote_acks);
     }
 
@@ -231,6 +239,17 @@ impl OpenPartition {
     #[inline]
     pub fn has_remote_acks(&self) -> bool {
         self.copy.has_remote_acks
+    }
+
+    /// Returns true if the acks that were just taken from the log wait for the bucket.
+    #[inline]
+    pub(super) fn diverts_acks(&mut self) -> bool {
+        let Some(end) = self.copy.released_at else { return self.copy.has_remote_acks };
+        // A failed write may have rolled the log back.
+        if self.log.durable_end() >= end.min(self.log.staged_end()) {
+            self.copy.released_at = None;
+        }
+        true
     }
 
     pub(super) fn copy(&self) -> &RemoteCopy {

@@ -134,7 +134,7 @@ impl Partitions {
         partition.plan(now, &mut self.ops);
         self.journals.after_plan(partition, slot, now);
         partition.log_mut().drain_acks(&mut self.acks);
-        if partition.has_remote_acks() {
+        if partition.diverts_acks() {
             self.uploads.divert_acks(partition, &mut self.acks, &mut log_events.uncopied);
         }
         let log_start = partition.log().log_start();

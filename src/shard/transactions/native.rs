@@ -80,8 +80,8 @@ pub(super) fn native_error(code: Code) -> RequestError {
         ),
         Code::UNKNOWN_PRODUCER_ID => (
             ErrorCode::InvalidTxnState,
-            "this server has replaced a lost one, and may lack a part of the transaction: abort, \
-             and begin again",
+            "a failover may lose a part of the transaction, or has: the server has replaced a lost \
+             one, or remote.acks was turned off; abort, and begin again",
         ),
         Code::INVALID_PRODUCER_ID_MAPPING => (
             ErrorCode::InvalidProducerIdMapping,

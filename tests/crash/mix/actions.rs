@@ -193,9 +193,13 @@ fn alter(it: &Simulation, topic: &str, changes: &[Change]) {
     info!("{topic} is altered: {changes:?}");
     let mut client = Client::new(&it.scene.network);
     let request = frame(1, alteration(topic, changes), &[]);
+    let network = Rc::clone(&it.scene.network);
+    let releases = u64::from(changes.iter().any(|(name, _)| *name == "remote.acks"));
+    network.history.borrow_mut().releases_sent += releases;
     it.tasks.spawn(Role::Admin, async move {
         client.send(0, &request).await;
         client.receive(0).await;
+        network.history.borrow_mut().releases_ended += releases;
     });
 }
 

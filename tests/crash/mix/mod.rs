@@ -90,6 +90,7 @@ const SITUATIONS: &[&str] = &[
     "reads of moved partitions",
     "reads around damage",
     "revocations",
+    "aborts by a switch of remote.acks",
     "switches of remote.acks in a transaction",
     "switches to local acks",
     "switches to remote acks",
@@ -508,6 +509,7 @@ impl Simulation {
         scene.add("commits", history.count(Outcome::Committed));
         scene.add("aborts", history.count(Outcome::Aborted));
         scene.add("fenced producers", history.fenced);
+        scene.add("aborts by a switch of remote.acks", history.released);
         scene.add("transaction timeouts", history.timeouts);
         scene.add("compacted commits", history.compacted);
     }

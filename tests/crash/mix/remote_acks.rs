@@ -48,7 +48,11 @@ async fn set(scene: &Scene, topic: &str, is_on: bool) -> Result<(), Code> {
     let value = if is_on { "true" } else { "false" };
     let changes = [("remote.acks", Some(value)), ("remote.storage.enable", Some("true"))];
     let error_of = |response: &IncrementalAlterConfigsResponse| response.responses[0].error_code;
-    Client::new(&scene.network).call(0, 1, alteration(topic, &changes), error_of).await?;
+    let releases = u64::from(!is_on && topic != "plain");
+    scene.network.history.borrow_mut().releases_sent += releases;
+    let set = Client::new(&scene.network).call(0, 1, alteration(topic, &changes), error_of).await;
+    scene.network.history.borrow_mut().releases_ended += releases;
+    set?;
     info!("{topic} has remote.acks={is_on}");
     scene.count(if is_on { "switches to remote acks" } else { "switches to local acks" });
     Ok(())

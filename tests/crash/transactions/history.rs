@@ -58,6 +58,11 @@ pub struct History {
     pub fenced: u64,
     pub timeouts: u64,
     pub failovers: u64,
+    /// The requests that may turn `remote.acks` off, which aborts the open transactions of a topic.
+    pub releases_sent: u64,
+    pub releases_ended: u64,
+    /// How often a producer was told of such an abort.
+    pub released: u64,
 }
 
 impl History {

@@ -1,6 +1,7 @@
 //! A transactional producer that behaves as Kafka's: it pipelines its batches, and repeats a
 //! request after a lost connection or a retriable error. Any other error fails the test, unless the
-//! producer was fenced, its transaction has timed out, or a topic's settings refuse its batch.
+//! producer was fenced, its transaction has timed out, a failover or a switch of `remote.acks` has
+//! aborted it, or a topic's settings refuse its batch.
 
 use std::cell::RefMut;
 use std::rc::Rc;
@@ -22,7 +23,7 @@ use crate::support::kafka::{frame, response};
 pub const SHORT_TIMEOUT: Micros = Micros(1_000_000);
 pub const LONG_TIMEOUT: Micros = Micros(600_000_000);
 
-/// The errors for a transaction of which a failover may have lost a part.
+/// The errors for a transaction of which a failover has lost a part, or might.
 const OUTDATED: [Code; 4] = [
     Code::UNKNOWN_PRODUCER_ID,
     Code::OUT_OF_ORDER_SEQUENCE_NUMBER,
@@ -66,6 +67,8 @@ pub struct Producer {
     began: Micros,
     /// The number of failovers before its last InitProducerId.
     failovers: u64,
+    /// [`History::releases_ended`] at that time.
+    releases_ended: u64,
 }
 
 impl Producer {
@@ -90,6 +93,7 @@ impl Producer {
             transaction,
             began,
             failovers: 0,
+            releases_ended: 0,
         };
         producer.init().await;
         producer
@@ -115,6 +119,7 @@ impl Producer {
     /// afresh, as a restarted program does.
     pub async fn init(&mut self) {
         self.failovers = self.client.network.history.borrow().failovers;
+        self.releases_ended = self.client.network.history.borrow().releases_ended;
         let before = *self.history().inits.entry(self.id).or_default();
         self.inits = Inits { sent: before.sent + 1, answered: before.sent + 1 };
         self.history().inits.insert(self.id, Inits { sent: before.sent + 1, ..before });
@@ -153,7 +158,9 @@ impl Producer {
         let is_refusal = REFUSALS.map(ErrorCode::code).contains(&code.0);
         // After a failover, a successor fences by a new producer id.
         let has_old_id = code == Code::INVALID_PRODUCER_ID_MAPPING && self.history().failovers > 0;
-        if (is_fencing(code) || has_old_id) && self.may_be_fenced() {
+        if OUTDATED.contains(&code) && self.history().releases_sent > self.releases_ended {
+            self.history().released += 1;
+        } else if (is_fencing(code) || has_old_id) && self.may_be_fenced() {
             self.history().fenced += 1;
         } else if is_fencing(code) && is_late {
             self.history().timeouts += 1;
