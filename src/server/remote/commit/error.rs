@@ -11,6 +11,9 @@ pub(crate) enum CommitError {
     /// final for the run.
     #[error("{0}")]
     Occupied(String),
+    /// The root is gone, so nothing can be restored until an operator has put it back.
+    #[error("{0}")]
+    Vanished(String),
     /// Nothing can be committed until an operator has removed the cause.
     #[error("{0}")]
     Refused(String),

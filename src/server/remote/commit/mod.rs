@@ -383,7 +383,7 @@ impl Committer {
     fn on_foreign_root(&mut self, found: Option<&BucketState>) -> CommitError {
         let url = self.store.url();
         let Some(found) = found else {
-            return CommitError::Refused(format!(
+            return CommitError::Vanished(format!(
                 "{url}/{ROOT_KEY} has vanished; check --remote-endpoint, or put the object back"
             ));
         };

@@ -84,9 +84,14 @@ pub(super) async fn run(cx: Rc<UploadContext>, committer: Committer) {
 fn report(cx: &UploadContext, error: CommitError) {
     let state = match &error {
         CommitError::Store(error) => Health::of(error).state,
-        CommitError::Refused(_) | CommitError::Occupied(_) => RemoteState::Failed,
+        CommitError::Refused(_) | CommitError::Occupied(_) | CommitError::Vanished(_) => {
+            RemoteState::Failed
+        }
         CommitError::Fenced(_) => RemoteState::Fenced,
     };
+    if matches!(error, CommitError::Vanished(_)) {
+        cx.state.borrow_mut().on_root_vanished();
+    }
     if matches!(error, CommitError::Occupied(_) | CommitError::Fenced(_)) {
         cx.monitor.role().on_replaced();
         // A client gives up after a refusal, but reconnects after a stop.

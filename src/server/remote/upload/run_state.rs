@@ -36,6 +36,8 @@ pub(super) struct RunState {
     commits: Health,
     journal: Health,
     deletions: Health,
+    /// No tick is written, because it would release remote acks that nothing can restore.
+    has_lost_root: bool,
     /// The revision that the ticks of this run have written.
     journaled: Option<Revision>,
     /// The number of ticks and roots that this run has written.
@@ -52,6 +54,7 @@ impl RunState {
             commits,
             journal: Health::default(),
             deletions: Health::OK,
+            has_lost_root: false,
             journaled: None,
             writes: 0,
             is_tick_advancing: false,
@@ -81,6 +84,7 @@ impl RunState {
     /// This and the next return true if the server's state has changed.
     pub fn on_commit_attempt(&mut self, health: Health) -> bool {
         let before = self.health().state;
+        self.has_lost_root &= health.state != RemoteState::Ok;
         self.commits = health;
         self.health().state != before
     }
@@ -89,6 +93,14 @@ impl RunState {
         let before = self.health().state;
         self.journal = health;
         self.health().state != before
+    }
+
+    pub fn on_root_vanished(&mut self) {
+        self.has_lost_root = true;
+    }
+
+    pub fn has_lost_root(&self) -> bool {
+        self.has_lost_root
     }
 
     pub fn on_deletion_attempt(&mut self, health: Health) {

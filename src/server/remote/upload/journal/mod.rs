@@ -68,7 +68,8 @@ pub(super) async fn run(cx: Rc<UploadContext>) {
     let mut failures = 0;
     loop {
         let (began, is_closed) = (now(), cx.link.is_closed());
-        let written = if cx.is_owner() { writer.write().await } else { Err(TickError::Outdated) };
+        let may_write = cx.is_owner() && !cx.state.borrow().has_lost_root();
+        let written = if may_write { writer.write().await } else { Err(TickError::Outdated) };
         match written {
             Ok(true) => return,
             Ok(false) => {
