@@ -17,7 +17,8 @@ use crate::format::name::{
 };
 use crate::format::node_file::NodeFile;
 use crate::format::remote::{
-    COMPACTED_FILE, Document, RemoteSegment, SAVED_MANIFEST_FILE, SavedManifest,
+    COMPACTED_FILE, Document, EARLIER_BATCHES_FILE, RemoteSegment, SAVED_MANIFEST_FILE,
+    SavedManifest,
 };
 use crate::format::txn_index::CHECKSUMS_FILE;
 
@@ -128,6 +129,7 @@ impl Listing {
             CHECKSUMS_FILE,
             SAVED_MANIFEST_FILE,
             COMPACTED_FILE,
+            EARLIER_BATCHES_FILE,
         ];
         let temporary = name.strip_suffix(".tmp").is_some_and(|name| known.contains(&name));
         let Some(file) = SegmentFile::parse(name) else {

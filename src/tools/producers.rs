@@ -77,6 +77,10 @@ impl Producers {
         })
     }
 
+    pub fn get(&self, producer_id: i64) -> Option<ProducerEntry> {
+        self.entries.get(&producer_id).copied()
+    }
+
     pub fn entries(&self) -> impl Iterator<Item = &ProducerEntry> {
         self.entries.values()
     }

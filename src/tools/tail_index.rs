@@ -1,6 +1,7 @@
 //! Builds the indexes and producer snapshots of segments while they grow, so that a server can open
 //! them without a scan.
 
+use std::collections::BTreeMap;
 use std::io;
 
 use super::producers::Producers;
@@ -9,8 +10,12 @@ use super::walk::{Item, Walk};
 use crate::format::checksum::crc32c;
 use crate::format::index::{IndexBuilder, IndexLimits};
 use crate::format::name::{FileKind, file_name};
-use crate::format::snapshot::ProducerEntry;
+use crate::format::remote::EARLIER_BATCHES_FILE;
+use crate::format::snapshot::{ProducerEntry, render};
 use crate::format::txn_index::{CHECKSUMS_FILE, TxnIndexChecksum, render_checksums};
+
+/// Kafka's producers have five batches in flight, and a snapshot has only the last.
+const EARLIER_BATCHES_MAX: usize = 4;
 
 struct IndexedSegment {
     base: i64,
@@ -28,6 +33,8 @@ struct IndexedSegment {
 pub(crate) struct TailIndexer {
     limits: IndexLimits,
     producers: Producers,
+    /// Each producer's batches before its last one, newest first.
+    earlier: BTreeMap<i64, Vec<ProducerEntry>>,
     segments: Vec<IndexedSegment>,
     /// The producer snapshots at the segments' base offsets, by file name.
     snapshots: Vec<(String, Vec<u8>)>,
@@ -37,7 +44,8 @@ impl TailIndexer {
     /// `producers` is the state before the first segment.
     pub fn new(limits: IndexLimits, producers: Vec<ProducerEntry>) -> TailIndexer {
         let producers = Producers::from_snapshot(producers);
-        TailIndexer { limits, producers, segments: Vec::new(), snapshots: Vec::new() }
+        let (earlier, segments, snapshots) = Default::default();
+        TailIndexer { limits, producers, earlier, segments, snapshots }
     }
 
     /// The number of a segment's bytes that have been read.
@@ -77,6 +85,12 @@ impl TailIndexer {
                         segment.offsets.extend(entry.encode());
                         segment.times.extend(time.into_iter().flat_map(|time| time.encode()));
                     }
+                    let replaced = self.producers.get(batch.header.producer_id);
+                    if let Some(entry) = replaced.filter(|_| !batch.header.is_control()) {
+                        let earlier = self.earlier.entry(entry.producer_id).or_default();
+                        earlier.truncate(EARLIER_BATCHES_MAX - 1);
+                        earlier.insert(0, entry);
+                    }
                     segment.aborted.extend(
                         self.producers.apply(&batch).into_iter().flat_map(|it| it.encode()),
                     );
@@ -99,6 +113,10 @@ impl TailIndexer {
         let (mut files, mut checksums) = (self.snapshots, Vec::new());
         if !self.segments.is_empty() {
             files.push((file_name(end, FileKind::Snapshot), self.producers.snapshot()));
+        }
+        if !self.earlier.is_empty() {
+            let batches: Vec<_> = self.earlier.into_values().flatten().collect();
+            files.push((EARLIER_BATCHES_FILE.into(), render(&batches)));
         }
         for mut segment in self.segments.into_iter().filter(|it| !it.is_damaged) {
             let (base, log_bytes) = (segment.base, segment.bytes);

@@ -32,7 +32,7 @@ pub use key::{PartitionPrefix, ROOT_KEY, UploadId, upload_of_key};
 pub(crate) use lease::{LEASE_KEY, Lease, LeaseState};
 pub(crate) use manifest::COMPACTED_FILE;
 pub use manifest::{Manifest, RemoteSegment, SAVED_MANIFEST_FILE, SavedManifest, TailPiece};
-pub(crate) use producers::{DeletedBatch, DeletedBatches};
+pub(crate) use producers::{DeletedBatch, DeletedBatches, EARLIER_BATCHES_FILE};
 pub use root::{Root, RootTopic};
 pub(crate) use state::{BucketState, LogTail, TailSegment, merged};
 pub(crate) use tick::{

@@ -3,9 +3,11 @@
 use std::ops::Range;
 
 use super::rejected::FirstBatch;
-use super::state::{BatchEntry, ProducerState};
+use super::state::{BatchEntry, ProducerState, WINDOW_MIN};
 use super::{Producers, ms};
 use crate::format::remote::DeletedBatch;
+use crate::format::sequence::sequence_sub;
+use crate::format::snapshot::ProducerEntry;
 use crate::types::Micros;
 
 impl Producers {
@@ -21,6 +23,29 @@ impl Producers {
     pub fn verify_again(&mut self, end: i64) {
         self.takeover_offset = end;
         self.transactions.revoke_all();
+    }
+
+    /// Adds those of the batches that directly precede their producer's window, so that the ack of
+    /// a retry has its offset. Each producer's are newest first.
+    pub fn extend_windows(&mut self, earlier: &[ProducerEntry]) {
+        for entry in earlier {
+            let known = self.known.get_mut(&entry.producer_id);
+            let Some(known) = known.filter(|it| it.epoch == entry.producer_epoch) else { continue };
+            let precedes = |first: &BatchEntry| {
+                entry.last_sequence == sequence_sub(first.first_sequence(), 1)
+                    && entry.last_offset < first.first_offset()
+            };
+            if known.window.len() < WINDOW_MIN && known.window.front().is_some_and(precedes) {
+                let ProducerEntry { last_sequence, offset_delta, last_offset, timestamp, .. } =
+                    *entry;
+                known.window.push_front(BatchEntry {
+                    last_sequence,
+                    offset_delta,
+                    last_offset,
+                    timestamp,
+                });
+            }
+        }
     }
 
     /// Forgets a producer whose first batch since then shows such a loss, so that it may continue

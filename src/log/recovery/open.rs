@@ -88,7 +88,7 @@ pub(super) fn recover<I: Io>(
         damage: None,
         flushed: Offset::ZERO,
         gaps: GapEvidence::new(&listing, &params, visibility),
-        producers: Replay::new(&mut listing, wall, started, config.producer_expiration_ms),
+        producers: Replay::new(&mut listing, wall, started, config),
         below: Vec::new(),
         scanned: false,
         remote,

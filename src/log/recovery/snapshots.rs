@@ -13,9 +13,11 @@ use super::{Fault, MARKER_BYTES_MAX, OpenError, path_of, remove_file, with_file}
 use crate::format::batch::{BatchError, BatchHeader, RECORDS};
 use crate::format::marker::Marker;
 use crate::format::name::FileKind;
+use crate::format::remote::EARLIER_BATCHES_FILE;
 use crate::format::snapshot;
 use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, Io};
+use crate::log::LogConfig;
 use crate::log::producers::Producers;
 use crate::log::producers::transactions::last_plain_offset;
 use crate::log::segments::segment::SegmentInit;
@@ -43,10 +45,12 @@ pub(super) struct Replay {
     wall: WallMs,
     now: Micros,
     expiration_ms: i64,
+    /// The directory may come from a takeover.
+    has_store: bool,
 }
 
 impl Replay {
-    pub fn new(listing: &mut DirListing, wall: WallMs, now: Micros, expiration_ms: i64) -> Replay {
+    pub fn new(listing: &mut DirListing, wall: WallMs, now: Micros, config: &LogConfig) -> Replay {
         let mut snapshots = std::mem::take(&mut listing.snapshots);
         snapshots.sort_unstable();
         let mut bases = [0; 2];
@@ -65,7 +69,8 @@ impl Replay {
             deleted: Vec::new(),
             wall,
             now,
-            expiration_ms,
+            expiration_ms: config.producer_expiration_ms,
+            has_store: config.tiering.has_store,
         }
     }
 
@@ -218,11 +223,12 @@ impl Replay {
                 b.read_file(&path, SNAPSHOT_BYTES_MAX).map_err(OpenError::io("reading", &path))?;
             match snapshot::parse(&bytes.unwrap_or_default()) {
                 Ok(entries) => {
-                    let written_ms = |offset| written_ms(&self.written, offset);
+                    let written_ms = |offset| written_ms(&self.written, offset, self.has_store);
                     let (wall, now, expiration_ms) = (self.wall, self.now, self.expiration_ms);
                     self.state =
                         Producers::from_snapshot(&entries, written_ms, wall, now, expiration_ms);
                     (self.end, self.loaded) = (from, from);
+                    self.load_earlier_batches(b, dir);
                     return Ok(());
                 }
                 Err(error) => {
@@ -233,6 +239,17 @@ impl Replay {
             }
         }
         Ok(())
+    }
+
+    /// Without the file, only the offsets in the acks of some retries are missing.
+    fn load_earlier_batches<I: Io>(&mut self, b: &mut BlockingFs<'_, I>, dir: &Path) {
+        if self.has_store
+            && self.state.len() > 0
+            && let Ok(Some(bytes)) =
+                b.read_file(&dir.join(EARLIER_BATCHES_FILE), SNAPSHOT_BYTES_MAX)
+        {
+            self.state.extend_windows(&snapshot::parse(&bytes).unwrap_or_default());
+        }
     }
 
     fn remove<I: Io>(
@@ -372,9 +389,10 @@ impl Replay {
     }
 }
 
-/// The modification time of the segment that holds `offset`, or -1.
-fn written_ms(written: &[(i64, WallMs)], offset: i64) -> WallMs {
-    let at = written.partition_point(|(base, _)| *base <= offset);
+/// The modification time of the segment that holds `offset`, or -1. A segment that is only in the
+/// bucket was written no later than the first local one, which stands in for it.
+fn written_ms(written: &[(i64, WallMs)], offset: i64, has_store: bool) -> WallMs {
+    let at = written.partition_point(|(base, _)| *base <= offset).max(has_store.into());
     at.checked_sub(1).and_then(|at| written.get(at)).map_or(-1, |(_, modified_ms)| *modified_ms)
 }
 
