@@ -11,7 +11,9 @@ use super::key::PartitionPrefix;
 use super::manifest::{Manifest, validate_epochs};
 use super::producers::DeletedBatches;
 use super::root::Root;
-use super::tick::{AccessCopy, CutStatus, NodeState, TailChange, Tick, TickCatalogue};
+use super::tick::{
+    AccessCopy, CutStatus, NodeState, TailChange, Tick, TickCatalogue, TopicOverrides,
+};
 use crate::format::checkpoint::EpochStart;
 
 /// No server writes this many ticks, and counting on from here cannot overflow.
@@ -40,6 +42,8 @@ pub(crate) struct JournalState {
     pub leader_epoch: i32,
     pub node: NodeState,
     pub access: Option<AccessCopy>,
+    #[serde(default)]
+    pub overrides: TopicOverrides,
     pub tails: BTreeMap<PartitionPrefix, LogTail>,
 }
 
@@ -122,7 +126,7 @@ impl BucketState {
 
     fn set_catalogue(
         &mut self,
-        TickCatalogue { cluster_id, node, mut topics, access }: TickCatalogue,
+        TickCatalogue { cluster_id, node, mut topics, access, overrides }: TickCatalogue,
     ) {
         let (manifests, mut logs) = (BTreeMap::from_iter(self.root.manifests()), HashSet::new());
         for topic in &mut topics {
@@ -133,7 +137,7 @@ impl BucketState {
                 logs.insert(prefix);
             }
         }
-        self.journal.node = node;
+        (self.journal.node, self.journal.overrides) = (node, overrides);
         self.journal.tails.retain(|prefix, _| logs.contains(prefix));
         (self.root.cluster_id, self.root.topics, self.journal.access) =
             (cluster_id, topics, access);

@@ -4,6 +4,7 @@
 //! A tick's object is one line, the [`Tick`] document, and then the bytes of its extents. A large
 //! tick has those bytes in data objects, which are uploaded first.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use serde::{Deserialize, Serialize, Serializer};
@@ -48,7 +49,13 @@ pub(crate) struct TickCatalogue {
     /// Only the root names manifests, so all partitions are `None` here.
     pub topics: Vec<RootTopic>,
     pub access: Option<AccessCopy>,
+    /// Version 0.4.0 writes none.
+    #[serde(default)]
+    pub overrides: TopicOverrides,
 }
+
+/// The settings that each topic has of its own, by its name.
+pub(crate) type TopicOverrides = BTreeMap<String, BTreeMap<String, String>>;
 
 /// What native clients remember of a server across their connections.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]

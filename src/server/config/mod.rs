@@ -32,6 +32,7 @@ pub use super::tuning::prealloc::PreallocFlag;
 pub use super::tuning::write_path::WritePathFlag;
 use crate::log::LogConfig;
 use crate::policy::flush::FlushPolicy;
+use crate::policy::tiering::TieringConfig;
 use cpu_layout::{CpuLayout, SHARDS_MAX};
 use remote::RemoteConfig;
 use security::SecurityConfig;
@@ -319,6 +320,20 @@ impl ServerFlags {
 }
 
 impl ServerConfig {
+    pub(crate) fn resolve_topic_defaults(&self) -> Result<TopicDefaults, String> {
+        let log = LogConfig {
+            cut_bytes_max: self.cut_bytes_max,
+            producer_expiration_ms: self.producer_expiration.as_millis() as i64,
+            producer_check_interval_ms: self.producer_check_interval.as_millis() as u64,
+            tiering: TieringConfig {
+                has_store: self.remote().is_some(),
+                ..TieringConfig::default()
+            },
+            ..self.storage.apply(LogConfig::default())
+        };
+        TopicDefaults::new(log, &self.topic_defaults)
+    }
+
     /// The same as [`ServerFlags::resolve`].
     pub fn resolve(flags: Flags, allowed: &[usize]) -> Result<ServerConfig, ConfigError> {
         ServerFlags::from(flags).resolve(allowed)

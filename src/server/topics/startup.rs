@@ -12,8 +12,7 @@ use crate::format::identity::render_uuid;
 use crate::format::remote::SAVED_MANIFEST_FILE;
 use crate::io::Io;
 use crate::log::datadir::DataDirError;
-use crate::log::{LogConfig, store_with_evicted};
-use crate::policy::tiering::TieringConfig;
+use crate::log::store_with_evicted;
 use crate::server::config::ServerConfig;
 use crate::server::context::Context;
 use crate::server::dirs::{
@@ -30,14 +29,8 @@ const PARTITIONS_MAX: u64 = 1 << HANDLE_INDEX_BITS;
 const PROGRESS_EVERY_PARTITIONS: u32 = 1_000;
 
 pub(super) fn topic_defaults(config: &ServerConfig) -> Result<TopicDefaults, ControlError> {
-    let log = LogConfig {
-        cut_bytes_max: config.cut_bytes_max,
-        producer_expiration_ms: config.producer_expiration.as_millis() as i64,
-        producer_check_interval_ms: config.producer_check_interval.as_millis() as u64,
-        tiering: TieringConfig { has_store: config.remote().is_some(), ..TieringConfig::default() },
-        ..config.storage.apply(LogConfig::default())
-    };
-    let defaults = TopicDefaults::new(log, &config.topic_defaults)
+    let defaults = config
+        .resolve_topic_defaults()
         .map_err(|why| path_error(Path::new("--topic-default"), why))?;
     defaults.notices().iter().for_each(|notice| tracing::warn!("--topic-default {notice}"));
     Ok(defaults)

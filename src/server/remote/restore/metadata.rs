@@ -25,6 +25,7 @@ use crate::server::producer_ids;
 use crate::server::remote::host::{host, if_found};
 use crate::server::remote::reader::BucketView;
 use crate::server::remote::store::StoreError;
+use crate::server::topic_config::TopicDefaults;
 use crate::server::topic_file::{self, StoredTopic, TopicFile, random_id};
 
 #[derive(Debug, Default)]
@@ -122,6 +123,7 @@ pub(super) fn write_server_files(
     BucketState { root, journal }: &BucketState,
     report: &RestoreReport,
     access: Option<&[u8]>,
+    defaults: Option<&TopicDefaults>,
 ) -> Result<(), StoreError> {
     let (mut starts, mut ends) = (Vec::new(), Vec::new());
     for topic in &report.topics {
@@ -144,7 +146,15 @@ pub(super) fn write_server_files(
     write_file(&dir.join(producer_ids::FILE_NAME), producer_ids::render(root.next_producer_id))?;
     let mut file = TopicFile::default();
     file.generation = journal.node.generation;
-    file.topics = root.topics.iter().map(stored_topic).collect();
+    file.topics = root
+        .topics
+        .iter()
+        .map(|topic| {
+            let own = defaults.zip(journal.overrides.get(&topic.name));
+            let kept = own.and_then(|(defaults, own)| least_overrides(topic, own, defaults));
+            stored_topic(topic, kept.unwrap_or_else(|| all_overrides(topic)))
+        })
+        .collect();
     write_file(&dir.join(topic_file::FILE_NAME), file.render())?;
     let path = dir.join(ACCESS_FILE_NAME);
     let written = match access {
@@ -154,8 +164,23 @@ pub(super) fn write_server_files(
     written.map_err(failed("writing", &path))
 }
 
+/// Returns the topic's own settings, and those for which the new server has another default. So a
+/// pair with equal flags changes nothing. Returns `None` if these do not give the same settings.
+fn least_overrides(
+    topic: &RootTopic,
+    own: &BTreeMap<String, String>,
+    defaults: &TopicDefaults,
+) -> Option<BTreeMap<String, String>> {
+    let effective = |overrides| defaults.resolve_lenient(overrides).to_restore();
+    let (here, mut overrides) = (effective(own), own.clone());
+    let differing = topic.settings.iter().filter(|(name, value)| here.get(*name) != Some(value));
+    overrides.extend(differing.map(|(name, value)| (name.clone(), value.clone())));
+    let is_valid = overrides == *own || defaults.resolve(&overrides).is_ok();
+    (is_valid && effective(&overrides) == topic.settings).then(|| overrides.clone())
+}
+
 /// The effective settings become the topic's own, so that the new server's defaults delete nothing.
-fn stored_topic(topic: &RootTopic) -> StoredTopic {
+fn all_overrides(topic: &RootTopic) -> BTreeMap<String, String> {
     let mut configs: BTreeMap<String, String> = topic.settings.clone();
     if configs.contains_key("flush.policy") {
         // The effective policy includes these two, and a topic must not set both.
@@ -165,6 +190,10 @@ fn stored_topic(topic: &RootTopic) -> StoredTopic {
         // As a server's default this deleted nothing, but as the topic's own it would.
         configs.remove("remote.log.delete.on.disable");
     }
+    configs
+}
+
+fn stored_topic(topic: &RootTopic, configs: BTreeMap<String, String>) -> StoredTopic {
     StoredTopic {
         name: topic.name.clone(),
         id: topic.id.clone(),

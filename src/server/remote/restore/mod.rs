@@ -90,7 +90,7 @@ pub(crate) async fn restore(
         revoked.map_err(|error| unfinished(error.into()))?;
         match Takeover::begin(store, &mut view, &mut replica, &mut damage, options.force).await {
             Ok(takeover) => {
-                return takeover.finish(store, &view, replica, damage).map_err(unfinished);
+                return takeover.finish(store, &view, replica, damage, None).map_err(unfinished);
             }
             Err(CommitError::Refused(why)) => last_refusal = why,
             Err(error) => return Err(unfinished(error)),

@@ -10,6 +10,7 @@ use crate::server::remote::commit::{CommitError, Committer};
 use crate::server::remote::host::host;
 use crate::server::remote::reader::BucketView;
 use crate::server::remote::store::{Store, StoreError};
+use crate::server::topic_config::TopicDefaults;
 
 /// The generation of handles rises by this much, so that no handle of the old server names a
 /// partition here.
@@ -62,16 +63,23 @@ impl Takeover {
         Ok(Takeover { committer, access })
     }
 
-    /// Sends no request.
+    /// Sends no request. `defaults` are those of the server that will start, if that is known.
     pub fn finish(
         mut self,
         store: &Store,
         view: &BucketView,
         mut replica: Replica,
         mut damage: DamagePolicy,
+        defaults: Option<&TopicDefaults>,
     ) -> Result<RestoreReport, CommitError> {
         let mut report = metadata::write_logs(&mut replica, store.url(), view, &mut damage)?;
-        metadata::write_server_files(replica.dir(), &view.head, &report, self.access.as_deref())?;
+        metadata::write_server_files(
+            replica.dir(),
+            &view.head,
+            &report,
+            self.access.as_deref(),
+            defaults,
+        )?;
         (report.downloaded_bytes, report.damage) = (replica.downloaded_bytes(), damage.accepted);
         report.has_access = self.access.is_some();
         replica.finish()?;

@@ -34,7 +34,9 @@ impl SimulatedStandby {
         let (config, dirs) = (server.remote().expect("it has --remote"), server.data_dirs.clone());
         let store = Store::over(Arc::new(bucket.clone()), &config.location, Arc::default());
         let (monitor, rules) = (RemoteMonitor::new(store.url()), SharedRules::default());
-        let (standby, tasks) = (Standby { store, config, dirs, monitor, rules }, LocalSet::new());
+        let topic_defaults = server.resolve_topic_defaults().expect("they were checked");
+        let standby = Standby { store, config, dirs, monitor, rules, topic_defaults };
+        let tasks = LocalSet::new();
         let task = tasks.spawn_local(async move {
             let (_keeps_open, promotions) = channel(1);
             standby.run(promotions).await

@@ -304,7 +304,7 @@ impl<'a> Follower<'a> {
             }
         };
         let replica = self.replica.take().expect("it was just updated");
-        takeover.finish(store, &self.view, replica, damage)?;
+        takeover.finish(store, &self.view, replica, damage, Some(&self.standby.topic_defaults))?;
         let mut topics: Vec<_> = outside_cut(&self.view.head).collect();
         topics.dedup();
         for topic in topics {

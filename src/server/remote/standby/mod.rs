@@ -26,6 +26,7 @@ use crate::access::SharedRules;
 use crate::io::process::lock::{DirLock, WithoutLocks};
 use crate::server::config::ServerConfig;
 use crate::server::config::remote::RemoteConfig;
+use crate::server::topic_config::TopicDefaults;
 use follower::Follower;
 use promotion::{Promotion, PromotionSocket};
 
@@ -41,6 +42,7 @@ pub(super) struct Standby {
     pub monitor: RemoteMonitor,
     /// The owner's users and ACLs guard the metrics page.
     pub rules: SharedRules,
+    pub topic_defaults: TopicDefaults,
 }
 
 impl Standby {
@@ -72,7 +74,9 @@ pub(in crate::server) fn stand_by(
     let locks =
         dirs.iter().filter(|dir| dir.is_dir()).map(|dir| DirLock::acquire(dir, without_locks));
     let _locks = locks.collect::<Result<Vec<_>, _>>().map_err(|error| error.to_string())?;
-    let standby = Standby { store, config, dirs, monitor: monitor.clone(), rules: rules.clone() };
+    let (monitor, rules, topic_defaults) =
+        (monitor.clone(), rules.clone(), server.resolve_topic_defaults()?);
+    let standby = Standby { store, config, dirs, monitor, rules, topic_defaults };
     let runtime =
         tokio::runtime::Builder::new_current_thread().thread_name("standby").enable_all().build();
     let runtime = runtime.map_err(|error| format!("starting the standby: {error}"))?;

@@ -157,6 +157,7 @@ impl UploadContext {
         let is_new = std::mem::replace(&mut known.revision.topics, inventory.revision) > 0;
         known.catalogue.node = inventory.node;
         known.catalogue.topics.clear();
+        known.catalogue.overrides.clear();
         let mut before = std::mem::take(&mut known.partitions);
         for topic in topics {
             let (name, uuid) = (topic.entry.name.clone(), Uuid::from_bytes(topic.entry.id));
@@ -172,6 +173,10 @@ impl UploadContext {
                 known.partitions.insert(prefix, partition);
             }
             let partitions = vec![None; topic.entry.partitions.len()];
+            known
+                .catalogue
+                .overrides
+                .insert(name.clone(), topic.entry.configs.iter().cloned().collect());
             let (id, settings) = (render_uuid(uuid), topic.settings);
             known.catalogue.topics.push(RootTopic { name, id, settings, partitions });
         }
