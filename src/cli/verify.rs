@@ -7,11 +7,12 @@ use clap::Args;
 use serde_json::json;
 
 use super::args::directory;
-use super::output::StdoutWriter;
 use super::output::progress::ScanProgress;
 use super::output::render::bytes;
+use super::output::{StdoutWriter, eprint_line};
 use super::{Failure, interrupt};
 use crate::io::process::lock::is_held_by_ringlog;
+use crate::server::remote::standby::promotion::is_standby_dir;
 use crate::server::topic_file::change_log;
 use crate::server::topics::{self, TopicFile};
 use crate::server::{preflight, producer_ids};
@@ -43,6 +44,14 @@ pub struct VerifyArgs {
 }
 
 pub fn run(args: &VerifyArgs) -> Result<(), Failure> {
+    if is_standby_dir(&args.dir) || is_standby_dir(&args.dir.join("..")) {
+        eprint_line(
+            "note: a standby runs here, whose files are complete only after a takeover, so nothing \
+             was checked. `ringlog remote status --data-dir DIR` shows its state, and `ringlog \
+             remote verify` checks the bucket",
+        );
+        return Ok(());
+    }
     let bar = ScanProgress::new(verify::log_bytes(&args.dir)?);
     let out = StdoutWriter::stdout()?;
     let dir = args.dir.display().to_string();

@@ -20,12 +20,15 @@ use crate::types::Offset;
 #[doc(hidden)]
 pub use crate::compat::log_datadir::*;
 
-const MARKER: &str = ".kafka_cleanshutdown";
+pub(crate) const CLEAN_MARKER: &str = ".kafka_cleanshutdown";
 pub const META: &str = "meta.properties";
 /// The cache of tiered storage, in Kafka as here. It holds no log.
 pub(crate) const REMOTE_CACHE_DIR: &str = "remote-log-index-cache";
 /// The file that a data directory holds while a restore into it is unfinished.
 pub(crate) const UNFINISHED_MARKER: &str = "ringlog-restoring";
+/// A former owner moves its data into a subdirectory whose name is this, and the id of the commit
+/// that fenced it.
+pub(crate) const FENCED_PREFIX: &str = "ringlog-fenced.";
 /// Kafka's KRaft metadata topic, whose directories ringlog leaves alone.
 const METADATA_TOPIC: &str = "__cluster_metadata";
 const TEXT_BYTES_MAX: usize = 64 << 20;
@@ -202,7 +205,9 @@ impl DataDir {
             let path = self.path.join(&entry.name);
             let dir = match PartitionDir::parse(&entry.name) {
                 Ok(dir) => dir,
-                Err(_) if is_of_system(&entry.name) => continue,
+                Err(_) if is_of_system(&entry.name) || entry.name.starts_with(FENCED_PREFIX) => {
+                    continue;
+                }
                 Err(error) if holds_log(b, &path) => {
                     return Err(DataDirError::Foreign { path, error });
                 }
@@ -247,7 +252,7 @@ impl DataDir {
 
     /// Returns true if the clean-shutdown marker exists.
     pub fn has_clean_marker<I: Io>(&self, b: &mut BlockingFs<'_, I>) -> bool {
-        b.stat(&self.path.join(MARKER)).is_ok()
+        b.stat(&self.path.join(CLEAN_MARKER)).is_ok()
     }
 
     /// Durably removes the clean-shutdown marker, and returns whether it existed. This must precede
@@ -256,7 +261,7 @@ impl DataDir {
         &self,
         b: &mut BlockingFs<'_, I>,
     ) -> Result<bool, DataDirError> {
-        let path = self.path.join(MARKER);
+        let path = self.path.join(CLEAN_MARKER);
         match b.unlink(&path) {
             Err(Errno::ENOENT) => return Ok(false),
             gone => gone.map_err(io("removing", &path))?,
@@ -268,7 +273,7 @@ impl DataDir {
     /// Durably writes the clean-shutdown marker. This is the last step of a shutdown, and only
     /// allowed if every log in the directory closed cleanly.
     pub fn write_clean_marker<I: Io>(&self, b: &mut BlockingFs<'_, I>) -> Result<(), DataDirError> {
-        let path = self.path.join(MARKER);
+        let path = self.path.join(CLEAN_MARKER);
         let how = OpenHow { write: true, create: true, truncate: true, ..OpenHow::default() };
         let file = b.open(&path, how).map_err(io("creating", &path))?;
         let written = b

@@ -15,12 +15,13 @@ Examples:
 
 Run it on the machine of `ringlog serve --standby`, as its user or as root. The
 standby fences the owner of the bucket, and starts to serve. To lose nothing,
-stop the owner first.")]
+stop the owner first. It refuses while the owner seems alive, or while a topic
+has no current copy, because that topic would lose its records.")]
 pub(super) struct RemotePromoteArgs {
     /// The standby's first data directory.
     #[arg(long, value_name = "DIR")]
     data_dir: PathBuf,
-    /// Take over although the owner seems alive, or begin a new cluster on an unused prefix.
+    /// Take over although that may lose records, or begin a new cluster on an unused prefix.
     #[arg(long)]
     force: bool,
 }

@@ -1,6 +1,7 @@
 //! `ringlog remote status`: the state of a server's store, and each partition's ranges and lag.
 
 use std::fmt::Write;
+use std::path::PathBuf;
 
 use clap::Args;
 use serde_json::json;
@@ -10,6 +11,7 @@ use crate::cli::connection::ServerArgs;
 use crate::cli::output::print_line;
 use crate::cli::output::render::{bytes, escaped, lines, table};
 use crate::protocol::stats::{CopiedPartition, RemoteRequest, RemoteResponse};
+use crate::server::remote::standby::promotion::{self, StandbyReport};
 
 const TIMEOUT: std::time::Duration = std::time::Duration::from_secs(10);
 
@@ -18,16 +20,21 @@ const TIMEOUT: std::time::Duration = std::time::Duration::from_secs(10);
 Examples:
   ringlog remote status
   ringlog remote status events --json | jq .lag_ms
+  ringlog remote status --data-dir /var/lib/ringlog     # a standby
 
 Offsets below `local` are only in the bucket. Those below `sealed` are there as
 segments, and a restore would recover those below `copied`. The lag is the age
 of the oldest record that is not copied.
 
-Exit codes: 0 if copying works or is starting, 1 if not, 2 for bad usage.")]
+Exit codes: 0 if copying works or is starting, or if the standby follows; 1 if
+not; 2 for bad usage.")]
 pub struct RemoteStatusArgs {
     /// List only this topic's partitions.
     #[arg(value_name = "TOPIC")]
     topic: Option<String>,
+    /// Ask the standby that runs on this data directory, which listens on no port.
+    #[arg(long, value_name = "DIR", conflicts_with = "topic")]
+    data_dir: Option<PathBuf>,
     /// Print a JSON object.
     #[arg(long)]
     json: bool,
@@ -36,6 +43,11 @@ pub struct RemoteStatusArgs {
 }
 
 pub fn run(args: &RemoteStatusArgs) -> Result<(), Failure> {
+    if let Some(dir) = &args.data_dir {
+        let report = promotion::status(dir)?;
+        print_line(&if args.json { json!(report).to_string() } else { standby_text(&report) })?;
+        return if report.is_following { Ok(()) } else { Err(Failure::told()) };
+    }
     let mut client = args.server.connect_raw()?;
     let mut connection = client.open(client.info().shard)?;
     let topic = args.topic.as_deref().unwrap_or_default();
@@ -51,6 +63,19 @@ pub fn run(args: &RemoteStatusArgs) -> Result<(), Failure> {
     print_line(&if args.json { as_json(&status).to_string() } else { as_text(&status) })?;
     let has_failed_upload = status.partitions.iter().any(|one| !one.error.is_empty());
     if is_working && !has_failed_upload { Ok(()) } else { Err(Failure::told()) }
+}
+
+fn standby_text(report: &StandbyReport) -> String {
+    let url = escaped(&report.url);
+    if !report.is_following {
+        return format!("{url}: standby, not following yet or any more; its log says why");
+    }
+    let (lag, silence) = (seconds(report.lag_ms), seconds(report.silence_ms));
+    let topics = match &report.unprotected_topics[..] {
+        [] => "All topics have a current copy.".to_owned(),
+        topics => format!("A takeover would lose records of: {}", escaped(&topics.join(", "))),
+    };
+    format!("{url}: standby; lag {lag}, the owner's last write was {silence} ago\n{topics}")
 }
 
 fn as_text(status: &RemoteResponse<'_>) -> String {

@@ -21,6 +21,9 @@ pub(crate) struct StandbyStatus {
     pub heard_at: Instant,
     /// The number of partitions of which a takeover may lose more than the last ticks.
     pub unprotected: usize,
+    pub unprotected_topics: Vec<String>,
+    /// False before the first download has ended, and while the store fails.
+    pub is_following: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -84,8 +87,13 @@ impl Role {
     /// Makes a server that is starting a standby, and changes its status.
     pub fn update_standby(&mut self, now: Instant, change: impl FnOnce(&mut StandbyStatus)) {
         if matches!(self.state, State::Starting) {
-            self.state =
-                State::Standby(StandbyStatus { caught_up_at: now, heard_at: now, unprotected: 0 });
+            self.state = State::Standby(StandbyStatus {
+                caught_up_at: now,
+                heard_at: now,
+                unprotected: 0,
+                unprotected_topics: Vec::new(),
+                is_following: false,
+            });
         }
         if let State::Standby(status) = &mut self.state {
             change(status);

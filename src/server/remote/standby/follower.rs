@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::mpsc::Receiver;
 
-use super::former::{claim_first_root, has_data};
+use super::former::{claim_first_root, clear_blank, has_topics};
 use super::promotion::Promotion;
 use super::{POLL_MAX, Standby};
 use crate::format::remote::{AccessCopy, BucketState, UploadId};
@@ -25,6 +25,7 @@ use crate::throttle::log_seldom;
 
 /// At least one in this many polls reads the root.
 const POLLS_PER_ROOT: u32 = 16;
+const LISTED_TOPICS_MAX: usize = 20;
 
 pub(super) struct Follower<'a> {
     standby: &'a Standby,
@@ -87,6 +88,7 @@ impl<'a> Follower<'a> {
                         log_seldom!(warn, "the standby cannot follow: {error}");
                         self.watch.on_outage(now());
                         self.is_following = false;
+                        self.standby.monitor.update_standby(|it| it.is_following = false);
                     }
                     (self.polls_until_root, self.is_updated) = (0, false);
                 }
@@ -175,6 +177,13 @@ impl<'a> Follower<'a> {
                 left.as_secs() + 1
             )));
         }
+        if let Some(topics) = listed(&unprotected_topics(head)) {
+            return Err(CommitError::Refused(format!(
+                "these topics have no copy in the bucket, or an outdated one, and would lose \
+                 records: {topics}. Set remote.storage.enable=true for them on the owner, or give \
+                 their records up with --force"
+            )));
+        }
         Ok(())
     }
 
@@ -244,6 +253,7 @@ impl<'a> Follower<'a> {
                     CommitError::Refused(why) => StoreError::new(StoreErrorKind::Local, why).into(),
                     other => other,
                 })?;
+                dirs.iter().try_for_each(|dir| clear_blank(dir))?;
                 none.insert(Replica::begin(&dirs[0])?)
             }
         };
@@ -264,15 +274,18 @@ impl<'a> Follower<'a> {
                 silence.map_or("when it is promoted".into(), |it| format!("after {it} of silence"));
             tracing::info!("the standby follows {}, and takes over {when}", store.url());
         }
-        let unprotected = outside_cut(&self.view.head).count();
-        monitor
-            .update_standby(|it| (it.caught_up_at, it.unprotected) = (caught_up_at, unprotected));
+        let head = &self.view.head;
+        let (partitions, topics) = (outside_cut(head).count(), unprotected_topics(head));
+        monitor.update_standby(|status| {
+            (status.caught_up_at, status.is_following) = (caught_up_at, true);
+            (status.unprotected, status.unprotected_topics) = (partitions, topics);
+        });
     }
 
     /// A typo in `--remote` must not make a standby serve an empty cluster, so this needs a person.
     async fn claim_unused(&self, is_forced: bool) -> Result<(), CommitError> {
         let Standby { store, dirs, .. } = self.standby;
-        if !is_forced || has_data(&dirs[0])? {
+        if !is_forced || has_topics(&dirs[0])? {
             return Err(CommitError::Refused(format!(
                 "{} has no owner yet: check --remote. To begin a new cluster on this \
                  standby, if its directory is empty, run `ringlog remote promote --force`",
@@ -305,15 +318,27 @@ impl<'a> Follower<'a> {
         };
         let replica = self.replica.take().expect("it was just updated");
         takeover.finish(store, &self.view, replica, damage, Some(&self.standby.topic_defaults))?;
-        let mut topics: Vec<_> = outside_cut(&self.view.head).collect();
-        topics.dedup();
-        for topic in topics {
+        for topic in unprotected_topics(&self.view.head) {
             tracing::warn!(
                 "topic {topic} was not copied, or not up to date, so it may lack records"
             );
         }
         Ok(())
     }
+}
+
+fn unprotected_topics(state: &BucketState) -> Vec<String> {
+    let mut topics: Vec<_> = outside_cut(state).collect();
+    topics.dedup();
+    topics.into_iter().map(str::to_owned).collect()
+}
+
+/// Returns `None` for no names.
+fn listed(names: &[String]) -> Option<String> {
+    let (shown, others) = names.split_at(names.len().min(LISTED_TOPICS_MAX));
+    let more =
+        if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
+    (!shown.is_empty()).then(|| shown.join(", ") + &more)
 }
 
 /// The topic of each partition that has no copy, or whose copy ends before the last tick.

@@ -13,17 +13,15 @@ use crate::format::remote::{
     DOCUMENT_BYTES_MAX, Document, Lease, LeaseState, Manifest, SAVED_MANIFEST_FILE, SavedManifest,
     UploadId,
 };
-use crate::log::datadir::{META, REMOTE_CACHE_DIR, UNFINISHED_MARKER};
+use crate::log::datadir::{CLEAN_MARKER, FENCED_PREFIX, META, REMOTE_CACHE_DIR, UNFINISHED_MARKER};
 use crate::server::remote::commit::{CommitError, Committer, STATE_FILE};
 use crate::server::remote::host::{host, if_found, now, sleep};
 use crate::server::remote::lease::{self, OwnerWatch};
 use crate::server::remote::reader::BucketView;
 use crate::server::remote::restore::failed;
 use crate::server::remote::store::{Store, StoreError, StoreErrorKind};
+use crate::server::topic_file::{self, TopicFile, change_log};
 use crate::throttle::log_seldom;
-
-/// The subdirectory's name begins with this, and ends with the id of the commit that fenced it.
-const FENCED_PREFIX: &str = "ringlog-fenced.";
 
 /// Returns true if the directories own the bucket. Otherwise they are free for a replica.
 pub(super) async fn reclaim(standby: &Standby) -> Result<bool, String> {
@@ -49,9 +47,9 @@ async fn try_reclaim(
     let names = contents(&dirs[0])?;
     let is_replica = names.iter().any(|name| name == UNFINISHED_MARKER)
         || !Committer::unfinished_restore(&dirs[0])?.is_empty();
-    let is_unused = !has_data(&dirs[0])? && Committer::require_no_prefix(&dirs[0]).is_ok();
+    let is_unused = !has_topics(&dirs[0])? && Committer::require_no_prefix(&dirs[0]).is_ok();
     if is_replica || is_unused {
-        let used = dirs[1..].iter().find(|dir| has_data(dir).unwrap_or(true));
+        let used = dirs[1..].iter().find(|dir| has_topics(dir).unwrap_or(true));
         return used.map_or(Ok(Some(false)), |dir| Err(not_empty(dir)));
     }
     let mut committer = Committer::open(store.clone(), &dirs[0])?;
@@ -116,16 +114,43 @@ async fn is_lease_ours(
 
 fn not_empty(dir: &Path) -> CommitError {
     CommitError::Refused(format!(
-        "{} has data that is not known to be from this --remote: give a standby empty directories",
+        "{} has topics that are not known to be in this --remote, and may be their only copy. To \
+         serve them, start with an unused prefix; to follow this one, give a standby empty \
+         directories of its own",
         dir.display()
     ))
 }
 
-pub(super) fn has_data(dir: &Path) -> Result<bool, StoreError> {
-    let is_data = |name: &String| {
-        name == META || name == UNFINISHED_MARKER || PartitionDir::parse(name).is_ok()
+/// A directory without topics is blank, even if a server has run on it, as one does when the
+/// package is installed.
+pub(super) fn has_topics(dir: &Path) -> Result<bool, StoreError> {
+    let names = contents(dir)?;
+    let is_data = |name: &String| name == UNFINISHED_MARKER || PartitionDir::parse(name).is_ok();
+    // The partitions may all be on another disk, which is missing.
+    let load = |name| host().load(&dir.join(name), topic_file::FILE_BYTES_MAX);
+    let listed = || {
+        let mut file = load(topic_file::FILE_NAME)?
+            .map_or_else(|| Ok(TopicFile::default()), |it| TopicFile::parse(&it))?;
+        change_log::replay(&mut file, &load(change_log::FILE_NAME)?.unwrap_or_default())?;
+        Ok::<_, String>(!file.topics.is_empty())
     };
-    Ok(contents(dir)?.iter().any(is_data))
+    Ok(names.iter().any(is_data) || listed().unwrap_or(true))
+}
+
+/// Removes what a server has left in a blank directory, whose cluster id would stop the next one.
+pub(super) fn clear_blank(dir: &Path) -> Result<(), StoreError> {
+    if has_topics(dir)? {
+        return Ok(());
+    }
+    let is_identity = |name: &&String| {
+        [META, topic_file::FILE_NAME, change_log::FILE_NAME, CLEAN_MARKER].contains(&name.as_str())
+    };
+    for name in contents(dir)?.iter().filter(is_identity) {
+        host().remove(&dir.join(name)).map_err(failed("removing", &dir.join(name)))?;
+    }
+    if_found(host().open_dir(dir).and_then(|it| it.sync()))
+        .map(drop)
+        .map_err(failed("syncing", dir))
 }
 
 /// The names that a server or a replica has created, except for the ownership file. The user's own

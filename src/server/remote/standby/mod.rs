@@ -4,7 +4,7 @@
 //! |-------------|---------------------------------------------------------------------------|
 //! | `former`    | lets a used directory serve again, or else sets its data aside            |
 //! | `follower`  | keeps a replica up to date, and takes over                                |
-//! | `promotion` | the Unix socket of `ringlog remote promote`                               |
+//! | `promotion` | the Unix socket of `ringlog remote promote` and `status`                  |
 
 mod follower;
 mod former;
@@ -82,7 +82,8 @@ pub(in crate::server) fn stand_by(
     let runtime = runtime.map_err(|error| format!("starting the standby: {error}"))?;
     let (to_follower, promotions) = channel(1);
     runtime.block_on(async {
-        let _socket = PromotionSocket::listen(&standby.dirs[0], to_follower)?;
+        let _socket =
+            PromotionSocket::listen(&standby.dirs[0], to_follower, standby.monitor.clone())?;
         let stopped = async {
             while !is_stopped() {
                 sleep(STOP_POLL_INTERVAL).await;
