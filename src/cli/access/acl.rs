@@ -103,7 +103,7 @@ pub fn run(args: &AclArgs) -> Result<(), Failure> {
             }
         }
         AclAction::List { name, json, target } => {
-            let acls = describe(&mut target.open()?, name.as_deref())?;
+            let acls = describe(&mut target.open_to_read()?, name.as_deref())?;
             match &acls[..] {
                 all if *json => all.iter().try_for_each(print_json),
                 [] => {

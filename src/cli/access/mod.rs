@@ -18,6 +18,7 @@ use super::output::render::escaped;
 use crate::io::process::lock::{DirLock, WithoutLocks};
 use crate::io::process::owner::switch_to_owner;
 use crate::server::access::AccessStore;
+use crate::server::remote::commit::is_paired;
 
 /// Where the users and ACLs are.
 #[derive(Args, Debug)]
@@ -25,6 +26,9 @@ struct AccessTarget {
     /// Work on the first data directory of a stopped server. This needs no login.
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
+    /// With --data-dir of a pair's owner: confirm that its standby is stopped too.
+    #[arg(long, requires = "data_dir")]
+    standby_stopped: bool,
     #[command(flatten)]
     server: ServerArgs,
 }
@@ -35,7 +39,21 @@ enum AccessAdmin {
 }
 
 impl AccessTarget {
+    /// Opens the users and ACLs for a change.
     fn open(&self) -> Result<AccessAdmin, Failure> {
+        let admin = self.open_to_read()?;
+        if self.data_dir.as_deref().is_some_and(is_paired) && !self.standby_stopped {
+            return Err(Failure(
+                "this server is one of a pair, and its standby's takeover would undo the change. \
+                 Stop the standby first and then the owner, repeat this on the owner with \
+                 --standby-stopped, and start the owner first"
+                    .to_owned(),
+            ));
+        }
+        Ok(admin)
+    }
+
+    fn open_to_read(&self) -> Result<AccessAdmin, Failure> {
         let Some(dir) = &self.data_dir else {
             return Ok(AccessAdmin::Online(Box::new(CoordinatorClient::connect(&self.server)?)));
         };

@@ -85,7 +85,7 @@ pub fn run(args: &UserArgs) -> Result<(), Failure> {
             Ok(())
         }
         UserAction::Remove { name, target } => remove(&mut target.open()?, name),
-        UserAction::List { json, target } => list(&mut target.open()?, *json),
+        UserAction::List { json, target } => list(&mut target.open_to_read()?, *json),
     }
 }
 

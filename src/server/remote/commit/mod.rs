@@ -30,7 +30,7 @@ use crate::format::remote::{
 use ownership::{Ownership, foreign_cluster};
 
 pub(crate) use error::CommitError;
-pub(crate) use ownership::{STATE_FILE, check_state_file};
+pub(crate) use ownership::{STATE_FILE, check_state_file, is_paired};
 pub(crate) use probe::{is_probe_key, probe, test_write};
 
 /// Manifests that are uploaded at once.
@@ -115,6 +115,7 @@ impl Committer {
             fenced_by: None,
             is_restoring: true,
             leader_epoch: seen.journal.leader_epoch,
+            is_paired: false,
         };
         ownership.save(data_dir)?;
         let mut committer = Committer::new(store, data_dir, ownership);
@@ -176,6 +177,11 @@ impl Committer {
 
     pub(crate) fn fenced_by(&self) -> Option<UploadId> {
         self.ownership.fenced_by
+    }
+
+    /// The next commit saves this.
+    pub(crate) fn set_paired(&mut self, is_paired: bool) {
+        self.ownership.is_paired = is_paired;
     }
 
     pub(crate) fn leader_epoch(&self) -> i32 {

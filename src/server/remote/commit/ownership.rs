@@ -29,6 +29,9 @@ pub(super) struct Ownership {
     /// The leader epoch of this directory's roots, by which it recognizes a successor's lease.
     #[serde(default)]
     pub leader_epoch: i32,
+    /// The last server that committed had `--standby`, so another one may have taken over since.
+    #[serde(default)]
+    pub is_paired: bool,
 }
 
 impl Document for Ownership {
@@ -88,6 +91,11 @@ pub(super) fn foreign_cluster<'a>(data_dir: &Path, root: &'a BucketState) -> Opt
     let bytes = host().load(&data_dir.join(META), DOCUMENT_BYTES_MAX).ok()??;
     let own = MetaProperties::parse(&bytes).ok()?.cluster_id?;
     Some(root.root.cluster_id.as_str()).filter(|id| *id != own)
+}
+
+/// Returns true if a standby may replace this directory, and with it any change that is made there.
+pub(crate) fn is_paired(data_dir: &Path) -> bool {
+    Ownership::load(data_dir).is_ok_and(|saved| saved.is_some_and(|it| it.is_paired))
 }
 
 /// Checks the contents of [`STATE_FILE`].

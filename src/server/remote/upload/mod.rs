@@ -150,6 +150,7 @@ impl UploadThread {
     ) -> Result<(UploadThread, oneshot::Sender<Inventory>), String> {
         let UploadParams { config, first_dir, dirs, large_max, monitor, control, shards } = params;
         let mut committer = Committer::open(store.clone(), first_dir).map_err(|e| e.to_string())?;
+        committer.set_paired(config.is_standby);
         if dirs.iter().any(|dir| divergence::has_replace_request(dir)) {
             committer.allow_backup();
         }
