@@ -227,6 +227,7 @@ impl<I: Io> Shard<I> {
                 | features::GROUPS
                 | features::TRANSACTIONS
                 | if self.fetches.reads_remote() { features::REMOTE_READS } else { 0 }
+                | if self.partitions.lease().is_some() { features::FAILOVER } else { 0 }
                 | *RUN_ID,
             limits: Limits {
                 frame_bytes_max: self.config.frame_bytes_max,

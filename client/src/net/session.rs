@@ -15,6 +15,7 @@ use super::server_info::ServerInfo;
 use crate::core::error::{Error, ServerError};
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::protocol::error::Detail;
+use ringlog_wire::protocol::hello::features::FAILOVER;
 use ringlog_wire::protocol::metadata::{MetadataRequest, MetadataResponse, PartitionMeta};
 use ringlog_wire::protocol::{Api, Request};
 use ringlog_wire::types::ShardId;
@@ -106,6 +107,11 @@ impl<N: Net> Session<N> {
         let (retries, links, metadata) = Default::default();
         let (settings, routes) = (self.settings.clone(), self.routes.clone());
         Session { net, settings, retries, routes, links, metadata }
+    }
+
+    /// Returns true if a server that has fallen silent may be replaced by its standby.
+    pub fn may_fail_over(&self) -> bool {
+        self.routes.has_standby() || self.info().features & FAILOVER != 0
     }
 
     pub fn with_retries(self, retries: RetryPolicy) -> Session<N> {

@@ -13,6 +13,7 @@ use crate::error::Error;
 use crate::net::Net;
 use crate::net::admin::OffsetSpec;
 use crate::net::backoff::Backoff;
+use crate::net::reconnect::is_retriable;
 use crate::net::session::Session;
 use crate::record::Appended;
 
@@ -102,13 +103,16 @@ impl Loader {
         &mut self,
         count_attempt: impl FnOnce() -> Option<u32>,
         is_idempotent: bool,
+        may_fail_over: bool,
     ) -> Result<Duration, Cause> {
         let Some(cause) = self.last_error.take() else { return Ok(Duration::ZERO) };
         let can_resume = is_idempotent || self.load.log_end.is_some();
         let attempts_max = self.load.retries.saturating_add(1);
         let backoff = Backoff { attempts_max, ..Backoff::default() };
         let delay = count_attempt().and_then(|attempts| backoff.delay(attempts));
-        delay.filter(|_| can_resume && cause.asks_to_reconnect()).ok_or(cause)
+        // A machine that is gone closes no connection.
+        let is_gone = is_idempotent && may_fail_over && is_retriable(&cause);
+        delay.filter(|_| can_resume && cause.asks_to_reconnect() || is_gone).ok_or(cause)
     }
 }
 
@@ -143,7 +147,7 @@ mod tests {
         let mut loader = Loader::new(load);
         let reconnects = |loader: &mut Loader| {
             loader.last_error = Some(Cause::Closed { address: String::new(), unanswered: 1 });
-            loader.next_attempt(|| Some(1), false).is_ok()
+            loader.next_attempt(|| Some(1), false, false).is_ok()
         };
         assert!(reconnects(&mut loader));
         let batch = LoadedBatch { first: 0, last: 0, records: 1, payload_bytes: 1 };

@@ -461,7 +461,11 @@ impl<N: Net> SendTask<N> {
             return self.reconnect_state.back_off(&self.session).await;
         };
         let count_attempt = || self.sending.count_attempt(shard);
-        let delay = loader.next_attempt(count_attempt, self.config.is_idempotent)?;
+        let delay = loader.next_attempt(
+            count_attempt,
+            self.config.is_idempotent,
+            self.session.may_fail_over(),
+        )?;
         self.session.net().timer(delay).await;
         Ok(())
     }

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use ringlog_kafka::messages::OffsetFetchRequest;
 use ringlog_kafka::{ApiKey, ApiRequest, Code, RequestHead, Response};
 
-use super::{RESTART_TIMEOUT, ServerArgs};
+use super::ServerArgs;
 use crate::cli::output::eprint_line;
 use crate::cli::{Failure, interrupt};
 use crate::client::{Client, Connection, Error};
@@ -27,6 +27,7 @@ pub struct CoordinatorClient {
     connection: Connection,
     /// Time of the first failure since the last successful request.
     lost_at: Option<Instant>,
+    patience: Duration,
 }
 
 impl CoordinatorClient {
@@ -40,6 +41,7 @@ impl CoordinatorClient {
         }
         Ok(CoordinatorClient {
             connection: client.open(client.info().shard)?,
+            patience: server.patience(client.info().features),
             client,
             lost_at: None,
         })
@@ -55,7 +57,7 @@ impl CoordinatorClient {
     fn call<'a>(&mut self, request: &impl Request<'a>) -> Result<(), Error> {
         loop {
             let Err(error) = self.try_call(request) else { return Ok(()) };
-            let is_late = self.lost_at.get_or_insert_with(Instant::now).elapsed() > RESTART_TIMEOUT;
+            let is_late = self.lost_at.get_or_insert_with(Instant::now).elapsed() > self.patience;
             if !error.is_retriable() || is_late || interrupt::is_requested() {
                 return Err(error);
             }

@@ -15,6 +15,7 @@ use ringlog_client::{ClientBuilder, Security, blocking};
 use super::Failure;
 use super::output::eprint_line;
 use crate::client::{Backoff, Client, Error, Options};
+use crate::protocol::hello::features::FAILOVER;
 use security::SecurityArgs;
 
 /// The client name in the server's log.
@@ -23,7 +24,9 @@ const CLIENT_NAME: &str = concat!("ringlog ", env!("CARGO_PKG_VERSION"));
 /// Time allowed for a local server to start listening.
 const STARTUP_TIMEOUT: Duration = Duration::from_secs(2);
 /// Time allowed for a server to restart.
-pub const RESTART_TIMEOUT: Duration = Duration::from_secs(8);
+const RESTART_TIMEOUT: Duration = Duration::from_secs(8);
+/// Time allowed for a standby to take over.
+const FAILOVER_TIMEOUT: Duration = Duration::from_secs(300);
 
 const SERVER_FLAG_HINT: &str = "Name another server with --server or RINGLOG_SERVER.";
 const CLOSED: &str = "It accepted the connection and closed it without an answer. A ringlog server \
@@ -77,6 +80,25 @@ impl ServerArgs {
                 error.cause().map_or_else(|| failed(error.clone()), |cause| self.explain(cause))
             },
         )
+    }
+
+    /// The time for which a command waits for a server with these `features` to come back.
+    pub fn patience(&self, features: u64) -> Duration {
+        let has_standby = self.address.contains(',') || features & FAILOVER != 0;
+        if has_standby { FAILOVER_TIMEOUT } else { RESTART_TIMEOUT }
+    }
+
+    /// Connects a client whose consumers outlast a restart or a failover.
+    pub fn connect_patiently(&self) -> Result<ringlog_client::Result<blocking::Client>, Failure> {
+        let connect = |builder: ClientBuilder<blocking::Client>, time| {
+            builder.reconnect(time).connect(&self.address)
+        };
+        let first = connect(self.builder()?, self.patience(0));
+        let patience = first.as_ref().map(|client| self.patience(client.info().features));
+        match patience {
+            Ok(patience) if patience != self.patience(0) => Ok(connect(self.builder()?, patience)),
+            _ => Ok(first),
+        }
     }
 
     pub fn builder(&self) -> Result<ClientBuilder<blocking::Client>, Failure> {

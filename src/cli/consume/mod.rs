@@ -20,7 +20,7 @@ use self::reader::{ReadError, TopicReader};
 use self::template::RecordTemplate;
 use super::args::time::{self, TimeArg};
 use super::connection::partitions::{self, SelectedPartitions};
-use super::connection::{RESTART_TIMEOUT, ServerArgs, failed};
+use super::connection::{ServerArgs, failed};
 use super::output::{StdoutWriter, eprint_line, exit_on_hangup};
 use super::{Failure, args, interrupt};
 use crate::client::Backoff;
@@ -53,7 +53,7 @@ With --group, concurrent commands share the partitions, also with Kafka's
 consumers. Records count as read once written to standard output, and are
 committed every second and on exit, so kill -9 repeats some. A pipe to `head`
 discards committed records: use --count instead. The command waits 8 seconds for
-a server restart.
+a server restart, and 5 minutes for a standby's takeover.
 
 The tokens of --format, which adds no newline:
   %t  topic      %k      key       %K      its length, -1 for null
@@ -139,8 +139,11 @@ fn isolation(text: &str) -> Result<Isolation, String> {
 
 pub fn run(args: &ConsumeArgs) -> Result<(), Failure> {
     let selected = args.select_partitions()?;
-    let reconnect = if args.follow { RESTART_TIMEOUT } else { RECONNECT_BRIEFLY };
-    let client = args.server.builder()?.reconnect(reconnect).connect(&args.server.address);
+    let client = if args.follow {
+        args.server.connect_patiently()?
+    } else {
+        args.server.builder()?.reconnect(RECONNECT_BRIEFLY).connect(&args.server.address)
+    };
     let progress = ReadProgress::default();
     let bounds = |flag: &str, given: &PartitionBounds, time: &Option<TimeArg>| {
         let bounds = given.for_topic(&args.topic, selected.count, time.as_ref());
@@ -203,8 +206,7 @@ impl ConsumeArgs {
         const HINT: &str = "The same command resumes from the group's offsets.";
         interrupt::defer_signals(|| format!("ended. {HINT}"));
         // Even without --follow, the member outlasts a restart, so that its commits are not lost.
-        let client =
-            self.server.builder()?.reconnect(RESTART_TIMEOUT).connect(&self.server.address);
+        let client = self.server.connect_patiently()?;
         let member = client.and_then(|client| client.group_member(&self.topic, group));
         let member = Arc::new(member.map_err(|error| self.member_failed(error))?);
         reader.member = Some(Arc::clone(&member));

@@ -15,8 +15,8 @@ use ringlog_client::{Error, ErrorKind, Isolation, Position, Start};
 use super::ConsumeArgs;
 use super::bounds::{PartitionBounds, ReadBound};
 use super::progress::ReadProgress;
+use crate::cli::connection::failed;
 use crate::cli::connection::partitions::OfflinePartitions;
-use crate::cli::connection::{RESTART_TIMEOUT, failed};
 use crate::cli::interrupt;
 use crate::cli::output::{StdoutWriter, eprint_line};
 use crate::client::{self, METADATA_MAX_AGE};
@@ -155,6 +155,10 @@ impl TopicReader<'_> {
         Ok(())
     }
 
+    fn patience(&self) -> std::time::Duration {
+        self.args.server.patience(self.client.info().features)
+    }
+
     /// Like [`Self::open`], but with `--follow` it waits for a server that is restarting.
     fn open_with_retries(
         &self,
@@ -163,7 +167,7 @@ impl TopicReader<'_> {
     ) -> Result<Option<Consumer>, ReadError> {
         let began = Instant::now();
         let may_wait =
-            || self.args.follow && began.elapsed() < RESTART_TIMEOUT && !self.must_stop();
+            || self.args.follow && began.elapsed() < self.patience() && !self.must_stop();
         loop {
             match self.open(partitions.to_vec(), is_scan) {
                 Err(error) if error.is_retriable && may_wait() => thread::sleep(POLL_INTERVAL),
@@ -316,7 +320,7 @@ impl TopicReader<'_> {
                 }
                 Err(error) if is_storage_error(&error) => {}
                 // The server may be restarting.
-                Err(error) if error.is_retriable() && probed_at.elapsed() < RESTART_TIMEOUT => {
+                Err(error) if error.is_retriable() && probed_at.elapsed() < self.patience() => {
                     return Ok(any);
                 }
                 Err(error) => return Err(error),

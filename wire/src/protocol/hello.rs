@@ -21,6 +21,8 @@ pub mod features {
     pub const REMOTE_READS: u64 = 16;
     /// The server has "end transaction", and "init producer" accepts a transactional id.
     pub const TRANSACTIONS: u64 = 32;
+    /// The server holds a lease, so a standby may take its place behind the same address.
+    pub const FAILOVER: u64 = 64;
     /// A random number drawn at startup, which distinguishes a server from one that runs on a copy
     /// of its data directory. Versions up to 0.2.0 send 0.
     pub const RUN_ID: u64 = 0xffff_ffff << 32;
