@@ -19,6 +19,11 @@ use crate::format::checkpoint::EpochStart;
 /// No server writes this many ticks, and counting on from here cannot overflow.
 const SEQUENCE_MAX: u64 = 1 << 62;
 
+/// A segment records its first pauses of at least this many ticks as gaps, so that a quiet log neither
+/// keeps the ticks of busy ones in the bucket, nor makes a restore read them.
+const GAP_TICKS_MIN: u64 = 16;
+const GAPS_MAX: usize = 8;
+
 /// Version 2 of the root. Version 1 is a [`Root`] alone, and reads as one with an empty journal.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct BucketState {
@@ -68,7 +73,10 @@ pub(crate) struct TailSegment {
     pub bytes: u64,
     /// All its extents are in these ticks.
     pub ticks: Range<u64>,
-    /// The time of the first of them.
+    /// None of its extents is in these parts of that range. They are in order.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub gaps: Vec<Range<u64>>,
+    /// The time of the first tick.
     pub since_ms: i64,
     /// The position and the CRC-32C of its last extent, which a restarted owner compares.
     pub last_position: u64,
@@ -152,15 +160,15 @@ impl JournalState {
         }
     }
 
-    /// The ticks before `next` that a restore reads. A segment that may still grow needs all from
-    /// its first one on, so that its range never has a gap.
+    /// The ticks before `next` that a restore reads. A segment that may still grow also needs those
+    /// after its last one, unless they are sure to become a gap.
     pub fn needed_ticks(&self) -> Vec<Range<u64>> {
         let segments = self.tails.values().flat_map(|tail| &tail.segments);
         let growing =
             self.tails.values().filter(|it| it.is_in_cut).filter_map(|it| it.segments.last());
-        let ranges =
-            segments.map(|it| it.ticks.clone()).chain(growing.map(|it| it.ticks.start..self.next));
-        merged(ranges.collect())
+        let pauses =
+            growing.filter(|it| !it.is_gap_until(self.next)).map(|it| it.ticks.end..self.next);
+        merged(segments.flat_map(|it| it.ticks_from(0)).chain(pauses).collect())
     }
 }
 
@@ -210,6 +218,9 @@ impl LogTail {
             }
             (segment.end, segment.bytes) = (extent.end, extent.in_segment().end);
             (segment.last_position, segment.last_crc) = (extent.position, extent.crc);
+            if segment.is_gap_until(tick.sequence) {
+                segment.gaps.push(segment.ticks.end..tick.sequence);
+            }
             segment.ticks.end = tick.sequence + 1;
             self.segments.push(segment);
         }
@@ -231,6 +242,7 @@ impl LogTail {
                 && it.end <= self.end
                 && [it.last_position, it.bytes, u32::MAX.into()].is_sorted()
                 && [it.ticks.start, it.ticks.end, next].is_sorted()
+                && it.bounds().is_sorted()
         };
         let is_ordered = pairs(&self.segments).all(|(a, b)| a.end <= b.base);
         if self.log_start < 0 || self.end < 0 || !is_ordered || !self.segments.iter().all(is_valid)
@@ -242,6 +254,23 @@ impl LogTail {
 }
 
 impl TailSegment {
+    /// The ticks from `first` on that may have its extents.
+    pub fn ticks_from(&self, first: u64) -> Vec<Range<u64>> {
+        let bounds: Vec<u64> = self.bounds().collect();
+        let runs = bounds.as_chunks().0.iter().map(|[start, end]| first.max(*start)..*end);
+        runs.filter(|run| !run.is_empty()).collect()
+    }
+
+    /// The start and the end of each run of ticks between the gaps.
+    fn bounds(&self) -> impl Iterator<Item = u64> {
+        let gaps = self.gaps.iter().flat_map(|gap| [gap.start, gap.end]);
+        [self.ticks.start].into_iter().chain(gaps).chain([self.ticks.end])
+    }
+
+    fn is_gap_until(&self, sequence: u64) -> bool {
+        self.gaps.len() < GAPS_MAX && sequence >= self.ticks.end + GAP_TICKS_MIN
+    }
+
     /// A segment that may still grow stays whole, so that no byte is uploaded again.
     fn is_deleted_by(&self, change: &TailChange) -> bool {
         self.end <= change.log_start && self.base < change.active

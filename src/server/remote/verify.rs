@@ -180,7 +180,7 @@ impl BucketCheck<'_> {
             self.report.bytes += tail.bytes();
             wanted.insert(
                 prefix.clone(),
-                tail.segments.iter().map(|it| (it.base, it.ticks.clone())).collect(),
+                tail.segments.iter().map(|it| (it.base, it.ticks_from(0))).collect(),
             );
         }
         if let Some(damage) = view.ticks.damage() {

@@ -16,7 +16,7 @@ use crate::server::remote::store::{Store, StoreError, StoreErrorKind};
 const MISSING_MAX: usize = 1000;
 
 /// For each log and base offset of a segment, the ticks whose extents are wanted.
-pub(crate) type WantedTicks = BTreeMap<PartitionPrefix, BTreeMap<i64, Range<u64>>>;
+pub(crate) type WantedTicks = BTreeMap<PartitionPrefix, BTreeMap<i64, Vec<Range<u64>>>>;
 
 /// The wanted extents of one object, in their order there.
 pub(crate) struct ObjectExtents<'w> {
@@ -61,7 +61,7 @@ pub(crate) fn wanted_objects<'w>(
     ticks: &'w TickReader,
     wanted: &'w WantedTicks,
 ) -> impl stream::Stream<Item = Result<ObjectExtents<'w>, ObjectFault>> + Unpin {
-    let sequences = merged(wanted.values().flat_map(BTreeMap::values).cloned().collect());
+    let sequences = merged(wanted.values().flat_map(BTreeMap::values).flatten().cloned().collect());
     let gets = sequences
         .into_iter()
         .flatten()
@@ -89,7 +89,8 @@ fn by_object<'w>(
     for change in &stored.tick.logs {
         let Some((log, segments)) = wanted.get_key_value(&change.log) else { continue };
         for extent in &change.extents {
-            if segments.get(&extent.segment).is_some_and(|it| it.contains(&stored.tick.sequence)) {
+            let mut ranges = segments.get(&extent.segment).into_iter().flatten();
+            if ranges.any(|it| it.contains(&stored.tick.sequence)) {
                 objects.entry(extent.object).or_default().push((log, *extent));
             }
         }

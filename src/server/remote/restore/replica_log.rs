@@ -132,9 +132,9 @@ impl ReplicaLog {
     }
 
     /// The ticks with the bytes that each segment of the tail lacks.
-    pub fn missing_ticks(&self) -> BTreeMap<i64, Range<u64>> {
+    pub fn missing_ticks(&self) -> BTreeMap<i64, Vec<Range<u64>>> {
         let short = self.tail.iter().filter(|(_, file)| file.bytes < file.wanted.bytes);
-        short.map(|(base, file)| (*base, file.next_tick..file.wanted.ticks.end)).collect()
+        short.map(|(base, file)| (*base, file.wanted.ticks_from(file.next_tick))).collect()
     }
 
     pub fn write_extent(
