@@ -93,6 +93,9 @@ enum Command {
     Man(man::ManArgs),
 }
 
+/// The S3 client logs each of its retries as information.
+const DEFAULT_LOG_FILTER: &str = "info,object_store=warn";
+
 /// The headings of `--help`, and the commands under each.
 const GROUPS: &[help::Group] = &[
     ("Serve", &["serve", "probe"]),
@@ -172,7 +175,8 @@ pub fn main() -> ExitCode {
 /// colours unless `NO_COLOR` is set (<https://no-color.org>).
 fn log_to_stderr() {
     use tracing_subscriber::EnvFilter;
-    let filter = EnvFilter::try_from_env("RINGLOG_LOG").unwrap_or_else(|_| EnvFilter::new("info"));
+    let filter = EnvFilter::try_from_env("RINGLOG_LOG")
+        .unwrap_or_else(|_| EnvFilter::new(DEFAULT_LOG_FILTER));
     let wants_none = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
     let ansi = !wants_none && std::io::IsTerminal::is_terminal(&std::io::stderr());
     tracing_subscriber::fmt()

@@ -3,9 +3,9 @@
 //! ```text
 //!                 update_standby             on_journal_fenced
 //! Standby <-----------------------> Starting -----------------> Owner
-//!                  end_standby          |                         |
-//!                                       '------> Fenced <---------'
-//!                                              on_replaced
+//!                  end_standby        |  |                        |
+//!      Unprotected <------------------'  '-----> Fenced <---------'
+//!                    on_unfit_store            on_replaced
 //! ```
 //!
 //! Only an owner writes ticks. It has put a fence behind its predecessor's, and a server that was
@@ -35,6 +35,8 @@ enum State {
     Owner,
     /// The prefix is another server's, so this one refuses all appends.
     Fenced,
+    /// The store has failed its probe, so nothing is copied in this run.
+    Unprotected,
 }
 
 /// The reason why a server with `--standby` stops by itself.
@@ -115,6 +117,16 @@ impl Role {
 
     pub fn on_replaced(&mut self) {
         self.state = State::Fenced;
+    }
+
+    pub fn on_unfit_store(&mut self) {
+        if matches!(self.state, State::Starting) {
+            self.state = State::Unprotected;
+        }
+    }
+
+    pub fn has_unfit_store(&self) -> bool {
+        matches!(self.state, State::Unprotected)
     }
 
     pub fn set_copy_stuck(&mut self, is_stuck: bool) {

@@ -11,6 +11,10 @@ pub(crate) enum CommitError {
     /// final for the run.
     #[error("{0}")]
     Occupied(String),
+    /// The store cannot keep two servers apart. This is final for the run, because such a store may
+    /// pass another probe by luck.
+    #[error("{0}")]
+    Unfit(String),
     /// The root is gone, so nothing can be restored until an operator has put it back.
     #[error("{0}")]
     Vanished(String),

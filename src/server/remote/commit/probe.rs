@@ -21,22 +21,40 @@ pub(crate) async fn test_write(store: &Store) -> Result<(), StoreError> {
     store.put(&key, key.clone().into()).await
 }
 
+/// Does nothing if this process has probed the store before.
 pub(crate) async fn probe(store: &Store) -> Result<(), CommitError> {
+    if store.counters().has_passed_probe() {
+        return Ok(());
+    }
     let [new, old] = [(); 2].map(|()| format!("{KEY_START}{}", UploadId::random()));
     let replace = async {
         let created = store.put_if(&old, old.clone().into(), None).await?;
-        race(store, &old, Some(&created)).await
+        let is_refused = |raced: &Result<(), CommitError>| matches!(raced, Err(CommitError::Store(error)) if error.kind == StoreErrorKind::Precondition);
+        let mut raced = race(store, &old, Some(&created)).await;
+        // If the object is unchanged, no write has won, and then the store dislikes the ETag's form.
+        if is_refused(&raced) && store.get(&old).await? == old {
+            store.counters().set_bare_tags(true);
+            raced = race(store, &old, Some(&created)).await;
+            store.counters().set_bare_tags(raced.is_ok());
+        }
+        raced.map_err(|error| match error {
+            CommitError::Store(error) if error.kind == StoreErrorKind::Precondition => {
+                StoreError::new(error.kind, format!("no write with If-Match succeeds: {error}"))
+                    .into()
+            }
+            other => other,
+        })
     };
     // A store may hold a race's losers for seconds, so the races overlap.
     let probed = match join(race(store, &new, None), replace).await {
-        (Err(CommitError::Store(_)), refused @ Err(CommitError::Refused(_))) => refused,
+        (Err(CommitError::Store(_)), refused @ Err(CommitError::Unfit(_))) => refused,
         (created, replaced) => created.and(replaced),
     };
     if !matches!(probed, Err(CommitError::Store(_))) {
         // The sweep removes the objects if this fails.
         let _ = store.delete(vec![new, old]).await;
     }
-    probed
+    probed.inspect(|()| store.counters().note_passed_probe())
 }
 
 /// Sends several writes with the same condition at once. Exactly one must win.
@@ -51,7 +69,7 @@ async fn race(store: &Store, key: &str, current: Option<&ETag>) -> Result<(), Co
     }
     if winners.len() > 1 {
         let header = if current.is_some() { "If-Match" } else { "If-None-Match" };
-        return Err(CommitError::Refused(format!(
+        return Err(CommitError::Unfit(format!(
             "the store of {} accepted {} racing writes with the same {header}, so it cannot keep \
              two servers apart; use a store that supports conditional writes",
             store.url(),

@@ -37,6 +37,9 @@ pub(super) use takeover::{Takeover, read_access};
 /// How often a takeover is tried against an owner that keeps committing.
 pub(super) const TAKEOVERS_MAX: usize = 20;
 
+/// S3 answers 503 for some seconds while it scales a prefix up.
+const OUTAGE_MAX: Duration = Duration::from_secs(20);
+
 pub(crate) struct RestoreOptions<'a> {
     pub data_dir: &'a Path,
     /// Take the prefix over even if its owner seems alive.
@@ -50,7 +53,7 @@ pub(crate) async fn restore(
     store: &Store,
     options: &RestoreOptions<'_>,
 ) -> Result<RestoreReport, String> {
-    let dir = options.data_dir;
+    let (dir, store) = (options.data_dir, &store.with_patience(OUTAGE_MAX));
     let _lock = lock_empty(dir)?;
     let own_roots = Committer::unfinished_restore(dir).map_err(|error| error.to_string())?;
     let refresh = async |view: &mut BucketView| {

@@ -81,6 +81,7 @@ impl<'a> Follower<'a> {
                 Err(CommitError::Store(error)) if error.kind == StoreErrorKind::Local => {
                     return Err(error.to_string());
                 }
+                Err(CommitError::Unfit(why)) => return Err(why),
                 Err(CommitError::Store(error)) => {
                     // One quick failure is no outage, and the owner may just have replaced an
                     // object.
@@ -248,11 +249,7 @@ impl<'a> Follower<'a> {
             none => {
                 tracing::info!("the standby checks the store, and downloads {}", store.url());
                 // A failover is too late to learn that these keys may not write.
-                probe(store).await.map_err(|error| match error {
-                    // This ends the standby, because an unfit store may pass another probe by luck.
-                    CommitError::Refused(why) => StoreError::new(StoreErrorKind::Local, why).into(),
-                    other => other,
-                })?;
+                probe(store).await?;
                 dirs.iter().try_for_each(|dir| clear_blank(dir))?;
                 none.insert(Replica::begin(&dirs[0])?)
             }

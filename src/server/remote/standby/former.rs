@@ -14,7 +14,7 @@ use crate::format::remote::{
     UploadId,
 };
 use crate::log::datadir::{CLEAN_MARKER, FENCED_PREFIX, META, REMOTE_CACHE_DIR, UNFINISHED_MARKER};
-use crate::server::remote::commit::{CommitError, Committer, STATE_FILE};
+use crate::server::remote::commit::{CommitError, Committer, STATE_FILE, probe};
 use crate::server::remote::host::{host, if_found, now, sleep};
 use crate::server::remote::lease::{self, OwnerWatch};
 use crate::server::remote::reader::BucketView;
@@ -100,11 +100,12 @@ async fn is_lease_ours(
     store: &Store,
     watch: &mut OwnerWatch,
     leader_epoch: i32,
-) -> Result<bool, StoreError> {
+) -> Result<bool, CommitError> {
     let found = lease::read(store).await?.filter(|(lease, _)| lease.excludes(leader_epoch));
     let Some((lease, tag)) = found else { return Ok(true) };
     watch.on_lease(Some(lease), now());
     if now() >= watch.lease_ends_at() {
+        probe(store).await?;
         let released = Lease::new(LeaseState::Released, leader_epoch, Duration::ZERO);
         lease::replace(store, released, Some(&tag)).await?;
     }

@@ -1,4 +1,4 @@
-//! Counts of requests and bytes, shared by the threads that use the store.
+//! Counts of requests and bytes, and what was learnt of the store, shared by the threads that use it.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 
@@ -23,6 +23,9 @@ pub(crate) struct StoreCounters {
     bytes: [AtomicU64; OPERATIONS.len()],
     in_flight_bytes: AtomicU64,
     has_versions: AtomicBool,
+    /// The store matches `If-Match` only without the quotes of its own ETags, as Ceph 16 does.
+    wants_bare_tags: AtomicBool,
+    has_passed_probe: AtomicBool,
 }
 
 /// Counts bytes as being in flight until it is dropped.
@@ -47,9 +50,9 @@ impl StoreCounters {
     pub(super) fn count_request(&self, operation: StoreOperation, failure: Option<StoreErrorKind>) {
         let result = match failure {
             None => 0,
-            Some(StoreErrorKind::Unreachable) => 1,
+            Some(StoreErrorKind::Unreachable | StoreErrorKind::Throttled) => 1,
             Some(StoreErrorKind::Denied) => 2,
-            Some(StoreErrorKind::NotFound | StoreErrorKind::NoBucket) => 3,
+            Some(StoreErrorKind::NotFound | StoreErrorKind::Unusable) => 3,
             Some(StoreErrorKind::Precondition) => 4,
             Some(StoreErrorKind::Invalid | StoreErrorKind::Local) => 5,
         };
@@ -76,6 +79,26 @@ impl StoreCounters {
     /// Notes that the bucket has versioning. Returns true the first time.
     pub(super) fn note_versioning(&self) -> bool {
         !self.has_versions.swap(true, Relaxed)
+    }
+
+    pub(super) fn wants_bare_tags(&self) -> bool {
+        self.wants_bare_tags.load(Relaxed)
+    }
+
+    pub(crate) fn set_bare_tags(&self, are_bare: bool) {
+        self.wants_bare_tags.store(are_bare, Relaxed);
+    }
+
+    pub(crate) fn has_passed_probe(&self) -> bool {
+        self.has_passed_probe.load(Relaxed)
+    }
+
+    pub(crate) fn note_passed_probe(&self) {
+        self.has_passed_probe.store(true, Relaxed);
+    }
+
+    pub(super) fn has_answered(&self) -> bool {
+        self.requests.iter().any(|results| results[0].load(Relaxed) > 0)
     }
 
     /// Returns a row for each operation and result.

@@ -8,6 +8,15 @@ const MESSAGE_CHARS_MAX: usize = 600;
 /// status 400 for an expired token.
 const DENIALS: [&str; 6] =
     ["code: 401", "code: 403", "AccessDenied", "ExpiredToken", "InvalidToken", "TokenRefresh"];
+/// Signs of an error that only an operator can remove, each with its remedy.
+const MISCONFIGURATIONS: [(&str, &str); 5] = [
+    ("<Code>NoSuchBucket<", "create the bucket, or correct --remote or --remote-endpoint"),
+    ("code: 501", "ringlog needs conditional writes and CRC-64 checksums, so use another store"),
+    ("<Code>AuthorizationHeaderMalformed<", WRONG_REGION),
+    ("<Code>PermanentRedirect<", WRONG_REGION),
+    ("incorrectly configured region", WRONG_REGION),
+];
+const WRONG_REGION: &str = "correct --remote-region";
 /// XML's escapes. `&amp;` is last, so that nothing is unescaped twice.
 const ENTITIES: [(&str, &str); 7] = [
     ("&lt;", "<"),
@@ -25,8 +34,11 @@ pub(crate) enum StoreErrorKind {
     Unreachable,
     Denied,
     NotFound,
-    /// The bucket does not exist, which says nothing about an object.
-    NoBucket,
+    /// The bucket does not exist, is in another region, or the store lacks a feature. That says
+    /// nothing about an object, and no retry helps.
+    Unusable,
+    /// The store has answered 429, so it has not applied the request.
+    Throttled,
     /// A conditional write got 412 or 409. An earlier attempt of it may have been applied.
     Precondition,
     /// The object or the response is damaged.
@@ -60,8 +72,11 @@ impl From<Error> for StoreError {
             message = format!("{message}: {cause}");
         }
         let code = element(&message, "Code");
+        let advice =
+            MISCONFIGURATIONS.iter().find(|(sign, _)| message.contains(sign)).map(|it| it.1);
         let kind = match error {
-            _ if code == Some("NoSuchBucket") => StoreErrorKind::NoBucket,
+            _ if advice.is_some() => StoreErrorKind::Unusable,
+            _ if message.contains("code: 429") => StoreErrorKind::Throttled,
             Error::NotFound { .. } => StoreErrorKind::NotFound,
             Error::Precondition { .. } | Error::AlreadyExists { .. } => {
                 StoreErrorKind::Precondition
@@ -72,17 +87,15 @@ impl From<Error> for StoreError {
             _ if DENIALS.iter().any(|sign| message.contains(sign)) => StoreErrorKind::Denied,
             _ => StoreErrorKind::Unreachable,
         };
-        let Some(code) = code else { return StoreError::new(kind, message) };
+        let advice = advice.map_or(String::new(), |advice| format!("; {advice}"));
+        let Some(code) = code else { return StoreError::new(kind, message + &advice) };
         let mut answer = format!("the store answers {code}");
         if let Some(text) = element(&message, "Message") {
             let text =
                 ENTITIES.iter().fold(text.to_owned(), |text, (from, to)| text.replace(from, to));
             answer = format!("{answer}: {}", text.trim_end_matches('.'));
         }
-        if kind == StoreErrorKind::NoBucket {
-            answer += "; create the bucket, or correct --remote or --remote-endpoint";
-        }
-        StoreError::new(kind, answer)
+        StoreError::new(kind, answer + &advice)
     }
 }
 

@@ -19,7 +19,7 @@ use futures_util::{Stream, StreamExt, TryStreamExt, stream};
 use object_store::path::Path;
 use object_store::{GetOptions, MultipartUpload, ObjectStore, PutMode, PutPayload, UpdateVersion};
 
-use super::host::timeout;
+use super::host::{now, sleep, timeout};
 use crate::format::remote::{DOCUMENT_BYTES_MAX, Document};
 use crate::server::config::remote::StoreLocation;
 use counters::StoreOperation;
@@ -42,6 +42,12 @@ const LIST_DEADLINE: Duration = Duration::from_secs(1800);
 /// S3's limit for one DeleteObjects request.
 const DELETE_KEYS_MAX: usize = 1000;
 
+/// Cloudflare R2 takes one write of a key a second, and answers the others with 429.
+const THROTTLED_PAUSE: Duration = Duration::from_millis(1100);
+const THROTTLED_RETRIES: u32 = 3;
+/// A patient store repeats a failed request after this pause.
+const OUTAGE_PAUSE: Duration = Duration::from_millis(500);
+
 type StoreResult<T> = Result<T, StoreError>;
 
 /// The version of an object, on which a write can be made conditional.
@@ -60,6 +66,8 @@ pub(crate) struct Store {
     /// `None` after a denial. The next request builds a client, which reads the credentials again.
     client: Arc<Mutex<Option<Arc<dyn ObjectStore>>>>,
     counters: Arc<StoreCounters>,
+    /// A read or write is repeated for this long while the store fails, if it has answered before.
+    patience: Duration,
 }
 
 impl Store {
@@ -77,7 +85,16 @@ impl Store {
         counters: Arc<StoreCounters>,
     ) -> Store {
         let client = Arc::new(Mutex::new(Some(client)));
-        Store { location: Arc::new(location.clone()), client, counters }
+        Store { location: Arc::new(location.clone()), client, counters, patience: Duration::ZERO }
+    }
+
+    /// Returns the same store for a command, which would end at the first error.
+    pub(crate) fn with_patience(&self, patience: Duration) -> Store {
+        Store { patience, ..self.clone() }
+    }
+
+    pub(crate) fn counters(&self) -> &StoreCounters {
+        &self.counters
     }
 
     pub(crate) fn url(&self) -> &str {
@@ -151,7 +168,9 @@ impl Store {
         current: Option<&ETag>,
     ) -> StoreResult<ETag> {
         let mode = current.map_or(PutMode::Create, |tag| {
-            PutMode::Update(UpdateVersion { e_tag: Some(tag.0.clone()), version: None })
+            let tag =
+                if self.counters.wants_bare_tags() { tag.0.trim_matches('"') } else { &tag.0 };
+            PutMode::Update(UpdateVersion { e_tag: Some(tag.to_owned()), version: None })
         });
         self.require_tag(key, self.write(key, bytes, mode).await?)
     }
@@ -205,7 +224,46 @@ impl Store {
         Ok(())
     }
 
+    /// Repeats a request that was throttled and, with patience, one that has got no answer.
+    async fn with_retries<T, F>(&self, mut attempt: impl FnMut() -> F) -> StoreResult<T>
+    where
+        F: Future<Output = StoreResult<T>>,
+    {
+        let (gives_up_at, mut throttled) = (now() + self.patience, 0);
+        loop {
+            let result = attempt().await;
+            let is_patient = || now() < gives_up_at && self.counters.has_answered();
+            let pause = match result.as_ref().map_err(|error| error.kind) {
+                Err(StoreErrorKind::Throttled) if throttled < THROTTLED_RETRIES || is_patient() => {
+                    throttled += 1;
+                    THROTTLED_PAUSE
+                }
+                Err(StoreErrorKind::Unreachable) if is_patient() => OUTAGE_PAUSE,
+                _ => return result,
+            };
+            sleep(pause).await;
+        }
+    }
+
     async fn read(
+        &self,
+        key: &str,
+        range: Option<Range<u64>>,
+        mut buffer: Vec<u8>,
+    ) -> StoreResult<(Vec<u8>, Option<String>)> {
+        self.with_retries(|| self.read_once(key, range.clone(), std::mem::take(&mut buffer))).await
+    }
+
+    async fn write(
+        &self,
+        key: &str,
+        bytes: PutPayload,
+        mode: PutMode,
+    ) -> StoreResult<Option<String>> {
+        self.with_retries(|| self.write_once(key, bytes.clone(), mode.clone())).await
+    }
+
+    async fn read_once(
         &self,
         key: &str,
         range: Option<Range<u64>>,
@@ -238,7 +296,7 @@ impl Store {
         Ok((bytes, tag))
     }
 
-    async fn write(
+    async fn write_once(
         &self,
         key: &str,
         bytes: PutPayload,

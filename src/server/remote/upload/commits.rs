@@ -16,12 +16,13 @@ use super::settle::settle;
 use super::shared::UploadContext;
 use super::tracked::Tracked;
 use crate::format::remote::{BucketState, Manifest};
-use crate::server::remote::commit::{CommitError, Committer};
+use crate::server::remote::commit::{CommitError, Committer, probe};
 use crate::server::remote::host::{now, sleep, timeout};
 use crate::server::remote::reader::TickReader;
 use crate::server::remote::role::Resignation;
 use crate::server::remote::status::RemoteState;
 use crate::server::remote::step_down::step_down;
+use crate::server::remote::store::StoreErrorKind;
 
 /// The root is committed after this many ticks, which bounds what a start reads.
 const CHECKPOINT_TICKS: u64 = 32;
@@ -40,8 +41,8 @@ struct CommitLoop {
     listed: Vec<String>,
 }
 
-/// Returns only if the prefix turns out to be another server's. A commit is never cancelled, except
-/// by the end of the thread.
+/// Returns only if the prefix turns out to be another server's, or the store unfit. A commit is never
+/// cancelled, except by the end of the thread.
 pub(super) async fn run(cx: Rc<UploadContext>, committer: Committer) {
     let mut commits = CommitLoop {
         cx: Rc::clone(&cx),
@@ -63,8 +64,11 @@ pub(super) async fn run(cx: Rc<UploadContext>, committer: Committer) {
                 if has_committed { spacing } else { Duration::ZERO }
             }
             Err(error) => {
+                let is_store_unfit = matches!(error, CommitError::Unfit(_));
                 report(&cx, error);
-                if cx.monitor.is_fenced() {
+                if is_store_unfit {
+                    return cx.monitor.role().on_unfit_store();
+                } else if cx.monitor.is_fenced() {
                     break;
                 }
                 failures += u32::from(failures < u32::MAX);
@@ -84,9 +88,10 @@ pub(super) async fn run(cx: Rc<UploadContext>, committer: Committer) {
 fn report(cx: &UploadContext, error: CommitError) {
     let state = match &error {
         CommitError::Store(error) => Health::of(error).state,
-        CommitError::Refused(_) | CommitError::Occupied(_) | CommitError::Vanished(_) => {
-            RemoteState::Failed
-        }
+        CommitError::Refused(_)
+        | CommitError::Occupied(_)
+        | CommitError::Vanished(_)
+        | CommitError::Unfit(_) => RemoteState::Failed,
         CommitError::Fenced(_) => RemoteState::Fenced,
     };
     if matches!(error, CommitError::Vanished(_)) {
@@ -123,7 +128,15 @@ impl CommitLoop {
 
     /// Takes the journal over from this directory's last run, whose PUTs may still be on their way.
     async fn fence(&mut self) -> Result<(), CommitError> {
-        self.committer.sync().await?;
+        let synced = self.committer.sync().await;
+        // The endpoint may lead to another store than in the last run, even one that matches other
+        // ETags. A server that was replaced learns that first, because a probe takes seconds.
+        match &synced {
+            Err(CommitError::Store(error)) if error.kind != StoreErrorKind::Precondition => {}
+            Ok(()) | Err(CommitError::Store(_)) => probe(self.cx.transfers.store()).await?,
+            Err(_) => {}
+        }
+        synced?;
         self.check_cluster(self.committer.state())?;
         self.committer.claim().await?;
         let mut ticks = TickReader::default();

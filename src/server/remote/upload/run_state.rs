@@ -16,7 +16,7 @@ impl Health {
 
     pub fn of(error: &StoreError) -> Health {
         let state = match error.kind {
-            StoreErrorKind::Unreachable => RemoteState::Unreachable,
+            StoreErrorKind::Unreachable | StoreErrorKind::Throttled => RemoteState::Unreachable,
             StoreErrorKind::Denied => RemoteState::Denied,
             _ => RemoteState::Failed,
         };
