@@ -28,7 +28,8 @@ pub(super) async fn run(cx: Rc<UploadContext>) {
         keys.truncate(KEYS_MAX);
         needed = cx.garbage.borrow_mut().needed.take().or(needed);
         sleep(GRACE_MAX.min(grace * (1 << failures.min(4)))).await;
-        if !cx.may_upload() {
+        // A full bucket refuses ticks, and only deletions end that.
+        if !cx.state.borrow().do_commits_succeed() {
             continue;
         }
         let pass = async {

@@ -89,6 +89,19 @@ impl UploadContext {
         })
     }
 
+    /// Returns the last tick's catalogue without the topics that were deleted since, if there are any.
+    pub fn catalogue_without_deleted(&self) -> Option<TickCatalogue> {
+        let (BucketState { root, journal }, known) = (&*self.head.borrow(), self.topics.borrow());
+        let is_kept = |topic: &&RootTopic| known.partitions.contains_key(&topic.prefix(0));
+        (!root.topics.iter().all(|topic| is_kept(&topic))).then(|| TickCatalogue {
+            cluster_id: root.cluster_id.clone(),
+            node: journal.node,
+            topics: root.topics.iter().filter(is_kept).cloned().collect(),
+            access: journal.access,
+            overrides: journal.overrides.clone(),
+        })
+    }
+
     /// A log that is younger than this run or the last tick is in the cut from its first record on.
     pub fn include_if_new(&self, partition: &Tracked) {
         if partition.membership() == Membership::Unchecked

@@ -39,6 +39,8 @@ const LOCAL_FAILURES_MAX: u32 = 2;
 enum TickError {
     /// The server or the bucket has changed meanwhile, and the next attempt will see that.
     Outdated,
+    /// The store refuses the tick, perhaps because it is full, and a deletion waits behind it.
+    Refused,
     Failed(StoreError),
 }
 
@@ -78,6 +80,8 @@ pub(super) async fn run(cx: Rc<UploadContext>) {
                 writer.wait().await;
             }
             Err(TickError::Outdated) => {}
+            // The next tick meets any error again.
+            Err(TickError::Refused) => drop(writer.write_deletions().await),
             Err(TickError::Failed(error)) => {
                 cx.report_journal(Health::of(&error));
                 let is_stuck =
@@ -120,19 +124,8 @@ impl JournalWriter<'_> {
         // Uploads that end during the shutdown may still let their logs join.
         let is_last = cx.link.is_closed() && cx.state.borrow().has_drained();
         let mut drafts = cut::take(cx).await?;
-        let (revision, next_producer_id) = {
-            let known = cx.topics.borrow();
-            (known.revision, known.next_producer_id)
-        };
-        let mut tick = Tick {
-            sequence: cx.head.borrow().journal.next,
-            id: UploadId::random(),
-            time_ms: host().wall_ms(),
-            interval_ms: cx.interval.as_millis() as u64,
-            next_producer_id,
-            is_last,
-            ..Tick::default()
-        };
+        let (revision, mut tick) =
+            (cx.topics.borrow().revision, Tick { is_last, ..self.empty_tick() });
         if cx.state.borrow().journaled() != Some(revision) {
             tick.catalogue = Some(self.catalogue(&tick, revision.access).await?);
         }
@@ -155,7 +148,27 @@ impl JournalWriter<'_> {
         Ok(is_last)
     }
 
-    async fn catalogue(&self, tick: &Tick, generation: u64) -> Result<TickCatalogue, StoreError> {
+    fn empty_tick(&self) -> Tick {
+        Tick {
+            sequence: self.cx.head.borrow().journal.next,
+            id: UploadId::random(),
+            time_ms: host().wall_ms(),
+            interval_ms: self.cx.interval.as_millis() as u64,
+            next_producer_id: self.cx.topics.borrow().next_producer_id,
+            ..Tick::default()
+        }
+    }
+
+    /// Writes a tick that only deletes topics, and commits it, which frees their objects. It stays at
+    /// the last cut, so it releases no ack.
+    async fn write_deletions(&self) -> Result<(), TickError> {
+        let mut tick = Tick { catalogue: self.cx.catalogue_without_deleted(), ..self.empty_tick() };
+        self.upload(&mut tick, &mut []).await?;
+        self.cx.prove_ownership().await;
+        Ok(())
+    }
+
+    async fn catalogue(&self, tick: &Tick, generation: u64) -> Result<TickCatalogue, TickError> {
         let mut catalogue = self.cx.topics.borrow().catalogue.clone();
         if self.access_generation == Some(generation) {
             catalogue.access = self.cx.head.borrow().journal.access;
@@ -165,7 +178,7 @@ impl JournalWriter<'_> {
         if let Some(file) = on_disk(self.cx.first_dir.join(ACCESS_FILE_NAME), load).await? {
             let (bytes, crc) = (file.len() as u64, crc32c(&file));
             let copy = AccessCopy { sequence: tick.sequence, id: tick.id, bytes, crc };
-            self.puts.put(&copy.key(), file.into()).await;
+            self.puts.put(&copy.key(), file.into()).await?;
             catalogue.access = Some(copy);
         }
         Ok(catalogue)
@@ -179,7 +192,7 @@ impl JournalWriter<'_> {
             if object.number > 0 {
                 self.puts
                     .put(&tick.object_key(object.number), std::mem::take(&mut read.bytes))
-                    .await;
+                    .await?;
                 cx.state.borrow_mut().on_tick_object(now() > self.due_at + cx.interval / 2);
             }
             Ok::<_, TickError>(read)

@@ -1,9 +1,12 @@
 //! Uploads the objects of a tick. Each is repeated until the store has it, so that a large tick
 //! keeps its progress, and a sequence number never gets two different ticks.
 
+use std::cell::Cell;
+
 use bytes::Bytes;
 use object_store::PutPayload;
 
+use super::TickError;
 use crate::format::remote::{Document, Tick, tick_key};
 use crate::server::remote::host::sleep;
 use crate::server::remote::reader::{JournalObject, read_object};
@@ -22,12 +25,12 @@ impl<'a> JournalPuts<'a> {
         JournalPuts { cx, hedge: Hedge::default() }
     }
 
-    pub async fn put(&self, key: &str, bytes: Bytes) {
-        self.until_done(|| self.cx.transfers.store().put(key, bytes.clone())).await;
+    pub async fn put(&self, key: &str, bytes: Bytes) -> Result<(), TickError> {
+        self.until_done(|| self.cx.transfers.store().put(key, bytes.clone())).await
     }
 
     /// Writes the tick's own object, which commits it. Returns false if a fence is in its place.
-    pub async fn append(&self, tick: &Tick, records: Bytes) -> Result<bool, StoreError> {
+    pub async fn append(&self, tick: &Tick, records: Bytes) -> Result<bool, TickError> {
         let (store, key) = (self.cx.transfers.store(), tick_key(tick.sequence));
         let payload = PutPayload::from_iter([Bytes::from(tick.render()), records]);
         let attempt = || async {
@@ -43,26 +46,37 @@ impl<'a> JournalPuts<'a> {
                 found => found.map(Some),
             }
         };
-        match self.until_done(attempt).await {
+        match self.until_done(attempt).await? {
             Some(JournalObject::Fence) => Ok(false),
             Some(JournalObject::Tick(found)) if found.tick.id != tick.id => Err(store.invalid(
                 &key,
                 "it is an earlier owner's, so the bucket has lost the objects before it; delete it \
                  and all later ones",
-            )),
+            ).into()),
             _ => Ok(true),
         }
     }
 
-    async fn until_done<T, F>(&self, attempt: impl Fn() -> F) -> T
+    /// Gives up only for a deleted topic, and only if the store has clearly refused every attempt.
+    async fn until_done<T, F>(&self, attempt: impl Fn() -> F) -> Result<T, TickError>
     where
         F: Future<Output = Result<T, StoreError>>,
     {
-        let mut failures = 0;
+        let (mut failures, unclear) = (0, Cell::new(0));
+        let counted = || async {
+            unclear.update(|count| count + 1);
+            let result = attempt().await;
+            let is_refused = result.as_ref().is_err_and(|it| it.kind == StoreErrorKind::Denied);
+            unclear.update(|count| count - u32::from(is_refused));
+            result
+        };
         loop {
-            match self.hedge.run(&attempt).await {
-                Ok(done) => return done,
+            match self.hedge.run(&counted).await {
+                Ok(done) => return Ok(done),
                 Err(error) => self.cx.report_journal(Health::of(&error)),
+            }
+            if unclear.get() == 0 && self.cx.catalogue_without_deleted().is_some() {
+                return Err(TickError::Refused);
             }
             // Acks may wait for this, so the pause stays short.
             sleep(backoff(self.cx.poll / 8, failures)).await;
