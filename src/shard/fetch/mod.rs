@@ -160,7 +160,9 @@ impl Fetches {
     }
 
     pub fn next_deadline(&self) -> Micros {
-        self.tasks.next_deadline()
+        self.tasks
+            .next_deadline()
+            .min(self.chunks.as_ref().map_or(Micros::NEVER, |it| it.next_deadline()))
     }
 
     /// Resumes the tasks whose timer has expired: the end of a long poll, or a retry.

@@ -9,6 +9,7 @@ use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
+use super::allowance::CacheAllowance;
 use super::index::ChunkIndex;
 use crate::format::remote::{CHUNK_BYTES, ChunkRow, ChunkTable};
 use crate::io::op::OpenHow;
@@ -33,6 +34,8 @@ const ROOM_RETRY_AFTER: Micros = Micros(10_000);
 const PREEMPTION_DELAY: Micros = Micros(250_000);
 /// A chunk whose readers have left it for this long makes way for a request at once.
 const ABANDONED_AFTER: Micros = Micros(1_000_000);
+/// A slow reader may take this long to reach a prefetched chunk, so prefetching leaves it alone.
+const FORGOTTEN_AFTER: Micros = Micros(300_000_000);
 const IN_FLIGHT_MAX: usize = 64;
 /// An upper estimate of the memory of an entry without its content.
 const ENTRY_BYTES: u64 = 1024;
@@ -69,7 +72,7 @@ enum State {
 /// How far the readers of an entry are, which decides what may evict it.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Usage {
-    /// The last reader has reached its end, or nobody has used it for [`WAIT_MAX`].
+    /// The last reader has reached its end.
     Finished,
     Prefetched,
     Reading,
@@ -89,6 +92,7 @@ struct CacheEntry {
     download: Download,
     usage: Usage,
     was_prefetched: bool,
+    ordered_at: Micros,
     used_at: Micros,
     /// Its key in [`ChunkCache::by_use`].
     stamp: u64,
@@ -102,6 +106,7 @@ struct CacheEntry {
 
 pub(in crate::shard::fetch) struct ChunkCache {
     link: DownloadLink,
+    allowance: CacheAllowance,
     entries: HashMap<CacheKey, CacheEntry>,
     /// The entries, least recently used first.
     by_use: BTreeMap<u64, CacheKey>,
@@ -140,6 +145,7 @@ impl ChunkCache {
     pub fn new(link: DownloadLink, files_max: usize) -> ChunkCache {
         let (sender, results) = sync_channel(IN_FLIGHT_MAX);
         ChunkCache {
+            allowance: CacheAllowance::new(&link, link.prefetches_max.min(IN_FLIGHT_MAX / 2)),
             link,
             entries: HashMap::new(),
             by_use: BTreeMap::new(),
@@ -182,14 +188,17 @@ impl ChunkCache {
     pub(super) fn request<I: Io>(&mut self, cx: &mut Context<'_, I>, key: CacheKey, get: Download) {
         let (size, now) = (footprint(&get), cx.events.now());
         let is_abandoned = |it: &CacheEntry| {
-            is_finished(it)
-                || it.usage == Usage::Reading && now.since(it.used_at) >= ABANDONED_AFTER
+            let idle = now.since(it.used_at);
+            is_finished(it) || it.usage == Usage::Reading && idle >= ABANDONED_AFTER
         };
+        let is_stale = |it: &CacheEntry| is_abandoned(it) || now.since(it.used_at) >= WAIT_MAX;
+        self.give_way_if_due(cx);
         if self.in_flight < IN_FLIGHT_MAX
             && (self.make_room(cx, size, is_finished)
                 || self.make_room(cx, size, is_abandoned)
+                || self.make_room(cx, size, is_stale)
                 || now >= self.may_preempt_at
-                    && self.make_room(cx, size, |it| it.usage <= Usage::Reading))
+                    && self.make_room(cx, size, |it| is_stale(it) || it.usage <= Usage::Reading))
         {
             if key.chunk.is_some() {
                 self.may_preempt_at = now.plus(PREEMPTION_DELAY);
@@ -200,7 +209,7 @@ impl ChunkCache {
     }
 
     pub(super) fn may_prefetch(&self) -> bool {
-        self.in_flight < self.link.prefetches_max.min(IN_FLIGHT_MAX / 2)
+        self.in_flight < self.allowance.window()
     }
 
     /// Requests a download if it evicts nothing that a reader still needs. Returns whether it did.
@@ -210,7 +219,16 @@ impl ChunkCache {
         key: CacheKey,
         get: Download,
     ) -> bool {
-        let fits = self.may_prefetch() && self.make_room(cx, footprint(&get), is_finished);
+        let (size, now) = (footprint(&get), cx.events.now());
+        let is_spare =
+            |it: &CacheEntry| is_finished(it) || now.since(it.used_at) >= FORGOTTEN_AFTER;
+        // The other half is for the chunks that are being read, which would otherwise evict these.
+        let unread =
+            self.entries.values().filter(|it| it.usage == Usage::Prefetched && !is_spare(it));
+        let unread_bytes: u64 = unread.map(|it| footprint(&it.download).disk).sum();
+        let fits = self.may_prefetch()
+            && (size.disk == 0 || unread_bytes < self.allowance.disk_bytes() / 2)
+            && self.make_room(cx, size, is_spare);
         if fits {
             self.insert(cx, key, get, Usage::Prefetched);
         }
@@ -289,9 +307,31 @@ impl ChunkCache {
         self.waiting.remove(&task);
     }
 
+    pub fn next_deadline(&self) -> Micros {
+        if self.reserved.disk > 0 { self.allowance.disk_check_at() } else { Micros::NEVER }
+    }
+
+    /// Evicts chunks when the disk fills up, because appends need the space more.
+    fn give_way_if_due<I: Io>(&mut self, cx: &mut Context<'_, I>) {
+        let now = cx.events.now();
+        if now < self.allowance.disk_check_at() {
+            return;
+        }
+        self.allowance.check_disk(cx, &self.link, self.reserved.disk);
+        if self.reserved.disk > self.allowance.disk_bytes() {
+            let is_idle = |it: &CacheEntry| {
+                is_finished(it) || it.usage != Usage::Requested && now.since(it.used_at) >= WAIT_MAX
+            };
+            self.make_room(cx, Footprint { disk: 1, memory: 0 }, is_idle);
+        }
+    }
+
     /// Takes the finished downloads, and adds the tasks that wait for them to `woken`.
     pub fn receive<I: Io>(&mut self, cx: &mut Context<'_, I>, woken: &mut Vec<u32>) {
         let now = cx.events.now();
+        if now >= self.next_deadline() {
+            self.give_way_if_due(cx);
+        }
         while self.in_flight > 0
             && let Ok((key, result)) = self.results.try_recv()
         {
@@ -302,6 +342,7 @@ impl ChunkCache {
                 Downloaded::Table(table) => State::Ready(Content::Table(Rc::new(table))),
                 Downloaded::Chunk(index) => {
                     cx.metrics.count(|sum| sum.remote_downloaded_bytes += index.chunk_bytes());
+                    self.allowance.on_chunk_downloaded(now.since(entry.ordered_at));
                     State::Ready(Content::Chunk(Rc::new(index)))
                 }
                 Downloaded::Failed { why, is_transient } => {
@@ -335,6 +376,7 @@ impl ChunkCache {
             download: get,
             usage,
             was_prefetched: usage == Usage::Prefetched,
+            ordered_at: cx.events.now(),
             used_at: cx.events.now(),
             stamp: self.last_stamp,
             error_at: Micros::NEVER,
@@ -347,7 +389,7 @@ impl ChunkCache {
 
     fn order<I: Io>(&mut self, cx: &Context<'_, I>, key: CacheKey) {
         let entry = self.entries.get_mut(&key).expect("room is reserved first");
-        entry.state = State::Downloading;
+        (entry.state, entry.ordered_at) = (State::Downloading, cx.events.now());
         self.in_flight += 1;
         let (results, waker) = (self.sender.clone(), cx.events.io().waker());
         let reply = DownloadReply { key, results, waker };
@@ -364,18 +406,18 @@ impl ChunkCache {
         evicts: impl Fn(&CacheEntry) -> bool,
     ) -> bool {
         let lacks = |used: u64, more: u64, max: u64| used > 0 && more > 0 && used + more > max;
-        let (mut used, mut victims, now) = (self.reserved, Vec::new(), cx.events.now());
+        let (mut used, mut victims) = (self.reserved, Vec::new());
         let mut candidates = self.by_use.values();
         loop {
             let lacks_memory = lacks(used.memory, size.memory, self.link.memory_bytes_max);
-            if !lacks_memory && !lacks(used.disk, size.disk, self.link.disk_bytes_max) {
+            if !lacks_memory && !lacks(used.disk, size.disk, self.allowance.disk_bytes()) {
                 break;
             }
             let is_evictable = |key: &&CacheKey| {
                 let entry = &self.entries[*key];
                 (lacks_memory || key.chunk.is_some())
                     && !matches!(entry.state, State::Downloading)
-                    && (evicts(entry) || now.since(entry.used_at) >= WAIT_MAX)
+                    && evicts(entry)
                     && !self.files.iter().any(|(open, file)| open == *key && file.is_shared())
             };
             let Some(&key) = candidates.find(is_evictable) else { return false };

@@ -13,7 +13,9 @@
 //! | `index.rs`     | the sparse index of a cached chunk                              |
 //!
 //! [`Unavailable::Pending`]: cache::Unavailable::Pending
+//! | `allowance.rs` | how much the cache may prefetch and hold at the moment          |
 
+mod allowance;
 pub(super) mod by_offset;
 pub(super) mod by_time;
 pub(super) mod cache;
