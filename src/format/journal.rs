@@ -24,6 +24,8 @@ pub(crate) const DIR_NAME: &str = "ringlog-journal";
 /// An empty file in that directory, which makes ringlog 0.2.0 refuse to start.
 pub(crate) const GUARD_NAME: &str = "partition.metadata";
 pub(crate) const EXTENSION: &str = ".journal";
+/// The name of a file begins so if it has the entries that a replay could not apply.
+pub(crate) const UNAPPLIED_PREFIX: &str = "unapplied-";
 
 pub(crate) const BLOCK_BYTES: usize = 4096;
 pub(crate) const COMMIT_HEAD_BYTES: usize = 32;

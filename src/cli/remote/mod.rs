@@ -1,8 +1,9 @@
 //! `ringlog remote`: tiered storage. `status` and `promote` ask a server; `verify` and `restore`
-//! use the bucket.
+//! use the bucket, and `salvage` reads local files.
 
 mod promote;
 mod restore;
+mod salvage;
 mod status;
 mod verify;
 
@@ -37,6 +38,8 @@ enum RemoteCommand {
     Restore(restore::RemoteRestoreArgs),
     /// Make the standby on this machine take over.
     Promote(promote::RemotePromoteArgs),
+    /// List or print the records that a failover has lost.
+    Salvage(salvage::RemoteSalvageArgs),
 }
 
 pub fn run(args: &RemoteArgs) -> Result<(), Failure> {
@@ -45,6 +48,7 @@ pub fn run(args: &RemoteArgs) -> Result<(), Failure> {
         RemoteCommand::Verify(args) => verify::run(args),
         RemoteCommand::Restore(args) => restore::run(args),
         RemoteCommand::Promote(args) => promote::run(args),
+        RemoteCommand::Salvage(args) => salvage::run(args),
     }
 }
 

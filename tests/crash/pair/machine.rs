@@ -1,5 +1,5 @@
-//! One machine of a pair, with its own disk, clock and line to the bucket. A supervisor restarts its
-//! server, which begins as a standby, and a producer appends to it whenever it serves.
+//! One machine of a pair, with its own disk, clock and line to the bucket. A supervisor restarts
+//! its server, which begins as a standby, and a producer appends to it whenever it serves.
 
 use std::collections::VecDeque;
 

@@ -1,10 +1,11 @@
-//! An owner and a standby, each on a simulated machine of its own, meet one kind of trouble after the
-//! other. The `mix` checks what a failover keeps; this checks *when* one happens:
+//! An owner and a standby, each on a simulated machine of its own, meet one kind of trouble after
+//! the other. The `mix` checks what a failover keeps; this checks *when* one happens:
 //!
 //! - A fit owner that can reach the store is never replaced.
 //! - An unfit one is replaced within twice `--standby-after`.
 //! - A replaced owner acks no request that was sent after the takeover.
-//! - No remote ack is lost, and other acks only from shortly before the trouble on.
+//! - No remote ack is lost, and other acks only from shortly before the trouble on. The
+//!   replaced owner keeps those.
 //!
 //! `RINGLOG_SEED=n` runs one seed, and `RINGLOG_SEEDS=n` runs n of them.
 
@@ -13,6 +14,7 @@ mod machine;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::Path;
 
 use ringlog::format::batch::scan;
 use ringlog::format::record::records;
@@ -28,7 +30,7 @@ use tracing::{Level, info};
 
 use crate::support::log_capture::capture;
 use crate::support::seeds::seeds;
-use crate::support::simulated::{Connection, Patience, REMOTE_INTERVAL, Server};
+use crate::support::simulated::{Connection, DATA_DIR, Patience, REMOTE_INTERVAL, Server};
 use machine::{Append, Machine};
 
 const STANDBY_AFTER_FLAG: &str = "400ms";
@@ -39,6 +41,8 @@ const STEP: Micros = Micros(1000);
 const APPEND_EVERY_MS: u64 = 25;
 /// A record reaches the bucket within two intervals. A tick's steps take one more here.
 const COPY_LAG_MAX: Micros = Micros(3 * REMOTE_INTERVAL.0);
+/// Every record's key begins with these bytes, so that it can be found in any file.
+const ID_MARK: [u8; 4] = *b"\xd1key";
 const TROUBLES_PER_SEED: usize = 12;
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -137,7 +141,7 @@ impl Pair {
             owner: 0,
             taken_over_at: Micros(0),
             leader_epoch: "0".into(),
-            next_id: 0,
+            next_id: u64::from(u32::from_be_bytes(ID_MARK)) << 32,
             acks: Vec::new(),
             losses: Vec::new(),
             has_hung_shard: false,
@@ -278,10 +282,29 @@ impl Pair {
 
     fn check_acks(&mut self) {
         let stored = TOPICS.map(|topic| read_ids(self.server(), topic));
+        let kept = self.fenced_ids();
         for ack in self.acks.iter().filter(|ack| !stored[ack.topic].contains(&ack.id)) {
             let may_be_lost = self.losses.iter().any(|time| time.contains(&ack.sent_at));
             assert!(ack.topic == 1 && may_be_lost, "{ack:?} is lost");
+            assert!(kept.contains(&ack.id), "{ack:?} cannot be salvaged");
         }
+    }
+
+    /// The records in the directories that replaced owners have set aside.
+    fn fenced_ids(&self) -> BTreeSet<u64> {
+        let mut ids = BTreeSet::new();
+        for Machine { world, .. } in &self.machines {
+            let list = |dir: &Path| Vec::from_iter(world.list(dir).iter().map(|it| dir.join(it)));
+            let mut fenced = list(Path::new(DATA_DIR));
+            fenced.retain(|it| it.to_string_lossy().contains("ringlog-fenced."));
+            let dirs =
+                fenced.iter().flat_map(|it| ["local-0", "ringlog-journal"].map(|d| it.join(d)));
+            for bytes in dirs.flat_map(|it| list(&it)).filter_map(|it| world.read_file(it)) {
+                let keys = bytes.array_windows().filter(|it| it.starts_with(&ID_MARK));
+                ids.extend(keys.map(|key| u64::from_be_bytes(*key)));
+            }
+        }
+        ids
     }
 }
 

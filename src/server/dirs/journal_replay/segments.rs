@@ -13,7 +13,7 @@ use crate::format::journal::{
     self, CommitEnd, EntryHead, HeaderError, JournalEntry, JournalFile, PartitionKey,
 };
 use crate::format::journal::{BLOCK_BYTES, COMMIT_HEAD_BYTES, ENTRY_HEAD_BYTES};
-use crate::format::journal::{EXTENSION, FILE_BYTES_MAX};
+use crate::format::journal::{EXTENSION, FILE_BYTES_MAX, UNAPPLIED_PREFIX};
 use crate::format::name::{FileKind, SegmentFile, file_name};
 use crate::io::blocking::BlockingFs;
 use crate::io::op::OpenHow;
@@ -398,8 +398,9 @@ impl<'r> Replay<'r> {
             }
             if copy.len() >= BLOCK_BYTES + COMMIT_HEAD_BYTES + ENTRY_HEAD_BYTES {
                 journal::seal_commit(&mut copy[BLOCK_BYTES..], salt, CommitEnd::default());
-                let path =
-                    self.dir.join(format!("unapplied-{:016x}{EXTENSION}", journal::new_salt()));
+                let path = self
+                    .dir
+                    .join(format!("{UNAPPLIED_PREFIX}{:016x}{EXTENSION}", journal::new_salt()));
                 b.replace_file(&path, &copy).map_err(io("writing", &path))?;
             }
         }

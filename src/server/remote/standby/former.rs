@@ -1,18 +1,15 @@
-//! The directories of a former owner. They serve again if the root is still theirs. If another server
-//! has taken it over, their contents move into a subdirectory, because they may have records that the
-//! bucket lacks.
+//! The directories of a former owner. They serve again if the root is still theirs. If another
+//! server has taken it over, their contents move into a subdirectory, because they may have records
+//! that the bucket lacks.
 
-use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use super::fenced::FencedDir;
 use super::promotion::SOCKET_NAME;
 use super::{POLL_MAX, Standby};
-use crate::format::name::{FileKind, PartitionDir, dir_name, file_name, is_of_system};
-use crate::format::remote::{
-    DOCUMENT_BYTES_MAX, Document, Lease, LeaseState, Manifest, SAVED_MANIFEST_FILE, SavedManifest,
-    UploadId,
-};
+use crate::format::name::{PartitionDir, is_of_system};
+use crate::format::remote::{Lease, LeaseState, UploadId};
 use crate::log::datadir::{CLEAN_MARKER, FENCED_PREFIX, META, REMOTE_CACHE_DIR, UNFINISHED_MARKER};
 use crate::server::remote::commit::{CommitError, Committer, STATE_FILE, probe};
 use crate::server::remote::host::{host, if_found, now, sleep};
@@ -73,13 +70,7 @@ async fn try_reclaim(
     // The first directory has the file that tells a restart to continue this.
     for dir in dirs.iter().rev() {
         if let Some(aside) = set_aside(dir, fenced_by)? {
-            remove_copies(&aside, &view).map_err(failed("removing copied segments in", &aside))?;
-            tracing::warn!(
-                "another server has taken {} over. What the bucket may lack is now in {}: remove \
-                 it when you no longer need it",
-                store.url(),
-                aside.display()
-            );
+            keep_lost_records(store, &aside, &view, committer.leader_epoch());
         }
     }
     Ok(Some(false))
@@ -189,35 +180,19 @@ fn set_aside(dir: &Path, fenced_by: UploadId) -> Result<Option<PathBuf>, StoreEr
     move_all().map_err(failed("moving the data to", &path))
 }
 
-/// Removes the sealed segments that this server has uploaded, and that the bucket still has.
-fn remove_copies(aside: &Path, view: &BucketView) -> io::Result<()> {
-    if_found(host().remove_dir_all(&aside.join(REMOTE_CACHE_DIR)))?;
-    for topic in &view.head.root.topics {
-        for index in 0..topic.partitions.len() as u32 {
-            if let Ok(Some(manifest)) = view.manifest(&topic.prefix(index)) {
-                remove_segments(&aside.join(dir_name(&topic.name, index as i32)), manifest)?;
-            }
-        }
+/// A failure here must not keep the machine from being a standby.
+fn keep_lost_records(store: &Store, aside: &Path, view: &BucketView, leader_epoch: i32) {
+    let (trimmed, url, aside) =
+        (FencedDir::trim(aside, view, leader_epoch), store.url(), aside.display());
+    match trimmed {
+        Ok(false) => tracing::info!("another server has taken {url} over, with all records"),
+        Ok(true) => tracing::warn!(
+            "another server has taken {url} over. What it lacks is now in {aside}: `ringlog \
+             remote salvage` prints that. Remove the directory when you no longer need it"
+        ),
+        Err(error) => tracing::warn!(
+            "another server has taken {url} over. What it may lack is now in {aside}: that could \
+             not be compared with the bucket ({error}), so remove it when you no longer need it"
+        ),
     }
-    Ok(())
-}
-
-fn remove_segments(log: &Path, in_bucket: &Manifest) -> io::Result<()> {
-    let saved = host().load(&log.join(SAVED_MANIFEST_FILE), DOCUMENT_BYTES_MAX).ok().flatten();
-    let Some(saved) = saved.and_then(|bytes| SavedManifest::parse(&bytes).ok()) else {
-        return Ok(());
-    };
-    for segment in &saved.manifest.segments {
-        let path = |kind| log.join(file_name(segment.base, kind));
-        // The cleaner may have merged later records into the file.
-        let bytes = if_found(host().open(&path(FileKind::Log)).and_then(|file| file.size()))?;
-        if bytes == Some(segment.bytes) && in_bucket.segments.contains(segment) {
-            for kind in
-                [FileKind::OffsetIndex, FileKind::TimeIndex, FileKind::TxnIndex, FileKind::Log]
-            {
-                if_found(host().remove(&path(kind)))?;
-            }
-        }
-    }
-    Ok(())
 }

@@ -3,9 +3,11 @@
 //! | File        | Job                                                                       |
 //! |-------------|---------------------------------------------------------------------------|
 //! | `former`    | lets a used directory serve again, or else sets its data aside            |
+//! | `fenced`    | finds and reads the records in that data which the successor lacks        |
 //! | `follower`  | keeps a replica up to date, and takes over                                |
 //! | `promotion` | the Unix socket of `ringlog remote promote` and `status`                  |
 
+pub(crate) mod fenced;
 mod follower;
 mod former;
 pub(crate) mod promotion;
