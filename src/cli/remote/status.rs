@@ -137,6 +137,7 @@ fn as_json(status: &RemoteResponse<'_>) -> serde_json::Value {
     });
     json!({
         "url": status.url,
+        "role": if status.state == "fenced" { "fenced" } else { "owner" },
         "state": status.state,
         "error": error(status.error),
         "lag_ms": status.lag_ms,
