@@ -23,7 +23,8 @@ pub(super) struct PortRange<'a> {
 }
 
 impl PortRange<'_> {
-    /// Retries on `EADDRINUSE`, because the ring of a killed server holds its listeners for a moment.
+    /// Retries on `EADDRINUSE`, because the ring of a killed server holds its listeners for a
+    /// moment.
     pub fn bind<T>(
         self,
         shard: u16,

@@ -5,6 +5,7 @@
 
 use std::io::Write;
 use std::net::SocketAddr;
+use std::os::fd::OwnedFd;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::thread::JoinHandle;
@@ -225,15 +226,8 @@ fn serve(
     let descriptors = preflight::descriptors(&config).map_err(RunError::Failed)?;
     let mut before_listening = Some(before_listening);
     let mut watch_signals = || before_listening.take().map_or(Ok(()), |it| it(sender.clone()));
-    let mut reserved_ports = Vec::new();
-    if let Some((_, monitor)) = config.remote().filter(|it| it.is_standby).zip(remote.as_ref()) {
-        reserved_ports = ports::reserve(&config)?;
-        watch_signals()?;
-        let is_stopped = || messages.try_iter().any(|it| matches!(it, FromShard::StopAsked));
-        if !stand_by(&config, monitor, rules, is_stopped).map_err(RunError::Failed)? {
-            return Ok(());
-        }
-    }
+    let waited = await_takeover(&config, remote.as_ref(), rules, &messages, &mut watch_signals);
+    let Some(reserved_ports) = waited? else { return Ok(()) };
     // This counts the thread's CPUs, so it comes before those are narrowed.
     let polls_busily = busy_poll::choose(config.busy_poll, chosen.kind);
     affinity::confine(config.layout.others());
@@ -285,6 +279,25 @@ fn serve(
     }
     drop((calibrating, cleaner, threads, downloader));
     finish(&control, uploader)
+}
+
+/// Lets a standby wait for its takeover, and returns the ports that it has held meanwhile. Returns
+/// `None` if it is stopped first. Any other server does not wait.
+fn await_takeover(
+    config: &ServerConfig,
+    monitor: Option<&RemoteMonitor>,
+    rules: &SharedRules,
+    messages: &Receiver<FromShard>,
+    watch_signals: impl FnOnce() -> Result<(), RunError>,
+) -> Result<Option<Vec<OwnedFd>>, RunError> {
+    let Some(monitor) = monitor.filter(|_| config.remote().is_some_and(|it| it.is_standby)) else {
+        return Ok(Some(Vec::new()));
+    };
+    let reserved_ports = ports::reserve(config)?;
+    watch_signals()?;
+    let is_stopped = || messages.try_iter().any(|it| matches!(it, FromShard::StopAsked));
+    let has_taken_over = stand_by(config, monitor, rules, is_stopped).map_err(RunError::Failed)?;
+    Ok(has_taken_over.then_some(reserved_ports))
 }
 
 fn start_dispatcher(

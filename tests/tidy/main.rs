@@ -603,7 +603,8 @@ fn reasons_stand_in_words_not_as_numbers_of_rules() {
     let mut faults = Vec::new();
     for source in sources.iter().filter(|source| source.path != "tests/tidy/main.rs") {
         for (number, line) in source.text.lines().enumerate() {
-            let has_number = line.split(|c: char| !c.is_ascii_alphanumeric()).any(is_number);
+            let words = line.replace("Cloudflare R2", "");
+            let has_number = words.split(|c: char| !c.is_ascii_alphanumeric()).any(is_number);
             let is_form = line.starts_with("//! Owns: ") || line.contains("Never does: ");
             if has_number || is_form {
                 faults.push(format!("{}:{}: {}", source.path, number + 1, line.trim()));

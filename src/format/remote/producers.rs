@@ -7,8 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::format::snapshot::ProducerEntry;
 
-/// A restore writes this file into a partition's directory. It has the format of a producer snapshot,
-/// with up to four entries for each producer: the batches before its last one, newest first.
+/// A restore writes this file into a partition's directory. It has the format of a producer
+/// snapshot, with up to four entries for each producer: the batches before its last one, newest
+/// first.
 pub(crate) const EARLIER_BATCHES_FILE: &str = "ringlog-remote.batches";
 
 /// The last batch of each recent producer that has none at or after an offset.

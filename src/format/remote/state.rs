@@ -19,8 +19,8 @@ use crate::format::checkpoint::EpochStart;
 /// No server writes this many ticks, and counting on from here cannot overflow.
 const SEQUENCE_MAX: u64 = 1 << 62;
 
-/// A segment records its first pauses of at least this many ticks as gaps, so that a quiet log neither
-/// keeps the ticks of busy ones in the bucket, nor makes a restore read them.
+/// A segment records its first pauses of at least this many ticks as gaps, so that a quiet log
+/// neither keeps the ticks of busy ones in the bucket, nor makes a restore read them.
 const GAP_TICKS_MIN: u64 = 16;
 const GAPS_MAX: usize = 8;
 

@@ -19,7 +19,8 @@ impl Producers {
             self.known.iter().filter(|(_, it)| is_silent(it)).map(|(id, _)| *id).collect();
     }
 
-    /// Requires a new grant of each transaction that has begun before the offset `end`, or may begin.
+    /// Requires a new grant of each transaction that has begun before the offset `end`, or may
+    /// begin.
     pub fn verify_again(&mut self, end: i64) {
         self.takeover_offset = end;
         self.transactions.revoke_all();

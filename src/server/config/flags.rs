@@ -336,9 +336,9 @@ flags! {
     /// the owner serves at once, so give this to both machines [default: false]
     standby: bool, "RINGLOG_STANDBY"
         [num_args = 0..=1, default_missing_value = "true", value_name = "BOOL"];
-    /// Take over when the owner has stopped, or has written nothing for this long. An owner that
-    /// cannot write for this long stops. At least three intervals [default: 0s, only by `ringlog
-    /// remote promote`]
+    /// Length of the owner's lease. The standby takes over when the owner has stopped, is unfit, or
+    /// has not renewed it for this long; that owner then stops. At least three intervals [default:
+    /// 0s, only by `ringlog remote promote`]
     standby_after: TimeSpan, "RINGLOG_STANDBY_AFTER" [value_name = "TIME"];
 }
 

@@ -55,8 +55,8 @@ impl Resignation {
         match self {
             Resignation::Replaced => format!("another server has taken {url} over"),
             Resignation::CutOff(error) => format!(
-                "the lease on {url} was not renewed for --standby-after ({error}), so a standby may \
-                 have taken over"
+                "the lease on {url} was not renewed for --standby-after ({error}), so a standby \
+                 may have taken over"
             ),
             Resignation::CopyStuck => {
                 format!("the logs cannot be copied to {url}, so a failover would lose ever more")

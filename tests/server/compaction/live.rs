@@ -106,8 +106,8 @@ fn a_brokers_topics_are_compacted_as_the_broker_does_it() {
 }
 
 /// One record in `KEYS` has a key of its own, so a reader that reaches the end must see all such
-/// records, whatever compaction does meanwhile. Any other may give way to a record beyond the end at
-/// which the reader stops.
+/// records, whatever compaction does meanwhile. Any other may give way to a record beyond the end
+/// at which the reader stops.
 #[test]
 fn readers_miss_nothing_while_segments_are_exchanged() {
     const KEYS: u64 = 40;

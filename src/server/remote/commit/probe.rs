@@ -29,10 +29,13 @@ pub(crate) async fn probe(store: &Store) -> Result<(), CommitError> {
     let [new, old] = [(); 2].map(|()| format!("{KEY_START}{}", UploadId::random()));
     let replace = async {
         let created = store.put_if(&old, old.clone().into(), None).await?;
-        let is_refused = |raced: &Result<(), CommitError>| matches!(raced, Err(CommitError::Store(error)) if error.kind == StoreErrorKind::Precondition);
         let mut raced = race(store, &old, Some(&created)).await;
-        // If the object is unchanged, no write has won, and then the store dislikes the ETag's form.
-        if is_refused(&raced) && store.get(&old).await? == old {
+        let is_refused = match &raced {
+            Err(CommitError::Store(error)) => error.kind == StoreErrorKind::Precondition,
+            _ => false,
+        };
+        // If the object is unchanged, no write has won, so the store rejects the ETag's form.
+        if is_refused && store.get(&old).await? == old {
             store.counters().set_bare_tags(true);
             raced = race(store, &old, Some(&created)).await;
             store.counters().set_bare_tags(raced.is_ok());

@@ -6,8 +6,8 @@
 //! | `watch`   | another server's view: decides, without I/O, when the lease may be taken  |
 //!
 //! The owner counts a lease from the moment at which it *sent* the write, and the others from the
-//! moment at which they *saw* it. So it has run out for the owner before it has for anyone else, and
-//! nobody reads another machine's clock. The shards enforce it (`shard::lease`).
+//! moment at which they *saw* it. So it has run out for the owner before it has for anyone else,
+//! and nobody reads another machine's clock. The shards enforce it (`shard::lease`).
 
 mod renewal;
 mod watch;

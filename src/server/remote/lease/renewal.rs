@@ -1,5 +1,5 @@
-//! Renews the owner's lease. It has a thread and a connection of its own, so it waits for no upload,
-//! no disk and not for the control thread.
+//! Renews the owner's lease. It has a thread and a connection of its own, so it waits for no
+//! upload, no disk and not for the control thread.
 
 use std::cell::Cell;
 use std::pin::pin;

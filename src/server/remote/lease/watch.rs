@@ -1,5 +1,5 @@
-//! A standby's view of the owner's life, and the decision to take its lease. It does no I/O and reads
-//! no clock: all times are those of the standby's own monotonic clock.
+//! A standby's view of the owner's life, and the decision to take its lease. It does no I/O and
+//! reads no clock: all times are those of the standby's own monotonic clock.
 //!
 //! ```text
 //!             no write for T/2              no write for T, while the standby can write
@@ -276,7 +276,8 @@ mod tests {
             self.takeover = watch.reason_to_fence(facts, now);
         }
 
-        /// Returns the numbers of sequences that end in a takeover from a silent and an unfit owner.
+        /// Returns the numbers of sequences that end in a takeover from a silent and an unfit
+        /// owner.
         fn explore(&self, events_left: u32) -> [u64; 2] {
             if let Some(reason) = self.takeover {
                 assert!(self.now >= self.owner_acks_until, "two servers ack at once");

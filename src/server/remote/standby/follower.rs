@@ -1,5 +1,5 @@
-//! Keeps a replica at the head of the journal, and takes over when its [`OwnerWatch`] or an operator
-//! says so. It first takes the lease, which stops the owner's acks, and then the root.
+//! Keeps a replica at the head of the journal, and takes over when its [`OwnerWatch`] or an
+//! operator says so. It first takes the lease, which stops the owner's acks, and then the root.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

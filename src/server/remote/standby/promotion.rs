@@ -158,7 +158,8 @@ pub(crate) fn status(dir: &Path) -> Result<StandbyReport, String> {
     serde_json::from_str(&ask(dir, STATUS)?).map_err(|_| has_left(dir))
 }
 
-/// Returns true if a standby runs on `dir`. Its socket's file outlasts a crash, but its lock does not.
+/// Returns true if a standby runs on `dir`. Its socket's file outlasts a crash, but its lock does
+/// not.
 pub(crate) fn is_standby_dir(dir: &Path) -> bool {
     dir.join(SOCKET_NAME).exists() && is_held_by_ringlog(dir)
 }

@@ -1,4 +1,5 @@
-//! Counts of requests and bytes, and what was learnt of the store, shared by the threads that use it.
+//! Counts of requests and bytes, and what was learnt of the store, shared by the threads that use
+//! it.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 

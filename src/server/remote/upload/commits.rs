@@ -41,8 +41,8 @@ struct CommitLoop {
     listed: Vec<String>,
 }
 
-/// Returns only if the prefix turns out to be another server's, or the store unfit. A commit is never
-/// cancelled, except by the end of the thread.
+/// Returns only if the prefix turns out to be another server's, or the store unfit. A commit is
+/// never cancelled, except by the end of the thread.
 pub(super) async fn run(cx: Rc<UploadContext>, committer: Committer) {
     let mut commits = CommitLoop {
         cx: Rc::clone(&cx),

@@ -89,7 +89,8 @@ impl UploadContext {
         })
     }
 
-    /// Returns the last tick's catalogue without the topics that were deleted since, if there are any.
+    /// Returns the last tick's catalogue without the topics that were deleted since, if there are
+    /// any.
     pub fn catalogue_without_deleted(&self) -> Option<TickCatalogue> {
         let (BucketState { root, journal }, known) = (&*self.head.borrow(), self.topics.borrow());
         let is_kept = |topic: &&RootTopic| known.partitions.contains_key(&topic.prefix(0));

@@ -159,8 +159,8 @@ impl JournalWriter<'_> {
         }
     }
 
-    /// Writes a tick that only deletes topics, and commits it, which frees their objects. It stays at
-    /// the last cut, so it releases no ack.
+    /// Writes a tick that only deletes topics, and commits it, which frees their objects. It stays
+    /// at the last cut, so it releases no ack.
     async fn write_deletions(&self) -> Result<(), TickError> {
         let mut tick = Tick { catalogue: self.cx.catalogue_without_deleted(), ..self.empty_tick() };
         self.upload(&mut tick, &mut []).await?;
