@@ -36,23 +36,23 @@ fn send_at(address: &str, sequence: i32, value: &str, timestamp_ms: i64) -> Code
     Code(produced(9, &frame)[0].0)
 }
 
-/// Returns a server that has taken over after the producer's first three batches.
+/// Returns a server that has taken over after the producer's first seven batches.
 fn successor(site: &Site, address: &str, configs: &[(&str, &str)]) -> Server {
     let mut server = site.serve("a", &["--kafka", address]);
     create(&server, configs);
-    (0..3).for_each(|sequence| assert_eq!(send(address, sequence, "a"), Code::NONE));
+    (0..7).for_each(|sequence| assert_eq!(send(address, sequence, "a"), Code::NONE));
     assert!(server.stop().success());
     assert_eq!(restore(site, "b", &[]).0, 0);
     site.serve("b", &["--kafka", address])
 }
 
 #[test]
-fn with_remote_acks_a_retry_that_no_snapshot_has_is_a_duplicate_and_a_gap_is_refused() {
+fn with_remote_acks_five_retries_get_their_offsets_and_none_is_stored_twice() {
     let (site, address) = (Site::new(), free_address());
     let server = successor(&site, &address, &[REMOTE_ACKS]);
-    let codes = [5, 1, 2, 3].map(|sequence| send(&address, sequence, "b"));
+    let codes = [9, 1, 2, 7].map(|sequence| send(&address, sequence, "b"));
     assert_eq!(codes, [Code::OUT_OF_ORDER_SEQUENCE_NUMBER, DUPLICATE, Code::NONE, Code::NONE]);
-    assert_eq!(read(&server, ReadUncommitted), "a a a b");
+    assert_eq!(read(&server, ReadUncommitted), "a a a a a a a b");
 }
 
 #[test]
@@ -60,18 +60,18 @@ fn such_a_retry_is_a_duplicate_also_after_remote_acks_are_turned_off() {
     let (site, address) = (Site::new(), free_address());
     let server = successor(&site, &address, &[REMOTE_ACKS]);
     server.client().alter_topic("t", &[("remote.acks", Some("false"))]).unwrap();
-    assert_eq!([1, 3].map(|sequence| send(&address, sequence, "b")), [DUPLICATE, Code::NONE]);
-    assert_eq!(read(&server, ReadUncommitted), "a a a b");
+    assert_eq!([1, 7].map(|sequence| send(&address, sequence, "b")), [DUPLICATE, Code::NONE]);
+    assert_eq!(read(&server, ReadUncommitted), "a a a a a a a b");
 }
 
 #[test]
 fn without_remote_acks_only_the_first_batch_may_follow_lost_ones() {
-    for first in [3, 5] {
+    for first in [7, 9] {
         let (site, address) = (Site::new(), free_address());
         let server = successor(&site, &address, &[]);
-        let codes = [first, first, 9].map(|sequence| send(&address, sequence, "b"));
+        let codes = [first, first, 13].map(|sequence| send(&address, sequence, "b"));
         assert_eq!(codes, [Code::NONE, Code::NONE, Code::OUT_OF_ORDER_SEQUENCE_NUMBER]);
-        assert_eq!(read(&server, ReadUncommitted), "a a a b");
+        assert_eq!(read(&server, ReadUncommitted), "a a a a a a a b");
     }
 }
 
@@ -119,4 +119,19 @@ fn the_retry_of_a_batch_whose_segment_is_deleted_is_not_stored_again() {
         assert_eq!([send(&address, 0, "a"), send(&address, 1, "b")], [Code::NONE; 2]);
         assert_eq!(read(&server, ReadUncommitted), format!("{later} b").trim());
     }
+}
+
+#[test]
+fn a_producer_with_old_timestamps_is_remembered_once_its_segment_is_only_in_the_bucket() {
+    let (site, address) = (Site::new(), free_address());
+    let server = site.serve("a", &["--kafka", &address]);
+    create(&server, &[REMOTE_ACKS]);
+    assert_eq!(send(&address, 0, "a"), Code::NONE);
+    roll(&server);
+    wait_for(&server, "the segment is copied", |it| it.segments_end == 1);
+    server.kill();
+    assert_eq!(restore(&site, "b", &["--force"]).0, 0);
+    let server = site.serve("b", &["--kafka", &address]);
+    assert_eq!(send(&address, 0, "a"), Code::NONE);
+    assert_eq!(read(&server, ReadUncommitted), "a");
 }

@@ -9,6 +9,7 @@ use ringlog_client::blocking::Client;
 use super::acks::{REMOTE_ACKS, append};
 use super::history::{History, wait_for_state};
 use super::restore::{restore, wait_for_copy};
+use super::salvage::fenced_dirs;
 use super::site::{Site, wait_until};
 use super::stored::{BucketCopy, FENCE};
 use super::upload::{alter, create, fill, wait_for};
@@ -16,33 +17,33 @@ use crate::aborted::{assert_committed, read, send};
 use crate::support::process::{Server, free_address};
 use crate::support::s3::Fault;
 
-const ANY_PORT: &str = "127.0.0.1:0";
-const SOON: [&str; 2] = ["--standby-after", "2s"];
+pub(super) const ANY_PORT: &str = "127.0.0.1:0";
+pub(super) const SOON: [&str; 2] = ["--standby-after", "2s"];
 
-fn await_line(server: &Server, part: &str) {
+pub(super) fn await_line(server: &Server, part: &str) {
     wait_until(server, part, || !server.lines(part).is_empty());
 }
 
-fn following(site: &Site, name: &str, address: &str, args: &[&str]) -> Server {
+pub(super) fn following(site: &Site, name: &str, address: &str, args: &[&str]) -> Server {
     let standby = site.stand_by(name, address, args);
     await_line(&standby, "the standby follows");
     standby
 }
 
-fn serving(mut standby: Server) -> Server {
+pub(super) fn serving(mut standby: Server) -> Server {
     await_line(&standby, "listening on");
     standby.await_listening(2);
     standby
 }
 
-fn promote(site: &Site, name: &str, flags: &[&str]) -> Result<(), String> {
+pub(super) fn promote(site: &Site, name: &str, flags: &[&str]) -> Result<(), String> {
     let dir = format!("--data-dir={}", site.path(name).display());
     let (code, _, error) = crate::run(&[&["remote", "promote", &dir], flags].concat());
     if code == 0 { Ok(()) } else { Err(error) }
 }
 
 /// Begins a cluster as a pair of machines with the same flags does.
-fn first_owner(site: &Site, address: &str, args: &[&str]) -> Server {
+pub(super) fn first_owner(site: &Site, address: &str, args: &[&str]) -> Server {
     let owner = site.stand_by("a", address, args);
     await_line(&owner, "has no owner yet");
     assert!(promote(site, "a", &[]).unwrap_err().contains("--force"));
@@ -50,7 +51,7 @@ fn first_owner(site: &Site, address: &str, args: &[&str]) -> Server {
     serving(owner)
 }
 
-fn get(address: &str, path: &str) -> String {
+pub(super) fn get(address: &str, path: &str) -> String {
     let (mut socket, mut response) = (TcpStream::connect(address).unwrap(), String::new());
     socket.write_all(format!("GET {path} HTTP/1.1\r\n\r\n").as_bytes()).unwrap();
     socket.read_to_string(&mut response).unwrap();
@@ -98,7 +99,7 @@ fn a_transaction_whose_records_the_takeover_may_have_lost_cannot_commit() {
 }
 
 #[test]
-fn a_fenced_owner_stops_and_as_a_standby_keeps_only_what_the_bucket_may_lack() {
+fn a_fenced_owner_stops_and_as_a_standby_keeps_nothing_if_nothing_is_lost() {
     let site = Site::new();
     let mut owner = first_owner(&site, ANY_PORT, &["--remote-interval", "2s"]);
     create(&owner, &[]);
@@ -113,13 +114,9 @@ fn a_fenced_owner_stops_and_as_a_standby_keeps_only_what_the_bucket_may_lack() {
     assert!(promote(&site, "b", &[]).unwrap_err().contains("no standby runs"));
     std::fs::write(site.path("a/server.pem"), "").unwrap();
     let mut returned = following(&site, "a", ANY_PORT, &[]);
-    let line = returned.lines("is now in").remove(0);
-    let aside = line.split(' ').find(|word| word.contains("ringlog-fenced.")).unwrap();
-    assert_eq!(site.local_segments(&format!("{}/t-0", aside.trim_end_matches(':'))), [2]);
+    assert_eq!(returned.lines("over, with all records").len(), 1);
     assert!(returned.stop().success() && site.path("a/server.pem").exists());
-    std::fs::rename(aside.trim_end_matches(':'), site.path("a/salvage-2026")).unwrap();
-    await_line(&site.stand_by("a", ANY_PORT, &[]), "is named like a partition");
-    assert_eq!(site.local_segments("a/salvage-2026/t-0"), [2]);
+    assert_eq!(fenced_dirs(&site, "a"), [""; 0]);
 }
 
 #[test]

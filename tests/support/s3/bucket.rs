@@ -73,7 +73,11 @@ impl Bucket {
         let current = self.objects.get(&request.key).map(|object| &object.etag);
         match (request.headers.get("if-match"), current) {
             (Some(_), None) => return Response::error(404),
-            (Some(expected), Some(etag)) if expected != etag => return Response::error(412),
+            (Some(expected), Some(etag))
+                if expected.trim_matches('"') != etag.trim_matches('"') =>
+            {
+                return Response::error(412);
+            }
             (_, Some(_)) if request.headers.contains_key("if-none-match") => {
                 return Response::error(412);
             }

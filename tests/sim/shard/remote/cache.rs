@@ -78,3 +78,40 @@ fn a_cached_file_that_is_lost_or_truncated_is_downloaded_again() {
     assert!(message.contains("unreadable"), "{message}");
     read_chunk(&mut tiered, 0);
 }
+
+#[test]
+fn a_slow_reader_loses_no_prefetched_chunk() {
+    let mut tiered = with_room_for(6);
+    for offset in (0..32).step_by(2) {
+        read_chunk(&mut tiered, offset);
+        tiered.deliver();
+        tiered.run_ms(20_000);
+    }
+    let counters = tiered.server.counters();
+    assert_eq!(counters.remote_downloaded_bytes, counters.remote_fetch_bytes);
+}
+
+#[test]
+fn on_a_slow_line_a_chunk_shares_it_with_at_most_one_other() {
+    let mut tiered = with_room_for(100);
+    for offset in (0..32).step_by(2) {
+        tiered.wire.send(&deferrable(&[part(tiered.tiered, offset, 1 << 20)]));
+        while tiered.wire.poll().is_none() {
+            tiered.run_ms(0);
+            tiered.run_ms(3000);
+            assert!(tiered.in_flight.len() <= 2, "{} at offset {offset}", tiered.in_flight.len());
+            tiered.deliver();
+        }
+    }
+}
+
+#[test]
+fn the_cache_gives_way_when_the_disk_fills_up() {
+    let mut tiered = with_room_for(100);
+    (0..32).step_by(2).for_each(|offset| read_chunk(&mut tiered, offset));
+    assert_eq!(tiered.cached().len(), 16);
+    tiered.server.world.faults(|faults| faults.space_bytes = Some(0));
+    (0..5).for_each(|_| tiered.run_ms(2000));
+    assert!(tiered.cached().len() <= 4, "{:?}", tiered.cached());
+    read_chunk(&mut tiered, 0);
+}

@@ -1,0 +1,115 @@
+//! What a failover has lost is named, kept, and printed for `produce`.
+
+use std::io::Write;
+use std::process::Stdio;
+
+use ringlog::format::batch::scan;
+use ringlog_client::Isolation::ReadUncommitted;
+use ringlog_client::blocking::Client;
+
+use super::acks::append;
+use super::restore::wait_for_copy;
+use super::site::Site;
+use super::standby::{ANY_PORT, await_line, first_owner, following, promote, serving};
+use super::stored::FENCE;
+use super::upload::{create, fill, wait_for};
+use crate::aborted::{read, send};
+use crate::support::process::Server;
+use crate::support::s3::Fault;
+
+pub(super) fn fenced_dirs(site: &Site, name: &str) -> Vec<String> {
+    let paths = std::fs::read_dir(site.path(name)).unwrap().map(|it| it.unwrap().path());
+    paths.map(|it| it.display().to_string()).filter(|it| it.contains("ringlog-fenced.")).collect()
+}
+
+/// Lets the owner "a" ack what `write` sends without a copy, kills it, and returns its successor.
+fn lose(site: &Site, owner: Server, write: impl FnOnce(&Server)) -> Server {
+    wait_for_copy(site, &owner);
+    let standby = following(site, "b", ANY_PORT, &[]);
+    site.s3.inject(|it| (it.is_tick() && it.body != FENCE).then_some(Fault::Down));
+    write(&owner);
+    owner.kill();
+    promote(site, "b", &["--force"]).unwrap();
+    site.s3.inject(|_| None);
+    serving(standby)
+}
+
+fn salvage(site: &Site, flags: &[&str]) -> (i32, String, String) {
+    crate::run(&[&["remote", "salvage", &fenced_dirs(site, "a")[0]], flags].concat())
+}
+
+fn values(json_lines: &str) -> Vec<String> {
+    let value = |line: &str| line.parse::<serde_json::Value>().unwrap()["value"].clone();
+    json_lines.lines().map(|line| value(line).as_str().unwrap().to_owned()).collect()
+}
+
+#[test]
+fn the_lost_offsets_are_logged_and_their_records_can_be_produced_again() {
+    let site = Site::new();
+    let owner = first_owner(&site, ANY_PORT, &[]);
+    create(&owner, &[]);
+    let mut client = owner.client();
+    client.create_topic("whole", 1, &[("remote.storage.enable", "true")]).unwrap();
+    client.create_topic("uncopied", 1, &[]).unwrap();
+    fill(&owner, "ab|c");
+    ["whole", "uncopied"].iter().for_each(|topic| append(&owner, topic, "x"));
+    wait_for(&owner, "the segment is committed", |it| it.segments_end == 2);
+    let successor = lose(&site, owner, |it| ["d", "e"].iter().for_each(|v| append(it, "t", v)));
+    // The successor's own records take the lost offsets.
+    ["f", "g", "h"].iter().for_each(|value| append(&successor, "t", value));
+    wait_for_copy(&site, &successor);
+
+    let mut returned = following(&site, "a", ANY_PORT, &[]);
+    let logged = returned.lines("the successor lacks");
+    assert!(logged.len() == 2 && logged[0].contains("t-0: the successor lacks offsets 3 to 4"));
+    let aside = fenced_dirs(&site, "a").remove(0);
+    assert_eq!(site.local_segments(&format!("{aside}/t-0")), [3]);
+    assert!(!site.path(&format!("{aside}/whole-0")).exists());
+    let listed = salvage(&site, &[]).1;
+    let rows = listed.lines().skip(1).flat_map(str::split_whitespace);
+    assert_eq!(Vec::from_iter(rows), ["t-0", "3", "4", "uncopied-0", "0", "0"]);
+    assert!(salvage(&site, &["--topic", "whole"]).2.contains("no lost records of the topic"));
+
+    let lost = salvage(&site, &["--topic", "t"]).1;
+    let mut produce = std::process::Command::new(env!("CARGO_BIN_EXE_ringlog"));
+    produce.args(["produce", "t", "--input=json", &format!("--server={}", successor.addresses[0])]);
+    let mut produce = produce.stdin(Stdio::piped()).stdout(Stdio::null()).spawn().unwrap();
+    produce.stdin.take().unwrap().write_all(lost.as_bytes()).unwrap();
+    assert!(produce.wait().unwrap().success());
+    assert!(read(&successor, ReadUncommitted).ends_with("f g h d e"));
+
+    assert!(returned.stop().success());
+    std::fs::rename(aside, site.path("a/salvage-2026")).unwrap();
+    await_line(&site.stand_by("a", ANY_PORT, &[]), "is named like a partition");
+    assert_eq!(site.local_segments("a/salvage-2026/t-0"), [3]);
+}
+
+#[test]
+fn records_that_only_the_journal_has_are_salvaged_and_uncommitted_ones_are_not() {
+    let site = Site::new();
+    let owner = first_owner(&site, ANY_PORT, &["--flush-method", "journal"]);
+    create(&owner, &[]);
+    append(&owner, "t", "a");
+    let _successor = lose(&site, owner, |owner| {
+        let client = Client::connect(&owner.addresses[0].to_string()).unwrap();
+        let mut producer = client.producer("t").transactional_id("one").open().unwrap();
+        send(&mut producer, "aborted");
+        producer.abort().unwrap();
+        send(&mut producer, "committed");
+        producer.commit().unwrap();
+        send(&mut producer, "open");
+        append(owner, "t", "plain");
+        std::mem::forget(producer);
+    });
+    // A power cut may take all that was not flushed.
+    let segment = site.path("a/t-0/00000000000000000000.log");
+    let bytes = std::fs::read(&segment).unwrap();
+    std::fs::write(&segment, scan(&bytes).next().unwrap().bytes).unwrap();
+    let _returned = following(&site, "a", ANY_PORT, &[]);
+    assert_eq!(values(&salvage(&site, &["--topic", "t"]).1), ["committed", "plain"]);
+
+    // Version 0.4.0 has left directories without this file.
+    std::fs::remove_file(format!("{}/lost-offset-checkpoint", fenced_dirs(&site, "a")[0])).unwrap();
+    let (_, all, warning) = salvage(&site, &["--topic", "t"]);
+    assert!(values(&all) == ["a", "committed", "plain"] && warning.contains("all are shown"));
+}
