@@ -22,9 +22,7 @@ seaweedfs_start() { # FOLDER
   [ -e "$folder/port" ] || free_ports >"$folder/port"
   port=$(<"$folder/port")
   endpoint=http://127.0.0.1:$((port + 3))
-  export AWS_ACCESS_KEY_ID=dummykey AWS_SECRET_ACCESS_KEY=dummysecret
-  export AWS_EC2_METADATA_DISABLED=true NO_PROXY=127.0.0.1 no_proxy=127.0.0.1
-  unset AWS_SESSION_TOKEN RINGLOG_REMOTE_CREDENTIALS
+  use_dummy_keys
   # The paths are relative because that of a Unix socket is limited to 107 bytes.
   (cd "$folder" && exec "$weed" server -dir=. -ip=127.0.0.1 -ip.bind=127.0.0.1 \
     -master.telemetry=false -master.volumeSizeLimitMB=1024 -volume.max=32 \
@@ -32,17 +30,27 @@ seaweedfs_start() { # FOLDER
     -s3 -s3.port=$((port + 3)) -s3.port.iceberg=0 \
     -master.port.grpc=$((port + 4)) -volume.port.grpc=$((port + 5)) \
     -filer.port.grpc=$((port + 6)) -s3.port.grpc=$((port + 7)) \
-    -filer.localSocket=filer.sock -s3.localSocket=s3.sock) >>"$folder/weed.log" 2>&1 &
+    -filer.localSocket=filer.sock -s3.localSocket=s3.sock) >>"$folder/store.log" 2>&1 &
   seaweedfs_pid=$!
-  # The port opens before a volume is writable, so only a stored object shows that it is ready.
+  await_bucket "$seaweedfs_pid" "$folder"
+}
+
+use_dummy_keys() {
+  export AWS_ACCESS_KEY_ID=dummykey AWS_SECRET_ACCESS_KEY=dummysecret
+  export AWS_EC2_METADATA_DISABLED=true NO_PROXY=127.0.0.1 no_proxy=127.0.0.1
+  unset AWS_SESSION_TOKEN RINGLOG_REMOTE_CREDENTIALS
+}
+
+# The port opens before a volume is writable, so only a stored object shows that a store is ready.
+await_bucket() { # PID FOLDER
   for _ in $(seq 600); do
     s3_request PUT '' >/dev/null 2>&1 || true
-    s3_request PUT /ready --data-binary @"$folder/port" >/dev/null 2>&1 && return
-    kill -0 "$seaweedfs_pid" 2>/dev/null || break
+    s3_request PUT /ready --data-binary @"$2/port" >/dev/null 2>&1 && return
+    kill -0 "$1" 2>/dev/null || break
     sleep 0.1
   done
-  tail -n 20 "$folder/weed.log" >&2
-  echo "SeaweedFS did not start at $endpoint; the end of its log is above" >&2
+  tail -n 20 "$2/store.log" >&2
+  echo "the store did not start at $endpoint; the end of its log is above" >&2
   return 1
 }
 

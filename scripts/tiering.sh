@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Tests tiered storage against SeaweedFS, a real S3 server, in a network namespace with only
-# loopback if the kernel grants one.
+# Tests tiered storage against a real S3 server, in a network namespace with only loopback
+# if the kernel grants one.
 #
 #   1. A topic of ten times its local retention is written. The server is killed during the upload.
 #   2. The topic is evicted, and reads back byte for byte. With `java`, Kafka's consumer reads it
@@ -9,20 +9,24 @@
 #   4. A second server takes over from the bucket alone. It has every record and the group's offset,
 #      and the first server is fenced.
 #
-# It uses `weed` from PATH, or installs it with micromamba, and is skipped if it finds neither.
+# The server is SeaweedFS, or MinIO with STORE=minio. The script takes it from PATH, or installs it
+# with micromamba, and is skipped if it finds neither.
 #
 # Needs: cargo build --release --workspace, or other programs in the directory RINGLOG_BIN_DIR
 # Usage: scripts/tiering.sh [java]
 set -eEuo pipefail
 cd "$(dirname "$0")/.."
 . scripts/seaweedfs.sh
+. scripts/minio.sh
+backend=${STORE:-seaweedfs}
+[[ $backend =~ ^(seaweedfs|minio)$ ]] || { echo "STORE must be seaweedfs or minio" >&2; exit 2; }
 client=${1:-}
 [[ $client =~ ^(java)?$ ]] || { echo "usage: scripts/tiering.sh [java]" >&2; exit 2; }
 ringlog=${RINGLOG_BIN_DIR:-$PWD/target/release}/ringlog
 [ -x "$ringlog" ] || { echo "build first: cargo build --release --workspace" >&2; exit 2; }
 
 skip() { echo "tiering: skipped, because $*"; exit 0; }
-seaweedfs_install || { [ $? = 2 ] && skip "neither weed nor micromamba is installed"; exit 1; }
+"${backend}_install" || { [ $? = 2 ] && skip "neither $backend nor micromamba is installed"; exit 1; }
 if [ -n "$client" ]; then
   missing=$(kafka_missing)
   [ -z "$missing" ] || skip "$missing"
@@ -49,7 +53,7 @@ servers=()
 finish() {
   [ $? = 0 ] || tail -n 20 "$work"/*/server.log >&2 || true
   kill_trees "${servers[@]}"
-  seaweedfs_stop
+  "${backend}_stop"
   rm -rf "$work"
 }
 trap finish EXIT
@@ -94,8 +98,8 @@ java_client() {
     { tail -n 20 "$work/java.log" >&2; return 1; }
 }
 
-step="SeaweedFS starts"
-seaweedfs_start "$work/s3"
+step="$backend starts"
+"${backend}_start" "$work/s3"
 store=(--remote s3://ringlog/test --remote-endpoint "$endpoint")
 ok
 
@@ -143,7 +147,7 @@ if [ -n "$client" ]; then
 fi
 
 step="while the store is down, appends continue and no uncopied segment is evicted"
-seaweedfs_stop
+"${backend}_stop"
 active=$(segments first | tail -n 1)
 append 20
 await status_has '"state": ?"unreachable"'
@@ -151,7 +155,7 @@ await status_has '"state": ?"unreachable"'
 ok
 
 step="the upload resumes by itself"
-seaweedfs_start "$work/s3"
+"${backend}_start" "$work/s3"
 await is_copied
 await is_evicted first
 ok
