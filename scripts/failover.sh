@@ -2,8 +2,13 @@
 # Fails over between two servers under Java's and librdkafka's producers, groups and transactions.
 # Each server reaches SeaweedFS through its own proxy, which adds 30 ms. With remote.acks nothing
 # that was acked or read may be lost or doubled; without it, only the old owner's last two intervals
-# may be lost. Every ack must have its record's offset, unless the batch was repeated after a
-# failover. No transaction may tear, and every client must continue without a restart.
+# may be lost. Every ack must have its record's offset, unless it is an asynchronous one of a batch
+# that was repeated after a failover. No transaction may tear, and every client must continue
+# without a restart.
+#
+# The servers have eight shards, behind packaging/haproxy.cfg. The clients have their defaults, and
+# must be back within 10 s of a takeover. With FRONT=none they get both addresses instead, and the
+# settings that they need then.
 #
 # The rounds take these kinds in turn. Then the standby is cut off, which must cause no takeover.
 #   kill       SIGKILL
@@ -11,11 +16,13 @@
 #   wipe       SIGKILL, and the data directory is deleted
 #   cut        the owner loses the store
 #   handover   SIGTERM, which must lose nothing
-#   freeze     SIGSTOP until the clients have left by their timeouts; slow, so only through KINDS
+#   freeze     SIGSTOP until the clients have left; with FRONT=none that is slow, so only by KINDS
 #
 # Variables: KINDS, PATIENCE_S (the longest wait), RDKAFKA_VERSION, JAVA_SETTINGS and
 # RDKAFKA_SETTINGS (KEY=VALUE words; empty for the clients' defaults). REMOTE_ACKS=false must make
-# the test fail. A failed run keeps its logs.
+# the test fail. With UPGRADE_FROM, the absolute path of an older ringlog, the pair begins with
+# that: the standby is upgraded under load, and the owner in the first round. A failed run keeps its
+# logs.
 #
 # Needs: cargo build --release --workspace, or other programs in the directory RINGLOG_BIN_DIR
 # Usage: scripts/failover.sh [ROUNDS]
@@ -24,8 +31,14 @@ cd "$(dirname "$0")/.."
 root=$PWD cache=$PWD/target/failover
 . scripts/seaweedfs.sh
 . scripts/kafka_clients/common.sh
-rounds=${1:-10} interval_ms=500 patience_s=${PATIENCE_S:-90}
-read -ra kinds <<<"${KINDS:-kill pause wipe cut handover}"
+. scripts/failover/pair.sh
+rounds=${1:-12} interval_ms=500 patience_s=${PATIENCE_S:-90} front=${FRONT:-haproxy}
+case $front in
+  haproxy) shards=8 usual_kinds='kill pause wipe cut handover freeze'; export RETURN_MS_MAX=10000 ;;
+  none) shards=2 usual_kinds='kill pause wipe cut handover' ;;
+  *) echo "FRONT must be haproxy or none" >&2; exit 2 ;;
+esac
+read -ra kinds <<<"${KINDS:-$usual_kinds}"
 [[ $rounds =~ ^[1-9][0-9]*$ ]] || { echo "usage: scripts/failover.sh [ROUNDS]" >&2; exit 2; }
 ringlog=$(realpath -m "${RINGLOG_BIN_DIR:-target/release}/ringlog")
 [ -x "$ringlog" ] || { echo "build first: cargo build --release --workspace" >&2; exit 2; }
@@ -33,6 +46,7 @@ ringlog=$(realpath -m "${RINGLOG_BIN_DIR:-target/release}/ringlog")
 skip() { echo "failover: skipped, because $*"; exit 0; }
 seaweedfs_install || { [ $? = 2 ] && skip "neither weed nor micromamba is installed"; exit 1; }
 [ -z "$(kafka_missing)" ] || skip "$(kafka_missing)"
+[ "$front" = none ] || install_debian haproxy
 install_jars
 compile Failover
 classpath=$cache/classes:$classpath version=${RDKAFKA_VERSION:-2.16.2}
@@ -66,8 +80,9 @@ start() { # SIDE
   local log=server$1.log
   [ ! -e "$log" ] || cat "$log" >>"server$1.earlier.log"
   : >"$log"
-  "$ringlog" serve --data-dir "data$1" --shards 2 --autotune off --busy-poll off \
-    --kafka "127.0.0.1:$((port + 2 * $1))" --listen "127.0.0.1:$((port + 4 + 2 * $1))" \
+  "$program" serve --data-dir "data$1" --shards "$shards" --autotune off --busy-poll off \
+    --kafka "127.0.0.1:${kafka_ports[$1]}" --listen "127.0.0.1:$((kafka_ports[$1] + native_after))" \
+    --metrics "127.0.0.1:$((port + $1))" "${advertised[@]}" \
     --standby --standby-after 3s --remote s3://ringlog/test \
     --remote-endpoint "http://127.0.0.1:$((port + 8 + $1))" --remote-interval "${interval_ms}ms" \
     --remote-lag-max "$((2 * interval_ms))ms" --retention-check-interval 1s >>"$log" 2>&1 &
@@ -90,10 +105,13 @@ require_same_owner() {
 
 # ---- Clients: NAME:ROLE:TOPICS, where @ stands for the library
 
-# Without this, a Java consumer can try the old owner's shards in turn for half a minute or more.
-export JAVA_SETTINGS=${JAVA_SETTINGS-metadata.recovery.rebootstrap.trigger.ms=5000}
-# Without this, librdkafka's send_offsets_to_transaction waits for a cached, dead coordinator.
-export RDKAFKA_SETTINGS=${RDKAFKA_SETTINGS-metadata.max.age.ms=1000}
+if [ "$front" = none ]; then
+  # Without this, a Java consumer can try the old owner's shards in turn for half a minute or more.
+  : "${JAVA_SETTINGS=metadata.recovery.rebootstrap.trigger.ms=5000}"
+  # Without this, librdkafka's send_offsets_to_transaction waits for a cached, dead coordinator.
+  : "${RDKAFKA_SETTINGS=metadata.max.age.ms=1000}"
+fi
+export JAVA_SETTINGS=${JAVA_SETTINGS-} RDKAFKA_SETTINGS=${RDKAFKA_SETTINGS-}
 
 workload=(
   @-producer:produce:@-plain
@@ -170,7 +188,14 @@ cut_standby() {
 }
 
 seaweedfs_start "$work/s3"
-port=$(free_ports) owner=0 standby=1 pids=() proxies=()
+owner=0 standby=1 pids=() proxies=() advertised=() program=${UPGRADE_FROM:-$ringlog}
+bootstrap=127.0.0.1:${kafka_ports[0]},127.0.0.1:${kafka_ports[1]}
+servers=127.0.0.1:$((kafka_ports[0] + native_after)),127.0.0.1:$((kafka_ports[1] + native_after))
+if [ "$front" = haproxy ]; then
+  bootstrap=127.0.0.1:${kafka_ports[2]} servers=127.0.0.1:$((kafka_ports[2] + native_after))
+  advertised=(--advertise "$servers" --kafka-advertise "$bootstrap")
+  start_haproxy
+fi
 for side in 0 1; do
   "$python" "$root/scripts/failover/proxy.py" $((port + 8 + side)) "${endpoint##*:}" 30 \
     >"proxy$side.log" 2>&1 &
@@ -182,7 +207,8 @@ await_log "$owner" 'no owner yet'
 # A new SeaweedFS can fail writes until it has created its volumes.
 await "$ringlog" remote promote --data-dir "data$owner" --force >/dev/null
 await_log "$owner" '^kafka on'
-export RINGLOG_SERVER=127.0.0.1:$((port + 4)),127.0.0.1:$((port + 6))
+export RINGLOG_SERVER=$servers
+await "$ringlog" topic list >>topics.log 2>&1
 for topic in "${topics[@]}"; do
   acks=${REMOTE_ACKS:-true}
   [[ $topic != *-async ]] || acks=false
@@ -192,12 +218,17 @@ for topic in "${topics[@]}"; do
 done
 start_standby
 
-bootstrap=127.0.0.1:$port,127.0.0.1:$((port + 2))
 kafka_exec Failover "$bootstrap" "${workload[@]//@/java}" >java.log 2>&1 &
 "$python" "$root/scripts/failover/clients.py" "$bootstrap" "${workload[@]//@/rdkafka}" \
   >rdkafka.log 2>&1 &
 await_clients 0
 [ ${#awaited[@]} = ${#clients[@]} ] || fail "not all clients have started"
+if [ "$program" != "$ringlog" ]; then
+  kill -TERM "${pids[standby]}"
+  await_exit "$standby" 0
+  program=$ringlog
+  start_standby
+fi
 
 for ((round = 0; round < rounds; round++)); do
   # The random part moves the fault within the interval.

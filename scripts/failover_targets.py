@@ -55,6 +55,24 @@ class Site:
         self.server = Server(self.owner, self.home, self.flags)
         wait_for("a tick", lambda: metric(self.server.page, 'remote_state{state="ok"'))
 
+    def pair(self, *flags: str) -> list[str]:
+        """Restarts the server as the owner of a pair, and returns its new flags."""
+        self.server.run("topic", "create", "paired", "--config", COPIED)
+        self.owner.close()
+        paired = [*self.flags, "--standby", *flags]
+        self.server = Server(self.owner, self.home, paired)
+        return paired
+
+    def stand_by(self, flags: list[str]) -> tuple["subprocess.Popen[str]", str]:
+        """Starts a standby, and returns it with its metrics page once it follows."""
+        command = [str(RINGLOG), "serve", "--data-dir", str(self.home / "standby"), "--shards", "1"]
+        command += ["--listen", "127.0.0.1:0", "--metrics", "127.0.0.1:0", *flags]
+        log = self.home / "standby.log"
+        errors = self.stack.enter_context(log.open("w"))
+        standby = self.stack.enter_context(running(command, stdout=subprocess.PIPE, stderr=errors))
+        wait_for("the standby", lambda: "the standby follows" in log.read_text())
+        return standby, re.findall(r"metrics on (\S+)", log.read_text())[0]
+
     def load(self, setting: str, partitions: int, rate: int) -> list[str]:
         """The command that sends `rate` requests per second, each with a record of 1 KB."""
         command = [f"{RINGLOG}-bench", "produce", "--json", "--server", self.server.address]
@@ -63,6 +81,7 @@ class Site:
 
 
 def acks(site: Site) -> None:
+    site.pair("--standby-after", "10s")
     for rate, partitions in itertools.product((1000, 10000), (1, 1000)):
         command = [*site.load(REMOTE_ACKS, partitions, rate), "--seconds=3", f"--rounds={TRIALS}"]
         rows = json.loads(subprocess.check_output(command, stderr=subprocess.DEVNULL))["rows"]
@@ -111,19 +130,26 @@ def puts(site: Site) -> None:
     print(f"PUTs per second at 1,000 busy partitions: {spread(rates)}")
 
 
+def idle(site: Site) -> None:
+    """Counts the requests of an idle pair with the flags of docs/failover.md."""
+    site.flags[site.flags.index("250ms")] = "1s"
+    _, standby = site.stand_by(site.pair("--standby-after", os.getenv("STANDBY_AFTER", "10s")))
+    counts: list[list[float]] = []
+    for _ in range(4):
+        time.sleep(10)
+        counts.append([metric(it, "remote_requests_total") for it in (site.server.page, standby)])
+    for at, role in enumerate(("owner", "standby")):
+        rates = [(later[at] - earlier[at]) / 10 for earlier, later in itertools.pairwise(counts)]
+        print(f"Requests per second of an idle {role}: {spread(rates)}")
+
+
 def takeover(site: Site, megabytes: int) -> None:
     """Kills the owner, and times the promotion until the standby acks, and until it does so for a
     topic with remote.acks."""
     server, directory, lines = site.server, str(site.home / "standby"), site.home / "lines"
     server.run("topic", "create", "t", "--partitions", str(PARTITIONS), "--config", COPIED)
     server.run("topic", "create", "remote", "--config", REMOTE_ACKS)
-    command = [str(RINGLOG), "serve", "--standby", "--data-dir", directory, "--shards", "1"]
-    command += ["--listen", "127.0.0.1:0", "--metrics", "127.0.0.1:0", *site.flags]
-    log = site.home / "standby.log"
-    errors = site.stack.enter_context(log.open("w"))
-    standby = site.stack.enter_context(running(command, stdout=subprocess.PIPE, stderr=errors))
-    wait_for("the standby", lambda: "the standby follows" in log.read_text())
-    page = re.findall(r"metrics on (\S+)", log.read_text())[0]
+    standby, page = site.stand_by([*site.flags, "--standby"])
     count = megabytes * 1000 // PARTITIONS
     lines.write_bytes(b"".join(base64.b64encode(os.urandom(750)) + b"\n" for _ in range(count)))
     for partition in range(PARTITIONS):
@@ -147,7 +173,7 @@ def takeover(site: Site, megabytes: int) -> None:
 def main() -> None:
     if len(sys.argv) < 4:
         sys.exit(__doc__)
-    named = {"acks": acks, "others": others, "puts": puts}
+    named = {"acks": acks, "others": others, "puts": puts, "idle": idle}
     for name in sys.argv[3:]:
         require(name in named or name.isdigit(), f"there is no measurement named {name}")
         with contextlib.ExitStack() as stack:

@@ -344,3 +344,15 @@ tests:
           - exp_labels: {severity: info, instance: large, shard: "0"}
             exp_annotations:
               summary: Shard 0 hardly sleeps. ringlog top says whether more shards would help.
+  - name: a standby without an owner alerts
+    interval: 1m
+    input_series:
+      - {series: 'ringlog_standby_silence_seconds{instance="alone"}', values: 0+60x10}
+      - {series: 'ringlog_standby_silence_seconds{instance="following"}', values: 1x10}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: RinglogNoOwner
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: alone}
+            exp_annotations:
+              summary: The standby sees no owner, so nobody may be serving. See its log, and ringlog remote promote.

@@ -184,6 +184,12 @@ groups:
         annotations:
           summary: The standby is behind the bucket, so a takeover would be late or fail. See its log.
 
+      - alert: RinglogNoOwner
+        expr: ringlog_standby_silence_seconds > 300
+        labels: {severity: critical}
+        annotations:
+          summary: The standby sees no owner, so nobody may be serving. See its log, and ringlog remote promote.
+
       - alert: RinglogStandbyIncomplete
         expr: ringlog_standby_unprotected_partitions > 0
         for: 15m

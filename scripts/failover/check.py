@@ -10,10 +10,13 @@ value is the time of its creation. A transaction writes one value to all partiti
 
 The names of librdkafka's clients begin with "rdkafka". tests/scripts/ has this checker's tests.
 
+With RETURN_MS_MAX in the environment, each client must continue that soon after a takeover.
+
 Usage: check.py INTERVAL_MS NAME:ROLE:TOPIC[,TOPIC]...
 """
 
 import json
+import os
 import sys
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator
@@ -119,6 +122,10 @@ class History:
         times = (at for at, value in self.successes if value > round_.settled_at)
         return next((at - round_.fault_at for at in times if at <= round_.end_at), None)
 
+    def return_ms(self, round_: Round) -> int:
+        """The part of the outage that follows the takeover."""
+        return (self.outage_ms(round_) or 0) - (round_.takeover_at - round_.fault_at)
+
     def loss_ms(self, round_: Round) -> int:
         """The time from a partition's first lost ack to its last, without the owner's pause."""
         times = defaultdict(list)
@@ -146,13 +153,16 @@ class History:
         ]
 
     def may_lack_offset(self, at: int, ack: Record) -> bool:
-        """The ack of a repeated batch may have no offset, for which librdkafka makes one up."""
-        is_unknown = ack.offset == -1 or self.name.startswith("rdkafka")
+        """The asynchronous ack of a repeated batch may have no offset, and librdkafka makes one up."""
+        is_unknown = is_async(ack.topic) and (ack.offset == -1 or self.name.startswith("rdkafka"))
         return is_unknown and any(it.may_repeat(at, ack.value) for it in self.rounds)
 
     def check(self) -> Iterator[str]:
         yield from forbid("fatal errors", self.select("fatal"))
         yield from forbid("stalls", [it for it in self.rounds if self.outage_ms(it) is None])
+        return_ms_max = float(os.environ.get("RETURN_MS_MAX", "inf"))
+        late = [it for it in self.rounds if self.return_ms(it) > return_ms_max]
+        yield from forbid("late returns after a takeover", late)
         copies = Counter((it.value, it.topic, it.partition) for it in self.records)
         yield from forbid("doubled records", [it for it, count in copies.items() if count > 1])
         vanished = [it for at, it in self.mismatches("read") if not self.lossy_round(at, it.value)]

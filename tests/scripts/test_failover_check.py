@@ -118,14 +118,21 @@ class FailoverCheck(unittest.TestCase):
                         found = producer(topic, name=name, offsets={value: offset})
                         self.assertIn("1 acks have a wrong offset", found)
 
-    def test_a_repeated_batch_may_lack_its_offset_and_only_librdkafka_makes_one_up(self):
-        def repeat(name, offset):
+    def test_a_client_may_have_to_return_soon_after_the_takeover(self):
+        with patch.dict("os.environ", RETURN_MS_MAX="0"):
+            self.assertIn("1 late returns", producer("t"))
+        with patch.dict("os.environ", RETURN_MS_MAX="5000"):
+            self.assertEqual(producer("t"), "OK")
+
+    def test_only_an_asynchronous_repeated_batch_may_lack_its_offset(self):
+        def repeat(name, offset, topic="t-async"):
             offsets = dict.fromkeys(IN_FLIGHT, offset)
-            return producer("t", name=name, repeated=IN_FLIGHT, offsets=offsets)
+            return producer(topic, name=name, repeated=IN_FLIGHT, offsets=offsets)
 
         self.assertEqual(repeat("java", -1), "OK")
         self.assertEqual(repeat("rdkafka", 7), "OK")
         self.assertIn("2 acks have a wrong offset", repeat("java", 7))
+        self.assertIn("2 acks have a wrong offset", repeat("java", -1, "t"))
 
     def test_only_the_last_asynchronous_offset_commits_may_be_lost(self):
         self.assertEqual(consumer("t-async", read_again=IN_FLIGHT), "OK")
