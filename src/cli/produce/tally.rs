@@ -12,6 +12,7 @@ use super::numbering::LineNumbers;
 use super::summary::{LastOffset, LoadSummary};
 use crate::cli::connection::failed;
 use crate::cli::output::{eprint_line, resume_hint};
+use crate::errors::ErrorCode;
 use crate::types::AckLevel;
 
 /// Shared by the main loop, the producer's listener and the signal handler.
@@ -54,6 +55,8 @@ struct Rejection {
     first_line: u64,
     last_line: u64,
     error: String,
+    /// The server has lost earlier batches of this producer.
+    follows_gap: bool,
 }
 
 impl SharedTally {
@@ -106,8 +109,11 @@ impl Tally {
                 if self.rejected.as_ref().is_none_or(|known| batch.first < known.batch.first) {
                     let [first_line, last_line] =
                         [batch.first, batch.last].map(|record| self.lines.line_of(record));
+                    let follows_gap = self.rejected.is_none()
+                        && error.server_code() == Some(ErrorCode::OutOfOrderSequenceNumber);
                     let error = message(error);
-                    self.rejected = Some(Rejection { batch, first_line, last_line, error });
+                    self.rejected =
+                        Some(Rejection { batch, first_line, last_line, error, follows_gap });
                 }
             }
             LoadEvent::FailedOver { batch, error } => self.warn(&format!(
@@ -146,11 +152,11 @@ impl Tally {
 
     /// The message for a producer that has stopped; `None` if it has not.
     pub(super) fn failure(&self) -> Option<String> {
-        let Some(Rejection { batch, first_line: first, last_line: last, error }) = &self.rejected
-        else {
+        let Some(rejection) = &self.rejected else {
             let fatal = self.fatal.as_ref().map(|error| self.with_resume_hint(error));
             return self.mismatch.clone().or(fatal);
         };
+        let Rejection { batch, first_line: first, last_line: last, error, follows_gap } = rejection;
         let mut text = if batch.last - batch.first + 1 == u64::from(batch.records) {
             format!("lines {first} to {last} were refused: {error}")
         } else {
@@ -166,7 +172,12 @@ impl Tally {
         if let Some(fatal) = &self.fatal {
             return Some(self.with_resume_hint(&format!("{text}; then {fatal}")));
         }
-        text += "\nEvery line before them is in the log";
+        text += if *follows_gap {
+            "\nThe server has lost earlier lines that it had acked. After a failover, `ringlog \
+             remote salvage` prints those on the former owner. The others are in the log"
+        } else {
+            "\nEvery line before them is in the log"
+        };
         let later = self.records.saturating_sub(self.base_records + batch.first);
         if later > 0 {
             text +=

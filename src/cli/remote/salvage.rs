@@ -31,10 +31,16 @@ pub(super) struct RemoteSalvageArgs {
     /// Print this topic's lost records, as `consume --json` does.
     #[arg(long)]
     topic: Option<String>,
+    /// Print them although the topic has remote.acks.
+    #[arg(long, requires = "topic")]
+    unacked: bool,
 }
 
+const UNACKED: &str = "the topic has remote.acks, so these records were not acked as durable, and \
+                       their producers may have sent them again. To print them, add --unacked";
+
 pub(super) fn run(args: &RemoteSalvageArgs) -> Result<(), Failure> {
-    let mut rows = table(&["partition", "first lost offset", "last lost offset"]);
+    let mut rows = table(&["partition", "first lost offset", "last lost offset", "remote.acks"]);
     let mut out = StdoutWriter::stdout()?;
     for path in &args.dirs {
         let shown = escaped(&path.to_string_lossy());
@@ -44,9 +50,14 @@ pub(super) fn run(args: &RemoteSalvageArgs) -> Result<(), Failure> {
         for log in dir.logs.iter().filter(|log| args.topic.iter().all(|it| *it == log.topic)) {
             let lost = log.lost().map_err(failed)?;
             if !lost.is_empty() {
+                let has_remote_acks = dir.remote_acks_topics.contains(&log.topic);
                 let name = escaped(&log.name());
-                rows.add_row([name, lost.start.to_string(), (lost.end - 1).to_string()]);
-                if args.topic.is_some() {
+                let place = if args.dirs.len() > 1 { format!("{shown}/{name}") } else { name };
+                let [first, last] = [lost.start, lost.end - 1].map(|offset| offset.to_string());
+                rows.add_row([place, first, last, has_remote_acks.to_string()]);
+                if args.topic.is_some() && has_remote_acks && !args.unacked {
+                    return Err(Failure(UNACKED.to_owned()));
+                } else if args.topic.is_some() {
                     print_records(log, &mut out).map_err(failed)?;
                 }
             }

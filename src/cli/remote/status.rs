@@ -2,6 +2,7 @@
 
 use std::fmt::Write;
 use std::path::PathBuf;
+use std::time::{Duration, Instant};
 
 use clap::Args;
 use serde_json::json;
@@ -13,7 +14,9 @@ use crate::cli::output::render::{bytes, escaped, lines, table};
 use crate::protocol::stats::{CopiedPartition, RemoteRequest, RemoteResponse};
 use crate::server::remote::standby::promotion::{self, StandbyReport};
 
-const TIMEOUT: std::time::Duration = std::time::Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
+/// A server renews its status about once a second, so a new topic is missing for that long.
+const NEW_TOPIC_WAIT: Duration = Duration::from_secs(3);
 
 #[derive(Args, Debug)]
 #[command(after_help = "\
@@ -32,7 +35,7 @@ pub struct RemoteStatusArgs {
     /// List only this topic's partitions.
     #[arg(value_name = "TOPIC")]
     topic: Option<String>,
-    /// Ask the standby that runs on this data directory, which listens on no port.
+    /// Ask the standby that runs on this data directory, which refuses connections.
     #[arg(long, value_name = "DIR", conflicts_with = "topic")]
     data_dir: Option<PathBuf>,
     /// Print a JSON object.
@@ -51,7 +54,15 @@ pub fn run(args: &RemoteStatusArgs) -> Result<(), Failure> {
     let mut client = args.server.connect_raw()?;
     let mut connection = client.open(client.info().shard)?;
     let topic = args.topic.as_deref().unwrap_or_default();
-    connection.call_within(&RemoteRequest { topic }, TIMEOUT)?;
+    let asked_at = Instant::now();
+    loop {
+        connection.call_within(&RemoteRequest { topic }, TIMEOUT)?;
+        let is_listed = topic.is_empty() || connection.response::<RemoteResponse<'_>>()?.of > 0;
+        if is_listed || asked_at.elapsed() > NEW_TOPIC_WAIT {
+            break;
+        }
+        std::thread::sleep(NEW_TOPIC_WAIT / 20);
+    }
     let status: RemoteResponse<'_> = connection.response()?;
     let is_working = ["ok", "starting"].contains(&status.state);
     if status.state == "ok" && status.of == 0 && !topic.is_empty() {
@@ -68,7 +79,8 @@ pub fn run(args: &RemoteStatusArgs) -> Result<(), Failure> {
 fn standby_text(report: &StandbyReport) -> String {
     let url = escaped(&report.url);
     if !report.is_following {
-        return format!("{url}: standby, not following yet or any more; its log says why");
+        let why = report.error.as_deref().unwrap_or("it is starting, or downloading the bucket");
+        return format!("{url}: standby, but not following: {}", escaped(why));
     }
     let (lag, silence) = (seconds(report.lag_ms), seconds(report.silence_ms));
     let topics = match &report.unprotected_topics[..] {

@@ -24,6 +24,8 @@ pub(crate) struct StandbyStatus {
     pub unprotected_topics: Vec<String>,
     /// False before the first download has ended, and while the store fails.
     pub is_following: bool,
+    /// The last reason why it was not following, if there was an error.
+    pub error: Option<String>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -95,6 +97,7 @@ impl Role {
                 unprotected: 0,
                 unprotected_topics: Vec::new(),
                 is_following: false,
+                error: None,
             });
         }
         if let State::Standby(status) = &mut self.state {

@@ -149,7 +149,7 @@ impl RemoteMonitor {
             self.lease.get().is_some_and(|it| host().boot_time() >= it.valid_until());
         match &*self.role() {
             role if role.standby().is_some() => Some("the server is a standby\n"),
-            role if role.is_fenced() => Some("another server has taken the bucket over\n"),
+            role if role.is_fenced() => Some("the bucket belongs to another server\n"),
             role if role.has_unfit_store() => Some("the store has no safe conditional writes\n"),
             _ => has_no_lease.then_some("the server has no lease on the bucket\n"),
         }

@@ -26,6 +26,9 @@ fn a_directory_without_topics_is_blank_although_a_server_has_run_on_it() {
     assert!(local.stop().success());
     let blank = site.stand_by("b", ANY_PORT, &SOON);
     await_line(&blank, "has no owner yet");
+    let status =
+        || crate::run(&["remote", "status", "--data-dir", site.path("b").to_str().unwrap()]);
+    wait_until(&blank, "its status says so", || status().1.contains("has no owner yet"));
     let copied = ["--topic-default", "remote.storage.enable=true"];
     let mut owner = serving(site.stand_by("a", ANY_PORT, &copied));
     wait_for_copy(&site, &owner);

@@ -7,14 +7,14 @@ use ringlog::format::batch::scan;
 use ringlog_client::Isolation::ReadUncommitted;
 use ringlog_client::blocking::Client;
 
-use super::acks::append;
+use super::acks::{REMOTE_ACKS, append};
 use super::restore::wait_for_copy;
 use super::site::Site;
 use super::standby::{ANY_PORT, await_line, first_owner, following, promote, serving};
 use super::stored::FENCE;
 use super::upload::{create, fill, wait_for};
 use crate::aborted::{read, send};
-use crate::support::process::Server;
+use crate::support::process::{Server, free_address};
 use crate::support::s3::Fault;
 
 pub(super) fn fenced_dirs(site: &Site, name: &str) -> Vec<String> {
@@ -67,7 +67,7 @@ fn the_lost_offsets_are_logged_and_their_records_can_be_produced_again() {
     assert!(!site.path(&format!("{aside}/whole-0")).exists());
     let listed = salvage(&site, &[]).1;
     let rows = listed.lines().skip(1).flat_map(str::split_whitespace);
-    assert_eq!(Vec::from_iter(rows), ["t-0", "3", "4", "uncopied-0", "0", "0"]);
+    assert_eq!(Vec::from_iter(rows), ["t-0", "3", "4", "false", "uncopied-0", "0", "0", "false"]);
     assert!(salvage(&site, &["--topic", "whole"]).2.contains("no lost records of the topic"));
 
     let lost = salvage(&site, &["--topic", "t"]).1;
@@ -112,4 +112,46 @@ fn records_that_only_the_journal_has_are_salvaged_and_uncommitted_ones_are_not()
     std::fs::remove_file(format!("{}/lost-offset-checkpoint", fenced_dirs(&site, "a")[0])).unwrap();
     let (_, all, warning) = salvage(&site, &["--topic", "t"]);
     assert!(values(&all) == ["a", "committed", "plain"] && warning.contains("all are shown"));
+}
+
+#[test]
+fn records_that_have_waited_for_a_remote_ack_in_vain_are_printed_only_on_request() {
+    let site = Site::new();
+    let owner = first_owner(&site, ANY_PORT, &[]);
+    create(&owner, &[REMOTE_ACKS]);
+    append(&owner, "t", "a");
+    let _successor = lose(&site, owner, |owner| {
+        let server = format!("--server={}", owner.addresses[0]);
+        std::fs::write(site.path("line"), "unacked").unwrap();
+        let line = site.path("line").display().to_string();
+        assert_eq!(crate::run(&["produce", "t", "--acks=written", &server, &line]).0, 0);
+        wait_for(owner, "the record is flushed", |it| it.end == 2);
+    });
+    let _returned = following(&site, "a", ANY_PORT, &[]);
+    let (code, printed, error) = salvage(&site, &["--topic", "t"]);
+    assert!(code == 1 && printed.is_empty() && error.contains("add --unacked"), "{error}");
+    assert_eq!(values(&salvage(&site, &["--topic", "t", "--unacked"]).1), ["unacked"]);
+}
+
+#[test]
+fn produce_says_that_a_failover_has_lost_lines_which_were_acked() {
+    let (site, b) = (Site::new(), free_address());
+    let owner = site.serve("a", &[]);
+    create(&owner, &[]);
+    let _standby = following(&site, "b", &b, &[]);
+    let mut produce = std::process::Command::new(env!("CARGO_BIN_EXE_ringlog"));
+    produce.args(["produce", "t", &format!("--server={},{b}", owner.addresses[0])]);
+    let mut produce = produce.stdin(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let mut lines = produce.stdin.take().unwrap();
+    lines.write_all(b"copied\n").unwrap();
+    wait_for(&owner, "the first line is copied", |it| it.copied_end == 1);
+    site.s3.inject(|it| (it.is_tick() && it.body != FENCE).then_some(Fault::Down));
+    lines.write_all(b"lost\n").unwrap();
+    wait_for(&owner, "the second line is stored", |it| it.end == 2);
+    owner.kill();
+    promote(&site, "b", &["--force"]).unwrap();
+    lines.write_all(b"refused\n").unwrap();
+    drop(lines);
+    let error = String::from_utf8(produce.wait_with_output().unwrap().stderr).unwrap();
+    assert!(error.contains("has lost earlier lines that it had acked"), "{error}");
 }

@@ -400,8 +400,9 @@ impl Committer {
         }
         if self.ownership.committed.is_none() {
             return CommitError::Occupied(format!(
-                "{url} belongs to another data directory, so appends are refused; restart with \
-                 another prefix, or take it over with `ringlog remote restore` into a new directory"
+                "{url} belongs to another data directory, so appends are refused. To follow its \
+                 server, restart with --standby; to begin another cluster, with another prefix. If \
+                 that server is lost, run `ringlog remote restore` into a new directory"
             ));
         }
         if let Some(cluster) = foreign_cluster(&self.data_dir, found) {

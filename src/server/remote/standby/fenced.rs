@@ -3,7 +3,7 @@
 //! The owner may have crashed, so its last records may be only in its journal. Nothing here writes
 //! to a log: a reader merges the journal's batches with those of the segments.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -29,12 +29,16 @@ use crate::tools::walk::{Item, ScannedBatch, Walk};
 
 /// The first lost offset of each partition that has one, in the format of Kafka's checkpoints.
 const LOST_OFFSETS_FILE: &str = "lost-offset-checkpoint";
+/// The names of the topics that have `remote.acks`, one on each line.
+const REMOTE_ACKS_FILE: &str = "remote-acks-topics";
 
 pub(crate) struct FencedDir {
     /// The internal topics are left out, because nobody can produce their records again.
     pub logs: Vec<FencedLog>,
     /// A reason why it may hold records that `logs` does not show.
     pub doubt: Option<String>,
+    /// The lost records of these topics have got no remote ack, unless the setting was off then.
+    pub remote_acks_topics: HashSet<String>,
 }
 
 pub(crate) struct FencedLog {
@@ -62,7 +66,10 @@ impl FencedDir {
         let rows: HashMap<_, _> =
             rows.iter().map(|row| ((&row.topic[..], row.partition), row.offset)).collect();
         let offset = |log: &FencedLog| rows.get(&(&log.topic[..], log.partition as i32)).copied();
-        FencedDir::read(path, |log| offset(log).unwrap_or(i64::MAX))
+        let names = load(&path.join(REMOTE_ACKS_FILE))?.unwrap_or_default();
+        let remote_acks_topics = String::from_utf8_lossy(&names).lines().map(Into::into).collect();
+        let dir = FencedDir::read(path, |log| offset(log).unwrap_or(i64::MAX))?;
+        Ok(FencedDir { remote_acks_topics, ..dir })
     }
 
     /// Logs what the successor lacks, and removes the rest. Returns false if nothing is left.
@@ -93,8 +100,14 @@ impl FencedDir {
         if rows.is_empty() && dir.doubt.is_none() {
             return host().remove_dir_all(path).map(|()| false);
         }
-        let offsets = render_offsets(&rows);
-        host().save(&path.join(LOST_OFFSETS_FILE), offsets.as_bytes()).map_err(io::Error::other)?;
+        let has_remote_acks =
+            |it: &&RootTopic| it.settings.get("remote.acks").is_some_and(|it| it == "true");
+        let names = view.head.root.topics.iter().filter(has_remote_acks);
+        let names: String = names.flat_map(|topic| [&topic.name, "\n"]).collect();
+        for (name, text) in [(REMOTE_ACKS_FILE, names), (LOST_OFFSETS_FILE, render_offsets(&rows))]
+        {
+            host().save(&path.join(name), text.as_bytes()).map_err(io::Error::other)?;
+        }
         if let Some(doubt) = &dir.doubt {
             tracing::warn!("{} is kept whole, because {doubt}", path.display());
             return Ok(true);
@@ -105,7 +118,8 @@ impl FencedDir {
     }
 
     fn read(path: &Path, lost_from: impl Fn(&FencedLog) -> i64) -> io::Result<FencedDir> {
-        let mut dir = FencedDir { logs: Vec::new(), doubt: None };
+        let mut dir =
+            FencedDir { logs: Vec::new(), doubt: None, remote_acks_topics: HashSet::new() };
         for name in host().list(path)? {
             let Ok(parsed) = PartitionDir::parse(&name) else { continue };
             if parsed.state == DirState::Current {

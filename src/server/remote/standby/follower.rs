@@ -89,11 +89,16 @@ impl<'a> Follower<'a> {
                         log_seldom!(warn, "the standby cannot follow: {error}");
                         self.watch.on_outage(now());
                         self.is_following = false;
-                        self.standby.monitor.update_standby(|it| it.is_following = false);
+                        self.standby.report_error(&error);
                     }
                     (self.polls_until_root, self.is_updated) = (0, false);
                 }
-                Err(refusal) => log_seldom!(warn, "{refusal}"),
+                Err(refusal) => {
+                    log_seldom!(warn, "{refusal}");
+                    if !self.is_following {
+                        self.standby.report_error(&refusal);
+                    }
+                }
             }
             let next = began + POLL_MAX.min(self.interval());
             let next = self.deadline().filter(|at| *at > began).map_or(next, |at| at.min(next));
@@ -182,7 +187,8 @@ impl<'a> Follower<'a> {
             return Err(CommitError::Refused(format!(
                 "these topics have no copy in the bucket, or an outdated one, and would lose \
                  records: {topics}. Set remote.storage.enable=true for them on the owner, or give \
-                 their records up with --force"
+                 their records up with --force. With --standby-after, a silent owner is replaced \
+                 all the same"
             )));
         }
         Ok(())
@@ -274,7 +280,7 @@ impl<'a> Follower<'a> {
         let head = &self.view.head;
         let (partitions, topics) = (outside_cut(head).count(), unprotected_topics(head));
         monitor.update_standby(|status| {
-            (status.caught_up_at, status.is_following) = (caught_up_at, true);
+            (status.caught_up_at, status.is_following, status.error) = (caught_up_at, true, None);
             (status.unprotected, status.unprotected_topics) = (partitions, topics);
         });
     }
@@ -284,9 +290,10 @@ impl<'a> Follower<'a> {
         let Standby { store, dirs, .. } = self.standby;
         if !is_forced || has_topics(&dirs[0])? {
             return Err(CommitError::Refused(format!(
-                "{} has no owner yet: check --remote. To begin a new cluster on this \
-                 standby, if its directory is empty, run `ringlog remote promote --force`",
-                store.url()
+                "{} has no owner yet: check --remote, and start the machine that has topics. If \
+                 none has, begin a new cluster with `ringlog remote promote --force --data-dir {}`",
+                store.url(),
+                dirs[0].display()
             )));
         }
         claim_first_root(store, &mut Committer::open(store.clone(), &dirs[0])?).await

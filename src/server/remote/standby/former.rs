@@ -29,6 +29,7 @@ pub(super) async fn reclaim(standby: &Standby) -> Result<bool, String> {
             Ok(None) => log_seldom!(warn, "a standby has begun to take over; waiting for it"),
             Err(CommitError::Store(error)) if error.kind != StoreErrorKind::Local => {
                 log_seldom!(warn, "waiting for the store to tell who owns it: {error}");
+                standby.report_error(&error);
             }
             Err(error) => return Err(error.to_string()),
         }

@@ -57,6 +57,12 @@ impl Standby {
         self.monitor.role().end_standby();
         Ok(())
     }
+
+    /// Tells `ringlog remote status` why the standby does not follow.
+    fn report_error(&self, error: &impl ToString) {
+        let error = Some(error.to_string());
+        self.monitor.update_standby(|it| (it.is_following, it.error) = (false, error));
+    }
 }
 
 /// Returns true when the server may start, or false once it `is_stopped`.

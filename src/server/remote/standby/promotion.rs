@@ -27,6 +27,8 @@ const STATUS: u8 = b'S';
 const DONE: &str = "ok";
 const RESPONSE_BYTES_MAX: u64 = 64 << 20;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
+/// A standby polls every second. One whose request hangs has no error to report yet.
+const LAG_MAX: Duration = Duration::from_secs(10);
 
 /// The status of a standby, which is also the JSON of `ringlog remote status --data-dir`.
 #[derive(Debug, Serialize, Deserialize)]
@@ -39,17 +41,23 @@ pub(crate) struct StandbyReport {
     /// The time since the owner's last write.
     pub silence_ms: u64,
     pub unprotected_topics: Vec<String>,
+    /// The reason why it is not following, unless it is still starting.
+    pub error: Option<String>,
 }
 
 impl StandbyReport {
     fn of(monitor: &RemoteMonitor) -> Option<StandbyReport> {
-        monitor.standby().map(|status| StandbyReport {
+        let status = monitor.standby()?;
+        let is_behind = status.is_following && status.caught_up_at.elapsed() > LAG_MAX;
+        let behind = is_behind.then(|| "the store is slow, or does not answer".to_owned());
+        Some(StandbyReport {
             url: monitor.url().to_owned(),
             role: "standby".to_owned(),
-            is_following: status.is_following,
+            is_following: status.is_following && !is_behind,
             lag_ms: status.caught_up_at.elapsed().as_millis() as u64,
             silence_ms: status.heard_at.elapsed().as_millis() as u64,
             unprotected_topics: status.unprotected_topics,
+            error: status.error.or(behind),
         })
     }
 }
@@ -128,13 +136,23 @@ fn with_short_path<T>(dir: &Path, call: impl FnOnce(String) -> io::Result<T>) ->
 /// Returns the response of the standby on `dir`, which is empty if it has ended meanwhile.
 fn ask(dir: &Path, request: u8) -> Result<String, String> {
     let shown = dir.display();
-    let mut standby = with_short_path(dir, UnixStream::connect).map_err(|error| match error.kind() {
-        ErrorKind::NotFound | ErrorKind::ConnectionRefused => format!(
-            "no standby runs on {shown}: it has taken over already, or it has stopped, or this is \
-             not its first --data-dir"
-        ),
-        _ => format!("connecting to {shown}/{SOCKET_NAME}: {error}; run this as the server's user"),
-    })?;
+    let mut standby =
+        with_short_path(dir, UnixStream::connect).map_err(|error| match error.kind() {
+            ErrorKind::NotFound | ErrorKind::ConnectionRefused if is_held_by_ringlog(dir) => {
+                format!(
+                    "no standby runs on {shown}: its server is the owner, or this is not its first \
+             --data-dir. `ringlog remote status` without --data-dir asks an owner"
+                )
+            }
+            ErrorKind::NotFound | ErrorKind::ConnectionRefused => {
+                format!(
+                    "no standby runs on {shown}, and no other server: check the path, or start one"
+                )
+            }
+            _ => format!(
+                "connecting to {shown}/{SOCKET_NAME}: {error}; run this as the server's user"
+            ),
+        })?;
     let mut response = String::new();
     let sent = standby.write_all(&[request]);
     let read = sent.and_then(|()| standby.take(RESPONSE_BYTES_MAX).read_to_string(&mut response));
@@ -155,7 +173,8 @@ pub(crate) fn promote(dir: &Path, is_forced: bool) -> Result<(), String> {
 }
 
 pub(crate) fn status(dir: &Path) -> Result<StandbyReport, String> {
-    serde_json::from_str(&ask(dir, STATUS)?).map_err(|_| has_left(dir))
+    serde_json::from_str(&ask(dir, STATUS)?)
+        .map_err(|_| has_left(dir) + ". One of 0.4.0 cannot be asked")
 }
 
 /// Returns true if a standby runs on `dir`. Its socket's file outlasts a crash, but its lock does

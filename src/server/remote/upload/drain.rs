@@ -57,7 +57,8 @@ pub(super) async fn run(
     let message = format!("stopped with {all} bytes that are not copied to {}", cx.url);
     if copyable > 0 {
         let outlook = if cx.monitor.is_fenced() {
-            "Another server has taken over without them; salvage them with `ringlog dump`"
+            "Another server has taken over without them. After a start with --standby, `ringlog \
+             remote salvage` prints them"
         } else {
             "They are safe on the disk, and the next start copies them"
         };
