@@ -37,15 +37,14 @@ use std::path::Path;
 use crate::types::{Micros, WallMs};
 use buffers::Window;
 use op::{IoCounters, Waker};
-pub(crate) use sys::now;
+pub(crate) use sys::{boot_time, now};
 
+#[doc(hidden)]
 pub use crate::compat::io::{
     Done, Refused, affinity, cgroup, cpu, hangup, heap, kernel, lock, sending, setup, signal,
     volume,
 };
 pub use op::{Completion, Errno, FileId, Op, Outcome, QueueFull, Tag, Token, Wait, WriteHow};
-#[doc(hidden)]
-pub(crate) use sys::boot_time;
 
 /// Queue slots reserved for file ops, accepts and cancels. See [`Io::sockets_max`].
 const OTHER_OPS_MIN: usize = 64;

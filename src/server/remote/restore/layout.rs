@@ -11,12 +11,10 @@ use crate::format::checkpoint::EpochStart;
 use crate::format::index::IndexLimits;
 use crate::format::name::{FileKind, file_name};
 use crate::format::remote::{
-    BucketState, DeletedBatch, LogTail, Manifest, PartitionPrefix, RemoteSegment, RootTopic,
-    TailPiece, TailSegment,
+    BucketState, DeletedBatch, LogTail, Manifest, RemoteSegment, RootTopic, TailPiece, TailSegment,
 };
 use crate::format::snapshot::ProducerEntry;
 use crate::log::{LogConfig, METADATA_NAME};
-use crate::server::remote::reader::BucketView;
 
 pub(super) const EPOCHS_FILE: &str = "leader-epoch-checkpoint";
 
@@ -70,17 +68,6 @@ pub(super) fn offsets(topic: TopicLayout, manifest: &Manifest, tail: &LogTail) -
 pub(super) fn epochs<'a>(manifest: &'a Manifest, tail: &'a LogTail) -> &'a [EpochStart] {
     let newest = |all: &[EpochStart]| all.last().map(|it| it.epoch);
     if newest(&tail.epochs) >= newest(&manifest.epochs) { &tail.epochs } else { &manifest.epochs }
-}
-
-/// The leader epochs and the end of a log's copy, unless its manifest is damaged.
-pub(in crate::server::remote) fn copied_epochs(
-    view: &BucketView,
-    log: &PartitionPrefix,
-) -> Option<(Vec<EpochStart>, i64)> {
-    let (no_manifest, no_tail) = Default::default();
-    let manifest = view.manifest(log).ok()?.map_or(&no_manifest, |it| &**it);
-    let tail = view.head.journal.tails.get(log).unwrap_or(&no_tail);
-    Some((epochs(manifest, tail).to_vec(), manifest.end().max(tail.end)))
 }
 
 /// The tail's segments that are restored. One that ends at the log start still has its producers.

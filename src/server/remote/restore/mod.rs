@@ -30,7 +30,6 @@ use crate::io::process::lock::{DirLock, LOCK_FILE, WithoutLocks};
 use crate::log::datadir::UNFINISHED_MARKER;
 
 pub(super) use error::{DamagePolicy, failed};
-pub(super) use layout::copied_epochs;
 pub(crate) use metadata::RestoreReport;
 pub(super) use replica::Replica;
 pub(super) use takeover::{Takeover, read_access};
