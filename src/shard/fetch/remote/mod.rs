@@ -10,10 +10,10 @@
 //! | `by_time.rs`   | the lookup of ListOffsets, across remote and local segments     |
 //! | `cursor.rs`    | from segments to chunks to batches, for both; prefetching       |
 //! | `cache.rs`     | the chunk cache: reservation, eviction, downloads and deadlines |
+//! | `allowance.rs` | how much the cache may prefetch and hold at the moment          |
 //! | `index.rs`     | the sparse index of a cached chunk                              |
 //!
 //! [`Unavailable::Pending`]: cache::Unavailable::Pending
-//! | `allowance.rs` | how much the cache may prefetch and hold at the moment          |
 
 mod allowance;
 pub(super) mod by_offset;
