@@ -123,6 +123,20 @@ impl Ledger {
 
     pub fn follow_settings(&mut self, catalogue: &Catalogue) {
         self.store.follow_settings(catalogue);
+        self.note_remote_topics(catalogue);
+    }
+
+    fn note_remote_topics(&mut self, catalogue: &Catalogue) {
+        let changed = self.table.open().filter_map(|(id, one)| {
+            let topics = one.find_remote_topics(catalogue);
+            (topics != one.remote_topics && !one.is_released(catalogue))
+                .then(|| (Rc::clone(id), topics))
+        });
+        for (id, topics) in Vec::from_iter(changed) {
+            let (id, mut transaction) = self.table.remove(&id).expect("it was just listed");
+            transaction.remote_topics = topics;
+            self.table.insert(&id, transaction);
+        }
     }
 
     pub fn store(&self) -> &StateStore {
@@ -171,12 +185,7 @@ impl Ledger {
         let prepared = self.table.open().filter(|(_, one)| one.is_prepared());
         let prepared = prepared.filter(|(_, one)| loaded.contains(&one.state_partition));
         let prepared = prepared.map(|(id, _)| Rc::clone(id)).collect();
-        let open = self.table.open().filter(|(_, one)| loaded.contains(&one.state_partition));
-        for id in Vec::from_iter(open.map(|(id, _)| Rc::clone(id))) {
-            let (id, mut transaction) = self.table.remove(&id).expect("it was just listed");
-            transaction.local_topics = transaction.count_local_topics(catalogue);
-            self.table.insert(&id, transaction);
-        }
+        self.note_remote_topics(catalogue);
         for (id, is_partial) in findings.taken_over {
             let is_whole = |it: &&Transaction| {
                 it.status == TransactionStatus::Ongoing && it.is_all_remote(catalogue)
@@ -210,7 +219,7 @@ impl Ledger {
     /// may not know of that, and a successor would then commit it without its later records.
     pub fn abort_if_released(&mut self, id: &str, catalogue: &Catalogue) {
         let open = self.table.get(id).filter(|it| it.status == TransactionStatus::Ongoing);
-        if open.is_some_and(|it| it.count_local_topics(catalogue) > it.local_topics) {
+        if open.is_some_and(|it| it.is_released(catalogue)) {
             tracing::warn!(
                 "{}: remote.acks was turned off, so its transaction is aborted",
                 logged(id)
@@ -309,7 +318,7 @@ impl Ledger {
         if !has_all && addition != Addition::VerifyOnly {
             let mut grown = known.clone();
             grown.add(partitions, addition == Addition::Implicit, self.clocks);
-            grown.local_topics = grown.count_local_topics(catalogue);
+            grown.remote_topics = grown.find_remote_topics(catalogue);
             if grown.record_bytes(id) > self.store.record_bytes_max() {
                 let (id, count) = (logged(id), grown.partition_count());
                 log_seldom!(warn, "{id}: a transaction cannot have {count} partitions: use fewer");

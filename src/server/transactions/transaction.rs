@@ -94,9 +94,8 @@ pub(super) struct Transaction {
     pub is_outdated: bool,
     /// Its producer commits offsets of a topic with `remote.acks`. This is not logged.
     pub has_remote_offsets: bool,
-    /// The number of its topics without `remote.acks`, when it last got a partition or was loaded.
-    /// This is not logged.
-    pub local_topics: usize,
+    /// Its topics that have had `remote.acks` while it was open. This is not logged.
+    pub remote_topics: Vec<Rc<str>>,
 }
 
 impl Transaction {
@@ -123,7 +122,7 @@ impl Transaction {
             markers_left: 0,
             is_outdated: false,
             has_remote_offsets: false,
-            local_topics: 0,
+            remote_topics: Vec::new(),
         }
     }
 
@@ -249,9 +248,18 @@ impl Transaction {
         self.remote_acks(catalogue).min() == Some(true)
     }
 
-    pub fn count_local_topics(&self, catalogue: &Catalogue) -> usize {
+    /// Its topics that have `remote.acks` now.
+    pub fn find_remote_topics(&self, catalogue: &Catalogue) -> Vec<Rc<str>> {
         let names = self.partitions.keys().filter(|name| &name[..] != OFFSETS_TOPIC);
-        names.filter_map(|name| catalogue.topic(name)).filter(|it| !it.has_remote_acks()).count()
+        let is_remote =
+            |name: &&Rc<str>| catalogue.topic(name).is_some_and(|it| it.has_remote_acks());
+        names.filter(is_remote).cloned().collect()
+    }
+
+    /// True if `remote.acks` was turned off for one of its topics.
+    pub fn is_released(&self, catalogue: &Catalogue) -> bool {
+        let mut topics = self.remote_topics.iter().filter_map(|name| catalogue.topic(name));
+        topics.any(|topic| !topic.has_remote_acks())
     }
 
     pub fn partition_count(&self) -> usize {
