@@ -115,7 +115,9 @@ impl<I: Io> Shard<I> {
                 self.respond(id, header, error.with_detail(refusal.detail).into());
                 if refusal.close {
                     let (refs, _) = &mut self.split();
-                    refs.connections.send(&mut refs.cx, id);
+                    if !refs.connections.withholds_responses() {
+                        refs.connections.send(&mut refs.cx, id);
+                    }
                     refs.connections.close_because(&mut refs.cx, id, &refusal.message);
                     return false;
                 }

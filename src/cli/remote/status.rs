@@ -29,8 +29,8 @@ Offsets below `local` are only in the bucket. Those below `sealed` are there as
 segments, and a restore would recover those below `copied`. The lag is the age
 of the oldest record that is not copied.
 
-Exit codes: 0 if copying works or is starting, or if the standby follows; 1 if
-not; 2 for bad usage.")]
+Exit codes: 0 if copying works or is starting, or if the standby follows a
+current copy; 1 if not; 2 for bad usage.")]
 pub struct RemoteStatusArgs {
     /// List only this topic's partitions.
     #[arg(value_name = "TOPIC")]
@@ -49,7 +49,8 @@ pub fn run(args: &RemoteStatusArgs) -> Result<(), Failure> {
     if let Some(dir) = &args.data_dir {
         let report = promotion::status(dir)?;
         print_line(&if args.json { json!(report).to_string() } else { standby_text(&report) })?;
-        return if report.is_following { Ok(()) } else { Err(Failure::told()) };
+        let is_current = report.is_following && report.stale_ms.is_none();
+        return if is_current { Ok(()) } else { Err(Failure::told()) };
     }
     let mut client = args.server.connect_raw()?;
     let mut connection = client.open(client.info().shard)?;
@@ -83,9 +84,12 @@ fn standby_text(report: &StandbyReport) -> String {
         return format!("{url}: standby, but not following: {}", escaped(why));
     }
     let (lag, silence) = (seconds(report.lag_ms), seconds(report.silence_ms));
-    let topics = match &report.unprotected_topics[..] {
-        [] => "All topics have a current copy.".to_owned(),
-        topics => format!("A takeover would lose records of: {}", escaped(&topics.join(", "))),
+    let topics = match (report.stale_ms.map(seconds), &report.unprotected_topics[..]) {
+        (Some(age), _) => {
+            format!("Nothing was copied for {age}: a takeover would lose what came since.")
+        }
+        (_, []) => "All topics have a current copy.".to_owned(),
+        (_, topics) => format!("A takeover would lose records of: {}", escaped(&topics.join(", "))),
     };
     format!("{url}: standby; lag {lag}, the owner's last write was {silence} ago\n{topics}")
 }

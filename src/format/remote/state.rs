@@ -45,6 +45,9 @@ pub(crate) struct JournalState {
     pub is_claimed: bool,
     /// The leader epoch that the last takeover has given to all logs.
     pub leader_epoch: i32,
+    /// The leader epoch of the owner that it has replaced, unless it was allowed to skip damage.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replaced_epoch: Option<i32>,
     pub node: NodeState,
     pub access: Option<AccessCopy>,
     #[serde(default)]
@@ -63,6 +66,10 @@ pub(crate) struct LogTail {
     /// Only a log with `remote.acks` keeps these up to date.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deleted: Option<DeletedBatches>,
+    /// The end at the last takeover, if the log was in the cut then. The replaced owner may remove
+    /// its records before that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub taken_at: Option<i64>,
 }
 
 /// The first bytes of a segment, which are spread over ticks.

@@ -2,9 +2,8 @@
 //!
 //! A server with `--remote` has two more threads, `upload` and `download`, each with its own client
 //! of the `store`. `commit` makes uploads visible, and fences. `restore` and `verify` run without a
-//! server, and `standby` before it. The `lease` decides when a standby takes over.
-//! `host` is their seam for the simulator, and `simulated` its
-//! other side.
+//! server, and `standby` before it. The `lease` decides when a standby takes over. `host` is their
+//! seam for the simulator, and `simulated` its other side.
 
 pub(crate) mod commit;
 pub(super) mod download;

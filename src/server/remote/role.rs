@@ -19,6 +19,8 @@ pub(crate) struct StandbyStatus {
     pub caught_up_at: Instant,
     /// The time at which a write of the owner was last seen.
     pub heard_at: Instant,
+    /// The time at which the last tick was seen, if the next one is long overdue.
+    pub stale_since: Option<Instant>,
     /// The number of partitions of which a takeover may lose more than the last ticks.
     pub unprotected: usize,
     pub unprotected_topics: Vec<String>,
@@ -94,6 +96,7 @@ impl Role {
             self.state = State::Standby(StandbyStatus {
                 caught_up_at: now,
                 heard_at: now,
+                stale_since: None,
                 unprotected: 0,
                 unprotected_topics: Vec::new(),
                 is_following: false,

@@ -190,3 +190,18 @@ fn a_transaction_that_is_open_when_remote_acks_are_turned_off_gets_no_further_ac
     producer.commit().unwrap();
     assert_committed(&owner, "b1");
 }
+
+#[test]
+fn a_standby_does_not_call_a_copy_current_while_only_the_lease_is_renewed() {
+    let site = Site::new();
+    let owner = first_owner(&site, ANY_PORT, &SOON);
+    create(&owner, &[]);
+    let standby = following(&site, "b", ANY_PORT, &SOON);
+    site.s3.inject(|it| it.is_tick().then_some(Fault::Down));
+    let dir = site.path("b").display().to_string();
+    wait_until(&standby, "its status says so", || {
+        let (code, status, _) = crate::run(&["remote", "status", "--data-dir", &dir]);
+        code == 1 && status.contains("Nothing was copied for")
+    });
+    assert_eq!(standby.lines("because"), [""; 0]);
+}

@@ -8,7 +8,7 @@ use ringlog_client::Isolation::ReadUncommitted;
 use ringlog_client::blocking::Client;
 
 use super::acks::{REMOTE_ACKS, append};
-use super::restore::wait_for_copy;
+use super::restore::{restore, wait_for_copy};
 use super::site::Site;
 use super::standby::{ANY_PORT, await_line, first_owner, following, promote, serving};
 use super::stored::FENCE;
@@ -16,6 +16,8 @@ use super::upload::{create, fill, wait_for};
 use crate::aborted::{read, send};
 use crate::support::process::{Server, free_address};
 use crate::support::s3::Fault;
+
+const SEGMENT: &str = "a/t-0/00000000000000000000.log";
 
 pub(super) fn fenced_dirs(site: &Site, name: &str) -> Vec<String> {
     let paths = std::fs::read_dir(site.path(name)).unwrap().map(|it| it.unwrap().path());
@@ -102,7 +104,7 @@ fn records_that_only_the_journal_has_are_salvaged_and_uncommitted_ones_are_not()
         std::mem::forget(producer);
     });
     // A power cut may take all that was not flushed.
-    let segment = site.path("a/t-0/00000000000000000000.log");
+    let segment = site.path(SEGMENT);
     let bytes = std::fs::read(&segment).unwrap();
     std::fs::write(&segment, scan(&bytes).next().unwrap().bytes).unwrap();
     let _returned = following(&site, "a", ANY_PORT, &[]);
@@ -141,7 +143,8 @@ fn produce_says_that_a_failover_has_lost_lines_which_were_acked() {
     let _standby = following(&site, "b", &b, &[]);
     let mut produce = std::process::Command::new(env!("CARGO_BIN_EXE_ringlog"));
     produce.args(["produce", "t", &format!("--server={},{b}", owner.addresses[0])]);
-    let mut produce = produce.stdin(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    produce.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped());
+    let mut produce = produce.spawn().unwrap();
     let mut lines = produce.stdin.take().unwrap();
     lines.write_all(b"copied\n").unwrap();
     wait_for(&owner, "the first line is copied", |it| it.copied_end == 1);
@@ -154,4 +157,44 @@ fn produce_says_that_a_failover_has_lost_lines_which_were_acked() {
     drop(lines);
     let error = String::from_utf8(produce.wait_with_output().unwrap().stderr).unwrap();
     assert!(error.contains("has lost earlier lines that it had acked"), "{error}");
+}
+
+#[test]
+fn a_partition_that_both_servers_have_added_is_not_taken_for_copied() {
+    let site = Site::new();
+    let owner = first_owner(&site, ANY_PORT, &[]);
+    create(&owner, &[]);
+    append(&owner, "t", "a");
+    let grow_and_append = |server: &Server, value: &str| {
+        let (address, line) = (format!("--server={}", server.addresses[0]), site.path("line"));
+        std::fs::write(&line, value).unwrap();
+        assert_eq!(crate::run(&["topic", "alter", "t", "--partitions=2", &address]).0, 0);
+        assert_eq!(crate::run(&["produce", "t", "-p1", &address, line.to_str().unwrap()]).0, 0);
+    };
+    let successor = lose(&site, owner, |owner| grow_and_append(owner, "lost"));
+    grow_and_append(&successor, "other");
+    wait_for_copy(&site, &successor);
+    let _returned = following(&site, "a", ANY_PORT, &[]);
+    assert_eq!(values(&salvage(&site, &["--topic", "t"]).1), ["lost"]);
+}
+
+#[test]
+fn a_replaced_owner_removes_nothing_that_its_successor_may_lack() {
+    type Trouble = fn(&Site);
+    let troubles: [(&[&str], Trouble); 3] = [
+        (&["--accept-damage"], |_| {}),
+        (&[], |site| std::fs::write(site.path(SEGMENT), "").unwrap()),
+        (&[], |site| std::fs::write(site.path(&format!("{SEGMENT}.swap")), "").unwrap()),
+    ];
+    for (flags, trouble) in troubles {
+        let site = Site::new();
+        let mut owner = first_owner(&site, ANY_PORT, &[]);
+        create(&owner, &[]);
+        append(&owner, "t", "a");
+        assert!(owner.stop().success());
+        trouble(&site);
+        assert_eq!(restore(&site, "b", flags).0, 0);
+        assert_eq!(following(&site, "a", ANY_PORT, &[]).lines("kept whole").len(), 1);
+        assert_eq!(site.local_segments(&format!("{}/t-0", fenced_dirs(&site, "a")[0])), [0]);
+    }
 }

@@ -112,10 +112,10 @@ fn a_fenced_owner_stops_and_as_a_standby_keeps_nothing_if_nothing_is_lost() {
     await_line(&owner, "Start this server again");
     assert_eq!(owner.child.wait().unwrap().code(), Some(1));
     assert!(promote(&site, "b", &[]).unwrap_err().contains("no standby runs"));
-    std::fs::write(site.path("a/server.pem"), "").unwrap();
+    std::fs::write(site.path("a/ringlog-server.pem"), "").unwrap();
     let mut returned = following(&site, "a", ANY_PORT, &[]);
     assert_eq!(returned.lines("over, with all records").len(), 1);
-    assert!(returned.stop().success() && site.path("a/server.pem").exists());
+    assert!(returned.stop().success() && site.path("a/ringlog-server.pem").exists());
     assert_eq!(fenced_dirs(&site, "a"), [""; 0]);
 }
 

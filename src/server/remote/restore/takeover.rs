@@ -47,6 +47,10 @@ impl Takeover {
             committer.manifests().values().flat_map(|it| &it.manifest).map(|it| &it.epochs);
         let epochs = manifests.chain(head.journal.tails.values().map(|tail| &tail.epochs));
         let newest = epochs.flatten().map(|it| it.epoch).fold(head.journal.leader_epoch, i32::max);
+        head.journal.replaced_epoch = (!damage.accepts).then_some(head.journal.leader_epoch);
+        for tail in head.journal.tails.values_mut() {
+            tail.taken_at = tail.is_in_cut.then_some(tail.end);
+        }
         head.journal.leader_epoch = newest.saturating_add(TAKEOVER_EPOCHS);
         head.journal.node.generation = head.journal.node.generation.wrapping_add(GENERATION_MARGIN);
         // A new server starts its ids at the time in microseconds, so both bounds hold

@@ -12,19 +12,14 @@ use ringlog_kafka::stored::is_internal_topic;
 use uuid::Uuid;
 
 use crate::format::batch::scan;
-use crate::format::checkpoint::{EpochCache, OffsetRow, parse_offsets, render_offsets};
+use crate::format::checkpoint::{OffsetRow, parse_offsets, render_offsets};
 use crate::format::identity::parse_partition_metadata;
 use crate::format::journal::{self, JournalFile, PartitionKey};
-use crate::format::name::{DirState, FileKind, PartitionDir, SegmentFile, file_name};
-use crate::format::remote::{
-    DOCUMENT_BYTES_MAX, Document, RootTopic, SAVED_MANIFEST_FILE, SavedManifest,
-};
-use crate::log::TAKEOVER_EPOCHS;
+use crate::format::name::{DirState, FileKind, FileState, PartitionDir, SegmentFile, file_name};
+use crate::format::remote::{BucketState, DOCUMENT_BYTES_MAX, RootTopic};
 use crate::log::datadir::REMOTE_CACHE_DIR;
 use crate::server::remote::host::{host, if_found};
-use crate::server::remote::reader::BucketView;
-use crate::server::remote::restore::copied_epochs;
-use crate::tools::partition::{EPOCHS, METADATA};
+use crate::tools::partition::METADATA;
 use crate::tools::walk::{Item, ScannedBatch, Walk};
 
 /// The first lost offset of each partition that has one, in the format of Kafka's checkpoints.
@@ -52,6 +47,8 @@ pub(crate) struct FencedLog {
     lost_from: i64,
     /// The journal's entries from there on, by their next offset.
     journaled: BTreeMap<i64, Vec<u8>>,
+    /// The greatest next offset of all its entries in the journal.
+    journaled_end: i64,
 }
 
 impl FencedDir {
@@ -73,18 +70,27 @@ impl FencedDir {
     }
 
     /// Logs what the successor lacks, and removes the rest. Returns false if nothing is left.
-    /// `leader_epoch` is the one with which this server has owned the bucket.
-    pub(super) fn trim(path: &Path, view: &BucketView, leader_epoch: i32) -> io::Result<bool> {
+    /// `leader_epoch` is the one with which this server has owned the bucket. Only what the
+    /// takeover itself has recorded counts as evidence that the successor has a record.
+    pub(super) fn trim(path: &Path, head: &BucketState, leader_epoch: i32) -> io::Result<bool> {
         if load(&path.join(LOST_OFFSETS_FILE))?.is_some() {
             return Ok(true);
+        } else if head.journal.replaced_epoch != Some(leader_epoch) {
+            let why = "the takeover has accepted damage, was not the last, or was one of 0.4.0";
+            return Err(io::Error::other(why));
         }
-        let topics: HashMap<_, _> =
-            view.head.root.topics.iter().map(|it| (Some(it.uuid()), it)).collect();
-        let dir = FencedDir::read(path, |log| {
-            topics.get(&log.topic_id).map_or(0, |it| log.end_in_successor(view, it, leader_epoch))
-        })?;
-        let (mut rows, mut removable) = (Vec::new(), vec![path.join(REMOTE_CACHE_DIR)]);
-        for log in &dir.logs {
+        let topics: HashMap<_, _> = head.root.topics.iter().map(|it| (it.uuid(), it)).collect();
+        let taken_at = |log: &FencedLog| {
+            head.journal.tails.get(&topics.get(&log.topic_id?)?.prefix(log.partition))?.taken_at
+        };
+        let mut dir = FencedDir::read(path, |log| taken_at(log).unwrap_or(0))?;
+        let mut rows = Vec::new();
+        for log in &mut dir.logs {
+            // A log that ends before its copy was cut, and may have used those offsets again.
+            if log.lost()?.end < log.lost_from {
+                log.lost_from = 0;
+                dir.doubt = Some(format!("{} ends before its copy", log.name()));
+            }
             let (Range { start, end }, topic) = (log.lost()?, log.topic.clone());
             if start < end {
                 tracing::warn!(
@@ -93,8 +99,6 @@ impl FencedDir {
                     end - 1
                 );
                 rows.push(OffsetRow { topic, partition: log.partition as i32, offset: start });
-            } else {
-                removable.push(log.dir.clone());
             }
         }
         if rows.is_empty() && dir.doubt.is_none() {
@@ -102,7 +106,7 @@ impl FencedDir {
         }
         let has_remote_acks =
             |it: &&RootTopic| it.settings.get("remote.acks").is_some_and(|it| it == "true");
-        let names = view.head.root.topics.iter().filter(has_remote_acks);
+        let names = head.root.topics.iter().filter(has_remote_acks);
         let names: String = names.flat_map(|topic| [&topic.name, "\n"]).collect();
         for (name, text) in [(REMOTE_ACKS_FILE, names), (LOST_OFFSETS_FILE, render_offsets(&rows))]
         {
@@ -112,9 +116,8 @@ impl FencedDir {
             tracing::warn!("{} is kept whole, because {doubt}", path.display());
             return Ok(true);
         }
-        dir.logs.iter().try_for_each(FencedLog::remove_copied_segments)?;
-        removable.iter().try_for_each(|dir| if_found(host().remove_dir_all(dir)).map(drop))?;
-        Ok(true)
+        dir.logs.iter().try_for_each(FencedLog::remove_copied)?;
+        if_found(host().remove_dir_all(&path.join(REMOTE_CACHE_DIR))).map(|_| true)
     }
 
     fn read(path: &Path, lost_from: impl Fn(&FencedLog) -> i64) -> io::Result<FencedDir> {
@@ -123,7 +126,13 @@ impl FencedDir {
         for name in host().list(path)? {
             let Ok(parsed) = PartitionDir::parse(&name) else { continue };
             if parsed.state == DirState::Current {
-                let mut log = FencedLog::read(path.join(&name), parsed)?;
+                let names = host().list(&path.join(&name))?;
+                let files = Vec::from_iter(names.iter().filter_map(|it| SegmentFile::parse(it)));
+                if files.iter().any(|file| file.state == FileState::Swap) {
+                    dir.doubt =
+                        Some(format!("{name} has records in the .swap files of a compaction"));
+                }
+                let mut log = FencedLog::read(path.join(&name), parsed, &files)?;
                 log.lost_from = if log.is_internal() { i64::MAX } else { lost_from(&log) };
                 dir.logs.push(log);
             } else if parsed.state != DirState::Delete {
@@ -151,10 +160,11 @@ impl FencedDir {
             }
             for entry in parsed.iter().flat_map(JournalFile::entries) {
                 match logs.get_mut(&entry.head.partition) {
-                    Some(log)
-                        if entry.head.next_offset > log.lost_from && entry.is_consistent() =>
-                    {
-                        log.journaled.insert(entry.head.next_offset, entry.batches.to_vec());
+                    Some(log) if entry.is_consistent() => {
+                        let next = entry.head.next_offset;
+                        log.journaled_end = log.journaled_end.max(next);
+                        log.journaled
+                            .extend((next > log.lost_from).then(|| (next, entry.batches.to_vec())));
                     }
                     // Other entries without a log are those of deleted topics.
                     None if name.starts_with(journal::UNAPPLIED_PREFIX) => {
@@ -169,10 +179,9 @@ impl FencedDir {
 }
 
 impl FencedLog {
-    fn read(dir: PathBuf, name: PartitionDir<'_>) -> io::Result<FencedLog> {
-        let files = host().list(&dir)?;
-        let files = files.iter().filter_map(|name| SegmentFile::parse(name));
-        let logs = files.filter(|file| *file == SegmentFile::live(file.offset, FileKind::Log));
+    fn read(dir: PathBuf, name: PartitionDir<'_>, files: &[SegmentFile]) -> io::Result<FencedLog> {
+        let logs =
+            files.iter().filter(|file| **file == SegmentFile::live(file.offset, FileKind::Log));
         let mut bases: Vec<i64> = logs.map(|file| file.offset).collect();
         bases.sort_unstable();
         Ok(FencedLog {
@@ -183,6 +192,7 @@ impl FencedLog {
             bases,
             lost_from: 0,
             journaled: BTreeMap::new(),
+            journaled_end: 0,
         })
     }
 
@@ -194,35 +204,9 @@ impl FencedLog {
         is_internal_topic(&self.topic)
     }
 
-    /// A takeover begins a new leader epoch at the end of each copy. In doubt, the result is lower.
-    fn end_in_successor(&self, view: &BucketView, topic: &RootTopic, leader_epoch: i32) -> i64 {
-        let Some((epochs, end)) = copied_epochs(view, &topic.prefix(self.partition)) else {
-            return 0;
-        };
-        // A log that came from Kafka may have higher epochs than its server.
-        let own = load(&self.dir.join(EPOCHS)).ok().flatten();
-        let own = own.and_then(|it| EpochCache::parse(&it).ok()?.latest()).map_or(0, |it| it.epoch);
-        let own = own.max(leader_epoch.saturating_add(TAKEOVER_EPOCHS - 1));
-        match epochs.iter().position(|it| it.epoch > own) {
-            // The successor has not written this log to the bucket yet.
-            None => end,
-            // The successor's retention may have moved the start of that epoch.
-            Some(0) => epochs[0].start_offset.min(self.uploaded_end()),
-            Some(at) => epochs[at].start_offset,
-        }
-    }
-
-    /// The end of the sealed segments that this server has put into the bucket.
-    fn uploaded_end(&self) -> i64 {
-        let saved = load(&self.dir.join(SAVED_MANIFEST_FILE)).ok().flatten();
-        let saved = saved.and_then(|bytes| SavedManifest::parse(&bytes).ok());
-        saved.and_then(|it| it.manifest.segments_end()).unwrap_or(0)
-    }
-
     /// The offsets that the successor lacks. The range is empty if there are none.
     pub fn lost(&self) -> io::Result<Range<i64>> {
-        let journaled_end = self.journaled.last_key_value().map(|(next, _)| *next);
-        let mut end = journaled_end.max(self.bases.last().copied()).unwrap_or(0);
+        let mut end = self.journaled_end.max(self.bases.last().copied().unwrap_or(0));
         if let Some(&base) = self.bases.last() {
             self.walk(base, i64::MAX, &mut |batch| end = end.max(batch.header.next_offset()))?;
         }
@@ -295,7 +279,10 @@ impl FencedLog {
         self.bases.partition_point(|base| *base <= self.lost_from).saturating_sub(1)
     }
 
-    fn remove_copied_segments(&self) -> io::Result<()> {
+    fn remove_copied(&self) -> io::Result<()> {
+        if self.lost()?.is_empty() {
+            return host().remove_dir_all(&self.dir);
+        }
         let kinds = [FileKind::OffsetIndex, FileKind::TimeIndex, FileKind::TxnIndex, FileKind::Log];
         for base in &self.bases[..self.copied_segments()] {
             for kind in kinds {

@@ -25,6 +25,8 @@ use crate::throttle::log_seldom;
 
 /// At least one in this many polls reads the root.
 const POLLS_PER_ROOT: u32 = 16;
+/// An owner can renew its lease although its ticks fail. A shorter pause is not reported.
+const STALE_MIN: Duration = Duration::from_secs(5);
 const LISTED_TOPICS_MAX: usize = 20;
 
 pub(super) struct Follower<'a> {
@@ -279,7 +281,11 @@ impl<'a> Follower<'a> {
         }
         let head = &self.view.head;
         let (partitions, topics) = (outside_cut(head).count(), unprotected_topics(head));
+        let is_stale =
+            now() > self.moved_at + STALE_MIN.max(SILENT_INTERVALS_MIN * self.interval());
+        let stale_since = (is_stale && !head.is_handed_over()).then_some(self.moved_at);
         monitor.update_standby(|status| {
+            status.stale_since = stale_since;
             (status.caught_up_at, status.is_following, status.error) = (caught_up_at, true, None);
             (status.unprotected, status.unprotected_topics) = (partitions, topics);
         });

@@ -6,11 +6,14 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::fenced::FencedDir;
-use super::promotion::SOCKET_NAME;
 use super::{POLL_MAX, Standby};
+use crate::format::journal;
 use crate::format::name::{PartitionDir, is_of_system};
-use crate::format::remote::{Lease, LeaseState, UploadId};
+use crate::format::remote::{BucketState, Lease, LeaseState, UploadId};
+use crate::io::blocking::RESERVE_NAME;
 use crate::log::datadir::{CLEAN_MARKER, FENCED_PREFIX, META, REMOTE_CACHE_DIR, UNFINISHED_MARKER};
+use crate::server::access::ACCESS_FILE_NAME;
+use crate::server::producer_ids;
 use crate::server::remote::commit::{CommitError, Committer, STATE_FILE, probe};
 use crate::server::remote::host::{host, if_found, now, sleep};
 use crate::server::remote::lease::{self, OwnerWatch};
@@ -18,7 +21,23 @@ use crate::server::remote::reader::BucketView;
 use crate::server::remote::restore::failed;
 use crate::server::remote::store::{Store, StoreError, StoreErrorKind};
 use crate::server::topic_file::{self, TopicFile, change_log};
+use crate::server::tuning::calibration;
 use crate::throttle::log_seldom;
+
+/// The beginnings of the names in a data directory, other than those of partitions and checkpoints.
+const OWN_NAMES: [&str; 11] = [
+    ACCESS_FILE_NAME,
+    CLEAN_MARKER,
+    META,
+    REMOTE_CACHE_DIR,
+    RESERVE_NAME,
+    UNFINISHED_MARKER,
+    calibration::FILE_NAME,
+    change_log::FILE_NAME,
+    journal::DIR_NAME,
+    producer_ids::FILE_NAME,
+    topic_file::FILE_NAME,
+];
 
 /// Returns true if the directories own the bucket. Otherwise they are free for a replica.
 pub(super) async fn reclaim(standby: &Standby) -> Result<bool, String> {
@@ -71,7 +90,7 @@ async fn try_reclaim(
     // The first directory has the file that tells a restart to continue this.
     for dir in dirs.iter().rev() {
         if let Some(aside) = set_aside(dir, fenced_by)? {
-            keep_lost_records(store, &aside, &view, committer.leader_epoch());
+            keep_lost_records(store, &aside, &view.head, committer.leader_epoch());
         }
     }
     Ok(Some(false))
@@ -152,12 +171,10 @@ fn contents(dir: &Path) -> Result<Vec<String>, StoreError> {
     let mut names = if_found(host().list(dir)).map_err(failed("listing", dir))?.unwrap_or_default();
     names.retain(|name| {
         let is_ours = PartitionDir::parse(name).is_ok()
-            || ["ringlog-", ".kafka", META, REMOTE_CACHE_DIR].iter().any(|it| name.starts_with(it))
-            || name.ends_with("-checkpoint");
-        is_ours
-            && ![SOCKET_NAME, STATE_FILE].contains(&name.as_str())
-            && !name.starts_with(FENCED_PREFIX)
-            && !is_of_system(name)
+            || OWN_NAMES.iter().any(|it| name.starts_with(it))
+            || name.starts_with("ringlog-") && name.ends_with(".damaged")
+            || name.ends_with("-offset-checkpoint");
+        is_ours && !name.starts_with(FENCED_PREFIX) && !is_of_system(name)
     });
     Ok(names)
 }
@@ -182,9 +199,9 @@ fn set_aside(dir: &Path, fenced_by: UploadId) -> Result<Option<PathBuf>, StoreEr
 }
 
 /// A failure here must not keep the machine from being a standby.
-fn keep_lost_records(store: &Store, aside: &Path, view: &BucketView, leader_epoch: i32) {
+fn keep_lost_records(store: &Store, aside: &Path, head: &BucketState, leader_epoch: i32) {
     let (trimmed, url, aside) =
-        (FencedDir::trim(aside, view, leader_epoch), store.url(), aside.display());
+        (FencedDir::trim(aside, head, leader_epoch), store.url(), aside.display());
     match trimmed {
         Ok(false) => tracing::info!("another server has taken {url} over, with all records"),
         Ok(true) => tracing::warn!(
@@ -192,8 +209,8 @@ fn keep_lost_records(store: &Store, aside: &Path, view: &BucketView, leader_epoc
              remote salvage` prints that. Remove the directory when you no longer need it"
         ),
         Err(error) => tracing::warn!(
-            "another server has taken {url} over. What it may lack is now in {aside}: that could \
-             not be compared with the bucket ({error}), so remove it when you no longer need it"
+            "another server has taken {url} over. What it may lack is now in {aside}, which is \
+             kept whole: {error}. Remove it when you no longer need it"
         ),
     }
 }

@@ -40,6 +40,8 @@ pub(crate) struct StandbyReport {
     pub lag_ms: u64,
     /// The time since the owner's last write.
     pub silence_ms: u64,
+    /// The age of the last tick, if the next one is long overdue.
+    pub stale_ms: Option<u64>,
     pub unprotected_topics: Vec<String>,
     /// The reason why it is not following, unless it is still starting.
     pub error: Option<String>,
@@ -56,6 +58,7 @@ impl StandbyReport {
             is_following: status.is_following && !is_behind,
             lag_ms: status.caught_up_at.elapsed().as_millis() as u64,
             silence_ms: status.heard_at.elapsed().as_millis() as u64,
+            stale_ms: status.stale_since.map(|it| it.elapsed().as_millis() as u64),
             unprotected_topics: status.unprotected_topics,
             error: status.error.or(behind),
         })
