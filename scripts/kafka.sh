@@ -62,9 +62,9 @@ make_certificates() {
 }
 
 # Prints the first of ten free ports in a row. They lie below those that the kernel gives to
-# clients, so that no client takes one while a server restarts.
-free_ports() { # [BLOCKS of ten ports]
-  local first count=$((10 * ${1:-1}))
+# clients, so that no client takes one while a server restarts. BLOCKS=n asks for n times ten.
+free_ports() {
+  local first count=$((10 * ${BLOCKS:-1}))
   while first=$(($(shuf -i 1000-2999 -n 1) * 10)); do
     grep -qsFf <(printf ':%04X \n' $(seq "$first" $((first + count - 1)))) /proc/net/tcp{,6} || break
   done

@@ -153,7 +153,7 @@ class History:
         ]
 
     def may_lack_offset(self, at: int, ack: Record) -> bool:
-        """The asynchronous ack of a repeated batch may have no offset, and librdkafka makes one up."""
+        """A repeated asynchronous batch may get no offset, for which librdkafka makes one up."""
         is_unknown = is_async(ack.topic) and (ack.offset == -1 or self.name.startswith("rdkafka"))
         return is_unknown and any(it.may_repeat(at, ack.value) for it in self.rounds)
 

@@ -4,7 +4,7 @@
 
 # Both sides and HAProxy each take two neighbouring blocks of ten ports: Kafka's, then the native.
 # The metrics pages of the sides are at `port` and the next one.
-native_after=10 port=$(free_ports 7)
+native_after=10 port=$(BLOCKS=7 free_ports)
 kafka_ports=($((port + 10)) $((port + 30)) $((port + 50)))
 packaged_config=$PWD/packaging/haproxy.cfg
 
