@@ -350,7 +350,19 @@ fn fill_disk(it: &mut Simulation, _: &mut Server) {
 
 fn disturb_store(it: &mut Simulation, _: &mut Server) {
     let per_mille = it.pick(&[0, 0, 0, 30, 300]);
-    it.bucket.iter().for_each(|bucket| bucket.set_losses(per_mille));
+    let us_per_kib = it.pick(&[0, 0, 0, 5000]);
+    if let Some(bucket) = &it.bucket {
+        bucket.set_losses(per_mille);
+        bucket.slow_uploads(us_per_kib);
+        it.scene.count_if(us_per_kib > 0, "slow lines");
+    }
+}
+
+pub fn repair_store(it: &Simulation) {
+    if let Some(bucket) = &it.bucket {
+        bucket.set_losses(0);
+        bucket.slow_uploads(0);
+    }
 }
 
 fn disturb_standby(it: &mut Simulation, _: &mut Server) {

@@ -106,6 +106,7 @@ const FAILOVER_SITUATIONS: &[&str] = &[
     "crashes in a takeover",
     "failovers",
     "failovers with switched remote acks",
+    "slow lines",
     "fenced servers",
     "flushes by syncfs",
     "offset commits",
@@ -479,7 +480,7 @@ impl Simulation {
     fn check(&mut self) {
         self.tasks.kill_all_but(&[Role::Janitor, Role::Operator]);
         disk::repair(&self.world);
-        self.bucket.iter().for_each(|bucket| bucket.set_losses(0));
+        actions::repair_store(self);
         let (mut server, scene) =
             (self.start(Micros::from_ms(5000)).unwrap(), Rc::clone(&self.scene));
         self.tasks.spawn(Role::Janitor, outwait(Rc::clone(&scene.network), LONG_TIMEOUT));

@@ -17,7 +17,7 @@ use ringlog_kafka::Code;
 use ringlog_kafka::messages::IncrementalAlterConfigsResponse;
 use tracing::info;
 
-use super::actions::await_tick;
+use super::actions::{await_tick, repair_store};
 use super::writer::{Habits, run_writer};
 use super::{KEPT, LOGS, PLAIN, Scene, Simulation, disk};
 use crate::support::simulated::{Crashed, REMOTE_INTERVAL, Server};
@@ -31,12 +31,13 @@ pub fn switch(it: &mut Simulation, server: &mut Server) {
         // A janitor runs alone, so no deletion overlaps the switch.
         it.spawn_alone(Role::Janitor, |scene, _| switch_plain(scene));
     } else if it.bucket.is_some() && !it.scene.has_remote_acks {
-        let ((topic, index), is_on) = (it.pick(&LOGS[..=KEPT]), it.prng.coin());
+        let ((topic, index), stays_on) = (it.pick(&LOGS[..=KEPT]), it.prng.coin());
         let is_open =
             server.on_log(topic, index as usize, |log| log.last_stable() < log.high_watermark());
         it.spawn(Role::Admin, async move |scene: Rc<Scene>, _| {
             // The other settings of "t" may contradict this one.
-            let is_set = set(&scene, topic, is_on).await.is_ok();
+            let is_set = set(&scene, topic, true).await.is_ok()
+                && (stays_on || set(&scene, topic, false).await.is_ok());
             let is_in_transaction = is_set && is_open == Some(true);
             scene.count_if(is_in_transaction, "switches of remote.acks in a transaction");
         });
@@ -84,7 +85,7 @@ pub fn excuse_uncopied(scene: &Scene) {
 pub fn end_after_appends(it: &mut Simulation, server: &mut Server) -> Result<(), Crashed> {
     info!("all clients but one are paused");
     disk::repair(&it.world);
-    it.bucket.iter().for_each(|bucket| bucket.set_losses(0));
+    repair_store(it);
     it.tasks.spawn(Role::Soloist, pending());
     if it.tasks.count(Role::Janitor) == 0
         && (it.scene.ledger().has_remote_acks(PLAIN[0]) || it.prng.below(3) == 0)

@@ -1,5 +1,6 @@
-//! Two standbys on machines of their own. They race, pause, crash, and fence a live owner that
-//! seems silent. To serve, the winner's disk moves into the machine that the clients know.
+//! Two standbys on machines of their own. They have skewed clocks, race, pause, crash, and fence a
+//! live owner that seems silent. To serve, the winner's disk moves into the machine that the
+//! clients know.
 
 use std::path::Path;
 use std::rc::Rc;
@@ -45,6 +46,7 @@ impl Standbys {
         } else {
             world.kill()
         }
+        world.set_wall_ms(world.wall_ms() + self.prng.below(6000) as i64 - 3000);
         world.make_dir_durably(&self.options.dirs[0]);
         self.options.standby_after = Some(["60ms", "100ms", "300ms"][self.prng.below(3) as usize]);
         let process = Some(SimulatedStandby::start(&world, &self.bucket, &self.options.config()));

@@ -23,7 +23,7 @@ use ringlog::io::Errno;
 use ringlog::io::sim::{Faults, Prng};
 use ringlog::protocol::api::Message;
 use ringlog::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
-use ringlog::protocol::topics::CreateRequest;
+use ringlog::protocol::topics::{AlterRequest, CreateRequest};
 use ringlog::shard::mailbox::FromShard;
 use ringlog::types::Micros;
 use tracing::{Level, info};
@@ -35,7 +35,7 @@ use machine::{Append, Machine};
 
 const STANDBY_AFTER_FLAG: &str = "400ms";
 const STANDBY_AFTER_MS: u64 = 400;
-/// The first has `remote.acks`, and the second only a copy.
+/// The first has `remote.acks`. The second has a copy, and that setting is switched for it.
 const TOPICS: [&str; 2] = ["remote", "local"];
 const STEP: Micros = Micros(1000);
 const APPEND_EVERY_MS: u64 = 25;
@@ -118,7 +118,10 @@ struct Pair {
     taken_over_at: Micros,
     leader_epoch: String,
     next_id: u64,
-    acks: Vec<Append>,
+    /// Each ack, and whether it is a remote one.
+    acks: Vec<(Append, bool)>,
+    /// The second topic has had `remote.acks` since this time.
+    switched_on_at: Micros,
     /// A record without `remote.acks` that was sent in one of these times may be lost.
     losses: Vec<Range<Micros>>,
     has_hung_shard: bool,
@@ -143,6 +146,7 @@ impl Pair {
             leader_epoch: "0".into(),
             next_id: u64::from(u32::from_be_bytes(ID_MARK)) << 32,
             acks: Vec::new(),
+            switched_on_at: Micros::NEVER,
             losses: Vec::new(),
             has_hung_shard: false,
             has_stopped: false,
@@ -201,7 +205,7 @@ impl Pair {
             for ack in self.machines[at].step(self.now) {
                 let is_late = at != self.owner && ack.sent_at > self.taken_over_at;
                 assert!(!is_late, "a replaced owner has acked {ack:?}");
-                self.acks.push(ack);
+                self.acks.push((ack, ack.topic == 0 || ack.sent_at > self.switched_on_at));
             }
             if self.has_stopped && at == self.owner && self.machines[at].is_standby() {
                 self.machines[at].kill(Micros::NEVER);
@@ -217,6 +221,8 @@ impl Pair {
         if std::mem::replace(&mut self.leader_epoch, epoch.into()) != epoch {
             info!("machine {machine} has taken over at {:?}", self.now);
             (self.owner, self.taken_over_at, self.has_stopped) = (machine, self.now, false);
+            // The bucket may not have had the switch.
+            self.switched_on_at = Micros::NEVER;
         }
     }
 
@@ -240,11 +246,21 @@ impl Pair {
             let since = self.now;
             self.run_until("the wait for a remote ack", |it| {
                 let mut recent = it.acks.iter().rev().take(8);
-                recent.any(|ack| ack.topic == 0 && ack.sent_at > since)
+                recent.any(|(ack, _)| ack.topic == 0 && ack.sent_at > since)
             });
         }
         // The next trouble meets the renewals and the polls at any point.
         let pause = Micros::from_ms(self.prng.below(STANDBY_AFTER_MS / 4));
+        self.run_for(pause);
+    }
+
+    fn switch_remote_acks(&mut self, is_on: bool) {
+        info!(is_on, "remote.acks is switched");
+        let changes = vec![("remote.acks", Some(if is_on { "true" } else { "false" }))];
+        let request = AlterRequest { name: TOPICS[1], changes };
+        self.server().call_control(&request).unwrap().ok().unwrap();
+        self.switched_on_at = if is_on { self.now } else { Micros::NEVER };
+        let pause = Micros::from_ms(self.prng.below(2 * APPEND_EVERY_MS));
         self.run_for(pause);
     }
 
@@ -253,6 +269,10 @@ impl Pair {
         // No decision may depend on the wall clocks.
         for machine in &self.machines {
             machine.world.set_wall_ms(1_700_000_000_000 + self.prng.below(100_000) as i64);
+        }
+        if self.prng.below(3) == 0 {
+            let is_on = self.prng.below(3) == 0;
+            self.switch_remote_acks(is_on);
         }
         let (began, former) = (self.now, self.owner);
         let repaired_at = began.plus(Micros::from_ms(begin(self)));
@@ -283,9 +303,11 @@ impl Pair {
     fn check_acks(&mut self) {
         let stored = TOPICS.map(|topic| read_ids(self.server(), topic));
         let kept = self.fenced_ids();
-        for ack in self.acks.iter().filter(|ack| !stored[ack.topic].contains(&ack.id)) {
+        for (ack, is_remote) in
+            self.acks.iter().filter(|(ack, _)| !stored[ack.topic].contains(&ack.id))
+        {
             let may_be_lost = self.losses.iter().any(|time| time.contains(&ack.sent_at));
-            assert!(ack.topic == 1 && may_be_lost, "{ack:?} is lost");
+            assert!(!is_remote && may_be_lost, "{ack:?} is lost");
             assert!(kept.contains(&ack.id), "{ack:?} cannot be salvaged");
         }
     }
