@@ -6,9 +6,9 @@
 # that was repeated after a failover. No transaction may tear, and every client must continue
 # without a restart.
 #
-# The servers have eight shards, behind packaging/haproxy.cfg. The clients have their defaults, and
-# must be back within 10 s of a takeover. With FRONT=none they get both addresses instead, and the
-# settings that they need then.
+# The servers have eight shards, behind packaging/haproxy.cfg. The clients have their defaults,
+# except for librdkafka's producer that sends offsets, and must be back within 10 s of a takeover.
+# With FRONT=none they get both addresses instead, and the settings that they need then.
 #
 # The rounds take these kinds in turn. Then the standby is cut off, which must cause no takeover.
 #   kill       SIGKILL

@@ -23,6 +23,9 @@ PAUSE_S = 0.02
 KEY = b"k" * 200
 # A batch must fit into one of the small segments. This size is Java's default.
 PRODUCER = {"enable.idempotence": True, "batch.size": 16384}
+# Without this, send_offsets_to_transaction can hang on its cached coordinator (librdkafka's bug
+# 5511), whatever the server does.
+SENDS_OFFSETS = {"metadata.max.age.ms": 1000}
 
 
 def now_ms() -> int:
@@ -82,7 +85,8 @@ class Client:
         return [record for record in records if not record.error()]
 
     def transactional_producer(self) -> Any:
-        producer = kafka.Producer(self.settings | PRODUCER | {"transactional.id": self.name})
+        own = {"transactional.id": self.name} | (SENDS_OFFSETS if self.role == "copy" else {})
+        producer = kafka.Producer(self.settings | PRODUCER | own)
         retry(producer.init_transactions)
         return producer
 
