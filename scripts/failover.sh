@@ -188,6 +188,7 @@ cut_standby() {
 }
 
 seaweedfs_start "$work/s3"
+choose_ports
 owner=0 standby=1 pids=() proxies=() advertised=() program=${UPGRADE_FROM:-$ringlog}
 bootstrap=127.0.0.1:${kafka_ports[0]},127.0.0.1:${kafka_ports[1]}
 servers=127.0.0.1:$((kafka_ports[0] + native_after)),127.0.0.1:$((kafka_ports[1] + native_after))

@@ -79,6 +79,7 @@ check() { # MACHINE COMMAND
 }
 
 seaweedfs_start "$work/s3"
+choose_ports
 export RINGLOG_SERVER=127.0.0.1:$((kafka_ports[2] + native_after))
 start_haproxy
 mkdir a b

@@ -1,12 +1,14 @@
 # shellcheck shell=bash
 # The ports of a pair on one machine, and the HAProxy in front of it. The scripts of the failover
 # stage include this file with `.`, after scripts/kafka.sh.
+packaged_config=$PWD/packaging/haproxy.cfg
 
 # Both sides and HAProxy each take two neighbouring blocks of ten ports: Kafka's, then the native.
-# The metrics pages of the sides are at `port` and the next one.
-native_after=10 port=$(BLOCKS=7 free_ports)
-kafka_ports=($((port + 10)) $((port + 30)) $((port + 50)))
-packaged_config=$PWD/packaging/haproxy.cfg
+# The metrics pages of the sides are at `port` and the next one. Call this once the store has its ports.
+choose_ports() {
+  native_after=10 port=$(BLOCKS=7 free_ports)
+  kafka_ports=($((port + 10)) $((port + 30)) $((port + 50)))
+}
 
 # The packaged configuration gets other addresses, and an offset from its ports to each server's.
 start_haproxy() {
