@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 use ringlog::format::batch::Codec;
 use ringlog::format::builder::BatchBuilder;
 use ringlog::internals::simulation::{SimulatedBucket, SimulatedStandby};
-use ringlog::io::sim::{Prng, World};
+use ringlog::io::sim::{Faults, Prng, World};
 use ringlog::protocol::produce::request_head;
 use ringlog::server::control::Phase;
 use ringlog::types::{AckLevel, Handle, Micros};
@@ -17,6 +17,10 @@ use crate::support::simulated::{Connection, DATA_DIR, Options, Server};
 
 /// The supervisor's pause before a restart.
 const RESTART_PAUSE: Micros = Micros(30_000);
+const SLOW_FDATASYNC_US: u64 = 20_000;
+/// Blocking I/O stops all simulated threads, although a real lease thread would run. So a slow disk
+/// is fast for this long afterwards, or a series of blocking flushes would be a long pause.
+const CATCH_UP: Micros = Micros(50_000);
 const APPENDS_IN_FLIGHT_MAX: usize = 64;
 
 #[derive(Copy, Clone, Debug)]
@@ -51,6 +55,9 @@ pub struct Machine {
     pub paused_until: Micros,
     /// Until this true time, each server dies while it opens its partitions.
     pub crashes_until: Micros,
+    pub has_slow_disk: bool,
+    /// The last true time at which blocking I/O has held it up.
+    busy_at: Micros,
 }
 
 impl Machine {
@@ -65,6 +72,8 @@ impl Machine {
             links: Vec::new(),
             paused_until: Micros(0),
             crashes_until: Micros(0),
+            has_slow_disk: false,
+            busy_at: Micros(0),
         }
     }
 
@@ -128,6 +137,12 @@ impl Machine {
         let own_time = self.clock.0.plus(Micros(now.0 * self.clock.1 / 1000));
         // Blocking I/O takes a machine's clock ahead of the true time.
         let is_busy = self.world.now() > own_time;
+        self.busy_at = if is_busy { now } else { self.busy_at };
+        if self.has_slow_disk {
+            let is_slow = now.since(self.busy_at) > CATCH_UP;
+            let us = if is_slow { SLOW_FDATASYNC_US } else { Faults::default().fdatasync_us };
+            self.world.faults(|faults| faults.fdatasync_us = us);
+        }
         self.world.advance(own_time.since(self.world.now()));
         let has_ended = !is_busy && now >= self.paused_until && self.run_process(now);
         let mut acked = Vec::new();

@@ -63,7 +63,7 @@ const TROUBLES: [Trouble; 15] = [
     ("a quick restart", Outcome::Stays, |it| it.kill(it.owner, 0..STANDBY_AFTER_MS / 4)),
     ("a restarted standby", Outcome::Stays, |it| it.kill(1 - it.owner, 0..STANDBY_AFTER_MS)),
     ("a slow disk", Outcome::Stays, |it| {
-        it.machines[it.owner].world.faults(|faults| faults.fdatasync_us = 20_000);
+        it.machines[it.owner].has_slow_disk = true;
         2 * STANDBY_AFTER_MS
     }),
     ("an outage of the store", Outcome::Stays, |it| {
@@ -107,6 +107,13 @@ const TROUBLES: [Trouble; 15] = [
 ];
 const LONG_MS: Range<u64> = 2 * STANDBY_AFTER_MS..3 * STANDBY_AFTER_MS;
 
+#[derive(Debug)]
+struct Ack {
+    append: Append,
+    received_at: Micros,
+    is_remote: bool,
+}
+
 struct Pair {
     /// The true time, which no machine knows.
     now: Micros,
@@ -118,11 +125,10 @@ struct Pair {
     taken_over_at: Micros,
     leader_epoch: String,
     next_id: u64,
-    /// Each ack, and whether it is a remote one.
-    acks: Vec<(Append, bool)>,
+    acks: Vec<Ack>,
     /// The second topic has had `remote.acks` since this time.
     switched_on_at: Micros,
-    /// A record without `remote.acks` that was sent in one of these times may be lost.
+    /// A record without `remote.acks` may be lost if it was in flight in one of these times.
     losses: Vec<Range<Micros>>,
     has_hung_shard: bool,
     /// An operator has stopped the owner, so its supervisor leaves it alone.
@@ -205,7 +211,8 @@ impl Pair {
             for ack in self.machines[at].step(self.now) {
                 let is_late = at != self.owner && ack.sent_at > self.taken_over_at;
                 assert!(!is_late, "a replaced owner has acked {ack:?}");
-                self.acks.push((ack, ack.topic == 0 || ack.sent_at > self.switched_on_at));
+                let is_remote = ack.topic == 0 || ack.sent_at > self.switched_on_at;
+                self.acks.push(Ack { append: ack, received_at: self.now, is_remote });
             }
             if self.has_stopped && at == self.owner && self.machines[at].is_standby() {
                 self.machines[at].kill(Micros::NEVER);
@@ -246,7 +253,7 @@ impl Pair {
             let since = self.now;
             self.run_until("the wait for a remote ack", |it| {
                 let mut recent = it.acks.iter().rev().take(8);
-                recent.any(|(ack, _)| ack.topic == 0 && ack.sent_at > since)
+                recent.any(|ack| ack.append.topic == 0 && ack.append.sent_at > since)
             });
         }
         // The next trouble meets the renewals and the polls at any point.
@@ -288,7 +295,8 @@ impl Pair {
         if std::mem::take(&mut self.has_hung_shard) || outcome == Outcome::HandsOver {
             self.machines[former].kill(self.now);
         }
-        for machine in &self.machines {
+        for machine in &mut self.machines {
+            machine.has_slow_disk = false;
             machine.world.faults(|faults| *faults = Faults::default());
             machine.line.set_losses(0);
             machine.line.slow_uploads(0);
@@ -303,12 +311,12 @@ impl Pair {
     fn check_acks(&mut self) {
         let stored = TOPICS.map(|topic| read_ids(self.server(), topic));
         let kept = self.fenced_ids();
-        for (ack, is_remote) in
-            self.acks.iter().filter(|(ack, _)| !stored[ack.topic].contains(&ack.id))
-        {
-            let may_be_lost = self.losses.iter().any(|time| time.contains(&ack.sent_at));
-            assert!(!is_remote && may_be_lost, "{ack:?} is lost");
-            assert!(kept.contains(&ack.id), "{ack:?} cannot be salvaged");
+        for ack in self.acks.iter().filter(|it| !stored[it.append.topic].contains(&it.append.id)) {
+            let is_in_flight = |time: &Range<Micros>| {
+                ack.append.sent_at < time.end && ack.received_at >= time.start
+            };
+            assert!(!ack.is_remote && self.losses.iter().any(is_in_flight), "{ack:?} is lost");
+            assert!(kept.contains(&ack.append.id), "{ack:?} cannot be salvaged");
         }
     }
 
