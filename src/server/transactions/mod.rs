@@ -6,7 +6,8 @@
 //! 1. The Ongoing record with the partitions. Then their shards get grants.
 //! 2. The producer's records.
 //! 3. The Prepare record, which is the decision. Then EndTxn is answered.
-//! 4. The markers. No round waits for them; the id's next request does.
+//! 4. The markers. No round waits for them; the id's next request does. With `remote.acks`, EndTxn
+//!    is answered only now.
 //! 5. The Complete record, which shares a flush with the next step 1.
 //!
 //! | File             | Job                                                      |
@@ -16,10 +17,12 @@
 //! | `transaction.rs` | one id's state and transitions                           |
 //! | `table.rs`       | all ids, indexed by name, producer id and deadline       |
 //! | `markers.rs`     | sends markers, and repeats those that fail               |
+//! | `endings.rs`     | holds EndTxn's response for the markers                  |
 //! | `operator.rs`    | WriteTxnMarkers: aborts of unknown transactions          |
 //! | `queries.rs`     | DescribeTransactions, ListTransactions, the metrics      |
 //! | `loader.rs`      | rebuilds the ids from their records                      |
 
+mod endings;
 mod ledger;
 mod loader;
 mod markers;
@@ -45,6 +48,7 @@ use crate::shard::internal::{InternalError, InternalRequest, PartitionGrant};
 use crate::shard::kafka::Caller;
 use crate::shard::mailbox::TransactionReport;
 use crate::types::ShardId;
+use endings::Endings;
 use ledger::{Ledger, SyncResult};
 pub(super) use loader::{PARTIAL_HEADER, TAKEOVER_ID};
 use markers::MarkerQueue;
@@ -86,6 +90,7 @@ pub(super) struct TransactionCoordinator {
     link: Rc<ServerLink>,
     ledger: Ledger,
     markers: MarkerQueue,
+    endings: Endings,
     aborts: OperatorAborts,
     /// Requests that were put off, oldest first, and when some of them may get further.
     postponed: Vec<PendingCall>,
@@ -103,6 +108,7 @@ impl TransactionCoordinator {
             ledger: Ledger::new(config, Rc::clone(&link), store),
             link,
             markers: MarkerQueue::new(),
+            endings: Endings::default(),
             aborts: OperatorAborts::new(),
             postponed: Vec::new(),
             retry_at: None,
@@ -221,7 +227,12 @@ impl TransactionCoordinator {
             }
         };
         let dependency = request.dependency;
-        self.awaiting_copy.extend(request.awaits_copy.then_some(caller));
+        if request.awaits_copy {
+            self.awaiting_copy.push(caller);
+            if let Request::EndTxn(end) = &call.request {
+                self.endings.note(caller, &end.transactional_id);
+            }
+        }
         match served {
             Served::Verified => return Some(pending.queued),
             Served::Response(response) => self.respond(caller, &response, dependency),
@@ -304,7 +315,14 @@ impl TransactionCoordinator {
                 (caller, failure_of(dependency, &failures).map_or(Ok(reply), Err))
             }));
         }
-        self.markers.send(&self.link, catalogue, self.ledger.clocks().now);
+        let (now, table) = (self.ledger.clocks().now, self.ledger.table());
+        self.markers.send(&self.link, catalogue, now);
+        self.endings.hold(&mut round.replies, now);
+        let is_prepared = |id: &str| table.get(id).is_some_and(|one| one.is_prepared());
+        for (caller, result) in self.endings.release(is_prepared, now) {
+            round.awaiting_copy.push(caller);
+            round.replies.push((caller, result));
+        }
         for (caller, response) in self.aborts.take_finished(&mut round.decisions) {
             round.replies.push((caller, Ok(CallReply::new(caller.head, &response.into()))));
         }
@@ -328,10 +346,16 @@ impl TransactionCoordinator {
     pub fn next_deadline(&mut self, now: MonotonicMs) -> Option<MonotonicMs> {
         let aborts_at = self.aborts.has_results().then_some(now);
         let markers_at = self.markers.next_deadline(now);
-        [self.ledger.next_deadline(), markers_at, aborts_at, self.retry_at]
-            .into_iter()
-            .flatten()
-            .min()
+        [
+            self.ledger.next_deadline(),
+            markers_at,
+            aborts_at,
+            self.retry_at,
+            self.endings.next_deadline(),
+        ]
+        .into_iter()
+        .flatten()
+        .min()
     }
 
     /// Call this between rounds.

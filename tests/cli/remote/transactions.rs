@@ -93,6 +93,24 @@ fn a_transaction_ends_while_the_lag_bound_refuses_records() {
     });
 }
 
+#[test]
+fn with_remote_acks_a_commit_is_visible_when_it_returns() {
+    let site = Site::new();
+    let server = site.serve("old", &[]);
+    server.client().create_topic("t", 1, &[("remote.acks", "true")]).unwrap();
+    let mut producer = producer(&server, "one");
+    let mut visible = 0;
+    for count in 1..=12 {
+        send(&mut producer, "a1");
+        // The next tick may begin at once, as the last one is long ago.
+        std::thread::sleep(std::time::Duration::from_millis(100));
+        producer.commit().unwrap();
+        visible += usize::from(read(&server, Isolation::ReadCommitted).split(' ').count() == count);
+    }
+    // A marker that meets a stalled disk is not waited for.
+    assert!(visible >= 11, "only {visible} of 12 commits were visible at once");
+}
+
 /// The bucket has the coordinator's commit of a later transaction, but of the partition only the
 /// records of one that was then aborted.
 #[test]
