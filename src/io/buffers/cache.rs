@@ -215,7 +215,7 @@ impl BlockCache {
             let bytes = bytes.part(0, gap.min(bytes.len() as u64) as usize);
             if !bytes.is_empty() {
                 extents.insert(at, CachedExtent { pos, bytes: bytes.clone(), is_unconsumed: true });
-                let charge = bytes.chunk.len();
+                let charge = bytes.chunk_len();
                 let buffer = QueuedBuffer { file, pos, bytes, charge, since: now };
                 index.push(CacheQueue::ReadAhead, buffer);
             }

@@ -10,10 +10,9 @@
 mod cache;
 mod list;
 mod memory;
+mod views;
 
 use std::cell::{Cell, RefCell};
-use std::ops::{Deref, DerefMut};
-use std::ptr::NonNull;
 use std::rc::{Rc, Weak};
 
 use cache::BlockCache;
@@ -21,6 +20,7 @@ pub(crate) use cache::{BlockCacheKey, WriteTarget};
 pub use list::BufList;
 pub(crate) use memory::HUGE_PAGE_BYTES;
 use memory::Memory;
+pub use views::{SharedSlice, Slice, Window};
 
 #[doc(hidden)]
 pub use crate::compat::io::{Arena, Group, Shared};
@@ -213,8 +213,7 @@ impl Pool {
             }
             None => self.allocate(class, len),
         };
-        debug_assert_eq!(Rc::strong_count(&chunk), 1, "a pooled chunk has no other owner");
-        Window { chunk: ChunkRef(Some(chunk)), start: 0, filled: 0, end: len }
+        Window::of(ChunkRef(Some(chunk)))
     }
 
     /// Allocates a chunk. The others in its huge page become idle.
@@ -295,28 +294,22 @@ impl Pool {
 }
 
 /// A counted reference to a chunk. Dropping the last one returns the chunk to its pool.
+#[derive(Clone)]
 struct ChunkRef(Option<Rc<Chunk>>);
 
 impl ChunkRef {
-    fn share(&self) -> ChunkRef {
-        ChunkRef(self.0.clone())
+    fn memory(&self) -> &Memory {
+        &self.0.as_ref().expect("held until drop").memory
     }
 
-    fn len(&self) -> usize {
-        self.0.as_ref().expect("held until drop").memory.len
+    #[inline]
+    fn is_only(&self) -> bool {
+        self.0.as_ref().is_some_and(|chunk| Rc::strong_count(chunk) == 1)
     }
 
-    fn base(&self) -> NonNull<u8> {
-        self.0.as_ref().expect("held until drop").memory.ptr
-    }
-}
-
-impl Drop for ChunkRef {
-    fn drop(&mut self) {
+    #[inline(never)]
+    fn return_to_pool(&mut self) {
         let Some(chunk) = self.0.take() else { return };
-        if Rc::strong_count(&chunk) > 1 {
-            return;
-        }
         let Some(pool) = chunk.pool.upgrade() else { return };
         pool.in_use.set(pool.in_use.get() - chunk.memory.len);
         if let Some(class) = chunk.class {
@@ -326,215 +319,12 @@ impl Drop for ChunkRef {
     }
 }
 
-/// The writable tail of a chunk: `start..filled` holds data, `filled..end` is spare capacity. The
-/// window is the only owner of `start..end`.
-pub struct Window {
-    chunk: ChunkRef,
-    start: usize,
-    filled: usize,
-    end: usize,
-}
-
-impl Window {
-    /// The filled bytes that were not taken yet.
-    pub fn bytes(&self) -> &[u8] {
-        // SAFETY: `start..filled` lies inside the chunk (checked by `grow` and `take`) and is
-        // initialised, because chunks start zeroed. It belongs to this window alone: `take` moves
-        // `start` past every range it gives away.
-        unsafe {
-            std::slice::from_raw_parts(
-                self.chunk.base().as_ptr().add(self.start),
-                self.filled - self.start,
-            )
+impl Drop for ChunkRef {
+    #[inline]
+    fn drop(&mut self) {
+        if self.is_only() {
+            self.return_to_pool();
         }
-    }
-
-    pub fn bytes_mut(&mut self) -> &mut [u8] {
-        // SAFETY: as in `bytes`; `&mut self` makes the access exclusive.
-        unsafe {
-            std::slice::from_raw_parts_mut(
-                self.chunk.base().as_ptr().add(self.start),
-                self.filled - self.start,
-            )
-        }
-    }
-
-    /// The spare capacity after the filled bytes.
-    pub fn spare_mut(&mut self) -> &mut [u8] {
-        // SAFETY: `filled..end` lies inside the chunk, is initialised (zeros or old bytes), and
-        // belongs to this window alone, as all of `start..end` does.
-        unsafe {
-            std::slice::from_raw_parts_mut(
-                self.chunk.base().as_ptr().add(self.filled),
-                self.end - self.filled,
-            )
-        }
-    }
-
-    pub fn spare_len(&self) -> usize {
-        self.end - self.filled
-    }
-
-    pub fn len(&self) -> usize {
-        self.filled - self.start
-    }
-
-    pub fn is_empty(&self) -> bool {
-        self.filled == self.start
-    }
-
-    /// Length of the whole underlying chunk.
-    pub(crate) fn chunk_len(&self) -> usize {
-        self.chunk.len()
-    }
-
-    /// Limits the spare capacity to `n` bytes.
-    pub(crate) fn limit_spare(&mut self, n: usize) {
-        self.end = self.end.min(self.filled.saturating_add(n));
-    }
-
-    /// Marks the first `n` bytes of the spare capacity as filled.
-    pub fn grow(&mut self, n: usize) {
-        assert!(n <= self.spare_len(), "window overrun: {n} into {}", self.spare_len());
-        self.filled += n;
-    }
-
-    /// Appends `bytes`.
-    ///
-    /// # Panics
-    /// When `bytes` is longer than [`Window::spare_len`].
-    pub fn extend_from_slice(&mut self, bytes: &[u8]) {
-        self.spare_mut()[..bytes.len()].copy_from_slice(bytes);
-        self.grow(bytes.len());
-    }
-
-    /// Splits off the first `n` bytes as a slice.
-    pub fn take(&mut self, n: usize) -> Slice {
-        assert!(n <= self.len(), "take {n} of {}", self.len());
-        let start = self.start;
-        self.start += n;
-        Slice(SharedSlice { chunk: self.chunk.share(), start, end: start + n })
-    }
-
-    /// Drops the first `n` bytes.
-    pub fn skip(&mut self, n: usize) {
-        assert!(n <= self.len(), "skip {n} of {}", self.len());
-        self.start += n;
-    }
-
-    /// Resets an empty window to the start of its chunk. Returns false and does nothing if the
-    /// window holds data or a slice still references the chunk.
-    pub fn rewind(&mut self) -> bool {
-        let chunk = self.chunk.0.as_ref().expect("held until drop");
-        if !self.is_empty() || Rc::strong_count(chunk) > 1 {
-            return false;
-        }
-        self.start = 0;
-        self.filled = 0;
-        self.end = chunk.memory.len;
-        true
-    }
-}
-
-impl std::fmt::Debug for Window {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "Window({} bytes, {} spare)", self.len(), self.spare_len())
-    }
-}
-
-/// An immutable, cheaply cloned range of a chunk.
-pub struct SharedSlice {
-    chunk: ChunkRef,
-    start: usize,
-    end: usize,
-}
-
-impl SharedSlice {
-    /// Returns `len` bytes of this range, beginning at `from`.
-    pub fn part(&self, from: usize, len: usize) -> SharedSlice {
-        assert!(from + len <= self.len(), "{len} from {from} of {}", self.len());
-        let start = self.start + from;
-        SharedSlice { chunk: self.chunk.share(), start, end: start + len }
-    }
-}
-
-impl Clone for SharedSlice {
-    fn clone(&self) -> SharedSlice {
-        self.part(0, self.len())
-    }
-}
-
-impl Deref for SharedSlice {
-    type Target = [u8];
-
-    fn deref(&self) -> &[u8] {
-        // SAFETY: `start..end` lies inside the chunk and is initialised. Nobody writes to it.
-        // Either a `Slice`, the range's only owner, was converted into this (`From`) and is gone;
-        // or this is still inside a `Slice`, and Rust's borrow rules protect it.
-        unsafe {
-            std::slice::from_raw_parts(
-                self.chunk.base().as_ptr().add(self.start),
-                self.end - self.start,
-            )
-        }
-    }
-}
-
-impl std::fmt::Debug for SharedSlice {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "Shared({} bytes)", self.len())
-    }
-}
-
-/// A uniquely owned, mutable range of a chunk.
-pub struct Slice(SharedSlice);
-
-impl From<Slice> for SharedSlice {
-    fn from(slice: Slice) -> SharedSlice {
-        slice.0
-    }
-}
-
-impl Slice {
-    /// Splits off the first `n` bytes.
-    pub fn split_to(&mut self, n: usize) -> Slice {
-        let front = self.0.part(0, n);
-        self.0.start += n;
-        Slice(front)
-    }
-
-    /// Keeps only the first `n` bytes.
-    pub fn truncate(&mut self, n: usize) {
-        assert!(n <= self.len(), "truncate to {n} of {}", self.len());
-        self.0.end = self.0.start + n;
-    }
-}
-
-impl Deref for Slice {
-    type Target = [u8];
-
-    fn deref(&self) -> &[u8] {
-        &self.0
-    }
-}
-
-impl DerefMut for Slice {
-    fn deref_mut(&mut self) -> &mut [u8] {
-        // SAFETY: `start..end` lies inside the chunk and is initialised, and this slice is its only
-        // owner: `take` and `split_to` give each range away once, and no `SharedSlice` of it is
-        // handed out while the slice exists.
-        unsafe {
-            std::slice::from_raw_parts_mut(
-                self.0.chunk.base().as_ptr().add(self.0.start),
-                self.0.end - self.0.start,
-            )
-        }
-    }
-}
-
-impl std::fmt::Debug for Slice {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "Slice({} bytes)", self.len())
     }
 }
 

@@ -123,7 +123,7 @@ impl Produce {
             }
             _ => {
                 let checked = check_all(&mut frame[batches_at..], &limits, &mut self.scratch)?;
-                drop(frame.split_to(batches_at));
+                frame.skip(batches_at);
                 (frame, checked)
             }
         };
