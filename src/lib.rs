@@ -38,5 +38,6 @@ pub mod tools;
 
 mod access;
 mod compat;
+mod deque;
 mod text;
 mod throttle;

@@ -7,6 +7,7 @@
 use std::collections::VecDeque;
 
 use super::error::AckError;
+use crate::deque::pop_front_if;
 use crate::policy::FlushPolicy;
 use crate::policy::ack::{AckCondition, UnflushedAcks, within_bound};
 use crate::types::{AckLevel, Micros, Offset};
@@ -129,13 +130,13 @@ impl Acks {
         policy: FlushPolicy,
         now: Micros,
     ) {
-        self.release_written(written, now);
+        self.release_written(written, durable_point.end, now);
         self.release_durable(durable_point, now);
         self.release_bounded(policy, now);
     }
 
-    fn release_written(&mut self, written: Offset, now: Micros) {
-        while let Some(mut waiting) = self.pending.pop_front_if(|w| w.until.end <= written) {
+    fn release_written(&mut self, written: Offset, durable: Offset, now: Micros) {
+        while let Some(mut waiting) = pop_front_if(&mut self.pending, |w| w.until.end <= written) {
             self.submitted = self.submitted.saturating_sub(1);
             waiting.stamps.written = now;
             match waiting.answer {
@@ -144,18 +145,29 @@ impl Acks {
                     self.released += 1;
                 }
                 AckCondition::Bounded => drop(insert(&mut self.bounded, waiting)),
+                // With write-behind, a commit makes an append written and durable at once.
+                AckCondition::Durable
+                    if waiting.until.end <= durable && self.durable.is_empty() =>
+                {
+                    self.ack_durable(waiting, now);
+                }
                 AckCondition::Durable => drop(insert(&mut self.durable, waiting)),
             }
         }
+    }
+
+    #[inline]
+    fn ack_durable(&mut self, waiting: PendingAck, now: Micros) {
+        self.ready.push(waiting.ack(AckLevel::Durable, Ok(()), now));
+        self.released += 1;
+        self.durable_acks += 1;
     }
 
     fn release_durable(&mut self, durable_point: LogPoint, now: Micros) {
         self.durable_point = durable_point;
         while self.ahead.pop_front_if(|(end, _)| *end <= durable_point.end).is_some() {}
         while let Some(waiting) = self.durable.pop_front_if(|w| w.until.end <= durable_point.end) {
-            self.ready.push(waiting.ack(AckLevel::Durable, Ok(()), now));
-            self.released += 1;
-            self.durable_acks += 1;
+            self.ack_durable(waiting, now);
         }
         while let Some(waiting) = self.bounded.pop_front_if(|w| w.until.end <= durable_point.end) {
             self.ready.push(waiting.ack(AckLevel::Durable, Ok(()), now));

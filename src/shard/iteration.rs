@@ -241,6 +241,7 @@ impl<I: Io> Shard<I> {
             // A queued fetch may now be at the front.
             parts.fetches.start_next(refs, id);
         }
+        self.connections.end_sends();
     }
 
     /// Submits the cold reads that the fetches of this iteration have queued.

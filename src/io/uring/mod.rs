@@ -139,7 +139,7 @@ pub struct UringIo {
     kernel_ops: usize,
     /// Slots that are `detached`.
     detached: usize,
-    ready: VecDeque<Completion>,
+    ready: Vec<Completion>,
     /// Receives, which are submitted last in each event-loop iteration.
     receives: VecDeque<squeue::Entry>,
     /// Buffered writes that this thread runs at the end of the iteration.
@@ -190,7 +190,7 @@ impl UringIo {
             slots: Inflight::new(ops_max),
             kernel_ops: 0,
             detached: 0,
-            ready: VecDeque::with_capacity(options.entries as usize),
+            ready: Vec::with_capacity(options.entries as usize),
             receives: VecDeque::with_capacity(options.entries as usize),
             writes: VecDeque::with_capacity(options.entries as usize),
             receives_postponed: false,
@@ -289,7 +289,7 @@ impl UringIo {
     }
 
     fn finish(&mut self, op: Op, tag: Tag, result: Result<Outcome, Errno>) {
-        self.ready.push_back(Completion { tag, op, result });
+        self.ready.push(Completion { tag, op, result });
     }
 
     fn complete_now(&mut self, op: Op, tag: Tag, result: Result<Outcome, Errno>) -> Token {
@@ -496,7 +496,11 @@ impl Io for UringIo {
                 break;
             }
         }
-        done.extend(self.ready.drain(..));
+        if done.is_empty() {
+            std::mem::swap(done, &mut self.ready);
+        } else {
+            done.append(&mut self.ready);
+        }
         Ok(())
     }
 

@@ -3,12 +3,14 @@
 use std::collections::VecDeque;
 
 use super::decoded::DecodedBytes;
+use super::encoder::Encoder;
 use super::framing::NextFrame;
 use super::protocol::Protocol;
 use super::queue::{PendingRequest, RequestQueue, RequestState};
 use super::transport::Transport;
 use super::verification::VerificationState;
 use crate::access::Identity;
+use crate::deque::pop_front_if;
 use crate::io::buffers::{Pool, Slice};
 use crate::shard::ShardLimits;
 use crate::shard::histograms::Stage;
@@ -260,12 +262,12 @@ impl Connection {
     }
 
     /// Encodes the responses at the front of the queue, and passes them to the transport. Small
-    /// ones are coalesced in `scratch` and leave as one slice.
+    /// ones are coalesced in `encoder` and leave as one slice.
     ///
     /// Returns true if a request was finished without a frame. An error is the reason to close.
     pub fn encode_ready(
         &mut self,
-        scratch: &mut Vec<u8>,
+        encoder: &mut Encoder,
         pool: &Pool,
         now: Micros,
     ) -> Result<bool, String> {
@@ -279,12 +281,12 @@ impl Connection {
         {
             let RequestState::Ready(response) = state else { unreachable!("it was ready") };
             let stages = if let Response::Fetched { pieces, began, send_zc } = response {
-                self.queue_scratch(scratch, pool);
+                self.queue_encoded(encoder, pool);
                 self.transport.use_send_zc(send_zc);
                 pieces.into_iter().for_each(|piece| self.transport.queue(piece));
                 [(Stage::Send, now), (Stage::Fetch, began)]
             } else {
-                match self.protocol.encode(header, response, scratch) {
+                match self.protocol.encode(header, response, encoder) {
                     Encoding::Ack(at) => [(Stage::Ack, at), (Stage::Produce, received)],
                     Encoding::Frame => continue,
                     Encoding::Nothing => {
@@ -297,25 +299,24 @@ impl Connection {
                     }
                 }
             };
-            let end = self.transport.queued_bytes() + scratch.len() as u64;
+            let end = self.transport.queued_bytes() + encoder.bytes.len() as u64;
             self.timed.push_back(TimedResponse { end, stages });
         }
-        self.queue_scratch(scratch, pool);
+        self.queue_encoded(encoder, pool);
         result
     }
 
-    /// Responses must be sent even if the pool is exhausted. `in_flight_max` bounds their number.
-    fn queue_scratch(&mut self, scratch: &mut Vec<u8>, pool: &Pool) {
-        if !scratch.is_empty() {
-            self.transport.queue(Piece::Bytes(pool.copied_past_bound(scratch).into()));
-            scratch.clear();
+    #[inline]
+    fn queue_encoded(&mut self, encoder: &mut Encoder, pool: &Pool) {
+        if let Some(slice) = encoder.take(pool) {
+            self.transport.queue(Piece::Bytes(slice.into()));
         }
     }
 
     /// The next timed response whose last byte is sent.
     pub fn pop_sent(&mut self) -> Option<TimedResponse> {
         let sent_bytes = self.transport.queued_bytes() - self.transport.unsent_bytes();
-        self.timed.pop_front_if(|response| response.end <= sent_bytes)
+        pop_front_if(&mut self.timed, |response| response.end <= sent_bytes)
     }
 
     /// Releases the cost of finished requests. An idle connection also frees the capacity of its
@@ -352,7 +353,7 @@ mod tests {
             let state = RequestState::Ready(response);
             conn.requests.push(PendingRequest { header: None, received: now, state });
         }
-        assert_eq!(conn.encode_ready(&mut Vec::new(), &pool, now), Ok(false));
+        assert_eq!(conn.encode_ready(&mut Encoder::default(), &pool, now), Ok(false));
         let op = conn.transport.next_send(&pool).unwrap();
         assert!(matches!(op, Op::Send { more: true, .. }));
         assert!(conn.transport.next_send(&pool).is_none(), "one send at a time keeps the order");

@@ -18,6 +18,7 @@ pub(super) mod verification;
 mod accept;
 mod connection;
 mod decoded;
+mod encoder;
 mod framing;
 mod handshake;
 mod login;
@@ -48,6 +49,7 @@ use crate::throttle::LogThrottle;
 use crate::types::Micros;
 use connection::Connection;
 use decoded::{Cost, DecodedBytes};
+use encoder::Encoder;
 use handshake::Handshakes;
 use kafka::KafkaProtocol;
 use login::PendingLogins;
@@ -86,8 +88,7 @@ pub(super) struct Connections {
     to_send: VecDeque<ConnId>,
     /// The lease has run out, so those connections stay in the queue.
     withholds_responses: bool,
-    /// The buffer in which one connection's small responses are coalesced.
-    scratch: Vec<u8>,
+    encoder: Encoder,
     /// The tasks of closed connections.
     abandoned: Vec<u32>,
     shortage: Shortage,
@@ -119,7 +120,7 @@ impl Connections {
             past_bound: None,
             to_send: VecDeque::new(),
             withholds_responses: false,
-            scratch: Vec::new(),
+            encoder: Encoder::default(),
             abandoned: Vec::new(),
             shortage: Shortage::default(),
             next_eviction: Micros(0),

@@ -2,6 +2,7 @@
 //! protocol is here, Kafka's in `kafka.rs`.
 
 use super::decoded::Cost;
+use super::encoder::Encoder;
 use super::framing::{NextFrame, close_reason};
 use super::kafka::KafkaProtocol;
 use crate::io::buffers::Window;
@@ -32,14 +33,15 @@ impl Protocol {
         }
     }
 
-    /// Appends a response to `out`. Responses must be encoded in the order of their requests.
+    /// Appends a response to `encoder`. Responses must be encoded in the order of their requests.
     #[inline]
     pub fn encode(
         &mut self,
         header: Option<RequestHeader>,
         response: Response,
-        out: &mut Vec<u8>,
+        encoder: &mut Encoder,
     ) -> Encoding {
+        let out = &mut encoder.bytes;
         match self {
             Protocol::Native { .. } => {
                 encode_native(header.expect("a native request has a header"), response, out)

@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 
 use super::decoded::{Cost, DecodedBytes};
+use crate::deque::pop_front_if;
 use crate::protocol::api::RequestHeader;
 use crate::shard::queued_fetch::QueuedFetch;
 use crate::shard::response::Response;
@@ -112,7 +113,7 @@ impl RequestQueue {
         let RequestState::Ready(response) = &self.entries.front()?.state else { return None };
         self.ready_bytes -= response.heap_bytes();
         self.base = self.base.wrapping_add(1);
-        self.entries.pop_front()
+        pop_front_if(&mut self.entries, |_| true)
     }
 
     /// Takes the fetch out of the first entry, if one is queued there. Returns its sequence number.
@@ -138,7 +139,7 @@ impl RequestQueue {
         let front = self.base;
         let has_begun = |(first, _): &(u32, Cost)| front.wrapping_sub(*first) as i32 >= 0;
         while (all || self.costs.get(1).is_some_and(has_begun))
-            && let Some((_, cost)) = self.costs.pop_front()
+            && let Some((_, cost)) = pop_front_if(&mut self.costs, |_| true)
         {
             totals.release(cost);
         }

@@ -41,6 +41,11 @@ impl Connections {
         }
     }
 
+    /// Call this after an iteration's last send.
+    pub fn end_sends(&mut self) {
+        self.encoder.end_iteration();
+    }
+
     /// Returns true if the next response is ready, and a queued fetch follows it.
     pub fn has_fetch_behind_response(&mut self, id: ConnId) -> bool {
         self.get(id).is_some_and(|connection| connection.requests().has_fetch_behind_response())
@@ -57,7 +62,7 @@ impl Connections {
         let connection = find(&mut self.slots, id);
         let Some(connection) = connection.filter(|one| !one.is_closing()) else { return };
         self.ready_bytes -= connection.requests().ready_bytes();
-        let result = connection.encode_ready(&mut self.scratch, cx.pool, cx.events.now());
+        let result = connection.encode_ready(&mut self.encoder, cx.pool, cx.events.now());
         self.ready_bytes += connection.requests().ready_bytes();
         let was_silent = match result {
             Ok(was_silent) => was_silent,
@@ -108,8 +113,11 @@ impl Connections {
         if connection.requests().has_ready() && !connection.set_scheduled(true) {
             self.to_send.push_back(id);
         }
-        // Requests that the limits on unsent responses held back may now be read.
-        self.to_read.push_back(id);
+        // Requests that the limits on unsent responses held back may now be read. A connection
+        // that is receiving has none, but it may have to be closed if it has no identity.
+        if !connection.transport().is_receiving() || connection.identity().is_none() {
+            self.to_read.push_back(id);
+        }
         None
     }
 }

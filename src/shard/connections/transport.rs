@@ -9,6 +9,7 @@ use std::collections::VecDeque;
 
 use super::receive_buffer::ReceiveBuffer;
 use super::tls::{TlsPhase, TlsSession};
+use crate::deque::pop_front_if;
 use crate::io::buffers::{BufList, Pool, Window};
 use crate::io::{Errno, FileId, Op, Outcome};
 use crate::log::SharedFile;
@@ -232,7 +233,7 @@ impl Transport {
             self.is_sending = true;
             return Some(Op::Send { socket: self.socket, bufs, more: !self.output.is_empty() });
         }
-        let (socket, first) = (self.socket, self.output.pop_front()?);
+        let (socket, first) = (self.socket, pop_front_if(&mut self.output, |_| true)?);
         self.is_sending = true;
         let first = match first {
             Piece::Bytes(slice) => slice,
