@@ -117,6 +117,7 @@ impl UringIo {
             }
             OpState::None
             | OpState::DontCache
+            | OpState::PollFirst
             | OpState::OnWorker
             | OpState::Path(_)
             | OpState::Paths(..)

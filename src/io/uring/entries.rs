@@ -5,7 +5,7 @@ use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 
 use io_uring::{opcode, squeue, types};
 
-use crate::io::buffers::BufList;
+use crate::io::buffers::{BufList, CLASS_BYTES};
 use crate::io::driver::SplicePipe;
 use crate::io::op::{Errno, Op, OpenHow, Stat};
 use crate::io::sys;
@@ -25,6 +25,8 @@ pub(super) enum OpState {
     Closing(RawFd),
     /// Marks a read with RWF_DONTCACHE. Removed if the file system rejects the flag.
     DontCache,
+    /// Marks a receive that waits for bytes before its first attempt.
+    PollFirst,
     /// Marks a system call on one of the engine's worker threads.
     OnWorker,
     /// The pipe of a splice.
@@ -82,6 +84,14 @@ macro_rules! on {
 }
 
 const CWD: types::Fd = types::Fd(libc::AT_FDCWD);
+/// The `io_uring` crate does not export this constant of <linux/io_uring.h>.
+const RECVSEND_POLL_FIRST: u16 = 1;
+
+/// True for a receive whose socket is probably empty, so that an attempt before the poll would be
+/// wasted. A small buffer without a partial frame belongs to a peer that sends little at a time.
+pub(super) fn expects_wait(op: &Op) -> bool {
+    matches!(op, Op::Recv { into, .. } if into.is_empty() && into.spare_len() <= CLASS_BYTES[0])
+}
 
 /// Prepares the op's state once; resubmissions reuse it. `vectors` is the free list.
 pub(super) fn prepare(op: &Op, vectors: &mut Vec<Iovecs>) -> Result<OpState, Errno> {
@@ -133,10 +143,11 @@ pub(super) fn on_file(op: &mut Op, state: &mut OpState, target: SqeFile) -> sque
                 .flags(sys::ACCEPT_FLAGS)
                 .build())
         }
-        (Op::Recv { into, .. }, _) => {
+        (Op::Recv { into, .. }, state) => {
+            let flags = if matches!(state, OpState::PollFirst) { RECVSEND_POLL_FIRST } else { 0 };
             let spare = into.spare_mut();
             let (at, len) = (spare.as_mut_ptr(), len_of(spare.len()));
-            on!(target, |fd| opcode::Recv::new(fd, at, len).build())
+            on!(target, |fd| opcode::Recv::new(fd, at, len).ioprio(flags).build())
         }
         (Op::Send { more, .. } | Op::SendZc { more, .. }, OpState::Iovecs(vector)) => {
             let flags = sys::send_flags(*more);

@@ -162,6 +162,7 @@ pub struct UringIo {
     ops_max: usize,
     pins: Pins,
     has_send_zc: bool,
+    has_poll_first: bool,
     pipes: PipePool,
     residency: ResidencyCheck,
 }
@@ -179,6 +180,8 @@ impl UringIo {
         let ops_max = (ring.cq_entries() - INTERNAL_ENTRIES) as usize;
         let codes = [opcode::SendZc::CODE, opcode::SendMsgZc::CODE];
         let has_send_zc = codes.iter().all(|code| ring.supports(*code));
+        // A flag cannot be probed. IORING_RECVSEND_POLL_FIRST came with this opcode, in Linux 5.19.
+        let has_poll_first = ring.supports(opcode::Socket::CODE);
         // The eventfd is blocking: io_uring would fail a read of a non-blocking one at once.
         let wake = Wake::new(false).map_err(SetupError::Failed)?;
         let mut io = UringIo {
@@ -208,6 +211,7 @@ impl UringIo {
             ops_max,
             pins: Pins::new(options.pinned_bytes_max, ops_max),
             has_send_zc,
+            has_poll_first,
             pipes: PipePool::new(options.pipes_max),
             residency: ResidencyCheck::new(),
         };
@@ -335,6 +339,7 @@ impl UringIo {
             }
         }
         let mut state = match entries::prepare(&op, &mut self.vectors) {
+            Ok(_) if self.has_poll_first && entries::expects_wait(&op) => OpState::PollFirst,
             Ok(state) => state,
             Err(errno) => return self.complete_now(op, tag, Err(errno)),
         };
