@@ -13,18 +13,31 @@ use crate::types::Micros;
 #[derive(Debug)]
 pub(super) struct Wakeup {
     is_soon: bool,
+    /// An append or a commit has changed the journal's tail, which may need no plan.
+    has_tail_news: bool,
     deadline: Micros,
 }
 
 impl Wakeup {
     /// A newly opened log needs a plan at once.
     pub fn new() -> Wakeup {
-        Wakeup { is_soon: true, deadline: Micros::NEVER }
+        Wakeup { is_soon: true, has_tail_news: false, deadline: Micros::NEVER }
     }
 
     /// Requests a plan in the next event-loop iteration.
     pub fn soon(&mut self) {
         self.is_soon = true;
+    }
+
+    /// Like [`Wakeup::soon`], but `Partition::skip_plan` may waive this request.
+    pub fn for_tail(&mut self) {
+        self.has_tail_news = true;
+    }
+
+    /// Clears a request of [`Wakeup::for_tail`]. Returns false if there is another request.
+    pub fn waive(&mut self) -> bool {
+        self.has_tail_news = false;
+        !self.is_soon
     }
 
     /// Requests a plan at `time`, or earlier.
@@ -34,11 +47,11 @@ impl Wakeup {
 
     /// Clears all requests at the start of a plan. Parts that need another one must ask again.
     pub fn reset(&mut self) {
-        *self = Wakeup { is_soon: false, deadline: Micros::NEVER };
+        *self = Wakeup { is_soon: false, has_tail_news: false, deadline: Micros::NEVER };
     }
 
     pub fn is_soon(&self) -> bool {
-        self.is_soon
+        self.is_soon || self.has_tail_news
     }
 
     pub fn deadline(&self) -> Micros {

@@ -26,7 +26,8 @@ pub fn handle_index(handle: Handle) -> usize {
 macro_rules! marks {
     ($($(#[doc = $doc:literal])* $name:ident),+ $(,)?) => {
         /// A partition's offsets and gauges as its shard last published them. Each is at most one
-        /// event-loop iteration old; they are not read atomically together.
+        /// event-loop iteration old, except that an append through the journal may show only with
+        /// its commit. They are not read atomically together.
         #[derive(Debug, Default)]
         pub struct Marks {
             $($(#[doc = $doc])* pub $name: AtomicI64,)+

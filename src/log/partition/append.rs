@@ -266,7 +266,6 @@ impl Partition {
             self.segments.active_mut().space_mut().note_blocks(append.end.pos);
         }
         self.route(append, now);
-        self.common.wake.soon();
     }
 
     /// Queues a waiter for everything staged so far.

@@ -41,9 +41,11 @@ impl Partition {
         let waiting = || self.tail.waiting_bytes() + append.bytes.len() as u64;
         if self.usable_journal().is_some_and(|(mode, _)| waiting() <= mode.entry_bytes_max()) {
             self.tail.push(append, now);
+            self.common.wake.for_tail();
         } else {
             self.flush_in_place();
             self.write.stage(append);
+            self.common.wake.soon();
         }
     }
 
@@ -56,8 +58,33 @@ impl Partition {
         }
     }
 
+    /// Returns true instead of a plan if the log only gathers appends for write-behind, and nothing
+    /// but appends and commits has happened since its last plan. The caller still passes on its
+    /// offer and its acks.
+    ///
+    /// What else follows from an append, such as preallocation, waits for the next plan. That comes
+    /// with the deferred write at the latest. A log with an object store always needs its plan,
+    /// which notes the time of each append for the lag of the copy.
+    #[inline]
+    pub(crate) fn skip_plan(&mut self) -> bool {
+        let config = &self.common.config;
+        self.usable_journal().is_some_and(|(mode, linger)| {
+            linger == Micros(0) && self.tail.is_gathering(mode, config.direct)
+        }) && !config.tiering.has_store
+            && self.write.is_idle()
+            && !self.durable.awaits_flush_in_place()
+            && self.segments.active().open_file().is_some()
+            && self.common.wake.waive()
+    }
+
+    /// Keeps [`Partition::skip_plan`] from skipping the next plan.
+    pub(crate) fn request_plan(&mut self) {
+        self.common.wake.soon();
+    }
+
     /// Hands the writer the buffered appends whose write is due.
     pub(super) fn plan_tail(&mut self, now: Micros) {
+        self.tail.note_plan();
         if !self.tail.has_waiting() && !self.tail.has_deferred() || self.health.is_poisoned() {
             return;
         }
@@ -114,6 +141,7 @@ impl Partition {
             self.durable.note_committed(&mut self.segments, number, end);
             self.advance_watermarks(now);
         }
+        self.common.wake.for_tail();
     }
 
     /// The commit with the last accepted offer has failed.

@@ -221,6 +221,14 @@ impl Partitions {
 
     /// Schedules a partition for the next [`Partitions::plan`].
     fn schedule(&mut self, slot: u32) {
+        if let Some(partition) = self.get(slot) {
+            partition.log_mut().request_plan();
+        }
+        self.schedule_visit(slot);
+    }
+
+    /// Like [`Partitions::schedule`], but the log decides whether it needs a plan.
+    fn schedule_visit(&mut self, slot: u32) {
         self.totals.mark_changed(slot);
         self.scheduler.schedule(slot);
     }

@@ -384,6 +384,22 @@ impl OpenPartition {
         }
     }
 
+    /// Like [`OpenPartition::report`], for a log that has skipped its plan. Its appends are
+    /// published together with their commit.
+    #[inline]
+    pub(super) fn report_commit(&mut self, woken: &mut Vec<Watcher>) {
+        if self.watchers.notify_if_changed(&self.log, woken) {
+            let (log, marks) = (&self.log, &self.marks);
+            marks.staged.store(log.staged_end().get(), Relaxed);
+            marks.written.store(log.written_end().get(), Relaxed);
+            marks.durable.store(log.durable_end().get(), Relaxed);
+            marks.high_watermark.store(log.high_watermark().get(), Relaxed);
+            marks.bytes.store(log.size_bytes() as i64, Relaxed);
+            marks.records_in.store(self.records_in as i64, Relaxed);
+            self.traffic.publish(marks);
+        }
+    }
+
     /// Publishes the offsets that only the metrics need.
     pub(super) fn publish_for_metrics(&self) {
         self.marks.scraped_last_stable.store(self.log.last_stable().get(), Relaxed);

@@ -56,7 +56,7 @@ impl Partitions {
     /// Schedules the partitions that the journals have given work.
     fn schedule_journaled(&mut self) {
         while let Some(slot) = self.journals.next_changed() {
-            self.schedule(slot);
+            self.schedule_visit(slot);
         }
     }
 
@@ -131,7 +131,10 @@ impl Partitions {
             partition.log_mut().set_space_low(self.free_space.is_low(self.free_space.dir_of(slot)));
         }
         self.journals.before_plan(cx, partition, slot, lacks_descriptors);
-        partition.plan(now, &mut self.ops);
+        let skips_plan = partition.log_mut().skip_plan();
+        if !skips_plan {
+            partition.plan(now, &mut self.ops);
+        }
         self.journals.after_plan(partition, slot, now);
         partition.log_mut().drain_acks(&mut self.acks);
         if partition.diverts_acks() {
@@ -139,6 +142,9 @@ impl Partitions {
         }
         let log_start = partition.log().log_start();
         log_events.acks.extend(self.acks.drain(..).map(|ack| (ack, log_start)));
+        if skips_plan {
+            return partition.report_commit(&mut log_events.woken);
+        }
         let mut needless = Vec::new();
         for (local, op) in self.ops.drain() {
             if let Op::Allocate { len, .. } = op {

@@ -63,12 +63,15 @@ impl Watchers {
         Watchers { list: Vec::new(), offsets: LogOffsets::of(log) }
     }
 
+    /// Returns true if the offsets have changed.
     #[inline]
-    pub fn notify_if_changed(&mut self, log: &Partition, woken: &mut Vec<Watcher>) {
+    pub fn notify_if_changed(&mut self, log: &Partition, woken: &mut Vec<Watcher>) -> bool {
         let offsets = LogOffsets::of(log);
-        if std::mem::replace(&mut self.offsets, offsets) != offsets {
+        let has_changed = std::mem::replace(&mut self.offsets, offsets) != offsets;
+        if has_changed && !self.list.is_empty() {
             self.notify(woken);
         }
+        has_changed
     }
 
     pub fn notify(&mut self, woken: &mut Vec<Watcher>) {
