@@ -58,6 +58,12 @@ fn load(mut server: Server, world: &World) -> Server {
     server
 }
 
+/// Lets so much time pass without a commit that write-behind ends.
+fn pause(server: &mut Server, world: &World) {
+    world.advance(Micros::from_ms(10));
+    (0..20).for_each(|_| server.step().unwrap());
+}
+
 fn ids(server: &mut Server, partition: usize) -> Option<Vec<u64>> {
     let contents = server.read(partition, 1 << 20).unwrap()?;
     assert!(!contents.has_failed, "{contents:?}");
@@ -99,7 +105,7 @@ fn the_journals_files_grow_with_the_traffic() {
 fn an_idle_server_completes_its_segment_files() {
     let world = World::new(2);
     let mut server = loaded(&world);
-    (0..20).for_each(|_| server.step().unwrap());
+    pause(&mut server, &world);
     let written = world.read_file(LOG).unwrap();
     assert_eq!(ringlog::format::batch::scan(&written).count(), 4);
     world.advance(Micros::from_ms(130_000));
@@ -112,7 +118,7 @@ fn acked_records_that_find_the_disk_full_are_served_and_written_later() {
     let world = World::new(3);
     let mut server = loaded(&world);
     world.faults(|faults| faults.fail_write(LOG, 1, Errno::ENOSPC));
-    (0..20).for_each(|_| server.step().unwrap());
+    pause(&mut server, &world);
     assert_eq!(append(&mut server, 4), PARTITIONS - 1);
     assert_eq!(ids(&mut server, 0), Some(vec![0, 1, 2, 3]));
     world.advance(Micros::from_ms(1100));
@@ -225,7 +231,7 @@ fn entries_that_cannot_be_replayed_keep_only_their_partition_offline() {
 fn a_damaged_commit_is_reported_and_the_later_ones_are_replayed() {
     let world = World::new(7);
     let mut server = loaded(&world);
-    (0..20).for_each(|_| server.step().unwrap());
+    pause(&mut server, &world);
     assert_eq!(append(&mut server, 4), PARTITIONS);
     world.kill();
     drop(server);

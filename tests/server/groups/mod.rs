@@ -48,10 +48,10 @@ fn data_dir(served: &Served) -> PathBuf {
 
 /// Kills the server, changes its data directory, and starts it again.
 fn restarted(served: Served, change: impl FnOnce(PathBuf)) -> Served {
+    // A journal replay would undo the change, so it comes first.
+    let served = served.killed_and_restarted();
     let data = data_dir(&served);
     served.server.kill();
-    // A journal replay would undo the change. Sequential appends are write-through, so nothing is
-    // lost.
     let _ = std::fs::remove_dir_all(data.join("ringlog-journal"));
     change(data);
     Served::on(served.dir, served.flags)

@@ -17,6 +17,7 @@ mod stopping;
 mod storage;
 mod stored;
 mod transactions;
+mod write_behind;
 
 use crate::support::log_capture;
 use harness::{Response, Setup, SimShard, Wire, batch};

@@ -21,6 +21,9 @@ const SMALL_PAGES_COMMIT_BYTES_MAX: u64 = 1 << 20;
 /// ones gain more by overlapping with the shard's work on the next.
 const DELAYED_BYTES_MAX: u64 = 64 << 10;
 
+/// A pause of this length between two commits ends a burst.
+pub(super) const IDLE_AFTER: Micros = Micros(10_000);
+
 /// The size of the last commit, and the time when it began or ended.
 #[derive(Copy, Clone, Debug, Default)]
 pub(super) struct LastCommit {
@@ -49,6 +52,8 @@ pub(super) struct Committer {
     tries: u8,
     previous: CommitEnd,
     last: LastCommit,
+    /// The entries of the last commit, and of the earlier ones in its burst.
+    burst_entries: usize,
     delay: GroupCommitDelay,
     delayed_until: Option<Micros>,
     spare: BufList,
@@ -61,6 +66,10 @@ impl Committer {
 
     pub fn last(&self) -> LastCommit {
         self.last
+    }
+
+    pub fn burst_entries(&self) -> usize {
+        self.burst_entries
     }
 
     /// The likely size of the next commit. The first one is estimated from the appends that wait
@@ -136,6 +145,8 @@ impl Committer {
         window.grow(padded - len);
         let mut bufs = std::mem::take(&mut self.spare);
         bufs.push(window.take(padded));
+        let earlier = if now.since(self.last.at) < IDLE_AFTER { self.burst_entries } else { 0 };
+        self.burst_entries = earlier.saturating_add(self.in_flight.len());
         self.last =
             LastCommit { bytes: padded as u64, logs: self.in_flight.len(), appends, at: now };
         self.delay.flush_begins(now);

@@ -31,14 +31,13 @@ use crate::shard::label::Label;
 use crate::shard::mailbox::PartitionSpec;
 use crate::types::{Micros, Offset};
 use checkpoint::CheckpointPacer;
-use commit::{Committer, Planned};
+use commit::{Committer, IDLE_AFTER, Planned};
 use files::{Demand, JournalFiles};
 
 pub(super) use link::JournalLink;
 
 /// Write-behind holds an append at most this long, and only while commits keep coming.
 const DEFERRED_MAX: Micros = Micros(200_000);
-const IDLE_AFTER: Micros = Micros(1_000);
 /// An `O_DIRECT` write competes with the commits for the device, so it waits longer, idle or not.
 const DIRECT_DEFERRED_MAX: Micros = Micros(1_000_000);
 /// Write-behind may use one part in this many of the buffer pool. Beyond that it is off. With
@@ -59,7 +58,7 @@ pub struct JournalConfig {
     pub direct: bool,
     /// A log whose flushes average this many bytes flushes in place. At most 128 KiB.
     pub in_place_bytes: u64,
-    /// Write-behind is on while commits have entries of at least this many logs.
+    /// Write-behind is on once commits without a pause between them have had this many entries.
     pub write_behind_logs: usize,
     pub checkpoint_interval: Micros,
     /// A log flushes in place once it has been the only one with appends for this long. One
@@ -211,7 +210,7 @@ impl Journals {
         let pool_part = if journal.has_direct_logs { 2 } else { POOL_PART };
         // A tick takes unwritten bytes from memory, which spares it the opening of each log's file.
         let write_behind = journal.has_space
-            && (journal.committer.last().logs >= config.write_behind_logs
+            && (journal.committer.burst_entries() >= config.write_behind_logs
                 || has_remote_acks && config.write_behind_logs < usize::MAX)
             && cx.pool.in_use() <= cx.pool.bytes_max() / pool_part;
         let is_usable = link.key.is_some()
