@@ -146,6 +146,8 @@ pub struct UringIo {
     writes: VecDeque<Token>,
     /// True if the previous `reap` postponed its receives and fetched no CQEs; the next one must.
     receives_postponed: bool,
+    /// True if the SQE of a write awaits its submission.
+    has_queued_writes: bool,
     busy_poll: BusyPoll,
     timers: Timers,
     wake: Arc<Wake>,
@@ -197,6 +199,7 @@ impl UringIo {
             receives: VecDeque::with_capacity(options.entries as usize),
             writes: VecDeque::with_capacity(options.entries as usize),
             receives_postponed: false,
+            has_queued_writes: false,
             busy_poll: BusyPoll::off(),
             timers: Timers::default(),
             wake,
@@ -360,6 +363,11 @@ impl UringIo {
     }
 
     fn insert_and_push(&mut self, op: Op, tag: Tag, state: OpState, entry: squeue::Entry) -> Token {
+        match op {
+            Op::Write { .. } => self.has_queued_writes = true,
+            Op::Send { .. } | Op::SendZc { .. } => self.submit_writes(),
+            _ => {}
+        }
         let is_receive = matches!(op, Op::Recv { .. });
         let token = self.insert(op, tag, state);
         if is_receive {

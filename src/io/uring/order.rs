@@ -1,10 +1,10 @@
 //! The order in which the ops of one event-loop iteration reach the kernel:
 //!
-//! 1. SQEs that start work elsewhere: sends, syncs, disk transfers.
+//! 1. SQEs that start work elsewhere: syncs and disk transfers, and then sends.
 //! 2. Buffered writes that run on this thread.
 //! 3. Receives.
 //!
-//! Writes and receives copy data on this thread, which can take milliseconds. In this order,
+//! Sends, writes and receives copy data on this thread, which can take milliseconds. In this order,
 //! clients and the disk work in parallel with those copies.
 
 use io_uring::squeue;
@@ -15,6 +15,15 @@ use crate::io::op::{Errno, FileId, Op, Tag, Token};
 use crate::io::sys;
 
 impl UringIo {
+    /// Submits the queued writes ahead of a send. The block layer holds a write back until the end
+    /// of its io_uring_enter (plugging), so a commit would start only after the acks of the last.
+    pub(super) fn submit_writes(&mut self) {
+        if std::mem::take(&mut self.has_queued_writes) {
+            // On failure, the next reap fails too and reports the error.
+            let _ = self.submit_without_receiving();
+        }
+    }
+
     /// Holds a receive back until the engine next fetches CQEs.
     pub(super) fn postpone_receive(&mut self, entry: squeue::Entry) {
         if self.receives.len() == self.receives.capacity() {
@@ -55,6 +64,7 @@ impl UringIo {
 
     /// Submits the queued SQEs, but not the postponed receives, and fetches no CQEs.
     pub(super) fn submit_without_receiving(&mut self) -> Result<(), Errno> {
+        self.has_queued_writes = false;
         self.flush_deferred();
         if !self.ring.has_entries() {
             return Ok(());

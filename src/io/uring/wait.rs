@@ -13,7 +13,7 @@ impl UringIo {
     pub(super) fn enter(&mut self, min: u32, timeout: Option<Duration>) -> Result<(), Errno> {
         self.queue_receives();
         self.flush_deferred();
-        self.receives_postponed = false;
+        (self.receives_postponed, self.has_queued_writes) = (false, false);
         self.counters.enters += 1;
         self.counters.cq_overflows += u64::from(self.ring.has_overflowed());
         self.ring.enter(min, timeout)
