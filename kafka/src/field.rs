@@ -107,16 +107,24 @@ impl<'a> Reader<'a> {
         versions.contains(&self.version)
     }
 
+    #[inline]
     pub fn field<T: Field>(&mut self, name: &'static str) -> Result<T, Malformed> {
         self.field = name;
         T::read(self)
     }
 
     /// Calls `read` for each tagged field. Unread fields are skipped.
+    #[inline]
     pub fn tagged(&mut self, read: ReadTagged<'_>) -> Result<(), Malformed> {
-        if !self.is_flexible {
-            return Ok(());
+        match self.rest {
+            _ if !self.is_flexible => Ok(()),
+            [0, ..] => self.take(1).map(drop),
+            _ => self.tagged_fields(read),
         }
+    }
+
+    #[cold]
+    fn tagged_fields(&mut self, read: ReadTagged<'_>) -> Result<(), Malformed> {
         self.field = "a tagged field";
         for _ in 0..self.varint()? {
             let (tag, len) = (self.varint()?, self.varint()?);
@@ -136,12 +144,34 @@ impl<'a> Reader<'a> {
         Malformed { field: self.field, pos: self.pos, why }
     }
 
+    /// Reads a nullable string without a copy. Unlike a `String`, it must be valid UTF-8.
+    pub fn text(&mut self) -> Result<Option<&'a str>, Malformed> {
+        let Some(length) = self.length(Width::Short)? else { return Ok(None) };
+        let text = str::from_utf8(self.take(length)?).ok().filter(|_| length <= STRING_BYTES_MAX);
+        text.map(Some).ok_or_else(|| self.fault("is no valid string"))
+    }
+
+    /// Reads the length of an array that must not be null.
+    pub fn count(&mut self) -> Result<usize, Malformed> {
+        let count = self.length(Width::Long)?.ok_or_else(|| self.fault("must not be null"))?;
+        self.spend_items(count).map(|()| count)
+    }
+
+    fn spend_items(&mut self, count: usize) -> Result<(), Malformed> {
+        let left = self.items_left.checked_sub(count);
+        self.items_left = left.ok_or(self.fault("has more items than one request may have"))?;
+        Ok(())
+    }
+
+    #[inline]
     fn take(&mut self, len: usize) -> Result<&'a [u8], Malformed> {
-        let (taken, rest) = self.rest.split_at_checked(len).ok_or(self.fault("is cut short"))?;
+        let (taken, rest) =
+            self.rest.split_at_checked(len).ok_or_else(|| self.fault("is cut short"))?;
         (self.rest, self.pos) = (rest, self.pos + len);
         Ok(taken)
     }
 
+    #[inline]
     fn array<const N: usize>(&mut self) -> Result<[u8; N], Malformed> {
         Ok(self.take(N)?.try_into().unwrap_or([0; N]))
     }
@@ -191,9 +221,9 @@ pub struct Writer {
 }
 
 impl Writer {
-    pub fn with_capacity(bytes: usize) -> Writer {
-        let out = EncodedFrame { bytes: Vec::with_capacity(bytes), gaps: Vec::new() };
-        Writer { out, ..Writer::default() }
+    /// A writer that appends to `bytes`.
+    pub fn behind(bytes: Vec<u8>) -> Writer {
+        Writer { out: EncodedFrame { bytes, gaps: Vec::new() }, ..Writer::default() }
     }
 
     pub fn set_version(&mut self, version: i16, is_flexible: bool) {
@@ -205,10 +235,17 @@ impl Writer {
     }
 
     /// Writes the list of tagged fields. `None` stands for a field that has its default.
+    #[inline]
     pub fn tagged(&mut self, fields: &[Option<(usize, &dyn Field)>]) {
-        if !self.is_flexible {
-            return;
+        match fields.iter().any(Option::is_some) {
+            _ if !self.is_flexible => {}
+            false => self.out.bytes.push(0),
+            true => self.tagged_fields(fields),
         }
+    }
+
+    #[cold]
+    fn tagged_fields(&mut self, fields: &[Option<(usize, &dyn Field)>]) {
         self.varint(fields.iter().flatten().count());
         for (tag, field) in fields.iter().flatten() {
             let mut within = Writer { out: EncodedFrame::default(), ..*self };
@@ -223,7 +260,20 @@ impl Writer {
         self.out
     }
 
-    fn put(&mut self, bytes: &[u8]) {
+    /// Truncates an overlong string, which only error messages that quote a long name can be.
+    pub fn text(&mut self, text: &str) {
+        let (text, _) = text.split_at(text.floor_char_boundary(STRING_BYTES_MAX));
+        self.length(Width::Short, Some(text.len()));
+        self.put(text.as_bytes());
+    }
+
+    /// Writes the length of an array.
+    pub fn count(&mut self, count: usize) {
+        self.length(Width::Long, Some(count));
+    }
+
+    #[inline]
+    pub fn put(&mut self, bytes: &[u8]) {
         self.out.bytes.extend_from_slice(bytes);
     }
 
@@ -248,10 +298,12 @@ impl Writer {
 macro_rules! fixed {
     ($($kind:ty: $read:expr, $write:expr;)+) => {$(
         impl Field for $kind {
+            #[inline]
             fn read(from: &mut Reader<'_>) -> Result<Self, Malformed> {
                 from.array().map($read)
             }
 
+            #[inline]
             fn write(&self, to: &mut Writer) {
                 let write: fn($kind) -> _ = $write;
                 to.put(&write(*self));
@@ -312,11 +364,8 @@ impl LengthPrefixed for String {
         }
     }
 
-    /// Truncates an overlong string, which only error messages that quote a long name can be.
     fn write_with_length(&self, to: &mut Writer) {
-        let (text, _) = self.split_at(self.floor_char_boundary(STRING_BYTES_MAX));
-        to.length(Self::WIDTH, Some(text.len()));
-        to.put(text.as_bytes());
+        to.text(self);
     }
 }
 
@@ -337,10 +386,10 @@ impl<T: Field> LengthPrefixed for Vec<T> {
     const WIDTH: Width = Width::Long;
 
     fn read_after_length(count: usize, from: &mut Reader<'_>) -> Result<Self, Malformed> {
-        let left = from.items_left.checked_sub(count);
-        from.items_left = left.ok_or(from.fault("has more items than one request may have"))?;
-        // Most arrays have one element, and a growing `Vec` would start with a capacity of four.
-        let mut items = Vec::with_capacity(count.min(1));
+        from.spend_items(count)?;
+        // The capacity follows the bytes that have arrived. Few items are twice their encoding.
+        let items_max = 1 + 2 * from.rest.len() / size_of::<T>().max(1);
+        let mut items = Vec::with_capacity(count.min(items_max));
         for _ in 0..count {
             items.push(T::read(from)?);
         }

@@ -106,13 +106,13 @@ impl RequestHead {
         Response::read(self.api, &mut body)
     }
 
-    fn request_layout(self) -> FrameLayout {
+    pub(crate) fn request_layout(self) -> FrameLayout {
         let is_flexible = self.version >= self.api.flexible_from();
         FrameLayout { version: self.version, is_flexible, has_tags: true }
     }
 
     /// The ApiVersions response always has header v0, because versions are not negotiated yet.
-    fn response_layout(self) -> FrameLayout {
+    pub(crate) fn response_layout(self) -> FrameLayout {
         FrameLayout { has_tags: self.api != ApiKey::ApiVersions, ..self.request_layout() }
     }
 }
@@ -144,19 +144,33 @@ impl FrameLayout {
     }
 
     pub fn write(self, header: &[&dyn Field], body: &dyn Field) -> EncodedFrame {
-        let mut to = Writer::with_capacity(INITIAL_CAPACITY);
+        let mut to = self.begin(Vec::with_capacity(INITIAL_CAPACITY), header);
+        body.write(&mut to);
+        end_frame(to, 0)
+    }
+
+    /// Appends a frame's header to `bytes`, and returns the writer for its body.
+    #[inline]
+    pub fn begin(self, bytes: Vec<u8>, header: &[&dyn Field]) -> Writer {
+        let mut to = Writer::behind(bytes);
         0_i32.write(&mut to);
         header.iter().for_each(|field| field.write(&mut to));
         to.set_version(self.version, self.is_flexible);
         if self.has_tags {
             to.tagged(&[]);
         }
-        body.write(&mut to);
-        let mut frame = to.finish();
-        let records: usize = frame.gaps.iter().map(|(_, records)| records.len).sum();
-        if let Some((length, rest)) = frame.bytes.split_first_chunk_mut() {
-            *length = ((rest.len() + records) as u32).to_be_bytes();
-        }
-        frame
+        to
     }
+}
+
+/// Fills in the length prefix of the frame that begins at `start`.
+pub(crate) fn end_frame(to: Writer, start: usize) -> EncodedFrame {
+    let mut frame = to.finish();
+    let records: usize = frame.gaps.iter().map(|(_, records)| records.len).sum();
+    if let Some((length, rest)) =
+        frame.bytes.get_mut(start..).and_then(<[u8]>::split_first_chunk_mut)
+    {
+        *length = ((rest.len() + records) as u32).to_be_bytes();
+    }
+    frame
 }

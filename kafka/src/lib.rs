@@ -19,8 +19,10 @@ mod code;
 mod compat;
 mod extra;
 mod field;
+mod flat_produce;
 mod frame;
 mod produce_stream;
+mod topic_list;
 
 pub mod consumer;
 pub mod messages;
@@ -34,5 +36,7 @@ pub use code::Code;
 pub use compat::root::*;
 pub use extra::{ExtraHead, ParsedExtraRequest};
 pub use field::{EncodedFrame, ITEMS_MAX, Malformed, RecordsRange, SecretBytes, TopicId};
+#[doc(hidden)]
+pub use flat_produce::{FlatProduceRequest, FlatProduceResponse};
 pub use frame::{ParsedRequest, RequestError, RequestHead};
 pub use produce_stream::{ProduceStep, ProduceStream};

@@ -140,6 +140,7 @@ pub struct Shard<I: Io> {
     guard: Guard,
     partitions: Partitions,
     produce: Produce,
+    splitter: kafka::ProduceSplitter,
     fetches: Fetches,
     forwarder: Forwarder,
     internal: InternalRequests,
@@ -177,6 +178,7 @@ impl<I: Io> ShardRefs<'_, I> {
 /// The parts that only [`Shard`] itself uses. Other parts may be given those in [`ShardRefs`].
 struct Parts<'a> {
     produce: &'a mut Produce,
+    splitter: &'a mut kafka::ProduceSplitter,
     fetches: &'a mut Fetches,
     forwarder: &'a mut Forwarder,
     internal: &'a mut InternalRequests,
@@ -213,6 +215,7 @@ impl<I: Io> Shard<I> {
             partitions: Partitions::new(syncfs_file),
             guard: Guard::default(),
             produce: Produce::new(),
+            splitter: kafka::ProduceSplitter::default(),
             fetches: Fetches::new(&config.fetch, config.id),
             forwarder: Forwarder::default(),
             internal: InternalRequests::default(),
@@ -352,6 +355,7 @@ impl<I: Io> Shard<I> {
         };
         let parts = Parts {
             produce: &mut self.produce,
+            splitter: &mut self.splitter,
             fetches: &mut self.fetches,
             forwarder: &mut self.forwarder,
             internal: &mut self.internal,

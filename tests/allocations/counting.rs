@@ -1,9 +1,11 @@
-//! A global allocator that counts the calling thread's live bytes and allocations.
+//! A global allocator that counts the calling thread's live bytes and allocations, and the
+//! allocations of a server's shards.
 
 #![expect(unsafe_code, reason = "an allocator that counts cannot be written without")]
 
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::cell::Cell;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
 
 thread_local! {
     /// Bytes that this thread holds now, the most that it held, and how often it asked for memory.
@@ -12,13 +14,27 @@ thread_local! {
     static CALLS: Cell<usize> = const { Cell::new(0) };
 }
 
+static COUNTS_SHARDS: AtomicBool = AtomicBool::new(false);
+static SHARD_CALLS: AtomicUsize = AtomicUsize::new(0);
+
 pub struct Counting;
+
+/// Asks the kernel for the thread's name, because `std::thread::current` may allocate.
+fn is_shard() -> bool {
+    let mut name = [0_u8; 16];
+    // SAFETY: PR_GET_NAME writes at most 16 bytes.
+    unsafe { libc::prctl(libc::PR_GET_NAME, name.as_mut_ptr()) };
+    name.starts_with(b"shard-")
+}
 
 fn count(grown: isize) {
     let live = LIVE.get() + grown;
     LIVE.set(live);
     PEAK.set(PEAK.get().max(live));
     CALLS.set(CALLS.get() + usize::from(grown > 0));
+    if grown > 0 && COUNTS_SHARDS.load(SeqCst) && is_shard() {
+        SHARD_CALLS.fetch_add(1, SeqCst);
+    }
 }
 
 // SAFETY: every call goes to `System` unchanged, which upholds the contract; counting uses
@@ -53,4 +69,13 @@ pub fn measured<T>(work: impl FnOnce() -> T) -> (T, Allocations) {
     PEAK.set(live);
     let result = work();
     (result, Allocations { peak_bytes: PEAK.get() - live, calls: CALLS.get() - calls })
+}
+
+/// The number of allocations that all shards of this process make during `work`.
+#[allow(dead_code, reason = "the coordinator's tests include this file too")]
+pub fn made_by_shards(work: impl FnOnce()) -> usize {
+    COUNTS_SHARDS.store(true, SeqCst);
+    work();
+    COUNTS_SHARDS.store(false, SeqCst);
+    SHARD_CALLS.swap(0, SeqCst)
 }

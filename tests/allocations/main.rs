@@ -5,6 +5,7 @@ mod compaction;
 mod counting;
 mod hostile_batches;
 mod hostile_frames;
+mod requests;
 mod steady_state;
 #[path = "../support/mod.rs"]
 mod support;

@@ -1,6 +1,7 @@
 //! The memory in which a shard encodes the responses of all its connections.
 
 use crate::io::buffers::{CLASS_BYTES, Pool, Slice, Window};
+use crate::shard::response::produce::SpareReplies;
 
 /// Up to this size, the output of a connection shares a chunk with that of others.
 const SHARED_BYTES_MAX: usize = CLASS_BYTES[0] / 4;
@@ -12,6 +13,7 @@ pub(super) struct Encoder {
     /// The chunk that this iteration's small slices share. Each would otherwise touch a page of its
     /// own. It is of the smallest class, so a peer that does not read pins no more memory for that.
     shared: Option<Window>,
+    pub replies: SpareReplies,
 }
 
 impl Encoder {

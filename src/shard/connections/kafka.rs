@@ -7,6 +7,7 @@ use std::sync::Arc;
 use ringlog_kafka::{ApiKey, ProduceStep};
 
 use super::decoded::Cost;
+use super::encoder::Encoder;
 use super::framing::{NextFrame, close_reason};
 use super::streaming::StreamedRequest;
 use super::verification::TransactionClaim;
@@ -15,6 +16,7 @@ use crate::protocol::frame::{PREFIX, judge};
 use crate::shard::ShardLimits;
 use crate::shard::brokers::cluster::Cluster;
 use crate::shard::response::gather::Gather;
+use crate::shard::response::produce::ProduceReply;
 use crate::shard::response::{Encoding, Response};
 use crate::types::{AckLevel, Handle};
 
@@ -30,7 +32,8 @@ pub(in crate::shard) struct KafkaProtocol {
     streamed: Option<Box<StreamedRequest>>,
     /// The Produce request that backpressure has interrupted.
     staging: Option<Staging>,
-    /// The response that the next results in the connection's queue belong to.
+    /// The response that the next results in the connection's queue belong to is one of these two.
+    produce: Option<Box<ProduceReply>>,
     gather: Option<Box<Gather>>,
     /// The client is one of [`SHORT_INTERVAL_CLIENTS`].
     allows_short_interval: bool,
@@ -65,6 +68,7 @@ impl KafkaProtocol {
             cluster,
             streamed: None,
             staging: None,
+            produce: None,
             gather: None,
             allows_short_interval: false,
         })
@@ -142,39 +146,36 @@ impl KafkaProtocol {
         Ok(NextFrame::Complete { len, cost })
     }
 
-    /// Appends a whole response to `out`, or adds one partition's result to the unfinished one.
-    pub fn encode(&mut self, response: Response, out: &mut Vec<u8>) -> Encoding {
-        let gather = match (self.gather.take(), response) {
-            (None, Response::Bytes(frame)) => {
-                out.extend_from_slice(&frame);
+    /// Appends a whole response, or adds one partition's result to the unfinished one.
+    pub(super) fn encode(&mut self, response: Response, encoder: &mut Encoder) -> Encoding {
+        match (response, &mut self.produce, &mut self.gather) {
+            (Response::ProduceReply(reply), None, None) => self.produce = Some(reply),
+            (Response::ProduceReply(next), Some(reply), _) => {
+                reply.append(&next);
+                encoder.replies.put(next);
+            }
+            (Response::Produced { response, acked_at }, Some(reply), _) => {
+                reply.produced(response, acked_at);
+            }
+            (Response::Error(error), Some(reply), _) => reply.failed(*error),
+            (Response::Gather(gather), None, None) => self.gather = Some(gather),
+            (Response::Offset(offset), _, Some(gather)) => gather.listed(offset),
+            (Response::Deleted(deleted), _, Some(gather)) => gather.deleted(deleted),
+            (Response::Error(error), _, Some(gather)) => gather.failed(&error),
+            (Response::Bytes(frame), None, None) => {
+                encoder.bytes.extend_from_slice(&frame);
                 return Encoding::Frame;
             }
-            (None, Response::Gather(gather)) => gather,
-            (None, other) => unreachable!("{other:?} belongs to no Kafka response"),
-            (Some(earlier), Response::Gather(next)) => next.behind(*earlier),
-            (Some(mut gather), result) => {
-                match result {
-                    Response::Produced { response, acked_at } => {
-                        gather.produced(response, acked_at)
-                    }
-                    Response::Offset(offset) => gather.listed(offset),
-                    Response::Deleted(deleted) => gather.deleted(deleted),
-                    Response::Error(error) => gather.failed(*error),
-                    other => unreachable!("{other:?} is not the result of one partition"),
-                }
-                gather
-            }
-        };
-        if !gather.is_complete() {
-            self.gather = Some(gather);
-            return Encoding::Nothing;
+            (other, ..) => unreachable!("{other:?} is out of place among Kafka's responses"),
         }
-        if gather.is_silent {
-            return gather.first_error().map_or(Encoding::Nothing, |why| {
-                Encoding::Close(format!("an append with acks=0 was refused: {why}"))
-            });
+        if let Some(reply) = self.produce.take_if(|reply| reply.is_complete()) {
+            let encoding = reply.encode(&mut encoder.bytes);
+            encoder.replies.put(reply);
+            return encoding;
         }
-        out.extend_from_slice(&gather.frame());
-        gather.acked_at.map_or(Encoding::Frame, Encoding::Ack)
+        self.gather.take_if(|gather| gather.is_complete()).map_or(Encoding::Nothing, |gather| {
+            encoder.bytes.extend_from_slice(&gather.frame());
+            Encoding::Frame
+        })
     }
 }

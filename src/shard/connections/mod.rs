@@ -41,6 +41,7 @@ use super::label::Label;
 use super::queued_fetch::QueuedFetch;
 use super::read_ahead::ReadAheadState;
 use super::response::Response;
+use super::response::produce::SpareReplies;
 use crate::access::Identity;
 use crate::io::{FileId, Io, Op};
 use crate::log::Waiter;
@@ -57,6 +58,9 @@ use protocol::Protocol;
 use queue::{PendingRequest, RequestState};
 use stalled::Shortage;
 use transport::Transport;
+
+/// Sent replies are kept for reuse up to one part in this many of the memory for requests.
+const SPARE_REPLIES_PART: usize = 4;
 
 pub(super) struct Connections {
     slots: Vec<Option<Connection>>,
@@ -131,6 +135,7 @@ impl Connections {
     }
 
     pub fn set_limits(&mut self, limits: ShardLimits) {
+        self.encoder.replies.set_bytes_max(limits.decoded_bytes_max / SPARE_REPLIES_PART);
         self.limits = limits;
     }
 
@@ -180,6 +185,17 @@ impl Connections {
         if !connection.set_scheduled(true) {
             self.to_send.push_back(request.conn);
         }
+    }
+
+    /// Has the entries that were pushed with their response encoded in this iteration.
+    pub fn schedule_send(&mut self, id: ConnId) {
+        if self.get(id).is_some_and(|connection| !connection.set_scheduled(true)) {
+            self.to_send.push_back(id);
+        }
+    }
+
+    pub fn spare_replies(&mut self) -> &mut SpareReplies {
+        &mut self.encoder.replies
     }
 
     /// Fails a whole request, or closes its connection if the protocol cannot say that.

@@ -41,12 +41,13 @@ impl Protocol {
         response: Response,
         encoder: &mut Encoder,
     ) -> Encoding {
-        let out = &mut encoder.bytes;
         match self {
-            Protocol::Native { .. } => {
-                encode_native(header.expect("a native request has a header"), response, out)
-            }
-            Protocol::Kafka(kafka) => kafka.encode(response, out),
+            Protocol::Native { .. } => encode_native(
+                header.expect("a native request has a header"),
+                response,
+                &mut encoder.bytes,
+            ),
+            Protocol::Kafka(kafka) => kafka.encode(response, encoder),
         }
     }
 

@@ -9,7 +9,7 @@ use crate::shard::guard::Rights;
 use crate::types::Handle;
 
 /// The transaction that a Produce request names for its batches.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(in crate::shard) struct TransactionClaim {
     /// Empty for a native request, whose transaction the coordinator finds by the producer id.
     pub transactional_id: String,

@@ -8,7 +8,8 @@
 //! | `producers.rs`      | DescribeProducers                                         |
 //! | `wrapped.rs`        | Kafka's requests inside native ones                       |
 //!
-//! These requests allocate their names and lists. Record batches are not copied.
+//! Produce allocates nothing, unless it is so large that it is streamed. The other requests
+//! allocate their names and lists. Record batches are not copied.
 
 pub(super) mod wrapped;
 
@@ -16,15 +17,12 @@ mod offsets;
 mod produce;
 mod producers;
 
-use std::sync::Arc;
-
 use ringlog_kafka::messages::ShareGroupHeartbeatResponse;
 use ringlog_kafka::{
     ApiKey, Code, ExtraApi, ParsedExtraRequest, ParsedRequest, Request, RequestError, RequestHead,
     Response as KafkaResponse, message,
 };
 
-use super::brokers::cluster::Cluster;
 use super::connections::queue::RequestState;
 use super::coordinator::forward::LIGHT_BYTES_MAX;
 use super::guard::{self, Rights};
@@ -35,6 +33,9 @@ use super::{Parts, ShardRefs};
 use crate::io::Io;
 use crate::io::buffers::Slice;
 use crate::throttle::log_seldom;
+use produce::ProduceOrigin;
+
+pub(super) use produce::ProduceSplitter;
 
 pub use super::brokers::{cluster, named};
 pub use super::coordinator::call::{Call, Caller};
@@ -44,7 +45,6 @@ pub use super::coordinator::call::{Call, Caller};
 struct Origin<'a> {
     conn: ConnId,
     head: RequestHead,
-    cluster: &'a Arc<Cluster>,
     rights: &'a Rights,
 }
 
@@ -60,13 +60,29 @@ pub(super) fn handle<I: Io>(
     if let Some(staging) = kafka.take_suspended() {
         return produce::resume(refs, parts, conn, staging, frame);
     }
-    let cluster = kafka.cluster();
+    let produce_from = |head, is_continued| ProduceOrigin { conn, head, rights, is_continued };
     if let Some(step) = kafka.take_produce_step() {
-        let (origin, is_last) =
-            (Origin { conn, head: step.head, cluster: &cluster, rights }, step.is_last());
-        let staging = produce::split(refs, origin, step.request, frame, is_last);
-        return produce::stage_all(refs, parts, conn, staging);
+        let origin = produce_from(step.head, !step.is_last());
+        parts.splitter.request.set(step.request);
+        return produce::handle(refs, parts, origin, frame);
     }
+    let items_max = refs.connections.limits().kafka_items_max;
+    if let Some(head) = parts.splitter.request.read(&frame, items_max) {
+        return produce::handle(refs, parts, produce_from(head, false), frame);
+    }
+    handle_parsed(refs, parts, conn, frame, rights)
+}
+
+/// Handles a frame that is parsed into a [`Request`].
+#[inline(never)]
+fn handle_parsed<I: Io>(
+    refs: &mut ShardRefs<'_, I>,
+    parts: &mut Parts<'_>,
+    conn: ConnId,
+    frame: Slice,
+    rights: &Rights,
+) -> bool {
+    let Some(cluster) = refs.connections.kafka(conn).map(|it| it.cluster()) else { return false };
     let received =
         match ParsedRequest::read_bounded(&frame, refs.connections.limits().kafka_items_max) {
             Ok(received) => received,
@@ -77,12 +93,13 @@ pub(super) fn handle<I: Io>(
     {
         kafka.set_software(&request.client_software_name);
     }
-    let origin = Origin { conn, head: received.head, cluster: &cluster, rights };
+    let origin = Origin { conn, head: received.head, rights };
     let is_heavy = frame.len() > LIGHT_BYTES_MAX;
     match received.request {
         Request::Produce(request) => {
-            let staging = produce::split(refs, origin, request, frame, true);
-            return produce::stage_all(refs, parts, conn, staging);
+            parts.splitter.request.set(request);
+            let origin = ProduceOrigin { conn, head: origin.head, rights, is_continued: false };
+            return produce::handle(refs, parts, origin, frame);
         }
         Request::Fetch(request) => {
             let fetch = KafkaFetch { head: received.head, cluster, request };

@@ -35,7 +35,7 @@ fn with_log<I: Io, R>(
 pub(super) fn list<I: Io>(
     refs: &mut ShardRefs<'_, I>,
     fetches: &mut Fetches,
-    Origin { conn, head, rights, .. }: Origin<'_>,
+    Origin { conn, head, rights }: Origin<'_>,
     request: ListOffsetsRequest,
 ) {
     let first = push(refs, conn, RequestState::Deferred);
@@ -77,7 +77,7 @@ pub(super) fn list<I: Io>(
 
 pub(super) fn delete_records<I: Io>(
     refs: &mut ShardRefs<'_, I>,
-    Origin { conn, head, rights, .. }: Origin<'_>,
+    Origin { conn, head, rights }: Origin<'_>,
     request: DeleteRecordsRequest,
 ) {
     let (first, now) = (push(refs, conn, RequestState::Deferred), refs.cx.events.now());
@@ -111,7 +111,7 @@ pub(super) fn delete_records<I: Io>(
 
 pub(super) fn epoch_ends<I: Io>(
     refs: &mut ShardRefs<'_, I>,
-    Origin { conn, head, rights, .. }: Origin<'_>,
+    Origin { conn, head, rights }: Origin<'_>,
     request: OffsetForLeaderEpochRequest,
 ) {
     let mut topics = Vec::new();

@@ -3,11 +3,11 @@
 
 use std::collections::VecDeque;
 
-use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::stored::is_internal_topic;
+use ringlog_kafka::{Code, FlatProduceRequest, RequestHead};
 
-use super::{Origin, push_ready};
+use super::push;
 use crate::access::Operation::Write;
 use crate::access::Resource;
 use crate::errors::ErrorCode;
@@ -16,37 +16,82 @@ use crate::io::Io;
 use crate::io::buffers::Slice;
 use crate::shard::brokers::named::{ANY_EPOCH, Named, code};
 use crate::shard::connections::kafka::Staging;
+use crate::shard::connections::queue::RequestState;
 use crate::shard::connections::verification::TransactionClaim;
 use crate::shard::coordinator::forward::LIGHT_BYTES_MAX;
+use crate::shard::guard::Rights;
 use crate::shard::histograms::RefusedFor;
 use crate::shard::ids::ConnId;
 use crate::shard::produce::count_refused;
 use crate::shard::produce::request::{ClientAppend, NEEDS_ACK, append};
 use crate::shard::response::Response;
-use crate::shard::response::gather::Gather;
 use crate::shard::{Parts, ShardRefs};
-use crate::types::AckLevel;
+use crate::types::{AckLevel, Handle};
+
+/// The memory of a larger request is not kept for the next one.
+const KEPT_BYTES_MAX: usize = 256 << 10;
+
+/// The memory in which a shard takes Produce requests apart, one after the other.
+#[derive(Default)]
+pub(in crate::shard) struct ProduceSplitter {
+    pub request: FlatProduceRequest,
+    left: VecDeque<(Handle, Option<Slice>)>,
+    claim: Option<Box<TransactionClaim>>,
+}
+
+impl ProduceSplitter {
+    /// Returns `None` if the request has no transactional id, or one that its client may not use.
+    fn claim(&mut self, rights: &Rights, version: i16) -> Option<Box<TransactionClaim>> {
+        let id = Some(&self.request.transactional_id).filter(|id| !id.is_empty())?;
+        rights.check(Write, Resource::TransactionalId(id)).ok()?;
+        let mut claim = self.claim.take().unwrap_or_default();
+        claim.transactional_id.clone_from(id);
+        claim.verify_only = version < 12;
+        Some(claim)
+    }
+}
+
+/// The connection and the header of the request in the splitter.
+#[derive(Copy, Clone)]
+pub(super) struct ProduceOrigin<'a> {
+    pub conn: ConnId,
+    pub head: RequestHead,
+    pub rights: &'a Rights,
+    /// More parts of a streamed request follow.
+    pub is_continued: bool,
+}
+
+/// Appends the batches of the request in the splitter. Returns false if one has to wait.
+pub(super) fn handle<I: Io>(
+    refs: &mut ShardRefs<'_, I>,
+    parts: &mut Parts<'_>,
+    origin: ProduceOrigin<'_>,
+    frame: Slice,
+) -> bool {
+    let staging = split(refs, parts.splitter, origin, frame);
+    if parts.splitter.request.topics.heap_bytes() > KEPT_BYTES_MAX {
+        parts.splitter.request = FlatProduceRequest::default();
+    }
+    stage_all(refs, parts, origin.conn, staging)
+}
 
 /// Resolves the partitions, and queues the unfinished response on the connection.
-/// `is_last` is false for all but the last part of a streamed request.
-pub(super) fn split<I: Io>(
+fn split<I: Io>(
     refs: &mut ShardRefs<'_, I>,
-    origin: Origin<'_>,
-    request: ProduceRequest,
+    splitter: &mut ProduceSplitter,
+    ProduceOrigin { conn, head, rights, is_continued }: ProduceOrigin<'_>,
     mut frame: Slice,
-    is_last: bool,
 ) -> Staging {
-    let partitions = request.topic_data.iter().map(|topic| topic.partition_data.len()).sum();
-    refs.connections.charge_appends(origin.conn, partitions);
-    let (mut left, mut open) = (VecDeque::new(), Vec::new());
-    let mut response = ProduceResponse::default();
+    let claim = splitter.claim(rights, head.version);
+    let (request, mut left) = (&splitter.request, std::mem::take(&mut splitter.left));
+    refs.connections.charge_appends(conn, request.topics.partitions().len());
+    let mut reply = refs.connections.spare_replies().take(head, request);
     let (mut cut_to, mut other_bytes) = (0, frame.len());
-    let claim = request.transactional_id.and_then(|id| claim(origin, id));
-    for TopicProduceData { name, topic_id, partition_data } in request.topic_data {
-        let topic = Named::authorized(origin.rights, Write, refs.cx.catalogue, &name, topic_id);
-        let mut partition_responses = Vec::with_capacity(partition_data.len());
-        for PartitionProduceData { index, records } in partition_data {
-            drop(frame.split_to(records.at - cut_to));
+    for (name, topic_id, partitions) in request.topics.iter() {
+        let topic = Named::authorized(rights, Write, refs.cx.catalogue, name, topic_id);
+        reply.response.topics.push_topic(name, topic_id);
+        for &PartitionProduceData { index, records } in partitions {
+            frame.skip(records.at - cut_to);
             // A batch that is too large to be buffered has been discarded.
             let batch = frame.split_to(records.len.min(frame.len()));
             (cut_to, other_bytes) = (records.range().end, other_bytes - batch.len());
@@ -54,14 +99,11 @@ pub(super) fn split<I: Io>(
             let fault = if batch.len() < records.len {
                 Some(too_large(records.len, refs.connections.limits().kafka_buffered_bytes_max))
             } else {
-                fault(topic, &batch, request.acks, origin.head.version, claim.is_some())
+                fault(topic, &batch, request.acks, head.version, claim.is_some())
                     .map(|(code, why)| (code, why.to_owned()))
             };
             match (topic.led_by(refs.cx.config.id, index, ANY_EPOCH), fault) {
-                (Ok(handle), None) => {
-                    open.push((response.responses.len(), partition_responses.len()));
-                    left.push_back((handle, Some(batch)));
-                }
+                (Ok(handle), None) => left.push_back((handle, Some(batch))),
                 (Ok(_), Some((code, why))) => {
                     count_refused(&mut refs.cx, RefusedFor::Invalid);
                     (one.error_code, one.error_message) = (code, Some(why));
@@ -69,24 +111,27 @@ pub(super) fn split<I: Io>(
                 (Err(code), _) => {
                     count_refused(&mut refs.cx, reason(code));
                     if code != Code::TOPIC_AUTHORIZATION_FAILED {
-                        let name = topic.0.map_or(&*name, |topic| &topic.name);
+                        let name = topic.0.map_or(name, |topic| &topic.name);
                         refs.partitions.early_batches().note(name, index, &batch);
                     }
-                    let nodes = &mut response.node_endpoints;
-                    one.current_leader = origin.cluster.leader(topic.partition(index), code, nodes);
+                    if let Some(cluster) = refs.connections.kafka(conn).map(|it| it.cluster()) {
+                        let nodes = &mut reply.response.node_endpoints;
+                        one.current_leader = cluster.leader(topic.partition(index), code, nodes);
+                    }
                     one.error_code = code;
                 }
             }
-            partition_responses.push(one);
+            reply.response.topics.push(one);
         }
-        response.responses.push(TopicProduceResponse { name, topic_id, partition_responses });
     }
-    let is_silent = request.acks == 0;
-    let mut gather = Gather::new(origin.head, response.into(), open);
-    (gather.is_silent, gather.is_continued) = (is_silent, !is_last);
-    push_ready(refs, origin.conn, Response::Gather(gather));
+    (reply.awaited, reply.is_continued) = (left.len(), is_continued);
+    // The result of its first partition schedules the send.
+    push(refs, conn, RequestState::Ready(Response::ProduceReply(reply)));
+    if left.is_empty() {
+        refs.connections.schedule_send(conn);
+    }
     // With one replica, acks=1 and acks=all are the same in Kafka, too.
-    let level = if is_silent { AckLevel::None } else { AckLevel::Policy };
+    let level = if request.acks == 0 { AckLevel::None } else { AckLevel::Policy };
     Staging { level, left, is_heavy: other_bytes > LIGHT_BYTES_MAX, claim }
 }
 
@@ -103,7 +148,7 @@ pub(super) fn resume<I: Io>(
 }
 
 /// Stages the batches in order. Returns false if one has to wait.
-pub(super) fn stage_all<I: Io>(
+fn stage_all<I: Io>(
     refs: &mut ShardRefs<'_, I>,
     parts: &mut Parts<'_>,
     conn: ConnId,
@@ -119,22 +164,20 @@ pub(super) fn stage_all<I: Io>(
             if let Some(kafka) = refs.connections.kafka(conn) {
                 kafka.suspend(staging);
             }
+            refs.connections.schedule_send(conn);
             return false;
         }
     }
     if staging.is_heavy {
         refs.connections.pause_until_drained(conn);
     }
+    if staging.left.capacity() * size_of::<(Handle, Slice)>() <= KEPT_BYTES_MAX {
+        parts.splitter.left = staging.left;
+    }
+    if staging.claim.is_some() {
+        parts.splitter.claim = staging.claim;
+    }
     true
-}
-
-/// Returns `None` if the client may not use this transactional id.
-#[inline(never)]
-fn claim(origin: Origin<'_>, transactional_id: String) -> Option<Box<TransactionClaim>> {
-    origin.rights.check(Write, Resource::TransactionalId(&transactional_id)).ok()?;
-    let verify_only = origin.head.version < 12;
-    Some(Box::new(TransactionClaim { transactional_id, verify_only }))
-        .filter(|claim| !claim.transactional_id.is_empty())
 }
 
 /// The reason, for the metrics, why a partition could not be resolved.

@@ -2,6 +2,7 @@
 //! connection's `Protocol` encodes the response once, when it is sent.
 
 pub(super) mod gather;
+pub(super) mod produce;
 
 use super::error::RequestError;
 use crate::errors::ErrorCode;
@@ -12,6 +13,7 @@ use crate::protocol::offsets::{DeleteRecordsResponse, ListOffsetsResponse};
 use crate::protocol::produce::ProduceResponse;
 use crate::types::Micros;
 use gather::Gather;
+use produce::ProduceReply;
 
 #[derive(Debug)]
 pub(super) enum Response {
@@ -34,6 +36,8 @@ pub(super) enum Response {
     },
     /// An unfinished Kafka response, which the next responses in the queue complete.
     Gather(Box<Gather>),
+    /// The same for Produce.
+    ProduceReply(Box<ProduceReply>),
 }
 
 impl Response {
