@@ -256,6 +256,17 @@ impl Writer {
         }
     }
 
+    #[inline]
+    pub fn written(&mut self) -> &mut [u8] {
+        &mut self.out.bytes
+    }
+
+    /// Takes back the bytes after the first `len`, among which there must be no gap.
+    #[inline]
+    pub fn truncate(&mut self, len: usize) {
+        self.out.bytes.truncate(len);
+    }
+
     pub fn finish(self) -> EncodedFrame {
         self.out
     }

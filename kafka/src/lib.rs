@@ -18,6 +18,7 @@ mod api;
 mod code;
 mod compat;
 mod extra;
+mod fetch_writer;
 mod field;
 mod flat_produce;
 mod frame;
@@ -35,6 +36,8 @@ pub use code::Code;
 #[doc(hidden)]
 pub use compat::root::*;
 pub use extra::{ExtraHead, ParsedExtraRequest};
+#[doc(hidden)]
+pub use fetch_writer::{FetchResponseWriter, IdlePartition};
 pub use field::{EncodedFrame, ITEMS_MAX, Malformed, RecordsRange, SecretBytes, TopicId};
 #[doc(hidden)]
 pub use flat_produce::{FlatProduceRequest, FlatProduceResponse};

@@ -25,6 +25,7 @@ macro_rules! table {
         }
 
         impl $crate::field::Field for $name {
+            #[inline]
             fn read(from: &mut $crate::field::Reader<'_>) -> Result<Self, $crate::Malformed> {
                 let mut read = Self::default();
                 $(if first!($(first!($({ let _ = $tag; false },)? from.has($versions)),)? true) {

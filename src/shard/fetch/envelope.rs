@@ -64,6 +64,13 @@ impl Envelope {
         }
     }
 
+    /// The first part from number `from` on that needs [`Envelope::write_part`]. In Kafka's
+    /// envelope, the bytes of a part without records go with those of the next one.
+    pub fn next_part(&self, from: usize, results: &[PartResult]) -> Option<usize> {
+        let is_needed = |at: &usize| self.kafka().is_none() || results[*at].records().is_some();
+        (from..results.len()).find(is_needed)
+    }
+
     /// Writes the bytes before the records of part number `at`.
     pub fn write_part(&self, at: usize, handle: Handle, result: &PartResult, out: &mut Window) {
         if let Envelope::Kafka(kafka) = self {
@@ -103,6 +110,7 @@ impl Envelope {
 }
 
 /// The error code and the error body of a native part.
+#[inline]
 fn native_error(result: &PartResult) -> (i16, Vec<u8>) {
     let mut body = Vec::new();
     let PartResult::Error { error, .. } = result else { return (ErrorCode::None.code(), body) };

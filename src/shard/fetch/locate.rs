@@ -62,6 +62,9 @@ impl Fetches {
             }
             while fetch.results.len() < fetch.spec.parts.len() || self.add_session_part(refs, fetch)
             {
+                if pass_idle_parts(refs, fetch) {
+                    continue;
+                }
                 let (chunks, reads) = (self.chunks.as_deref_mut(), &mut self.disk_reads);
                 let result = ready!(poll_part(refs, chunks, reads, fetch, done.take()));
                 fetch.push(result, refs.cx.pool);
@@ -75,6 +78,31 @@ impl Fetches {
         refs.cx.metrics.record_latency(Stage::Lookup, now.since(fetch.began));
         self.begin_response(refs, fetch)
     }
+}
+
+/// Passes the next parts, as long as their readers are at the end of their logs. Most parts of a
+/// large fetch are. Returns true if none is left.
+fn pass_idle_parts<I: Io>(refs: &mut ShardRefs<'_, I>, fetch: &mut Fetch) -> bool {
+    if !matches!(fetch.lookup, PartLookup::None) {
+        return false;
+    }
+    let (first, view) = (fetch.results.len(), fetch.spec.view);
+    for &part in &fetch.spec.parts[first..] {
+        let log = refs.partitions.log(part.handle);
+        let Some(result @ PartResult::Empty { limited: false, .. }) =
+            log.and_then(|log| without_records(log, NextPart::without_room(part), view))
+        else {
+            break;
+        };
+        if !fetch.rights.is_unrestricted()
+            && fetch.rights.check_handle(Read, refs.cx.catalogue, part.handle).is_err()
+        {
+            break;
+        }
+        fetch.results.push(result);
+    }
+    refs.cx.metrics.count(|sum| sum.fetch_lookups += (fetch.results.len() - first) as u64);
+    fetch.results.len() == fetch.spec.parts.len()
 }
 
 /// Looks up the next part of a fetch.
@@ -122,8 +150,8 @@ pub(super) fn poll_part<I: Io>(
     })
 }
 
-/// The fast path for a part that gets neither records nor an error, as most of a large fetch do.
-#[inline]
+/// The fast path for a part that gets neither records nor an error, without a lookup.
+#[inline(always)]
 fn without_records(log: &Partition, next: NextPart, view: View) -> Option<PartResult> {
     let NextPart { part, max_bytes, whole_first } = next;
     let offsets = LogOffsets::of(log);

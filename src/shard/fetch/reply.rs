@@ -104,14 +104,16 @@ impl Fetches {
 
         fetch: &mut Fetch,
         mut window: Window,
-        from: usize,
+        mut from: usize,
     ) -> Poll<Response> {
         let by_splice = fetch.draft.path == Some(SendPath::Splice);
-        for at in from..=fetch.results.len() {
+        loop {
             let unwritten =
-                at.checked_sub(1).map_or(&[][..], |last| fetch.results[last].unwritten());
+                from.checked_sub(1).map_or(&[][..], |last| fetch.results[last].unwritten());
             unwritten.iter().for_each(|piece| window.extend_from_slice(piece));
-            let Some(result) = fetch.results.get(at) else { break };
+            let Some(at) = fetch.envelope.next_part(from, &fetch.results) else { break };
+            let result = &fetch.results[at];
+            from = at + 1;
             fetch.envelope.write_part(at, fetch.spec.parts[at].handle, result, &mut window);
             match result.records().filter(|(range, _)| range.len > 0) {
                 None => {}

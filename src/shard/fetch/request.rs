@@ -58,6 +58,12 @@ pub(super) struct NextPart {
     pub whole_first: bool,
 }
 
+impl NextPart {
+    pub fn without_room(part: FetchPart) -> NextPart {
+        NextPart { part, max_bytes: 0, whole_first: false }
+    }
+}
+
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) enum Phase {
     New,

@@ -78,9 +78,16 @@ impl Watchers {
         woken.append(&mut self.list);
     }
 
-    /// Fetches that end leave their watchers behind. These are dropped when the list is full, which
-    /// takes amortized constant time.
+    /// Fetches that end leave their watchers behind. The last one is replaced, which suffices for
+    /// one consumer. The others are dropped when the list is full, in amortized constant time.
+    #[inline]
     pub fn add(&mut self, watcher: Watcher, is_running: impl Fn(u32) -> bool) {
+        if let Some(last) = self.list.last_mut()
+            && matches!(*last, Watcher::Fetch { id, .. } if !is_running(id))
+        {
+            *last = watcher;
+            return;
+        }
         if self.list.len() == self.list.capacity() {
             self.list.retain(|one| match *one {
                 Watcher::Fetch { id, .. } => is_running(id),

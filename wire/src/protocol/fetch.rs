@@ -128,6 +128,7 @@ pub fn frame_head(correlation: u32, count: u16, parts_len: usize) -> [u8; FRAME_
     FixedWriter::new().put(header.head(2 + parts_len)).put(count.to_be_bytes()).done()
 }
 
+#[inline]
 pub fn part_head(part: &PartHead) -> [u8; PART_HEAD] {
     FixedWriter::new()
         .put(part.handle.0.to_be_bytes())

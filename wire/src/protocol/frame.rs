@@ -108,6 +108,7 @@ pub fn scan_response(received: &[u8], bytes_max: u32) -> Result<Scan<'_>, FrameE
     scan(received, bytes_max)
 }
 
+#[inline]
 fn scan(received: &[u8], bytes_max: u32) -> Result<Scan<'_>, FrameError> {
     let Some((&prefix, rest)) = received.split_first_chunk::<PREFIX>() else {
         return Ok(Scan::NeedMore(PREFIX - received.len()));
@@ -150,6 +151,7 @@ fn foreign(prefix: [u8; PREFIX]) -> Option<Foreign> {
 
 /// Recognizes a Kafka client by its first request: ApiVersions (18), SaslHandshake (17) or Metadata
 /// (3). In this protocol it would be a hello (api 0) of version 18, 17 or 3, which does not exist.
+#[inline]
 fn looks_like_kafka(received: &[u8]) -> bool {
     const OPENERS: [u8; 3] = [3, 17, 18];
     // Kafka's fields are length, api key, version, correlation id and length of the client id.

@@ -62,6 +62,7 @@ pub fn request_head(
 }
 
 /// Builds a whole response frame on the stack.
+#[inline]
 pub fn response_frame(correlation: u32, response: &ProduceResponse) -> [u8; RESPONSE_FRAME] {
     let header =
         ResponseHeader { api: Api::Produce.to_wire(), version: VERSION, error: 0, correlation };

@@ -4,7 +4,9 @@
 use std::sync::Arc;
 
 use ringlog_kafka::messages::*;
-use ringlog_kafka::{Code, RecordsRange, RequestHead};
+use ringlog_kafka::{
+    Code, EncodedFrame, FetchResponseWriter, IdlePartition, RecordsRange, RequestHead,
+};
 
 use super::session::{PartitionRequest, TopicKey};
 use super::session_cache::{Admission, Arrival, SessionCache};
@@ -36,6 +38,14 @@ struct Row {
     index: i32,
     error: Code,
     leader: LeaderIdAndEpoch,
+    /// The number of parts in the rows before it.
+    part: u32,
+}
+
+impl Row {
+    fn part(&self) -> Option<usize> {
+        (self.error == Code::NONE).then_some(self.part as usize)
+    }
 }
 
 /// A part's slot in its session.
@@ -129,7 +139,9 @@ impl KafkaEnvelope {
             let topic = Named::authorized(rights, Read, cx.catalogue, &asked.topic, asked.topic_id);
             self.topics.push(TopicKey { name: asked.topic, id: asked.topic_id });
             for partition in &asked.partitions {
-                parts.extend(self.add_row(topic, partition.into(), cx.config.id));
+                if let Some(part) = self.add_row(topic, partition.into(), cx.config.id) {
+                    parts.push(part);
+                }
             }
         }
         // The memory of a waiting fetch is bounded by the shard's partitions, unless it repeats
@@ -139,6 +151,7 @@ impl KafkaEnvelope {
     }
 
     /// Adds a partition of the last topic. Returns its part, unless it is refused.
+    #[inline]
     fn add_row(
         &mut self,
         topic: Named<'_>,
@@ -151,7 +164,15 @@ impl KafkaEnvelope {
             self.is_urgent = true;
             leader = self.cluster.leader(topic.partition(index), error, &mut self.node_endpoints);
         }
-        self.rows.push(Row { topic: self.topics.len() as u32 - 1, index, error, leader });
+        let before =
+            self.rows.last().map_or(0, |last| last.part + u32::from(last.part().is_some()));
+        self.rows.push(Row {
+            topic: self.topics.len() as u32 - 1,
+            index,
+            error,
+            leader,
+            part: before,
+        });
         part.ok()
     }
 
@@ -229,15 +250,26 @@ impl KafkaEnvelope {
     /// partitions in which nothing has changed.
     pub fn seal(&mut self, found: &[PartResult]) {
         let mut aborted = std::mem::take(&mut self.aborted).into_iter().peekable();
-        let response = self.response(|part, partition| {
-            fill_in(partition, part, &found[part]);
-            if let Some((_, list)) = aborted.next_if(|(at, _)| *at == part) {
-                partition.aborted_transactions = Some(list);
+        let is_news = |part: usize| match (self.session_parts.get(part), &found[part]) {
+            (Some(known), PartResult::Empty { offsets, .. }) => *offsets != known.sent,
+            _ => true,
+        };
+        let encoded = self.encode(is_news, |row, part, writer| {
+            while aborted.next_if(|(at, _)| *at < part).is_some() {}
+            let aborted = aborted.next_if(|(at, _)| *at == part).map(|(_, list)| list);
+            if let (PartResult::Empty { offsets, .. }, None) = (&found[part], &aborted) {
+                return writer.idle_partition(IdlePartition {
+                    index: row.index,
+                    high_watermark: offsets.high_watermark,
+                    last_stable_offset: offsets.last_stable,
+                    log_start_offset: offsets.start,
+                });
             }
-            let sent = self.session_parts.get(part).map(|one| one.sent);
-            !matches!(found[part], PartResult::Empty { offsets, .. } if Some(offsets) == sent)
+            let mut partition = self.partition(row);
+            fill_in(&mut partition, part, &found[part]);
+            partition.aborted_transactions = aborted.or(partition.aborted_transactions);
+            writer.partition(&partition);
         });
-        let encoded = self.head.respond(&response.into());
         self.cuts = Vec::with_capacity(found.len() + 1);
         self.cuts.push(0);
         let mut gaps = encoded.gaps.iter().peekable();
@@ -248,39 +280,41 @@ impl KafkaEnvelope {
         self.bytes = encoded.bytes;
     }
 
-    /// Builds the response. `complete` fills in the partition of the part with a number, and
-    /// returns false to leave it out.
-    fn response(
+    /// Encodes the refused partitions, and has `write` encode the parts that are `is_included`.
+    fn encode(
         &self,
-        mut complete: impl FnMut(usize, &mut FetchedPartition) -> bool,
-    ) -> FetchResponse {
-        let (mut responses, mut part) = (Vec::new(), 0);
-        for rows in self.rows.chunk_by(|one, next| one.topic == next.topic) {
-            let mut partitions = Vec::with_capacity(rows.len());
-            for row in rows {
-                let mut partition = FetchedPartition {
-                    partition_index: row.index,
-                    error_code: row.error,
-                    high_watermark: -1,
-                    current_leader: row.leader.clone(),
-                    aborted_transactions: (self.view == View::Committed).then(Vec::new),
-                    ..Default::default()
-                };
-                let is_part = row.error == Code::NONE;
-                if !is_part || complete(part, &mut partition) {
-                    partitions.push(partition);
+        is_included: impl Fn(usize) -> bool,
+        mut write: impl FnMut(&Row, usize, &mut FetchResponseWriter),
+    ) -> EncodedFrame {
+        let is_sent = |row: &&Row| row.part().is_none_or(&is_included);
+        let by_topic = self.rows.chunk_by(|one, next| one.topic == next.topic);
+        let by_topic = by_topic.filter(|rows| rows.iter().any(|row| is_sent(&row)));
+        let (session_id, size) =
+            (self.session_id.unwrap_or(0), (by_topic.clone().count(), self.rows.len()));
+        let mut writer =
+            FetchResponseWriter::new(self.head, session_id, size, self.view == View::Committed);
+        for rows in by_topic {
+            let TopicKey { name, id } = &self.topics[rows[0].topic as usize];
+            writer.begin_topic(name, *id, rows.iter().filter(is_sent).count());
+            for row in rows.iter().filter(is_sent) {
+                match row.part() {
+                    Some(part) => write(row, part, &mut writer),
+                    None => writer.partition(&self.partition(row)),
                 }
-                part += usize::from(is_part);
             }
-            if !partitions.is_empty() {
-                let TopicKey { name, id } = self.topics[rows[0].topic as usize].clone();
-                responses.push(FetchedTopic { topic: name, topic_id: id, partitions });
-            }
+            writer.end_topic();
         }
-        FetchResponse {
-            session_id: self.session_id.unwrap_or(0),
-            responses,
-            node_endpoints: self.node_endpoints.clone(),
+        writer.finish(self.node_endpoints.clone())
+    }
+
+    /// A partition of the response, without the result of a lookup.
+    fn partition(&self, row: &Row) -> FetchedPartition {
+        FetchedPartition {
+            partition_index: row.index,
+            error_code: row.error,
+            high_watermark: -1,
+            current_leader: row.leader.clone(),
+            aborted_transactions: (self.view == View::Committed).then(Vec::new),
             ..Default::default()
         }
     }
@@ -289,6 +323,7 @@ impl KafkaEnvelope {
         self.bytes.len()
     }
 
+    #[inline]
     pub fn before(&self, part: usize) -> &[u8] {
         &self.bytes[self.cuts[part]..self.cuts[part + 1]]
     }
@@ -301,17 +336,20 @@ impl KafkaEnvelope {
     /// A complete response without records, in which the failed parts have a retriable storage
     /// error. So do the parts that were not looked up, unless a session can report them later.
     pub fn failed(&self, found: &[PartResult], has_failed: impl Fn(usize) -> bool) -> Vec<u8> {
-        let response = self.response(|part, partition| {
+        let is_included =
+            |part| has_failed(part) || part < found.len() || self.session_id.is_none();
+        let encoded = self.encode(is_included, |row, part, writer| {
+            let mut partition = self.partition(row);
             if let Some(found) = found.get(part) {
-                fill_in(partition, part, found);
+                fill_in(&mut partition, part, found);
                 partition.records = RecordsRange::default();
             }
             if has_failed(part) || part >= found.len() {
                 partition.error_code = Code::KAFKA_STORAGE_ERROR;
             }
-            has_failed(part) || part < found.len() || self.session_id.is_none()
+            writer.partition(&partition);
         });
-        self.head.respond(&response.into()).bytes
+        encoded.bytes
     }
 
     /// A whole response with nothing but an error about the session.
