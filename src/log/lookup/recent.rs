@@ -39,6 +39,10 @@ impl RecentBatches {
         if self.batches.front().is_none_or(|first| offset < first.base) {
             return None;
         }
+        // A consumer that keeps up asks for the last batch, and a search would miss the cache.
+        if let Some(last) = self.batches.back().filter(|it| (it.base..=it.last).contains(&offset)) {
+            return Some(*last);
+        }
         let at = self.batches.partition_point(|batch| batch.last < offset);
         self.batches.get(at).copied()
     }
