@@ -156,8 +156,9 @@ impl Producer {
         // The coordinator counts whole milliseconds.
         let is_late = self.client.network.world.now().0 + 1000 >= self.began.0 + self.timeout.0;
         let is_refusal = REFUSALS.map(ErrorCode::code).contains(&code.0);
-        // After a failover, a successor fences by a new producer id.
-        let has_old_id = code == Code::INVALID_PRODUCER_ID_MAPPING && self.history().failovers > 0;
+        // After a failover, or an abort by a switch of remote.acks, a new producer id fences.
+        let has_new_ids = self.history().failovers > 0 || self.history().releases_sent > 0;
+        let has_old_id = code == Code::INVALID_PRODUCER_ID_MAPPING && has_new_ids;
         if OUTDATED.contains(&code) && self.history().releases_sent > self.releases_ended {
             self.history().released += 1;
         } else if (is_fencing(code) || has_old_id) && self.may_be_fenced() {
