@@ -46,7 +46,8 @@ impl Fetches {
             self.send_path.choose_for(&mut refs.cx, transport, fetch.total_bytes())
         });
         fetch.draft.path = Some(path);
-        for at in 0..fetch.results.len() {
+        let last = fetch.results.iter().rposition(|result| result.records().is_some());
+        for at in 0..last.map_or(0, |last| last + 1) {
             let Some((range, _)) = fetch.results[at].records() else { continue };
             let handle = fetch.spec.parts[at].handle;
             refs.partitions.with(handle, |partition| partition.count_fetched(range.len, now));
@@ -57,11 +58,10 @@ impl Fetches {
             let unwritten = log.map_or(0, |log| fetch.split_unwritten(at, log));
             refs.cx.metrics.count(|sum| sum.count_sent(SendPath::Send, unwritten));
             let (range, _) = fetch.records(at);
-            // The last part can be read without a residency check. But a miss makes the kernel load
-            // the pages, so this is not tried for lagging consumers, nor with `dontcache`.
+            // The last records can be read without a residency check. But a miss makes the kernel
+            // load the pages, so this is not tried for lagging consumers, nor with `dontcache`.
             let is_cached = refs.cx.config.fetch.cold_reads == ColdReads::Cached;
-            let may_try =
-                at + 1 == fetch.results.len() && (is_cached && !is_lagging || is_tail(range));
+            let may_try = Some(at) == last && (is_cached && !is_lagging || is_tail(range));
             let bytes = range.pos..range.pos + range.len;
             let source = if range.len == 0 {
                 Source::Memory(Vec::new())
