@@ -90,7 +90,11 @@ pub fn end_after_appends(it: &mut Simulation, server: &mut Server) -> Result<(),
     if it.tasks.count(Role::Janitor) == 0
         && (it.scene.ledger().has_remote_acks(PLAIN[0]) || it.prng.below(3) == 0)
     {
-        it.spawn(Role::Soloist, |scene, _| switch_plain(scene));
+        // Only a tick shows that the uploader has started, and a switch to local acks needs none.
+        it.spawn(Role::Soloist, async |scene: Rc<Scene>, _| {
+            switch_plain(Rc::clone(&scene)).await;
+            await_tick(&scene).await;
+        });
     } else {
         it.spawn(Role::Soloist, async |scene: Rc<Scene>, _| await_tick(&scene).await);
     }

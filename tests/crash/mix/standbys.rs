@@ -11,7 +11,7 @@ use ringlog::types::Micros;
 use tracing::info;
 
 use super::{DIRS, Scene};
-use crate::support::simulated::{Options, Patience};
+use crate::support::simulated::Options;
 use crate::transactions::client::until;
 
 const OWNERSHIP_FILE: &str = "ringlog-remote-owner.json";
@@ -28,12 +28,15 @@ pub struct Standbys {
     bucket: SimulatedBucket,
     options: Options,
     prng: Prng,
+    /// A long takeover would hardly ever end if it always might crash.
+    crashes_takeovers: bool,
 }
 
 impl Standbys {
     pub fn new(options: Options, prng: Prng) -> Standbys {
         let bucket = options.bucket.clone().unwrap();
-        let mut standbys = Standbys { machines: Vec::new(), bucket, options, prng };
+        let mut standbys =
+            Standbys { machines: Vec::new(), bucket, options, prng, crashes_takeovers: true };
         standbys.machines = vec![standbys.boot(None), standbys.boot(None)];
         standbys
     }
@@ -74,7 +77,8 @@ impl Standbys {
             let is_due = now >= *paused_until && now >= world.now();
             let ended = process.as_mut().filter(|_| is_due).and_then(SimulatedStandby::step);
             let is_taking_over = || world.list(DIRS[0]).iter().any(|name| name == OWNERSHIP_FILE);
-            if is_due && !world.stopped() && self.prng.below(50) == 0 && is_taking_over() {
+            let may_crash = is_due && self.crashes_takeovers && !world.stopped();
+            if may_crash && self.prng.below(50) == 0 && is_taking_over() {
                 world.cut_after(self.prng.below(60));
             }
             if world.stopped() {
@@ -103,7 +107,8 @@ impl Standbys {
     /// Waits for a takeover, after the server's process has ended. The server's disk is then lost,
     /// or becomes a standby's.
     pub fn fail_over(&mut self, scene: &Scene) {
-        let (server, mut patience) = (&scene.network.world, Patience::default());
+        let server = &scene.network.world;
+        let began = server.now();
         self.bucket.set_losses(self.prng.below(2) as u32 * 5);
         let winner = loop {
             match self.machines.iter().position(|machine| machine.process.is_none()) {
@@ -111,10 +116,14 @@ impl Standbys {
                 Some(at) => self.reboot(at),
                 None => {}
             }
-            patience.wait(server);
+            // The steps stay short, because longer ones would make the store look too slow.
+            let waited = server.now().since(began);
+            assert!(waited < Micros::from_ms(60_000), "no standby takes over");
+            self.crashes_takeovers = waited < Micros::from_ms(4000);
             server.advance(Micros(1000));
             self.step(scene);
         };
+        self.crashes_takeovers = true;
         let world = self.machines[winner].world.clone();
         if self.prng.coin() {
             world.power_cut()
