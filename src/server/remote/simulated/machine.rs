@@ -206,10 +206,15 @@ impl Host for Entered {
     }
 
     fn remove_dir_all(&self, path: &Path) -> io::Result<()> {
-        with_fs(|fs| {
-            fs.list(path)?.iter().try_for_each(|entry| fs.unlink(&path.join(&entry.name)))?;
-            fs.remove_dir(path)
-        })
+        for entry in with_fs(|fs| fs.list(path))? {
+            let below = path.join(&entry.name);
+            if entry.is_dir {
+                self.remove_dir_all(&below)
+            } else {
+                with_fs(|fs| fs.unlink(&below))
+            }?;
+        }
+        with_fs(|fs| fs.remove_dir(path))
     }
 }
 
