@@ -331,6 +331,13 @@ impl UringIo {
         }
     }
 
+    /// Linux 6.1 would poll a file that is no socket too, and then fail with EAGAIN.
+    fn polls_first(&self, op: &Op) -> bool {
+        self.has_poll_first
+            && entries::expects_wait(op)
+            && op.file().is_some_and(|file| self.files.kind(file) == Ok(FdKind::Socket))
+    }
+
     fn start_entry(&mut self, mut op: Op, tag: Tag) -> Token {
         let file = op.file();
         if let Some(file) = file {
@@ -342,7 +349,7 @@ impl UringIo {
             }
         }
         let mut state = match entries::prepare(&op, &mut self.vectors) {
-            Ok(_) if self.has_poll_first && entries::expects_wait(&op) => OpState::PollFirst,
+            Ok(_) if self.polls_first(&op) => OpState::PollFirst,
             Ok(state) => state,
             Err(errno) => return self.complete_now(op, tag, Err(errno)),
         };
