@@ -62,8 +62,8 @@ impl Partition {
     /// but appends and commits has happened since its last plan. The caller still passes on its
     /// offer and its acks.
     ///
-    /// What else follows from an append, such as preallocation, waits for the next plan. That comes
-    /// with the deferred write at the latest. A log with an object store always needs its plan,
+    /// The log's other work after an append, such as preallocation, waits for its next plan, which
+    /// the deferred write causes at the latest. A log with an object store always needs its plan,
     /// which notes the time of each append for the lag of the copy.
     #[inline]
     pub(crate) fn skip_plan(&mut self) -> bool {
