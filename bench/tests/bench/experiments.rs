@@ -28,7 +28,10 @@ fn two_sides_are_compared_whoever_started_them() {
     assert_eq!(finding["ratios"].as_array().unwrap().len(), 2);
     let text = bench(dir.path(), &[&words[..], &["--seconds", "0.3"]].concat());
     let text = String::from_utf8(text.stdout).unwrap();
-    assert!(text.contains("Ratio of the") && text.lines().count() <= 16, "{text}");
+    // A busy machine adds warnings: about noise before the headline, and about a queue after it.
+    let answer = text.lines().skip_while(|line| !line.starts_with('\''));
+    let answer = answer.filter(|line| !line.contains("does not keep up"));
+    assert!(text.contains("Ratio of the") && (12..=16).contains(&answer.count()), "{text}");
     assert!(stderr(&bench(dir.path(), &["compare", "--flush=os"])).contains("two sides"));
 }
 
