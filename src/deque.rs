@@ -1,4 +1,4 @@
-//! Keeps a short queue in one cache line.
+//! Keeps a short queue at the start of its allocation, where it stays in the CPU's caches.
 
 use std::collections::VecDeque;
 

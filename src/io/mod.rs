@@ -22,6 +22,7 @@ mod driver;
 pub mod engine;
 pub mod host;
 pub mod op;
+pub(crate) mod prefetch;
 pub mod probe;
 pub mod process;
 pub mod send_path;

@@ -2,6 +2,7 @@
 //! logs plan their writes and flushes, and send the responses. The next iteration submits the
 //! resulting operations to the kernel in one batch.
 
+use super::connections::Need;
 use super::ids::{RequestId, is_internal};
 use super::label::Label;
 use super::partitions::UncopiedAck;
@@ -117,6 +118,11 @@ impl<I: Io> Shard<I> {
 
     fn dispatch_completions(&mut self) {
         let mut done = self.events.take_done();
+        let receiver = |one: &Completion| match Label::of(one.tag) {
+            Label::Receive(id) => Some(id),
+            _ => None,
+        };
+        self.connections.prefetch(done.iter().filter_map(receiver), Need::Request);
         for one in done.drain(..) {
             self.dispatch_completion(one);
         }
@@ -174,6 +180,8 @@ impl<I: Io> Shard<I> {
         let (refs, Parts { fetches, forwarder, internal, markers, log_events, .. }) =
             &mut self.split();
         refs.partitions.plan(&mut refs.cx, log_events);
+        let acked = log_events.acks.iter().map(|(ack, _)| RequestId::of(ack.waiter).conn);
+        refs.connections.prefetch(acked, Need::Response);
         for (ack, log_start) in log_events.acks.drain(..) {
             let request = RequestId::of(ack.waiter);
             if is_internal(ack.waiter) {

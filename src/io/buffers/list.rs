@@ -1,6 +1,7 @@
 //! The list of buffers that a vectored op transfers.
 
 use super::SharedSlice;
+use crate::io::prefetch::prefetch;
 
 /// The buffers of one vectored write or send, in order.
 #[derive(Debug, Default)]
@@ -26,6 +27,11 @@ impl BufList {
         let slice = slice.into();
         self.len += slice.len();
         self.slices.push(slice);
+    }
+
+    #[inline]
+    pub(crate) fn prefetch(&self) {
+        prefetch(self.slices.as_ptr());
     }
 
     /// Adds references to all slices of `other`, which keeps their memory alive.

@@ -15,6 +15,7 @@ mod views;
 use std::cell::{Cell, RefCell};
 use std::rc::{Rc, Weak};
 
+use super::prefetch::prefetch;
 use cache::BlockCache;
 pub(crate) use cache::{BlockCacheKey, WriteTarget};
 pub use list::BufList;
@@ -298,6 +299,13 @@ impl Pool {
 struct ChunkRef(Option<Rc<Chunk>>);
 
 impl ChunkRef {
+    /// An `Rc` keeps its two counts in front of its value.
+    #[inline]
+    fn prefetch(&self) {
+        let Some(chunk) = &self.0 else { return };
+        prefetch(Rc::as_ptr(chunk).cast::<usize>().wrapping_sub(2));
+    }
+
     fn memory(&self) -> &Memory {
         &self.0.as_ref().expect("held until drop").memory
     }

@@ -62,6 +62,12 @@ impl Window {
         self.filled == 0
     }
 
+    /// Prefetches the chunk's reference count, which [`Window::take`] raises.
+    #[inline]
+    pub(crate) fn prefetch_chunk(&self) {
+        self.chunk.prefetch();
+    }
+
     /// Length of the whole underlying chunk.
     pub(crate) fn chunk_len(&self) -> usize {
         self.chunk.memory().len

@@ -4,6 +4,7 @@
 //! index therefore finds nothing.
 
 use crate::io::op::Token;
+use crate::io::prefetch::prefetch;
 
 struct Entry<T> {
     generation: u32,
@@ -45,6 +46,11 @@ impl<T> Inflight<T> {
         assert!(entry.value.is_none(), "slot {index} is free and taken");
         entry.value = Some(value);
         Token(u64::from(entry.generation) << 32 | u64::from(index))
+    }
+
+    #[inline]
+    pub fn prefetch(&self, token: Token) {
+        prefetch(self.entries.as_ptr().wrapping_add(index_of(token)));
     }
 
     pub fn get(&self, token: Token) -> Option<&T> {

@@ -28,6 +28,7 @@ impl UringIo {
         let mut completions = std::mem::take(&mut self.completions);
         self.ring.take(&mut completions);
         self.busy_poll.collected(completions.len());
+        completions.iter().for_each(|cqe| self.slots.prefetch(Token(cqe.user_data)));
         for cqe in completions.drain(..) {
             self.complete(cqe);
         }

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 
+use super::Need;
 use super::decoded::DecodedBytes;
 use super::encoder::Encoder;
 use super::framing::NextFrame;
@@ -12,6 +13,7 @@ use super::verification::VerificationState;
 use crate::access::Identity;
 use crate::deque::pop_front_if;
 use crate::io::buffers::{Pool, Slice};
+use crate::io::prefetch::prefetch_front;
 use crate::shard::ShardLimits;
 use crate::shard::histograms::Stage;
 use crate::shard::ids::ConnId;
@@ -97,6 +99,15 @@ impl Connection {
 
     pub fn id(&self) -> ConnId {
         self.id
+    }
+
+    #[inline]
+    pub fn prefetch(&self, need: Need) {
+        self.requests.prefetch();
+        if need == Need::Response {
+            prefetch_front(&self.timed);
+            self.transport.prefetch_output();
+        }
     }
 
     pub fn peer(&self) -> &str {

@@ -43,6 +43,7 @@ use super::read_ahead::ReadAheadState;
 use super::response::Response;
 use super::response::produce::SpareReplies;
 use crate::access::Identity;
+use crate::io::prefetch::prefetch;
 use crate::io::{FileId, Io, Op};
 use crate::log::Waiter;
 use crate::protocol::api::RequestHeader;
@@ -61,6 +62,15 @@ use transport::Transport;
 
 /// Sent replies are kept for reuse up to one part in this many of the memory for requests.
 const SPARE_REPLIES_PART: usize = 4;
+/// The state of fewer connections stays in the CPU's caches.
+const PREFETCH_CONNECTIONS_MIN: usize = 64;
+
+/// What a connection is about to handle.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(super) enum Need {
+    Request,
+    Response,
+}
 
 pub(super) struct Connections {
     slots: Vec<Option<Connection>>,
@@ -150,6 +160,18 @@ impl Connections {
     /// Returns `None` once the connection is gone, so late completions and responses are dropped.
     fn get(&mut self, id: ConnId) -> Option<&mut Connection> {
         find(&mut self.slots, id)
+    }
+
+    /// Prefetches the state of connections that are about to get a request or a response. The
+    /// addresses of their queues are known only in the second pass.
+    #[inline]
+    pub fn prefetch(&self, ids: impl Iterator<Item = ConnId> + Clone, need: Need) {
+        if self.slots.len() < PREFETCH_CONNECTIONS_MIN {
+            return;
+        }
+        let slots = ids.filter_map(|id| self.slots.get(id.slot as usize));
+        slots.clone().for_each(|slot| prefetch(slot));
+        slots.flatten().for_each(|connection| connection.prefetch(need));
     }
 
     pub fn has_work(&self) -> bool {

@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 
 use super::decoded::{Cost, DecodedBytes};
 use crate::deque::pop_front_if;
+use crate::io::prefetch::prefetch_front;
 use crate::protocol::api::RequestHeader;
 use crate::shard::queued_fetch::QueuedFetch;
 use crate::shard::response::Response;
@@ -58,6 +59,12 @@ impl RequestQueue {
 
     pub fn is_empty(&self) -> bool {
         self.entries.is_empty()
+    }
+
+    #[inline]
+    pub fn prefetch(&self) {
+        prefetch_front(&self.entries);
+        prefetch_front(&self.costs);
     }
 
     pub fn ready_bytes(&self) -> usize {

@@ -11,6 +11,7 @@ use super::receive_buffer::ReceiveBuffer;
 use super::tls::{TlsPhase, TlsSession};
 use crate::deque::pop_front_if;
 use crate::io::buffers::{BufList, Pool, Window};
+use crate::io::prefetch::prefetch_front;
 use crate::io::{Errno, FileId, Op, Outcome};
 use crate::log::SharedFile;
 use crate::shard::response::Piece;
@@ -199,6 +200,12 @@ impl Transport {
         buffer.filled(window, bytes);
         self.active_at = now;
         bytes > 0
+    }
+
+    #[inline]
+    pub(super) fn prefetch_output(&self) {
+        prefetch_front(&self.output);
+        self.spare.iter().for_each(BufList::prefetch);
     }
 
     pub(super) fn queue(&mut self, piece: Piece) {
