@@ -40,6 +40,8 @@ struct AckedProducers {
     acks: u64,
     /// The value of `appends` at which all acked producers have appended again.
     back_at: u64,
+    /// The time of the acks, until [`GroupCommitDelay::note_iteration`] has seen them leave.
+    unsent_since: Option<Micros>,
     /// The end of the delay.
     until: Micros,
     /// True if a flush was delayed for these producers.
@@ -80,15 +82,29 @@ impl GroupCommitDelay {
             });
         }
         let until = now.plus(Micros(self.flush_time.0 / DELAY_DIVISOR));
+        let (back_at, unsent_since) = (self.appends + acks, Some(now));
         self.answered =
-            Some(AckedProducers { acks, back_at: self.appends + acks, until, was_delayed: false });
+            Some(AckedProducers { acks, back_at, unsent_since, until, was_delayed: false });
+    }
+
+    /// Starts the delay again in the first event-loop iteration after the acks, when they have been
+    /// sent: on a fast drive, the sends alone use it up. If they took longer than a flush, the
+    /// flush had better overlap with the next requests.
+    #[inline]
+    pub(crate) fn note_iteration(&mut self, now: Micros) {
+        if let Some(answered) = &mut self.answered
+            && let Some(since) = answered.unsent_since.take_if(|since| now > *since)
+            && now.since(since) <= self.flush_time
+        {
+            answered.until = answered.until.plus(now.since(since));
+        }
     }
 
     /// Called when a flush is due. Returns the time until which to delay it, or `None` to start it
     /// now. `is_written` is true if all staged appends are written, so the flush would cover them.
     pub fn wait_until(&mut self, is_written: bool, now: Micros) -> Option<Micros> {
         let answered = self.answered.as_mut()?;
-        let AckedProducers { acks, back_at, until, was_delayed } = *answered;
+        let AckedProducers { acks, back_at, until, was_delayed, .. } = *answered;
         let missing = back_at.saturating_sub(self.appends);
         if self.undelayed == 0 && (missing > 0 || !is_written) && now < until {
             answered.was_delayed |= missing > 0;
@@ -161,6 +177,19 @@ mod tests {
     fn producers_that_come_back_soon_share_each_flush() {
         let (acks, wait) = serve(100, None);
         assert!(acks > 15.5 && wait < 1200.0, "{acks} acks a flush, after {wait} us");
+    }
+
+    #[test]
+    fn the_delay_counts_from_the_sending_of_the_acks_unless_that_outlasts_a_flush() {
+        for (sending_us, until_us) in [(700, 700 + 500), (FLUSH_US + 1, 500)] {
+            let (mut delay, acked) = (GroupCommitDelay::default(), Micros(FLUSH_US));
+            delay.flush_begins(Micros(0));
+            delay.answered(16, acked);
+            for us in [0, sending_us, sending_us + 100] {
+                delay.note_iteration(acked.plus(Micros(us)));
+            }
+            assert_eq!(delay.wait_until(true, acked), Some(acked.plus(Micros(until_us))));
+        }
     }
 
     /// Single appends come slowly, and every third one happens to arrive during a flush.

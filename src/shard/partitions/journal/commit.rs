@@ -116,6 +116,7 @@ impl Committer {
         now: Micros,
     ) -> Planned {
         self.delayed_until = None;
+        self.delay.note_iteration(now);
         if self.is_committing() || self.waiting.is_empty() {
             return Planned::Nothing;
         }
