@@ -165,9 +165,16 @@ impl Connection {
         !std::mem::replace(&mut self.is_closing, true)
     }
 
-    /// Returns the previous value.
-    pub fn set_scheduled(&mut self, is_scheduled: bool) -> bool {
-        std::mem::replace(&mut self.is_scheduled, is_scheduled)
+    /// Joins the list of connections with responses to send, unless it is there already.
+    #[inline]
+    pub fn schedule_in(&mut self, to_send: &mut VecDeque<ConnId>) {
+        if !std::mem::replace(&mut self.is_scheduled, true) {
+            to_send.push_back(self.id);
+        }
+    }
+
+    pub fn unschedule(&mut self) {
+        self.is_scheduled = false;
     }
 
     /// Returns true the first time.

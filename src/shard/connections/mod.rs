@@ -204,15 +204,13 @@ impl Connections {
     pub fn respond(&mut self, request: RequestId, response: Response) {
         let Some(connection) = find(&mut self.slots, request.conn) else { return };
         self.ready_bytes += connection.requests().respond(request.sequence, response);
-        if !connection.set_scheduled(true) {
-            self.to_send.push_back(request.conn);
-        }
+        connection.schedule_in(&mut self.to_send);
     }
 
     /// Has the entries that were pushed with their response encoded in this iteration.
     pub fn schedule_send(&mut self, id: ConnId) {
-        if self.get(id).is_some_and(|connection| !connection.set_scheduled(true)) {
-            self.to_send.push_back(id);
+        if let Some(connection) = find(&mut self.slots, id) {
+            connection.schedule_in(&mut self.to_send);
         }
     }
 

@@ -35,7 +35,7 @@ impl Connections {
     pub fn send<I: Io>(&mut self, cx: &mut Context<'_, I>, id: ConnId) {
         self.encode_ready(cx, id);
         let Some(connection) = self.get(id).filter(|one| !one.is_closing()) else { return };
-        connection.set_scheduled(false);
+        connection.unschedule();
         if let Some(op) = connection.transport_mut().next_send(cx.pool) {
             cx.events.submit(op, Label::Send(id));
         }
@@ -110,8 +110,8 @@ impl Connections {
             self.close(cx, id);
             return None;
         }
-        if connection.requests().has_ready() && !connection.set_scheduled(true) {
-            self.to_send.push_back(id);
+        if connection.requests().has_ready() {
+            connection.schedule_in(&mut self.to_send);
         }
         // Requests that the limits on unsent responses held back may now be read. A connection
         // that is receiving has none, but it may have to be closed if it has no identity.
