@@ -5,7 +5,8 @@
 //! [`ParsedRequest::read`] and [`RequestHead::respond`], a client [`RequestHead::request`] and
 //! [`RequestHead::read_response`].
 //!
-//! Input is untrusted. It never causes a panic, or an allocation by a declared count.
+//! Input is untrusted. It never causes a panic. Allocations are bounded by the bytes that have
+//! arrived, whatever count they declare.
 //!
 //! Items that are hidden from these pages are no API, and may change in any version. Only those
 //! that version 0.4.0 exported stay as they are.
