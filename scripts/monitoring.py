@@ -108,7 +108,8 @@ class Server:
         for listener in ("--listen", "--kafka", "--metrics"):
             command += [listener, "127.0.0.1:0"]
         quiet = os.environ | {"RINGLOG_LOG": "error"}
-        output = stack.enter_context(running(command, stdout=subprocess.PIPE, env=quiet)).stdout
+        process = stack.enter_context(running(command, stdout=subprocess.PIPE, env=quiet))
+        self.pid, output = process.pid, process.stdout
         assert output
         self.address, listener, self.page = (output.readline().split()[-1] for _ in range(3))
         port = int(listener.split(":")[1])

@@ -1,0 +1,97 @@
+#!/usr/bin/env python3
+"""Compares the CPU time that one shard spends on small requests, in interleaved rounds.
+
+Usage: scripts/kafka_request_cost.py [ROUNDS]     (default: 5)
+
+It prints two ratios: appends of 100 bytes by Kafka's protocol against native ones, and a fetch of
+100 partitions, 99 of them idle, against a fetch of one. The fetches have no session, as those of
+librdkafka. The programs come from RINGLOG_BIN_DIR (default: target/release). Data goes to a
+temporary directory in the current one. Everything listens on 127.0.0.1.
+"""
+
+import contextlib
+import functools
+import json
+import os
+import resource
+import statistics
+import struct
+import subprocess
+import sys
+import tempfile
+from collections.abc import Callable
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parent / "memory_limit"))
+sys.dont_write_bytecode = True
+import protocol as kafka  # noqa: E402
+from monitoring import RINGLOG, Server, require  # noqa: E402
+
+PARTITIONS, FETCHES = 100, 10_000
+# Each has its connections and its partitions.
+APPEND_SHAPES = [(16, 16), (100, 100), (1000, 100)]
+
+# A load returns the number of requests that it has made.
+Load = Callable[[], int]
+
+
+def shard_nanoseconds(server: Server) -> int:
+    threads = Path(f"/proc/{server.pid}/task").iterdir()
+    shard = next(it for it in threads if (it / "comm").read_text().startswith("shard"))
+    return int((shard / "schedstat").read_text().split()[0])
+
+
+def compare(server: Server, name: str, rounds: int, load: Load, baseline: Load) -> None:
+    def cost_us(one: Load) -> float:
+        before, requests = shard_nanoseconds(server), one()
+        return (shard_nanoseconds(server) - before) / requests / 1e3
+
+    costs = [(cost_us(load), cost_us(baseline)) for _ in range(rounds)]
+    ratios = [first / second for first, second in costs]
+    first, second = (statistics.median(side) for side in zip(*costs, strict=True))
+    spread = f"{statistics.median(ratios):.2f}x ({min(ratios):.2f} to {max(ratios):.2f})"
+    print(f"{name}: {first:.1f} against {second:.1f} us, {spread}", flush=True)
+
+
+def appends(target: list[str], connections: int, partitions: int) -> int:
+    command = [f"{RINGLOG}-bench", "produce", "--json", *target]
+    command += ["--record=100", "--batch=1", "--window=1", "--seconds=3"]
+    command += [f"--connections={connections}", f"--partitions={partitions}"]
+    rows = json.loads(subprocess.check_output(command, stderr=subprocess.DEVNULL))["rows"]
+    return int(rows[0]["row"]["records"])
+
+
+def fetches(server: Server, partitions: int) -> int:
+    """Fetches, in version 12, the only record of the first partition and the ends of the others."""
+    asked = (
+        struct.pack(">iiqiqib", index, -1, min(index, 1), 0 if index else -1, -1, 1 << 20, 0)
+        for index in range(partitions)
+    )
+    limits = struct.pack(">biiiibii", 0, -1, 500, 1, 50 << 20, 0, 0, -1)
+    topics = b"\2\2t" + kafka.varint(partitions + 1) + b"".join(asked) + b"\0"
+    frame = kafka.request(kafka.FETCH, 12, limits + topics + b"\1\1\0")
+    for _ in range(FETCHES):
+        require(len(server.call(frame).frame) > 170 + 37 * partitions, "the record is missing")
+    return FETCHES
+
+
+def main() -> None:
+    rounds, cpus = int(sys.argv[1]) if sys.argv[1:] else 5, sorted(os.sched_getaffinity(0))
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    with contextlib.ExitStack() as stack:
+        home = stack.enter_context(tempfile.TemporaryDirectory(dir="."))
+        server = Server(stack, Path(home), ["--cores", str(cpus[0]), "--busy-poll", "off"])
+        os.sched_setaffinity(0, cpus[-1:])
+        server.create("t", PARTITIONS)
+        server.call(kafka.produce("t", [(it, kafka.plain_batch(100)) for it in range(PARTITIONS)]))
+        many, one = (functools.partial(fetches, server, count) for count in (PARTITIONS, 1))
+        compare(server, f"Fetches of {PARTITIONS} partitions and of one", rounds, many, one)
+        listener = f"127.0.0.1:{server.socket.getpeername()[1]}"
+        targets = ("--kafka", listener), ("--server", server.address)
+        for shape in APPEND_SHAPES:
+            loads = (functools.partial(appends, [*it, "--dir", home], *shape) for it in targets)
+            compare(server, f"Kafka's and native appends, {shape[0]} x {shape[1]}", rounds, *loads)
+
+
+if __name__ == "__main__":
+    main()
