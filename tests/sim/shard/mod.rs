@@ -9,6 +9,7 @@ mod dropping;
 mod fair;
 mod fetching;
 mod harness;
+mod journal_growth;
 mod kafka;
 mod remote;
 mod reserves;

@@ -9,7 +9,8 @@
 //! they would take bandwidth that the commits need, to save each one a metadata update.
 //!
 //! The files grow with the traffic: the first are small, and a new one is sized to last for a fifth
-//! of the checkpoint interval. One that has become much too small is removed, and not reused.
+//! of the checkpoint interval. Its zero-fill ends early if it is needed before that. One that has
+//! become much too small is removed, and not reused.
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
@@ -29,6 +30,8 @@ const FILL_BYTES_MIN: u64 = 256 << 10;
 const SMALLEST_PART: u64 = 16;
 /// A new file holds at least this many commits of the current size.
 const COMMITS_MIN: u64 = 16;
+/// The last steps of a creation, its syncs and its header, take about this many commits' time.
+const FINISH_COMMITS: u64 = 8;
 const FILES_PER_CHECKPOINT: u64 = 5;
 /// After a creation has failed, the next one waits this long.
 const RETRY_AFTER: Micros = Micros(30_000_000);
@@ -310,6 +313,13 @@ impl JournalFiles {
         };
         if filled == 0 {
             *len = self.wanted_bytes.max(self.config.file_size(COMMITS_MIN * commit_bytes));
+        }
+        // Without a next file, every log would have to flush in place.
+        if let Some(last) = self.live.back()
+            && last.file.len - last.pos < FINISH_COMMITS * commit_bytes
+            && filled >= 2 * last.file.len
+        {
+            *len = filled;
         }
         let left = *len - filled;
         match FILL_BYTES_MIN.max(2 * commit_bytes.next_multiple_of(BLOCK)).min(left) {
