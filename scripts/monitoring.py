@@ -205,8 +205,9 @@ def check_page(page: str) -> None:
     unknown = set(re.findall(r"\b(?:ringlog|process)_\w+", RULES.read_text())) - names
     # This server has no TLS. tests/server/security/tls.rs finds the metric on one that has.
     unknown.discard("ringlog_tls_certificate_expiry_seconds")
-    # Only a standby has these. tests/cli/remote/standby.rs finds them there.
-    unknown -= {"ringlog_standby_lag_seconds", "ringlog_standby_unprotected_partitions"}
+    # Only a standby has these. tests/cli/remote/standby.rs and tests/compat find them there.
+    standby = ("lag_seconds", "silence_seconds", "unprotected_partitions")
+    unknown -= {f"ringlog_standby_{name}" for name in standby}
     require(not unknown, f"the rules use metrics that the page lacks: {unknown}")
 
 
