@@ -28,7 +28,7 @@ import protocol as kafka  # noqa: E402
 from monitoring import RINGLOG, Server, require  # noqa: E402
 
 PARTITIONS, FETCHES = 100, 10_000
-# Each has its connections and its partitions.
+# A shape is a number of connections and a number of partitions.
 APPEND_SHAPES = [(16, 16), (100, 100), (1000, 100)]
 
 # A load returns the number of requests that it has made.

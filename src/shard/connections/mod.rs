@@ -62,10 +62,11 @@ use transport::Transport;
 
 /// Sent replies are kept for reuse up to one part in this many of the memory for requests.
 const SPARE_REPLIES_PART: usize = 4;
-/// The state of fewer connections stays in the CPU's caches.
+/// Prefetching begins at this many connections, because the state of fewer stays in the caches.
 const PREFETCH_CONNECTIONS_MIN: usize = 64;
 
-/// What a connection is about to handle.
+/// Tells [`Connections::prefetch`] which queues to load: a response also uses those of the output,
+/// which would only crowd the cache for a request.
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub(super) enum Need {
     Request,
