@@ -99,7 +99,7 @@ impl<'a> Recorder<'a> {
             warm_up: MixedTally::default(),
             whole: MixedTally::default(),
             series: LatencySeries::over(Duration::from_secs_f64(expected_s.min(1e7))),
-            stalls: StallDetector::over(&watched.collect::<Vec<_>>()),
+            stalls: StallDetector::over(&watched.collect::<Vec<_>>(), ctx.server_cpu),
             smart,
             timeline: Timeline::default(),
         }

@@ -114,7 +114,7 @@ impl Testbed {
             pool,
             fixtures: Vec::new(),
             pages: PageReserve::new(fill_bytes),
-            watch: StallDetector::over(&watched),
+            watch: StallDetector::over(&watched, cores.server),
             seed,
             flush_us: 0.0,
             failed: Vec::new(),

@@ -3,8 +3,12 @@
 //!
 //! A thread on each core sleeps for a millisecond at a time and records late wake-ups. It has
 //! real-time priority where that is allowed, so that other programs do not delay it.
+//!
+//! A kernel without full preemption lets that thread wait for the end of a shard's io_uring_enter,
+//! but charges it for the CPU time from its wake-up on. That is up to a quarter of the server's
+//! time, so [`mischarged_server_cpu`] returns it.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
@@ -19,6 +23,15 @@ const STALL_MIN: Duration = Duration::from_millis(5);
 /// The threshold for a normal thread, which other programs also delay, but rarely for so long.
 const STALL_MIN_WITHOUT_PRIORITY: Duration = Duration::from_millis(20);
 const STALLS_MAX: usize = 10_000;
+/// A sleep and a wake-up cost the thread itself less CPU time than this.
+const OWN_CPU_MAX: Duration = Duration::from_micros(40);
+
+static MISCHARGED_NS: AtomicU64 = AtomicU64::new(0);
+
+/// The CPU time of servers that the kernel has charged to stall detectors so far.
+pub fn mischarged_server_cpu() -> Duration {
+    Duration::from_nanos(MISCHARGED_NS.load(Ordering::Relaxed))
+}
 
 /// The start and the end of a stall of one core.
 pub type StallSpan = (Instant, Instant);
@@ -58,11 +71,12 @@ pub struct StallDetector {
 }
 
 impl StallDetector {
-    pub fn over(cores: &[usize]) -> Self {
+    /// `server` is the one of the `cores` on which a shard runs.
+    pub fn over(cores: &[usize], server: Option<usize>) -> Self {
         let (is_over, stops) = (Arc::new(AtomicBool::new(false)), Arc::default());
         let watch = |core: &usize| {
             let (core, is_over, stops) = (*core, is_over.clone(), Arc::clone(&stops));
-            std::thread::spawn(move || detect(core, &is_over, &stops))
+            std::thread::spawn(move || detect(core, server == Some(core), &is_over, &stops))
         };
         let threads = cores.iter().map(watch).collect();
         Self { is_over, stops, threads }
@@ -83,14 +97,20 @@ impl Drop for StallDetector {
     }
 }
 
-fn detect(core: usize, is_over: &AtomicBool, stops: &Mutex<Vec<StallSpan>>) {
+fn detect(core: usize, has_shard: bool, is_over: &AtomicBool, stops: &Mutex<Vec<StallSpan>>) {
     // If pinning fails, the thread still detects stalls of all cores.
     let _ = sys::pin_to(core);
     let stop = if sys::real_time().is_ok() { STALL_MIN } else { STALL_MIN_WITHOUT_PRIORITY };
+    let mut cpu = sys::thread_cpu();
     while !is_over.load(Ordering::Relaxed) {
         let due = Instant::now() + SLEEP;
         std::thread::sleep(SLEEP);
         let now = Instant::now();
+        if has_shard {
+            let before = std::mem::replace(&mut cpu, sys::thread_cpu());
+            let mischarged = cpu.saturating_sub(before + OWN_CPU_MAX);
+            MISCHARGED_NS.fetch_add(mischarged.as_nanos() as u64, Ordering::Relaxed);
+        }
         if now.saturating_duration_since(due) < stop {
             continue;
         }
@@ -118,7 +138,7 @@ mod tests {
 
     #[test]
     fn a_watch_ends_with_its_threads() {
-        let watch = StallDetector::over(&[0]);
+        let watch = StallDetector::over(&[0], None);
         std::thread::sleep(SLEEP * 5);
         watch.take();
         drop(watch);

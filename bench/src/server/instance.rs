@@ -24,7 +24,7 @@ use crate::load::kafka::{self, KafkaCluster};
 use crate::load::mixed::plan::{FlowPartition, FlowTopic};
 use crate::load::wire::ANY_HANDLE;
 use crate::machine::device::TestDevice;
-use crate::machine::listener;
+use crate::machine::{listener, stalls};
 use crate::metrics::slices::CounterSample;
 use crate::sys;
 
@@ -317,7 +317,8 @@ impl ServerUnderTest {
 
     /// CPU seconds of the whole process so far; `None` if the process cannot be seen.
     pub fn cpu_seconds(&self) -> io::Result<Option<f64>> {
-        self.pid.map(|pid| sys::cpu_of(pid).map(|cpu| cpu.as_secs_f64())).transpose()
+        let whole = |cpu: Duration| (cpu + stalls::mischarged_server_cpu()).as_secs_f64();
+        self.pid.map(|pid| sys::cpu_of(pid).map(whole)).transpose()
     }
 
     pub fn counts(&self) -> io::Result<Option<CounterSnapshot>> {
