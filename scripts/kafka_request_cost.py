@@ -46,7 +46,13 @@ def compare(server: Server, name: str, rounds: int, load: Load, baseline: Load) 
         before, requests = shard_nanoseconds(server), one()
         return (shard_nanoseconds(server) - before) / requests / 1e3
 
-    costs = [(cost_us(load), cost_us(baseline)) for _ in range(rounds)]
+    def pair(is_swapped: bool) -> tuple[float, float]:
+        if is_swapped:
+            second = cost_us(baseline)
+            return cost_us(load), second
+        return cost_us(load), cost_us(baseline)
+
+    costs = [pair(number % 2 == 1) for number in range(rounds)]
     ratios = [first / second for first, second in costs]
     first, second = (statistics.median(side) for side in zip(*costs, strict=True))
     spread = f"{statistics.median(ratios):.2f}x ({min(ratios):.2f} to {max(ratios):.2f})"
