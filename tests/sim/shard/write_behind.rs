@@ -6,6 +6,7 @@ use ringlog::protocol::api::Message;
 use ringlog::protocol::fetch::FetchResponse;
 use ringlog::protocol::metadata::{MetadataRequest, MetadataResponse};
 use ringlog::shard::JournalConfig;
+use ringlog::types::AckLevel;
 
 use super::harness::{Setup, SimShard, Wire, batch};
 use super::{SEED, ask, part};
@@ -70,4 +71,22 @@ fn a_rare_append_is_in_its_segment_before_its_ack() {
         assert_eq!(after.journal_commits, before.journal_commits + 1);
         server.run_us(20_000);
     }
+}
+
+#[test]
+fn appends_that_come_in_bursts_share_one_commit() {
+    let (mut server, mut wire) = journaling();
+    server.world.faults(|faults| (faults.write_us, faults.fdatasync_us) = (2000, 2000));
+    let [learned, end] = [40, 25].map(|bursts| {
+        for _ in 0..bursts {
+            for handle in server.handles.clone() {
+                wire.produce(handle, AckLevel::Policy, &batch(&[b"burst"]));
+                server.run_us(100);
+            }
+            assert!((0..PARTITIONS).all(|_| server.response(&mut wire).header.is_ok()));
+            server.run_us(8000);
+        }
+        server.counters().journal_commits
+    });
+    assert_eq!(end - learned, 25);
 }

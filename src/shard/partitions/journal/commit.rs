@@ -10,6 +10,7 @@ use crate::format::journal::{BLOCK_BYTES, COMMIT_HEAD_BYTES, ENTRY_HEAD_BYTES};
 use crate::format::journal::{COMMIT_BYTES_MAX, CommitEnd, EntryHead, seal_commit};
 use crate::io::buffers::{BufList, Pool, Window};
 use crate::io::{Completion, Errno, Op, WriteHow};
+use crate::policy::burst_delay::BurstDelay;
 use crate::policy::group_commit::GroupCommitDelay;
 use crate::types::Micros;
 
@@ -55,6 +56,7 @@ pub(super) struct Committer {
     /// The entries of the last commit, and of the earlier ones in its burst.
     burst_entries: usize,
     delay: GroupCommitDelay,
+    burst_delay: BurstDelay,
     delayed_until: Option<Micros>,
     spare: BufList,
 }
@@ -104,7 +106,12 @@ impl Committer {
     }
 
     #[inline]
-    pub fn count_appends(&mut self, appends: usize) {
+    pub fn count_appends(&mut self, appends: usize, now: Micros) {
+        let window = self.delay.delay_max();
+        if self.is_idle() && now.since(self.last.at) > window {
+            self.burst_delay.begin(window, now);
+        }
+        self.burst_delay.appended(appends as u64, now);
         (0..appends).for_each(|_| self.delay.appended());
     }
 
@@ -121,7 +128,7 @@ impl Committer {
             return Planned::Nothing;
         }
         self.delayed_until = if self.last.bytes < DELAYED_BYTES_MAX {
-            self.delay.wait_until(true, now)
+            self.delay.wait_until(true, now).or_else(|| self.burst_delay.wait_until(now))
         } else {
             None
         };

@@ -1,0 +1,106 @@
+//! The burst delay: holds the first commit after a pause back for the rest of a burst.
+//!
+//! Producers with a linger or a common timer send at nearly the same moment. A commit that began
+//! with the first append would make the others wait for two commits. The delay is used only while
+//! recent bursts have shown that it pays, so appends that come singly or at random seldom wait.
+
+use crate::types::Micros;
+
+/// The averages are over about this many bursts, and count in this fraction of an append.
+const BURSTS: u64 = 8;
+const UNIT: u64 = 256;
+
+/// The appends within half a flush latency of one that has ended a pause.
+#[derive(Copy, Clone, Debug, Default)]
+struct Burst {
+    began: Micros,
+    ends: Micros,
+    /// The appends of the first event-loop iteration, which a commit would cover without a delay.
+    first: u64,
+    followers: u64,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct BurstDelay {
+    last: Burst,
+    /// Moving averages of a burst's followers, and of all its appends.
+    followers: u64,
+    appends: u64,
+}
+
+impl BurstDelay {
+    /// Begins a burst, which lasts for `window`.
+    pub fn begin(&mut self, window: Micros, now: Micros) {
+        let Burst { first, followers, .. } = self.last;
+        let average = |mean: u64, appends: u64| {
+            // One large burst must not delay many small ones.
+            ((BURSTS - 1) * mean + (appends * UNIT).min(2 * mean + 2 * UNIT)) / BURSTS
+        };
+        self.followers = average(self.followers, followers);
+        self.appends = average(self.appends, first + followers);
+        self.last = Burst { began: now, ends: now.plus(window), first: 0, followers: 0 };
+    }
+
+    #[inline]
+    pub fn appended(&mut self, appends: u64, now: Micros) {
+        if now == self.last.began {
+            self.last.first += appends;
+        } else if now <= self.last.ends {
+            self.last.followers += appends;
+        }
+    }
+
+    /// Returns the time until which to delay a commit, or `None` to start it now. A follower gains
+    /// more than the first appends lose, because the delay ends early once the burst is complete.
+    pub fn wait_until(&self, now: Micros) -> Option<Micros> {
+        let Burst { ends, first, followers, .. } = self.last;
+        let pays = self.followers >= UNIT.max(first * UNIT / 2);
+        let is_complete = (first + followers) * UNIT >= self.appends;
+        (pays && !is_complete && now < ends).then_some(ends)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::io::sim::Prng;
+
+    const WINDOW: Micros = Micros(500);
+
+    /// Runs 1,000 bursts, each a list of times and their appends. Returns the mean delay.
+    fn mean_delay_us(mut burst: impl FnMut() -> Vec<(u64, u64)>) -> u64 {
+        let (mut delay, mut total) = (BurstDelay::default(), 0);
+        for began in (1..=1000).map(|number| Micros(number * 10_000)) {
+            delay.begin(WINDOW, began);
+            let mut committed = None;
+            for (us, appends) in burst() {
+                delay.appended(appends, began.plus(Micros(us)));
+                if delay.wait_until(began.plus(Micros(us))).is_none() {
+                    committed.get_or_insert(us);
+                }
+            }
+            total += committed.unwrap_or(WINDOW.0).min(WINDOW.0);
+        }
+        total / 1000
+    }
+
+    #[test]
+    fn a_commit_waits_for_the_last_append_of_a_burst_and_no_longer() {
+        let delay = mean_delay_us(|| vec![(0, 1), (50, 1), (100, 1), (150, 1)]);
+        assert!((145..=150).contains(&delay), "{delay}");
+    }
+
+    #[test]
+    fn a_commit_does_not_wait_where_that_would_not_pay() {
+        let mut rng = Prng::new(1);
+        assert_eq!(mean_delay_us(|| vec![(0, 1 + rng.below(20))]), 0, "one request of any size");
+        assert_eq!(mean_delay_us(|| vec![(0, 20), (100, 2)]), 0, "a few followers");
+        assert_eq!(mean_delay_us(|| vec![(0, 1), (600, 5)]), 0, "late followers");
+        // A random append comes in each flush latency, on average.
+        let at_random = mean_delay_us(|| {
+            let times = (0..WINDOW.0).filter(|us| *us == 0 || rng.below(2 * WINDOW.0) == 0);
+            times.map(|us| (us, 1)).collect()
+        });
+        assert!(at_random < WINDOW.0 / 50, "{at_random}");
+    }
+}
