@@ -20,8 +20,6 @@ const GATHERED_BYTES: u64 = 64 << 10;
 const GATHERED_APPENDS: u64 = 64;
 /// With `O_DIRECT` each write goes to the device, so it gathers more, in any number of appends.
 const DIRECT_GATHERED_BYTES: u64 = 256 << 10;
-/// A log is planned at least once for this many appended bytes, so that preallocation keeps ahead.
-const UNPLANNED_BYTES_MAX: usize = 16 << 10;
 /// The journal may run this far ahead of the segment's writes.
 const UNWRITTEN_BYTES_MAX: u64 = 512 << 10;
 
@@ -71,8 +69,6 @@ pub(super) struct JournalTail {
     in_flight: Option<(u32, Mark)>,
     /// Records before this offset are written to their segment.
     written: Offset,
-    /// The bytes that were pushed since the log's last plan.
-    unplanned_bytes: usize,
 }
 
 impl JournalTail {
@@ -84,21 +80,13 @@ impl JournalTail {
         if !self.has_waiting() {
             self.waiting_since = now;
         }
-        self.unplanned_bytes += append.bytes.len();
         self.appends.push_back(append);
-    }
-
-    pub fn note_plan(&mut self) {
-        self.unplanned_bytes = 0;
     }
 
     /// Returns true if appends are held back for write-behind, and a plan would not release them.
     #[inline]
     pub fn is_gathering(&self, mode: JournalMode, is_direct: bool) -> bool {
-        mode.write_behind
-            && self.has_deferred()
-            && self.unplanned_bytes < UNPLANNED_BYTES_MAX
-            && !self.has_gathered_enough(mode, is_direct)
+        mode.write_behind && self.has_deferred() && !self.has_gathered_enough(mode, is_direct)
     }
 
     /// Returns true if appends wait for the journal.

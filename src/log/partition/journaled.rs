@@ -62,18 +62,19 @@ impl Partition {
     /// but appends and commits has happened since its last plan. The caller still passes on its
     /// offer and its acks.
     ///
-    /// The log's other work after an append, such as preallocation, waits for its next plan, which
+    /// The log's other work after an append, except preallocation, waits for its next plan, which
     /// the deferred write causes at the latest. A log with an object store always needs its plan,
     /// which notes the time of each append for the lag of the copy.
     #[inline]
-    pub(crate) fn skip_plan(&mut self) -> bool {
-        let config = &self.common.config;
+    pub(crate) fn skip_plan(&mut self, now: Micros) -> bool {
+        let (config, active) = (&self.common.config, self.segments.active());
         self.usable_journal().is_some_and(|(mode, linger)| {
             linger == Micros(0) && self.tail.is_gathering(mode, config.direct)
         }) && !config.tiering.has_store
             && self.write.is_idle()
             && !self.durable.awaits_flush_in_place()
-            && self.segments.active().open_file().is_some()
+            && active.open_file().is_some()
+            && self.prealloc.is_ahead(self.prealloc_method(config.flush), active, now)
             && self.common.wake.waive()
     }
 
@@ -84,7 +85,6 @@ impl Partition {
 
     /// Hands the writer the buffered appends whose write is due.
     pub(super) fn plan_tail(&mut self, now: Micros) {
-        self.tail.note_plan();
         if !self.tail.has_waiting() && !self.tail.has_deferred() || self.health.is_poisoned() {
             return;
         }

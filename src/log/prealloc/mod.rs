@@ -89,6 +89,21 @@ impl Preallocation {
         self.next_file.is_open()
     }
 
+    /// Returns true if the active segment has all the space ahead that `method` wants.
+    #[inline]
+    pub fn is_ahead(&self, method: Prealloc, active: &Segment, now: Micros) -> bool {
+        if method == Prealloc::None {
+            return true;
+        }
+        let window = window_bytes(self.rate.per_second(now));
+        let until = active.progress().staged().pos + window / 2;
+        match method {
+            _ if window == 0 => true,
+            Prealloc::Fallocate => active.space().holds(until),
+            _ => active.space().has_zeros(until),
+        }
+    }
+
     /// Preallocates in the active segment, and truncates the unused space of finished segments.
     pub fn plan(&mut self, segments: &mut Segments, cx: &mut Context<'_>) {
         if !self.is_space_low {

@@ -131,7 +131,7 @@ impl Partitions {
             partition.log_mut().set_space_low(self.free_space.is_low(self.free_space.dir_of(slot)));
         }
         self.journals.before_plan(cx, partition, slot, lacks_descriptors);
-        let skips_plan = partition.log_mut().skip_plan();
+        let skips_plan = partition.log_mut().skip_plan(now);
         if !skips_plan {
             partition.plan(now, &mut self.ops);
         }

@@ -8,6 +8,7 @@ use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
 use ringlog::io::op::OpenHow;
 use ringlog::io::sim::{FaultEffect, On, Order, Prng};
+use ringlog::policy::prealloc::Prealloc;
 use ringlog::protocol::api::Message;
 use ringlog::protocol::fetch::FetchResponse;
 use ringlog::shard::JournalConfig;
@@ -106,6 +107,23 @@ fn a_heavy_load_does_not_wait_for_the_zeros_of_the_first_journal_file() {
     };
     let [light, medium, heavy] = [100, 7001, 30_000].map(rounds_until_a_commit);
     assert!(3 * heavy <= light.min(medium), "{light}, {medium}, {heavy}");
+}
+
+#[test]
+fn a_log_that_gathers_appends_preallocates_before_their_write() {
+    let journal = JournalConfig { write_behind_logs: 0, ..Default::default() };
+    let setup = Setup { journal: Some(journal), ..direct(2) };
+    let mut server = SimShard::create(SEED, &setup.log(|log| log.prealloc = Prealloc::Fallocate));
+    let (mut wire, path) = (server.connect(), partition_dir(0).join("00000000000000000000.log"));
+    for _ in 0..400 {
+        append_to_all(&mut server, &mut wire, 8000);
+        server.run_us(500);
+        let appended = server.counters().bytes_in / 2;
+        let len = server.world.read_file(&path).unwrap().len() as u64;
+        assert!(appended < 16_000 || len >= appended + 16_000, "{len} for {appended} bytes");
+    }
+    let counters = server.counters();
+    assert!(counters.journal_commits > 200 && counters.writes < 400, "{counters:?}");
 }
 
 #[test]
