@@ -20,6 +20,15 @@ pub(crate) fn prefetch_front<T>(queue: &VecDeque<T>) {
     prefetch(queue.as_slices().0.as_ptr());
 }
 
+/// Prefetches the last element of a queue and the place behind it, unless the queue wraps there.
+#[inline(always)]
+pub(crate) fn prefetch_back<T>(queue: &VecDeque<T>) {
+    match queue.back() {
+        Some(last) => prefetch(std::ptr::from_ref(last).cast::<[T; 2]>()),
+        None => prefetch_front(queue),
+    }
+}
+
 #[cfg(target_arch = "x86_64")]
 #[inline(always)]
 fn prefetch_line(address: *const i8) {

@@ -8,6 +8,7 @@ use std::collections::VecDeque;
 
 use super::error::AckError;
 use crate::deque::pop_front_if;
+use crate::io::prefetch::{prefetch, prefetch_back};
 use crate::policy::FlushPolicy;
 use crate::policy::ack::{AckCondition, UnflushedAcks, within_bound};
 use crate::types::{AckLevel, Micros, Offset};
@@ -87,6 +88,12 @@ impl Acks {
     /// Creates empty queues for a log that is durable up to `end`.
     pub fn new(end: LogPoint) -> Acks {
         Acks { acked: end, durable_point: end, ..Acks::default() }
+    }
+
+    #[inline]
+    pub fn prefetch(&self) {
+        prefetch_back(&self.pending);
+        prefetch(self.ready.as_ptr());
     }
 
     /// Queues a waiter for the newest staged append.

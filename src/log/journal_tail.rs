@@ -13,6 +13,7 @@ use std::collections::VecDeque;
 use super::durable::marks::Mark;
 use super::write::{StagedAppend, Writer};
 use crate::io::buffers::SharedSlice;
+use crate::io::prefetch::{prefetch_back, prefetch_front};
 use crate::types::{Micros, Offset};
 
 /// Write-behind gathers about this many bytes or appends. Larger writes save nothing more.
@@ -81,6 +82,12 @@ impl JournalTail {
             self.waiting_since = now;
         }
         self.appends.push_back(append);
+    }
+
+    #[inline]
+    pub fn prefetch(&self) {
+        prefetch_front(&self.appends);
+        prefetch_back(&self.appends);
     }
 
     /// Returns true if appends are held back for write-behind, and a plan would not release them.

@@ -54,6 +54,11 @@ impl Lookup {
     }
 
     #[inline]
+    pub fn prefetch(&self) {
+        self.recent.prefetch();
+    }
+
+    #[inline]
     pub fn appended(&mut self, batch: RecentBatch) {
         self.recent.push(batch);
     }

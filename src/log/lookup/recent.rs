@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 
+use crate::io::prefetch::prefetch_back;
 use crate::types::Offset;
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -22,6 +23,11 @@ pub(in crate::log) struct RecentBatches {
 impl RecentBatches {
     pub fn new(batches_max: usize) -> RecentBatches {
         RecentBatches { batches: VecDeque::new(), batches_max }
+    }
+
+    #[inline]
+    pub fn prefetch(&self) {
+        prefetch_back(&self.batches);
     }
 
     pub fn push(&mut self, batch: RecentBatch) {

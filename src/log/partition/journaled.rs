@@ -2,6 +2,7 @@
 
 use super::Partition;
 use crate::io::buffers::SharedSlice;
+use crate::io::prefetch::prefetch;
 use crate::log::context::CloseState;
 use crate::log::journal_tail::{JournalMode, JournalOffer};
 use crate::log::lookup::by_offset::FileRange;
@@ -76,6 +77,21 @@ impl Partition {
             && active.open_file().is_some()
             && self.prealloc.is_ahead(self.prealloc_method(config.flush), active, now)
             && self.common.wake.waive()
+    }
+
+    /// Prefetches the parts of the log's state that a commit needs, and that lie on the heap.
+    #[inline]
+    pub(crate) fn prefetch_for_commit(&self) {
+        prefetch(self.segments.active());
+        self.tail.prefetch();
+        self.acks.prefetch();
+    }
+
+    #[inline]
+    pub(crate) fn prefetch_for_append(&self) {
+        self.prefetch_for_commit();
+        self.lookup.prefetch();
+        self.segments.active().index().prefetch();
     }
 
     /// Keeps [`Partition::skip_plan`] from skipping the next plan.

@@ -1,6 +1,7 @@
 //! A segment's sparse offset and time indexes, in the format of their files (`format::index`).
 
 use crate::format::index::{self, IndexBuilder, TimeEntry};
+use crate::io::prefetch::prefetch;
 use crate::log::config::LogConfig;
 use crate::types::{Offset, WallMs};
 
@@ -64,6 +65,15 @@ impl SegmentIndex {
     /// Lets recovery report the timestamps of batches that are already indexed.
     pub fn builder_mut(&mut self) -> &mut IndexBuilder {
         &mut self.builder
+    }
+
+    /// Prefetches the places of the next entries.
+    #[inline]
+    pub fn prefetch(&self) {
+        if let IndexBytes::Held { offset, time } = &self.bytes {
+            prefetch(offset.as_ptr_range().end);
+            prefetch(time.as_ptr_range().end);
+        }
     }
 
     /// Records a staged batch, and adds index entries if they are due.

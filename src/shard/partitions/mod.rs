@@ -19,6 +19,7 @@ mod open_files;
 mod open_partition;
 mod parallel_recovery;
 mod plan;
+mod prefetch;
 mod reopen;
 mod scheduler;
 mod stop_flushes;
@@ -143,6 +144,11 @@ impl Partitions {
         let slot = self.by_index.get(handle_index(handle))?.checked_sub(1)?;
         let partition = self.slots[slot as usize].as_ref()?;
         (partition.handle() == handle).then_some(slot)
+    }
+
+    #[inline]
+    fn slot_of_index(&self, index: usize) -> Option<u32> {
+        self.by_index.get(index)?.checked_sub(1)
     }
 
     fn get(&mut self, slot: u32) -> Option<&mut OpenPartition> {

@@ -10,6 +10,7 @@ use super::reopen::Reopen;
 use super::traffic::Traffic;
 use super::watchers::{LogOffsets, Watch, Watcher, Watchers};
 use super::{Closing, NOBODY};
+use crate::io::prefetch::prefetch;
 use crate::io::{Errno, Io, Op, Outcome};
 use crate::log::{
     AppendRefusal, CopiedEnd, LocalTag, OpSink, Partition, PartitionState, SegmentPrefix,
@@ -112,6 +113,13 @@ impl OpenPartition {
     #[inline]
     pub fn log_mut(&mut self) -> &mut Partition {
         &mut self.log
+    }
+
+    #[inline]
+    pub(super) fn prefetch_for_commit(&self) {
+        self.log.prefetch_for_commit();
+        prefetch(Arc::as_ptr(&self.marks));
+        self.link.iter().for_each(JournalLink::prefetch);
     }
 
     pub(super) fn handle(&self) -> Handle {

@@ -4,6 +4,7 @@
 use super::Closing;
 use super::flush_queue::Client;
 use super::free_space::SpaceChange;
+use super::prefetch::prefetch_next;
 use super::stop_flushes::{self, HeldFlush};
 use super::{LogEvents, Partitions};
 use crate::io::{Completion, Errno, Io, Op, Outcome};
@@ -102,6 +103,7 @@ impl Partitions {
         // Those that are scheduled meanwhile wait for the next iteration, which does not sleep.
         for _ in 0..self.scheduler.scheduled() {
             let Some(slot) = self.scheduler.pop_scheduled() else { break };
+            prefetch_next(&self.slots, self.scheduler.upcoming());
             self.plan_one(cx, slot, lacks_descriptors, log_events);
         }
         if let Some(change) = self.free_space.take_change() {

@@ -41,6 +41,16 @@ impl Scheduler {
         self.scheduled.len()
     }
 
+    #[inline]
+    pub fn is_scheduled(&self, slot: u32) -> bool {
+        self.slots[slot as usize].is_scheduled
+    }
+
+    /// The slots to plan, in order.
+    pub fn upcoming(&self) -> impl Iterator<Item = &u32> {
+        self.scheduled.iter()
+    }
+
     pub fn pop_scheduled(&mut self) -> Option<u32> {
         let slot = self.scheduled.pop_front()?;
         self.slots[slot as usize].is_scheduled = false;

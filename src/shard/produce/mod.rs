@@ -76,6 +76,7 @@ impl Produce {
         frame: Slice,
     ) -> ProduceOutcome {
         let handle = append.handle;
+        partitions.prefetch_for_append(handle);
         if let Err(error) = partitions.admit_producers(handle, &frame[append.batches_at..])
             && !is_internal(append.waiter)
         {

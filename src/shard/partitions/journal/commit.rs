@@ -12,6 +12,7 @@ use crate::io::buffers::{BufList, Pool, Window};
 use crate::io::{Completion, Errno, Op, WriteHow};
 use crate::policy::burst_delay::BurstDelay;
 use crate::policy::group_commit::GroupCommitDelay;
+use crate::shard::partitions::prefetch::prefetch_next;
 use crate::types::Micros;
 
 /// A commit has at most this many bytes, unless the pool has huge pages for more. Logs that do not
@@ -105,6 +106,7 @@ impl Committer {
         self.waiting.pop_front()
     }
 
+    /// Counts a log's new appends, before it is pushed.
     #[inline]
     pub fn count_appends(&mut self, appends: usize, now: Micros) {
         let window = self.delay.delay_max();
@@ -176,6 +178,7 @@ impl Committer {
     ) -> Option<usize> {
         let (mut len, mut len_max) = (COMMIT_HEAD_BYTES as u64, None);
         while let Some(&slot) = self.waiting.front() {
+            prefetch_next(slots, self.waiting.iter().skip(1));
             if let Some((log, link)) = linked(slots, slot, self.journal)
                 && link.is_waiting
             {
@@ -205,7 +208,8 @@ impl Committer {
         now: Micros,
     ) -> u64 {
         let mut appends = 0;
-        for &slot in &self.in_flight {
+        for (at, &slot) in self.in_flight.iter().enumerate() {
+            prefetch_next(slots, self.in_flight[at + 1..].iter());
             let (log, link) = linked(slots, slot, self.journal).expect("it was chosen");
             let offer = log.journal_offer(now).expect("it was chosen");
             let head = EntryHead {
@@ -248,7 +252,8 @@ impl Committer {
         }
         (self.tries, self.last.at) = (0, now);
         self.delay.answered(self.last.appends, now);
-        for slot in self.in_flight.drain(..) {
+        for (at, &slot) in self.in_flight.iter().enumerate() {
+            prefetch_next(slots, self.in_flight[at + 1..].iter());
             let (log, link) = linked(slots, slot, self.journal).expect("it is in flight");
             link.entries_in_flight -= 1;
             if result.is_ok() {
@@ -258,6 +263,7 @@ impl Committer {
             }
             changed.push(slot);
         }
+        self.in_flight.clear();
         result.map(|_| None)
     }
 }

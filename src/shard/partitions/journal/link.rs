@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 
 use super::files::JournalFiles;
 use crate::format::journal::PartitionKey;
+use crate::io::prefetch::prefetch_back;
 use crate::log::JournalOffer;
 use crate::types::Offset;
 
@@ -41,6 +42,11 @@ pub(in crate::shard::partitions) struct JournalLink {
 impl JournalLink {
     pub(super) fn new(journal: usize, stagger: u8) -> JournalLink {
         JournalLink { journal, stagger, ..JournalLink::default() }
+    }
+
+    #[inline]
+    pub fn prefetch(&self) {
+        prefetch_back(&self.pins);
     }
 
     pub fn is_committing(&self) -> bool {

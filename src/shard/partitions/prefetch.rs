@@ -1,0 +1,37 @@
+//! Prefetches the state of partitions. A partition spans dozens of cache lines, so with hundreds of
+//! them a shard would wait for memory at each append and each commit.
+
+use super::{Partitions, Slots};
+use crate::io::prefetch::prefetch;
+use crate::shard::catalogue::handle_index;
+use crate::types::Handle;
+
+/// Prefetching begins at this many partitions, because the state of fewer stays in the caches.
+const PARTITIONS_MIN: usize = 256;
+
+impl Partitions {
+    /// Call this before an append is validated, which gives the loads time.
+    #[inline]
+    pub fn prefetch_for_append(&self, handle: Handle) {
+        if self.slots.len() >= PARTITIONS_MIN
+            && let Some(slot) = self.slot_of_index(handle_index(handle))
+        {
+            let partition = &self.slots[slot as usize];
+            prefetch(partition);
+            partition.iter().for_each(|one| one.log().prefetch_for_append());
+        }
+    }
+}
+
+/// Prefetches for the `next` two turns of a loop over slots: the later partition itself, and what
+/// the earlier one points to.
+#[inline]
+pub(super) fn prefetch_next<'a>(slots: &Slots, next: impl Iterator<Item = &'a u32>) {
+    if slots.len() < PARTITIONS_MIN {
+        return;
+    }
+    let mut next = next.map(|slot| &slots[*slot as usize]);
+    let (earlier, later) = (next.next(), next.next());
+    later.into_iter().for_each(|partition| prefetch(partition));
+    earlier.into_iter().flatten().for_each(|partition| partition.prefetch_for_commit());
+}
