@@ -20,6 +20,7 @@ use crate::shard::ShardRefs;
 use crate::shard::context::Context;
 use crate::shard::error::RequestError;
 use crate::shard::histograms::Stage;
+use crate::shard::partitions::Partitions;
 use crate::shard::partitions::watchers::LogOffsets;
 use crate::shard::response::Response;
 use crate::types::{Micros, Offset};
@@ -88,9 +89,8 @@ fn pass_idle_parts<I: Io>(refs: &mut ShardRefs<'_, I>, fetch: &mut Fetch) -> boo
     }
     let (first, view) = (fetch.results.len(), fetch.spec.view);
     for &part in &fetch.spec.parts[first..] {
-        let log = refs.partitions.log(part.handle);
         let Some(result @ PartResult::Empty { limited: false, .. }) =
-            log.and_then(|log| without_records(log, NextPart::without_room(part), view))
+            without_records(refs.partitions, NextPart::without_room(part), view)
         else {
             break;
         };
@@ -121,8 +121,7 @@ pub(super) fn poll_part<I: Io>(
         if let Err(error) = fetch.rights.check_handle(Read, cx.catalogue, handle) {
             return Poll::Ready(PartResult::error(error, LogOffsets::UNKNOWN));
         }
-        let log = refs.partitions.log(handle);
-        if let Some(result) = log.and_then(|log| without_records(log, next, fetch.spec.view)) {
+        if let Some(result) = without_records(refs.partitions, next, fetch.spec.view) {
             return Poll::Ready(result);
         }
     }
@@ -152,13 +151,17 @@ pub(super) fn poll_part<I: Io>(
 
 /// The fast path for a part that gets neither records nor an error, without a lookup.
 #[inline(always)]
-fn without_records(log: &Partition, next: NextPart, view: View) -> Option<PartResult> {
+fn without_records(partitions: &Partitions, next: NextPart, view: View) -> Option<PartResult> {
     let NextPart { part, max_bytes, whole_first } = next;
-    let offsets = LogOffsets::of(log);
+    let offsets = partitions.offsets(part.handle)?;
     let has_records = part.offset < offsets.end(view);
     let is_empty = (!has_records || (max_bytes == 0 && !whole_first))
         && (offsets.start..=offsets.high_watermark).contains(&part.offset)
-        && log.diverged(Offset::new(part.offset)?, part.last_epoch).is_none();
+        && (part.last_epoch < 0
+            || partitions
+                .log(part.handle)?
+                .diverged(Offset::new(part.offset)?, part.last_epoch)
+                .is_none());
     is_empty.then_some(PartResult::Empty { offsets, limited: has_records })
 }
 

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use super::flush_queue::Client;
 use super::stop_flushes::{HeldFlush, Released};
+use super::watchers::Watchers;
 use super::{Closing, LogEvents, OpenPartition, Partitions, handle_index};
 use crate::io::{Errno, FileId, Io, Outcome};
 use crate::shard::context::Context;
@@ -56,8 +57,8 @@ impl Partitions {
         };
         if let Some(partition) = self.get(slot) {
             partition.close(Closing::Deleted, cx.events.now());
-            partition.notify_watchers(&mut log_events.woken);
         }
+        self.watchers[slot as usize].notify(&mut log_events.woken);
         self.schedule(slot);
     }
 
@@ -188,7 +189,7 @@ impl Partitions {
     fn finish_offline(&mut self, slot: u32, handle: Handle, log_events: &mut LogEvents) {
         let Some(partition) = self.get(slot) else { return };
         partition.spec().marks.set_offline();
-        partition.notify_watchers(&mut log_events.woken);
+        self.watchers[slot as usize].notify(&mut log_events.woken);
         self.remove(slot, handle);
         let why = self.offline.get(&handle).map_or("offline".into(), Arc::clone);
         log_events.replaced.push((handle, why));
@@ -199,6 +200,7 @@ impl Partitions {
             self.totals.retire(slot, partition.log());
             self.open_files.count(slot, 0);
         }
+        self.watchers[slot as usize] = Watchers::default();
         self.free.push(slot);
         if self.by_index[handle_index(handle)] == slot + 1 {
             self.by_index[handle_index(handle)] = 0;

@@ -52,7 +52,7 @@ use scheduler::Scheduler;
 use stop_flushes::StopFlushes;
 use totals::Totals;
 use upload::Uploads;
-use watchers::{Watch, Watcher};
+use watchers::{LogOffsets, Watch, Watcher, Watchers};
 
 pub use journal::JournalConfig;
 pub(super) use open_partition::OpenPartition;
@@ -97,6 +97,7 @@ pub(super) struct Partitions {
     /// By handle index, the partition's slot + 1, or 0 if it is not open here.
     by_index: Vec<u32>,
     scheduler: Scheduler,
+    watchers: Vec<Watchers>,
     /// Partitions that cannot be served here, and why.
     offline: HashMap<Handle, Arc<str>>,
     early_batches: EarlyBatches,
@@ -141,7 +142,7 @@ impl Partitions {
 
     /// Like `find`, but includes the closing partition of a deleted topic.
     fn find_any(&self, handle: Handle) -> Option<u32> {
-        let slot = self.by_index.get(handle_index(handle))?.checked_sub(1)?;
+        let slot = self.slot_of_index(handle_index(handle))?;
         let partition = self.slots[slot as usize].as_ref()?;
         (partition.handle() == handle).then_some(slot)
     }
@@ -177,16 +178,37 @@ impl Partitions {
         Some(result)
     }
 
+    /// The offsets of an open partition. A log that has changed since its last plan is scheduled
+    /// for the next, so the others need not be asked.
+    #[inline]
+    pub fn offsets(&self, handle: Handle) -> Option<LogOffsets> {
+        let slot = self.slot_of_index(handle_index(handle))?;
+        let of_log = || self.log(handle).map(LogOffsets::of);
+        let copy = self.watchers[slot as usize].offsets(handle);
+        let copy = copy.filter(|_| !self.scheduler.is_scheduled(slot));
+        debug_assert!(copy.is_none() || copy == of_log(), "a log has changed without a plan");
+        copy.or_else(of_log)
+    }
+
     /// Registers a watcher. Returns false instead if the partition has changed already, or is gone.
     /// `is_running` says whether the fetch with an id still exists.
+    #[inline]
     pub fn watch(&mut self, watch: Watch, is_running: impl Fn(u32) -> bool) -> bool {
-        let partition = self.find(watch.handle).and_then(|slot| self.get(slot));
-        partition.is_some_and(|partition| partition.watch(watch, is_running))
+        let slot = self.slot_of_index(handle_index(watch.handle));
+        let Some(slot) = slot.filter(|_| self.offsets(watch.handle) == Some(watch.offsets)) else {
+            return false;
+        };
+        let watchers = &mut self.watchers[slot as usize];
+        watchers.add(watch.watcher, is_running);
+        if watchers.note_reader() {
+            self.get(slot).into_iter().for_each(|one| one.log_mut().note_reader());
+        }
+        true
     }
 
     pub fn unwatch(&mut self, handle: Handle, watcher: Watcher) {
-        if let Some(partition) = self.find(handle).and_then(|slot| self.get(slot)) {
-            partition.unwatch(watcher);
+        if let Some(slot) = self.find(handle) {
+            self.watchers[slot as usize].remove(watcher);
         }
     }
 

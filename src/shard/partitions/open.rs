@@ -128,6 +128,7 @@ impl Partitions {
         let index = handle_index(partition.handle());
         let slot = self.free.pop().unwrap_or_else(|| {
             self.slots.push(None);
+            self.watchers.push(Default::default());
             self.slots.len() as u32 - 1
         });
         self.scheduler.add(slot);
@@ -167,7 +168,7 @@ impl Partitions {
         let now = cx.events.now();
         let Some(partition) = self.get(slot) else { return };
         let (spec, handle) = (partition.spec_to_reopen(), partition.handle());
-        partition.notify_watchers(&mut log_events.woken);
+        self.watchers[slot as usize].notify(&mut log_events.woken);
         log_events.replaced.push((handle, "the partition is being reopened: try again".into()));
         let Ok(mut log) = self.open_log(cx, &spec) else { return self.remove(slot, handle) };
         log.set_space_low(self.free_space.is_low(self.free_space.dir_of(slot)));

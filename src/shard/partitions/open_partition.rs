@@ -1,4 +1,4 @@
-//! One open partition: its log, its settings, its watchers, and its way from open to closed.
+//! One open partition: its log, its settings, and its way from open to closed.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -8,7 +8,6 @@ use ringlog_kafka::stored::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use super::journal::JournalLink;
 use super::reopen::Reopen;
 use super::traffic::Traffic;
-use super::watchers::{LogOffsets, Watch, Watcher, Watchers};
 use super::{Closing, NOBODY};
 use crate::io::prefetch::prefetch;
 use crate::io::{Errno, Io, Op, Outcome};
@@ -52,7 +51,6 @@ pub(crate) struct OpenPartition {
     traffic: Traffic,
     /// Records appended. Unlike the log's own counter, this survives a reopen.
     records_in: u64,
-    watchers: Watchers,
     reopen: Reopen,
     copy: RemoteCopy,
     /// The time of the next retention pass.
@@ -87,7 +85,6 @@ impl OpenPartition {
             link,
             traffic: Traffic::default(),
             records_in: 0,
-            watchers: Watchers::new(&log),
             reopen,
             copy: RemoteCopy {
                 cut: log.durable_prefix(),
@@ -290,23 +287,6 @@ impl OpenPartition {
         self.log.limit_lag(lag_max.filter(|_| !self.is_internal()));
     }
 
-    pub(super) fn watch(&mut self, watch: Watch, is_running: impl Fn(u32) -> bool) -> bool {
-        let is_unchanged = LogOffsets::of(&self.log) == watch.offsets;
-        if is_unchanged {
-            self.log.note_reader();
-            self.watchers.add(watch.watcher, is_running);
-        }
-        is_unchanged
-    }
-
-    pub(super) fn unwatch(&mut self, watcher: Watcher) {
-        self.watchers.remove(watcher);
-    }
-
-    pub(super) fn notify_watchers(&mut self, woken: &mut Vec<Watcher>) {
-        self.watchers.notify(woken);
-    }
-
     pub(super) fn closing(&self) -> Closing {
         self.closing
     }
@@ -376,10 +356,9 @@ impl OpenPartition {
         prepare_recovered(&mut self.log, self.copy.has_remote_acks);
     }
 
-    /// Publishes the offsets, fires the watchers, and tells the control thread what it must know.
-    pub(super) fn report<I: Io>(&mut self, cx: &mut Context<'_, I>, woken: &mut Vec<Watcher>) {
+    /// Publishes the offsets, and tells the control thread what it must know.
+    pub(super) fn report<I: Io>(&mut self, cx: &mut Context<'_, I>) {
         self.publish();
-        self.watchers.notify_if_changed(&self.log, woken);
         let handle = self.handle;
         let is_poisoned = matches!(self.log.state(), PartitionState::Poisoned { .. });
         if is_poisoned && !self.is_poison_reported && self.closing == Closing::No {
@@ -392,20 +371,18 @@ impl OpenPartition {
         }
     }
 
-    /// Like [`OpenPartition::report`], for a log that has skipped its plan. Its appends are
-    /// published together with their commit.
+    /// The part of [`OpenPartition::publish`] that can change while a log skips its plans. Its
+    /// appends are published together with their commit.
     #[inline]
-    pub(super) fn report_commit(&mut self, woken: &mut Vec<Watcher>) {
-        if self.watchers.notify_if_changed(&self.log, woken) {
-            let (log, marks) = (&self.log, &self.marks);
-            marks.staged.store(log.staged_end().get(), Relaxed);
-            marks.written.store(log.written_end().get(), Relaxed);
-            marks.durable.store(log.durable_end().get(), Relaxed);
-            marks.high_watermark.store(log.high_watermark().get(), Relaxed);
-            marks.bytes.store(log.size_bytes() as i64, Relaxed);
-            marks.records_in.store(self.records_in as i64, Relaxed);
-            self.traffic.publish(marks);
-        }
+    pub(super) fn publish_commit(&self) {
+        let (log, marks) = (&self.log, &self.marks);
+        marks.staged.store(log.staged_end().get(), Relaxed);
+        marks.written.store(log.written_end().get(), Relaxed);
+        marks.durable.store(log.durable_end().get(), Relaxed);
+        marks.high_watermark.store(log.high_watermark().get(), Relaxed);
+        marks.bytes.store(log.size_bytes() as i64, Relaxed);
+        marks.records_in.store(self.records_in as i64, Relaxed);
+        self.traffic.publish(marks);
     }
 
     /// Publishes the offsets that only the metrics need.

@@ -145,7 +145,10 @@ impl Partitions {
         let log_start = partition.log().log_start();
         log_events.acks.extend(self.acks.drain(..).map(|ack| (ack, log_start)));
         if skips_plan {
-            return partition.report_commit(&mut log_events.woken);
+            if self.watchers[slot as usize].notify_if_changed(partition, &mut log_events.woken) {
+                partition.publish_commit();
+            }
+            return;
         }
         let mut needless = Vec::new();
         for (local, op) in self.ops.drain() {
@@ -193,7 +196,8 @@ impl Partitions {
     /// Reports the results of a plan, then queues the next deadline, which the report may move.
     fn report<I: Io>(&mut self, cx: &mut Context<'_, I>, slot: u32, log_events: &mut LogEvents) {
         let Some(partition) = &mut self.slots[slot as usize] else { return };
-        partition.report(cx, &mut log_events.woken);
+        partition.report(cx);
+        self.watchers[slot as usize].notify_if_changed(partition, &mut log_events.woken);
         self.scheduler.set_deadlines(slot, partition.next_deadline(), partition.retain_at());
         if *partition.log().state() == PartitionState::NoSpace {
             self.free_space.note_refusal(slot, cx.events.now());

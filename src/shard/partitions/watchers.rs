@@ -1,7 +1,11 @@
 //! Change notification for readers. A waiting fetch or a fetch session registers a one-shot watcher
 //! with a partition, and gets it back when the offsets that readers see have moved, or when the log
 //! is closed or replaced. So readers never poll partitions in which nothing happens.
+//!
+//! The watchers of all partitions lie in one table, with a copy of each log's offsets. A fetch
+//! passes its idle partitions there, and does not touch their much larger logs.
 
+use super::{Closing, OpenPartition};
 use crate::log::{Partition, View};
 use crate::types::Handle;
 
@@ -51,31 +55,49 @@ pub(in crate::shard) struct Watch {
 }
 
 /// The watchers of one partition.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Watchers {
     list: Vec<Watcher>,
-    /// The offsets of the log at the last notification.
-    offsets: LogOffsets,
+    /// The partition and the offsets of its log at its last plan. `None` once the log is replaced.
+    planned: Option<(Handle, LogOffsets)>,
+    is_closing: bool,
+    /// The log knows that it has a reader.
+    has_told_log: bool,
 }
 
 impl Watchers {
-    pub fn new(log: &Partition) -> Watchers {
-        Watchers { list: Vec::new(), offsets: LogOffsets::of(log) }
+    /// The offsets of the partition `handle` at its last plan, if it was open then.
+    #[inline]
+    pub fn offsets(&self, handle: Handle) -> Option<LogOffsets> {
+        let (planned, offsets) = self.planned?;
+        (planned == handle && !self.is_closing).then_some(offsets)
     }
 
     /// Returns true if the offsets have changed.
     #[inline]
-    pub fn notify_if_changed(&mut self, log: &Partition, woken: &mut Vec<Watcher>) -> bool {
-        let offsets = LogOffsets::of(log);
-        let has_changed = std::mem::replace(&mut self.offsets, offsets) != offsets;
+    pub fn notify_if_changed(
+        &mut self,
+        partition: &OpenPartition,
+        woken: &mut Vec<Watcher>,
+    ) -> bool {
+        let planned = (partition.handle(), LogOffsets::of(partition.log()));
+        let has_changed = self.planned.replace(planned) != Some(planned);
+        self.is_closing = partition.closing() != Closing::No;
         if has_changed && !self.list.is_empty() {
-            self.notify(woken);
+            woken.append(&mut self.list);
         }
         has_changed
     }
 
+    /// Fires all watchers, because the log is closed or replaced.
     pub fn notify(&mut self, woken: &mut Vec<Watcher>) {
-        woken.append(&mut self.list);
+        woken.append(&mut std::mem::take(self).list);
+    }
+
+    /// Returns true the first time for each log.
+    #[inline]
+    pub fn note_reader(&mut self) -> bool {
+        !std::mem::replace(&mut self.has_told_log, true)
     }
 
     /// Fetches that end leave their watchers behind. The last one is replaced, which suffices for
