@@ -20,7 +20,20 @@ from pathlib import Path
 
 import chart
 import readme
-from trials import PARTITIONS, PEAK, RATE, SYSTEMS, WITH_CONSUMER, Case, Setup, Trial, read_trials
+from trials import (
+    PARTITIONS,
+    PEAK,
+    RATE,
+    SYSTEMS,
+    TAILING_PARTITIONS,
+    TAILING_RATE,
+    WITH_CONSUMER,
+    WITH_TAILING,
+    Case,
+    Setup,
+    Trial,
+    read_trials,
+)
 
 
 def schedule(systems: list[str], rounds: int) -> Iterator[tuple[int, Case]]:
@@ -32,12 +45,17 @@ def schedule(systems: list[str], rounds: int) -> Iterator[tuple[int, Case]]:
                 for system in order.sample(systems, len(systems)):
                     if system in WITH_CONSUMER or not has_consumer:
                         yield number, Case(system, partitions, rate, has_consumer)
+        for rate in (PEAK, TAILING_RATE):
+            for system in order.sample(systems, len(systems)):
+                if system in WITH_TAILING:
+                    yield number, Case(system, TAILING_PARTITIONS, rate, is_tailing=True)
 
 
 def measure(cache: Path, case: Case) -> str | None:
     """Returns the line that peers.sh prints, or None if it fails."""
     command = [str(Path(__file__).with_name("peers.sh")), str(cache), case.system]
-    command += [str(case.partitions)] + ([] if case.rate == PEAK else [str(case.rate)])
+    command += ["tailing" if case.is_tailing else str(case.partitions)]
+    command += [] if case.rate == PEAK else [str(case.rate)]
     command += ["consume"] if case.has_consumer else []
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as script:
         try:

@@ -2,6 +2,7 @@
 # Starts one broker on fresh data, loads it through its own Java client, and prints one line.
 #
 #   peers.sh CACHE_DIR SYSTEM PARTITIONS [RATE [consume]]
+#   peers.sh CACHE_DIR SYSTEM tailing [RATE]
 #
 # SYSTEM is one of
 #   pulsar       standalone, with a journal that is flushed before each ack
@@ -15,6 +16,8 @@
 # second and are timed from then; the line ends in BEHIND if that rate was not kept.
 # With `consume` (Kafka and ringlog), they are timed until a consumer has them. That consumer then
 # drains a backlog of 2 GB, which is not in the page cache.
+# With `tailing` (Kafka and ringlog), the client is the ringlog-bench beside $RINGLOG, which runs its
+# workload of that name over Kafka's protocol.
 #
 # WARM (8) and MEASURE (6) set the seconds. KEEP=1 keeps the folder with the data and the logs.
 # Downloads and data go to CACHE_DIR, so that should be on the disk that is to be measured.
@@ -25,15 +28,16 @@ export LC_ALL=C
 
 fail() { echo "$*" >&2; exit 1; }
 
-[[ $# == [345] && $3 =~ ^[1-9][0-9]*$ && ${4:-1} =~ ^[1-9][0-9]*$ && ${5:-consume} == consume ]] ||
-  fail "usage: peers.sh CACHE_DIR SYSTEM PARTITIONS [RATE [consume]]"
+[[ $# == [345] && $3 =~ ^([1-9][0-9]*|tailing)$ && ${4:-1} =~ ^[1-9][0-9]*$ && ${5:-consume} == consume ]] ||
+  fail "usage: peers.sh CACHE_DIR SYSTEM PARTITIONS|tailing [RATE [consume]]"
 system=$2 partitions=$3 rate=${4:-0}
 case $system in
   pulsar | rocketmq | rabbitmq) client=$system ;;
   kafka | kafka-flush | ringlog) client=kafka ;;
   *) fail "SYSTEM must be pulsar, rocketmq, rabbitmq, kafka, kafka-flush or ringlog" ;;
 esac
-[[ $# != 5 || $client == kafka ]] || fail "consume works only with kafka, kafka-flush and ringlog"
+[[ $# != 5 && $partitions != tailing || $client == kafka ]] ||
+  fail "consume and tailing work only with kafka, kafka-flush and ringlog"
 adapter=${client^}${5:+Consumer}Adapter
 here=$(dirname "$(realpath "$0")")
 mkdir -p "$1/$client"
@@ -270,7 +274,7 @@ durable() {
 }
 
 read -ra ringlog_flags <<<"${RINGLOG_FLAGS:-}"
-if [ "$system" = ringlog ]; then
+if [[ $system == ringlog || $partitions == tailing ]]; then
   ringlog=$(command -v "${RINGLOG:-ringlog}") || fail "set RINGLOG, or put ringlog on the PATH"
   ringlog=$(realpath "$ringlog")
 fi
@@ -306,6 +310,11 @@ esac
 
 label="$system version=$(version) durable=$(durable)"
 # The load runs in the background, so that a signal ends the script at once.
-"${java[@]}" -XX:+UseG1GC -Xms1g -Xmx1g -XX:+AlwaysPreTouch Load "$label" "$adapter" \
-  "$port" "$partitions" "$rate" "${WARM:-8}" "${MEASURE:-6}" "${pids[@]}" 2>"$work/load.log" &
+if [ "$partitions" = tailing ]; then
+  "$here/tailing.py" "$label" "$ringlog-bench" --kafka "127.0.0.1:$port" --pid "${pids[0]}" \
+    --rate "$rate" --warm-up "${WARM:-8}" --duration "${MEASURE:-6}s" --dir . 2>"$work/load.log" &
+else
+  "${java[@]}" -XX:+UseG1GC -Xms1g -Xmx1g -XX:+AlwaysPreTouch Load "$label" "$adapter" \
+    "$port" "$partitions" "$rate" "${WARM:-8}" "${MEASURE:-6}" "${pids[@]}" 2>"$work/load.log" &
+fi
 wait $!

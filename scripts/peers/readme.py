@@ -9,6 +9,7 @@ from trials import (
     PARTITIONS,
     PRODUCER_METRICS,
     SYSTEMS,
+    TAILING_METRICS,
     THROUGHPUT,
     Metric,
     Result,
@@ -76,7 +77,7 @@ def losses(trials: list[Trial]) -> str:
     """Lists every median of another system that is better than ringlog's."""
     lines = []
     for partitions in PARTITIONS:
-        for metric in PRODUCER_METRICS + CONSUMER_METRICS:
+        for metric in PRODUCER_METRICS + CONSUMER_METRICS + TAILING_METRICS:
             found = results(trials, metric, partitions)
             if (ours := found.pop("ringlog", None)) is None:
                 continue
@@ -127,13 +128,18 @@ def method(trials: list[Trial]) -> list[str]:
         "That consumer then pauses while 2 GB are written, and drains this backlog after the "
         "segments have been dropped from the page cache."
     )
+    tailing = (
+        "The tailing columns come from `ringlog-bench run tailing --kafka`, whose client needs far "
+        "less CPU time than Java's. Four producers send records of 1 KiB, and four consumers read "
+        "them at once. Its latencies are end-to-end, and its peak counts the records read."
+    )
     machine = (
         f"A trial has {setup.warm_up_s} s of warm-up and measures {setup.measure_s} s. Client and "
         f"server share {setup.cores} cores, so the client's CPU time can limit the peak. Linux "
         f"{setup.kernel}, {setup.file_system}, {trials[-1].date}. "
         "[trials.jsonl](trials.jsonl) has every trial."
     )
-    return [load, consumer, machine, f"```sh\n{command}\n```"]
+    return [load, consumer, tailing, machine, f"```sh\n{command}\n```"]
 
 
 def render(trials: list[Trial]) -> str:
@@ -143,7 +149,7 @@ def render(trials: list[Trial]) -> str:
         "Each value is the median of one trial in each round, with their range.",
         *(
             medians(trials, partitions, metrics)
-            for metrics in (PRODUCER_METRICS, CONSUMER_METRICS)
+            for metrics in (PRODUCER_METRICS, CONSUMER_METRICS, TAILING_METRICS)
             for partitions in PARTITIONS
         ),
         "## Where ringlog loses",

@@ -20,6 +20,9 @@ PARTITIONS = (1, 100)
 PEAK, RATE = 0, 10_000
 # The systems that also run with a consumer. Both get the same one, Kafka's.
 WITH_CONSUMER = ("ringlog", "kafka")
+# The systems that also run ringlog-bench's workload `tailing`, its partitions and its fixed rate.
+WITH_TAILING = ("ringlog", "kafka", "kafka-flush")
+TAILING_PARTITIONS, TAILING_RATE = 100, 20_000
 
 
 @dataclass(frozen=True)
@@ -28,6 +31,7 @@ class Case:
     partitions: int
     rate: int
     has_consumer: bool = False
+    is_tailing: bool = False
 
 
 @dataclass(frozen=True)
@@ -58,6 +62,7 @@ class Trial:
     def parse(line: str, round: int, case: Case, setup: Setup) -> "Trial":
         fields = dict(word.split("=", 1) for word in line.split() if "=" in word)
         wanted = CONSUMER_METRICS if case.has_consumer else PRODUCER_METRICS
+        wanted = TAILING_METRICS if case.is_tailing else wanted
         return Trial(
             round=round,
             case=case,
@@ -79,17 +84,29 @@ class Metric:
     rate: int
     more_is_better: bool = False
     has_consumer: bool = False
+    is_tailing: bool = False
 
 
 THROUGHPUT = Metric("peak throughput", "records/s", "records/s", PEAK, more_is_better=True)
 P50 = Metric(f"p50 latency at {RATE:,} records/s", "ms", "p50_ms", RATE)
 P99 = Metric(f"p99 latency at {RATE:,} records/s", "ms", "p99_ms", RATE)
 CPU = Metric("server CPU time at the peak", "s per million records", "cpu_s_per_million", PEAK)
-PRODUCER_METRICS = (THROUGHPUT, P50, P99, CPU)
-CONSUMER_METRICS = (
+PRODUCER_METRICS: tuple[Metric, ...] = (THROUGHPUT, P50, P99, CPU)
+CONSUMER_METRICS: tuple[Metric, ...] = (
     Metric(f"end-to-end p50 at {RATE:,} records/s", "ms", "p50_ms", RATE, has_consumer=True),
     Metric(f"end-to-end p99 at {RATE:,} records/s", "ms", "p99_ms", RATE, has_consumer=True),
     Metric("backlog drain", "MB/s", "drain_mb/s", RATE, more_is_better=True, has_consumer=True),
+)
+TAILING_METRICS = (
+    Metric("tailing peak", "records/s", "records/s", PEAK, more_is_better=True, is_tailing=True),
+    *(
+        Metric(f"tailing {name} at {TAILING_RATE:,} records/s", *how, TAILING_RATE, is_tailing=True)
+        for name, how in {
+            "p50": ("ms", "p50_ms"),
+            "p99": ("ms", "p99_ms"),
+            "server CPU time": ("s per million records", "cpu_s_per_million"),
+        }.items()
+    ),
 )
 
 
@@ -133,7 +150,7 @@ def results(trials: list[Trial], metric: Metric, partitions: int) -> dict[str, R
     """Returns the result of each system that has trials under this load."""
     found = {}
     for system in SYSTEMS:
-        case = Case(system, partitions, metric.rate, metric.has_consumer)
+        case = Case(system, partitions, metric.rate, metric.has_consumer, metric.is_tailing)
         own = [trial for trial in trials if trial.case == case]
         if values := [trial.metrics[metric.field] for trial in own]:
             found[system] = Result(
