@@ -126,4 +126,10 @@ impl FreeSpace {
     pub fn is_nearly_full(&self, dir: usize) -> bool {
         self.dirs[dir].usable_bytes < FREE_BYTES_MIN
     }
+
+    /// Returns true if a write that is deferred now might find no space.
+    #[inline]
+    pub fn may_refuse_writes(&self, dir: usize, now: Micros) -> bool {
+        self.is_nearly_full(dir) || now < self.dirs[dir].low_until
+    }
 }

@@ -132,7 +132,7 @@ impl Partitions {
         if self.free_space.has_change() {
             partition.log_mut().set_space_low(self.free_space.is_low(self.free_space.dir_of(slot)));
         }
-        self.journals.before_plan(cx, partition, slot, lacks_descriptors);
+        self.journals.before_plan(cx, partition, slot, &self.free_space, lacks_descriptors);
         let skips_plan = partition.log_mut().skip_plan(now);
         if !skips_plan {
             partition.plan(now, &mut self.ops);

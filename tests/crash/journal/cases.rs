@@ -129,6 +129,17 @@ fn acked_records_that_find_the_disk_full_are_served_and_written_later() {
     assert_eq!(ids(&mut start(&world), 0), Some(vec![0, 1, 2, 3, 5]));
 }
 
+/// statvfs(3) does not show a quota, so only the first refusal tells of it.
+#[test]
+fn after_one_partition_has_met_a_quota_no_other_acks_ahead_of_its_write() {
+    let world = World::new(3);
+    let mut server = loaded(&world);
+    world.faults(|faults| faults.fail_write(LOG, 1, Errno(libc::EDQUOT)));
+    pause(&mut server, &world);
+    world.faults(|faults| faults.fail_write("/t-1/", 1, Errno(libc::EDQUOT)));
+    assert_eq!(append(&mut server, 4), PARTITIONS - 2);
+}
+
 /// The rollback truncates the file, and the second write pads it to a whole block again.
 #[test]
 fn direct_records_that_are_written_after_a_full_disk_leave_no_padding() {

@@ -90,3 +90,12 @@ fn appends_that_come_in_bursts_share_one_commit() {
     });
     assert_eq!(end - learned, 25);
 }
+
+#[test]
+fn a_disk_that_fills_up_during_a_pause_refuses_the_next_append() {
+    let (mut server, mut wire) = journaling();
+    server.run_us(200_000);
+    server.world.faults(|faults| faults.space_bytes = Some(0));
+    wire.produce(server.handles[0], AckLevel::Policy, &batch(&[&[7; 5000]]));
+    assert!(!server.response(&mut wire).header.is_ok());
+}

@@ -120,9 +120,6 @@ struct Journal {
     is_wanted: bool,
     /// The data directory's index in [`FreeSpace`].
     dir: usize,
-    /// On a nearly full disk the journal gets no new file and write-behind is off. So a disk that
-    /// fills up refuses appends, and does not strand acked ones in the journal.
-    has_space: bool,
     /// The slot with the latest append, and the time from which it counts as the sole writer.
     last_writer: Option<(u32, Micros)>,
 }
@@ -166,7 +163,6 @@ impl Journals {
                 excess_bytes: 0,
                 is_wanted: false,
                 dir,
-                has_space: false,
                 last_writer: None,
             });
         }
@@ -183,6 +179,7 @@ impl Journals {
         cx: &Context<'_, I>,
         partition: &mut OpenPartition,
         slot: u32,
+        space: &FreeSpace,
         lacks_descriptors: bool,
     ) {
         if partition.link().is_some_and(|link| link.key.is_none())
@@ -208,9 +205,10 @@ impl Journals {
         let is_sole_writer =
             journal.last_writer.is_some_and(|(last, at)| last == slot && now >= at);
         let pool_part = if journal.has_direct_logs { 2 } else { POOL_PART };
-        // A tick takes unwritten bytes from memory, which spares it the opening of each log's file.
-        let write_behind = journal.has_space
-            && (journal.committer.burst_entries() >= config.write_behind_logs
+        // A disk that fills up must refuse appends, and not strand acked ones in the journal. A tick
+        // takes unwritten bytes from memory, which spares it the opening of each log's file.
+        let write_behind = !space.may_refuse_writes(journal.dir, now)
+            && (journal.committer.recent_entries() >= config.write_behind_logs
                 || has_remote_acks && config.write_behind_logs < usize::MAX)
             && cx.pool.in_use() <= cx.pool.bytes_max() / pool_part;
         let is_usable = link.key.is_some()
@@ -270,7 +268,6 @@ impl Journals {
         is_urgent: bool,
     ) {
         for journal in &mut self.journals {
-            journal.has_space = !space.is_nearly_full(journal.dir);
             journal.plan_commit(cx, slots, &mut self.changed);
             if !journal.deferred.is_empty() {
                 // Without memory no more appends arrive, and so no commit that would free some.
@@ -280,7 +277,7 @@ impl Journals {
                 journal.plan_deferred(slots, &mut self.changed, cx.events.now());
             }
             journal.plan_checkpoint(cx, slots, &mut self.changed, is_urgent);
-            journal.plan_files(cx, slots);
+            journal.plan_files(cx, slots, !space.is_nearly_full(journal.dir));
         }
     }
 
@@ -432,11 +429,11 @@ impl Journal {
         });
     }
 
-    fn plan_files<I: Io>(&mut self, cx: &mut Context<'_, I>, slots: &mut Slots) {
+    fn plan_files<I: Io>(&mut self, cx: &mut Context<'_, I>, slots: &mut Slots, has_space: bool) {
         let now = cx.events.now();
         let demand = Demand {
-            wants_spare: self.is_wanted && self.has_space,
-            sheds_spares: !self.has_space,
+            wants_spare: self.is_wanted && has_space,
+            sheds_spares: !has_space,
             is_committing: self.committer.is_committing(),
         };
         let commit_bytes = || self.committer.expected_bytes(slots);
