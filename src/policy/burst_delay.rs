@@ -1,4 +1,4 @@
-//! The burst delay: holds the first commit after a pause back for the rest of a burst.
+//! The burst delay: holds the commit of an idle journal back for the rest of a burst.
 //!
 //! Producers with a linger or a common timer send at nearly the same moment. A commit that began
 //! with the first append would make the others wait for two commits. The delay is used only while
@@ -10,7 +10,7 @@ use crate::types::Micros;
 const BURSTS: u64 = 8;
 const UNIT: u64 = 256;
 
-/// The appends within half a flush latency of one that has ended a pause.
+/// The appends within half a flush latency of one that found the journal idle.
 #[derive(Copy, Clone, Debug, Default)]
 struct Burst {
     began: Micros,

@@ -180,7 +180,7 @@ counters! {
     fetch_requests: Total,
     /// Fetches that waited for new records (long polling).
     fetches_parked: Total,
-    /// Times that a fetch examined a partition.
+    /// Times that a fetch examined a partition, even if it only compared offsets.
     fetch_lookups: Total,
     /// Kafka fetch sessions in the cache.
     fetch_sessions: Now,

@@ -40,9 +40,13 @@ Examples:
 
 It reads .log, .checkpoint, .index, .timeindex, .txnindex, .snapshot and
 .journal files, offset and leader-epoch checkpoints, and the small text files
-beside them. It is read-only, so the server may be running. An index is checked
-against its .log. The flags of kafka-dump-log work too: --files a,b,
---print-data-log, --deep-iteration.
+beside them. An index is checked against its .log. The flags of kafka-dump-log
+work too: --files a,b, --print-data-log, --deep-iteration.
+
+It is read-only, so the server may be running. Then, and after a crash, the last
+second of acked records may be only in the journal, and a segment may end with
+preallocated zeros, which Kafka's wording calls invalid bytes. `ringlog verify`
+tells those from damage.
 
 With --json each line is an object with a \"type\". Bytes that are not UTF-8 are
 {\"base64\": \"..\"}; null is distinct from the empty string. A batch can be rebuilt

@@ -36,11 +36,11 @@ All metrics cover the last interval. A percentile needs at least 10 samples
 above it; otherwise it is `-` (null with --json). `lag` is consumer lag, as in
 `ringlog groups`: the records after the groups' committed offsets. `pending`
 records are on their way to the disk: `unwritten` ones have an offset but are
-not in the file yet, and `unflushed` ones are written but not durable yet.
-`cold` bytes missed the page cache. Press q, Escape or Ctrl-C to leave the live
-view.")]
+in neither the segment nor the journal yet, and `unflushed` ones are written but
+not durable yet. `cold` bytes missed the page cache. Press q, Escape or Ctrl-C
+to leave the live view.")]
 pub struct TopArgs {
-    /// Length of an interval, in seconds.
+    /// Length of an interval, in whole seconds.
     #[arg(long, value_name = "SECONDS", default_value_t = 1)]
     #[arg(value_parser = clap::value_parser!(u64).range(1..=3600))]
     every: u64,

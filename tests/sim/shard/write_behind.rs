@@ -46,7 +46,7 @@ fn frequent_commits_of_one_append_share_their_writes_and_are_read_from_memory() 
             let topics = MetadataResponse::parse(&metadata.body).unwrap().topics;
             assert_eq!(topics[0].partitions[index].high_watermark, offset + 1);
         }
-        // The first appends of a burst are written at once, and read from their segments.
+        // The first appends after a pause are written at once, and read from their segments.
         if offset == FIRST + 1 {
             let fail = FaultEffect::Fail(Errno::EIO);
             server.world.faults(|faults| faults.plan(On::Read, ".log", 1, fail));
@@ -66,7 +66,7 @@ fn a_rare_append_is_in_its_segment_before_its_ack() {
         let before = server.counters();
         server.produce(&mut wire, handle, &batch(&[b"rare"]));
         let after = server.counters();
-        // The first one still belongs to the last burst.
+        // The first one still follows the frequent ones.
         assert!(count == 0 || after.writes == before.writes + 1, "{count}: {after:?}");
         assert_eq!(after.journal_commits, before.journal_commits + 1);
         server.run_us(20_000);

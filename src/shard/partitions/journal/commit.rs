@@ -23,7 +23,7 @@ const SMALL_PAGES_COMMIT_BYTES_MAX: u64 = 1 << 20;
 /// ones gain more by overlapping with the shard's work on the next.
 const DELAYED_BYTES_MAX: u64 = 64 << 10;
 
-/// A pause of this length between two commits ends a burst.
+/// This long without a commit counts as a pause, which ends write-behind.
 pub(super) const IDLE_AFTER: Micros = Micros(10_000);
 
 /// The size of the last commit, and the time when it began or ended.
@@ -54,8 +54,8 @@ pub(super) struct Committer {
     tries: u8,
     previous: CommitEnd,
     last: LastCommit,
-    /// The entries of the last commit, and of the earlier ones in its burst.
-    burst_entries: usize,
+    /// The entries of the last commit, and of the earlier ones since a pause.
+    recent_entries: usize,
     delay: GroupCommitDelay,
     burst_delay: BurstDelay,
     delayed_until: Option<Micros>,
@@ -71,8 +71,8 @@ impl Committer {
         self.last
     }
 
-    pub fn burst_entries(&self) -> usize {
-        self.burst_entries
+    pub fn recent_entries(&self) -> usize {
+        self.recent_entries
     }
 
     /// The likely size of the next commit. The first one is estimated from the appends that wait
@@ -155,8 +155,8 @@ impl Committer {
         window.grow(padded - len);
         let mut bufs = std::mem::take(&mut self.spare);
         bufs.push(window.take(padded));
-        let earlier = if now.since(self.last.at) < IDLE_AFTER { self.burst_entries } else { 0 };
-        self.burst_entries = earlier.saturating_add(self.in_flight.len());
+        let earlier = if now.since(self.last.at) < IDLE_AFTER { self.recent_entries } else { 0 };
+        self.recent_entries = earlier.saturating_add(self.in_flight.len());
         self.last =
             LastCommit { bytes: padded as u64, logs: self.in_flight.len(), appends, at: now };
         self.delay.flush_begins(now);
