@@ -1,5 +1,5 @@
-//! Software prefetch. With a thousand connections, the state of each has left the CPU's caches by
-//! its next request. Asking for that of a whole batch at once lets the cache misses overlap.
+//! Software prefetch. With a thousand connections or partitions, the state of each has left the
+//! CPU's caches by its next request. Asking for it ahead of time lets the cache misses overlap.
 
 use std::collections::VecDeque;
 

@@ -43,8 +43,8 @@ It reads .log, .checkpoint, .index, .timeindex, .txnindex, .snapshot and
 beside them. An index is checked against its .log. The flags of kafka-dump-log
 work too: --files a,b, --print-data-log, --deep-iteration.
 
-It is read-only, so the server may be running. Then, and after a crash, the last
-second of acked records may be only in the journal, and a segment may end with
+It is read-only, so the server may be running. Then, and after a crash, the
+newest acked records may be only in the journal, and a segment may end with
 preallocated zeros, which Kafka's wording calls invalid bytes. `ringlog verify`
 tells those from damage.
 

@@ -178,6 +178,14 @@ impl Partitions {
         Some(result)
     }
 
+    /// Call this before an append is validated, which gives the loads time.
+    #[inline]
+    pub fn prefetch_for_append(&self, handle: Handle) {
+        if let Some(slot) = self.slot_of_index(handle_index(handle)) {
+            prefetch::prefetch_for_append(&self.slots, slot);
+        }
+    }
+
     /// The offsets of an open partition. A log that has changed since its last plan is scheduled
     /// for the next, so the others need not be asked.
     #[inline]

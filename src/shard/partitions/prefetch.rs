@@ -1,25 +1,18 @@
 //! Prefetches the state of partitions. A partition spans dozens of cache lines, so with hundreds of
 //! them a shard would wait for memory at each append and each commit.
 
-use super::{Partitions, Slots};
+use super::Slots;
 use crate::io::prefetch::prefetch;
-use crate::shard::catalogue::handle_index;
-use crate::types::Handle;
 
 /// Prefetching begins at this many partitions, because the state of fewer stays in the caches.
 const PARTITIONS_MIN: usize = 256;
 
-impl Partitions {
-    /// Call this before an append is validated, which gives the loads time.
-    #[inline]
-    pub fn prefetch_for_append(&self, handle: Handle) {
-        if self.slots.len() >= PARTITIONS_MIN
-            && let Some(slot) = self.slot_of_index(handle_index(handle))
-        {
-            let partition = &self.slots[slot as usize];
-            prefetch(partition);
-            partition.iter().for_each(|one| one.log().prefetch_for_append());
-        }
+#[inline]
+pub(super) fn prefetch_for_append(slots: &Slots, slot: u32) {
+    if slots.len() >= PARTITIONS_MIN {
+        let partition = &slots[slot as usize];
+        prefetch(partition);
+        partition.iter().for_each(|one| one.log().prefetch_for_append());
     }
 }
 

@@ -205,8 +205,8 @@ impl Journals {
         let is_sole_writer =
             journal.last_writer.is_some_and(|(last, at)| last == slot && now >= at);
         let pool_part = if journal.has_direct_logs { 2 } else { POOL_PART };
-        // A disk that fills up must refuse appends, and not strand acked ones in the journal. A tick
-        // takes unwritten bytes from memory, which spares it the opening of each log's file.
+        // A disk that fills up must refuse appends, and not strand acked ones in the journal.
+        // A tick takes unwritten bytes from memory, which spares it the opening of each log's file.
         let write_behind = !space.may_refuse_writes(journal.dir, now)
             && (journal.committer.recent_entries() >= config.write_behind_logs
                 || has_remote_acks && config.write_behind_logs < usize::MAX)
