@@ -31,8 +31,8 @@ PARTITIONS, FETCHES = 100, 10_000
 # A shape is a number of connections and a number of partitions.
 APPEND_SHAPES = [(16, 16), (100, 100), (1000, 100)]
 
-# A load returns the number of requests that it has made.
-Load = Callable[[], int]
+# A load returns the server's CPU time for each of its requests, in microseconds.
+Load = Callable[[], float]
 
 
 def shard_nanoseconds(server: Server) -> int:
@@ -41,16 +41,12 @@ def shard_nanoseconds(server: Server) -> int:
     return int((shard / "schedstat").read_text().split()[0])
 
 
-def compare(server: Server, name: str, rounds: int, load: Load, baseline: Load) -> None:
-    def cost_us(one: Load) -> float:
-        before, requests = shard_nanoseconds(server), one()
-        return (shard_nanoseconds(server) - before) / requests / 1e3
-
+def compare(name: str, rounds: int, load: Load, baseline: Load) -> None:
     def pair(is_swapped: bool) -> tuple[float, float]:
         if is_swapped:
-            second = cost_us(baseline)
-            return cost_us(load), second
-        return cost_us(load), cost_us(baseline)
+            second = baseline()
+            return load(), second
+        return load(), baseline()
 
     costs = [pair(number % 2 == 1) for number in range(rounds)]
     ratios = [first / second for first, second in costs]
@@ -59,15 +55,17 @@ def compare(server: Server, name: str, rounds: int, load: Load, baseline: Load) 
     print(f"{name}: {first:.1f} against {second:.1f} us, {spread}", flush=True)
 
 
-def appends(target: list[str], connections: int, partitions: int) -> int:
+def appends(target: list[str], connections: int, partitions: int) -> float:
     command = [f"{RINGLOG}-bench", "produce", "--json", *target]
     command += ["--record=100", "--batch=1", "--window=1", "--seconds=3"]
     command += [f"--connections={connections}", f"--partitions={partitions}"]
     rows = json.loads(subprocess.check_output(command, stderr=subprocess.DEVNULL))["rows"]
-    return int(rows[0]["row"]["records"])
+    # The benchmark's figure includes the time that the kernel charges to its stall detector.
+    row = rows[0]["row"]
+    return float(row["cpu_s_per_gb"]["server"] * row["bytes"] / 1e3 / row["records"])
 
 
-def fetches(server: Server, partitions: int) -> int:
+def fetches(server: Server, partitions: int) -> float:
     """Fetches, in version 12, the only record of the first partition and the ends of the others."""
     asked = (
         struct.pack(">iiqiqib", index, -1, min(index, 1), 0 if index else -1, -1, 1 << 20, 0)
@@ -76,9 +74,10 @@ def fetches(server: Server, partitions: int) -> int:
     limits = struct.pack(">biiiibii", 0, -1, 500, 1, 50 << 20, 0, 0, -1)
     topics = b"\2\2t" + kafka.varint(partitions + 1) + b"".join(asked) + b"\0"
     frame = kafka.request(kafka.FETCH, 12, limits + topics + b"\1\1\0")
+    before = shard_nanoseconds(server)
     for _ in range(FETCHES):
         require(len(server.call(frame).frame) > 170 + 37 * partitions, "the record is missing")
-    return FETCHES
+    return (shard_nanoseconds(server) - before) / FETCHES / 1e3
 
 
 def main() -> None:
@@ -91,12 +90,12 @@ def main() -> None:
         server.create("t", PARTITIONS)
         server.call(kafka.produce("t", [(it, kafka.plain_batch(100)) for it in range(PARTITIONS)]))
         many, one = (functools.partial(fetches, server, count) for count in (PARTITIONS, 1))
-        compare(server, f"Fetches of {PARTITIONS} partitions and of one", rounds, many, one)
+        compare(f"Fetches of {PARTITIONS} partitions and of one", rounds, many, one)
         listener = f"127.0.0.1:{server.socket.getpeername()[1]}"
         targets = ("--kafka", listener), ("--server", server.address)
         for shape in APPEND_SHAPES:
             loads = (functools.partial(appends, [*it, "--dir", home], *shape) for it in targets)
-            compare(server, f"Kafka's and native appends, {shape[0]} x {shape[1]}", rounds, *loads)
+            compare(f"Kafka's and native appends, {shape[0]} x {shape[1]}", rounds, *loads)
 
 
 if __name__ == "__main__":
