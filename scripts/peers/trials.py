@@ -97,15 +97,13 @@ CONSUMER_METRICS: tuple[Metric, ...] = (
     Metric(f"end-to-end p99 at {RATE:,} records/s", "ms", "p99_ms", RATE, has_consumer=True),
     Metric("backlog drain", "MB/s", "drain_mb/s", RATE, more_is_better=True, has_consumer=True),
 )
+AT_RATE = f"at {TAILING_RATE:,} records/s"
 TAILING_METRICS = (
     Metric("tailing peak", "records/s", "records/s", PEAK, more_is_better=True, is_tailing=True),
-    *(
-        Metric(f"tailing {name} at {TAILING_RATE:,} records/s", *how, TAILING_RATE, is_tailing=True)
-        for name, how in {
-            "p50": ("ms", "p50_ms"),
-            "p99": ("ms", "p99_ms"),
-            "server CPU time": ("s per million records", "cpu_s_per_million"),
-        }.items()
+    Metric(f"tailing p50 {AT_RATE}", "ms", "p50_ms", TAILING_RATE, is_tailing=True),
+    Metric(f"tailing p99 {AT_RATE}", "ms", "p99_ms", TAILING_RATE, is_tailing=True),
+    Metric(
+        f"tailing server CPU time {AT_RATE}", CPU.unit, CPU.field, TAILING_RATE, is_tailing=True
     ),
 )
 
