@@ -11,8 +11,9 @@
 use std::collections::VecDeque;
 
 use super::durable::marks::Mark;
+use super::packer::Packer;
 use super::write::{StagedAppend, Writer};
-use crate::io::buffers::SharedSlice;
+use crate::io::buffers::{Pool, SharedSlice};
 use crate::io::prefetch::{prefetch_back, prefetch_front};
 use crate::types::{Micros, Offset};
 
@@ -55,15 +56,26 @@ pub(crate) struct JournalOffer {
     pub len: u64,
     pub end: Offset,
     pub appends: usize,
+    spans: usize,
+}
+
+/// One append, or several whose bytes are adjacent in memory and which are treated as one.
+#[derive(Debug)]
+struct Span {
+    append: StagedAppend,
+    /// The number of appends that were pushed before this span.
+    ordinal: u64,
 }
 
 #[derive(Debug, Default)]
 pub(super) struct JournalTail {
-    appends: VecDeque<StagedAppend>,
-    /// The number of leading `appends` that were handed to the journal.
+    spans: VecDeque<Span>,
+    /// The number of leading `spans` that were handed to the journal.
     journaled: usize,
-    /// The number of leading `appends` that were handed to the writer.
+    /// The number of leading `spans` that were handed to the writer.
     released: usize,
+    next_ordinal: u64,
+    packer: Packer,
     /// The staging time of the oldest append that is not in the journal.
     waiting_since: Micros,
     /// The segment and the end of the entry whose commit is in flight.
@@ -77,17 +89,28 @@ impl JournalTail {
         JournalTail { written: end, ..JournalTail::default() }
     }
 
-    pub fn push(&mut self, append: StagedAppend, now: Micros) {
+    /// Adds an append. With a `pool`, a small one may be copied: see [`Packer`].
+    #[inline]
+    pub fn push(&mut self, mut append: StagedAppend, pool: Option<&Pool>, now: Micros) {
+        if let Some(pool) = pool {
+            self.packer.pack(&mut append.bytes, pool);
+        }
+        let ordinal = self.next_ordinal;
+        self.next_ordinal += 1;
         if !self.has_waiting() {
             self.waiting_since = now;
+        } else if self.has_deferred()
+            && self.spans.back_mut().is_some_and(|last| last.append.join(&append))
+        {
+            return;
         }
-        self.appends.push_back(append);
+        self.spans.push_back(Span { append, ordinal });
     }
 
     #[inline]
     pub fn prefetch(&self) {
-        prefetch_front(&self.appends);
-        prefetch_back(&self.appends);
+        prefetch_front(&self.spans);
+        prefetch_back(&self.spans);
     }
 
     /// Returns true if appends are held back for write-behind, and a plan would not release them.
@@ -98,7 +121,7 @@ impl JournalTail {
 
     /// Returns true if appends wait for the journal.
     pub fn has_waiting(&self) -> bool {
-        self.journaled < self.appends.len()
+        self.journaled < self.spans.len()
     }
 
     pub fn waiting_since(&self) -> Micros {
@@ -111,11 +134,11 @@ impl JournalTail {
 
     /// Returns true if appends are held back from the writer.
     pub fn has_deferred(&self) -> bool {
-        self.released < self.appends.len()
+        self.released < self.spans.len()
     }
 
     pub fn has_unwritten(&self) -> bool {
-        self.appends.back().is_some_and(|last| last.end.end > self.written)
+        self.spans.back().is_some_and(|last| last.append.end.end > self.written)
     }
 
     pub fn deferred_bytes(&self) -> u64 {
@@ -123,30 +146,43 @@ impl JournalTail {
     }
 
     pub fn has_gathered_enough(&self, mode: JournalMode, is_direct: bool) -> bool {
-        let appends = (self.appends.len() - self.released) as u64;
         if is_direct {
             return self.deferred_bytes() >= mode.staggered(DIRECT_GATHERED_BYTES);
         }
-        appends >= mode.staggered(GATHERED_APPENDS)
+        self.deferred_appends() >= mode.staggered(GATHERED_APPENDS)
             || self.deferred_bytes() >= mode.staggered(GATHERED_BYTES)
     }
 
+    fn deferred_appends(&self) -> u64 {
+        self.next_ordinal - self.ordinal(self.released)
+    }
+
+    fn ordinal(&self, span: usize) -> u64 {
+        self.spans.get(span).map_or(self.next_ordinal, |span| span.ordinal)
+    }
+
     fn bytes_from(&self, first: usize) -> u64 {
-        let ends = self.appends.get(first).zip(self.appends.back());
-        ends.map_or(0, |(first, last)| last.end.pos - first.pos)
+        let ends = self.spans.get(first).zip(self.spans.back());
+        ends.map_or(0, |(first, last)| last.append.end.pos - first.append.pos)
     }
 
     /// Hands the deferred appends to the writer.
     pub fn release(&mut self, writer: &mut Writer) {
-        self.appends.range(self.released..).for_each(|append| writer.stage(append.clone()));
-        self.released = self.appends.len();
+        self.packer.end_gathering(self.deferred_appends(), self.deferred_bytes());
+        self.spans.range(self.released..).for_each(|span| writer.stage(span.append.clone()));
+        self.released = self.spans.len();
     }
 
     /// Like [`JournalTail::release`], but the waiting appends will never go to the journal.
     pub fn bypass(&mut self, writer: &mut Writer) {
         self.release(writer);
-        self.appends.truncate(self.journaled);
+        self.drop_waiting();
         self.released = self.journaled;
+    }
+
+    fn drop_waiting(&mut self) {
+        self.next_ordinal = self.ordinal(self.journaled);
+        self.spans.truncate(self.journaled);
     }
 
     /// The next entry for the active segment, which has the base offset `segment`.
@@ -156,25 +192,33 @@ impl JournalTail {
         written_pos: u64,
         mode: JournalMode,
     ) -> Option<JournalOffer> {
-        let first = self.appends.get(self.journaled)?;
+        let Span { append: first, ordinal } = self.spans.get(self.journaled)?;
         let limit = written_pos + if mode.write_behind { UNWRITTEN_BYTES_MAX } else { 0 };
-        let fits = |one: &StagedAppend| one.segment < first.segment || one.end.pos <= limit;
-        let count = if fits(self.appends.back()?) {
-            self.appends.len()
+        let fits = |one: &Span| one.append.segment < first.segment || one.append.end.pos <= limit;
+        let count = if fits(self.spans.back()?) {
+            self.spans.len()
         } else {
-            self.appends.partition_point(fits)
+            self.spans.partition_point(fits)
         };
-        let appends = count.checked_sub(self.journaled).filter(|appends| *appends > 0)?;
-        let Mark { end, pos } = self.appends[count - 1].end;
-        Some(JournalOffer { segment, pos: first.pos, len: pos - first.pos, end, appends })
+        let spans = count.checked_sub(self.journaled).filter(|spans| *spans > 0)?;
+        let Mark { end, pos } = self.spans[count - 1].append.end;
+        let appends = (self.ordinal(count) - ordinal) as usize;
+        Some(JournalOffer { segment, pos: first.pos, len: pos - first.pos, end, appends, spans })
     }
 
     /// Passes the bytes of an offer to `copy`, and returns its last append.
     pub fn accept(&mut self, offer: &JournalOffer, mut copy: impl FnMut(&[u8])) -> &StagedAppend {
-        let range = self.journaled..self.journaled + offer.appends;
-        self.journaled = range.end;
-        self.appends.range(range).for_each(|append| copy(&append.bytes));
-        let last = &self.appends[self.journaled - 1];
+        let first = self.journaled;
+        self.journaled += offer.spans;
+        self.spans.range(first..self.journaled).for_each(|span| copy(&span.append.bytes));
+        if first > self.released {
+            let mut pair = self.spans.range_mut(first - 1..=first);
+            if pair.next().zip(pair.next()).is_some_and(|(old, new)| old.append.join(&new.append)) {
+                self.spans.remove(first);
+                self.journaled -= 1;
+            }
+        }
+        let last = &self.spans[self.journaled - 1].append;
         self.in_flight = Some((last.segment, last.end));
         last
     }
@@ -190,10 +234,10 @@ impl JournalTail {
 
     /// Drops the appends that are written, and are journaled or lie before `flushed`.
     pub fn trim(&mut self, flushed: Offset) {
-        while let Some(first) = self.appends.front()
-            && first.end.end <= if self.journaled > 0 { self.written } else { flushed }
+        while let Some(first) = self.spans.front()
+            && first.append.end.end <= if self.journaled > 0 { self.written } else { flushed }
         {
-            self.appends.pop_front();
+            self.spans.pop_front();
             self.journaled = self.journaled.saturating_sub(1);
             self.released -= 1;
         }
@@ -203,7 +247,8 @@ impl JournalTail {
     /// the remaining appends again with the next release.
     pub fn roll_back(&mut self) {
         self.trim(Offset::ZERO);
-        self.appends.truncate(self.journaled);
+        self.drop_waiting();
+        self.packer = Packer::default();
         self.released = 0;
     }
 
@@ -214,10 +259,11 @@ impl JournalTail {
         range: std::ops::Range<u64>,
     ) -> impl Iterator<Item = SharedSlice> {
         let (start, end) = (range.start, range.end);
-        let first =
-            self.appends.partition_point(|one| (one.segment, one.end.pos) <= (segment, start));
+        let is_before =
+            |Span { append, .. }: &Span| (append.segment, append.end.pos) <= (segment, start);
         let overlaps = move |one: &&StagedAppend| one.segment == segment && one.pos < end;
-        self.appends.range(first..).take_while(overlaps).map(move |one| {
+        let spans = self.spans.range(self.spans.partition_point(is_before)..);
+        spans.map(|span| &span.append).take_while(overlaps).map(move |one| {
             let from = start.max(one.pos);
             one.bytes.part((from - one.pos) as usize, (end.min(one.end.pos) - from) as usize)
         })

@@ -18,7 +18,7 @@
 //! | how appends are coalesced into buffered or `O_DIRECT` writes | `write/` |
 //! | idempotence: duplicates and sequence gaps | `producers/` |
 //! | when a segment rolls, and how its file is created | `policy::roll`; `files/` |
-//! | which appends go through the journal | `partition/journaled.rs`, `journal_tail.rs` |
+//! | which appends go through the journal | `partition/journaled.rs`, `journal_tail.rs`, `packer.rs` |
 //! | preallocation | `prealloc/`; `policy::prealloc` |
 //! | which segments are deleted, and when | `retention/`; `policy::retention` |
 //! | which segments are evicted to the object store | `remote/`, `retention/evict.rs` |
@@ -46,6 +46,7 @@ mod health;
 mod journal_tail;
 mod lookup;
 mod op_sink;
+mod packer;
 mod partition;
 mod prealloc;
 mod producers;

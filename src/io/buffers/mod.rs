@@ -311,6 +311,11 @@ impl ChunkRef {
     }
 
     #[inline]
+    fn is(&self, other: &ChunkRef) -> bool {
+        self.0.as_ref().map(Rc::as_ptr) == other.0.as_ref().map(Rc::as_ptr)
+    }
+
+    #[inline]
     fn is_only(&self) -> bool {
         self.0.as_ref().is_some_and(|chunk| Rc::strong_count(chunk) == 1)
     }

@@ -149,6 +149,16 @@ impl SharedSlice {
         part
     }
 
+    /// Extends this range over `next`, and returns true, if that directly follows it in its chunk.
+    #[inline]
+    pub(crate) fn join(&mut self, next: &SharedSlice) -> bool {
+        let is_adjacent = self.as_ptr_range().end == next.as_ptr() && self.chunk.is(&next.chunk);
+        if is_adjacent {
+            self.len += next.len;
+        }
+        is_adjacent
+    }
+
     /// Length of the whole underlying chunk.
     pub(super) fn chunk_len(&self) -> usize {
         self.chunk.memory().len

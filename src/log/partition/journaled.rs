@@ -40,8 +40,10 @@ impl Partition {
     #[inline(always)]
     pub(super) fn route(&mut self, append: StagedAppend, now: Micros) {
         let waiting = || self.tail.waiting_bytes() + append.bytes.len() as u64;
-        if self.usable_journal().is_some_and(|(mode, _)| waiting() <= mode.entry_bytes_max()) {
-            self.tail.push(append, now);
+        if let Some((mode, _)) = self.usable_journal()
+            && waiting() <= mode.entry_bytes_max()
+        {
+            self.tail.push(append, mode.write_behind.then_some(&self.common.pool), now);
             self.common.wake.for_tail();
         } else {
             self.flush_in_place();

@@ -29,7 +29,7 @@ const STALLS_MAX: u8 = 16;
 /// With this many concurrent appends, another one is expected soon.
 const BURST_APPENDS: usize = 4;
 
-/// An append with its place in the log.
+/// An append with its place in the log, or several that were joined.
 #[derive(Clone, Debug)]
 pub(super) struct StagedAppend {
     pub bytes: SharedSlice,
@@ -38,6 +38,21 @@ pub(super) struct StagedAppend {
     pub end: Mark,
     /// The state of the segment's index after this append.
     pub index: IndexPoint,
+}
+
+impl StagedAppend {
+    /// Takes in the `next` append, and returns true, if its bytes directly follow in memory and in
+    /// the segment.
+    #[inline]
+    pub fn join(&mut self, next: &StagedAppend) -> bool {
+        let is_joined = self.segment == next.segment
+            && self.end.pos == next.pos
+            && self.bytes.join(&next.bytes);
+        if is_joined {
+            (self.end, self.index) = (next.end, next.index.clone());
+        }
+        is_joined
+    }
 }
 
 /// What the other parts of the log tell the writer.

@@ -33,6 +33,7 @@ pub const ID: uuid::Uuid = uuid::Uuid::from_bytes([7; 16]);
 
 /// One shard on the simulated machine. The test plays the control thread.
 pub struct SimShard {
+    pub pool: Pool,
     pub world: World,
     pub shard: Shard<SimIo>,
     pub mail: ShardBox,
@@ -157,7 +158,8 @@ impl SimShard {
         let (mail, inbox) = ShardBox::new(waker.clone());
         let (to_control, from) = sync_channel(1024);
         let (pool, control) = (Pool::new(setup.memory_bytes), ControlBox::new(to_control));
-        let mut shard = Shard::new(io, pool, setup.shard_config(), listener, inbox, control);
+        let mut shard =
+            Shard::new(io, pool.clone(), setup.shard_config(), listener, inbox, control);
         setup.journal.into_iter().for_each(|journal| shard.use_journal(journal));
         if let Some((listener, at)) = kafka {
             let (id, host, ports) = ("test".into(), at.ip().to_string(), vec![at.port()]);
@@ -166,6 +168,7 @@ impl SimShard {
             address = at;
         }
         let mut served = SimShard {
+            pool,
             world,
             shard,
             mail,

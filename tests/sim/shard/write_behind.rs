@@ -60,6 +60,21 @@ fn frequent_commits_of_one_append_share_their_writes_and_are_read_from_memory() 
 }
 
 #[test]
+fn small_appends_that_await_their_write_do_not_hold_large_receive_buffers() {
+    let (mut server, mut wire) = journaling();
+    for handle in server.handles.repeat(100) {
+        server.produce(&mut wire, handle, &batch(&[b"frequent"]));
+    }
+    for handle in server.handles.repeat(20) {
+        wire.produce(handle, AckLevel::Policy, &[0; 100_000]);
+        assert!(!server.response(&mut wire).header.is_ok());
+        server.produce(&mut wire, handle, &batch(&[b"small"]));
+        assert!(server.pool.in_use() < 2 << 20, "{} bytes", server.pool.in_use());
+    }
+    assert!(server.counters().records_unwritten >= 40, "write-behind has ended");
+}
+
+#[test]
 fn a_rare_append_is_in_its_segment_before_its_ack() {
     let (mut server, mut wire) = journaling();
     for (count, handle) in server.handles.repeat(3).into_iter().enumerate() {
