@@ -17,6 +17,7 @@
 
 use super::batch::scan;
 use super::checksum::crc32c;
+use super::crc_combine::{KnownCrc, crc32c_with};
 use super::take;
 
 /// The subdirectory of a data directory. A Kafka broker refuses to start while it exists.
@@ -132,14 +133,17 @@ pub(crate) fn header_block(salt: u64) -> [u8; BLOCK_BYTES] {
     concat(&[&fields, &crc32c(&fields).to_be_bytes()])
 }
 
-/// Fills in the head of `commit`, which holds space for the head and then the entries.
-pub(crate) fn seal_commit(commit: &mut [u8], salt: u64, previous: CommitEnd) {
+/// Fills in the head of `commit`, which holds space for the head and then the entries. The
+/// `known` ranges of it are not read.
+pub(crate) fn seal_commit(commit: &mut [u8], salt: u64, previous: CommitEnd, known: &[KnownCrc]) {
     let len = (commit.len() - COMMIT_HEAD_BYTES) as u32;
-    let (front, checked) = commit.split_at_mut(12);
     let fields: [u8; 20] =
         concat(&[&len.to_be_bytes(), &previous.salt.to_be_bytes(), &previous.pos.to_be_bytes()]);
-    checked.split_at_mut(fields.len()).0.copy_from_slice(&fields);
-    front.copy_from_slice(&concat::<12>(&[&salt.to_be_bytes(), &crc32c(checked).to_be_bytes()]));
+    commit.split_at_mut(COMMIT_HEAD_BYTES).0.split_at_mut(12).1.copy_from_slice(&fields);
+    let crc = crc32c_with(commit, 12, known);
+    debug_assert_eq!(crc, crc32c(commit.split_at(12).1), "a batch has a wrong checksum");
+    let front: [u8; 12] = concat(&[&salt.to_be_bytes(), &crc.to_be_bytes()]);
+    commit.split_at_mut(front.len()).0.copy_from_slice(&front);
 }
 
 #[derive(Debug)]
@@ -329,7 +333,7 @@ mod tests {
             let head =
                 EntryHead { partition, segment: 5, pos: 9, next_offset: 6, len: *len as u32 };
             let mut commit = [&[0; COMMIT_HEAD_BYTES][..], &head.encode(), &vec![1; *len]].concat();
-            seal_commit(&mut commit, salt, CommitEnd { salt, pos: file.len() as u64 });
+            seal_commit(&mut commit, salt, CommitEnd { salt, pos: file.len() as u64 }, &[]);
             file.extend(commit);
             file.resize(file.len().next_multiple_of(BLOCK_BYTES), 0);
         }

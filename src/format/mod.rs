@@ -12,6 +12,7 @@ pub use ringlog_wire::format::{
 };
 
 pub mod checkpoint;
+pub(crate) mod crc_combine;
 pub mod cut_name;
 pub mod damage;
 pub mod dump;

@@ -102,6 +102,21 @@ fn the_journals_files_grow_with_the_traffic() {
 }
 
 #[test]
+fn commits_of_large_and_small_batches_are_replayed() {
+    let world = World::new(1);
+    let config = JournalConfig { in_place_bytes: 32 << 10, file_bytes: 4 << 20, ..journal() };
+    let mut server = load(Server::start(&world, 1, config).unwrap(), &world);
+    let flushed = world.durable_file(LOG);
+    for (id, len) in (4..).zip([5000, 4096, 10, 9000, 20, 4000]) {
+        (0..PARTITIONS).for_each(|partition| server.append(partition, id, len, AckLevel::Policy));
+    }
+    server.drain().unwrap();
+    assert_eq!(world.durable_file(LOG), flushed, "the journal was not used");
+    world.power_cut();
+    assert_eq!(ids(&mut start(&world), 0), Some((0..10).collect()));
+}
+
+#[test]
 fn an_idle_server_completes_its_segment_files() {
     let world = World::new(2);
     let mut server = loaded(&world);

@@ -397,7 +397,7 @@ impl<'r> Replay<'r> {
                 copy.extend_from_slice(entry.batches);
             }
             if copy.len() >= BLOCK_BYTES + COMMIT_HEAD_BYTES + ENTRY_HEAD_BYTES {
-                journal::seal_commit(&mut copy[BLOCK_BYTES..], salt, CommitEnd::default());
+                journal::seal_commit(&mut copy[BLOCK_BYTES..], salt, CommitEnd::default(), &[]);
                 let path = self
                     .dir
                     .join(format!("{UNAPPLIED_PREFIX}{:016x}{EXTENSION}", journal::new_salt()));

@@ -6,6 +6,8 @@ use std::collections::VecDeque;
 
 use super::files::{JournalFiles, TRIES_MAX, whole};
 use super::{Slots, linked};
+use crate::format::batch;
+use crate::format::crc_combine::KnownCrc;
 use crate::format::journal::{BLOCK_BYTES, COMMIT_HEAD_BYTES, ENTRY_HEAD_BYTES};
 use crate::format::journal::{COMMIT_BYTES_MAX, CommitEnd, EntryHead, seal_commit};
 use crate::io::buffers::{BufList, Pool, Window};
@@ -22,6 +24,10 @@ const SMALL_PAGES_COMMIT_BYTES_MAX: u64 = 1 << 20;
 /// After a smaller commit, the next one waits a moment for the producers that it has acked. Larger
 /// ones gain more by overlapping with the shard's work on the next.
 const DELAYED_BYTES_MAX: u64 = 64 << 10;
+
+/// The commit's checksum takes over that of a batch from this size on. Smaller ones are read again
+/// in less time.
+const KNOWN_CRC_BYTES_MIN: usize = 4 << 10;
 
 /// This long without a commit counts as a pause, which ends write-behind.
 pub(super) const IDLE_AFTER: Micros = Micros(10_000);
@@ -60,6 +66,8 @@ pub(super) struct Committer {
     burst_delay: BurstDelay,
     delayed_until: Option<Micros>,
     spare: BufList,
+    /// The checksums of the large batches in the commit that is being built.
+    known_crcs: Vec<KnownCrc>,
 }
 
 impl Committer {
@@ -150,7 +158,8 @@ impl Committer {
         let appends = self.copy_entries(slots, files, &mut window, now);
         assert_eq!(window.len(), len, "an offer has changed within a commit");
         let (file, end) = files.advance(padded as u64);
-        seal_commit(window.bytes_mut(), end.salt, std::mem::replace(&mut self.previous, end));
+        let previous = std::mem::replace(&mut self.previous, end);
+        seal_commit(window.bytes_mut(), end.salt, previous, &self.known_crcs);
         window.spare_mut()[..padded - len].fill(0);
         window.grow(padded - len);
         let mut bufs = std::mem::take(&mut self.spare);
@@ -201,13 +210,14 @@ impl Committer {
 
     /// Returns the number of appends in the commit.
     fn copy_entries(
-        &self,
+        &mut self,
         slots: &mut Slots,
         files: &mut JournalFiles,
         window: &mut Window,
         now: Micros,
     ) -> u64 {
         let mut appends = 0;
+        self.known_crcs.clear();
         for (at, &slot) in self.in_flight.iter().enumerate() {
             prefetch_next(slots, self.in_flight[at + 1..].iter());
             let (log, link) = linked(slots, slot, self.journal).expect("it was chosen");
@@ -220,7 +230,13 @@ impl Committer {
                 len: offer.len as u32,
             };
             window.extend_from_slice(&head.encode());
-            log.accept_offer(&offer, now, |bytes| window.extend_from_slice(bytes));
+            log.accept_offer(&offer, now, |bytes| {
+                let at = window.len();
+                window.extend_from_slice(bytes);
+                if bytes.len() >= KNOWN_CRC_BYTES_MIN {
+                    self.known_crcs.extend(known_crcs(bytes, at));
+                }
+            });
             link.pin(files, &offer);
             link.entries_in_flight += 1;
             appends += offer.appends as u64;
@@ -266,4 +282,14 @@ impl Committer {
         self.in_flight.clear();
         result.map(|_| None)
     }
+}
+
+/// The checksums of the leading large `batches`, which lie at `at` in a commit. The log has only
+/// batches whose checksums were verified.
+fn known_crcs(batches: &[u8], at: usize) -> impl Iterator<Item = KnownCrc> {
+    let large = batch::scan(batches).take_while(|one| one.bytes.len() >= KNOWN_CRC_BYTES_MIN);
+    large.map(move |one| KnownCrc {
+        range: at + one.pos + batch::ATTRIBUTES..at + one.pos + one.bytes.len(),
+        crc: one.header.crc,
+    })
 }
