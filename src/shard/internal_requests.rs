@@ -246,8 +246,9 @@ impl InternalRead {
             let why = format!("it has a record batch of {} bytes", range.first_batch_len);
             return Poll::Ready(Err(InternalError { code: ErrorCode::MessageTooLarge, why }));
         }
-        let unwritten =
-            refs.partitions.with(self.handle, |open| open.log().split_unwritten(&mut range));
+        let unwritten: Option<Vec<_>> = refs
+            .partitions
+            .with(self.handle, |open| open.log().split_unwritten(&mut range).collect());
         if range.len == 0 {
             let pieces = unwritten.iter().flatten();
             let bytes = pieces.flat_map(|piece| piece.iter().copied()).collect();

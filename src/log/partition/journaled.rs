@@ -206,16 +206,16 @@ impl Partition {
     }
 
     /// Shortens `range` to the bytes that are in the file, and returns the rest from memory.
-    pub(crate) fn split_unwritten(&self, range: &mut FileRange) -> Vec<SharedSlice> {
-        let number = self.segments.floor(range.segment);
+    pub(crate) fn split_unwritten(
+        &self,
+        range: &mut FileRange,
+    ) -> impl Iterator<Item = SharedSlice> + use<'_> {
+        let (number, end) = (self.segments.floor(range.segment), range.pos + range.len);
         let segment = self.segments.get(number).filter(|one| one.base() == range.segment);
-        let (Some(segment), end) = (segment, range.pos + range.len) else { return Vec::new() };
-        let from = segment.progress().written().pos.max(range.pos);
         // A sealed segment has all its bytes, even if compaction has shortened it since the lookup.
-        if from >= end || segment.progress().written() == segment.progress().staged() {
-            return Vec::new();
-        }
+        let progress = segment.map(|one| one.progress()).filter(|it| it.written() != it.staged());
+        let from = progress.map_or(end, |it| it.written().pos.clamp(range.pos, end));
         range.len = from - range.pos;
-        self.tail.read(number, from..end).collect()
+        (from < end).then(|| self.tail.read(number, from..end)).into_iter().flatten()
     }
 }

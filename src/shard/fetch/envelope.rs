@@ -72,6 +72,7 @@ impl Envelope {
     }
 
     /// Writes the bytes before the records of part number `at`.
+    #[inline]
     pub fn write_part(&self, at: usize, handle: Handle, result: &PartResult, out: &mut Window) {
         if let Envelope::Kafka(kafka) = self {
             return out.extend_from_slice(kafka.before(at));
@@ -79,7 +80,10 @@ impl Envelope {
         let (error, body) = native_error(result);
         let LogOffsets { start, high_watermark, .. } = result.offsets();
         let len = body.len() as u32 + result.bytes();
-        out.extend_from_slice(&part_head(&PartHead { handle, error, start, high_watermark, len }));
+        // A head that is built on the stack and then copied stalls the CPU's store forwarding.
+        *out.spare_mut().first_chunk_mut().expect("the window has the envelope's length") =
+            part_head(&PartHead { handle, error, start, high_watermark, len });
+        out.grow(PART_HEAD);
         if !body.is_empty() {
             out.extend_from_slice(&body);
         }

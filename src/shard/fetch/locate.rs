@@ -1,5 +1,6 @@
 //! The main loop of a fetch: looks up each part in its log, then responds or long-polls.
 
+use std::iter::once_with;
 use std::task::{Poll, ready};
 
 use super::Fetches;
@@ -88,18 +89,18 @@ fn pass_idle_parts<I: Io>(refs: &mut ShardRefs<'_, I>, fetch: &mut Fetch) -> boo
         return false;
     }
     let (first, view) = (fetch.results.len(), fetch.spec.view);
-    for &part in &fetch.spec.parts[first..] {
-        let Some(result @ PartResult::Empty { limited: false, .. }) =
-            without_records(refs.partitions, NextPart::without_room(part), view)
-        else {
+    for part in &fetch.spec.parts[first..] {
+        let Some(offsets) = refs.partitions.offsets(part.handle) else { break };
+        if part.offset < offsets.end(view) || !is_valid_position(refs.partitions, part, offsets) {
             break;
-        };
+        }
         if !fetch.rights.is_unrestricted()
             && fetch.rights.check_handle(Read, refs.cx.catalogue, part.handle).is_err()
         {
             break;
         }
-        fetch.results.push(result);
+        // `push` would build the result on the stack, and stall on reading it back.
+        fetch.results.extend(once_with(|| PartResult::Empty { offsets, limited: false }));
     }
     refs.cx.metrics.count(|sum| sum.fetch_lookups += (fetch.results.len() - first) as u64);
     fetch.results.len() == fetch.spec.parts.len()
@@ -150,19 +151,21 @@ pub(super) fn poll_part<I: Io>(
 }
 
 /// The fast path for a part that gets neither records nor an error, without a lookup.
-#[inline(always)]
+#[inline]
 fn without_records(partitions: &Partitions, next: NextPart, view: View) -> Option<PartResult> {
     let NextPart { part, max_bytes, whole_first } = next;
     let offsets = partitions.offsets(part.handle)?;
     let has_records = part.offset < offsets.end(view);
     let is_empty = (!has_records || (max_bytes == 0 && !whole_first))
-        && (offsets.start..=offsets.high_watermark).contains(&part.offset)
-        && (part.last_epoch < 0
-            || partitions
-                .log(part.handle)?
-                .diverged(Offset::new(part.offset)?, part.last_epoch)
-                .is_none());
+        && is_valid_position(partitions, &part, offsets);
     is_empty.then_some(PartResult::Empty { offsets, limited: has_records })
+}
+
+/// Returns true if a reader's offset and epoch are in the log.
+#[inline(always)]
+fn is_valid_position(partitions: &Partitions, part: &FetchPart, offsets: LogOffsets) -> bool {
+    (offsets.start..=offsets.high_watermark).contains(&part.offset)
+        && partitions.has_history(part.handle, part.offset, part.last_epoch)
 }
 
 enum RemoteOutcome {
@@ -287,7 +290,7 @@ fn part_result(
     match located {
         Ok(Located::Range(range)) => {
             let (limited, source) = (!range.at_end, Source::CopyFromCache);
-            PartResult::Range { range, offsets, limited, source, unwritten: Box::default() }
+            PartResult::Range { range, offsets, limited, source, unwritten_bytes: 0 }
         }
         Ok(Located::AtEnd) => PartResult::Empty { offsets, limited: false },
         Ok(Located::NoRoom) => PartResult::Empty { offsets, limited: true },

@@ -24,8 +24,9 @@ pub(in crate::shard) enum PartResult {
         limited: bool,
         /// Chosen once all parts are located.
         source: Source,
-        /// The bytes behind `range` that are not in the file yet, split off at the same time.
-        unwritten: Box<[SharedSlice]>,
+        /// The number of bytes behind `range` that are not in the file yet. They are split off at
+        /// the same time, into `Draft::unwritten`.
+        unwritten_bytes: u32,
     },
 }
 
@@ -67,13 +68,9 @@ impl PartResult {
         Some((range, source))
     }
 
-    pub fn unwritten(&self) -> &[SharedSlice] {
-        if let PartResult::Range { unwritten, .. } = self { unwritten } else { &[] }
-    }
-
     pub fn bytes(&self) -> u32 {
-        let PartResult::Range { range, unwritten, .. } = self else { return 0 };
-        range.len as u32 + unwritten.iter().map(|piece| piece.len() as u32).sum::<u32>()
+        let PartResult::Range { range, unwritten_bytes, .. } = self else { return 0 };
+        range.len as u32 + unwritten_bytes
     }
 
     pub fn offsets(&self) -> LogOffsets {

@@ -45,10 +45,10 @@ impl Fetches {
                 }
             }
         }
-        let (mut copied, mut holds_memory, mut copies_oversized) = (0, false, false);
+        let mut copied: usize = fetch.draft.unwritten.iter().map(|(_, piece)| piece.len()).sum();
+        let (mut holds_memory, mut copies_oversized) = (false, false);
         for result in &fetch.results {
             let Some((range, source)) = result.records() else { continue };
-            copied += result.unwritten().iter().map(|piece| piece.len()).sum::<usize>();
             match source {
                 Source::ZeroCopy => {}
                 Source::Memory(held) => {
@@ -108,9 +108,9 @@ impl Fetches {
     ) -> Poll<Response> {
         let by_splice = fetch.draft.path == Some(SendPath::Splice);
         loop {
-            let unwritten =
-                from.checked_sub(1).map_or(&[][..], |last| fetch.results[last].unwritten());
-            unwritten.iter().for_each(|piece| window.extend_from_slice(piece));
+            while let Some((_, piece)) = fetch.draft.unwritten.pop_front_if(|(at, _)| *at < from) {
+                window.extend_from_slice(&piece);
+            }
             let Some(at) = fetch.envelope.next_part(from, &fetch.results) else { break };
             let result = &fetch.results[at];
             from = at + 1;

@@ -23,14 +23,14 @@
 //!
 //! `locate.rs` runs `Locating`, `wait.rs` the long poll, and `reply.rs` the rest.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, VecDeque};
 use std::rc::Rc;
 
 use super::disk_reads::{Load, RangePart};
 use super::envelope::Envelope;
 use super::part::{Observation, PartResult, Source};
 use super::remote::by_offset::RemoteLookup;
-use crate::io::buffers::{Pool, Window};
+use crate::io::buffers::{Pool, SharedSlice, Window};
 use crate::io::send_path::SendPath;
 use crate::io::{Errno, FileId};
 use crate::log::{CommittedLookup, FileRange, OffsetLookup, Partition};
@@ -56,12 +56,6 @@ pub(super) struct NextPart {
     pub max_bytes: u32,
     /// The first batch is returned even if it exceeds the limits.
     pub whole_first: bool,
-}
-
-impl NextPart {
-    pub fn without_room(part: FetchPart) -> NextPart {
-        NextPart { part, max_bytes: 0, whole_first: false }
-    }
 }
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -127,6 +121,8 @@ pub(super) struct Draft {
     pub pieces: Vec<Piece>,
     /// The buffer for the envelope and for copied records. `None` while a read owns it.
     pub window: Option<Window>,
+    /// The records that write-behind holds in memory, each piece with the number of its part.
+    pub unwritten: VecDeque<(usize, SharedSlice)>,
     /// Some parts have [`Source::Cold`].
     pub has_cold_parts: bool,
     /// Their numbers and their loads, once these have started.
@@ -367,9 +363,12 @@ impl Fetch {
 
     /// Splits the bytes that write-behind holds in memory off a part's range. Returns their number.
     pub fn split_unwritten(&mut self, at: usize, log: &Partition) -> u64 {
-        let PartResult::Range { range, unwritten, .. } = &mut self.results[at] else { return 0 };
+        let PartResult::Range { range, unwritten_bytes, .. } = &mut self.results[at] else {
+            return 0;
+        };
         let whole = range.len;
-        *unwritten = log.split_unwritten(range).into();
+        self.draft.unwritten.extend(log.split_unwritten(range).map(|piece| (at, piece)));
+        *unwritten_bytes = (whole - range.len) as u32;
         whole - range.len
     }
 }

@@ -142,14 +142,15 @@ impl Partitions {
 
     /// Like `find`, but includes the closing partition of a deleted topic.
     fn find_any(&self, handle: Handle) -> Option<u32> {
-        let slot = self.slot_of_index(handle_index(handle))?;
+        let slot = self.slot_of(handle)?;
         let partition = self.slots[slot as usize].as_ref()?;
         (partition.handle() == handle).then_some(slot)
     }
 
+    /// The slot for a handle's index. It may hold a partition of another generation.
     #[inline]
-    fn slot_of_index(&self, index: usize) -> Option<u32> {
-        self.by_index.get(index)?.checked_sub(1)
+    fn slot_of(&self, handle: Handle) -> Option<u32> {
+        self.by_index.get(handle_index(handle))?.checked_sub(1)
     }
 
     fn get(&mut self, slot: u32) -> Option<&mut OpenPartition> {
@@ -181,31 +182,52 @@ impl Partitions {
     /// Call this before an append is validated, which gives the loads time.
     #[inline]
     pub fn prefetch_for_append(&self, handle: Handle) {
-        if let Some(slot) = self.slot_of_index(handle_index(handle)) {
+        if let Some(slot) = self.slot_of(handle) {
             prefetch::prefetch_for_append(&self.slots, slot);
         }
     }
 
-    /// The offsets of an open partition. A log that has changed since its last plan is scheduled
-    /// for the next, so the others need not be asked.
-    #[inline]
+    /// The offsets of an open partition.
+    #[inline(always)]
     pub fn offsets(&self, handle: Handle) -> Option<LogOffsets> {
-        let slot = self.slot_of_index(handle_index(handle))?;
+        self.offsets_in(self.slot_of(handle)?, handle)
+    }
+
+    /// A log that has changed since its last plan is scheduled for the next, so the others need not
+    /// be asked.
+    #[inline(always)]
+    fn offsets_in(&self, slot: u32, handle: Handle) -> Option<LogOffsets> {
         let of_log = || self.log(handle).map(LogOffsets::of);
         let copy = self.watchers[slot as usize].offsets(handle);
-        let copy = copy.filter(|_| !self.scheduler.is_scheduled(slot));
-        debug_assert!(copy.is_none() || copy == of_log(), "a log has changed without a plan");
-        copy.or_else(of_log)
+        let Some(&copy) = copy.filter(|_| !self.scheduler.is_scheduled(slot)) else {
+            return of_log();
+        };
+        debug_assert_eq!(Some(copy), of_log(), "a log has changed without a plan");
+        Some(copy)
+    }
+
+    /// Returns true if an open partition has the history of a reader that has come to `offset`, at
+    /// most the high watermark, in `epoch`. For the latest epoch, or none, the log is not touched.
+    #[inline(always)]
+    pub fn has_history(&self, handle: Handle, offset: i64, epoch: i32) -> bool {
+        let by_log = || {
+            let position = self.log(handle).zip(Offset::new(offset));
+            position.is_some_and(|(log, offset)| log.diverged(offset, epoch).is_none())
+        };
+        let is_latest = |slot| self.watchers[slot as usize].is_latest_epoch(handle, epoch);
+        let is_known = epoch < 0 || self.slot_of(handle).is_some_and(is_latest);
+        debug_assert!(!is_known || by_log(), "a log has changed its epochs while it was open");
+        is_known || by_log()
     }
 
     /// Registers a watcher. Returns false instead if the partition has changed already, or is gone.
     /// `is_running` says whether the fetch with an id still exists.
-    #[inline]
+    #[inline(always)]
     pub fn watch(&mut self, watch: Watch, is_running: impl Fn(u32) -> bool) -> bool {
-        let slot = self.slot_of_index(handle_index(watch.handle));
-        let Some(slot) = slot.filter(|_| self.offsets(watch.handle) == Some(watch.offsets)) else {
+        let Some(slot) = self.slot_of(watch.handle) else { return false };
+        if self.offsets_in(slot, watch.handle) != Some(watch.offsets) {
             return false;
-        };
+        }
         let watchers = &mut self.watchers[slot as usize];
         watchers.add(watch.watcher, is_running);
         if watchers.note_reader() {

@@ -57,9 +57,14 @@ pub(in crate::shard) struct Watch {
 /// The watchers of one partition.
 #[derive(Debug, Default)]
 pub(super) struct Watchers {
-    list: Vec<Watcher>,
+    /// The newest watcher, which spares a single reader the cache miss on `earlier`.
+    last: Option<Watcher>,
+    earlier: Vec<Watcher>,
     /// The partition and the offsets of its log at its last plan. `None` once the log is replaced.
     planned: Option<(Handle, LogOffsets)>,
+    /// The latest leader epoch of that log, which does not change while it is open.
+    latest_epoch: Option<i32>,
+    /// The partition was being closed at its last plan, so `planned` is not for new readers.
     is_closing: bool,
     /// The log knows that it has a reader.
     has_told_log: bool,
@@ -68,9 +73,14 @@ pub(super) struct Watchers {
 impl Watchers {
     /// The offsets of the partition `handle` at its last plan, if it was open then.
     #[inline]
-    pub fn offsets(&self, handle: Handle) -> Option<LogOffsets> {
-        let (planned, offsets) = self.planned?;
-        (planned == handle && !self.is_closing).then_some(offsets)
+    pub fn offsets(&self, handle: Handle) -> Option<&LogOffsets> {
+        let (planned, offsets) = self.planned.as_ref()?;
+        (*planned == handle && !self.is_closing).then_some(offsets)
+    }
+
+    #[inline]
+    pub fn is_latest_epoch(&self, handle: Handle, epoch: i32) -> bool {
+        self.latest_epoch == Some(epoch) && self.offsets(handle).is_some()
     }
 
     /// Returns true if the offsets have changed.
@@ -81,17 +91,30 @@ impl Watchers {
         woken: &mut Vec<Watcher>,
     ) -> bool {
         let planned = (partition.handle(), LogOffsets::of(partition.log()));
+        if self.planned.is_none() {
+            self.latest_epoch = partition.log().leader_epochs().last().map(|one| one.epoch);
+        }
         let has_changed = self.planned.replace(planned) != Some(planned);
         self.is_closing = partition.closing() != Closing::No;
-        if has_changed && !self.list.is_empty() {
-            woken.append(&mut self.list);
+        if has_changed {
+            self.fire(woken);
         }
         has_changed
     }
 
+    #[inline]
+    fn fire(&mut self, woken: &mut Vec<Watcher>) {
+        if !self.earlier.is_empty() {
+            woken.append(&mut self.earlier);
+        }
+        if let Some(last) = self.last.take() {
+            woken.push(last);
+        }
+    }
+
     /// Fires all watchers, because the log is closed or replaced.
     pub fn notify(&mut self, woken: &mut Vec<Watcher>) {
-        woken.append(&mut std::mem::take(self).list);
+        std::mem::take(self).fire(woken);
     }
 
     /// Returns true the first time for each log.
@@ -104,26 +127,23 @@ impl Watchers {
     /// one consumer. The others are dropped when the list is full, in amortized constant time.
     #[inline]
     pub fn add(&mut self, watcher: Watcher, is_running: impl Fn(u32) -> bool) {
-        if let Some(last) = self.list.last_mut()
-            && matches!(*last, Watcher::Fetch { id, .. } if !is_running(id))
-        {
-            *last = watcher;
-            return;
+        let is_live = |one: &Watcher| match *one {
+            Watcher::Fetch { id, .. } => is_running(id),
+            Watcher::Session { .. } => true,
+        };
+        let Some(last) = self.last.replace(watcher).filter(is_live) else { return };
+        if self.earlier.len() == self.earlier.capacity() {
+            self.earlier.retain(is_live);
+            self.earlier.reserve(self.earlier.len());
         }
-        if self.list.len() == self.list.capacity() {
-            self.list.retain(|one| match *one {
-                Watcher::Fetch { id, .. } => is_running(id),
-                Watcher::Session { .. } => true,
-            });
-            self.list.reserve(self.list.len());
-        }
-        self.list.push(watcher);
+        self.earlier.push(last);
     }
 
     pub fn remove(&mut self, watcher: Watcher) {
-        self.list.retain(|one| *one != watcher);
-        if self.list.len() < self.list.capacity() / 4 {
-            self.list.shrink_to(2 * self.list.len());
+        self.last.take_if(|last| *last == watcher);
+        self.earlier.retain(|one| *one != watcher);
+        if self.earlier.len() < self.earlier.capacity() / 4 {
+            self.earlier.shrink_to(2 * self.earlier.len());
         }
     }
 }

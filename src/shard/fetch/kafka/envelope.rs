@@ -359,7 +359,7 @@ impl KafkaEnvelope {
 }
 
 fn has_duplicates(parts: &[FetchPart]) -> bool {
-    if parts.len() < 2 {
+    if parts.is_sorted_by(|one, next| one.handle.0 < next.handle.0) {
         return false;
     }
     let mut handles: Vec<u32> = parts.iter().map(|part| part.handle.0).collect();
