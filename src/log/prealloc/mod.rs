@@ -23,6 +23,7 @@ use crate::throttle::log_seldom;
 use crate::types::Micros;
 use next_file::NextSegmentFile;
 use rate::Rate;
+use space::wanted_end;
 
 const BLOCK: u64 = DIRECT_BLOCK as u64;
 /// The maximum size of one `O_DIRECT` zero-fill. It delays the next append in the device queue, and
@@ -96,7 +97,7 @@ impl Preallocation {
             return true;
         }
         let window = window_bytes(self.rate.per_second(now));
-        let until = active.progress().staged().pos + window / 2;
+        let until = wanted_end(active.progress().staged().pos, window);
         match method {
             _ if window == 0 => true,
             Prealloc::Fallocate => active.space().holds(until),
@@ -137,7 +138,7 @@ impl Preallocation {
         // allocated blocks run concurrently. So `fallocate` precedes the zero-fill.
         let until = match &zeros {
             _ if self.lacks_fallocate => 0,
-            None if method == Prealloc::Fallocate => end + window / 2,
+            None if method == Prealloc::Fallocate => wanted_end(end, window),
             Some(zeros) if direct => zeros.end,
             _ => 0,
         };

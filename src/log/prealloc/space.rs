@@ -93,7 +93,7 @@ impl PreallocSpace {
         step_max: u64,
     ) -> Option<Range<u64>> {
         let from = self.zeroed.max(end.next_multiple_of(BLOCK));
-        if window == 0 || from - end >= window / 2 {
+        if window == 0 || from >= wanted_end(end, window) {
             return None;
         }
         let len = (window / 2).max(WINDOW_BYTES_MIN).min(step_max);
@@ -144,6 +144,12 @@ impl PreallocSpace {
     pub(super) fn set_truncating(&mut self, is_in_flight: bool) {
         self.is_truncating = is_in_flight;
     }
+}
+
+/// The position up to which a segment that ends at `end` should have space. More is preallocated
+/// once less than half of the `window` is left.
+pub(super) fn wanted_end(end: u64, window: u64) -> u64 {
+    end + window / 2
 }
 
 #[cfg(test)]
