@@ -27,7 +27,9 @@ sys.dont_write_bytecode = True
 import protocol as kafka  # noqa: E402
 from monitoring import RINGLOG, Server, require  # noqa: E402
 
-PARTITIONS, FETCHES = 100, 10_000
+PARTITIONS = 100
+# The host's speed changes within a second, so a round alternates between short runs of fetches.
+FETCHES, FETCH_RUNS = 250, 40
 # A shape is a number of connections and a number of partitions.
 APPEND_SHAPES = [(16, 16), (100, 100), (1000, 100)]
 
@@ -41,14 +43,18 @@ def shard_nanoseconds(server: Server) -> int:
     return int((shard / "schedstat").read_text().split()[0])
 
 
-def compare(name: str, rounds: int, load: Load, baseline: Load) -> None:
+def compare(name: str, rounds: int, load: Load, baseline: Load, runs: int = 1) -> None:
     def pair(is_swapped: bool) -> tuple[float, float]:
         if is_swapped:
             second = baseline()
             return load(), second
         return load(), baseline()
 
-    costs = [pair(number % 2 == 1) for number in range(rounds)]
+    def one_round(number: int) -> tuple[float, float]:
+        pairs = [pair((number + run) % 2 == 1) for run in range(runs)]
+        return statistics.mean(it[0] for it in pairs), statistics.mean(it[1] for it in pairs)
+
+    costs = [one_round(number) for number in range(rounds)]
     ratios = [first / second for first, second in costs]
     first, second = (statistics.median(side) for side in zip(*costs, strict=True))
     spread = f"{statistics.median(ratios):.2f}x ({min(ratios):.2f} to {max(ratios):.2f})"
@@ -90,7 +96,7 @@ def main() -> None:
         server.create("t", PARTITIONS)
         server.call(kafka.produce("t", [(it, kafka.plain_batch(100)) for it in range(PARTITIONS)]))
         many, one = (functools.partial(fetches, server, count) for count in (PARTITIONS, 1))
-        compare(f"Fetches of {PARTITIONS} partitions and of one", rounds, many, one)
+        compare(f"Fetches of {PARTITIONS} partitions and of one", rounds, many, one, FETCH_RUNS)
         listener = f"127.0.0.1:{server.socket.getpeername()[1]}"
         targets = ("--kafka", listener), ("--server", server.address)
         for shape in APPEND_SHAPES:
