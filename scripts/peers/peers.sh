@@ -28,7 +28,8 @@ export LC_ALL=C
 
 fail() { echo "$*" >&2; exit 1; }
 
-[[ $# == [345] && $3 =~ ^([1-9][0-9]*|tailing)$ && ${4:-1} =~ ^[1-9][0-9]*$ && ${5:-consume} == consume ]] ||
+[[ $# == [345] && $3 =~ ^([1-9][0-9]*|tailing)$ && ${4:-1} =~ ^[1-9][0-9]*$ && ${5:-consume} == consume &&
+  ($# != 5 || $3 != tailing) ]] ||
   fail "usage: peers.sh CACHE_DIR SYSTEM PARTITIONS|tailing [RATE [consume]]"
 system=$2 partitions=$3 rate=${4:-0}
 case $system in

@@ -139,6 +139,8 @@ def method(trials: list[Trial]) -> list[str]:
         f"{setup.kernel}, {setup.file_system}, {trials[-1].date}. "
         "[trials.jsonl](trials.jsonl) has every trial."
     )
+    consumer *= any(trial.case.has_consumer for trial in trials)
+    tailing *= any(trial.case.is_tailing for trial in trials)
     return [load, consumer, tailing, machine, f"```sh\n{command}\n```"]
 
 
