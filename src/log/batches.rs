@@ -77,6 +77,8 @@ impl Summaries {
 }
 
 /// One or more complete, validated v2 batches that are appended atomically.
+///
+/// Each batch's checksum must be right, because that of a journal commit is derived from it.
 #[derive(Debug)]
 pub struct AppendBatches {
     pub(super) bytes: Slice,

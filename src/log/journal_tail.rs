@@ -59,7 +59,8 @@ pub(crate) struct JournalOffer {
     spans: usize,
 }
 
-/// One append, or several whose bytes are adjacent in memory and which are treated as one.
+/// One append, or several whose bytes are adjacent in memory and which are treated as one. So a
+/// span is in the journal, and with the writer, either as a whole or not at all.
 #[derive(Debug)]
 struct Span {
     append: StagedAppend,
@@ -211,6 +212,7 @@ impl JournalTail {
         let first = self.journaled;
         self.journaled += offer.spans;
         self.spans.range(first..self.journaled).for_each(|span| copy(&span.append.bytes));
+        // The earlier appends are in the journal too now, so neither state would split the span.
         if first > self.released {
             let mut pair = self.spans.range_mut(first - 1..=first);
             if pair.next().zip(pair.next()).is_some_and(|(old, new)| old.append.join(&new.append)) {

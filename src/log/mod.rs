@@ -18,7 +18,8 @@
 //! | how appends are coalesced into buffered or `O_DIRECT` writes | `write/` |
 //! | idempotence: duplicates and sequence gaps | `producers/` |
 //! | when a segment rolls, and how its file is created | `policy::roll`; `files/` |
-//! | which appends go through the journal | `partition/journaled.rs`, `journal_tail.rs`, `packer.rs` |
+//! | which appends go through the journal | `partition/journaled.rs`, `journal_tail.rs` |
+//! | where small ones await their write | `packer.rs` |
 //! | preallocation | `prealloc/`; `policy::prealloc` |
 //! | which segments are deleted, and when | `retention/`; `policy::retention` |
 //! | which segments are evicted to the object store | `remote/`, `retention/evict.rs` |

@@ -8,7 +8,7 @@ use crate::io::buffers::{CLASS_BYTES, Pool, SharedSlice, Window};
 
 /// Larger appends stay where they are, because their copy would cost more than it saves.
 const APPEND_BYTES_MAX: usize = 2 << 10;
-/// The sizes of the buffers. A log gets the large one only if its last write would have filled it.
+/// The sizes of the buffers. A log gets the large one only if its last write had that many bytes.
 const SMALL_BUFFER_BYTES: usize = CLASS_BYTES[0];
 const LARGE_BUFFER_BYTES: usize = CLASS_BYTES[1];
 /// A log gets a buffer only if its last write had this many appends. Otherwise thousands of slow

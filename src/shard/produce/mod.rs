@@ -1,8 +1,8 @@
 //! Appends: validates the batches of a produce request and stages them in their partition's log.
 //! The log acks them later, once they are written or durable: see [`acked`].
 //!
-//! The batches stay in their receive buffer, where only their offsets and epochs are patched,
-//! unless the topic stores another codec: see [`reencode`].
+//! The batches reach the log in their receive buffer, where only their offsets and epochs are
+//! patched, unless the topic stores another codec: see [`reencode`].
 
 pub(super) mod acked;
 pub(super) mod request;

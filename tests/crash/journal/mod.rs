@@ -200,7 +200,7 @@ impl Simulation<'_> {
     fn append(&mut self, server: &mut Server) -> Result<(), Crashed> {
         for _ in 0..=self.below(3 + self.partitions as usize / 4) {
             let partition = self.below(server.partitions.len());
-            // A commit takes over the checksum of the longest batches.
+            // A commit's checksum is derived from those of the longest batches.
             let len =
                 if self.below(25) == 0 { [3500, 4500][self.below(2)] } else { self.below(150) };
             let level = if self.below(16) == 0 { AckLevel::Written } else { AckLevel::Policy };

@@ -65,13 +65,15 @@ fn small_appends_that_await_their_write_do_not_hold_large_receive_buffers() {
     for handle in server.handles.repeat(100) {
         server.produce(&mut wire, handle, &batch(&[b"frequent"]));
     }
+    let before = server.counters();
     for handle in server.handles.repeat(20) {
         wire.produce(handle, AckLevel::Policy, &[0; 100_000]);
         assert!(!server.response(&mut wire).header.is_ok());
         server.produce(&mut wire, handle, &batch(&[b"small"]));
         assert!(server.pool.in_use() < 2 << 20, "{} bytes", server.pool.in_use());
     }
-    assert!(server.counters().records_unwritten >= 40, "write-behind has ended");
+    let writes = server.counters().writes - before.writes;
+    assert!(writes <= 2 * PARTITIONS as u64, "write-behind has ended: {writes} writes");
 }
 
 #[test]

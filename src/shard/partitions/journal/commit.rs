@@ -25,8 +25,8 @@ const SMALL_PAGES_COMMIT_BYTES_MAX: u64 = 1 << 20;
 /// ones gain more by overlapping with the shard's work on the next.
 const DELAYED_BYTES_MAX: u64 = 64 << 10;
 
-/// The commit's checksum takes over that of a batch from this size on. Smaller ones are read again
-/// in less time.
+/// A commit's checksum is derived from those of batches with at least this many bytes. Smaller ones
+/// are read again in less time.
 const KNOWN_CRC_BYTES_MIN: usize = 4 << 10;
 
 /// This long without a commit counts as a pause, which ends write-behind.
@@ -284,8 +284,8 @@ impl Committer {
     }
 }
 
-/// The checksums of the leading large `batches`, which lie at `at` in a commit. The log has only
-/// batches whose checksums were verified.
+/// The checksums of the leading large `batches`, which lie at `at` in a commit. The shard has
+/// verified or computed each of them.
 fn known_crcs(batches: &[u8], at: usize) -> impl Iterator<Item = KnownCrc> {
     let large = batch::scan(batches).take_while(|one| one.bytes.len() >= KNOWN_CRC_BYTES_MIN);
     large.map(move |one| KnownCrc {
