@@ -85,6 +85,12 @@ impl<P> TopicList<P> {
         }
     }
 
+    /// The addresses of the first name and of the first topic, for a prefetch.
+    #[inline]
+    pub fn addresses(&self) -> [*const u8; 2] {
+        [self.names.as_ptr(), self.topics.as_ptr().cast()]
+    }
+
     /// The bytes that the lists use.
     pub fn bytes(&self) -> usize {
         self.names.len() + size_of_val(&*self.topics) + size_of_val(&*self.partitions)

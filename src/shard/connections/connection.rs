@@ -13,11 +13,12 @@ use super::verification::VerificationState;
 use crate::access::Identity;
 use crate::deque::pop_front_if;
 use crate::io::buffers::{Pool, Slice};
-use crate::io::prefetch::prefetch_front;
+use crate::io::prefetch::{prefetch, prefetch_front};
 use crate::shard::ShardLimits;
 use crate::shard::histograms::Stage;
 use crate::shard::ids::ConnId;
 use crate::shard::read_ahead::ReadAheadState;
+use crate::shard::response::produce::ProduceReply;
 use crate::shard::response::{Encoding, Piece, Response};
 use crate::types::Micros;
 
@@ -104,9 +105,22 @@ impl Connection {
     #[inline]
     pub fn prefetch(&self, need: Need) {
         self.requests.prefetch();
+        if let Protocol::Kafka(kafka) = &self.protocol {
+            prefetch(&**kafka);
+        }
         if need == Need::Response {
             prefetch_front(&self.timed);
             self.transport.prefetch_output();
+        }
+    }
+
+    /// The unfinished response to Kafka's Produce, if one is at the front of the queue.
+    #[inline]
+    pub fn produce_reply(&self) -> Option<&ProduceReply> {
+        let Protocol::Kafka(_) = self.protocol else { return None };
+        match self.requests.states().next()? {
+            RequestState::Ready(Response::ProduceReply(reply)) => Some(reply),
+            _ => None,
         }
     }
 

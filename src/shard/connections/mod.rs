@@ -41,7 +41,7 @@ use super::label::Label;
 use super::queued_fetch::QueuedFetch;
 use super::read_ahead::ReadAheadState;
 use super::response::Response;
-use super::response::produce::SpareReplies;
+use super::response::produce::{ProduceReply, SpareReplies};
 use crate::access::Identity;
 use crate::io::prefetch::prefetch;
 use crate::io::{FileId, Io, Op};
@@ -163,8 +163,8 @@ impl Connections {
         find(&mut self.slots, id)
     }
 
-    /// Prefetches the state of connections that are about to get a request or a response. The
-    /// addresses of their queues are known only in the second pass.
+    /// Prefetches the state of connections that are about to get a request or a response. Each pass
+    /// follows the pointers that the one before it has loaded.
     #[inline]
     pub fn prefetch(&self, ids: impl Iterator<Item = ConnId> + Clone, need: Need) {
         if self.slots.len() < PREFETCH_CONNECTIONS_MIN {
@@ -172,7 +172,13 @@ impl Connections {
         }
         let slots = ids.filter_map(|id| self.slots.get(id.slot as usize));
         slots.clone().for_each(|slot| prefetch(slot));
-        slots.flatten().for_each(|connection| connection.prefetch(need));
+        let connections = slots.flatten();
+        connections.clone().for_each(|connection| connection.prefetch(need));
+        if need == Need::Response {
+            let replies = connections.filter_map(Connection::produce_reply);
+            replies.clone().for_each(|reply| prefetch(reply));
+            replies.for_each(ProduceReply::prefetch_lists);
+        }
     }
 
     pub fn has_work(&self) -> bool {

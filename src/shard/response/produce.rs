@@ -6,6 +6,7 @@ use ringlog_kafka::{Code, FlatProduceRequest, FlatProduceResponse, RequestHead};
 
 use super::Encoding;
 use super::gather::kafka_code;
+use crate::io::prefetch::prefetch;
 use crate::protocol::error::MESSAGE_BYTES_MAX;
 use crate::protocol::produce::ProduceResponse;
 use crate::shard::error::RequestError;
@@ -40,6 +41,13 @@ impl ProduceReply {
             }
         }
         (self.awaited, self.is_continued, self.class) = (next.awaited, next.is_continued, None);
+    }
+
+    /// Prefetches the first topic and the first partition.
+    #[inline]
+    pub fn prefetch_lists(&self) {
+        self.response.topics.addresses().into_iter().for_each(prefetch);
+        prefetch(self.response.topics.partitions().as_ptr());
     }
 
     fn next_awaited(&mut self) -> &mut PartitionProduceResponse {
@@ -131,6 +139,11 @@ impl SpareReplies {
         let Some(mut reply) = self.by_class.get_mut(class).and_then(Vec::pop) else {
             return Box::new(empty(FlatProduceResponse::default()));
         };
+        // With a thousand connections, the spare replies have left the CPU's caches.
+        if let [.., later, next] = &self.by_class[class][..] {
+            prefetch(&**later);
+            next.prefetch_lists();
+        }
         self.bytes -= reply.heap_bytes();
         *reply = empty(std::mem::take(&mut reply.response));
         reply
