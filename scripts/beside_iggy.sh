@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Alternates between Apache Iggy's own benchmark on its server and ringlog-bench on ringlog.
-# One and four producers send 1,000-byte records and wait for each ack; neither server waits for the
-# disk. Prints records/s (medians of five trials) and ringlog's throughput as a multiple of Iggy's.
+# Each producer has a partition of its own, sends 1,000-byte records and waits for each ack: first with
+# acks that wait for the disk, then without. Prints records/s (the median of five trials, and their
+# range) and ringlog's throughput as a multiple of Iggy's.
 #
 # Usage: IGGY=DIR scripts/beside_iggy.sh
 # DIR has the programs iggy-server and iggy-bench. RINGLOG_BENCH names ringlog-bench, unless that is
@@ -22,16 +23,24 @@ end() {
 }
 trap end EXIT
 export IGGY_SYSTEM_PATH=$scratch/iggy IGGY_ROOT_USERNAME=iggy IGGY_ROOT_PASSWORD=iggy
+export IGGY_TCP_ADDRESS=127.0.0.1:8090 IGGY_HTTP_ENABLED=false IGGY_QUIC_ENABLED=false
+export IGGY_WEBSOCKET_ENABLED=false
+ulimit -n "$(ulimit -Hn)"
 
-# Records in a request, producers, and the requests of each producer.
-shapes=("1000 1 800" "64 1 8000" "1 1 20000" "1000 4 200" "64 4 2000" "1 4 7500")
+# Whether acks are durable, records in a request, producers, and the requests of each producer.
+shapes=("yes 1000 1 400" "yes 64 1 1500" "yes 1 1 2000" "yes 1000 4 150" "yes 64 16 200"
+  "yes 1 16 500" "yes 1 100 100"
+  "no 1000 1 800" "no 64 1 8000" "no 1 1 20000" "no 1000 4 200" "no 64 4 2000" "no 1 4 7500")
 
 # Uses and frees more memory than a trial fills. In a virtual machine, other free pages may have to
 # come from the host first, which takes longer than either server does.
 ready_pages() { dd if=/dev/zero of=/dev/null bs=2000M count=1 status=none; }
 
+# With enforce_fsync alone, Iggy still acks up to 1,023 records that it has only in memory.
 run_iggy() {
-  (cd "$scratch" && exec "$iggy/iggy-server") >"$scratch/iggy.log" 2>&1 &
+  local settings=()
+  [ "$durable" = no ] || settings=(IGGY_SYSTEM_PARTITION_{ENFORCE_FSYNC=true,MESSAGES_REQUIRED_TO_SAVE=1})
+  (cd "$scratch" && exec env "${settings[@]}" "$iggy/iggy-server") >"$scratch/iggy.log" 2>&1 &
   server=$!
   sleep 2
   ready_pages
@@ -43,26 +52,31 @@ run_iggy() {
   rm -rf "$IGGY_SYSTEM_PATH"
 }
 
-# A trial ends after as many bytes as Iggy's: the records get 45 % of --max-write.
+# A trial in the page cache ends after as many bytes as Iggy's: the records get 45 % of --max-write.
 run_ringlog() {
+  local settings=(--seconds 2)
+  [ "$durable" = yes ] || settings=(--flags="--flush os" --seconds 10 --max-write $((2222 * $1 * $2 * $3)))
   sleep 2
   ready_pages
-  "$bench" produce --flags="--flush os" --record 1000 --batch "$1" \
-    --connections "$2" --window 1 --rounds 1 --seconds 10 --max-write $((2222 * $1 * $2 * $3)) \
-    --dir "$scratch" --json 2>/dev/null |
+  "$bench" produce "${settings[@]}" --record 1000 --batch "$1" --connections "$2" --partitions "$2" \
+    --window 1 --rounds 1 --dir "$scratch" --json 2>/dev/null |
     grep -oE '"records_per_s": ?[0-9.]+' | head -n 1 | grep -oE '[0-9.]+$'
 }
 
-median() { printf '%s\n' "$@" | sort -g | sed -n "$((($# + 1) / 2))p"; }
+# Prints the lowest of five numbers, their median and the highest.
+summary() { printf '%s\n' "$@" | sort -g | sed -n '1p;3p;5p' | xargs; }
 
-printf '%-34s %12s %12s %6s\n' 'records a request, producers' iggy ringlog ratio
+echo '| durable | records in a request | producers | Iggy, k records/s | ringlog, k records/s | ratio |'
+echo '|---|---:|---:|---:|---:|---:|'
 for shape in "${shapes[@]}"; do
-  read -r batch producers requests <<<"$shape"
+  read -r durable batch producers requests <<<"$shape"
   theirs=() ours=()
   for _ in 1 2 3 4 5; do
     theirs+=("$(run_iggy "$batch" "$producers" "$requests")")
     ours+=("$(run_ringlog "$batch" "$producers" "$requests")")
   done
-  awk -v name="$batch, $producers" -v a="$(median "${theirs[@]}")" -v b="$(median "${ours[@]}")" \
-    'BEGIN { printf "%-34s %12.0f %12.0f %6.2f\n", name, a, b, b / a }'
+  echo "$durable $batch $producers $(summary "${theirs[@]}") $(summary "${ours[@]}")" | awk '
+    function k(rate) { return sprintf(rate < 99950 ? "%.1f" : "%.0f", rate / 1000) }
+    { printf "| %s | %s | %s | %s (%s-%s) | %s (%s-%s) | %.2f |\n",
+        $1, $2, $3, k($5), k($4), k($6), k($8), k($7), k($9), $8 / $5 }'
 done
