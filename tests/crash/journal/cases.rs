@@ -3,8 +3,9 @@
 use ringlog::format::checksum::crc32c;
 use ringlog::io::Errno;
 use ringlog::io::sim::{Prng, World};
+use ringlog::protocol::api::Message;
 use ringlog::protocol::fetch::Isolation;
-use ringlog::protocol::offsets::ListOffsetsRequest;
+use ringlog::protocol::offsets::{ListOffsetsRequest, ListOffsetsResponse};
 use ringlog::protocol::topics::AlterRequest;
 use ringlog::server::config::{Flags, IoFlag, PreallocFlag};
 use ringlog::shard::JournalConfig;
@@ -199,6 +200,29 @@ fn direct_records_are_not_served_between_a_failed_flush_and_their_replay() {
     }
     world.power_cut();
     assert_eq!(ids(&mut start(&world), 0), Some((0..5).collect()));
+}
+
+#[test]
+fn packed_appends_are_found_by_their_time_after_a_refused_write() {
+    let world = World::new(1);
+    let mut server = loaded(&world);
+    let mut last_ms = 0;
+    for id in 4..16 {
+        // The write that ends the pause has enough appends for the next ones to be packed.
+        if id == 10 {
+            pause(&mut server, &world);
+        }
+        world.advance(Micros::from_ms(1));
+        last_ms = world.wall_ms();
+        assert_eq!(append(&mut server, id), PARTITIONS);
+    }
+    world.faults(|faults| faults.fail_write(LOG, 1, Errno::ENOSPC));
+    let (_, lines) = warnings(|| pause(&mut server, &world));
+    assert!(!lines.is_empty(), "no write was refused");
+    let (handle, isolation) = (server.partitions[0].0, Isolation::ReadUncommitted);
+    let request = ListOffsetsRequest { handle, timestamp: last_ms, isolation };
+    let found = server.call_shard(0, &request).unwrap();
+    assert_eq!(ListOffsetsResponse::parse(&found).unwrap().offset, 15);
 }
 
 #[test]
