@@ -28,8 +28,8 @@ import protocol as kafka  # noqa: E402
 from monitoring import RINGLOG, Server, require  # noqa: E402
 
 PARTITIONS = 100
-# The host's speed changes within a second, so a round alternates between short runs of fetches.
-FETCHES, FETCH_RUNS = 250, 40
+# The host's speed changes within a second, so a round alternates between several short runs.
+FETCHES, FETCH_RUNS, APPEND_RUNS = 250, 40, 2
 # A shape is a number of connections and a number of partitions.
 APPEND_SHAPES = [(16, 16), (100, 100), (1000, 100)]
 
@@ -43,7 +43,7 @@ def shard_nanoseconds(server: Server) -> int:
     return int((shard / "schedstat").read_text().split()[0])
 
 
-def compare(name: str, rounds: int, load: Load, baseline: Load, runs: int = 1) -> None:
+def compare(name: str, rounds: int, load: Load, baseline: Load, runs: int) -> None:
     def pair(is_swapped: bool) -> tuple[float, float]:
         if is_swapped:
             second = baseline()
@@ -63,7 +63,7 @@ def compare(name: str, rounds: int, load: Load, baseline: Load, runs: int = 1) -
 
 def appends(target: list[str], connections: int, partitions: int) -> float:
     command = [f"{RINGLOG}-bench", "produce", "--json", *target]
-    command += ["--record=100", "--batch=1", "--window=1", "--seconds=3"]
+    command += ["--record=100", "--batch=1", "--window=1", "--seconds=2"]
     command += [f"--connections={connections}", f"--partitions={partitions}"]
     rows = json.loads(subprocess.check_output(command, stderr=subprocess.DEVNULL))["rows"]
     # The benchmark's figure includes the time that the kernel charges to its stall detector.
@@ -100,8 +100,11 @@ def main() -> None:
         listener = f"127.0.0.1:{server.socket.getpeername()[1]}"
         targets = ("--kafka", listener), ("--server", server.address)
         for shape in APPEND_SHAPES:
-            loads = (functools.partial(appends, [*it, "--dir", home], *shape) for it in targets)
-            compare(f"Kafka's and native appends, {shape[0]} x {shape[1]}", rounds, *loads)
+            by_kafka, native = (
+                functools.partial(appends, [*it, "--dir", home], *shape) for it in targets
+            )
+            name = f"Kafka's and native appends, {shape[0]} x {shape[1]}"
+            compare(name, rounds, by_kafka, native, APPEND_RUNS)
 
 
 if __name__ == "__main__":
