@@ -67,6 +67,12 @@ impl GroupCommitDelay {
         self.appends += 1;
     }
 
+    /// The mean flush latency.
+    #[inline]
+    pub(crate) fn flush_time(&self) -> Micros {
+        self.flush_time
+    }
+
     /// The longest time for which a flush is held back.
     #[inline]
     pub(crate) fn delay_max(&self) -> Micros {

@@ -117,9 +117,8 @@ impl Committer {
     /// Counts a log's new appends, before it is pushed.
     #[inline]
     pub fn count_appends(&mut self, appends: usize, now: Micros) {
-        let window = self.delay.delay_max();
-        if self.is_idle() && now.since(self.last.at) > window {
-            self.burst_delay.begin(window, now);
+        if self.is_idle() && now.since(self.last.at) > self.delay.delay_max() {
+            self.burst_delay.begin(self.delay.flush_time(), now);
         }
         self.burst_delay.appended(appends as u64, now);
         (0..appends).for_each(|_| self.delay.appended());
