@@ -1,5 +1,7 @@
 //! The log's side of the shard's journal: routing of appends, commits and checkpoints.
 
+use std::ops::Range;
+
 use super::Partition;
 use crate::io::buffers::SharedSlice;
 use crate::io::prefetch::prefetch;
@@ -210,12 +212,22 @@ impl Partition {
         &self,
         range: &mut FileRange,
     ) -> impl Iterator<Item = SharedSlice> + use<'_> {
-        let (number, end) = (self.segments.floor(range.segment), range.pos + range.len);
-        let segment = self.segments.get(number).filter(|one| one.base() == range.segment);
+        let (from, pieces) = self.unwritten(range.segment, range.pos..range.pos + range.len);
+        range.len = from - range.pos;
+        pieces
+    }
+
+    /// Returns where the bytes of a segment's `range` begin that its file lacks, and those bytes.
+    pub(super) fn unwritten(
+        &self,
+        base: Offset,
+        Range { start, end }: Range<u64>,
+    ) -> (u64, impl Iterator<Item = SharedSlice> + use<'_>) {
+        let number = self.segments.floor(base);
+        let segment = self.segments.get(number).filter(|one| one.base() == base);
         // A sealed segment has all its bytes, even if compaction has shortened it since the lookup.
         let progress = segment.map(|one| one.progress()).filter(|it| it.written() != it.staged());
-        let from = progress.map_or(end, |it| it.written().pos.clamp(range.pos, end));
-        range.len = from - range.pos;
-        (from < end).then(|| self.tail.read(number, from..end)).into_iter().flatten()
+        let from = progress.map_or(end, |it| it.written().pos.max(start).min(end));
+        (from, (from < end).then(|| self.tail.read(number, from..end)).into_iter().flatten())
     }
 }

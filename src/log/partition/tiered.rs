@@ -214,13 +214,10 @@ impl Partition {
     /// Copies the last bytes of a durable range, as far as the segment's file does not have them
     /// yet.
     pub(crate) fn copy_unwritten(&self, base: i64, range: Range<u64>) -> Vec<u8> {
-        let number = self.segments.floor(offset(base));
-        let segment = self.segments.get(number).filter(|one| one.base().get() == base);
-        let from = segment.map_or(range.end, |one| one.progress().written().pos.max(range.start));
-        let mut bytes = Vec::with_capacity(range.end.saturating_sub(from) as usize);
-        if from < range.end {
-            self.tail.read(number, from..range.end).for_each(|part| bytes.extend_from_slice(&part));
-        }
+        let end = range.end;
+        let (from, pieces) = self.unwritten(offset(base), range);
+        let mut bytes = Vec::with_capacity((end - from) as usize);
+        pieces.for_each(|piece| bytes.extend_from_slice(&piece));
         bytes
     }
 
