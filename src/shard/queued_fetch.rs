@@ -50,8 +50,7 @@ impl QueuedFetch {
     pub fn native(fetch: &DeferrableFetch<'_>, correlation: u32, bytes_max: usize) -> Box<Self> {
         let request = &fetch.request;
         let wait = Micros::from_ms(u64::from(request.max_wait_ms)).min(WAIT_MAX);
-        let mut parts = Vec::with_capacity(request.parts.len());
-        request.parts.iter().for_each(|part| parts.push(part));
+        let parts: Vec<_> = request.parts.iter().collect();
         let spec = FetchSpec {
             max_bytes: (request.max_bytes as usize).min(bytes_max) as u32,
             min_bytes: request.min_bytes,

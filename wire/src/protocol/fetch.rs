@@ -141,13 +141,14 @@ pub fn part_head(part: &PartHead) -> [u8; PART_HEAD] {
 
 impl FetchPart {
     #[inline]
-    fn read(reader: &mut Reader<'_>) -> Result<FetchPart, WireError> {
-        Ok(FetchPart {
-            handle: Handle(reader.u32("handle")?),
-            offset: reader.i64("fetch offset")?,
-            last_epoch: reader.i32("last epoch")?,
-            max_bytes: reader.u32("partition max bytes")?,
-        })
+    fn from_bytes(bytes: &[u8; PART]) -> FetchPart {
+        let [h0, h1, h2, h3, offset @ .., e0, e1, e2, e3, m0, m1, m2, m3] = *bytes;
+        FetchPart {
+            handle: Handle(u32::from_be_bytes([h0, h1, h2, h3])),
+            offset: i64::from_be_bytes(offset),
+            last_epoch: i32::from_be_bytes([e0, e1, e2, e3]),
+            max_bytes: u32::from_be_bytes([m0, m1, m2, m3]),
+        }
     }
 
     fn bytes(&self) -> [u8; PART] {
@@ -180,9 +181,7 @@ impl<'a> Parts<'a> {
             Parts::Wire(raw) => (raw, [].as_slice()),
             Parts::List(list) => ([].as_slice(), list),
         };
-        // A part has exactly the bytes of its fields, so reading it cannot fail.
-        let read = raw.iter().flat_map(|part| FetchPart::read(&mut Reader::new(part)));
-        read.chain(list.iter().copied())
+        raw.iter().map(FetchPart::from_bytes).chain(list.iter().copied())
     }
 }
 
