@@ -2,6 +2,9 @@
 //!
 //! A CRC is a remainder of polynomials over GF(2). So the CRC of `a` followed by `b` is the CRC of
 //! `a` times x^(8 * length of b), plus the CRC of `b`.
+//!
+//! The `crc32c` crate's `crc32c_combine` builds that power from matrices in each call, which takes
+//! longer than reading a batch again. Here it comes from a table.
 
 use std::ops::Range;
 

@@ -30,6 +30,8 @@ pub(crate) const UNAPPLIED_PREFIX: &str = "unapplied-";
 
 pub(crate) const BLOCK_BYTES: usize = 4096;
 pub(crate) const COMMIT_HEAD_BYTES: usize = 32;
+/// A commit's checksum covers the bytes from here on, behind the salt and the checksum itself.
+const CHECKED_FROM: usize = 12;
 pub(crate) const ENTRY_HEAD_BYTES: usize = 48;
 /// The size limit of a journal file, so that a reader may load one whole.
 pub(crate) const FILE_BYTES_MAX: usize = 16 << 20;
@@ -139,10 +141,10 @@ pub(crate) fn seal_commit(commit: &mut [u8], salt: u64, previous: CommitEnd, kno
     let len = (commit.len() - COMMIT_HEAD_BYTES) as u32;
     let fields: [u8; 20] =
         concat(&[&len.to_be_bytes(), &previous.salt.to_be_bytes(), &previous.pos.to_be_bytes()]);
-    commit.split_at_mut(COMMIT_HEAD_BYTES).0.split_at_mut(12).1.copy_from_slice(&fields);
-    let crc = crc32c_with(commit, 12, known);
-    debug_assert_eq!(crc, crc32c(commit.split_at(12).1), "a batch has a wrong checksum");
-    let front: [u8; 12] = concat(&[&salt.to_be_bytes(), &crc.to_be_bytes()]);
+    commit.split_at_mut(COMMIT_HEAD_BYTES).0.split_at_mut(CHECKED_FROM).1.copy_from_slice(&fields);
+    let crc = crc32c_with(commit, CHECKED_FROM, known);
+    debug_assert_eq!(crc, crc32c(commit.split_at(CHECKED_FROM).1), "a batch has a wrong checksum");
+    let front: [u8; CHECKED_FROM] = concat(&[&salt.to_be_bytes(), &crc.to_be_bytes()]);
     commit.split_at_mut(front.len()).0.copy_from_slice(&front);
 }
 

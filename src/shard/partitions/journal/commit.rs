@@ -26,8 +26,9 @@ const SMALL_PAGES_COMMIT_BYTES_MAX: u64 = 1 << 20;
 const DELAYED_BYTES_MAX: u64 = 64 << 10;
 
 /// A commit's checksum is derived from those of batches with at least this many bytes. Smaller ones
-/// are read again in less time.
-const KNOWN_CRC_BYTES_MIN: usize = 4 << 10;
+/// are read again in less time. A debug build compares each result with the checksum of the bytes,
+/// so its limit is low enough for the small batches of the simulator's mix.
+const KNOWN_CRC_BYTES_MIN: usize = if cfg!(debug_assertions) { 128 } else { 4 << 10 };
 
 /// This long without a commit counts as a pause, which ends write-behind.
 pub(super) const IDLE_AFTER: Micros = Micros(10_000);
