@@ -139,9 +139,13 @@ def method(trials: list[Trial]) -> list[str]:
         f"{setup.kernel}, {setup.file_system}, {trials[-1].date}. "
         "[trials.jsonl](trials.jsonl) has every trial."
     )
-    consumer *= any(trial.case.has_consumer for trial in trials)
-    tailing *= any(trial.case.is_tailing for trial in trials)
-    return [load, consumer, tailing, machine, f"```sh\n{command}\n```"]
+    return [
+        load,
+        consumer if any(trial.case.has_consumer for trial in trials) else "",
+        tailing if any(trial.case.is_tailing for trial in trials) else "",
+        machine,
+        f"```sh\n{command}\n```",
+    ]
 
 
 def render(trials: list[Trial]) -> str:
