@@ -4,7 +4,7 @@
 //! `a` times x^(8 * length of b), plus the CRC of `b`.
 //!
 //! The `crc32c` crate's `crc32c_combine` builds that power from matrices in each call, which takes
-//! longer than reading a batch again. Here it comes from a table.
+//! longer than reading a batch of 16 KiB again. Here it comes from a table.
 
 use std::ops::Range;
 
