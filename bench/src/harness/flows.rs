@@ -77,9 +77,10 @@ pub fn endtoend(
         (BackgroundLoad::ColdReader, Some(log), _) => {
             Some(FlowPlan { read_pace: *pace, ..reader(log, consumers, u64::MAX) })
         }
-        // All topics start on the first shard, and only its partitions disturb the live records.
+        // Only the partitions on the shards of the live records disturb those.
         (.., Some(crowd)) => {
-            let own = crowd.locations.iter().filter(|one| one.addr == crowd.locations[0].addr);
+            let is_shared = |addr| live.partitions.iter().any(|one| one.addr == addr);
+            let own = crowd.locations.iter().filter(|one| is_shared(one.addr));
             producer(own.cloned().collect(), CROWD_BYTES, 0, 64)?
         }
         _ => None,

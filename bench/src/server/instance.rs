@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use ringlog::policy::place::shard_of;
 use ringlog::types::Handle;
 
 use super::admin::{self, CounterSnapshot, ServerIdentity, StoreTransfers};
@@ -111,9 +112,6 @@ impl BenchTopic {
     }
 }
 
-/// Topic names to try per shard, until one starts on the right one. Then any is accepted.
-const NAMES_TRIED: usize = 8;
-
 pub struct ServerUnderTest {
     pub identity: ServerIdentity,
     /// True if it was started with `--io direct`.
@@ -156,7 +154,7 @@ impl ServerUnderTest {
         Ok(Self { identity, is_direct, addr, kind, pid, child, data_dir, made })
     }
 
-    /// Creates a topic with the settings of `target`, and `more`. It begins on the first shard.
+    /// Creates a topic with the settings of `target`, and `more`.
     pub fn topic(
         &self,
         target: &ServerSpec,
@@ -171,8 +169,7 @@ impl ServerUnderTest {
         BenchTopic::new(locations, dir, batches)
     }
 
-    /// Creates a topic, and returns its partitions. On ringlog, the first of them lies on `shard`,
-    /// modulo the number of shards.
+    /// Creates a topic, and returns its partitions. [`Self::name_for_shard`] explains `shard`.
     pub fn create(
         &self,
         target: &ServerSpec,
@@ -185,7 +182,11 @@ impl ServerUnderTest {
         let settings: Vec<(&str, &str)> = own.chain(more.iter().copied()).collect();
         match self.kind {
             ServerKind::Ringlog => {
-                let (name, placed) = self.begin_on_shard((name, shard), partitions, &settings)?;
+                let name = self.name_for_shard(name, shard);
+                if self.child.is_none() {
+                    self.made.borrow_mut().push(name.clone());
+                }
+                let placed = admin::create_topic(self.addr, &name, partitions, &settings)?;
                 let location = |(handle, shard): (Handle, usize)| PartitionAddr {
                     addr: self.identity.shards.get(shard).copied().unwrap_or(self.addr),
                     log: PartitionRef::Ringlog(handle),
@@ -215,29 +216,16 @@ impl ServerUnderTest {
         }
     }
 
-    /// A topic's name decides the shard of its first partition. Two servers get the same load only
-    /// if that shard is the same, so names are tried until one starts on `shard`.
-    fn begin_on_shard(
-        &self,
-        (base, shard): (&str, usize),
-        partitions: u32,
-        settings: &[(&str, &str)],
-    ) -> io::Result<(String, Vec<(Handle, usize)>)> {
-        let mut left = NAMES_TRIED * self.identity.shards.len();
+    /// Up to version 0.4.0, a topic's name decides the shard of its first partition. This name
+    /// gives it `shard`, modulo the number of shards, so that such a server is loaded as evenly as
+    /// a later one, which balances the partitions itself.
+    fn name_for_shard(&self, base: &str, shard: usize) -> String {
+        let shards = self.identity.shards.len().clamp(1, u16::MAX.into());
         loop {
             let name = unique(base);
-            if self.child.is_none() {
-                self.made.borrow_mut().push(name.clone());
+            if usize::from(shard_of(&name, 0, shards as u16).0) == shard % shards {
+                return name;
             }
-            let placed = admin::create_topic(self.addr, &name, partitions, settings)?;
-            left = left.saturating_sub(1);
-            if left == 0
-                || placed.first().is_none_or(|(_, own)| *own == shard % self.identity.shards.len())
-            {
-                return Ok((name, placed));
-            }
-            admin::delete_topic(self.addr, &name)?;
-            self.made.borrow_mut().retain(|other| *other != name);
         }
     }
 

@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::fs;
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
+use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
 use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
@@ -443,4 +444,18 @@ fn a_workload_file_is_understood_or_refused_with_its_reason() {
         assert_has(&text, &["100 partitions", "It will write"]);
     }
     assert_has(&said(&bench(dir.path(), "run control --rate 5")), &["are for workloads"]);
+}
+
+#[test]
+fn a_workload_creates_only_its_own_topics() {
+    let dir = folder("partitionsPerTopic: 5", "partitionsPerTopic: 1");
+    let (_server, at) = serve(dir.path(), "--shards 4", "listening on ");
+    // With this topic on the first shard, no other begins there.
+    let mut create = Command::new(BENCH);
+    create.arg0("__ringlog").args(["topic", "create", "earlier", "--server", &at]);
+    assert!(create.output().unwrap().status.success());
+    measure(dir.path(), &format!("run w.yaml --server {at} --clients 1 --duration 0.2"));
+    // Deleted topics stay on the disk for a minute.
+    let names = fs::read_dir(dir.path().join("data")).unwrap().map(|it| it.unwrap().file_name());
+    assert_eq!(names.filter(|name| name.to_string_lossy().starts_with("bench-")).count(), 2);
 }
