@@ -86,3 +86,13 @@ fn all_rates_of_a_policy_share_one_topic_of_many_partitions() {
     let names = fs::read_dir(kept.join("server-0")).unwrap().map(|it| it.unwrap().file_name());
     assert_eq!(names.filter(|name| name.to_string_lossy().starts_with("bench-")).count(), 16);
 }
+
+#[test]
+fn the_topic_settings_are_legal_at_the_rates_of_a_fast_drive() {
+    let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    let load = ["--rate", "10000000", "--rates", "10000000", "--batch", "100"];
+    let rest = ["--arm", "g=--flush group", "--max-write", "200MiB", "--json"];
+    let output = flush_in(dir.path(), "1", &[&load[..], &rest].concat());
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert!(text.contains("segment.bytes=") && !text.contains("INVALID_CONFIG"), "{text}");
+}

@@ -19,7 +19,8 @@ const LONG_S: f64 = 150.0;
 /// The number of trials that fill a segment. Some segments must roll within a run, because that is
 /// part of a policy's latencies.
 const SEGMENT_TRIALS: f64 = 2.5;
-const SEGMENT_BYTES_MIN: f64 = 4.0 * 1048576.0;
+/// The upper bound is the server's default.
+const SEGMENT_BYTES: (u64, u64) = (4 << 20, 1 << 30);
 /// The length of a closed-loop trial, as a share of a trial at the user's rate.
 const PEAK_TRIAL_SHARE: f64 = 0.25;
 
@@ -101,7 +102,8 @@ pub fn at_rate(flags: &FlushArgs, policy: &Policy, rate: f64) -> Case {
     let mut topic_config = Vec::new();
     if is_named && flags.partitions < MANY_PARTITIONS && !policy.flags.contains("--segment-bytes") {
         let bytes = flags.rate * flags.records.sizes().mean() * trial_seconds(flags);
-        let segment_bytes = (bytes * SEGMENT_TRIALS).max(SEGMENT_BYTES_MIN) as u64;
+        let segment_bytes =
+            ((bytes * SEGMENT_TRIALS) as u64).clamp(SEGMENT_BYTES.0, SEGMENT_BYTES.1);
         topic_config.push(format!("segment.bytes={segment_bytes}"));
     }
     produce(flags, policy, Some(rate), topic_config)
