@@ -8,7 +8,9 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 
 use super::{Experiment, RunResults, run};
-use crate::output::result_dir::{PAGE, has_trials, read_summary, read_trials, write_page};
+use crate::output::result_dir::{
+    PAGE, has_trials, is_result, read_summary, read_trials, write_charts, write_page,
+};
 use crate::output::summary::RunSummary;
 use crate::output::{print, terminal};
 use crate::report::{ReportTable, RunReport, Sentence};
@@ -36,7 +38,7 @@ pub fn main(flags: &ReportArgs) -> Result<(), String> {
     let runs = flags.dirs.iter().map(read).collect::<Result<Vec<_>, String>>()?;
     if let ([dir], [(summary, trials)]) = (&flags.dirs[..], &runs[..]) {
         let path = flags.out.clone().unwrap_or_else(|| dir.join(PAGE));
-        write(summary, &build(summary, trials), trials, &path)?;
+        write(summary, &build(summary, trials), trials, &path, Some(dir))?;
         return print(&format!("{}\n", path.display()));
     }
     let out = flags.out.as_ref().ok_or("several results need --out FILE, the page to write")?;
@@ -51,18 +53,21 @@ pub fn main(flags: &ReportArgs) -> Result<(), String> {
     report
         .sentences
         .push(Sentence::new(format!("What differs ({})", names.join(" | ")), differences));
-    write(&summary, &report, &trials, out)?;
+    write(&summary, &report, &trials, out, None)?;
     print(&format!("{}{}\n", terminal::render(&report), out.display()))
 }
 
 const DIFFERENT: &str = "do not rely on a difference between them. To be sure, measure both in \
                          one run, with ringlog-bench compare.";
 
+/// Writes the page, and its charts beside it unless they would replace those of another result than
+/// `own`.
 fn write(
     summary: &RunSummary,
     report: &RunReport,
     trials: &[Trial],
     path: &Path,
+    own: Option<&Path>,
 ) -> Result<(), String> {
     let mut start = Vec::new();
     if path.is_file() {
@@ -73,7 +78,12 @@ fn write(
     if !b"<!doctype".starts_with(&start) {
         return Err(format!("{}: it exists and is no page; name a new file", path.display()));
     }
-    write_page(summary, report, trials, path).map_err(at_path(path))
+    write_page(summary, report, trials, path).map_err(at_path(path))?;
+    let dir = path.with_file_name(".").canonicalize().map_err(at_path(path))?;
+    if is_result(&dir) && own.and_then(|own| own.canonicalize().ok()).as_ref() != Some(&dir) {
+        return Ok(());
+    }
+    write_charts(report, &dir).map_err(at_path(&dir))
 }
 
 /// The report stored in the result. A result of an earlier version has none, so it is rebuilt from

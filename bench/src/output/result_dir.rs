@@ -148,6 +148,7 @@ pub fn finalize(dir: &Path, summary: &RunSummary, trials: &[Trial]) -> io::Resul
     write_histograms(trials, BufWriter::new(File::create(dir.join("latencies.hlog"))?))?;
     let report = &summary.verdict;
     write_page(summary, report, trials, &dir.join(PAGE))?;
+    write_charts(report, dir)?;
     fs::write(dir.join("README.md"), readme::render(summary, report, &html::svg_files(report)))?;
     for (name, content) in &summary.files {
         fs::write(dir.join(name), to_json(content).map_err(io::Error::other)?)?;
@@ -156,16 +157,23 @@ pub fn finalize(dir: &Path, summary: &RunSummary, trials: &[Trial]) -> io::Resul
     fs::write(dir.join(ENV), to_json(summary).map_err(io::Error::other)?)
 }
 
-/// Writes the page, and each chart as an SVG file beside it.
+/// True if the directory has a finished result.
+pub fn is_result(dir: &Path) -> bool {
+    dir.join(ENV).exists()
+}
+
+/// Writes each chart as an SVG file. The page does not need these.
+pub fn write_charts(report: &RunReport, dir: &Path) -> io::Result<()> {
+    let write = |SvgFile { name, svg, .. }| fs::write(dir.join(format!("{name}.svg")), svg);
+    html::svg_files(report).into_iter().try_for_each(write)
+}
+
 pub fn write_page(
     summary: &RunSummary,
     report: &RunReport,
     trials: &[Trial],
     path: &Path,
 ) -> io::Result<()> {
-    for SvgFile { name, svg, .. } in html::svg_files(report) {
-        fs::write(path.with_file_name(format!("{name}.svg")), svg)?;
-    }
     let title = report.sentences.first().map_or(&summary.question, |sentence| &sentence.lead);
     let machine: Vec<(String, String)> =
         summary.env.facts.iter().map(|(name, value)| (name.clone(), value.clone())).collect();

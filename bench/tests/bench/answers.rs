@@ -276,6 +276,20 @@ fn a_published_result_stands_beside_another_with_what_differs() {
     assert!(text.contains("(theirs)") && text.contains("(mine)"), "{text}");
 }
 
+#[test]
+fn a_page_never_replaces_the_charts_of_another_result() {
+    let dir = folder();
+    for (name, rate) in [("old", "2000"), ("new", "3000")] {
+        measure(dir.path(), &["produce", "--rate", rate, "--seconds", "0.3", "--out", name]);
+    }
+    let chart = || fs::read_to_string(dir.path().join("new/latency.svg")).unwrap();
+    let before = chart();
+    for words in ["report old new --out new/both.html", "report old --out new/old.html"] {
+        answer(dir.path(), words);
+        assert!(chart() == before, "{words}");
+    }
+}
+
 /// The test decides the results, as above.
 #[test]
 fn other_writers_and_useless_intervals_are_named() {
