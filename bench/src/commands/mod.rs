@@ -61,6 +61,7 @@ pub const PEAK_TRIAL: TrialSpan = TrialSpan { seconds: 0.5, bytes_max: 256 << 20
 pub struct Experiment {
     /// One word: "flush".
     pub name: String,
+    /// If this is empty, a single case is described as it was run, with its log cut to fit.
     pub question: String,
     pub guess: String,
     pub plan: TrialPlan,
@@ -150,6 +151,10 @@ pub fn run_experiment(
             *budget = budget.saturating_sub(Duration::from_secs_f64(END_S));
         }
         let mut testbed = open(&experiment, dir, common, writes, logs)?;
+        if let ([only], true) = (&cases[..], experiment.question.is_empty()) {
+            let load = testbed.load_of(only);
+            experiment.question = format!("How does the server take this load: {load}?");
+        }
         announce(&testbed, &experiment, writes);
         let out = common.out.as_deref();
         let mut keep = |trial: &Trial| out.map_or(Ok(()), |out| result_dir::append(out, trial));

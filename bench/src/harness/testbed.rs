@@ -147,6 +147,11 @@ impl Testbed {
         self.write_limit.left(&self.device)
     }
 
+    /// Describes a case's load as it is run.
+    pub fn load_of(&self, case: &Case) -> String {
+        self.fitted(case).0.workload.load()
+    }
+
     /// The workload as it is run: with its shards pinned, and its log within the write limit.
     fn fitted(&self, case: &Case) -> (Case, Placement) {
         let (mut case, placement) =
@@ -155,10 +160,10 @@ impl Testbed {
         if let Some(log) = case.workload.log_bytes_mut() {
             *log = self.log_bytes_max.min(*log);
         }
-        if let Workload::Endtoend(EndToEndWorkload { behind: Some(behind), .. }) =
+        if let Workload::Endtoend(EndToEndWorkload { behind: Some(behind), log, .. }) =
             &mut case.workload
         {
-            *behind = self.log_bytes_max.min(*behind);
+            *behind = (*log).min(*behind);
         }
         (case, placement)
     }

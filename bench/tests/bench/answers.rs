@@ -313,3 +313,16 @@ fn other_writers_and_useless_intervals_are_named() {
     assert!(text.contains("Other programs wrote 9.0 MB/s"), "{text}");
     assert!(text.contains("2.00 ms (too noisy") && !text.contains("0.00-"), "{text}");
 }
+
+#[test]
+fn a_catch_up_time_is_for_the_lag_that_there_was() {
+    for (limit, lag) in [("--max-write 100MiB", "60 MiB behind"), ("--log 8MiB", "8 MiB behind")] {
+        let words = format!("endtoend --rate 1000 --behind 512MiB --seconds 0.1 {limit}");
+        let output = bench(
+            folder().path(),
+            &words.split(' ').chain(["--smoke", "--json", "--dir=."]).collect::<Vec<_>>(),
+        );
+        let result: Value = serde_json::from_slice(&output.stdout).unwrap();
+        assert!(result["question"].as_str().unwrap().contains(lag), "{}", result["question"]);
+    }
+}

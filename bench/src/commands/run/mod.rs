@@ -117,8 +117,7 @@ pub fn run_single<T: Args + Clone>(
     workload: fn(T) -> Workload,
 ) -> Result<(), String> {
     let workload = workload(flags.workload.clone());
-    let question = format!("How does the server take this load: {}?", workload.load());
-    run_cases(name, question, vec![Case::new(name, workload)], flags)
+    run_cases(name, String::new(), vec![Case::new(name, workload)], flags)
 }
 
 /// Measures the cases of the command `name`, interleaved, each `--rounds` times.
