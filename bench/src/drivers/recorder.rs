@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use crate::ceiling::TrialContext;
 use crate::load::mixed::RunningLoad;
 use crate::load::mixed::plan::Flow;
-use crate::machine::meter::{MachineSnapshot, MachineUsage, resident_bytes};
+use crate::machine::meter::{MachineSnapshot, MachineUsage, process_io, resident_bytes};
 use crate::machine::stalls::StallDetector;
 use crate::machine::writers::OtherWriters;
 use crate::metrics::row::{OpenLoopMetrics, RawMetrics};
@@ -28,6 +28,7 @@ const FREE_SHARE_MIN: f64 = 0.1;
 struct Reading {
     machine: MachineSnapshot,
     server_cpu: Option<f64>,
+    server_read: Option<u64>,
     writers: OtherWriters,
     free_bytes: u64,
 }
@@ -64,6 +65,7 @@ impl Reading {
         Self {
             machine: MachineSnapshot::take(ctx.device),
             server_cpu: server.cpu_seconds().ok().flatten(),
+            server_read: server.pid().and_then(|pid| process_io(&pid.to_string(), "read_bytes")),
             writers,
             free_bytes: sys::free_bytes(ctx.device.dir())
                 .ok()
@@ -202,6 +204,7 @@ impl<'a> Recorder<'a> {
             device_flushes: disk.flushes,
             device_busy: disk.busy_ms as f64 / 1e3 / seconds,
             device_write_ms: disk.write_ms as f64 / disk.writes.max(1) as f64,
+            server_read: end.server_read.zip(begin.server_read).map(|(a, b)| a.saturating_sub(b)),
             others_written: others_written.min(disk.written_bytes),
             other_writer,
             server_cores: end.server_cpu.zip(begin.server_cpu).map(|(a, b)| (a - b) / seconds),

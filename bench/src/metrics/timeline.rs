@@ -157,6 +157,9 @@ pub struct Period {
     pub device_busy: f64,
     /// The mean time of a write, with its wait in the queue.
     pub device_write_ms: f64,
+    /// Bytes that the server's process read from storage, if it can be seen from here.
+    #[serde(default)]
+    pub server_read: Option<u64>,
     /// Bytes that other programs wrote, and the one that wrote most.
     pub others_written: u64,
     pub other_writer: Option<String>,

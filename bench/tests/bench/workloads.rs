@@ -7,7 +7,7 @@ use std::net::{TcpListener, TcpStream};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
-use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -458,4 +458,24 @@ fn a_workload_creates_only_its_own_topics() {
     // Deleted topics stay on the disk for a minute.
     let names = fs::read_dir(dir.path().join("data")).unwrap().map(|it| it.unwrap().file_name());
     assert_eq!(names.filter(|name| name.to_string_lossy().starts_with("bench-")).count(), 2);
+}
+
+#[test]
+fn what_other_programs_read_does_not_make_a_drain_cold() {
+    let dir = folder("", "");
+    let (file, is_over) = (dir.path().join("other"), AtomicBool::new(false));
+    fs::write(&file, vec![1; 4 << 20]).unwrap();
+    let answer = std::thread::scope(|scope| {
+        scope.spawn(|| {
+            let words = ["of=/dev/null", "bs=1M", "iflag=direct", "status=none"];
+            while !is_over.load(SeqCst) {
+                Command::new("dd").arg(format!("if={}", file.display())).args(words).status().ok();
+            }
+        });
+        let output = bench(dir.path(), "run w.yaml --duration 0.2 --backlog 600KiB");
+        is_over.store(true, SeqCst);
+        said(&output)
+    });
+    let share = answer.split_once("the disk read ").expect(&answer).1.split(' ').next();
+    assert!(share.unwrap().parse::<f64>().unwrap_or(0.0) < 50.0, "{answer}");
 }

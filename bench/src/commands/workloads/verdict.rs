@@ -263,13 +263,13 @@ fn backlog(timeline: &Timeline) -> Option<Sentence> {
     } else {
         "was read for"
     };
-    let from_disk = percent((drain.device_read as f64 / drain.read.bytes.max(1) as f64).min(1.0));
+    let share = |bytes: u64| percent((bytes as f64 / drain.read.bytes.max(1) as f64).min(1.0));
+    let from_disk = drain.server_read.map_or(String::new(), |bytes| {
+        format!(", and the disk read {} of that for the server", share(bytes))
+    });
     Some(Sentence::new(
         format!("A backlog of {} {outcome} {}", size(bytes as u64), duration(drain.seconds)),
-        format!(
-            "{} MB/s, and this machine's disk read {from_disk} of that.",
-            precise(drain.mb_per_s(drain.read.bytes))
-        ),
+        format!("{} MB/s{from_disk}.", precise(drain.mb_per_s(drain.read.bytes))),
     ))
 }
 
