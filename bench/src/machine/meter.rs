@@ -41,7 +41,18 @@ impl CpuTimes {
 
 /// Reads the `cpu` line of `/proc/stat`: user nice system idle iowait irq softirq steal guest...
 pub fn parse_cpu(stat: &str, ticks_per_second: u64) -> Option<CpuTimes> {
-    let line = stat.lines().find_map(|line| line.strip_prefix("cpu "))?;
+    parse_cpu_line(stat, "cpu ", ticks_per_second)
+}
+
+/// The time that the hypervisor has withheld from one CPU since boot; 0 if that is unknown.
+pub fn steal_of(cpu: usize) -> Duration {
+    let stat = fs::read_to_string("/proc/stat").unwrap_or_default();
+    let times = parse_cpu_line(&stat, &format!("cpu{cpu} "), sys::ticks_per_second());
+    Duration::from_secs_f64(times.map_or(0.0, |times| times.steal))
+}
+
+fn parse_cpu_line(stat: &str, start: &str, ticks_per_second: u64) -> Option<CpuTimes> {
+    let line = stat.lines().find_map(|line| line.strip_prefix(start))?;
     let ticks: Vec<u64> = line.split_whitespace().map_while(|word| word.parse().ok()).collect();
     let seconds = |index: usize| {
         ticks.get(index).copied().unwrap_or(0) as f64 / ticks_per_second.max(1) as f64

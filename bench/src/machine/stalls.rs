@@ -2,12 +2,14 @@
 //! to every latency measured meanwhile.
 //!
 //! A thread on each core sleeps for a millisecond at a time and records late wake-ups. It has
-//! real-time priority where that is allowed, so that other programs do not delay it.
+//! real-time priority where that is allowed, so that other programs do not delay it. The kernel's
+//! own work for the load can delay it too, so its stalls count only if steal time covers them.
 //!
 //! A kernel without full preemption lets that thread wait for the end of a shard's io_uring_enter,
 //! but charges it for the CPU time from its wake-up on. That is up to a quarter of the server's
 //! time, so [`mischarged_server_cpu`] returns it.
 
+use std::cell::Cell;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
@@ -15,6 +17,7 @@ use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
+use super::meter::steal_of;
 use crate::sys;
 
 const SLEEP: Duration = Duration::from_millis(1);
@@ -22,6 +25,8 @@ const SLEEP: Duration = Duration::from_millis(1);
 const STALL_MIN: Duration = Duration::from_millis(5);
 /// The threshold for a normal thread, which other programs also delay, but rarely for so long.
 const STALL_MIN_WITHOUT_PRIORITY: Duration = Duration::from_millis(20);
+/// A core's steal time must be at least this share of its stalls. It comes in ticks of 10 ms.
+const STOLEN_SHARE_MIN: f64 = 0.5;
 const STALLS_MAX: usize = 10_000;
 /// A sleep and a wake-up cost the thread itself less CPU time than this.
 const OWN_CPU_MAX: Duration = Duration::from_micros(40);
@@ -66,33 +71,52 @@ impl Stalls {
 /// Watches the given cores until it is dropped.
 pub struct StallDetector {
     is_over: Arc<AtomicBool>,
+    cores: Vec<WatchedCore>,
+}
+
+struct WatchedCore {
+    number: usize,
     stops: Arc<Mutex<Vec<StallSpan>>>,
-    threads: Vec<JoinHandle<()>>,
+    /// The core's steal time when its stalls were last taken.
+    steal: Cell<Duration>,
+    thread: JoinHandle<()>,
 }
 
 impl StallDetector {
     /// `server` is the one of the `cores` on which a shard runs.
     pub fn over(cores: &[usize], server: Option<usize>) -> Self {
-        let (is_over, stops) = (Arc::new(AtomicBool::new(false)), Arc::default());
-        let watch = |core: &usize| {
-            let (core, is_over, stops) = (*core, is_over.clone(), Arc::clone(&stops));
-            std::thread::spawn(move || detect(core, server == Some(core), &is_over, &stops))
+        let is_over = Arc::new(AtomicBool::new(false));
+        let watch = |&number: &usize| {
+            let (is_over, stops) = (is_over.clone(), Arc::default());
+            let (found, has_shard) = (Arc::clone(&stops), server == Some(number));
+            let thread = std::thread::spawn(move || detect(number, has_shard, &is_over, &found));
+            WatchedCore { number, stops, steal: steal_of(number).into(), thread }
         };
-        let threads = cores.iter().map(watch).collect();
-        Self { is_over, stops, threads }
+        Self { cores: cores.iter().map(watch).collect(), is_over }
     }
 
     /// Takes the stalls recorded since the last call.
     pub fn take(&self) -> Vec<StallSpan> {
-        self.stops.lock().map_or(Vec::new(), |mut stops| std::mem::take(&mut *stops))
+        let take = |core: &WatchedCore| {
+            let stops = core.stops.lock().map_or(Vec::new(), |mut all| std::mem::take(&mut *all));
+            let now = steal_of(core.number);
+            proven(stops, now.saturating_sub(core.steal.replace(now)))
+        };
+        self.cores.iter().flat_map(take).collect()
     }
+}
+
+/// Returns one core's late wake-ups if the hypervisor took enough time from it, and else none.
+fn proven(stops: Vec<StallSpan>, stolen: Duration) -> Vec<StallSpan> {
+    let late: Duration = stops.iter().map(|(from, to)| *to - *from).sum();
+    if stolen >= late.mul_f64(STOLEN_SHARE_MIN) { stops } else { Vec::new() }
 }
 
 impl Drop for StallDetector {
     fn drop(&mut self) {
         self.is_over.store(true, Ordering::Relaxed);
-        for thread in self.threads.drain(..) {
-            let _ = thread.join();
+        for core in self.cores.drain(..) {
+            let _ = core.thread.join();
         }
     }
 }
@@ -134,6 +158,14 @@ mod tests {
         let stalls = Stalls::of(&[(now, now + ms(7)), (now + ms(20), now + ms(45)), other_core]);
         assert_eq!((stalls.stops, stalls.longest_ms), (2, 25.0));
         assert_eq!(Stalls::of(&[]), Stalls::default());
+    }
+
+    #[test]
+    fn a_late_wake_up_without_steal_time_is_no_host_stall() {
+        let (now, ms) = (Instant::now(), Duration::from_millis);
+        let stops = vec![(now, now + ms(12)), (now + ms(50), now + ms(68))];
+        let kept = |stolen| proven(stops.clone(), ms(stolen)).len();
+        assert_eq!([0, 10, 20, 30].map(kept), [0, 0, 2, 2]);
     }
 
     #[test]
