@@ -83,11 +83,11 @@ impl<'t> TrialSet<'t> {
         self.blocks(case, against).into_iter().filter_map(ratio).collect()
     }
 
-    /// Tests whether a case's p99 is within `ms` milliseconds. Returns `None` while more blocks
-    /// could decide it.
+    /// Tests whether a case's measured p99 is within `ms` milliseconds. Returns `None` while more
+    /// blocks could decide it.
     pub fn within(self, case: &Case, ms: f64, is_last: bool) -> Option<LimitCheck> {
         let trials = self.valid(case);
-        let latencies = trials.iter().filter_map(|trial| trial.row.without_stalls());
+        let latencies = trials.iter().filter_map(|trial| trial.row.histogram.as_ref());
         let slower: Vec<f64> = latencies.map(|latencies| latencies.slower_than(ms)).collect();
         within(&slower, trials.iter().map(|trial| trial.row.latency.n).sum(), is_last)
     }

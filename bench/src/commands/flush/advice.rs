@@ -43,7 +43,7 @@ impl<'a> Advice<'a> {
 /// enough, or else among the safest. An overloaded policy's p99 includes its queue.
 pub fn advise(results: &FlushResults) -> Advice<'_> {
     let by_p99 = |one: &PolicyResult, other: &PolicyResult| {
-        one.p99.judged_ms().total_cmp(&other.p99.judged_ms())
+        one.p99.measured_ms.total_cmp(&other.p99.measured_ms)
     };
     let rank = |it: &PolicyResult| (it.policy.loss(), !it.policy.is_default());
     let eligible = results.candidates.iter().filter(|it| it.meets_limits());

@@ -44,7 +44,8 @@ impl Painter<'_> {
             rounded(p99.measured_ms)
         );
         if p99.stalls_matter() {
-            title.push_str(&format!(", or {} ms without host stalls", rounded(p99.judged_ms())));
+            let without = rounded(p99.without_stalls_ms);
+            title.push_str(&format!(", or {without} ms without host stalls"));
         }
         LineChart {
             name: "latency".into(),
@@ -70,7 +71,7 @@ impl Painter<'_> {
     fn by_rate(&self) -> Option<LineChart> {
         let line = |candidate: &PolicyResult| {
             let sustained = candidate.by_rate.iter().filter(|it| it.keeps_up);
-            let points: Vec<_> = sustained.map(|it| (it.rate, it.p99.judged_ms())).collect();
+            let points: Vec<_> = sustained.map(|it| (it.rate, it.p99.measured_ms)).collect();
             let is_beyond = |peak: &f64| points.iter().all(|(rate, _)| rate < peak);
             let stops_at = candidate.peak_rate.filter(is_beyond);
             ChartLine { name: candidate.policy.label(), points, has_dots: true, stops_at }
@@ -91,9 +92,7 @@ impl Painter<'_> {
         Some(LineChart {
             name: "by-rate".into(),
             title,
-            note: "Dots are measured, without host stalls where those change the p99 by more than \
-                   a fifth. Dotted lines lead to the closed-loop throughput."
-                .into(),
+            note: "Dots are measured. Dotted lines lead to the closed-loop throughput.".into(),
             spoken: "p99 as the rate grows, one line for each policy.".into(),
             up: "p99 in milliseconds".into(),
             scale: AxisScale::Rates,

@@ -34,12 +34,6 @@ impl Percentile {
     pub fn stalls_matter(self) -> bool {
         self.without_stalls_ms < self.measured_ms * (1.0 - STALL_SHARE_MIN)
     }
-
-    /// The latency that is held against the limit. Host stalls hit the policies by chance, so they
-    /// are left out where they matter; the table then shows both latencies.
-    pub fn judged_ms(self) -> f64 {
-        if self.stalls_matter() { self.without_stalls_ms } else { self.measured_ms }
-    }
 }
 
 /// Returns true if the server kept up in most trials. One slow sync at the end of a short trial

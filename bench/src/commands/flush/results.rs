@@ -15,6 +15,8 @@ use crate::trials::trial_set::TrialSet;
 
 /// A confirmed rate counts as the highest one if the limit broke within this factor above it.
 const BRACKET_MAX: f64 = 2.0;
+/// A single trial has no confidence interval, so its p99 is in doubt within this factor.
+const NEAR_LIMIT: f64 = 2.0;
 
 #[derive(Clone, Debug, Default)]
 pub struct FlushResults {
@@ -36,8 +38,10 @@ pub struct PolicyResult {
     pub trials: usize,
     pub p50: Percentile,
     pub p99: Percentile,
-    /// The share of records over the limit, counted as for [`Percentile::judged_ms`].
+    /// The share of records over the limit.
     pub within: LimitCheck,
+    /// Whether more trials could put the p99 on the other side of the limit.
+    pub is_near_limit: bool,
     pub keeps_up: bool,
     /// Whether a power cut loses no more than the user accepts.
     pub is_safe: bool,
@@ -85,7 +89,7 @@ pub struct MaxRate {
 impl MaxRate {
     /// Without a search, only the rates that the user named are known.
     pub fn new(flags: &FlushArgs, by_rate: &[RateResult], search: Option<&RateSearch>) -> Self {
-        let passes = |it: &&RateResult| it.keeps_up && it.p99.judged_ms() <= flags.p99;
+        let passes = |it: &&RateResult| it.keeps_up && it.p99.measured_ms <= flags.p99;
         let failures = || by_rate.iter().filter(|it| !passes(it)).map(|it| it.rate);
         // The user's rate has the most trials, so a higher one that passed did so by chance.
         let ceiling = failures().find(|rate| *rate == flags.rate).unwrap_or(f64::MAX);
@@ -138,6 +142,11 @@ fn candidate(
     let trials = trial_set.valid(&case);
     let rows = || trials.iter().map(|trial| &trial.row);
     let p99 = Percentile::new(trial_set, &case, 0.99);
+    let within = within_limit(&trials, p99, flags.p99);
+    let is_near_limit = match within.range {
+        Some(_) => within.certainty == Certainty::TooClose,
+        None => (1.0 / NEAR_LIMIT..NEAR_LIMIT).contains(&(p99.measured_ms / flags.p99)),
+    };
     let by_rate = by_rate(flags, trial_set, &policy, search);
     let syncs_per_s = trial_set.median(&case, |row| {
         let served = row.served?;
@@ -152,7 +161,8 @@ fn candidate(
         trials: trials.len(),
         p50: Percentile::new(trial_set, &case, 0.5),
         p99,
-        within: within_limit(&trials, p99, flags.p99),
+        within,
+        is_near_limit,
         keeps_up: keeps_up(&trials),
         is_safe: policy.loss() <= flags.max_loss,
         max_rate: MaxRate::new(flags, &by_rate, search),
@@ -179,15 +189,12 @@ fn exposed_records(row: &TrialRow) -> Option<f64> {
 }
 
 fn within_limit(trials: &[&Trial], p99: Percentile, limit_ms: f64) -> LimitCheck {
-    let latencies = |trial: &&Trial| {
-        if p99.stalls_matter() { trial.row.without_stalls() } else { trial.row.histogram.clone() }
-    };
-    let latencies: Vec<Latencies> =
-        trials.iter().filter_map(latencies).filter(|it| it.summary().n > 0).collect();
+    let latencies = trials.iter().filter_map(|trial| trial.row.histogram.as_ref());
+    let latencies: Vec<&Latencies> = latencies.filter(|it| it.summary().n > 0).collect();
     let slower: Vec<f64> = latencies.iter().map(|it| it.slower_than(limit_ms)).collect();
     let records = latencies.iter().map(|it| it.summary().n).sum();
     // The p99 in the table decides. The mean of the trials' shares can differ from it by a hair.
-    let holds = p99.judged_ms() <= limit_ms;
+    let holds = p99.measured_ms <= limit_ms;
     match within(&slower, records, true) {
         Some(within) => LimitCheck { holds, ..within },
         None => LimitCheck { slower: 0.0, range: None, holds, certainty: Certainty::TooClose },
@@ -237,7 +244,7 @@ impl PolicyResult {
             "p50_with_stops_ms": self.p50.measured_ms,
             "p99_ms": self.p99.without_stalls_ms,
             "p99_with_stops_ms": self.p99.measured_ms,
-            "p99_judged_ms": self.p99.judged_ms(),
+            "p99_judged_ms": self.p99.measured_ms,
             "cpu_s_per_gb": self.cpu_s_per_gb,
             "device_bytes": self.write_amplification,
             "most": self.peak_rate,

@@ -178,9 +178,7 @@ impl Searcher<'_> {
         search.device_bytes_per_record = written / row.records.max(1) as f64;
         self.bytes_left -= written * (1.0 + span.warm_up / span.seconds);
         match case.workload.rate() {
-            Some(rate) => {
-                search.record(rate, keeps_up(&[&trial]) && judged_p99_ms(&trial) <= flags.p99)
-            }
+            Some(rate) => search.record(rate, keeps_up(&[&trial]) && p99_ms(&trial) <= flags.p99),
             None => search.peak = Some(row.accepted.records_per_s),
         }
     }
@@ -208,8 +206,8 @@ impl Searcher<'_> {
     }
 }
 
-fn judged_p99_ms(trial: &Trial) -> f64 {
-    Percentile::new(TrialSet(std::slice::from_ref(trial)), &trial.case, 0.99).judged_ms()
+fn p99_ms(trial: &Trial) -> f64 {
+    Percentile::new(TrialSet(std::slice::from_ref(trial)), &trial.case, 0.99).measured_ms
 }
 
 /// An element of the JSON field `details.search`.
@@ -218,7 +216,7 @@ pub fn trial_json(trial: &Trial) -> Value {
         "arm": trial.case.name,
         "rate": trial.case.workload.rate(),
         "records_per_s": trial.row.accepted.records_per_s,
-        "p99_judged_ms": judged_p99_ms(trial),
+        "p99_judged_ms": p99_ms(trial),
         "keeps_up": keeps_up(&[trial]),
         "invalid": trial.row.invalid,
     })

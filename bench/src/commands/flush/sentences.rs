@@ -5,7 +5,6 @@ use super::results::{FlushResults, PolicyResult};
 use super::search::{CONFIRM_TRIAL_SHARE, Cutoff};
 use super::{FlushArgs, cases};
 use crate::report::Sentence;
-use crate::report::confidence::limit_sentence;
 use crate::server::target::Loss;
 use crate::text::{rounded, rounded_apart, thousands};
 
@@ -20,11 +19,6 @@ pub fn all(flags: &FlushArgs, results: &FlushResults, advice: Advice<'_>) -> Vec
             vec![Sentence::new("Nothing could be measured", "there is no advice.")]
         }
     };
-    if let Some(subject) = advice.subject() {
-        let scope = if subject.p99.stalls_matter() { " outside host stalls" } else { "" };
-        sentences.push(limit_sentence(&subject.within, &format!("{}{scope}", limit(flags))));
-        sentences.extend(stalls(flags, subject));
-    }
     sentences.extend(results.unmeasured.iter().map(|it| {
         Sentence::new(format!("No result for '{}'", it.policy.label()), format!("{}.", it.reason))
     }));
@@ -47,11 +41,10 @@ pub fn load(flags: &FlushArgs) -> String {
     format!("{rate} records/s over {partitions} partition{plural}")
 }
 
-/// The p99 that was held against the limit, and the limit.
-fn judged_p99(flags: &FlushArgs, candidate: &PolicyResult) -> String {
-    let p99 = beside_limit(flags, candidate.p99.judged_ms());
-    let basis = if candidate.p99.stalls_matter() { " without host stalls" } else { "" };
-    format!("a p99 of {p99} ms{basis} (limit {})", limit(flags))
+/// The measured p99, and the limit.
+fn p99_and_limit(flags: &FlushArgs, candidate: &PolicyResult) -> String {
+    let p99 = beside_limit(flags, candidate.p99.measured_ms);
+    format!("a p99 of {p99} ms (limit {})", limit(flags))
 }
 
 fn loss(candidate: &PolicyResult) -> String {
@@ -73,7 +66,7 @@ fn recommendation(flags: &FlushArgs, best: &PolicyResult) -> Sentence {
     let text = format!(
         "{} with {}{}. A power cut loses {}.",
         load(flags),
-        judged_p99(flags, best),
+        p99_and_limit(flags, best),
         method.unwrap_or_default(),
         loss(best)
     );
@@ -127,15 +120,21 @@ fn highest_rate<'a>(
 fn refusal(flags: &FlushArgs, nearest: &PolicyResult) -> Sentence {
     let (label, load) = (nearest.policy.label(), load(flags));
     let mut text = if nearest.keeps_up {
-        format!("'{label}' is nearest, with {} at {load}.", judged_p99(flags, nearest))
+        format!("'{label}' is nearest, with {} at {load}.", p99_and_limit(flags, nearest))
     } else {
-        let p99 = judged_p99(flags, nearest);
+        let p99 = p99_and_limit(flags, nearest);
         format!("'{label}' is nearest, with {p99}, but does not keep up with {load}.")
     };
     if !nearest.is_safe && nearest.policy.loss() == Loss::None {
         text.push_str(" It is not safe enough: its acked records are only on this machine.");
     } else if !nearest.is_safe {
         text.push_str(&format!(" It is not safe enough: a power cut loses {}.", loss(nearest)));
+    }
+    let without_stalls_ms = nearest.p99.without_stalls_ms;
+    if nearest.is_safe && nearest.keeps_up && without_stalls_ms <= flags.p99 {
+        let without = beside_limit(flags, without_stalls_ms);
+        text.push_str(&format!(" It has {without} ms without the hypervisor's pauses."));
+        return Sentence::new("No policy meets the limits on this machine", text);
     }
     Sentence::new("No policy meets the limits", text)
 }
@@ -152,7 +151,7 @@ fn changes(flags: &FlushArgs, results: &FlushResults, nearest: &PolicyResult) ->
         options.push(format!("lower the rate to {rate} records/s, with '{label}'"));
     }
     if nearest.is_safe && nearest.keeps_up {
-        let p99 = beside_limit(flags, nearest.p99.judged_ms());
+        let p99 = beside_limit(flags, nearest.p99.measured_ms);
         options.push(format!("accept a p99 above {p99} ms"));
     }
     let fast = results.candidates.iter().filter(|it| it.is_fast());
@@ -168,18 +167,6 @@ fn changes(flags: &FlushArgs, results: &FlushResults, nearest: &PolicyResult) ->
         options.push("try a lower --rate, a larger --batch or a faster drive".to_string());
     }
     Sentence::new("What to change", format!("{}.", options.join("; or ")))
-}
-
-/// Says which p99 the report went by, if host stalls make a difference.
-fn stalls(flags: &FlushArgs, subject: &PolicyResult) -> Option<Sentence> {
-    let measured = beside_limit(flags, subject.p99.measured_ms);
-    let verdict = if subject.p99.measured_ms > flags.p99 { "over" } else { "within" };
-    let text = format!(
-        "the measured p99 is {measured} ms, {verdict} the limit. This answer goes by the p99 \
-         without them, {} ms.",
-        beside_limit(flags, subject.p99.without_stalls_ms)
-    );
-    subject.p99.stalls_matter().then(|| Sentence::new("With host stalls", text))
 }
 
 /// Repeats the load and the limits.

@@ -35,9 +35,10 @@ fn title(results: &FlushResults) -> String {
 
 fn entry(candidate: &PolicyResult, advice: Advice<'_>) -> TableRow {
     let plain = |text: Option<String>| TableCell::new(text.unwrap_or("-".into()));
+    let doubt = if is_doubtful(candidate) { "?" } else { "" };
     let cells = vec![
         plain(Some(latency(candidate.p50))),
-        TableCell { text: latency(candidate.p99), fails: !candidate.is_fast() },
+        TableCell { text: latency(candidate.p99) + doubt, fails: !candidate.is_fast() },
         plain(Some(max_rate(candidate.max_rate))),
         plain(candidate.syncs_per_s.map(|syncs| rounded(syncs.round()))),
         plain(candidate.sync_wait_p99_ms.map(|ms| format!("{} ms", rounded(ms)))),
@@ -54,6 +55,11 @@ fn entry(candidate: &PolicyResult, advice: Advice<'_>) -> TableRow {
         _ => "too slow",
     };
     TableRow { name: candidate.policy.label(), cells, remark: remark.into(), is_best }
+}
+
+/// True if a safe policy's trials leave open on which side of the limit its p99 lies.
+fn is_doubtful(candidate: &PolicyResult) -> bool {
+    candidate.is_safe && candidate.keeps_up && candidate.is_near_limit
 }
 
 fn empty_entry(unmeasured: &Unmeasured) -> TableRow {
@@ -96,7 +102,10 @@ pub fn legend(results: &FlushResults) -> String {
          power cut; in ms, the most records seen unflushed.",
     );
     if candidates.iter().any(|it| it.p50.stalls_matter() || it.p99.stalls_matter()) {
-        text.push_str(" In parentheses: without host stalls; the advice goes by that.");
+        text.push_str(" In parentheses: without host stalls.");
+    }
+    if candidates.iter().any(is_doubtful) {
+        text.push_str(" A p99 with '?' may lie on either side of the limit; raise --budget.");
     }
     let mut cutoffs: Vec<Cutoff> = candidates.iter().filter_map(|it| it.max_rate.cutoff).collect();
     cutoffs.sort_by_key(|cutoff| *cutoff as u8);

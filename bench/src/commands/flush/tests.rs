@@ -196,20 +196,33 @@ fn a_search_that_ran_out_says_so() {
 }
 
 #[test]
-fn the_table_has_the_measured_latency_and_the_answer_says_which_it_went_by() {
-    let mut run = Run::new(&[]);
-    run.stalled_trial(JOURNAL, 4.0, 16.0);
+fn the_advice_goes_by_the_measured_latency() {
+    let only_group = || Run::new(&["--arm", "g=--flush group"]);
+    let mut run = only_group();
+    run.stalled_trial(0, 4.0, 16.0);
     run.assert_says(&[
-        "Use 'group'",
-        "a p99 of 4.0 ms without host stalls",
-        "no record took over 10 ms outside host stalls",
-        "the measured p99 is 16 ms, over the limit",
-        "group (journal) 4.0 16 (4.0)",
+        "No policy meets the limits on this machine: 'g' is nearest, with a p99 of 16 ms",
+        "It has 4.0 ms without the hypervisor's pauses",
+        "g 4.0 16 (4.0)",
     ]);
-    let mut run = Run::new(&[]);
-    run.stalled_trial(JOURNAL, 9.5, 11.0);
-    run.assert_says(&["No policy meets the limits", "a p99 of 11 ms (limit"]);
-    assert!(!run.text().contains("host stalls"), "{}", run.text());
+    assert_eq!(run.advised(), None);
+    let mut run = only_group();
+    run.stalled_trial(0, 12.0, 16.0);
+    run.assert_says(&["No policy meets the limits: 'g' is nearest, with a p99 of 16 ms"]);
+}
+
+#[test]
+fn a_p99_that_may_break_the_limit_is_marked_in_the_table() {
+    let text = |slow: [u32; 8]| {
+        let mut run = Run::new(&["--arm", "g=--flush group"]);
+        for slow in slow {
+            run.trial(0, RATE, 4.0).histogram.as_mut().unwrap().merge(&latencies(slow, 20.0));
+        }
+        run.text()
+    };
+    let (clear, close) = (text([0; 8]), text([0, 25, 0, 20, 0, 0, 25, 0]));
+    assert!(close.contains("g 4.0 4.0? ") && close.contains("either side"), "{close}");
+    assert!(clear.contains("g 4.0 4.0 ") && !clear.contains("either side"), "{clear}");
 }
 
 #[test]
@@ -238,7 +251,7 @@ fn the_loss_is_the_measured_one_and_not_the_setting() {
 fn a_full_table_counts_durable_writes_as_syncs_and_fits_100_columns() {
     let mut run = Run::new(&[]);
     for policy in JOURNAL..=OS {
-        run.stalled_trial(policy, 0.25, 12.0);
+        run.stalled_trial(policy, 0.25, 4.0);
         let row = &mut run.trials.last_mut().unwrap().row;
         let flushes = if policy == DSYNC { 0 } else { 4100 };
         row.served = Some(ServerCounters { writes: 9800, flushes, ..ServerCounters::default() });
@@ -247,8 +260,8 @@ fn a_full_table_counts_durable_writes_as_syncs_and_fits_100_columns() {
         run.searched(policy, &[180_000.0]).cutoff = Some(Cutoff::Time);
     }
     run.assert_says(&[
-        "group (journal) 0.25 12 (0.25) 180,000+ 4,100 0.19 ms 2.3x none <- use this",
-        "dsync 0.25 12 (0.25) 180,000+ 9,800 0.19 ms",
+        "group (journal) 0.25 4.0 (0.25) 180,000+ 4,100 0.19 ms 2.3x none <- use this",
+        "dsync 0.25 4.0 (0.25) 180,000+ 9,800 0.19 ms",
     ]);
     let screen = terminal::render(&run.build());
     assert!(screen.lines().all(|line| line.chars().count() <= 100), "{screen}");
