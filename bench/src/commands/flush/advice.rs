@@ -12,6 +12,7 @@ pub enum Advice<'a> {
     Use(&'a PolicyResult),
     /// No policy meets the limits, and this one is nearest.
     Nearest(&'a PolicyResult),
+    /// No policy has a result, or none of those that are safe enough.
     NoResults,
 }
 
@@ -52,6 +53,9 @@ pub fn advise(results: &FlushResults) -> Advice<'_> {
         return Advice::Use(
             eligible.fold(first, |best, other| if is_cheaper(other, best) { other } else { best }),
         );
+    }
+    if results.lacks_safe_policy() && !results.candidates.iter().any(|it| it.is_safe) {
+        return Advice::NoResults;
     }
     let distance = |it: &PolicyResult| (!it.is_safe).then(|| it.policy.loss());
     let all = results.candidates.iter();

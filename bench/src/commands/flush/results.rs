@@ -29,6 +29,7 @@ pub struct FlushResults {
 pub struct Unmeasured {
     pub policy: Policy,
     pub reason: String,
+    pub is_safe: bool,
 }
 
 /// The results of a policy, at the user's rate unless a field says otherwise.
@@ -126,9 +127,24 @@ impl FlushResults {
             let own = trial_set.0.iter().filter(|trial| trial.case == case);
             let reason = own.flat_map(|trial| trial.row.invalid.first()).next().cloned();
             let reason = reason.unwrap_or("the run ended before its first trial".into());
-            results.unmeasured.push(Unmeasured { policy, reason });
+            let is_safe = policy.loss() <= flags.max_loss;
+            results.unmeasured.push(Unmeasured { policy, reason, is_safe });
         }
         results
+    }
+
+    /// True if a policy that is safe enough has no result, so that it might meet the limits.
+    pub fn lacks_safe_policy(&self) -> bool {
+        self.unmeasured.iter().any(|it| it.is_safe)
+    }
+
+    /// The verdict if no policy with a result meets the limits.
+    pub fn refusal(&self) -> &'static str {
+        if self.lacks_safe_policy() {
+            "No measured policy meets the limits"
+        } else {
+            "No policy meets the limits"
+        }
     }
 }
 

@@ -14,9 +14,14 @@ const CLEARLY_HIGHER: f64 = 1.5;
 pub fn all(flags: &FlushArgs, results: &FlushResults, advice: Advice<'_>) -> Vec<Sentence> {
     let mut sentences = match advice {
         Advice::Use(best) => vec![recommendation(flags, best), headroom(flags, results, best)],
-        Advice::Nearest(nearest) => vec![refusal(flags, nearest), changes(flags, results, nearest)],
-        Advice::NoResults => {
+        Advice::Nearest(nearest) => {
+            vec![refusal(flags, results, nearest), changes(flags, results, nearest)]
+        }
+        Advice::NoResults if results.candidates.is_empty() => {
             vec![Sentence::new("Nothing could be measured", "there is no advice.")]
+        }
+        Advice::NoResults => {
+            vec![Sentence::new("There is no advice", "no policy that is safe enough has a result.")]
         }
     };
     sentences.extend(results.unmeasured.iter().map(|it| {
@@ -117,7 +122,7 @@ fn highest_rate<'a>(
     all.filter_map(|it| Some((it, it.max_rate.rate?))).max_by(|a, b| a.1.total_cmp(&b.1))
 }
 
-fn refusal(flags: &FlushArgs, nearest: &PolicyResult) -> Sentence {
+fn refusal(flags: &FlushArgs, results: &FlushResults, nearest: &PolicyResult) -> Sentence {
     let (label, load) = (nearest.policy.label(), load(flags));
     let mut text = if nearest.keeps_up {
         format!("'{label}' is nearest, with {} at {load}.", p99_and_limit(flags, nearest))
@@ -134,9 +139,9 @@ fn refusal(flags: &FlushArgs, nearest: &PolicyResult) -> Sentence {
     if nearest.is_safe && nearest.keeps_up && without_stalls_ms <= flags.p99 {
         let without = beside_limit(flags, without_stalls_ms);
         text.push_str(&format!(" It has {without} ms without the hypervisor's pauses."));
-        return Sentence::new("No policy meets the limits on this machine", text);
+        return Sentence::new(format!("{} on this machine", results.refusal()), text);
     }
-    Sentence::new("No policy meets the limits", text)
+    Sentence::new(results.refusal(), text)
 }
 
 /// Lists the changes that the results support, or else one to try.
@@ -154,7 +159,8 @@ fn changes(flags: &FlushArgs, results: &FlushResults, nearest: &PolicyResult) ->
         let p99 = beside_limit(flags, nearest.p99.measured_ms);
         options.push(format!("accept a p99 above {p99} ms"));
     }
-    let fast = results.candidates.iter().filter(|it| it.is_fast());
+    // Nobody should accept a loss while a safe policy is untried.
+    let fast = results.candidates.iter().filter(|it| it.is_fast() && !results.lacks_safe_policy());
     if let Some(lossy) = fast.min_by_key(|it| it.policy.loss()) {
         let value = format!("{:?}", lossy.policy.loss()).to_lowercase();
         options.push(format!("accept --max-loss {value}, with '{}'", lossy.policy.label()));

@@ -27,7 +27,7 @@ fn title(results: &FlushResults) -> String {
     let eligible = results.candidates.iter().filter(|it| it.meets_limits());
     let labels: Vec<String> = eligible.map(|it| format!("'{}'", it.policy.label())).collect();
     match &labels[..] {
-        [] => "No policy meets the limits".to_string(),
+        [] => results.refusal().to_string(),
         [only] => format!("Only {only} meets the limits"),
         [others @ .., last] => format!("{} and {last} meet the limits", others.join(", ")),
     }

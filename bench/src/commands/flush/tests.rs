@@ -134,6 +134,7 @@ fn no_policy_is_advised_if_none_meets_the_limits() {
     run.trial(FDATASYNC, RATE, 31.0);
     run.trial(EACH, RATE, 200.0).open.as_mut().unwrap().behind = 5000;
     run.trial(INTERVAL, RATE, 2.0);
+    run.trial(DSYNC, RATE, 40.0);
     run.trial(JOURNAL, 4000.0, 5.0);
     run.searched(JOURNAL, &[4000.0]).failed = Some(5000.0);
     let text = run.text();
@@ -148,6 +149,20 @@ fn no_policy_is_advised_if_none_meets_the_limits() {
         "accept --max-loss bounded, with 'interval:10ms'",
     ]);
     assert!(!text.to_lowercase().contains("use ") && run.advised().is_none(), "{text}");
+}
+
+#[test]
+fn no_verdict_rests_on_a_policy_without_a_trial() {
+    let mut run = Run::new(&[]);
+    run.trial(OS, RATE, 0.1);
+    let untried = run.text();
+    assert!(untried.starts_with("There is no advice: no policy that is safe"), "{untried}");
+    run.trial(EACH, RATE, 200.0);
+    let partly = run.text();
+    assert!(partly.starts_with("No measured policy meets the limits: 'each'"), "{partly}");
+    for text in [untried, partly] {
+        assert!(!text.contains("No policy meets") && !text.contains("--max-loss"), "{text}");
+    }
 }
 
 #[test]
