@@ -175,10 +175,19 @@ impl<'a> Recorder<'a> {
         window.tally.add(&interval.tally);
         let length = self.last.machine.at - window.begin.machine.at + self.interval / 2;
         if length.as_secs_f64() >= WINDOW_S {
-            self.timeline.windows.push(self.period(phase, &window));
+            self.close_window(&window);
         } else {
             self.window = Some(window);
         }
+    }
+
+    /// Ends a window with the latest interval. The queues may have drained since then.
+    fn close_window(&mut self, window: &OpenPeriod) {
+        let Some(&Period { phase, behind, backlog, .. }) = self.timeline.intervals.last() else {
+            return;
+        };
+        let split = Some(window.tally.split.spreads());
+        self.timeline.windows.push(Period { behind, backlog, split, ..self.period(phase, window) });
     }
 
     /// The metrics from the start of a period to the latest reading.
@@ -198,6 +207,7 @@ impl<'a> Recorder<'a> {
             publish: LatencySpread::of(&tally.publish),
             end_to_end: LatencySpread::of(&tally.end_to_end),
             delay: LatencySpread::of(&tally.delay),
+            split: None,
             has_deleted: tally.has_deleted,
             device_written: disk.written_bytes,
             device_read: disk.read_bytes,
@@ -226,7 +236,7 @@ impl<'a> Recorder<'a> {
     /// The row counts the records of the whole run, and the latencies after the warm-up.
     pub fn finish(mut self, outcome: io::Result<()>) -> RawMetrics {
         if let Some(window) = self.window.take() {
-            self.timeline.windows.push(self.period(RunPhase::Tailing, &window));
+            self.close_window(&window);
         }
         let Self { flow, mut whole, warm_up, mut timeline, first, last, .. } = self;
         timeline.failure = outcome.err().map(|error| error.to_string());
@@ -241,6 +251,7 @@ impl<'a> Recorder<'a> {
         });
         let latencies = std::mem::take(&mut whole.publish);
         (timeline.end_to_end, timeline.delay) = (whole.end_to_end.clone(), whole.delay.clone());
+        timeline.split = whole.split.clone();
         whole.add(&warm_up);
         RawMetrics {
             bytes: whole.acked.bytes,

@@ -33,6 +33,29 @@ impl RecordCounts {
     }
 }
 
+/// The latencies as the OpenMessaging Benchmark divides them, at the moment at which a record
+/// enters its producer's buffer. `delay` is the time until then, and the other two begin there.
+#[derive(Copy, Clone, Debug, Default, Serialize, Deserialize)]
+pub struct SplitLatencies<T> {
+    pub delay: T,
+    pub publish: T,
+    pub end_to_end: T,
+}
+
+impl SplitLatencies<Latencies> {
+    pub fn spreads(&self) -> SplitLatencies<LatencySpread> {
+        let [delay, publish, end_to_end] =
+            [&self.delay, &self.publish, &self.end_to_end].map(LatencySpread::of);
+        SplitLatencies { delay, publish, end_to_end }
+    }
+
+    fn merge(&mut self, other: &Self) {
+        self.delay.merge(&other.delay);
+        self.publish.merge(&other.publish);
+        self.end_to_end.merge(&other.end_to_end);
+    }
+}
+
 /// A tally holds the record counts and latencies of a mixed load over one span of time.
 #[derive(Default)]
 pub struct MixedTally {
@@ -44,6 +67,7 @@ pub struct MixedTally {
     pub slices: Option<LatencySeries>,
     /// How much later than it could a producer sent each request.
     pub delay: Latencies,
+    pub split: SplitLatencies<Latencies>,
     /// CPU time of all load threads, and of the busiest one without its spinning.
     pub load_cpu: Duration,
     pub busiest_cpu: Duration,
@@ -73,6 +97,7 @@ impl MixedTally {
         self.end_to_end.merge(&later.end_to_end);
         self.slices.iter_mut().zip(&later.slices).for_each(|(own, later)| own.merge(later));
         self.delay.merge(&later.delay);
+        self.split.merge(&later.split);
         self.load_cpu += later.load_cpu;
         self.busiest_cpu += later.busiest_cpu;
         self.has_deleted |= later.has_deleted;
@@ -148,6 +173,9 @@ pub struct Period {
     pub publish: LatencySpread,
     pub end_to_end: LatencySpread,
     pub delay: LatencySpread,
+    /// Only windows have these.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub split: Option<SplitLatencies<LatencySpread>>,
     pub has_deleted: bool,
     /// The device's counters include other programs.
     pub device_written: u64,
@@ -196,6 +224,8 @@ pub struct Timeline {
     /// Latencies after the warm-up. Those until the ack are in the row.
     pub end_to_end: Latencies,
     pub delay: Latencies,
+    #[serde(default)]
+    pub split: SplitLatencies<Latencies>,
     /// The start and the end of each host stall, in seconds.
     pub stalls: Vec<(f64, f64)>,
     /// The acked records, if every subscription has read each of them once and in order.

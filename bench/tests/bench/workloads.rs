@@ -479,3 +479,27 @@ fn what_other_programs_read_does_not_make_a_drain_cold() {
     let share = answer.split_once("the disk read ").expect(&answer).1.split(' ').next();
     assert!(share.unwrap().parse::<f64>().unwrap_or(0.0) < 50.0, "{answer}");
 }
+
+#[test]
+fn the_result_file_has_the_wait_for_the_producers_buffer_as_delay() {
+    let dir = folder("", "");
+    let one = WORKLOAD.replace("topics: 2", "topics: 1").replace("PerTopic: 3", "PerTopic: 1");
+    fs::write(dir.path().join("w.yaml"), one.replace("Size: 100", "Size: 100000")).unwrap();
+    let run = |name: &str, load: &str| {
+        let words = format!("run w.yaml {load} --warm-up 0.05 --flags=--flush=os --out {name}");
+        let result = measure(dir.path(), &words);
+        let file = fs::read(dir.path().join(name).join("openmessaging.json")).unwrap();
+        (result, serde_json::from_slice::<Value>(&file).unwrap())
+    };
+    let (_, slow) = run("slow", "--rate 50 --duration 0.5");
+    assert_eq!(slow["aggregatedPublishDelayLatencyMax"], 0);
+    // Nearly all records of this flood are due at once, and they fill the buffer many times.
+    let (result, flood) = run("flood", "--rate 100000000 --duration 10m --max-write 400MiB");
+    let mean = |name: &str| flood[format!("{name}LatencyAvg")][0].as_f64().unwrap();
+    let from_due = |name: &str| timeline(&result)["windows"][0][name]["mean_ms"].as_f64().unwrap();
+    let whole = mean("publishDelay") / 1e3 + mean("publish");
+    assert!(mean("publishDelay") > 0.0 && (whole / from_due("publish") - 1.0).abs() < 0.01);
+    assert!(mean("endToEnd") < from_due("end_to_end"), "{flood}");
+    let last = |series: &Value| series.as_array().unwrap().last().unwrap().clone();
+    assert_eq!(last(&flood["backlog"]), last(&timeline(&result)["intervals"])["backlog"]);
+}

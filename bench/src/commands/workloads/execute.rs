@@ -60,7 +60,7 @@ fn output(long: &LongRun, run: &RunResults<'_>) -> CommandOutput {
     let worst = judged.min_by_key(|(row, _, sentences)| {
         (row.is_valid(), sentences[0].lead == verdict::SUSTAINED, row.rate() as u64)
     });
-    let Some((row, timeline, mut sentences)) = worst else {
+    let Some((_, timeline, mut sentences)) = worst else {
         let cases = run.experiment.plan.cases.iter().map(|planned| &planned.case);
         let report =
             RunReport { sentences: missing(run.trial_set(), cases), ..RunReport::default() };
@@ -93,6 +93,6 @@ fn output(long: &LongRun, run: &RunResults<'_>) -> CommandOutput {
         )],
         ..RunReport::default()
     };
-    let files = vec![(result_file::NAME, result_file::build(long, row, timeline))];
+    let files = vec![(result_file::NAME, result_file::build(long, timeline))];
     CommandOutput { report, files, ..CommandOutput::default() }
 }

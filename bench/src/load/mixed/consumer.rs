@@ -3,6 +3,7 @@
 
 use std::io;
 use std::sync::atomic::Ordering::{Relaxed, SeqCst};
+use std::time::Duration;
 
 use ringlog::format::batch::{self, BatchRef, Codec};
 use ringlog::format::codec::{Workspace, decompress};
@@ -219,7 +220,7 @@ impl SubscriptionReader<'_> {
                 usize::from(stamp.producer) < cursor.sequences.len()
                     && stamp.partition == cursor.partition.number
             });
-            let Stamp { due, producer, sequence, .. } =
+            let Stamp { due, producer, sequence, delay, .. } =
                 stamp.ok_or("a record was not sent to this partition")?;
             let expected = &mut cursor.sequences[producer as usize];
             if sequence != *expected {
@@ -232,6 +233,8 @@ impl SubscriptionReader<'_> {
             }
             *expected = sequence.wrapping_add(1);
             cx.tally.record_end_to_end(cx.start, now, due);
+            let took = now.saturating_sub(due).saturating_sub(delay);
+            cx.tally.split.end_to_end.record(Duration::from_nanos(took));
         }
         Ok(())
     }

@@ -9,6 +9,7 @@ pub mod commits;
 mod consumer;
 pub mod plan;
 mod producer;
+mod send_buffer;
 pub mod stamps;
 mod worker;
 

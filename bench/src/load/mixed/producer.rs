@@ -18,6 +18,7 @@ use ringlog_kafka::RecordsRange;
 use ringlog_kafka::messages::PartitionProduceData;
 
 use super::plan::{Flow, FlowPartition, FlowTopic, NextStep, StepContext};
+use super::send_buffer::SendBuffer;
 use super::stamps::{BatchWriter, Stamp};
 use crate::load::batches::now_ms;
 use crate::load::channel::Channel;
@@ -54,9 +55,10 @@ struct InFlight {
 
 impl InFlight {
     /// Notes a request, and returns its correlation id.
-    fn add(&mut self, records: &[DueRecord], bytes: usize) -> u32 {
+    fn add(&mut self, records: &[DueRecord], bytes: usize, space_at: u64) -> u32 {
         self.dues.extend(records.iter().map(|record| record.due));
-        self.requests.push_back(SentRequest { records: records.len(), bytes, frees_place: false });
+        let records = records.len();
+        self.requests.push_back(SentRequest { records, bytes, space_at, frees_place: false });
         self.acked.wrapping_add(self.requests.len() as u32 - 1)
     }
 }
@@ -64,6 +66,8 @@ impl InFlight {
 struct SentRequest {
     records: usize,
     bytes: usize,
+    /// The time since which the [`SendBuffer`] has had space for its records.
+    space_at: u64,
     /// A Kafka request has batches for many partitions. ringlog's protocol needs a request for
     /// each, and those share one place of the window, which the last one frees.
     frees_place: bool,
@@ -86,6 +90,7 @@ pub(super) struct MixedProducer<'a> {
     /// Counts the records, or the requests if there are no keys.
     turn: usize,
     was_blocked: bool,
+    buffer: SendBuffer,
     rng: Prng,
     values: Cycle<slice::Iter<'a, Vec<u8>>>,
     writer: BatchWriter,
@@ -130,6 +135,7 @@ impl<'a> MixedProducer<'a> {
             turn: rng.below(1 << 30) as usize,
             scheduled: 0,
             was_blocked: false,
+            buffer: SendBuffer::new(flow.production.values[0].len()),
             rng,
             values,
             writer: BatchWriter::new(flow.production.codec.unwrap_or(Codec::None))?,
@@ -166,7 +172,8 @@ impl<'a> MixedProducer<'a> {
                     cx.tally.delay.record(Duration::from_nanos(now - ready));
                 }
                 self.draw(cx.flow, now);
-                budget = budget.saturating_sub(self.encode(cx.flow)?);
+                let space_at = self.buffer.enter(self.records.len(), now);
+                budget = budget.saturating_sub(self.encode(cx.flow, space_at)?);
                 continue;
             }
             break;
@@ -209,7 +216,7 @@ impl<'a> MixedProducer<'a> {
     }
 
     /// Turns the drawn records into requests. Returns their bytes.
-    fn encode(&mut self, flow: &Flow) -> io::Result<usize> {
+    fn encode(&mut self, flow: &Flow, space_at: u64) -> io::Result<usize> {
         let Self { writer, batches, topic, values, .. } = self;
         let (keys, producer, mut total) = (&flow.production.keys, self.number, 0);
         flow.counts.sent.fetch_add(self.records.len() as u64, SeqCst);
@@ -224,8 +231,8 @@ impl<'a> MixedProducer<'a> {
                 let next = &mut self.routes[index].1;
                 let stamped = records.iter().zip(&mut *values).map(|(record, value)| {
                     let sequence = std::mem::replace(next, next.wrapping_add(1));
-                    let stamp =
-                        Stamp { due: record.due, producer, partition: *partition, sequence };
+                    let (due, delay) = (record.due, space_at.saturating_sub(record.due));
+                    let stamp = Stamp { due, producer, partition: *partition, sequence, delay };
                     let key = keys.get(record.key as usize).map_or(&[][..], Vec::as_slice);
                     (stamp, key, &value[..])
                 });
@@ -235,8 +242,8 @@ impl<'a> MixedProducer<'a> {
                         out.resize(at, 0);
                         writer.write(stamped, out)?;
                         let bytes = out.len() - at;
-                        let head =
-                            request_head(handle, AckLevel::Policy, sent.add(records, bytes), bytes);
+                        let correlation = sent.add(records, bytes, space_at);
+                        let head = request_head(handle, AckLevel::Policy, correlation, bytes);
                         out[at - BATCHES_AT..at].copy_from_slice(&head);
                     }
                     PartitionRef::Kafka { partition: index, .. } => {
@@ -248,7 +255,8 @@ impl<'a> MixedProducer<'a> {
                 }
             }
             if !parts.is_empty() {
-                kafka::produce(&topic.name, sent.add(own, batches.len()), parts, batches, out);
+                let correlation = sent.add(own, batches.len(), space_at);
+                kafka::produce(&topic.name, correlation, parts, batches, out);
             }
             sent.requests.back_mut().into_iter().for_each(|last| last.frees_place = true);
             sent.places += 1;
@@ -268,7 +276,11 @@ impl<'a> MixedProducer<'a> {
                 let request = request.ok_or_else(|| io::Error::other("an ack for no request"))?;
                 let now = *now.get_or_insert_with(|| cx.now());
                 for due in sent.dues.drain(..request.records) {
-                    cx.tally.publish.record(Duration::from_nanos(now.saturating_sub(due)));
+                    let took = Duration::from_nanos(now.saturating_sub(due));
+                    let delay = Duration::from_nanos(request.space_at.saturating_sub(due));
+                    cx.tally.publish.record(took);
+                    cx.tally.split.delay.record(delay);
+                    cx.tally.split.publish.record(took.saturating_sub(delay));
                 }
                 sent.acked = sent.acked.wrapping_add(1);
                 sent.places -= usize::from(request.frees_place);
@@ -278,6 +290,9 @@ impl<'a> MixedProducer<'a> {
             })?;
             let requests = &self.topic.partitions[sent.first_partition].requests;
             requests.fetch_add(sent.acked.wrapping_sub(before).into(), SeqCst);
+        }
+        if let Some(now) = now {
+            self.buffer.free(records, now);
         }
         cx.flow.counts.acked.fetch_add(records, SeqCst);
         cx.flow.counts.bytes.fetch_add(bytes, SeqCst);

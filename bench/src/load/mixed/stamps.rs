@@ -19,6 +19,9 @@ pub(super) struct Stamp {
     pub partition: u16,
     /// Counts the records of this producer in this partition.
     pub sequence: u32,
+    /// Nanoseconds for which the record waited for its producer's buffer. They follow the other
+    /// fields in values that have the space, and read as 0 in shorter ones.
+    pub delay: u64,
 }
 
 impl Stamp {
@@ -29,6 +32,7 @@ impl Stamp {
             producer: (bits >> 64) as u16,
             partition: (bits >> 80) as u16,
             sequence: (bits >> 96) as u32,
+            delay: value[STAMP_BYTES..].first_chunk().map_or(0, |bytes| u64::from_le_bytes(*bytes)),
         })
     }
 
@@ -73,7 +77,11 @@ impl BatchWriter {
             out.extend_from_slice(key);
             varint::encode_i32(value_len, out);
             out.extend(stamp.bytes());
+            let rest = out.len();
             out.extend_from_slice(&value[STAMP_BYTES..]);
+            if let Some(delay) = out[rest..].first_chunk_mut() {
+                *delay = stamp.delay.to_le_bytes();
+            }
             out.push(0);
             (header.last_offset_delta, header.records_count) = (delta, delta + 1);
         }
