@@ -129,7 +129,7 @@ fn sizes_of(lines: &[Vec<u8>]) -> SizeRange {
     SizeRange { low: sizes().min().unwrap_or(0), high: sizes().max().unwrap_or(0) }
 }
 
-fn parse_codec(name: &str) -> Result<String, String> {
+pub fn parse_codec(name: &str) -> Result<String, String> {
     match Codec::from_name(name) {
         Some(_) => Ok(name.to_string()),
         None => Err(format!("'{name}' is not a codec: use none, gzip, snappy, lz4 or zstd")),

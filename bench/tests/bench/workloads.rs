@@ -503,3 +503,18 @@ fn the_result_file_has_the_wait_for_the_producers_buffer_as_delay() {
     let last = |series: &Value| series.as_array().unwrap().last().unwrap().clone();
     assert_eq!(last(&flood["backlog"]), last(&timeline(&result)["intervals"])["backlog"]);
 }
+
+#[test]
+fn a_workload_takes_the_codec_linger_and_batch_size_of_a_driver_file() {
+    let dir = folder("keyDistributor: KEY_ROUND_ROBIN", "useRandomizedPayloads: true");
+    let per_request = |flags: &str| {
+        let result = measure(dir.path(), &format!("run w.yaml --duration 1 {flags}"));
+        let of = |name: &str| result["rows"][0]["row"][name].as_f64().unwrap();
+        (of("records") / of("requests"), of("bytes") / of("records"))
+    };
+    // Each producer has about 130 records in 200 ms, and their values are mostly equal bytes.
+    let (records, bytes) = per_request("--linger 200ms --codec zstd");
+    assert!(records > 100.0 && bytes < 50.0, "{records} records of {bytes} bytes");
+    let (records, bytes) = per_request("--linger 200ms --batch-size 1KB");
+    assert!(records <= 8.0 && bytes > 100.0, "{records} records of {bytes} bytes");
+}

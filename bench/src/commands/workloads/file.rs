@@ -9,11 +9,11 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_saphyr::UserMessageFormatter;
 
+use super::WorkloadArgs;
 use super::long_run::LongRun;
 use crate::harness::workload::{ConnectionArgs, MixedLoad, ProduceWorkload};
 use crate::load::mixed::stamps::STAMP_BYTES;
 use crate::load::records::{RecordSpec, SizeRange};
-use crate::server::target::ServerSpec;
 use crate::text::{counted, thousands};
 use crate::units::DURATION_MAX_S;
 
@@ -39,8 +39,8 @@ pub const BUILT_IN: [(&str, &str, &str); 3] = [
 const FILE_BYTES_MAX: u64 = 1 << 20;
 /// The settings of the OpenMessaging Benchmark's Kafka driver: `linger.ms`, `batch.size` less some
 /// headroom, and `max.in.flight.requests.per.connection`.
-const LINGER: Duration = Duration::from_millis(1);
-const BATCH_BYTES: u64 = 1_000_000;
+pub const LINGER: Duration = Duration::from_millis(1);
+pub const BATCH_BYTES: u64 = 1_000_000;
 const WINDOW: u32 = 5;
 /// With many producers their batches are smaller, and take at most this much memory together.
 const BATCHES_BYTES: u64 = 256 << 20;
@@ -89,7 +89,7 @@ pub fn is_workload(name: &str) -> bool {
 }
 
 /// Opens a file by its path, or a built-in workload by its name and scales it to `shards`.
-pub fn open(name: &str, target: ServerSpec, shards: usize) -> Result<LongRun, String> {
+pub fn open(name: &str, flags: &WorkloadArgs, shards: usize) -> Result<LongRun, String> {
     let built_in = BUILT_IN.iter().find(|it| it.0 == name);
     let open = || {
         let mut bytes = built_in.map_or(Vec::new(), |it| it.2.into());
@@ -111,7 +111,7 @@ pub fn open(name: &str, target: ServerSpec, shards: usize) -> Result<LongRun, St
             file.backlog_gib = file.backlog_gib.map(|gib| gib * shards as f64);
         }
         file.check()?;
-        file.into_run(Path::new(name), target, built_in.is_some())
+        file.into_run(Path::new(name), flags, built_in.is_some())
     };
     let printable = |why: String| why.replace(|it: char| it.is_control() && it != '\n', "?");
     open().map_err(|why| printable(format!("{name}: {why}")))
@@ -158,7 +158,7 @@ impl WorkloadFile {
         }
     }
 
-    fn into_run(self, path: &Path, target: ServerSpec, is_cold: bool) -> Result<LongRun, String> {
+    fn into_run(self, path: &Path, flags: &WorkloadArgs, is_cold: bool) -> Result<LongRun, String> {
         let unknown = self.unknown.keys().map(|key| format!("the unknown key {key:?} is ignored"));
         let mut changes: Vec<String> = unknown.collect();
         let size = self.message_size.max(STAMP_BYTES as u32);
@@ -172,14 +172,20 @@ impl WorkloadFile {
             None => None,
         };
         let producers = u64::from(self.topics * self.producers_per_topic);
-        let batch =
-            BATCH_BYTES.min(BATCHES_BYTES / producers) / (u64::from(size) + RECORD_OVERHEAD);
+        let wanted = flags.batch_size.unwrap_or(BATCH_BYTES);
+        let bytes = wanted.min(BATCHES_BYTES / producers);
+        let batch = bytes / (u64::from(size) + RECORD_OVERHEAD);
+        changes.extend(
+            (bytes < wanted)
+                .then(|| format!("so many producers get batches of {}", crate::text::size(bytes))),
+        );
         let keys = self.key_distributor.unwrap_or_default();
         let key = if keys == KeyDistributor::NoKey { 0 } else { KEY_BYTES };
         let random_share = if is_pooled { self.random_bytes_ratio.unwrap_or(0.0) } else { 1.0 };
         let records = RecordSpec {
             key: SizeRange { low: key, high: key },
             compressible: (100.0 - random_share * 100.0).round() as u8,
+            codec: flags.codec.clone().unwrap_or("none".into()),
             ..RecordSpec::plain(size, batch.max(1) as u32)
         };
         let usual = MixedLoad::default();
@@ -188,7 +194,7 @@ impl WorkloadFile {
             subscriptions: self.subscriptions_per_topic as usize,
             consumers: self.consumer_per_subscription.min(self.partitions_per_topic) as usize,
             has_random_keys: keys == KeyDistributor::RandomNano,
-            linger: Some(LINGER),
+            linger: Some(flags.linger.unwrap_or(LINGER)),
             values: self.randomized_payload_pool_size.map(|it| it as usize),
             value_file,
             warm_up_s: self.warmup_duration_minutes.unwrap_or(1.0) * 60.0,
@@ -206,7 +212,7 @@ impl WorkloadFile {
         );
         let shape = ConnectionArgs { connections: self.producers_per_topic, window: WINDOW };
         let rate = (self.producer_rate > 0.0).then_some(self.producer_rate);
-        let usual = ProduceWorkload::new(records, target, rate, shape);
+        let usual = ProduceWorkload::new(records, flags.target.clone(), rate, shape);
         let workload =
             ProduceWorkload { partitions: self.partitions_per_topic, mixed: Some(mixed), ..usual };
         let stem = || path.file_stem().unwrap_or_default().to_string_lossy().into_owned();

@@ -10,18 +10,22 @@ mod long_run;
 mod result_file;
 mod verdict;
 
+use std::time::Duration;
+
 use clap::Args;
 
 use super::flags::ExperimentArgs;
+use crate::load::records::parse_codec;
 use crate::server::target::ServerSpec;
 use crate::text::{duration, size, thousands};
-use crate::units::{parse_bytes, parse_duration, parse_rate_or_zero};
+use crate::units::{parse_bytes, parse_duration, parse_ms, parse_rate_or_zero};
 pub use execute::execute;
 pub use file::{BUILT_IN, is_workload};
 pub use long_run::LongRun;
 
 /// The built-in workloads grow with the shards up to this number. More would only find the drive.
 const SCALED_SHARDS_MAX: usize = 8;
+const BATCH_BYTES_MAX: u64 = 4 << 20;
 
 // The structs below have no doc comments, because clap would show those as the commands' help.
 #[derive(Args, Clone, Debug, Default, PartialEq)]
@@ -47,10 +51,29 @@ pub struct WorkloadArgs {
     /// Size of the backlog over all subscriptions, in place of the workload's; 0 for none
     #[arg(long, value_parser = parse_bytes, value_name = "BYTES")]
     backlog: Option<u64>,
+    /// Codec that compresses the batches: none, gzip, snappy, lz4 or zstd [default: none]
+    #[arg(long, value_parser = parse_codec)]
+    codec: Option<String>,
+    /// Time for which a producer waits for more records, as Kafka's linger.ms [default: 1ms]
+    #[arg(long, value_parser = parse_linger, value_name = "TIME")]
+    linger: Option<Duration>,
+    /// Most bytes of uncompressed records that a producer sends at once [default: 1MB]
+    #[arg(long, value_parser = parse_batch_size, value_name = "BYTES")]
+    batch_size: Option<u64>,
     #[command(flatten)]
     long: LongArgs,
     #[command(flatten)]
     target: ServerSpec,
+}
+
+fn parse_linger(text: &str) -> Result<Duration, String> {
+    let ms = if matches!(text, "0" | "0ms") { 0.0 } else { parse_ms(text)? };
+    Ok(Duration::from_secs_f64(ms / 1e3))
+}
+
+fn parse_batch_size(text: &str) -> Result<u64, String> {
+    let bytes = Some(parse_bytes(text)?).filter(|bytes| *bytes <= BATCH_BYTES_MAX);
+    bytes.ok_or_else(|| format!("'{text}' is more than {}", size(BATCH_BYTES_MAX)))
 }
 
 impl WorkloadArgs {
@@ -69,7 +92,7 @@ pub fn main(name: &str, flags: &WorkloadArgs, set: &ExperimentArgs) -> Result<()
         return Err("a workload has no --budget: use --duration".into());
     }
     let shards = set.common.threads.shards.map_or_else(long_run::usual_shards, |it| it as usize);
-    let mut run = file::open(name, flags.target.clone(), shards.min(SCALED_SHARDS_MAX))?;
+    let mut run = file::open(name, flags, shards.min(SCALED_SHARDS_MAX))?;
     let LongRun { workload, seconds, changes, .. } = &mut run;
     let load = workload.mixed.as_mut().expect("a workload file describes a mixed load");
     let mut change =
@@ -81,6 +104,16 @@ pub fn main(name: &str, flags: &WorkloadArgs, set: &ExperimentArgs) -> Result<()
     }
     if let Some(backlog) = flags.backlog {
         change("the backlog", size(backlog), size(std::mem::replace(&mut load.backlog, backlog)));
+    }
+    if let Some(codec) = &flags.codec {
+        change("the codec", codec.clone(), "none".into());
+    }
+    if let Some(linger) = flags.linger {
+        let ms = |time: Duration| format!("{} ms", time.as_micros() as f64 / 1e3);
+        change("the linger", ms(linger), ms(file::LINGER));
+    }
+    if let Some(bytes) = flags.batch_size {
+        change("the batch size", size(bytes), size(file::BATCH_BYTES));
     }
     let mut warm_up_s = load.warm_up_s;
     if let Some(wanted) = flags.long.duration.or(set.time.seconds) {
