@@ -7,7 +7,7 @@ use super::workloads::{LongArgs, LongRun, execute};
 use crate::harness::workload::{MixedLoad, ProduceWorkload, Workload};
 
 const SOAK_S: f64 = 900.0;
-/// The default of `--space` for a soak. At a low rate it is less, so that retention is reached.
+/// The default space of a soak's topic. At a low rate it is less, so that retention is reached.
 const SOAK_SPACE: u64 = 4 << 30;
 
 #[derive(Args)]

@@ -518,3 +518,14 @@ fn a_workload_takes_the_codec_linger_and_batch_size_of_a_driver_file() {
     let (records, bytes) = per_request("--linger 200ms --batch-size 1KB");
     assert!(records <= 8.0 && bytes > 100.0, "{records} records of {bytes} bytes");
 }
+
+#[test]
+fn the_journals_of_many_shards_do_not_take_the_space_of_a_soaks_topic() {
+    let segment = |shards: u32| {
+        let words = format!("soak --shards {shards} --partitions 4 --rate 1000 --dry-run");
+        let text = said(&bench(folder("", "").path(), &words));
+        text.split_once("Segments have ").expect(&text).1.split(" in ").next().unwrap().to_string()
+    };
+    assert_eq!(segment(4), segment(1));
+    assert_ne!(segment(4), "1.00 MiB");
+}

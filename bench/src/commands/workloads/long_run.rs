@@ -24,7 +24,7 @@ pub struct LongRun {
     pub workload: ProduceWorkload,
     pub seconds: f64,
     pub rounds: u32,
-    /// The bytes that the topics may take on the disk; 0 if the benchmark does not bound them.
+    /// The bytes that topics and journals may take; 0 if the benchmark does not bound them.
     pub space: u64,
     /// How the run differs from its workload file.
     pub changes: Vec<String>,
@@ -65,8 +65,9 @@ impl LongRun {
         (records * self.record_bytes()) as u64 / self.load().subscriptions.max(1) as u64
     }
 
-    /// Sets the topics' retention so that they fit into `asked` bytes, or else into `usual` bytes
-    /// and the free space. A run that fits anyway keeps the server's settings.
+    /// Sets the topics' retention so that they and the journals fit into `asked` bytes. Otherwise
+    /// the topics alone get `usual` bytes, within the free space. A run that fits anyway keeps the
+    /// server's settings.
     pub fn bound_space(
         &mut self,
         asked: Option<u64>,
@@ -92,8 +93,8 @@ impl LongRun {
             .max((unread as f64 * 1.25 / RETAINED_SHARE) as u64)
             .saturating_add(journals);
         let free = if is_managed { usable_space(common.dir.as_deref()) } else { u64::MAX };
-        let space = asked
-            .unwrap_or(usual.max(least.saturating_add(4 * partitions * segment_min)).min(free));
+        let ample = least.saturating_add(4 * partitions * segment_min);
+        let space = asked.unwrap_or(usual.saturating_add(journals).max(ample).min(free));
         if space > free {
             return Err(format!(
                 "--space {}: only {} may be used on this disk",
@@ -150,8 +151,13 @@ impl LongRun {
         let (SizeRange { low, high }, stamp) = (records.sizes(), STAMP_BYTES as u32);
         let backlog = Some(load.backlog).filter(|bytes| *bytes > 0);
         let changes = Some(self.changes.join("; ")).filter(|text| !text.is_empty());
+        let segment = self.workload.target.setting("segment.bytes").and_then(|it| it.parse().ok());
+        let segment = segment.filter(|bytes| *bytes < SEGMENT_BYTES.1).map(|bytes| {
+            format!(" Segments have {} in place of 1 GiB, so they roll more often.", size(bytes))
+        });
         format!(
-            "'{}': {} of {}, with {} and {} of {} each. Values of {} bytes at {rate}, for {}{}.{}",
+            "'{}': {} of {}, with {} and {} of {} each. Values of {} bytes at {rate}, for {}{}.\
+             {}{}",
             self.name,
             counted(load.topics, "topic"),
             counted(*partitions as usize, "partition"),
@@ -161,6 +167,7 @@ impl LongRun {
             String::from(SizeRange { low: low.max(stamp), high: high.max(stamp) }),
             duration(self.seconds),
             backlog.map_or(String::new(), |bytes| format!(" after a backlog of {}", size(bytes))),
+            segment.unwrap_or_default(),
             changes.map_or(String::new(), |text| format!(" Changed: {text}.")),
         )
     }
@@ -181,7 +188,7 @@ impl LongRun {
             _ => "",
         };
         if self.space > 0 {
-            text += &format!(" Retention keeps the topics within {} (--space)", size(self.space));
+            text += &format!(" Retention keeps the data within {} (--space)", size(self.space));
             text += if target.is_managed() {
                 "."
             } else {
