@@ -22,9 +22,10 @@ pub fn main(SoakArgs { long, load }: &SoakArgs) -> Result<(), String> {
     let seconds = long.duration.or(load.seconds).unwrap_or(SOAK_S);
     let mut workload = load.workload.clone();
     if workload.target.tokio_uring || !workload.by.is_default() || workload.logins.is_some() {
-        if long.dry_run || long.space.is_some() {
+        if long.dry_run || long.space.is_some() || long.p99.is_some() {
             return Err(
-                "--space and --dry-run do not work with --by, --logins or --tokio-uring".into()
+                "--space, --p99 and --dry-run do not work with --by, --logins or --tokio-uring"
+                    .into(),
             );
         }
         note!("note       this soak has no consumers and no retention: it runs as 'produce'");
@@ -51,5 +52,5 @@ pub fn main(SoakArgs { long, load }: &SoakArgs) -> Result<(), String> {
     };
     let usual = run.planned_bytes().map_or(SOAK_SPACE, |bytes| SOAK_SPACE.min(bytes / 4));
     run.bound_space(long.space, usual, &load.common)?;
-    execute(&run, long.dry_run, &load.limits, &load.common)
+    execute(&run, long, &load.limits, &load.common)
 }

@@ -129,8 +129,13 @@ impl LatencySpread {
     /// The latency at one of [`QUANTILES`], if there are enough samples for it.
     pub fn at(&self, quantile: f64) -> Option<f64> {
         let is_known = self.n > 0 && (quantile == 1.0 || enough_beyond(self.n, quantile));
-        let at = QUANTILES.iter().position(|other| *other == quantile).filter(|_| is_known)?;
-        Some(self.quantiles_ms[at])
+        is_known.then(|| self.measured(quantile))
+    }
+
+    /// The latency at one of [`QUANTILES`], however few samples there are.
+    pub fn measured(&self, quantile: f64) -> f64 {
+        let at = QUANTILES.iter().position(|other| *other == quantile);
+        self.quantiles_ms[at.expect("only the recorded quantiles are asked for")]
     }
 }
 

@@ -378,6 +378,16 @@ fn a_closed_loop_that_slows_down_names_the_moment_and_the_cause() {
     for (from, to) in [(0, 0), (50, 52), (98, 100)] {
         assert!(slow(from, to, json!({})).starts_with("Sustained"), "{from}..{to}");
     }
+    let drifting = verdict(&template, words, |second, it| {
+        it["acked"]["bytes"] = json!(100_000_000 - 100_000 * second - 50_000);
+    });
+    assert_has(&drifting, &["Sustained", "99.0 MB/s in the first fifth", "91.0 in the last"]);
+    // Twenty minutes are less than a tenth of this run.
+    let long = verdict(&template, words, |second, it| {
+        (it["from_s"], it["seconds"]) = (json!(400 * second), json!(400.0));
+        it["acked"]["bytes"] = json!(if (50..53).contains(&second) { 1e8 } else { 4e8 } as u64);
+    });
+    assert!(long.starts_with("Not sustained"), "{long}");
     let idle = verdict(&template, words, |_, it| it["acked"]["bytes"] = json!(0));
     assert!(idle.starts_with("No verdict: no record was acked"), "{idle}");
     let text = slow(70, 100, json!({"device_busy": 1.0, "device_write_ms": 19.0}));
@@ -410,6 +420,17 @@ fn a_fixed_rate_is_sustained_unless_a_queue_grows_and_stays() {
     assert_has(&queue("behind", 40, 100), &["Not sustained: of 1,000 records/s", "after 40 s"]);
     assert_has(&queue("behind", 0, 100), &["Not sustained", "from the start"]);
     assert_has(&queue("backlog", 60, 100), &["the consumers fell behind", "after 1 min"]);
+}
+
+#[test]
+fn a_rate_is_sustained_only_within_the_p99_that_was_asked_for() {
+    let words = "soak --duration 0.3 --space 1GiB --rate 1000";
+    let template = measure(folder("", "").path(), words);
+    let with = |p99: &str| verdict(&template, &format!("{words} --p99 {p99}"), |_, _| {});
+    let (loose, tight) = (with("60s"), with("1us"));
+    assert!(loose.starts_with("Sustained") && loose.contains("(limit 60000 ms)"), "{loose}");
+    assert!(tight.starts_with("Rate kept, but too slow"), "{tight}");
+    assert_has(&said(&bench(folder("", "").path(), "soak --p99 5ms")), &["needs a --rate"]);
 }
 
 #[test]

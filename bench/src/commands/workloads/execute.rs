@@ -1,7 +1,7 @@
 //! Says beforehand what a long run will do, runs it, and builds its report.
 
 use super::long_run::LongRun;
-use super::{charts, result_file, verdict};
+use super::{LongArgs, charts, result_file, verdict};
 use crate::commands::flags::{CommonArgs, LimitArgs, TimeArgs};
 use crate::commands::values::missing;
 use crate::commands::{CommandOutput, Experiment, RunResults, run_experiment, schedule};
@@ -18,10 +18,13 @@ const WRITE_BYTES_MAX: u64 = 1_000_000_000_000;
 
 pub fn execute(
     long: &LongRun,
-    is_dry: bool,
+    flags: &LongArgs,
     limits: &LimitArgs,
     common: &CommonArgs,
 ) -> Result<(), String> {
+    if flags.p99.is_some() && long.workload.rate.is_none() {
+        return Err("--p99 needs a --rate: a closed loop has the latency of a full queue".into());
+    }
     // A server that was running already is limited only if its load has no end of its own.
     let unlimited = long.planned_bytes().filter(|_| !long.workload.target.is_managed());
     let usual = WRITE_BYTES_MAX.max(unlimited.map_or(0, |bytes| bytes.saturating_mul(4)));
@@ -29,7 +32,7 @@ pub fn execute(
     let mut plan = String::new();
     push_wrapped(&mut plan, &long.describe(), "");
     push_wrapped(&mut plan, &long.forecast(limits.max_write.unwrap_or(usual)), "");
-    if is_dry {
+    if flags.dry_run {
         return print(&plan);
     }
     note!("{}", plan.trim_end());
@@ -47,15 +50,15 @@ pub fn execute(
     let mut failure = None;
     run_experiment(experiment, common, &limits, |run| {
         failure = run.trials.iter().find_map(|trial| trial.row.timeline.as_ref()?.failure.clone());
-        output(long, run)
+        output(long, flags.p99, run)
     })?;
     failure.map_or(Ok(()), |why| Err(format!("the run failed: {why}")))
 }
 
-fn output(long: &LongRun, run: &RunResults<'_>) -> CommandOutput {
+fn output(long: &LongRun, p99_max_ms: Option<f64>, run: &RunResults<'_>) -> CommandOutput {
     let judged = run.trials.iter().filter_map(|Trial { row, .. }| {
         let timeline = row.timeline.as_ref()?;
-        Some((row, timeline, verdict::sentences(long, row, timeline)))
+        Some((row, timeline, verdict::sentences(long, p99_max_ms, row, timeline)))
     });
     let worst = judged.min_by_key(|(row, _, sentences)| {
         (row.is_valid(), sentences[0].lead == verdict::SUSTAINED, row.rate() as u64)

@@ -38,6 +38,10 @@ pub struct LongArgs {
     /// limit on a running server]
     #[arg(long, value_parser = parse_bytes, value_name = "BYTES")]
     pub space: Option<u64>,
+    /// The longest p99 from a record's due time until its ack with which a fixed rate counts as
+    /// sustained
+    #[arg(long, value_parser = parse_ms, value_name = "TIME")]
+    pub p99: Option<f64>,
     /// Print what the run would do and write, and start nothing
     #[arg(long)]
     pub dry_run: bool,
@@ -137,5 +141,5 @@ pub fn main(name: &str, flags: &WorkloadArgs, set: &ExperimentArgs) -> Result<()
     }
     run.rounds = set.time.rounds.unwrap_or(1);
     run.bound_space(flags.long.space, u64::MAX, &set.common)?;
-    execute(&run, flags.long.dry_run, &set.limits, &set.common)
+    execute(&run, &flags.long, &set.limits, &set.common)
 }

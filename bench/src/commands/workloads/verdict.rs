@@ -6,12 +6,15 @@ use super::long_run::LongRun;
 use crate::metrics::row::{SATURATED, TrialRow};
 use crate::metrics::timeline::{BACKLOG_GREW, Period, RunPhase, Timeline};
 use crate::report::Sentence;
-use crate::text::{counted, duration, percent, precise, rounded, size, thousands};
+use crate::stats::median;
+use crate::text::{counted, duration, percent, precise, rounded, rounded_apart, size, thousands};
 
 /// A closed loop has slowed down if its rate stays below this share of the rate before.
 const SLOWED_DOWN: f64 = 0.8;
-/// A slowdown counts if it lasts for this long and for a tenth of the run, or until the end.
-const SLOWDOWN_MIN_S: f64 = 10.0;
+/// A slowdown counts if it lasts until the end, or for a tenth of the run within these seconds.
+const SLOWDOWN_S: (f64, f64) = (10.0, 60.0);
+/// A run's drift is the change between the first and the last of this many parts.
+const DRIFT_PARTS: usize = 5;
 /// The fewest intervals that make a trend.
 const TREND: usize = 3;
 /// A longer wait for an ack gets a sentence.
@@ -29,7 +32,12 @@ fn mb_per_s(periods: &[Period]) -> f64 {
     mean(periods, |it| it.mb_per_s(it.acked.bytes))
 }
 
-pub fn sentences(run: &LongRun, row: &TrialRow, timeline: &Timeline) -> Vec<Sentence> {
+pub fn sentences(
+    run: &LongRun,
+    p99_max_ms: Option<f64>,
+    row: &TrialRow,
+    timeline: &Timeline,
+) -> Vec<Sentence> {
     let warm_up = timeline.intervals.partition_point(|it| it.phase == RunPhase::WarmUp);
     let all = &timeline.intervals[warm_up..];
     let slow = match run.workload.rate {
@@ -37,6 +45,12 @@ pub fn sentences(run: &LongRun, row: &TrialRow, timeline: &Timeline) -> Vec<Sent
         None => slowed_down(all),
     };
     let mut first = headline(run, timeline, all, slow.clone());
+    if first.lead == SUSTAINED {
+        if let Some(limit_ms) = p99_max_ms {
+            first = with_p99(&first, limit_ms, row, timeline);
+        }
+        first.text.extend(drift(run, all));
+    }
     first.text.extend(other_writer(all));
     let limited = slow.or(run.workload.rate.is_none().then_some(0..all.len()));
     let rest = [
@@ -121,9 +135,41 @@ fn headline(
     Sentence::new("Not sustained", format!("{what}, {when} and {until}."))
 }
 
+/// Holds the p99 of a run that kept its rate against the limit.
+fn with_p99(kept: &Sentence, limit_ms: f64, row: &TrialRow, timeline: &Timeline) -> Sentence {
+    let p99_ms = row.histogram.as_ref().map_or(0.0, |all| all.percentile_ms(0.99));
+    let (p99, rate) = (rounded_apart(p99_ms, limit_ms).0, kept.text.trim_end_matches('.'));
+    let windows = &timeline.windows;
+    let over = windows.iter().filter(|it| it.publish.measured(0.99) > limit_ms).count();
+    let mut text = format!("{rate}, with a p99 of {p99} ms (limit {limit_ms} ms).");
+    if over > 0 && windows.len() > 1 {
+        text += &format!(" {over} of {} windows of 10 s were over the limit.", windows.len());
+    }
+    Sentence::new(if p99_ms <= limit_ms { SUSTAINED } else { "Rate kept, but too slow" }, text)
+}
+
+/// Compares the end of a run with its start: a closed loop by its rate, and an open one by the
+/// median of its intervals' p99.
+fn drift(run: &LongRun, all: &[Period]) -> Option<String> {
+    let all =
+        &all[all.iter().rposition(|it| it.phase != RunPhase::Tailing).map_or(0, |at| at + 1)..];
+    let len = Some(all.len() / DRIFT_PARTS).filter(|len| *len >= TREND)?;
+    let parts = [&all[..len], &all[all.len() - len..]];
+    let p99 = |part: &[Period]| {
+        let acked = part.iter().filter(|it| it.publish.n > 0);
+        median(&mut acked.map(|it| it.publish.measured(0.99)).collect::<Vec<_>>())
+    };
+    let (what, [first, last], unit) = match run.workload.rate {
+        None => ("Appends had", parts.map(|part| precise(mb_per_s(part))), "MB/s"),
+        Some(_) => ("The typical p99 was", [p99(parts[0])?, p99(parts[1])?].map(rounded), "ms"),
+    };
+    Some(format!(" {what} {first} {unit} in the first fifth of the run, and {last} in the last."))
+}
+
 fn lasts(all: &[Period], range: &Range<usize>) -> bool {
     let seconds = |range: &Range<usize>| all[range.end - 1].until_s() - all[range.start].from_s;
-    let is_long = || seconds(range) >= SLOWDOWN_MIN_S.max(seconds(&(0..all.len())) / 10.0);
+    let least_s = || (seconds(&(0..all.len())) / 10.0).clamp(SLOWDOWN_S.0, SLOWDOWN_S.1);
+    let is_long = || seconds(range) >= least_s();
     range.len() >= TREND && (range.end == all.len() || is_long())
 }
 
@@ -167,7 +213,7 @@ fn slowed_down(all: &[Period]) -> Option<Range<usize>> {
         let first = sums[range.start + 1] - sums[range.start];
         // A dip in the last moments of a long run says nothing about the rest.
         let counts = low.max(first) < high * SLOWED_DOWN
-            && range.len() >= all.len() / 20
+            && (range.len() >= all.len() / 20 || len * all[0].seconds >= SLOWDOWN_S.1)
             && lasts(all, &range);
         counts.then(|| ((high - low).powi(2) * before * len / (before + len), range))
     };
