@@ -6,7 +6,7 @@ use super::run::{LoadArgs, run_single};
 use super::workloads::{LongArgs, LongRun, execute};
 use crate::harness::workload::{MixedLoad, ProduceWorkload, Workload};
 
-const SOAK_S: f64 = 900.0;
+pub const SOAK_S: f64 = 900.0;
 /// The default space of a soak's topic. At a low rate it is less, so that retention is reached.
 const SOAK_SPACE: u64 = 4 << 30;
 

@@ -326,3 +326,14 @@ fn a_catch_up_time_is_for_the_lag_that_there_was() {
         assert!(result["question"].as_str().unwrap().contains(lag), "{}", result["question"]);
     }
 }
+
+#[test]
+fn quick_ends_with_the_soak_of_its_own_peak() {
+    let dir = folder();
+    let result = measure(dir.path(), &["quick", "--rows", "peak direct", "--passes", "1"]);
+    let command = result["verdict"]["next"][0]["text"].as_str().unwrap();
+    assert!(command.contains("--batch 256") && command.contains("--io=direct"), "{command}");
+    let words = command.strip_prefix("ringlog-bench ").unwrap();
+    let text = answer(dir.path(), &format!("{words} --duration 0.3 --smoke"));
+    assert!(text.contains("once and in order"), "{text}");
+}

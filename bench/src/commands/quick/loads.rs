@@ -119,6 +119,20 @@ impl PeakLoad {
         format!("{} x {}", size(self.kib), self.connections() * self.window())
     }
 
+    /// The flags with which `soak` has the same durable appends.
+    pub fn soak_flags(self) -> String {
+        let Self { shards, kib, .. } = self;
+        // A soak's producer has a connection to each shard, and a load thread has whole producers.
+        let (partitions, producers) =
+            (self.total_partitions(), (self.connections() / shards).max(shards));
+        let window = self.depth.div_ceil(producers);
+        let direct = if self.kind == PeakKind::Direct { " --flags=--io=direct" } else { "" };
+        format!(
+            "--shards {shards} --partitions {partitions} --batch {kib} --connections {producers} \
+             --window {window}{direct}"
+        )
+    }
+
     pub fn case(self) -> Case {
         self.case_named(self.kind.name())
     }

@@ -110,14 +110,15 @@ impl QuickArgs {
         }
     }
 
-    fn next(&self) -> Vec<Sentence> {
+    fn next(&self, soak_flags: Option<String>) -> Vec<Sentence> {
         let dir = self
             .dir
             .as_ref()
             .map_or(String::new(), |dir| format!(" --dir {}", quoted(&dir.display().to_string())));
         let flush = format!("ringlog-bench flush{dir} --rate 10000 --p99 10ms --partitions 100");
-        let soak = format!("ringlog-bench soak{dir}");
-        vec![Sentence::new("Sustained", soak), Sentence::new("Your load", flush)]
+        let soak = soak_flags.map(|flags| format!("ringlog-bench soak{dir} {flags}"));
+        let soak = soak.map(|command| Sentence::new("Sustained", command));
+        soak.into_iter().chain([Sentence::new("Your load", flush)]).collect()
     }
 
     /// True if the user wants more rows than the report needs.
@@ -194,7 +195,7 @@ fn define(flags: &QuickArgs, bounds: Bounds) -> Result<Experiment, String> {
 
 fn output(flags: &QuickArgs, run: &RunResults<'_>, peaks: &Peaks) -> CommandOutput {
     let verdict = PeakReport::new(run, peaks);
-    let report = RunReport { next: flags.next(), ..verdict.build() };
+    let report = RunReport { next: flags.next(verdict.soak_flags()), ..verdict.build() };
     let mut flushes: Vec<f64> = run.trials.iter().map(|trial| trial.row.sentinel_us).collect();
     let bytes: u64 = run.trials.iter().filter_map(|trial| trial.row.device_written).sum();
     let budget = json!({

@@ -4,6 +4,8 @@ use serde::Serialize;
 
 use super::loads::{PeakKind, SMALL_PARTITIONS};
 use super::peaks::{Peak, Peaks, score};
+use crate::commands::soak::SOAK_S;
+use crate::commands::workloads::WRITE_BYTES_MAX;
 use crate::commands::{RunResults, values};
 use crate::harness::workload::Case;
 use crate::metrics::row::{Bottleneck, TrialRow};
@@ -20,6 +22,8 @@ const AT_CEILING: f64 = 0.85;
 const ABOVE_CEILING: f64 = 1.1;
 /// Fewer shards are enough if they reach this share of the peak.
 const ENOUGH: f64 = 0.93;
+/// A soak's write limit allows for a write amplification of two, and for a faster run.
+const SOAK_WRITES_PER_BYTE: f64 = 3.0;
 
 /// A row of the table, and of the JSON's `details.peaks`.
 #[derive(Clone, Debug, Serialize)]
@@ -173,6 +177,16 @@ impl<'a> PeakReport<'a> {
     fn fastest(&self) -> Option<&Measurement> {
         let rows = [PeakKind::Direct, PeakKind::Durable].into_iter().filter_map(|it| self.row(it));
         rows.max_by(|a, b| a.mb_per_s.total_cmp(&b.mb_per_s))
+    }
+
+    /// The flags with which `soak` runs the headline's load to its end.
+    pub fn soak_flags(&self) -> Option<String> {
+        let row = self.fastest()?;
+        let load = self.peaks.rows.iter().find(|peak| peak.load.kind == row.kind)?.load;
+        let written = row.mb_per_s * 1e6 * SOAK_S * SOAK_WRITES_PER_BYTE;
+        let limit = (written > WRITE_BYTES_MAX as f64)
+            .then(|| format!(" --max-write {}TB", (written / 1e12).ceil()));
+        Some(load.soak_flags() + &limit.unwrap_or_default())
     }
 
     fn headline_text(&self) -> Option<String> {

@@ -14,7 +14,7 @@ use crate::trials::Trial;
 use crate::trials::scheduler::{PlannedCase, TrialPlan};
 
 /// The default of `--max-write`: 1 TB, which is well under a percent of an SSD's endurance.
-const WRITE_BYTES_MAX: u64 = 1_000_000_000_000;
+pub const WRITE_BYTES_MAX: u64 = 1_000_000_000_000;
 
 pub fn execute(
     long: &LongRun,
