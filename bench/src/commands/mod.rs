@@ -271,7 +271,7 @@ fn announce(testbed: &Testbed, experiment: &Experiment, writes: u64) {
     let device = &testbed.device;
     let fs = device.mount.as_ref().map_or("unknown", |mount| mount.fs.as_str());
     note!("directory  {}", device.dir().display());
-    note!("device     {} ({fs})", device.disk.as_deref().unwrap_or("none"));
+    note!("device     {} ({fs})", device.name().as_deref().unwrap_or("none"));
     note!("writes     at most {} MiB", writes >> 20);
     testbed.env.warnings.iter().for_each(|warning| note!("note       {warning}"));
     match experiment.schedule.budget {

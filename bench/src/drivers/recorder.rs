@@ -2,12 +2,14 @@
 //!
 //! It never asks the server, so it keeps its pace while the server hangs.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::time::{Duration, Instant};
 
 use crate::ceiling::TrialContext;
 use crate::load::mixed::RunningLoad;
 use crate::load::mixed::plan::Flow;
+use crate::machine::device::SmartReading;
 use crate::machine::meter::{MachineSnapshot, MachineUsage, process_io, resident_bytes};
 use crate::machine::stalls::StallDetector;
 use crate::machine::writers::OtherWriters;
@@ -54,7 +56,7 @@ pub(super) struct Recorder<'a> {
     whole: MixedTally,
     series: LatencySeries,
     stalls: StallDetector,
-    smart: Option<(f64, f64)>,
+    smart: BTreeMap<String, SmartReading>,
     timeline: Timeline,
 }
 
@@ -242,7 +244,11 @@ impl<'a> Recorder<'a> {
         timeline.failure = outcome.err().map(|error| error.to_string());
         timeline.checked =
             (timeline.failure.is_none() && !sys::is_interrupted()).then(|| flow.acked());
-        timeline.smart = self.smart.zip(self.ctx.device.smart()).map(Into::into);
+        let both = |(name, after)| Some((String::clone(&name), [*self.smart.get(&name)?, after]));
+        timeline.smart_by_drive = self.ctx.device.smart().into_iter().filter_map(both).collect();
+        timeline.smart = timeline.smart_by_drive.values().copied().reduce(|one, other| {
+            [0, 1].map(|at| (one[at].0.max(other[at].0), one[at].1 + other[at].1))
+        });
         let open = flow.production.rate.map(|offered| OpenLoopMetrics {
             offered,
             behind: timeline.intervals.last().map_or(0, |last| last.behind),

@@ -86,10 +86,7 @@ impl Testbed {
         let TestbedConfig { seed, fill_bytes, server_flags, threads, .. } = settings;
         let device = TestDevice::open(dir).map_err(at_path(dir))?;
         let allowed = sys::allowed_cpus().map_err(|error| error.to_string())?;
-        // An NVMe namespace and a virtio disk differ in how far their PCI function is from them.
-        let node = ["device/numa_node", "device/device/numa_node", "device/../numa_node"];
-        let node = node.iter().find_map(|name| device.disk_fact(name)?.parse().ok());
-        let topology = Topology::read(&allowed, node);
+        let topology = Topology::read(&allowed, device.drives.iter().find_map(|drive| drive.node));
         let first = place(&topology, &Demand { shards: 1, clients: 1, ..Demand::default() });
         let watched = [first.shards, first.clients].concat();
         let cores = Cores::choose(&watched);
@@ -132,7 +129,7 @@ impl Testbed {
     pub fn summary(&self) -> String {
         let fact = |name| self.env.facts.get(name).map_or("", String::as_str);
         let (cores, cpus) = (self.topology.cores(), self.topology.cpus.len());
-        let on = self.device.disk.as_ref().map_or(String::new(), |disk| format!(" on {disk}"));
+        let on = self.device.name().map_or(String::new(), |disk| format!(" on {disk}"));
         let kernel = fact("kernel").split('-').next().unwrap_or_default();
         let smt = if cpus > cores { format!(" ({cpus} CPUs)") } else { String::new() };
         let quota = self.topology.quota.map_or(String::new(), |cpus| format!(", quota {cpus}"));

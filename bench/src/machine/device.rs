@@ -1,5 +1,6 @@
 //! The block device under test: its identity, its counters and its current sync latency.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File, OpenOptions};
 use std::io;
 use std::os::unix::fs::{FileExt, FileTypeExt, MetadataExt};
@@ -7,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use ringlog::io::host::mounts::{self, Mount};
+use ringlog::io::host::topology::{Drive, drives_below};
 
 use crate::stats::median;
 use crate::sys;
@@ -60,6 +62,21 @@ pub struct DiskCounters {
 }
 
 impl DiskCounters {
+    /// The sum over several drives, so that a mirror's bytes count twice. `busy_ms` is their mean.
+    fn together(all: &[Self]) -> Option<Self> {
+        let sum = |of: fn(&Self) -> u64| all.iter().map(of).fold(0, u64::saturating_add);
+        Some(Self {
+            reads: sum(|it| it.reads),
+            read_bytes: sum(|it| it.read_bytes),
+            writes: sum(|it| it.writes),
+            written_bytes: sum(|it| it.written_bytes),
+            write_ms: sum(|it| it.write_ms),
+            in_flight: sum(|it| it.in_flight),
+            busy_ms: sum(|it| it.busy_ms).checked_div(all.len() as u64)?,
+            flushes: sum(|it| it.flushes),
+        })
+    }
+
     /// The difference to `earlier`; `in_flight` keeps its current value.
     pub fn since(&self, earlier: &Self) -> Self {
         Self {
@@ -107,10 +124,10 @@ pub struct TestDevice {
     dir: PathBuf,
     dir_file: File,
     pub mount: Option<Mount>,
-    /// Kernel name of the whole disk (`nvme0n1`, `vda`); `None` if there is no disk.
+    /// Kernel name of the whole disk (`nvme0n1`, `md0`); `None` if there is no disk.
     pub disk: Option<String>,
-    /// Kernel name of the partition or volume, whose counters are read.
-    pub volume: Option<String>,
+    /// That disk, or the members of an md or LVM volume. Their counters are read.
+    pub drives: Vec<Drive>,
     flush_probe: FlushProbe,
 }
 
@@ -121,8 +138,10 @@ impl TestDevice {
         let major_minor = device_number(dir_file.metadata()?.dev());
         let mount = mounts::containing(&mounts::read(), &dir).cloned();
         let (disk, volume) = find_block_device(&major_minor, mount.as_ref());
+        let volume = volume.map(|name| Path::new("/sys/class/block").join(name));
+        let drives = volume.as_deref().map(drives_below).unwrap_or_default();
         let flush_probe = FlushProbe::create(&dir.join("flush_probe"))?;
-        Ok(Self { dir, dir_file, mount, disk, volume, flush_probe })
+        Ok(Self { dir, dir_file, mount, disk, drives, flush_probe })
     }
 
     pub fn dir(&self) -> &Path {
@@ -134,8 +153,22 @@ impl TestDevice {
     }
 
     pub fn counters(&self) -> Option<DiskCounters> {
-        let name = self.volume.as_deref()?;
-        parse_diskstats(&fs::read_to_string("/proc/diskstats").ok()?, name)
+        let text = fs::read_to_string("/proc/diskstats").ok()?;
+        let each = self.drives.iter().map(|drive| parse_diskstats(&text, &drive.member));
+        DiskCounters::together(&each.collect::<Option<Vec<_>>>()?)
+    }
+
+    /// Such as "vda", or "md0 over nvme0n1, nvme1n1".
+    pub fn name(&self) -> Option<String> {
+        let (disk, drives) = (self.disk.clone()?, self.of_each_drive(|it| Some(it.name.clone()))?);
+        Some(if drives == disk { disk } else { format!("{disk} over {drives}") })
+    }
+
+    /// Lists a fact of each drive; `None` if none of them has it.
+    pub fn of_each_drive(&self, fact: impl Fn(&Drive) -> Option<String>) -> Option<String> {
+        let facts: Vec<Option<String>> = self.drives.iter().map(fact).collect();
+        let known: Vec<&str> = facts.iter().map(|it| it.as_deref().unwrap_or("unknown")).collect();
+        facts.iter().any(Option::is_some).then(|| known.join(", "))
     }
 
     pub fn syncfs(&self) -> io::Result<()> {
@@ -178,22 +211,28 @@ impl TestDevice {
         (!rested).then(|| "the device was busy at the start".to_string())
     }
 
-    /// An NVMe drive's temperature in degrees Celsius, and the bytes ever written to it. It needs
-    /// nvme-cli and root.
-    pub fn smart(&self) -> Option<(f64, f64)> {
-        let disk = self.disk.as_ref().filter(|name| name.starts_with("nvme"))?;
-        let args = ["smart-log", "--output-format=json", &format!("/dev/{disk}")];
-        let output = std::process::Command::new("nvme").args(args).output().ok()?;
-        let log: serde_json::Value = serde_json::from_slice(&output.stdout).ok()?;
-        // Some versions of nvme-cli print large counters as text. A data unit is 1,000 sectors.
-        let number = |key: &str| log[key].to_string().replace(['"', ','], "").parse::<f64>().ok();
-        Some((number("temperature")? - 273.0, number("data_units_written")? * 512e3))
+    /// The SMART logs of the NVMe drives, by their names. Reading them needs nvme-cli and root.
+    pub fn smart(&self) -> BTreeMap<String, SmartReading> {
+        let drives = self.drives.iter().filter(|drive| drive.name.starts_with("nvme"));
+        drives.filter_map(|drive| Some((drive.name.clone(), smart_of(&drive.name)?))).collect()
     }
 
-    /// Reads a file of the disk's sysfs directory, such as `device/model`.
+    /// Reads a file of the disk's sysfs directory, such as `queue/fua`.
     pub fn disk_fact(&self, name: &str) -> Option<String> {
         read_trimmed(&Path::new("/sys/block").join(self.disk.as_deref()?).join(name))
     }
+}
+
+/// A drive's temperature in degrees Celsius, and the bytes ever written to it.
+pub type SmartReading = (f64, f64);
+
+fn smart_of(disk: &str) -> Option<SmartReading> {
+    let args = ["smart-log", "--output-format=json", &format!("/dev/{disk}")];
+    let output = std::process::Command::new("nvme").args(args).output().ok()?;
+    let log: serde_json::Value = serde_json::from_slice(&output.stdout).ok()?;
+    // Some versions of nvme-cli print large counters as text. A data unit is 1,000 sectors.
+    let number = |key: &str| log[key].to_string().replace(['"', ','], "").parse::<f64>().ok();
+    Some((number("temperature")? - 273.0, number("data_units_written")? * 512e3))
 }
 
 fn evict_pages(dir: &Path) -> io::Result<()> {
@@ -304,6 +343,14 @@ mod tests {
         assert_eq!(parse_diskstats(text, "sda"), None);
         assert_eq!(parse_diskstats("", "vda"), None);
         assert_eq!(parse_diskstats("garbage\n\n 1 2\n", "vda"), None);
+    }
+
+    #[test]
+    fn the_writes_of_a_mirror_count_twice() {
+        let one = DiskCounters { written_bytes: 4096, busy_ms: 10, ..DiskCounters::default() };
+        let both = DiskCounters::together(&[one, one]).unwrap();
+        assert_eq!((both.written_bytes, both.busy_ms), (8192, 10));
+        assert_eq!(DiskCounters::together(&[]), None);
     }
 
     #[test]

@@ -171,8 +171,9 @@ impl Env {
         let free = sys::free_bytes(device.dir()).ok();
         self.put("free space", free.map(|bytes| format!("{} MiB", bytes >> 20)));
         self.put("device", device.disk.clone());
-        self.put("device model", device.disk_fact("device/model"));
-        self.put("device numa node", device.disk_fact("device/numa_node"));
+        self.put("device model", device.of_each_drive(|drive| drive.model.clone()));
+        self.put("device numa node", device.of_each_drive(|drive| Some(drive.node?.to_string())));
+        self.put("drives", device.of_each_drive(|drive| Some(drive.name.clone())));
         for name in QUEUE_FACTS {
             self.put(&format!("queue {name}"), device.disk_fact(&format!("queue/{name}")));
         }
@@ -180,7 +181,7 @@ impl Env {
             "nvme apst latency",
             "/sys/module/nvme_core/parameters/default_ps_max_latency_us",
         );
-        self.put("irq affinity", irq_affinity(device));
+        self.put("irq affinity", device.of_each_drive(|drive| irq_affinity(&drive.name)));
         if !device.is_disk() {
             let fs = mount.map_or("an unknown file system".to_string(), |mount| mount.fs);
             self.warnings.push(format!("{fs}: {NO_DISK}"));
@@ -302,8 +303,7 @@ fn cgroup_dir(text: &str) -> Option<String> {
 }
 
 /// Interrupts of the disk, and the CPUs that handle them.
-fn irq_affinity(device: &TestDevice) -> Option<String> {
-    let disk = device.disk.as_deref()?;
+fn irq_affinity(disk: &str) -> Option<String> {
     let real = Path::new("/sys/block").join(disk).join("device").canonicalize().ok()?;
     let driver_device = real.file_name()?.to_string_lossy().into_owned();
     let interrupts = fs::read_to_string("/proc/interrupts").ok()?;

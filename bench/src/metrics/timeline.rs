@@ -1,12 +1,14 @@
 //! A long run over time: what its clients and the machine did in each interval and each phase.
 //! Field and variant names are part of the JSON format.
 
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
 use super::histogram::{Latencies, enough_beyond};
 use super::series::LatencySeries;
+use crate::machine::device::SmartReading;
 
 /// The reason for an early end that is a verdict itself.
 pub const BACKLOG_GREW: &str = "the backlog grew while the consumers read it";
@@ -239,6 +241,9 @@ pub struct Timeline {
     pub failure: Option<String>,
     /// The limit that ended the run before its time.
     pub ended_early: Option<String>,
-    /// The drive's SMART log at the start and at the end: degrees Celsius, and bytes written.
-    pub smart: Option<[(f64, f64); 2]>,
+    /// The SMART logs at the start and at the end: the warmest drive's degrees Celsius, and the
+    /// bytes written to all.
+    pub smart: Option<[SmartReading; 2]>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub smart_by_drive: BTreeMap<String, [SmartReading; 2]>,
 }

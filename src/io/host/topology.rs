@@ -1,9 +1,9 @@
 //! The cores and NUMA nodes of CPUs, and the drives below a directory, from sysfs.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
+use std::{fmt, fs};
 
 use super::mounts;
 
@@ -59,7 +59,8 @@ pub(crate) fn drive_nodes(dirs: &[PathBuf]) -> Vec<Option<usize>> {
             let (major, minor) = (libc::major(number), libc::minor(number));
             PathBuf::from(format!("/sys/dev/block/{major}:{minor}")).canonicalize().ok()
         });
-        for disk in volume.map_or_else(|| vec![number.to_string().into()], |it| disks_below(&it)) {
+        for member in volume.map_or_else(|| vec![number.to_string().into()], |it| members_of(&it)) {
+            let disk = disk_of(&member).to_path_buf();
             drives.entry(disk).or_insert_with_key(|disk| (position, node_of(disk)));
         }
     }
@@ -68,13 +69,50 @@ pub(crate) fn drive_nodes(dirs: &[PathBuf]) -> Vec<Option<usize>> {
     drives.into_iter().map(|(_, node)| node).collect()
 }
 
-/// Resolves a partition to its disk, and an md or device-mapper volume to its members.
-fn disks_below(volume: &Path) -> Vec<PathBuf> {
-    let is_partition = volume.join("partition").exists();
-    let disk = volume.parent().filter(|_| is_partition).unwrap_or(volume);
-    let members = children(&disk.join("slaves")).filter_map(|member| member.canonicalize().ok());
-    let below: Vec<PathBuf> = members.flat_map(|member| disks_below(&member)).collect();
-    if below.is_empty() { vec![disk.to_path_buf()] } else { below }
+/// A disk that holds a volume, or a part of it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Drive {
+    /// The kernel's name of the whole disk, such as `nvme0n1`.
+    pub name: String,
+    /// The partition of it that is used, or else `name`.
+    pub member: String,
+    pub model: Option<String>,
+    pub node: Option<usize>,
+}
+
+impl fmt::Display for Drive {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} ({})", self.name, self.model.as_deref().unwrap_or("no model name"))
+    }
+}
+
+/// The drives below a volume's directory in sysfs, in the order of their names. A disk comes twice
+/// if two of its partitions are members.
+pub fn drives_below(volume: &Path) -> Vec<Drive> {
+    let name = |path: &Path| path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+    let drive = |member: PathBuf| {
+        let disk = disk_of(&member);
+        let model = fs::read_to_string(disk.join("device/model")).unwrap_or_default();
+        let model = Some(model.trim().to_string()).filter(|model| !model.is_empty());
+        Drive { name: name(disk), member: name(&member), model, node: node_of(disk) }
+    };
+    let members = volume.canonicalize().map(|volume| members_of(&volume)).unwrap_or_default();
+    let mut drives: Vec<Drive> = members.into_iter().map(drive).collect();
+    drives.sort_by(|a, b| a.member.cmp(&b.member));
+    drives.dedup();
+    drives
+}
+
+/// Resolves an md or device-mapper volume to the disks and partitions that it consists of.
+fn members_of(volume: &Path) -> Vec<PathBuf> {
+    let members = children(&disk_of(volume).join("slaves")).filter_map(|it| it.canonicalize().ok());
+    let below: Vec<PathBuf> = members.flat_map(|member| members_of(&member)).collect();
+    if below.is_empty() { vec![volume.to_path_buf()] } else { below }
+}
+
+fn disk_of(volume: &Path) -> &Path {
+    volume.parent().filter(|_| volume.join("partition").exists()).unwrap_or(volume)
 }
 
 /// The node of the nearest device above a disk that has one. A multipath NVMe namespace lies below
@@ -128,11 +166,13 @@ mod tests {
         symlink(root.join("md0"), root.join("dm-0/slaves/md0")).unwrap();
         symlink(first.join("p1"), root.join("md0/slaves/p1")).unwrap();
         symlink(&second, root.join("md0/slaves/nvme1n1")).unwrap();
+        fs::write(root.join("subsystem/model"), "Fast 7000   \n").unwrap();
 
-        let mut disks = disks_below(&root.join("dm-0"));
-        disks.sort();
-        assert_eq!(disks, [first.clone(), second.clone()]);
-        assert_eq!([node_of(&first), node_of(&second)], [Some(1), Some(3)]);
+        let drives = drives_below(&root.join("dm-0"));
+        let found: Vec<_> =
+            drives.iter().map(|it| (it.to_string(), &it.member[..], it.node)).collect();
+        let whole = ("nvme1n1 (Fast 7000)".to_string(), "nvme1n1", Some(3));
+        assert_eq!(found, [whole, ("nvme0n1 (no model name)".to_string(), "p1", Some(1))]);
         fs::write(root.join("pci0/numa_node"), "-1\n").unwrap();
         assert_eq!(node_of(&first), None);
     }

@@ -1,10 +1,12 @@
 //! Renders the probe report as text of at most 80 columns.
 
 use std::fmt::Write;
+use std::path::Path;
 
 use super::dir::{BlockDevice, DirFacts};
 use super::{Features, ProbeReport, requirements};
 use crate::io::host::kernel::Rlimit;
+use crate::io::host::topology::drives_below;
 
 const WIDTH: usize = 80;
 /// Column where the values begin.
@@ -91,7 +93,13 @@ fn directory(out: &mut String, dir: &DirFacts) {
 
 fn device(out: &mut String, disk: &BlockDevice) {
     let model = disk.model.as_deref().unwrap_or("no model name");
-    line(out, "device", &format!("{} ({model})", disk.name));
+    let drives = drives_below(&Path::new("/sys/block").join(&disk.name));
+    if drives.iter().all(|drive| drive.name == disk.name) {
+        line(out, "device", &format!("{} ({model})", disk.name));
+    } else {
+        let drives: Vec<String> = drives.iter().map(ToString::to_string).collect();
+        line(out, "device", &format!("{} over {}", disk.name, drives.join(", ")));
+    }
     let mut facts = Vec::new();
     let mut say = |name: &str, value: Option<String>| {
         facts.extend(value.map(|value| format!("{name} {value}")));

@@ -379,11 +379,10 @@ fn resources(all: &[Period], timeline: &Timeline) -> Sentence {
             ", and the server {cores}, with an RSS of {early} in the first half and {late} later"
         );
     }
-    if let Some([(cool, before), (warm, after)]) = timeline.smart {
+    for (name, [(cool, before), (warm, after)]) in &timeline.smart_by_drive {
         let written = size((after - before) as u64);
-        text += &format!(
-            ". By its SMART log the drive wrote {written}, and went from {cool} to {warm} C"
-        );
+        text +=
+            &format!(". By its SMART log {name} wrote {written}, and went from {cool} to {warm} C");
     }
     Sentence::new("Resources", text + ".")
 }
