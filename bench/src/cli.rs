@@ -176,18 +176,20 @@ pub fn command_line() -> clap::Command {
     grouped(BenchCli::command().mut_subcommands(|command| command.mut_args(sort)), GROUPS)
 }
 
-/// Parses this process's arguments. `--shards` is also the default of a command's `--partitions`,
-/// because a shard without a partition has nothing to do.
+/// Parses this process's arguments. The defaults of `--partitions` and `--connections` grow with
+/// `--shards` and `--dir`, because a shard or a drive without a partition has nothing to do.
 pub fn matches() -> ArgMatches {
     let matches = usage::parse(command_line(), &[]);
-    let shards = matches.subcommand().and_then(|(_, flags)| {
-        flags.try_contains_id("partitions").ok()?;
-        let is_default = flags.value_source("partitions") == Some(ValueSource::DefaultValue);
-        flags.try_get_one::<u32>("shards").ok()?.filter(|_| is_default)
+    let Some((_, flags)) = matches.subcommand() else { return matches };
+    let number = |name| flags.try_get_one::<u32>(name).ok().flatten().copied();
+    let dirs = flags.try_get_raw("dir").ok().flatten().map_or(1, |dirs| dirs.len() as u32);
+    let wanted = number("shards").unwrap_or(1).next_multiple_of(dirs);
+    let raised = ["partitions", "connections"].into_iter().filter(|name| {
+        number(name).is_some_and(|usual| usual < wanted)
+            && flags.value_source(name) == Some(ValueSource::DefaultValue)
     });
-    let Some(shards) = shards else { return matches };
-    let partitions = format!("--partitions={shards}").into();
-    command_line().get_matches_from(std::env::args_os().chain([partitions]))
+    let raised = raised.map(|name| format!("--{name}={wanted}").into());
+    command_line().get_matches_from(std::env::args_os().chain(raised))
 }
 
 #[cfg(test)]

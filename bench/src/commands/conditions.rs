@@ -2,8 +2,8 @@
 //! short.
 
 use super::RunResults;
+use crate::harness::testbed::Testbed;
 use crate::harness::workload::Workload;
-use crate::machine::env::Env;
 use crate::machine::placement::Placement;
 use crate::report::RunReport;
 use crate::sys;
@@ -67,7 +67,7 @@ fn ended_early(run: &RunResults<'_>) -> Option<String> {
     (workload.mixed().is_none() && (is_spent || sys::is_halted())).then_some(text)
 }
 
-pub fn add(report: &mut RunReport, env: &mut Env, run: &RunResults<'_>, logs: LogSizes) {
+pub fn add(report: &mut RunReport, testbed: &mut Testbed, run: &RunResults<'_>, logs: LogSizes) {
     let served = run.trials.iter().filter(|trial| trial.case.workload.target().is_some());
     let placed: Vec<(&Trial, &Placement)> =
         served.filter_map(|trial| Some((trial, trial.row.placement.as_ref()?))).collect();
@@ -78,19 +78,24 @@ pub fn add(report: &mut RunReport, env: &mut Env, run: &RunResults<'_>, logs: Lo
         let up_to = if is_only { "" } else { "up to " };
         let cores = format!("{up_to}{}", largest.text());
         report.asked = format!("{} Cores: {cores}.", report.asked).trim_start().to_string();
-        env.facts.insert("cores".into(), cores);
+        testbed.env.facts.insert("cores".into(), cores);
     }
     let shared = largest.and_then(|placement| placement.oversubscription.as_ref());
     let idle = placed.iter().find(|(trial, placement)| {
         let is_spread = matches!(trial.case.workload, Workload::Produce(_) | Workload::Fetch(_));
         is_spread && trial.case.workload.partitions() < placement.shards.len()
     });
+    let widest = run.trials.iter().map(|trial| trial.case.workload.partitions()).max();
+    let dirs = testbed.device.dirs.len();
     let warnings = [
         report.disturbed.take(),
         shared.map(|why| format!("Oversubscribed: {why}.")),
         idle.map(|(trial, placement)| {
             let partitions = counted(trial.case.workload.partitions(), "partition");
             format!("{} shards have only {partitions}, so some are idle.", placement.shards.len())
+        }),
+        widest.filter(|widest| *widest < dirs).map(|widest| {
+            format!("This load uses only {widest} of the {dirs} directories at a time.")
         }),
         logs.is_cut.then(|| format!("--max-write cut the logs to {} MiB.", logs.bytes_max / MIB)),
         ended_early(run),

@@ -6,7 +6,7 @@ use std::process::Command;
 use serde_json::Value;
 
 use super::flags::CommonArgs;
-use crate::harness::scratch_dir::in_scratch_dir;
+use crate::harness::scratch_dir::in_scratch_dirs;
 use crate::text::rounded;
 
 /// The names of minimal loops, and the flags that make fio do the same.
@@ -26,9 +26,9 @@ pub fn cross_check(bytes: usize, common: &CommonArgs) -> Result<(), String> {
         note!("fio        is not installed, so the results are not cross-checked");
         return Ok(());
     }
-    in_scratch_dir(common.dir.as_deref(), common.keep, |dir| {
+    in_scratch_dirs(&common.dir, common.keep, |dirs| {
         for (name, flags) in JOBS {
-            let result = run(dir, name, flags, bytes)?;
+            let result = run(&dirs[0], name, flags, bytes)?;
             note!("fio        {name}: {result}");
         }
         Ok(())

@@ -35,11 +35,12 @@ pub struct CommonArgs {
     /// Seed for the random order of the trials [default: the current time]
     #[arg(long)]
     pub seed: Option<u64>,
-    /// Directory to measure in; a temporary directory is created there and removed at the end
-    /// [default: the build's target directory; the current directory for an installed program]
+    /// Directory to measure in, once for each drive; a temporary directory is created there and
+    /// removed at the end [default: the build's target directory; the current directory for an
+    /// installed program]
     #[arg(long, value_name = "DIR")]
     #[serde(skip)]
-    pub dir: Option<PathBuf>,
+    pub dir: Vec<PathBuf>,
     /// Print the report, the environment and every trial as JSON
     #[arg(long)]
     pub json: bool,

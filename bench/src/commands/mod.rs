@@ -19,12 +19,12 @@ pub mod soak;
 mod values;
 pub mod workloads;
 
-use std::path::Path;
+use std::path::PathBuf;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use serde_json::Value;
 
-use crate::harness::scratch_dir::{capacity, in_scratch_dir};
+use crate::harness::scratch_dir::{in_scratch_dirs, usable_space};
 use crate::harness::testbed::{Testbed, TestbedConfig, TrialSpan};
 use crate::harness::threads::ThreadArgs;
 use crate::harness::workload::Case;
@@ -130,7 +130,7 @@ pub fn run_experiment(
     make: impl FnOnce(&RunResults<'_>) -> CommandOutput,
 ) -> Result<(), String> {
     let began = Instant::now();
-    in_scratch_dir(common.dir.as_deref(), common.keep, |dir| {
+    in_scratch_dirs(&common.dir, common.keep, |dirs| {
         let cases: Vec<Case> =
             experiment.plan.cases.iter().map(|planned| planned.case.clone()).collect();
         let earlier = match &common.out {
@@ -144,13 +144,13 @@ pub fn run_experiment(
         let writes = if cases.iter().any(|case| case.workload.mixed().is_some()) {
             writes
         } else {
-            capacity(writes, dir).map_err(|error| error.to_string())?
+            writes.min(usable_space(dirs))
         };
         let logs = conditions::fit_logs(&experiment.plan, writes);
         if let Some(budget) = &mut experiment.schedule.budget {
             *budget = budget.saturating_sub(Duration::from_secs_f64(END_S));
         }
-        let mut testbed = open(&experiment, dir, common, writes, logs)?;
+        let mut testbed = open(&experiment, dirs, common, writes, logs)?;
         if let ([only], true) = (&cases[..], experiment.question.is_empty()) {
             let load = testbed.load_of(only);
             experiment.question = format!("How does the server take this load: {load}?");
@@ -181,7 +181,7 @@ pub fn run_experiment(
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         output.report.disturbed =
             noise_warnings(&trials, cores, testbed.env.no_disk(), experiment.shows_stalls);
-        conditions::add(&mut output.report, &mut testbed.env, &run, logs);
+        conditions::add(&mut output.report, &mut testbed, &run, logs);
         print_result(&summary(&run, &testbed, output), &trials, &common.output_options())?;
         ended.map_err(|error| format!("cleaning up: {error}"))?;
         exit_status(&testbed, &run, common.smoke)
@@ -204,7 +204,7 @@ fn set_shares(trials: &mut [Trial], bounds: &[(String, Vec<String>)]) {
 
 fn open(
     experiment: &Experiment,
-    dir: &Path,
+    dirs: &[PathBuf],
     common: &CommonArgs,
     write_bytes_max: u64,
     logs: LogSizes,
@@ -236,7 +236,7 @@ fn open(
         log_bytes_max: logs.bytes_max,
         is_smoke: common.smoke,
     };
-    let mut testbed = Testbed::open(dir, settings)?;
+    let mut testbed = Testbed::open(dirs, settings)?;
     testbed.observe_idle(Duration::from_millis(if common.smoke { 50 } else { 300 }));
     Ok(testbed)
 }
@@ -270,7 +270,7 @@ fn divide_writes(experiment: &mut Experiment, writes: u64) {
 fn announce(testbed: &Testbed, experiment: &Experiment, writes: u64) {
     let device = &testbed.device;
     let fs = device.mount.as_ref().map_or("unknown", |mount| mount.fs.as_str());
-    note!("directory  {}", device.dir().display());
+    device.dirs.iter().for_each(|dir| note!("directory  {}", dir.display()));
     note!("device     {} ({fs})", device.name().as_deref().unwrap_or("none"));
     note!("writes     at most {} MiB", writes >> 20);
     testbed.env.warnings.iter().for_each(|warning| note!("note       {warning}"));

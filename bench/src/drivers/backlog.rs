@@ -82,11 +82,8 @@ impl Backlog {
 
     /// The segment files of each partition; none if this process cannot see them.
     fn segments(&self) -> io::Result<Vec<Vec<PathBuf>>> {
-        let (Some(first), (_, name)) = (&self.topic.dir, self.topic.name()) else {
-            return Ok(Vec::new());
-        };
-        let of = |index| segments(&first.with_file_name(format!("{name}-{index}")));
-        (0..self.ranges.len()).map(of).collect()
+        let dirs = (0..self.ranges.len()).filter_map(|partition| self.topic.dir(partition));
+        dirs.map(|dir| segments(&dir)).collect()
     }
 
     pub fn files(&self) -> io::Result<Vec<PathBuf>> {

@@ -125,7 +125,7 @@ impl FetchDriver {
         measured.charge(cpu, server.cpu_seconds()?);
         measured.calls = server.counts()?.zip(counts).map(|(now, then)| now.calls_since(&then));
         measured.engine = server.identity.engine.clone();
-        measured.extents = backlog.topic.dir.as_deref().and_then(extents_of_first);
+        measured.extents = backlog.topic.dir(0).as_deref().and_then(extents_of_first);
         Ok(match cache {
             Some(cache) => cache.annotate(measured, served),
             None => {

@@ -171,7 +171,7 @@ impl ProduceDriver {
         measured.charge(cpu, server.cpu_seconds()?);
         measured.engine = server.identity.engine.clone();
         measured.server = server.identity.server.clone();
-        measured.extents = self.topic.dir.as_deref().and_then(extents_of_first);
+        measured.extents = self.topic.dir(0).as_deref().and_then(extents_of_first);
         // Late acks would count in the next trial, so that one reconnects.
         let is_stuck =
             matches!(&client, Clients::OpenLoop(all) if all.iter().any(|one| one.is_stuck()));

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use crate::ceiling::TrialContext;
 use crate::load::mixed::RunningLoad;
 use crate::load::mixed::plan::Flow;
-use crate::machine::device::SmartReading;
+use crate::machine::device::{SmartReading, free_bytes};
 use crate::machine::meter::{MachineSnapshot, MachineUsage, process_io, resident_bytes};
 use crate::machine::stalls::StallDetector;
 use crate::machine::writers::OtherWriters;
@@ -69,10 +69,7 @@ impl Reading {
             server_cpu: server.cpu_seconds().ok().flatten(),
             server_read: server.pid().and_then(|pid| process_io(&pid.to_string(), "read_bytes")),
             writers,
-            free_bytes: sys::free_bytes(ctx.device.dir())
-                .ok()
-                .filter(|_| server.is_local())
-                .unwrap_or(0),
+            free_bytes: if server.is_local() { free_bytes(&ctx.device.dirs) } else { 0 },
         }
     }
 }

@@ -2,7 +2,7 @@
 //! own tests check that no acked record is lost.
 
 use std::io::{self, Read, Write};
-use std::path::Path;
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use super::backlog::FILLING;
@@ -26,8 +26,8 @@ use crate::sys;
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 pub struct RestartPlan<'a> {
-    /// A directory that only this trial uses.
-    pub data_dir: &'a Path,
+    /// Directories that only this trial uses.
+    pub data_dirs: &'a [PathBuf],
     pub target: &'a ServerSpec,
     pub batches: &'a BatchSet,
     /// The server is killed once it has written this many bytes.
@@ -35,14 +35,14 @@ pub struct RestartPlan<'a> {
 }
 
 pub fn restart(ctx: &TrialContext<'_>, crash: &RestartPlan<'_>) -> io::Result<RawMetrics> {
-    let RestartPlan { data_dir, target, batches, .. } = crash;
+    let RestartPlan { data_dirs, target, batches, .. } = crash;
     if !target.is_managed() || target.tokio_uring {
         let why = "only a ringlog that the run starts can be killed";
         return Err(io::Error::new(io::ErrorKind::Unsupported, why));
     }
     let (location, bytes) = fill_and_kill(ctx, crash)?;
     let begin = MachineSnapshot::take(ctx.device);
-    let server = ServerUnderTest::start(target, data_dir, ctx.server_cpu)?;
+    let server = ServerUnderTest::start(target, data_dirs, ctx.server_cpu)?;
     let location = server.again(&location)?;
     let range = server.ends(&location)?;
     let frames = location.frames(batches);
@@ -79,7 +79,7 @@ fn fill_and_kill(
     ctx: &TrialContext<'_>,
     crash: &RestartPlan<'_>,
 ) -> io::Result<(PartitionAddr, u64)> {
-    let server = ServerUnderTest::start(crash.target, crash.data_dir, ctx.server_cpu)?;
+    let server = ServerUnderTest::start(crash.target, crash.data_dirs, ctx.server_cpu)?;
     let topic = server.topic(crash.target, "killed", 1, crash.batches, &[])?;
     let mut client = ClosedLoopClient::connect(FILLING, ctx.client_cpu, &topic.endpoints)?;
     let start = server.counts()?.unwrap_or_default();

@@ -270,7 +270,7 @@ impl FixturePool {
                 // The tiered server takes its calibration from the first server of the run.
                 self.servers.of(target)?;
                 let (data_dir, target) =
-                    (self.servers.new_dir(target), self.servers.complete(target));
+                    (self.servers.new_dirs(target).remove(0), self.servers.complete(target));
                 self.tiered[at]
                     .insert(TieredLog::write(ctx, bucket, &target, data_dir, *log)?)
                     .clone()
@@ -351,9 +351,9 @@ impl FixturePool {
             Fixture::Remote(remote) => remote.run_trial(ctx),
             Fixture::Restart(RestartWorkload { target, log }) => {
                 let batches = &batches::build(LOG_BATCH_BYTES);
-                let data_dir = &ctx.path(&format!("killed-{}", self.trials));
+                let data_dirs = &[ctx.path(&format!("killed-{}", self.trials))];
                 let target = &self.servers.complete(target);
-                restart(ctx, &RestartPlan { data_dir, target, batches, log_bytes: *log })
+                restart(ctx, &RestartPlan { data_dirs, target, batches, log_bytes: *log })
             }
             Fixture::Ceiling(ceiling) => self.run_ceiling(ctx, ceiling),
         }

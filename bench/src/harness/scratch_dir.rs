@@ -1,53 +1,54 @@
-//! The temporary directory of a run, on the disk under test, and its capacity.
+//! The temporary directories of a run, on the disks under test, and their capacity.
 
-use std::io;
 use std::path::{Path, PathBuf};
 
 use ringlog::io::host::mounts::{self, Mount};
 
+use crate::machine::device::free_bytes;
 use crate::sys;
+use crate::text::at_path;
 
 /// The share of the free space that a run may use. Other programs need some, too.
 const FREE_SHARE: f64 = 0.7;
 /// Names at least this similar suggest a typo; 1 means equal.
 const ALIKE: f64 = 0.8;
 
-/// Runs `body` in a new directory below `parent`, and removes it afterwards unless `keep` is set.
-/// The default parent is in the build's target directory, or the current directory for an installed
-/// program. From here on, a signal such as Ctrl-C stops the run in an orderly way.
-pub fn in_scratch_dir(
-    parent: Option<&Path>,
+/// Runs `body` with a new directory below each of `parents`, and removes these afterwards unless
+/// `keep` is set. From here on, a signal such as Ctrl-C stops the run in an orderly way.
+pub fn in_scratch_dirs(
+    parents: &[PathBuf],
     keep: bool,
-    body: impl FnOnce(&Path) -> Result<(), String>,
+    body: impl FnOnce(&[PathBuf]) -> Result<(), String>,
 ) -> Result<(), String> {
-    let parent = match parent {
-        Some(dir) => {
-            check(dir)?;
-            dir.to_path_buf()
-        }
-        None => default_dir(),
-    };
-    let why = |error: io::Error| format!("{}: {error}", parent.display());
-    if !parent.exists() {
-        note!("note       {} did not exist and is created now", parent.display());
-    }
-    std::fs::create_dir_all(&parent).map_err(why)?;
+    parents.iter().try_for_each(|parent| check(parent))?;
     sys::catch_stop_signals().map_err(|error| format!("signals: {error}"))?;
-    let scratch =
-        tempfile::Builder::new().prefix("ringlog-bench-").tempdir_in(&parent).map_err(why)?;
-    let outcome = body(scratch.path());
-    if keep {
-        note!("kept: {}", scratch.keep().display())
-    } else {
-        scratch.close().map_err(why)?
+    let create = |parent: &PathBuf| {
+        if !parent.exists() {
+            note!("note       {} did not exist and is created now", parent.display());
+        }
+        std::fs::create_dir_all(parent).map_err(at_path(parent))?;
+        let scratch = tempfile::Builder::new().prefix("ringlog-bench-").tempdir_in(parent);
+        scratch.map_err(at_path(parent))
+    };
+    let all = or_default(parents).iter().map(create).collect::<Result<Vec<_>, _>>()?;
+    let paths: Vec<PathBuf> = all.iter().map(|scratch| scratch.path().into()).collect();
+    let outcome = body(&paths);
+    for (scratch, path) in all.into_iter().zip(&paths) {
+        if keep {
+            note!("kept: {}", scratch.keep().display())
+        } else {
+            scratch.close().map_err(at_path(path))?
+        }
     }
     outcome
 }
 
-fn default_dir() -> PathBuf {
+/// The default is in the build's target directory, or else the current directory.
+fn or_default(parents: &[PathBuf]) -> Vec<PathBuf> {
     let exe = std::env::current_exe().unwrap_or_default();
     let target = exe.ancestors().find(|dir| dir.file_name().is_some_and(|name| name == "target"));
-    target.map_or_else(|| PathBuf::from("."), |target| target.join("bench-data"))
+    let default = target.map_or_else(|| PathBuf::from("."), |target| target.join("bench-data"));
+    if parents.is_empty() { vec![default] } else { parents.to_vec() }
 }
 
 /// Checks that a directory exists or may be created. A missing one is refused if it looks like a
@@ -92,15 +93,13 @@ fn holds_mounts(mounts: &[Mount], above: &Path) -> bool {
     above != Path::new("/") && mounts.iter().any(|mount| mount.point.parent() == Some(above))
 }
 
-/// The space that a run may use below `parent`, which need not exist yet.
-pub fn usable_space(parent: Option<&Path>) -> u64 {
-    let dir = std::path::absolute(parent.map_or_else(default_dir, Path::to_path_buf));
-    dir.ok().and_then(|dir| dir.ancestors().find_map(|it| capacity(u64::MAX, it).ok())).unwrap_or(0)
-}
-
-/// Bytes that a run may write below `dir`: at most `max_write`, and no more than fit there.
-pub fn capacity(max_write: u64, dir: &Path) -> io::Result<u64> {
-    Ok(max_write.min((sys::free_bytes(dir)? as f64 * FREE_SHARE) as u64))
+/// The space that a run may use below `parents`, which need not exist yet.
+pub fn usable_space(parents: &[PathBuf]) -> u64 {
+    let existing = |dir: PathBuf| {
+        std::path::absolute(dir).ok()?.ancestors().find(|it| it.exists()).map(PathBuf::from)
+    };
+    let dirs: Vec<PathBuf> = or_default(parents).into_iter().filter_map(existing).collect();
+    (free_bytes(&dirs) as f64 * FREE_SHARE) as u64
 }
 
 #[cfg(test)]
@@ -131,8 +130,7 @@ mod tests {
     #[test]
     fn a_run_fits_the_free_space_with_a_rest_for_others() {
         let dir = tempfile::tempdir().unwrap();
-        let free = sys::free_bytes(dir.path()).unwrap();
-        assert!(capacity(u64::MAX, dir.path()).unwrap() <= free);
-        assert_eq!(capacity(5, dir.path()).unwrap(), 5);
+        let (free, new) = (sys::free_bytes(dir.path()).unwrap(), dir.path().join("new"));
+        assert!((free / 2..free).contains(&usable_space(&[new.clone(), new])));
     }
 }

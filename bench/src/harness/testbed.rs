@@ -1,7 +1,7 @@
 //! The testbed of a run: its device, its cores, and the fixtures of its cases.
 
 use std::io;
-use std::path::Path;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use super::fixtures::{Fixture, FixturePool, label};
@@ -82,9 +82,9 @@ pub struct Testbed {
 }
 
 impl Testbed {
-    pub fn open(dir: &Path, settings: TestbedConfig) -> Result<Self, String> {
+    pub fn open(dirs: &[PathBuf], settings: TestbedConfig) -> Result<Self, String> {
         let TestbedConfig { seed, fill_bytes, server_flags, threads, .. } = settings;
-        let device = TestDevice::open(dir).map_err(at_path(dir))?;
+        let device = TestDevice::open(dirs).map_err(at_path(&dirs[0]))?;
         let allowed = sys::allowed_cpus().map_err(|error| error.to_string())?;
         let topology = Topology::read(&allowed, device.drives.iter().find_map(|drive| drive.node));
         let first = place(&topology, &Demand { shards: 1, clients: 1, ..Demand::default() });
@@ -92,12 +92,8 @@ impl Testbed {
         let cores = Cores::choose(&watched);
         let ring = sys::ring_available().map_err(|error| error.to_string());
         let env = Env::collect(&device, cores, ring);
-        let servers = Servers::new(
-            device.dir().to_path_buf(),
-            cores.server,
-            server_flags,
-            !settings.is_smoke,
-        );
+        let servers =
+            Servers::new(device.dirs.clone(), cores.server, server_flags, !settings.is_smoke);
         let pool = FixturePool::new(servers);
         Ok(Self {
             write_limit: WriteLimit::new(settings.write_bytes_max, &device),

@@ -293,7 +293,7 @@ mod tests {
     fn excess_latency(pause: Duration) -> Option<String> {
         const PER_SECOND: f64 = 10_000.0;
         let dir = tempfile::tempdir().unwrap();
-        let device = TestDevice::open(dir.path()).unwrap();
+        let device = TestDevice::open(&[dir.path().into()]).unwrap();
         let frames = Arc::new(ProduceFrames::new(&[ANY_HANDLE], &batches::of_one_record(100)));
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let seconds = Duration::from_millis(1800) + pause;

@@ -1,6 +1,6 @@
 //! The block device under test: its identity, its counters and its current sync latency.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File, OpenOptions};
 use std::io;
 use std::os::unix::fs::{FileExt, FileTypeExt, MetadataExt};
@@ -120,32 +120,60 @@ pub fn meminfo_bytes(meminfo: &str, key: &str) -> Option<u64> {
     field_of(meminfo, key)?.split_whitespace().next()?.parse::<u64>().ok()?.checked_mul(1024)
 }
 
+/// The bytes that can be spread evenly over these directories until one of their file systems is
+/// full.
+pub fn free_bytes(dirs: &[PathBuf]) -> u64 {
+    let number = |dir: &PathBuf| fs::metadata(dir).map(|it| it.dev()).ok();
+    let free = |dir: &PathBuf| {
+        let sharers = dirs.iter().filter(|other| number(other) == number(dir)).count();
+        sys::free_bytes(dir).unwrap_or(0) / sharers as u64
+    };
+    dirs.iter().map(free).min().unwrap_or(0) * dirs.len() as u64
+}
+
+/// The directories of a run, and all drives below them.
 pub struct TestDevice {
-    dir: PathBuf,
-    dir_file: File,
+    pub dirs: Vec<PathBuf>,
+    /// For each directory, such as "vda" or "md0 over nvme0n1, nvme1n1".
+    pub names: Vec<String>,
+    /// The mount of the first directory that is not on a disk, or else of the first one.
     pub mount: Option<Mount>,
-    /// Kernel name of the whole disk (`nvme0n1`, `md0`); `None` if there is no disk.
+    /// Kernel name of the first whole disk (`nvme0n1`, `md0`); `None` if there is no disk.
     pub disk: Option<String>,
-    /// That disk, or the members of an md or LVM volume. Their counters are read.
+    /// The disks, or the members of an md or LVM volume. Their counters are read.
     pub drives: Vec<Drive>,
     flush_probe: FlushProbe,
 }
 
 impl TestDevice {
-    pub fn open(dir: &Path) -> io::Result<Self> {
-        let dir = dir.canonicalize()?;
-        let dir_file = File::open(&dir)?;
-        let major_minor = device_number(dir_file.metadata()?.dev());
-        let mount = mounts::containing(&mounts::read(), &dir).cloned();
-        let (disk, volume) = find_block_device(&major_minor, mount.as_ref());
-        let volume = volume.map(|name| Path::new("/sys/class/block").join(name));
-        let drives = volume.as_deref().map(drives_below).unwrap_or_default();
-        let flush_probe = FlushProbe::create(&dir.join("flush_probe"))?;
-        Ok(Self { dir, dir_file, mount, disk, drives, flush_probe })
+    pub fn open(dirs: &[PathBuf]) -> io::Result<Self> {
+        let dirs = dirs.iter().map(|dir| dir.canonicalize()).collect::<io::Result<Vec<_>>>()?;
+        let flush_probe = FlushProbe::create(&dirs[0].join("flush_probe"))?;
+        let (names, mount, disk, drives) = Default::default();
+        let mut device = Self { dirs: dirs.clone(), names, mount, disk, drives, flush_probe };
+        for dir in &dirs {
+            let mount = mounts::containing(&mounts::read(), dir).cloned();
+            let number = device_number(dir.metadata()?.dev());
+            let (disk, volume) = find_block_device(&number, mount.as_ref());
+            let volume = volume.map(|name| Path::new("/sys/class/block").join(name));
+            let mut drives = volume.as_deref().map(drives_below).unwrap_or_default();
+            let below: Vec<&str> = drives.iter().map(|drive| drive.name.as_str()).collect();
+            device.names.push(match &disk {
+                Some(disk) if below != [disk] => format!("{disk} over {}", below.join(", ")),
+                _ => disk.clone().unwrap_or("none".into()),
+            });
+            drives.retain(|drive| !device.drives.contains(drive));
+            device.drives.extend(drives);
+            device.disk = device.disk.or(disk);
+            if device.mount.is_none() || mount.as_ref().is_some_and(|it| !is_disk(&it.fs)) {
+                device.mount = mount;
+            }
+        }
+        Ok(device)
     }
 
     pub fn dir(&self) -> &Path {
-        &self.dir
+        &self.dirs[0]
     }
 
     pub fn is_disk(&self) -> bool {
@@ -158,10 +186,10 @@ impl TestDevice {
         DiskCounters::together(&each.collect::<Option<Vec<_>>>()?)
     }
 
-    /// Such as "vda", or "md0 over nvme0n1, nvme1n1".
+    /// The devices of all directories, each once.
     pub fn name(&self) -> Option<String> {
-        let (disk, drives) = (self.disk.clone()?, self.of_each_drive(|it| Some(it.name.clone()))?);
-        Some(if drives == disk { disk } else { format!("{disk} over {drives}") })
+        let names: BTreeSet<&str> = self.names.iter().map(String::as_str).collect();
+        self.disk.is_some().then(|| Vec::from_iter(names).join(" and "))
     }
 
     /// Lists a fact of each drive; `None` if none of them has it.
@@ -172,12 +200,12 @@ impl TestDevice {
     }
 
     pub fn syncfs(&self) -> io::Result<()> {
-        Ok(rustix::fs::syncfs(&self.dir_file)?)
+        self.dirs.iter().try_for_each(|dir| Ok(rustix::fs::syncfs(File::open(dir)?)?))
     }
 
     /// Evicts the clean pages of earlier trials' files from the page cache.
     pub fn evict_pages(&self) -> io::Result<()> {
-        evict_pages(&self.dir)
+        self.dirs.iter().try_for_each(|dir| evict_pages(dir))
     }
 
     /// Median latency of a small write and its fdatasync, in microseconds.

@@ -6,8 +6,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use super::device::{TestDevice, field_of, read_trimmed};
-use crate::sys;
+use super::device::{TestDevice, field_of, free_bytes, read_trimmed};
 
 const UNREADABLE: &str = "not readable";
 /// A virtual machine with at most this many CPUs is a small one.
@@ -158,7 +157,8 @@ impl Env {
     }
 
     fn storage(&mut self, device: &TestDevice) {
-        self.put("directory", Some(short_path(device.dir())));
+        let dirs: Vec<String> = device.dirs.iter().map(|dir| short_path(dir)).collect();
+        self.put("directory", Some(dirs.join(", ")));
         let mount = device.mount.clone();
         self.put("file system", mount.as_ref().map(|mount| mount.fs.clone()));
         self.put("mount source", mount.as_ref().map(|mount| mount.source.clone()));
@@ -168,8 +168,7 @@ impl Env {
         self.put("journal", mount.as_ref().map(|mount| journal(&mount.fs, &mount.super_options)));
         let discard = options.map(|all| all.split([',', ' ']).any(|one| one == "discard"));
         self.put("discard", discard.map(|on| if on { "on" } else { "off" }.to_string()));
-        let free = sys::free_bytes(device.dir()).ok();
-        self.put("free space", free.map(|bytes| format!("{} MiB", bytes >> 20)));
+        self.put("free space", Some(format!("{} MiB", free_bytes(&device.dirs) >> 20)));
         self.put("device", device.disk.clone());
         self.put("device model", device.of_each_drive(|drive| drive.model.clone()));
         self.put("device numa node", device.of_each_drive(|drive| Some(drive.node?.to_string())));

@@ -70,14 +70,14 @@ pub struct BenchTopic {
     /// partition 0.
     pub endpoints: Vec<ProduceEndpoint>,
     pub locations: Vec<PartitionAddr>,
-    /// The directory of its first partition, if this process can see it.
-    pub dir: Option<PathBuf>,
+    /// The server's data directories, if this process can see them.
+    data_dirs: Vec<PathBuf>,
 }
 
 impl BenchTopic {
     fn new(
         locations: Vec<PartitionAddr>,
-        dir: Option<PathBuf>,
+        data_dirs: Vec<PathBuf>,
         batches: &BatchSet,
     ) -> io::Result<Self> {
         let handle = |location: &PartitionAddr| match location.log {
@@ -98,7 +98,7 @@ impl BenchTopic {
             }
             None => return Err(io::Error::other("the server created a topic without partitions")),
         };
-        Ok(Self { endpoints, locations, dir })
+        Ok(Self { endpoints, locations, data_dirs })
     }
 
     /// The address of the first partition, and the topic's name.
@@ -106,9 +106,15 @@ impl BenchTopic {
         (self.locations[0].addr, &self.locations[0].topic)
     }
 
+    /// The directory of a partition, if this process can see it.
+    pub fn dir(&self, partition: usize) -> Option<PathBuf> {
+        let name = format!("{}-{partition}", self.name().1);
+        self.data_dirs.iter().map(|dir| dir.join(&name)).find(|dir| dir.exists())
+    }
+
     /// The same topic, with frames of other batches.
     pub fn with(self, batches: &BatchSet) -> io::Result<Self> {
-        Self::new(self.locations, self.dir, batches)
+        Self::new(self.locations, self.data_dirs, batches)
     }
 }
 
@@ -120,16 +126,20 @@ pub struct ServerUnderTest {
     kind: ServerKind,
     pid: Option<u32>,
     child: Option<ServerProcess>,
-    data_dir: Option<PathBuf>,
+    data_dirs: Vec<PathBuf>,
     /// Topics created on a server that outlives the run. They are deleted at its end.
     made: RefCell<Vec<String>>,
 }
 
 impl ServerUnderTest {
-    /// Starts the server, or finds the one that runs already. `data_dir` and `cpu` are only for a
+    /// Starts the server, or finds the one that runs already. `data_dirs` and `cpu` are only for a
     /// server that is started.
-    pub fn start(target: &ServerSpec, data_dir: &Path, cpu: Option<usize>) -> io::Result<Self> {
-        let (kind, addr, child) = launch(target, data_dir, cpu)?;
+    pub fn start(
+        target: &ServerSpec,
+        data_dirs: &[PathBuf],
+        cpu: Option<usize>,
+    ) -> io::Result<Self> {
+        let (kind, addr, child) = launch(target, data_dirs, cpu)?;
         let named = |engine: &str| ServerIdentity {
             engine: engine.to_string(),
             server: String::new(),
@@ -149,9 +159,9 @@ impl ServerUnderTest {
             (None, ServerKind::Kafka) => only_process(&KafkaCluster { bootstrap: addr }.brokers()?),
             (None, _) => listener::process_at(addr.socket()),
         };
-        let data_dir = child.as_ref().map(|_| data_dir.to_path_buf());
+        let data_dirs = if child.is_some() { data_dirs.to_vec() } else { Vec::new() };
         let (is_direct, made) = (target.is_direct(), RefCell::default());
-        Ok(Self { identity, is_direct, addr, kind, pid, child, data_dir, made })
+        Ok(Self { identity, is_direct, addr, kind, pid, child, data_dirs, made })
     }
 
     /// Creates a topic with the settings of `target`, and `more`.
@@ -164,9 +174,7 @@ impl ServerUnderTest {
         more: &[(&str, &str)],
     ) -> io::Result<BenchTopic> {
         let locations = self.create(target, (name, 0), partitions, more)?;
-        let dir = self.data_dir.as_ref().filter(|_| self.is_child()).zip(locations.first());
-        let dir = dir.map(|(dir, first)| dir.join(format!("{}-0", first.topic)));
-        BenchTopic::new(locations, dir, batches)
+        BenchTopic::new(locations, self.data_dirs.clone(), batches)
     }
 
     /// Creates a topic, and returns its partitions. [`Self::name_for_shard`] explains `shard`.
@@ -387,7 +395,7 @@ impl Drop for ServerUnderTest {
 /// Starts the target's process, unless it runs already.
 fn launch(
     target: &ServerSpec,
-    data_dir: &Path,
+    data_dirs: &[PathBuf],
     cpu: Option<usize>,
 ) -> io::Result<(ServerKind, ServerAddr, Option<ServerProcess>)> {
     let running = |kind, name| {
@@ -404,14 +412,14 @@ fn launch(
                 let why = format!("io_uring cannot be used here: {error}");
                 io::Error::new(io::ErrorKind::Unsupported, why)
             })?;
-            std::fs::create_dir_all(data_dir)?;
-            let child = ServerProcess::start_loop(&data_dir.join("log"), cpu)?;
+            std::fs::create_dir_all(&data_dirs[0])?;
+            let child = ServerProcess::start_loop(&data_dirs[0].join("log"), cpu)?;
             Ok((ServerKind::Loop, child.addr.into(), Some(child)))
         }
         _ => {
-            let OwnSecurity { server_args, credentials } = target.security.create(data_dir)?;
+            let OwnSecurity { server_args, credentials } = target.security.create(&data_dirs[0])?;
             let (flags, binary) = (&target.server_flags(), target.binary.as_deref());
-            let setup = LaunchConfig { data_dir, flags, args: &server_args, binary, cpu };
+            let setup = LaunchConfig { data_dirs, flags, args: &server_args, binary, cpu };
             let child = ServerProcess::start(&setup)?;
             Ok((ServerKind::Ringlog, ServerAddr::new(child.addr, credentials), Some(child)))
         }
@@ -468,7 +476,7 @@ mod tests {
             let location =
                 |index| PartitionAddr { addr: addr(index), log: log(index), topic: "t".into() };
             let batches = crate::load::batches::of_one_record(10);
-            let topic = BenchTopic::new((0..5).map(location).collect(), None, &batches).unwrap();
+            let topic = BenchTopic::new((0..5).map(location).collect(), vec![], &batches).unwrap();
             let endpoints = topic.with(&batches).unwrap().endpoints;
             let endpoints: Vec<_> = endpoints
                 .iter()

@@ -18,7 +18,7 @@ use target::{Loss, ServerSpec, flag_value};
 
 /// The servers of a run. Targets with the same server flags share one.
 pub struct Servers {
-    dir: PathBuf,
+    dirs: Vec<PathBuf>,
     cpu: Option<usize>,
     /// Flags for each ringlog that is started, unless the target sets them itself.
     flags: Vec<(&'static str, &'static str)>,
@@ -33,15 +33,15 @@ pub struct Servers {
 }
 
 impl Servers {
-    /// The servers keep their data below `dir`, and run on core `cpu`.
+    /// The servers keep their data below `dirs`, and run on core `cpu`.
     pub fn new(
-        dir: PathBuf,
+        dirs: Vec<PathBuf>,
         cpu: Option<usize>,
         flags: Vec<(&'static str, &'static str)>,
         awaits_calibration: bool,
     ) -> Self {
         let (running, unsupported) = Default::default();
-        Self { dir, cpu, flags, running, unsupported, started: 0, awaits_calibration }
+        Self { dirs, cpu, flags, running, unsupported, started: 0, awaits_calibration }
     }
 
     /// The server for a target. It is started if it does not run yet.
@@ -53,9 +53,9 @@ impl Servers {
         if let Some((_, why)) = self.unsupported.iter().find(|(other, _)| *other == key) {
             return Err(io::Error::new(io::ErrorKind::Unsupported, why.clone()));
         }
-        let data_dir = self.new_dir(target);
+        let data_dirs = self.new_dirs(target);
         let target = self.complete(target);
-        let server = Rc::new(ServerUnderTest::start(&target, &data_dir, self.cpu)?);
+        let server = Rc::new(ServerUnderTest::start(&target, &data_dirs, self.cpu)?);
         if let Some((_, flags)) = server.identity.server.split_once("; not in effect: ")
             && target.is_managed()
         {
@@ -66,7 +66,7 @@ impl Servers {
         let measures = flag_value(&target.flags, "--fetch-path").is_none_or(|path| path == "auto")
             && flag_value(&target.flags, "--autotune") != Some("off");
         if target.is_managed() && !target.tokio_uring && measures && self.awaits_calibration {
-            await_calibration(&data_dir);
+            await_calibration(&data_dirs[0]);
         }
         // A first start probes the store, and remote acks would wait for that.
         while target.loss() == Loss::Remote && !sys::stopped() && !server.has_begun_uploads()? {
@@ -76,15 +76,14 @@ impl Servers {
         Ok(server)
     }
 
-    /// A data directory for another server, with the calibration of the first one.
-    pub fn new_dir(&mut self, target: &ServerSpec) -> PathBuf {
-        let folder = |number: usize| self.dir.join(format!("server-{number}"));
-        let data_dir = folder(self.started);
+    /// The data directories for another server, with the calibration of the first one.
+    pub fn new_dirs(&mut self, target: &ServerSpec) -> Vec<PathBuf> {
+        let name = format!("server-{}", self.started);
         self.started += 1;
         if target.is_managed() && !target.tokio_uring {
-            copy_calibration(&folder(0), &data_dir);
+            copy_calibration(&self.dirs[0].join("server-0"), &self.dirs[0].join(&name));
         }
-        data_dir
+        self.dirs.iter().map(|dir| dir.join(&name)).collect()
     }
 
     /// Forgets servers that have crashed, so that the next trial starts new ones. Returns true if

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::ffi::OsString;
 use std::io::{self, BufRead, BufReader, Read};
 use std::net::SocketAddr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::sync::{Arc, Mutex};
@@ -53,7 +53,7 @@ fn pin(flags: &mut Flags) -> io::Result<()> {
 }
 
 pub struct LaunchConfig<'a> {
-    pub data_dir: &'a Path,
+    pub data_dirs: &'a [PathBuf],
     /// Flags for `ringlog serve`, as one would type them.
     pub flags: &'a str,
     /// More arguments, which may contain spaces.
@@ -74,7 +74,10 @@ pub(super) struct ServerProcess {
 
 impl ServerProcess {
     pub fn start(setup: &LaunchConfig<'_>) -> io::Result<Self> {
-        std::fs::create_dir_all(setup.data_dir)?;
+        if flag_value(setup.flags, "--data-dir").is_some() {
+            let why = "the server's --data-dir would keep the records; repeat --dir instead";
+            return Err(io::Error::other(why));
+        }
         let flags = setup.flags.split_whitespace();
         let mut command = match setup.binary {
             Some(binary) => {
@@ -88,7 +91,10 @@ impl ServerProcess {
             command.args(["--shards", "1"]).args(setup.cpu.map(|cpu| format!("--cores={cpu}")));
         }
         command.args(["--listen", "127.0.0.1:0"]).args(flags).args(setup.args);
-        command.arg("--data-dir").arg(setup.data_dir);
+        for dir in setup.data_dirs {
+            std::fs::create_dir_all(dir)?;
+            command.arg("--data-dir").arg(dir);
+        }
         Self::spawn(command, flag_value(setup.flags, "--metrics").is_some()).map_err(|error| {
             match setup.binary {
                 Some(binary) => {

@@ -35,11 +35,12 @@ const TRIALS: u32 = 7;
 
 #[derive(Args, Clone, Debug, Serialize)]
 pub struct QuickArgs {
-    /// Directory to measure in; a temporary directory is created there and removed at the end
-    /// [default: the build's target directory; the current directory for an installed program]
+    /// Directory to measure in, once for each drive; a temporary directory is created there and
+    /// removed at the end [default: the build's target directory; the current directory for an
+    /// installed program]
     #[arg(long, value_name = "DIR")]
     #[serde(serialize_with = "as_text")]
-    pub dir: Option<PathBuf>,
+    pub dir: Vec<PathBuf>,
     /// Print the environment and the trials of all rows as JSON
     #[arg(long)]
     pub json: bool,
@@ -90,9 +91,9 @@ pub struct QuickArgs {
     pub smoke: bool,
 }
 
-/// A path need not be UTF-8, and JSON must be.
-fn as_text<S: Serializer>(path: &Option<PathBuf>, to: S) -> Result<S::Ok, S::Error> {
-    path.as_ref().map(|path| path.display().to_string()).serialize(to)
+/// The JSON has the first path. A path need not be UTF-8, and JSON must be.
+fn as_text<S: Serializer>(paths: &[PathBuf], to: S) -> Result<S::Ok, S::Error> {
+    paths.first().map(|path| path.display().to_string()).serialize(to)
 }
 
 impl QuickArgs {
@@ -111,10 +112,8 @@ impl QuickArgs {
     }
 
     fn next(&self, soak_flags: Option<String>) -> Vec<Sentence> {
-        let dir = self
-            .dir
-            .as_ref()
-            .map_or(String::new(), |dir| format!(" --dir {}", quoted(&dir.display().to_string())));
+        let flag = |dir: &PathBuf| format!(" --dir {}", quoted(&dir.display().to_string()));
+        let dir: String = self.dir.iter().map(flag).collect();
         let flush = format!("ringlog-bench flush{dir} --rate 10000 --p99 10ms --partitions 100");
         let soak = soak_flags.map(|flags| format!("ringlog-bench soak{dir} {flags}"));
         let soak = soak.map(|command| Sentence::new("Sustained", command));

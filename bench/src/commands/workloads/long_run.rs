@@ -15,7 +15,7 @@ use crate::text::{counted, duration, size, thousands};
 const RETAINED_SHARE: f64 = 0.6;
 /// Kafka's least `segment.bytes`, and its default.
 const SEGMENT_BYTES: (u64, u64) = (1 << 20, 1 << 30);
-/// The journal of one shard, which small spaces must hold too.
+/// The journal of one shard in one directory, which small spaces must hold too.
 const JOURNAL_BYTES: u64 = 256 << 20;
 
 pub struct LongRun {
@@ -82,8 +82,9 @@ impl LongRun {
             (SEGMENT_BYTES.0.max(batch + 1024), batch + 1024 > SEGMENT_BYTES.0);
         let is_managed = self.workload.target.is_managed();
         let shards = common.threads.shards.map_or_else(usual_shards, |it| it as usize) as u64;
+        let journals = shards * common.dir.len().max(1) as u64;
         let journals =
-            if is_managed && partitions > 1 { JOURNAL_BYTES * shards.min(partitions) } else { 0 };
+            if is_managed && partitions > 1 { JOURNAL_BYTES * journals.min(partitions) } else { 0 };
         let ConnectionArgs { connections, window } = self.workload.shape;
         let in_flight = batch * u64::from(connections * window) * self.load().topics as u64;
         // Retention must keep what is unread, and a quarter more because partitions fill unevenly.
@@ -92,7 +93,7 @@ impl LongRun {
         let least = (partitions * segment_min * 3)
             .max((unread as f64 * 1.25 / RETAINED_SHARE) as u64)
             .saturating_add(journals);
-        let free = if is_managed { usable_space(common.dir.as_deref()) } else { u64::MAX };
+        let free = if is_managed { usable_space(&common.dir) } else { u64::MAX };
         let ample = least.saturating_add(4 * partitions * segment_min);
         let space = asked.unwrap_or(usual.saturating_add(journals).max(ample).min(free));
         if space > free {

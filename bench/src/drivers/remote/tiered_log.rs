@@ -46,7 +46,8 @@ impl TieredServer {
         ctx: &TrialContext<'_>,
         body: impl FnOnce(&ServerUnderTest) -> io::Result<T>,
     ) -> io::Result<T> {
-        let server = ServerUnderTest::start(&self.target, &self.data_dir, ctx.server_cpu)?;
+        let data_dirs = std::slice::from_ref(&self.data_dir);
+        let server = ServerUnderTest::start(&self.target, data_dirs, ctx.server_cpu)?;
         let outcome = match bytes_below(&self.data_dir.join(CACHE_DIR)) {
             0 => body(&server),
             bytes => Err(io::Error::other(format!("a restart left {bytes} bytes of chunks"))),

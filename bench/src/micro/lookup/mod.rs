@@ -22,7 +22,7 @@ use ringlog::io::sim::Prng;
 use serde::Serialize;
 
 use crate::drivers::page_cache::{self, CacheState, DirectPasses};
-use crate::harness::scratch_dir::in_scratch_dir;
+use crate::harness::scratch_dir::in_scratch_dirs;
 use crate::machine::device::TestDevice;
 use crate::machine::env::{Cores, Env};
 use crate::machine::meter::{ForeignCpu, OTHERS_CORE_MAX};
@@ -122,11 +122,13 @@ pub struct LookupArgs {
 }
 
 pub fn main(flags: &LookupArgs) -> Result<(), String> {
-    in_scratch_dir(flags.dir.as_deref(), false, |dir| run(flags, dir).map_err(at_path(dir)))
+    in_scratch_dirs(flags.dir.as_slice(), false, |dirs| {
+        run(flags, &dirs[0]).map_err(at_path(&dirs[0]))
+    })
 }
 
 fn run(flags: &LookupArgs, dir: &Path) -> io::Result<()> {
-    let device = TestDevice::open(dir)?;
+    let device = TestDevice::open(&[dir.into()])?;
     let cores = Cores::choose(&sys::allowed_cpus()?);
     let uring = sys::ring_available().map_err(|error| error.to_string());
     let mut env = Env::collect(&device, cores, uring);
