@@ -89,10 +89,13 @@ impl IoTally {
         self.bytes += bytes as u64;
     }
 
-    pub fn merge(&mut self, other: &Self) {
-        self.count += other.count;
-        self.bytes += other.bytes;
-        self.latencies.merge(&other.latencies);
+    pub fn sum(each: &[Self]) -> Self {
+        let mut all = Self::default();
+        for one in each {
+            (all.count, all.bytes) = (all.count + one.count, all.bytes + one.bytes);
+            all.latencies.merge(&one.latencies);
+        }
+        all
     }
 
     /// A raw loop has no records, so each write counts as one.

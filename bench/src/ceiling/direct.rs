@@ -3,7 +3,6 @@
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;
-use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
@@ -39,29 +38,42 @@ pub struct WriteShape {
     pub blocks: BlockState,
 }
 
-/// Writes with `O_DIRECT` and `RWF_DSYNC` into allocated blocks.
-pub fn dsync(ctx: &TrialContext<'_>, shape: WriteShape) -> io::Result<RawMetrics> {
-    let file = open(ctx, shape.blocks)?;
+/// Writes with `O_DIRECT` and `RWF_DSYNC` into allocated blocks. Each job has a file of its own.
+pub fn dsync(jobs: &mut [TrialContext<'_>], shape: WriteShape) -> io::Result<RawMetrics> {
     let len_max = shape.bytes.next_multiple_of(DIRECT_ALIGN) + DIRECT_ALIGN;
-    let mut in_flight = InFlight::new(DirectOp::WriteDsync, len_max, shape.depth)?;
-    let ended = AtomicBool::new(false);
-    let before = sys::process_cpu();
-    let begin = MachineSnapshot::take(ctx.device);
-    let cursor = WriteCursor::new(ctx, shape, begin.at);
-    let writes = std::thread::scope(|scope| {
-        let zeros = (shape.blocks == BlockState::ZeroFilling)
-            .then(|| scope.spawn(|| cursor.write_zeros(&ended)));
-        let writes = in_flight.run(ctx.server_cpu, &file, &|| cursor.next());
-        ended.store(true, Ordering::Relaxed);
-        zeros.map_or(Ok(()), join).and(writes)
-    })?;
-    let window = begin.until_now(ctx.device);
+    let prepare = |ctx: &TrialContext<'_>| {
+        Ok((open(ctx, shape.blocks)?, InFlight::new(DirectOp::WriteDsync, len_max, shape.depth)?))
+    };
+    run_jobs(jobs, prepare, |ctx, file, in_flight| {
+        let (cursor, ended) =
+            (WriteCursor::new(ctx, shape, Instant::now()), AtomicBool::new(false));
+        let writes = std::thread::scope(|scope| {
+            let zeros = (shape.blocks == BlockState::ZeroFilling)
+                .then(|| scope.spawn(|| cursor.write_zeros(&ended)));
+            let writes = in_flight.run(ctx.server_cpu, file, &|| cursor.next());
+            ended.store(true, Ordering::Relaxed);
+            zeros.map_or(Ok(()), join).and(writes)
+        })?;
+        let bytes = cursor.taken.load(Ordering::Relaxed).saturating_sub(cursor.refused());
+        Ok(IoTally { bytes, ..writes })
+    })
+}
+
+/// Prepares all jobs, and then times them together.
+fn run_jobs(
+    jobs: &mut [TrialContext<'_>],
+    prepare: impl Fn(&TrialContext<'_>) -> io::Result<(File, InFlight)> + Sync,
+    body: impl Fn(&TrialContext<'_>, &File, &mut InFlight) -> io::Result<IoTally> + Sync,
+) -> io::Result<RawMetrics> {
+    let mut prepared = in_parallel(jobs, |ctx| Ok((*ctx, prepare(ctx)?)))?;
+    let (before, begin) = (sys::process_cpu(), MachineSnapshot::take(jobs[0].device));
+    let each = in_parallel(&mut prepared, |(ctx, (file, in_flight))| body(ctx, file, in_flight))?;
+    let window = begin.until_now(jobs[0].device);
     // io_uring may hand writes to kernel workers, so the whole process's CPU time counts. The
     // process does nothing else meanwhile.
     let cpu = (sys::process_cpu() - before).as_secs_f64();
-
-    let bytes = cursor.taken.load(Ordering::Relaxed).saturating_sub(cursor.refused());
-    Ok(RawMetrics { bytes, engine: in_flight.engine().into(), ..writes.measured(window, cpu) })
+    let (_, (_, first)) = &prepared[0];
+    Ok(RawMetrics { engine: first.engine().into(), ..IoTally::sum(&each).measured(window, cpu) })
 }
 
 fn open(ctx: &TrialContext<'_>, blocks: BlockState) -> io::Result<File> {
@@ -77,22 +89,21 @@ fn open(ctx: &TrialContext<'_>, blocks: BlockState) -> io::Result<File> {
     Ok(file)
 }
 
-/// Reads a file once, sequentially, in whole units of [`READ_BYTES`].
-pub fn read(ctx: &TrialContext<'_>, path: &Path, depth: usize) -> io::Result<RawMetrics> {
-    let file = sys::open_direct(path, false)?;
-    let (steps, next) = (file.metadata()?.len() / READ_BYTES as u64, AtomicU64::new(0));
-    let mut in_flight = InFlight::new(DirectOp::Read, READ_BYTES, depth)?;
-    let before = sys::process_cpu();
-    let begin = MachineSnapshot::take(ctx.device);
-    let all = in_flight.run(ctx.server_cpu, &file, &|| {
-        let step = next.fetch_add(1, Ordering::Relaxed);
-        let range = BlockRange { pos: step * READ_BYTES as u64, len: READ_BYTES };
-        (step < steps && !sys::stopped()).then_some(range)
-    })?;
-    let window = begin.until_now(ctx.device);
-    let cpu = (sys::process_cpu() - before).as_secs_f64();
-
-    Ok(RawMetrics { engine: in_flight.engine().into(), ..all.measured(window, cpu) })
+/// Each job reads its pre-written file sequentially, and begins again until the time is up.
+pub fn read(jobs: &mut [TrialContext<'_>], depth: usize) -> io::Result<RawMetrics> {
+    let prepare = |ctx: &TrialContext<'_>| {
+        let file = sys::open_direct(&ctx.prewritten_path(), false)?;
+        Ok((file, InFlight::new(DirectOp::Read, READ_BYTES, depth)?))
+    };
+    run_jobs(jobs, prepare, |ctx, file, in_flight| {
+        let steps = (ctx.prewritten_bytes / READ_BYTES as u64).max(1);
+        let (start, next) = (Instant::now(), AtomicU64::new(0));
+        in_flight.run(ctx.server_cpu, file, &|| {
+            let pos = next.fetch_add(1, Ordering::Relaxed) % steps * READ_BYTES as u64;
+            let has_time = start.elapsed() < ctx.seconds && !sys::stopped();
+            has_time.then_some(BlockRange { pos, len: READ_BYTES })
+        })
+    })
 }
 
 /// Assigns the range of each write to the writers, and wraps around at the end of the file.
@@ -213,9 +224,7 @@ impl InFlight {
                 let what = *what;
                 let each =
                     in_parallel(bufs, |buf| on_core(cpu, || blocking(what, buf, file, next)))?;
-                let mut all = IoTally::default();
-                each.iter().for_each(|writes| all.merge(writes));
-                Ok(all)
+                Ok(IoTally::sum(&each))
             }
         }
     }

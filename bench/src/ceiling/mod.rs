@@ -38,11 +38,27 @@ pub struct TrialContext<'a> {
     /// The first CPUs of the placement, for loops and loads that have one thread.
     pub server_cpu: Option<usize>,
     pub client_cpu: Option<usize>,
+    /// The number of a job among several, which decides its directory and its files.
+    pub job: usize,
 }
 
 impl TrialContext<'_> {
     pub fn path(&self, name: &str) -> PathBuf {
-        self.device.dir().join(name)
+        let dir = &self.device.dirs[self.job % self.device.dirs.len()];
+        dir.join(if self.job == 0 { name.into() } else { format!("{name}-{}", self.job) })
+    }
+
+    /// One job for each shard's CPU. They take turns on the directories, or all use `only_dir`.
+    pub fn jobs(&self, only_dir: Option<usize>) -> Vec<Self> {
+        let bytes_max = self.bytes_max / self.placement.shards.len() as u64;
+        let job = |(at, &cpu)| Self {
+            job: only_dir.map_or(at, |dir| dir + at * self.device.dirs.len()),
+            server_cpu: Some(cpu),
+            bytes_max,
+            prewritten_bytes: self.prewritten_bytes.min(bytes_max.max(1 << 20)),
+            ..*self
+        };
+        self.placement.shards.iter().enumerate().map(job).collect()
     }
 
     pub fn prewritten_path(&self) -> PathBuf {
@@ -78,15 +94,15 @@ fn pinned<T: Send>(
     })
 }
 
-/// Opens a file with at least `len` bytes of synced zeros, like a segment after zero-fill
-/// preallocation.
+/// Opens a file with at least `len` synced bytes. They are random, because a device may read zeros
+/// faster.
 fn prewritten(path: &Path, len: u64) -> io::Result<File> {
     const STEP: usize = 1 << 20;
     let file = File::options().read(true).write(true).create(true).truncate(false).open(path)?;
-    let zeros = vec![0; STEP];
+    let bytes = sys::random_buf(STEP);
     let mut pos = file.metadata()?.len() / STEP as u64 * STEP as u64;
     while pos < len && !sys::stopped() {
-        file.write_all_at(&zeros, pos)?;
+        file.write_all_at(&bytes, pos)?;
         pos += STEP as u64;
     }
     file.sync_all()?;

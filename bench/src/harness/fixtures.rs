@@ -32,7 +32,7 @@ use crate::load::frames::ProduceFrames;
 use crate::load::library::{LibraryPlan, ProducerKind};
 use crate::load::open_loop::{Arrivals, OpenLoopPlan};
 use crate::load::records::RecordSpec;
-use crate::load::threads::ThreadShare;
+use crate::load::threads::{ThreadShare, in_parallel};
 use crate::load::transactions::TransactionPlan;
 use crate::metrics::row::{DataPath, RawMetrics, RowKind, RowLabel, TrialRow};
 use crate::server::Servers;
@@ -394,7 +394,8 @@ impl FixturePool {
             let frames = ProduceFrames::new(&handles, &batches);
             ceiling::produce::run(ctx, &name, frames, shape, ack_after, *slower)
         };
-        let send = |via| read_file(ctx, *log, *cold, shape.connections, Some(via));
+        let send = |via| read_file(ctx, *log, *cold, shape.connections, via);
+        let mut jobs = ctx.jobs(ceiling.only_dir);
         match of {
             CeilingLoop::Append => ceiling::append::buffered(ctx, &name, &batches),
             CeilingLoop::AppendDirect => ceiling::append::direct(ctx, &name, batches.bytes_each),
@@ -412,7 +413,7 @@ impl FixturePool {
                     self.writes.get(like).copied().ok_or_else(missing)
                 };
                 let write_shape = like.as_ref().map_or(Ok(own), recorded)?;
-                ceiling::direct::dsync(ctx, write_shape)
+                ceiling::direct::dsync(&mut jobs, write_shape)
             }
             CeilingLoop::Loopback => ceiling::loopback::one_way(ctx, batches.bytes_each),
             CeilingLoop::Serve => serve(AckAfter::Write),
@@ -423,7 +424,17 @@ impl FixturePool {
             CeilingLoop::Send => send(FetchMethod::Send),
             CeilingLoop::Sendfile => send(FetchMethod::Sendfile),
             CeilingLoop::Splice => send(FetchMethod::Splice),
-            CeilingLoop::Read => read_file(ctx, *log, true, *depth as usize, None),
+            CeilingLoop::Read => {
+                let bytes = (log / jobs.len() as u64).max(1 << 20);
+                let paths = in_parallel(&mut jobs, |job| {
+                    job.prewritten_bytes = bytes;
+                    job.prewritten().map(|_| job.prewritten_path())
+                })?;
+                let cache = CacheSetup::apply(true, &paths)?;
+                let measured = ceiling::direct::read(&mut jobs, *depth as usize)?;
+                let read = measured.bytes;
+                Ok(cache.annotate(measured, read))
+            }
             CeilingLoop::Compact => {
                 let value_len = records.sizes().mean() as usize;
                 ceiling::compact::run(ctx, &name, *log, i64::from(records.batch), value_len)
@@ -438,7 +449,7 @@ fn read_file(
     bytes: u64,
     cold: bool,
     readers: usize,
-    via: Option<FetchMethod>,
+    via: FetchMethod,
 ) -> io::Result<RawMetrics> {
     let batches = batches::build(LOG_BATCH_BYTES);
     let path: PathBuf = ctx.path(&format!("batches-{bytes}"));
@@ -447,11 +458,6 @@ fn read_file(
         ctx.device.syncfs()?;
     }
     let cache = CacheSetup::apply(cold, std::slice::from_ref(&path))?;
-    let Some(via) = via else {
-        let measured = ceiling::direct::read(ctx, &path, readers)?;
-        let read = measured.bytes;
-        return Ok(cache.annotate(measured, read));
-    };
     let file = std::fs::File::open(&path)?;
     let (len, records_per_byte) = (file.metadata()?.len(), batches.records_per_byte());
     let range = ServedFile { file: &file, len, records_per_byte, once: cold, readers };

@@ -256,6 +256,7 @@ impl Testbed {
             placement,
             server_cpu: placement.shards.first().copied().or(self.cores.server),
             client_cpu: placement.clients.first().copied(),
+            job: 0,
         };
         let (limit, device) = (&self.write_limit, &self.device);
         let at = match self.fixtures.iter().position(|(other, _)| other == case) {

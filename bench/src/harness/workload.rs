@@ -301,10 +301,14 @@ pub struct CeilingWorkload {
     #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u32).range(1..=256))]
     #[serde(default = "four")]
     pub depth: u32,
-    /// Pairs of server and client threads that send a cached file
+    /// Jobs of `dsync` and `read`, or pairs of server and client threads that send a cached file
     #[arg(long, default_value_t = 1, conflicts_with = "cold")]
     #[serde(default = "one")]
     pub threads: u32,
+    // The number of the directory that all jobs use. Only `quick` sets it.
+    #[arg(long, hide = true)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub only_dir: Option<usize>,
     /// Delay each ack of a serving loop by this many percent of the time it took
     #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u32).range(0..=1000))]
     #[serde(default)]
@@ -327,8 +331,8 @@ impl CeilingWorkload {
     /// A loop for these records and connections, with defaults for everything else.
     pub fn plain(of: CeilingLoop, records: RecordSpec, shape: ConnectionArgs) -> Self {
         let (partitions, log, cold, like, slower) = (one(), quarter_gib(), false, None, 0);
-        let (depth, threads) = (four(), one());
-        Self { of, records, shape, partitions, log, cold, like, depth, threads, slower }
+        let (depth, threads, only_dir) = (four(), one(), None);
+        Self { of, records, shape, partitions, log, cold, like, depth, threads, only_dir, slower }
     }
 }
 
@@ -512,6 +516,7 @@ impl Workload {
             | Self::Endtoend(EndToEndWorkload { partitions: Some(partitions), .. }) => {
                 *partitions as usize
             }
+            Self::Ceiling(it) => it.threads as usize,
             _ => 1,
         }
     }
