@@ -1,5 +1,6 @@
 # Consumers catch up while the producers continue. The backlog is evicted from the page cache.
-# The rate and the backlog are those for one shard. They grow with the shards, up to eight.
+# The rate and the backlog are those for one shard. They grow with the shards, and so do producers
+# and consumers.
 name: backlog
 topics: 1
 partitionsPerTopic: 100

@@ -1,5 +1,5 @@
 # Eight subscriptions read every record.
-# The rate is that for one shard. It grows with the shards, up to eight.
+# The rate is that for one shard. It grows with the shards, and so do producers and consumers.
 name: fan-out
 topics: 1
 partitionsPerTopic: 100

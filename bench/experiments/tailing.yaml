@@ -1,5 +1,5 @@
 # Producers, and consumers that keep up with them.
-# The rate is that for one shard. It grows with the shards, up to eight.
+# The rate is that for one shard. It grows with the shards, and so do producers and consumers.
 name: tailing
 topics: 1
 partitionsPerTopic: 100

@@ -79,8 +79,8 @@ pub struct LimitArgs {
     #[arg(long, value_parser = parse_seconds)]
     pub warm_up: Option<f64>,
     /// Maximum bytes that the run may write, write amplification included; trials and logs are
-    /// shortened to keep within it [default: 16GiB; 64GiB with several rounds; 1TB for soak and
-    /// workloads]
+    /// shortened to keep within it [default: what the drives can write in the run's time, and at
+    /// least 16GiB]
     #[arg(long, value_parser = parse_bytes, value_name = "BYTES")]
     pub max_write: Option<u64>,
 }
@@ -95,7 +95,7 @@ impl LimitArgs {
 #[derive(Args, Clone, Debug, Default)]
 pub struct TimeArgs {
     /// Time for the run; it ends earlier once it is decided, and later only if one trial of each
-    /// case does not fit [default: 60s]
+    /// case does not fit [default: 60s; 90s for flush and hotcold]
     #[arg(long, value_parser = parse_budget, value_name = "TIME")]
     pub budget: Option<f64>,
     /// Number of trials for everything that is compared, instead of a budget
@@ -104,6 +104,13 @@ pub struct TimeArgs {
     /// Seconds of load in a trial [default: 1]
     #[arg(long, value_parser = parse_seconds)]
     pub seconds: Option<f64>,
+}
+
+impl TimeArgs {
+    /// The same with a default budget of `seconds`.
+    pub fn or_budget(&self, seconds: f64) -> Self {
+        Self { budget: self.budget.or(self.rounds.is_none().then_some(seconds)), ..self.clone() }
+    }
 }
 
 #[derive(Args, Clone, Debug, Default)]

@@ -15,6 +15,7 @@ pub mod report;
 pub mod run;
 pub mod selfcheck;
 pub mod shapes;
+mod sizing;
 pub mod soak;
 mod values;
 pub mod workloads;
@@ -25,7 +26,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use serde_json::Value;
 
 use crate::harness::scratch_dir::{in_scratch_dirs, usable_space};
-use crate::harness::testbed::{Testbed, TestbedConfig, TrialSpan};
+use crate::harness::testbed::{Testbed, TestbedConfig};
 use crate::harness::threads::ThreadArgs;
 use crate::harness::workload::Case;
 use crate::load::mixed::CHECK_FAILED;
@@ -34,28 +35,21 @@ use crate::output::{print_result, result_dir};
 use crate::report::RunReport;
 use crate::report::noise::noise_warnings;
 use crate::sys;
+use crate::text::{rounded, size};
 use crate::trials::Trial;
 use crate::trials::scheduler::{BlockRunner, PlannedCase, Recheck, RunSchedule, TrialPlan};
-use crate::trials::search::{SEARCH_BLOCK, Search, Strategy};
+use crate::trials::search::{SEARCH_BLOCK, Search};
 use crate::trials::trial_set::TrialSet;
-use conditions::LogSizes;
 use flags::{CommonArgs, EngineArg, LimitArgs, TimeArgs};
+use sizing::{Hardware, SIZING};
 
 const BUDGET_S: f64 = 60.0;
 /// Seconds of the budget reserved for stopping servers, removing files and writing the report.
 const END_S: f64 = 1.5;
 const SEARCH_SHARE: f64 = 0.45;
 const TRIAL_OVERHEAD_S: f64 = 0.2;
-/// The default of `--max-write`.
-const WRITES_USUAL: u64 = 16 << 30;
-/// The default of `--max-write` with `--rounds`, which may take much longer.
-pub const WRITES_IN_ROUNDS: u64 = 64 << 30;
-/// Expected number of blocks in a run with a budget, which limits the bytes per trial.
-const BLOCKS_EXPECTED: u64 = 12;
 /// Maximum bytes of memory that are kept resident for the page cache between trials.
 const PAGE_RESERVE_MAX: u64 = 256 << 20;
-
-pub const PEAK_TRIAL: TrialSpan = TrialSpan { seconds: 0.5, bytes_max: 256 << 20, warm_up: 0.0 };
 
 #[derive(Default)]
 pub struct Experiment {
@@ -75,15 +69,24 @@ pub struct Experiment {
     pub bounds: Vec<(String, Vec<String>)>,
     /// Chooses cases to measure again after the last block.
     pub recheck: Option<Box<Recheck>>,
+    /// Replaces `plan` by the one for the measured hardware.
+    pub replan: Option<Box<dyn Fn(Hardware) -> TrialPlan>>,
     /// Completes `plan` by trials before the first block.
     pub search: Option<Box<Strategy>>,
+    /// Raises the default of `--max-write`.
+    pub usual_writes: u64,
 }
+
+/// Runs trials, and adds the cases that it finds to the plan.
+type Strategy = dyn FnOnce(&mut Search<'_>, &mut TrialPlan, Hardware);
 
 pub struct RunResults<'a> {
     pub experiment: &'a Experiment,
     pub trials: &'a [Trial],
     pub searched: &'a [Trial],
     pub seconds: f64,
+    /// The size to which larger logs were cut.
+    pub log_bytes_max: Option<u64>,
 }
 
 impl<'a> RunResults<'a> {
@@ -131,61 +134,72 @@ pub fn run_experiment(
 ) -> Result<(), String> {
     let began = Instant::now();
     in_scratch_dirs(&common.dir, common.keep, |dirs| {
-        let cases: Vec<Case> =
-            experiment.plan.cases.iter().map(|planned| planned.case.clone()).collect();
-        let earlier = match &common.out {
-            Some(out) => result_dir::create_or_resume(out, &cases, experiment.search.is_some())?,
-            None => Vec::new(),
-        };
-        let is_long = experiment.schedule.budget.is_none() && experiment.schedule.blocks > 1;
-        let writes =
-            limits.max_write.unwrap_or(if is_long { WRITES_IN_ROUNDS } else { WRITES_USUAL });
-        // Retention bounds the space of a mixed load, so it may write more than is free.
-        let writes = if cases.iter().any(|case| case.workload.mixed().is_some()) {
-            writes
-        } else {
-            writes.min(usable_space(dirs))
-        };
-        let logs = conditions::fit_logs(&experiment.plan, writes);
-        if let Some(budget) = &mut experiment.schedule.budget {
-            *budget = budget.saturating_sub(Duration::from_secs_f64(END_S));
-        }
-        let mut testbed = open(&experiment, dirs, common, writes, logs)?;
-        if let ([only], true) = (&cases[..], experiment.question.is_empty()) {
-            let load = testbed.load_of(only);
-            experiment.question = format!("How does the server take this load: {load}?");
-        }
-        announce(&testbed, &experiment, writes);
+        let cases = experiment.plan.cases.iter().map(|planned| &planned.case);
+        let is_open = experiment.search.is_some() || experiment.replan.is_some();
         let out = common.out.as_deref();
+        let earlier = out.map(|out| result_dir::create_or_resume(out, cases.collect(), is_open));
+        let (searched, earlier): (Vec<Trial>, _) = (earlier.transpose()?.into_iter().flatten())
+            .partition(|trial| trial.row.block == SEARCH_BLOCK);
+        let mut testbed = open(&mut experiment, dirs, common, limits.max_write)?;
         let mut keep = |trial: &Trial| out.map_or(Ok(()), |out| result_dir::append(out, trial));
-        let (mut searched, earlier): (Vec<Trial>, _) =
-            earlier.into_iter().partition(|trial| trial.row.block == SEARCH_BLOCK);
-        if let Some(strategy) = experiment.search.take() {
-            let deadline =
-                experiment.schedule.budget.map(|time| began + time.mul_f64(SEARCH_SHARE));
-            let mut search = Search::new(&mut testbed, deadline, searched, &mut keep);
-            strategy(&mut search, &mut experiment.plan);
-            searched = search.into_trials().map_err(|error| error.to_string())?;
+        let deadline = experiment.schedule.budget.map(|time| began + time.mul_f64(SEARCH_SHARE));
+        let mut search = Search::new(&mut testbed, deadline, searched, &mut keep);
+        prepare(&mut experiment, &mut search, common, limits.max_write);
+        let mut searched = search.into_trials().map_err(|error| error.to_string())?;
+        searched.retain(|trial| trial.case.name != SIZING);
+        let trial_bytes = sizing::trial_share(&experiment, testbed.limits, testbed.bytes_left());
+        let cases = experiment.plan.cases.iter_mut();
+        for planned in cases.filter(|planned| planned.case.workload.mixed().is_none()) {
+            planned.span.bytes_max = planned.span.bytes_max.min(trial_bytes);
         }
-        divide_writes(&mut experiment, testbed.bytes_left().saturating_sub(logs.total_bytes));
-        let runner =
-            BlockRunner::new(&mut testbed, &experiment.plan, experiment.schedule, began, earlier);
+        let end = Duration::from_secs_f64(END_S);
+        let budget = experiment.schedule.budget.map(|budget| budget.saturating_sub(end));
+        let schedule = RunSchedule { budget, ..experiment.schedule };
+        let runner = BlockRunner::new(&mut testbed, &experiment.plan, schedule, began, earlier);
         let trials = runner.run(experiment.recheck.as_deref(), keep);
         let mut trials = trials.map_err(|error| error.to_string())?;
+        if !common.smoke && !schedule.is_sweep {
+            conditions::refuse_short(&mut trials, &experiment.plan, trial_bytes);
+        }
         set_shares(&mut trials, &experiment.bounds);
         let ended = testbed.end();
-        let seconds = began.elapsed().as_secs_f64();
-        let run =
-            RunResults { experiment: &experiment, trials: &trials, searched: &searched, seconds };
+        let run = RunResults {
+            experiment: &experiment,
+            trials: &trials,
+            searched: &searched,
+            seconds: began.elapsed().as_secs_f64(),
+            log_bytes_max: testbed.limits.log_bytes,
+        };
         let mut output = make(&run);
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         output.report.disturbed =
             noise_warnings(&trials, cores, testbed.env.no_disk(), experiment.shows_stalls);
-        conditions::add(&mut output.report, &mut testbed, &run, logs);
+        conditions::add(&mut output.report, &mut testbed, &run, trial_bytes);
         print_result(&summary(&run, &testbed, output), &trials, &common.output_options())?;
         ended.map_err(|error| format!("cleaning up: {error}"))?;
         exit_status(&testbed, &run, common.smoke)
     })
+}
+
+/// Measures the drives, fits the experiment to them, says what it will do, and runs its search.
+fn prepare(
+    experiment: &mut Experiment,
+    search: &mut Search<'_>,
+    common: &CommonArgs,
+    max_write: Option<u64>,
+) {
+    let mut hardware = Hardware::of(search.testbed(), common.threads.shards, common.smoke);
+    hardware.measure(search, experiment, max_write.is_some());
+    let testbed = search.testbed();
+    testbed.set_limits(sizing::fit(experiment, hardware, max_write));
+    if let ([only], true) = (&experiment.plan.cases[..], experiment.question.is_empty()) {
+        let load = testbed.load_of(&only.case);
+        experiment.question = format!("How does the server take this load: {load}?");
+    }
+    announce(testbed, experiment, hardware);
+    if let Some(strategy) = experiment.search.take() {
+        strategy(search, &mut experiment.plan, hardware);
+    }
 }
 
 /// Compares each row with the fastest of its ceiling loops, block by block.
@@ -203,12 +217,13 @@ fn set_shares(trials: &mut [Trial], bounds: &[(String, Vec<String>)]) {
 }
 
 fn open(
-    experiment: &Experiment,
+    experiment: &mut Experiment,
     dirs: &[PathBuf],
     common: &CommonArgs,
-    write_bytes_max: u64,
-    logs: LogSizes,
+    max_write: Option<u64>,
 ) -> Result<Testbed, String> {
+    let unmeasured = Hardware { space: usable_space(dirs), ..Hardware::default() };
+    let limits = sizing::fit(experiment, unmeasured, max_write);
     let cases = &experiment.plan.cases;
     let fills = cases.iter().filter_map(|PlannedCase { case, span, .. }| {
         let appended = span.bytes_max.min(PAGE_RESERVE_MAX);
@@ -232,8 +247,7 @@ fn open(
         fill_bytes: if common.smoke { 0 } else { fills },
         server_flags: flags,
         threads: ThreadArgs { shards, ..common.threads },
-        write_bytes_max,
-        log_bytes_max: logs.bytes_max,
+        limits,
         is_smoke: common.smoke,
     };
     let mut testbed = Testbed::open(dirs, settings)?;
@@ -241,43 +255,25 @@ fn open(
     Ok(testbed)
 }
 
-/// Divides the run's write budget among the closed-loop trials, which write as much as they can.
-fn divide_writes(experiment: &mut Experiment, writes: u64) {
-    let blocks = match experiment.schedule.budget {
-        Some(_) if experiment.schedule.is_sweep => 1,
-        Some(_) => BLOCKS_EXPECTED,
-        None => experiment.schedule.blocks.into(),
-    };
-    let plan = &experiment.plan;
-    let most = |planned: &PlannedCase| {
-        if plan.asks_about(&planned.case) {
-            blocks.max(planned.trials_min.into())
-        } else {
-            u64::from(planned.trials_min).min(blocks)
-        }
-    };
-    let closed = |planned: &&PlannedCase| planned.case.workload.is_closed_append();
-    let trials: u64 = plan.cases.iter().filter(closed).map(most).sum();
-    // Half of these bytes may go to zero-fill preallocation.
-    let share = writes / 2 / trials.max(1);
-    for planned in experiment.plan.cases.iter_mut().filter(|it| it.case.workload.mixed().is_none())
-    {
-        planned.span.bytes_max = planned.span.bytes_max.min(share);
-    }
-}
-
 /// Tells the user where the run measures, for how long, and how much it may write.
-fn announce(testbed: &Testbed, experiment: &Experiment, writes: u64) {
+fn announce(testbed: &Testbed, experiment: &Experiment, hardware: Hardware) {
     let device = &testbed.device;
     let fs = device.mount.as_ref().map_or("unknown", |mount| mount.fs.as_str());
     device.dirs.iter().for_each(|dir| note!("directory  {}", dir.display()));
     note!("device     {} ({fs})", device.name().as_deref().unwrap_or("none"));
-    note!("writes     at most {} MiB", writes >> 20);
+    if hardware.write_rate > 0 {
+        let [write, read] = [hardware.write_rate, hardware.read_rate].map(|it| it as f64 / 1e6);
+        note!("speed      about {} MB/s written and {} MB/s read", rounded(write), rounded(read));
+    }
+    let writes = testbed.limits.writes;
+    let share = device.capacity().map(|bytes| rounded(writes as f64 / bytes as f64));
+    let wear = share.map(|share| format!(", which is {share} times the drives' capacity"));
+    note!("writes     at most {}{}", size(writes), wear.unwrap_or_default());
     testbed.env.warnings.iter().for_each(|warning| note!("note       {warning}"));
     match experiment.schedule.budget {
         Some(budget) => note!(
             "takes      about {:.0} s or less, unless one trial of each case needs longer",
-            budget.as_secs_f64() + END_S
+            budget.as_secs_f64()
         ),
         None => {
             let cases = experiment.plan.cases.iter();

@@ -98,9 +98,9 @@ fn build(summary: &RunSummary, trials: &[Trial]) -> RunReport {
         rate: summary.rate,
         ..Experiment::default()
     };
-    let mut report =
-        run::output(&RunResults { experiment: &experiment, trials, searched: &[], seconds: 0.0 })
-            .report;
+    let (experiment, log_bytes_max) = (&experiment, None);
+    let run = RunResults { experiment, trials, searched: &[], seconds: 0.0, log_bytes_max };
+    let mut report = run::output(&run).report;
     if !summary.answer.is_empty() {
         report.sentences = vec![Sentence::new("", summary.answer.clone())];
     }

@@ -11,6 +11,7 @@ use crate::load::Concurrency;
 use crate::load::batches::BatchSet;
 use crate::load::closed_loop::ClosedLoopClient;
 use crate::load::frames::ProduceEndpoint;
+use crate::load::threads::{ThreadShare, in_parallel};
 use crate::server::instance::{BenchTopic, PartitionAddr, ServerUnderTest};
 use crate::server::target::ServerSpec;
 
@@ -49,12 +50,18 @@ impl Backlog {
         let topic =
             server.topic(&ServerSpec::with_flags(flags), "old", partitions, batches, settings)?;
         let bytes_each = bytes / u64::from(partitions);
-        for location in &topic.locations {
-            let endpoint =
-                ProduceEndpoint { addr: location.addr, frames: location.frames(batches) };
-            let mut client = ClosedLoopClient::connect(FILLING, ctx.client_cpu, &[endpoint])?;
-            client.run_trial(ctx.device, FILLS_WITHIN / partitions, bytes_each)?;
-        }
+        let mut threads: Vec<_> =
+            ThreadShare::each(&ctx.placement.clients, partitions as usize).collect();
+        let within = FILLS_WITHIN / partitions.div_ceil(threads.len() as u32);
+        in_parallel(&mut threads, |(share, cpu)| {
+            for location in share.of(partitions as usize).map(|at| &topic.locations[at]) {
+                let endpoint =
+                    ProduceEndpoint { addr: location.addr, frames: location.frames(batches) };
+                let mut client = ClosedLoopClient::connect(FILLING, Some(*cpu), &[endpoint])?;
+                client.run_trial(ctx.device, within, bytes_each)?;
+            }
+            Ok(())
+        })?;
         if server.is_child() {
             ctx.device.syncfs()?;
         }

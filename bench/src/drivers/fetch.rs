@@ -33,6 +33,8 @@ pub struct FetchDriver {
     pub window: Option<usize>,
     /// True if a trial has only single fetches, at evenly spaced offsets.
     pub seeks: bool,
+    /// True if a cold trial ends with its time, and not only with the log.
+    pub is_timed: bool,
 }
 
 impl FetchDriver {
@@ -63,7 +65,11 @@ impl FetchDriver {
             let bytes = (records as f64 / records_per_byte) as u64;
             let plan = FetchPlan {
                 to: parts.iter().map(|(location, _)| location.addr).collect(),
-                seconds: if self.is_cold { COLD_SECONDS_MAX } else { ctx.seconds },
+                seconds: if self.is_cold && !self.is_timed {
+                    COLD_SECONDS_MAX
+                } else {
+                    ctx.seconds
+                },
                 bytes_max: if self.is_cold { bytes } else { u64::MAX },
                 records_per_byte,
                 cpu: Some(cpu),

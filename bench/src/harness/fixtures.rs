@@ -41,6 +41,8 @@ use crate::server::target::{Loss, ServerSpec};
 
 /// A write amplification above this shows that the server uses zero-fill preallocation.
 const ZERO_FILL_AMPLIFICATION: f64 = 1.5;
+/// The start of the names of files that only one trial needs.
+pub const DISPOSABLE: &str = "trial-";
 /// Number of partitions for `--beside partitions`.
 const CROWD: u32 = 10_000;
 
@@ -160,6 +162,18 @@ impl FixturePool {
         }
     }
 
+    /// Deletes the topics of closed fixtures from the servers that the run has started.
+    pub fn delete_free_topics(&mut self) -> io::Result<()> {
+        for (target, _, topic) in self.free.extract_if(.., |(target, ..)| target.is_managed()) {
+            let (server, (_, name)) = (self.servers.of(&target)?, topic.name());
+            if server.is_child() {
+                server.alter(name, &[("file.delete.delay.ms", "0")])?;
+                server.delete(name)?;
+            }
+        }
+        Ok(())
+    }
+
     pub fn end(&mut self) -> io::Result<()> {
         self.logs.clear();
         self.tiered = Default::default();
@@ -257,6 +271,7 @@ impl FixturePool {
             readers: *connections as usize,
             window: replies.as_ref().map(|replies| replies.window as usize),
             seeks: *seeks,
+            is_timed: row.timed,
         })
     }
 
@@ -351,7 +366,7 @@ impl FixturePool {
             Fixture::Remote(remote) => remote.run_trial(ctx),
             Fixture::Restart(RestartWorkload { target, log }) => {
                 let batches = &batches::build(LOG_BATCH_BYTES);
-                let data_dirs = &[ctx.path(&format!("killed-{}", self.trials))];
+                let data_dirs = &[ctx.path(&format!("{DISPOSABLE}killed-{}", self.trials))];
                 let target = &self.servers.complete(target);
                 restart(ctx, &RestartPlan { data_dirs, target, batches, log_bytes: *log })
             }
@@ -387,7 +402,7 @@ impl FixturePool {
             of, records, shape, partitions, log, cold, like, depth, slower, ..
         } = ceiling;
         let (batches, shape) = (batches::from_spec(records)?, Concurrency::from(*shape));
-        let name = format!("loop-{}", self.trials);
+        let name = format!("{DISPOSABLE}loop-{}", self.trials);
 
         let serve = |ack_after| {
             let handles: Vec<Handle> = (1..=*partitions).map(Handle).collect();

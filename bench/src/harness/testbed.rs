@@ -4,12 +4,13 @@ use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::fixtures::{Fixture, FixturePool, label};
+use super::fixtures::{DISPOSABLE, Fixture, FixturePool, label};
+use super::scratch_dir::usable_space;
 use super::threads::{ThreadArgs, pin_shards};
 use super::workload::{Case, EndToEndWorkload, ProduceWorkload, Workload};
 use super::write_limit::WriteLimit;
 use crate::ceiling::TrialContext;
-use crate::machine::device::TestDevice;
+use crate::machine::device::{TestDevice, free_bytes};
 use crate::machine::env::{Cores, Env};
 use crate::machine::meter::{self, ForeignCpu, IdleBaseline};
 use crate::machine::page_reserve::PageReserve;
@@ -24,6 +25,7 @@ use crate::sys;
 use crate::text::{at_path, counted};
 
 const PREWRITTEN_BYTES: u64 = 256 << 20;
+const UNLINK_WAIT: Duration = Duration::from_millis(300);
 
 /// A topic with this many partitions takes long to create and to remove, so cases that differ only
 /// in their rate share one.
@@ -38,6 +40,18 @@ pub struct TrialSpan {
     pub warm_up: f64,
 }
 
+#[derive(Copy, Clone, Debug)]
+pub struct RunLimits {
+    pub writes: u64,
+    /// The most bytes of one trial. If it has such a limit, old records are deleted to make space.
+    pub trial_bytes: u64,
+    /// Larger logs are cut to this size. `None` if all of them fit.
+    pub log_bytes: Option<u64>,
+    pub logs_total: u64,
+    /// True if `writes` covers what the drives can write in the run's time.
+    pub is_ample: bool,
+}
+
 pub struct TestbedConfig {
     /// Seed for Poisson arrivals.
     pub seed: u64,
@@ -46,8 +60,7 @@ pub struct TestbedConfig {
     /// Flags for each server that is started, unless its own flags say otherwise.
     pub server_flags: Vec<(&'static str, &'static str)>,
     pub threads: ThreadArgs,
-    pub write_bytes_max: u64,
-    pub log_bytes_max: u64,
+    pub limits: RunLimits,
     pub is_smoke: bool,
 }
 
@@ -63,7 +76,10 @@ pub struct Testbed {
     pub topology: Topology,
     threads: ThreadArgs,
     write_limit: WriteLimit,
-    log_bytes_max: u64,
+    pub limits: RunLimits,
+    /// The space that the run could use at its start, and the free bytes then.
+    pub space: u64,
+    free_bytes: u64,
     pub env: Env,
     pub cores: Cores,
     pub idle: IdleBaseline,
@@ -96,8 +112,10 @@ impl Testbed {
             Servers::new(device.dirs.clone(), cores.server, server_flags, !settings.is_smoke);
         let pool = FixturePool::new(servers);
         Ok(Self {
-            write_limit: WriteLimit::new(settings.write_bytes_max, &device),
-            log_bytes_max: settings.log_bytes_max,
+            write_limit: WriteLimit::new(settings.limits.writes, &device),
+            limits: settings.limits,
+            space: usable_space(dirs),
+            free_bytes: free_bytes(dirs),
             device,
             topology,
             threads,
@@ -136,6 +154,40 @@ impl Testbed {
         )
     }
 
+    /// Sets the limits that follow from the trials so far, which may have failed without harm.
+    pub fn set_limits(&mut self, limits: RunLimits) {
+        (self.limits, self.write_limit.limit) = (limits, limits.writes);
+        self.failed.clear();
+    }
+
+    /// Deletes the records of earlier trials if the next one might not fit beside them.
+    fn make_space(&mut self) -> io::Result<()> {
+        let used = |device: &TestDevice, free: u64| free.saturating_sub(free_bytes(&device.dirs));
+        let Some(used_max) = self.space.checked_sub(self.limits.trial_bytes) else { return Ok(()) };
+        if used(&self.device, self.free_bytes) <= used_max {
+            return Ok(());
+        }
+        let appends = |(case, _): &mut (Case, _)| matches!(case.workload, Workload::Produce(_));
+        for (case, fixture) in self.fixtures.extract_if(.., appends) {
+            self.pool.take_back(&case.workload, fixture);
+        }
+        self.pool.delete_free_topics()?;
+        for file in std::fs::read_dir(self.device.dir())?.flatten() {
+            if file.file_name().to_string_lossy().starts_with(DISPOSABLE) {
+                std::fs::remove_file(file.path())
+                    .or_else(|_| std::fs::remove_dir_all(file.path()))?;
+            }
+        }
+        // The servers unlink in the background, and the device then discards the blocks.
+        let mut before = u64::MAX;
+        while before > used(&self.device, self.free_bytes) {
+            before = used(&self.device, self.free_bytes);
+            std::thread::sleep(UNLINK_WAIT);
+            self.device.syncfs()?;
+        }
+        Ok(())
+    }
+
     pub fn bytes_left(&self) -> u64 {
         self.write_limit.left(&self.device)
     }
@@ -151,7 +203,7 @@ impl Testbed {
             (case.clone(), self.threads.place(&case.workload, &self.topology));
         pin_shards(&mut case.workload, &placement);
         if let Some(log) = case.workload.log_bytes_mut() {
-            *log = self.log_bytes_max.min(*log);
+            *log = self.limits.log_bytes.unwrap_or(*log).min(*log);
         }
         if let Workload::Endtoend(EndToEndWorkload { behind: Some(behind), log, .. }) =
             &mut case.workload
@@ -247,7 +299,8 @@ impl Testbed {
         placement: &Placement,
         span: &TrialSpan,
     ) -> io::Result<(RawMetrics, Noise)> {
-        let bytes_max = span.bytes_max.min(self.bytes_left());
+        self.make_space()?;
+        let bytes_max = span.bytes_max.min(self.bytes_left()).min(self.limits.trial_bytes);
         let ctx = TrialContext {
             device: &self.device,
             seconds: Duration::from_secs_f64(span.seconds),

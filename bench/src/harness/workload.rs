@@ -37,6 +37,12 @@ impl Case {
         Self { name: name.into(), against: None, workload }
     }
 
+    /// Parses words of the program's own. `flags` is one more word, which may have spaces.
+    pub fn parse(name: &str, words: &str, flags: Option<String>) -> Self {
+        let workload = Workload::parse(words.split_whitespace().map(String::from).chain(flags));
+        Self::new(name, workload.expect("these words are our own"))
+    }
+
     /// The name, with the rate if there is one: "group at 5000/s".
     pub fn title(&self) -> String {
         let rate = self.workload.rate().map_or(String::new(), |rate| format!(" at {rate}/s"));
@@ -168,6 +174,10 @@ pub struct FetchWorkload {
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=100))]
     #[serde(default = "one")]
     pub partitions: u32,
+    // A trial lasts for its time: it leaves the rest of a cold log, and repeats a hot one.
+    #[arg(long, hide = true)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub timed: bool,
     // No flag: only the question 'shapes' sets it.
     #[arg(skip)]
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -18,7 +18,7 @@ const BYTES_PER_SECOND_MAX: f64 = 20e9;
 const PAUSE_MIN: Duration = Duration::from_millis(5);
 
 pub(super) struct WriteLimit {
-    limit: u64,
+    pub limit: u64,
     device_before: Option<u64>,
     /// Bytes of the records that finished trials have appended.
     payload: u64,

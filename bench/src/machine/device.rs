@@ -192,6 +192,13 @@ impl TestDevice {
         self.disk.is_some().then(|| Vec::from_iter(names).join(" and "))
     }
 
+    /// The bytes of all drives together.
+    pub fn capacity(&self) -> Option<u64> {
+        let size = |drive: &Drive| Path::new("/sys/block").join(&drive.name).join("size");
+        let sectors = self.drives.iter().map(|it| read_trimmed(&size(it))?.parse::<u64>().ok());
+        Some(sectors.sum::<Option<u64>>()? * SECTOR_BYTES).filter(|bytes| *bytes > 0)
+    }
+
     /// Lists a fact of each drive; `None` if none of them has it.
     pub fn of_each_drive(&self, fact: impl Fn(&Drive) -> Option<String>) -> Option<String> {
         let facts: Vec<Option<String>> = self.drives.iter().map(fact).collect();

@@ -53,14 +53,14 @@ pub fn create(dir: &Path) -> Result<(), String> {
 }
 
 /// Creates the directory, or returns the trials of an interrupted run in it, so that this run
-/// resumes. Trials of other cases than `cases` are refused, unless both runs start with a search,
-/// which adds cases.
+/// resumes. Trials of other cases than `cases` are refused, unless both runs start with trials that
+/// decide their cases.
 pub fn create_or_resume(
     dir: &Path,
-    cases: &[Case],
-    has_search: bool,
+    cases: Vec<&Case>,
+    is_open: bool,
 ) -> Result<Vec<Trial>, String> {
-    if !dir.join(ROWS).exists() || dir.join(ENV).exists() {
+    if !has_trials(dir) || is_result(dir) {
         return create(dir).map(|()| Vec::new());
     }
     // The interrupted run may have left a partial last line.
@@ -72,9 +72,9 @@ pub fn create_or_resume(
     if trials.is_empty() {
         return create(dir).map(|()| Vec::new());
     }
-    let has_search =
-        has_search && trials.first().is_some_and(|trial| trial.row.block == SEARCH_BLOCK);
-    match trials.iter().find(|trial| !has_search && !cases.contains(&trial.case)) {
+    let is_searched = |trial: &Trial| trial.row.block == SEARCH_BLOCK;
+    let is_open = is_open && is_searched(&trials[0]);
+    match trials.iter().find(|it| !is_open && !is_searched(it) && !cases.contains(&&it.case)) {
         Some(other) => Err(format!(
             "--out {}: the directory has rows of another experiment ('{}')",
             dir.display(),

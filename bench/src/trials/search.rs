@@ -8,16 +8,12 @@ use std::io;
 use std::time::Instant;
 
 use super::Trial;
-use super::scheduler::TrialPlan;
 use crate::harness::testbed::{Testbed, TrialSpan};
 use crate::harness::workload::Case;
 use crate::sys;
 
 /// The block number of a search's trials. Interleaved blocks count from 1.
 pub const SEARCH_BLOCK: u32 = 0;
-
-/// Runs trials, and adds the cases that it finds to the plan.
-pub type Strategy = dyn FnOnce(&mut Search<'_>, &mut TrialPlan);
 
 pub struct Search<'a> {
     testbed: &'a mut Testbed,
@@ -57,7 +53,7 @@ impl<'a> Search<'a> {
         Some(trial).filter(|trial| trial.row.is_valid())
     }
 
-    pub fn testbed(&self) -> &Testbed {
+    pub fn testbed(&mut self) -> &mut Testbed {
         self.testbed
     }
 

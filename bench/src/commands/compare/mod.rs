@@ -9,7 +9,7 @@ use std::str::FromStr;
 use clap::Args;
 
 use super::flags::{CommonArgs, LimitArgs, TimeArgs};
-use super::{CommandOutput, Experiment, PEAK_TRIAL, run_experiment, schedule};
+use super::{CommandOutput, Experiment, run_experiment, schedule};
 use crate::harness::workload::{Case, ConnectionArgs, ProduceWorkload, Workload};
 use crate::load::records::RecordSpec;
 use crate::server::security::SecuritySpec;
@@ -110,7 +110,7 @@ fn parse_target(text: &str) -> Option<(String, ServerSpec)> {
 
 impl CompareArgs {
     /// Both sides, in the order in which they were given, with different names.
-    fn both(&self) -> Result<[Contender; 2], String> {
+    pub(super) fn both(&self) -> Result<[Contender; 2], String> {
         let server = self.server.iter().map(|at| at.parse::<Contender>());
         let kafka = self.kafka.iter().map(|at| format!("kafka:{at}").parse::<Contender>());
         let running = server.chain(kafka).collect::<Result<Vec<_>, _>>()?;
@@ -146,12 +146,12 @@ pub fn main(flags: &CompareArgs) -> Result<(), String> {
     })
 }
 
-fn define(flags: &CompareArgs, sides: &[Contender; 2]) -> Experiment {
+pub(super) fn define(flags: &CompareArgs, sides: &[Contender; 2]) -> Experiment {
     let seconds = flags.time.seconds.unwrap_or(1.0);
     let span = flags.limits.span(seconds);
     let mut plan = TrialPlan::default();
     for side in sides {
-        for (rate, span) in [(Some(flags.rate), span), (None, PEAK_TRIAL)] {
+        for rate in [Some(flags.rate), None] {
             plan.cases.push(PlannedCase::new(flags.case(side, rate), span, 2));
         }
     }

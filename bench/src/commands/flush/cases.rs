@@ -5,7 +5,6 @@
 
 use super::FlushArgs;
 use super::policy::Policy;
-use crate::commands::PEAK_TRIAL;
 use crate::harness::testbed::{MANY_PARTITIONS, TrialSpan};
 use crate::harness::workload::{Case, ProduceWorkload, RestartWorkload, Workload};
 use crate::server::target::{Loss, ServerSpec};
@@ -21,8 +20,6 @@ const LONG_S: f64 = 150.0;
 const SEGMENT_TRIALS: f64 = 2.5;
 /// The upper bound is the server's default.
 const SEGMENT_BYTES: (u64, u64) = (4 << 20, 1 << 30);
-/// The length of a closed-loop trial, as a share of a trial at the user's rate.
-const PEAK_TRIAL_SHARE: f64 = 0.25;
 
 pub fn policies(flags: &FlushArgs) -> Vec<Policy> {
     let mut all =
@@ -64,7 +61,7 @@ pub fn plan(flags: &FlushArgs) -> Result<TrialPlan, String> {
         }
         let cases = &mut plan.cases;
         cases.push(PlannedCase::new(case, span, FEW_TRIALS));
-        cases.push(PlannedCase::new(closed_loop(flags, policy), closed_loop_span(flags), 1));
+        cases.push(PlannedCase::new(closed_loop(flags, policy), span, 1));
         for rate in other_rates(flags) {
             cases.push(PlannedCase::new(at_rate(flags, policy, rate), span, FEW_TRIALS));
         }
@@ -79,14 +76,10 @@ pub fn plan(flags: &FlushArgs) -> Result<TrialPlan, String> {
     Ok(plan)
 }
 
-/// An open-loop trial that takes `share` of the time of a trial at the user's rate.
+/// A trial that takes `share` of the time of a trial at the user's rate.
 pub fn span(flags: &FlushArgs, share: f64) -> TrialSpan {
     let seconds = trial_seconds(flags) * share;
     flags.limits.span(seconds)
-}
-
-pub fn closed_loop_span(flags: &FlushArgs) -> TrialSpan {
-    TrialSpan { seconds: trial_seconds(flags) * PEAK_TRIAL_SHARE, ..PEAK_TRIAL }
 }
 
 /// The user's load as a closed loop, at peak throughput.

@@ -39,6 +39,7 @@ use results::FlushResults;
 use search::RateSearch;
 
 const LIMITS_NOT_MET: u8 = 3;
+const BUDGET_S: f64 = 90.0;
 
 #[derive(Args, Clone, Debug)]
 pub struct FlushArgs {
@@ -107,6 +108,18 @@ pub fn main(flags: &FlushArgs) -> Result<ExitCode, String> {
     ended
 }
 
+pub(super) fn define(flags: &FlushArgs) -> Result<Experiment, String> {
+    Ok(Experiment {
+        name: "flush".into(),
+        question: "Which flush policy should I use on this disk, for this load?".into(),
+        plan: cases::plan(flags)?,
+        schedule: schedule(&flags.time.or_budget(BUDGET_S), &flags.common),
+        rate: Some(flags.rate),
+        shows_stalls: true,
+        ..Experiment::default()
+    })
+}
+
 fn run(flags: &FlushArgs) -> Result<ExitCode, String> {
     if flags.max_loss == Loss::Remote && flags.remote.is_none() {
         return Err(
@@ -114,18 +127,10 @@ fn run(flags: &FlushArgs) -> Result<ExitCode, String> {
         );
     }
     let searches = Rc::new(RefCell::new(Vec::new()));
-    let mut experiment = Experiment {
-        name: "flush".into(),
-        question: "Which flush policy should I use on this disk, for this load?".into(),
-        plan: cases::plan(flags)?,
-        schedule: schedule(&flags.time, &flags.common),
-        rate: Some(flags.rate),
-        shows_stalls: true,
-        ..Experiment::default()
-    };
+    let mut experiment = define(flags)?;
     if flags.rates.is_empty() {
         let (flags, searches) = (flags.clone(), Rc::clone(&searches));
-        experiment.search = Some(Box::new(move |trials, plan| {
+        experiment.search = Some(Box::new(move |trials, plan, _| {
             searches.replace(search::run(&flags, trials, plan));
             // The advice needs only the user's rate, so nothing else may overrun the budget.
             plan.cases

@@ -8,13 +8,13 @@
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::latency::{Percentile, keeps_up};
+use super::latency::keeps_up;
 use super::policy::Policy;
 use super::{FlushArgs, cases};
+use crate::harness::testbed::TrialSpan;
 use crate::trials::Trial;
 use crate::trials::scheduler::{PlannedCase, TrialPlan};
 use crate::trials::search::Search;
-use crate::trials::trial_set::TrialSet;
 
 /// The first rate, as a share of the closed-loop throughput.
 const FIRST_SHARE: f64 = 0.7;
@@ -29,9 +29,8 @@ const COARSE_PRECISION: f64 = 1.7;
 const STEPS_MAX: usize = 7;
 /// Below this many requests per second, a short trial has too few samples.
 const REQUESTS_PER_S_MIN: f64 = 200.0;
-/// The length of a search trial and of a confirming one, as shares of a trial at the user's rate.
+/// The length of a step of the search, as a share of a trial.
 const SEARCH_TRIAL_SHARE: f64 = 0.3;
-pub const CONFIRM_TRIAL_SHARE: f64 = 0.5;
 /// This share of the rate found is confirmed too, because one short trial may keep the limit by
 /// chance.
 const FALLBACK_SHARE: f64 = 0.6;
@@ -156,7 +155,7 @@ impl Searcher<'_> {
         let (flags, bounds) = (self.flags, self.bounds(index, policy));
         let search = &mut self.searches[index];
         let (case, span) = if search.peak.is_none() {
-            let mut span = cases::closed_loop_span(flags);
+            let mut span = TrialSpan { warm_up: 0.0, ..cases::span(flags, SEARCH_TRIAL_SHARE) };
             let share = self.bytes_left / (cases::policies(flags).len() * STEPS_MAX) as f64;
             span.bytes_max = span.bytes_max.min(share as u64);
             (cases::closed_loop(flags, policy), span)
@@ -190,7 +189,7 @@ impl Searcher<'_> {
             let span = cases::span(flags, share);
             span.warm_up + span.seconds * f64::from(trials)
         };
-        let confirm_s = seconds(CONFIRM_TRIAL_SHARE, confirmations(flags)) * (1.0 + FALLBACK_SHARE);
+        let confirm_s = seconds(1.0, confirmations(flags)) * (1.0 + FALLBACK_SHARE);
         let finished = self.searches.iter().filter(|search| search.is_finished);
         let sharers = self.searches.len() - finished.clone().count();
         let bytes_per_s = |it: &RateSearch| it.passed.unwrap_or(0.0) * it.device_bytes_per_record;
@@ -207,7 +206,7 @@ impl Searcher<'_> {
 }
 
 fn p99_ms(trial: &Trial) -> f64 {
-    Percentile::new(TrialSet(std::slice::from_ref(trial)), &trial.case, 0.99).measured_ms
+    trial.row.histogram.as_ref().map_or(0.0, |latencies| latencies.percentile_ms(0.99))
 }
 
 /// An element of the JSON field `details.search`.
@@ -245,8 +244,7 @@ fn add_confirmation(
             // The less important rates leave time for more trials at the user's rate.
             let is_important = search.passed == Some(*rate) && policy.loss() <= flags.max_loss;
             let trials_min = confirmations(flags).div_ceil(if is_important { 1 } else { 2 });
-            let span = cases::span(flags, CONFIRM_TRIAL_SHARE);
-            plan.cases.push(PlannedCase::new(case, span, trials_min));
+            plan.cases.push(PlannedCase::new(case, cases::span(flags, 1.0), trials_min));
         }
     }
     // More trials of an overloaded policy would take the time that the others need.

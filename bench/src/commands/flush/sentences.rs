@@ -2,7 +2,7 @@
 
 use super::advice::Advice;
 use super::results::{FlushResults, PolicyResult};
-use super::search::{CONFIRM_TRIAL_SHARE, Cutoff};
+use super::search::Cutoff;
 use super::{FlushArgs, cases};
 use crate::report::Sentence;
 use crate::server::target::Loss;
@@ -210,12 +210,10 @@ pub fn method(flags: &FlushArgs) -> Vec<String> {
             .to_string(),
     ];
     if flags.rates.is_empty() {
-        paragraphs.push(format!(
-            "A bisection looked for each policy's highest rate within the limit. The table has \
-             only rates that kept the limit again, in interleaved trials of {} s. Those are \
-             bursts: a drive may sustain less.",
-            seconds * CONFIRM_TRIAL_SHARE
-        ));
+        let text = "A bisection looked for each policy's highest rate within the limit. The table \
+                    has only rates that kept the limit again, in the interleaved trials. Those are \
+                    bursts: a drive may sustain less.";
+        paragraphs.push(text.into());
     }
     let filling = flags.records.filling(flags.rate, flags.rate);
     if !filling.is_empty() {

@@ -1,6 +1,8 @@
 //! The rows of `quick`'s report, the loads that a search may give them, and their ceilings.
 
-use crate::harness::workload::{Case, Workload};
+use crate::commands::sizing::Hardware;
+use crate::harness::workload::Case;
+use crate::text::counted;
 
 /// Small durable appends go to this many partitions, as in a typical topic.
 pub const SMALL_PARTITIONS: u32 = 100;
@@ -64,14 +66,22 @@ impl PeakKind {
         }
     }
 
-    pub fn first_load(self, shards: u32, log_bytes: u64) -> PeakLoad {
-        let (kib, depth) = match self {
-            Self::Durable | Self::Direct | Self::Os => (256, 16),
-            Self::Small => (1, 256),
-            Self::Single => (1, 1),
-            Self::Cached | Self::Cold => (1024, 2),
+    pub fn is_read(self) -> bool {
+        matches!(self, Self::Cached | Self::Cold)
+    }
+
+    /// Appends begin below the drives' speed. Reads have their final shards, because each number
+    /// needs its own log.
+    pub fn first_load(self, hardware: Hardware) -> PeakLoad {
+        let appending = hardware.shards_for(hardware.write_rate / 2);
+        let (shards, kib, depth) = match self {
+            Self::Durable | Self::Direct | Self::Os => (appending, 256, 16),
+            Self::Small => (appending, 1, 256),
+            Self::Single => (1, 1, 1),
+            Self::Cached => (hardware.shards.max(1), 1024, 2),
+            Self::Cold => (hardware.shards_for(hardware.read_rate), 1024, 2),
         };
-        PeakLoad { kind: self, shards, kib, depth, partitions: 1, log_bytes }
+        PeakLoad { kind: self, shards, kib, depth, partitions: 1, hardware }
     }
 }
 
@@ -85,20 +95,31 @@ pub struct PeakLoad {
     pub depth: u32,
     /// Partitions for each shard. Small appends have [`SMALL_PARTITIONS`] in all.
     pub partitions: u32,
-    pub log_bytes: u64,
+    pub hardware: Hardware,
 }
 
 /// A program without ringlog that shows what the hardware gives a row.
 #[derive(Clone, Debug)]
 pub struct CeilingCase {
     pub case: Case,
-    /// Such as "1M x 8".
+    /// Such as "2 jobs of 1M x 8".
     pub method: String,
 }
 
 impl PeakLoad {
     pub fn total_partitions(self) -> u32 {
-        if self.kind == PeakKind::Small { SMALL_PARTITIONS } else { self.partitions * self.shards }
+        match self.kind {
+            PeakKind::Small => SMALL_PARTITIONS,
+            PeakKind::Single => 1,
+            _ => (self.partitions * self.shards).next_multiple_of(self.hardware.dirs.max(1)),
+        }
+    }
+
+    fn log_bytes(self) -> u64 {
+        match self.kind {
+            PeakKind::Cold => self.hardware.cold_log(self.shards),
+            _ => self.hardware.hot_log(self.shards),
+        }
     }
 
     fn connections(self) -> u32 {
@@ -141,7 +162,7 @@ impl PeakLoad {
         let (connections, partitions) = (self.connections(), self.total_partitions());
         let shape = format!("--connections {connections} --partitions {partitions}");
         let appends = format!("produce {shape} --batch {} --window {}", self.kib, self.window());
-        let reads = format!("fetch {shape} --log {}", self.log_bytes);
+        let reads = format!("fetch {shape} --timed --log {}", self.log_bytes());
         let (words, policy) = match self.kind {
             PeakKind::Durable | PeakKind::Small | PeakKind::Single => (appends, " --flush group"),
             PeakKind::Direct => (appends, " --io direct --flush group"),
@@ -149,36 +170,60 @@ impl PeakLoad {
             PeakKind::Cached => (reads, ""),
             PeakKind::Cold => (reads + " --cold", ""),
         };
-        case(name, &words, Some(format!("--flags=--shards {}{policy}", self.shards)))
+        Case::parse(name, &words, Some(format!("--flags=--shards {}{policy}", self.shards)))
+    }
+
+    /// The drives alone, with `jobs` that each have `depth` requests of `kib` in flight.
+    fn drives(self, name: &str, jobs: u32, (kib, depth): (u32, u32), more: &str) -> CeilingCase {
+        let words = if self.kind.is_read() {
+            format!("read --log {} --depth {depth}", self.hardware.job_files(jobs))
+        } else {
+            format!("dsync --record 65536 --batch {} --connections 1 --window {depth}", kib / 64)
+        };
+        CeilingCase {
+            case: Case::parse(name, &format!("ceiling --threads {jobs} --of {words} {more}"), None),
+            method: format!("{} of {} x {depth}", counted(jobs as usize, "job"), size(kib)),
+        }
+    }
+
+    /// The drives alone, with as many bytes in flight as this load has.
+    pub fn at_own_depth(self) -> Case {
+        let in_flight = (self.kib * self.depth).max(64);
+        let shape = (in_flight.min(1024), (in_flight / 1024).clamp(1, 64));
+        self.drives("own depth", self.shards.max(self.hardware.dirs), shape, "").case
+    }
+
+    /// The ceiling of this row for each directory alone, if there are several.
+    pub fn by_dir(self) -> Vec<Case> {
+        let (dirs, name) = (self.hardware.dirs, self.kind.ceiling_name().unwrap_or_default());
+        let of = |dir: u32| {
+            let (name, only) = (format!("{name}, --dir {}", dir + 1), format!("--only-dir {dir}"));
+            self.drives(&name, self.hardware.jobs() / dirs, (1024, 16), &only).case
+        };
+        let is_wanted = dirs > 1 && matches!(self.kind, PeakKind::Durable | PeakKind::Cold);
+        (0..dirs).filter(|_| is_wanted).map(of).collect()
     }
 
     /// The candidates for this row's ceiling, of which the best counts.
     pub fn ceilings(self) -> Vec<CeilingCase> {
         let Some(name) = self.kind.ceiling_name() else { return Vec::new() };
-        let of = |words: String, method: String| CeilingCase {
-            case: case(name, &format!("ceiling --of {words}"), None),
-            method,
+        let of = |words: String, method: &str| CeilingCase {
+            case: Case::parse(name, &format!("ceiling --of {words}"), None),
+            method: method.into(),
         };
-        let write = |(kib, depth): (u32, u32)| {
-            let words = format!("dsync --record 65536 --batch {} --connections 1", kib / 64);
-            of(format!("{words} --window {depth}"), format!("{} x {depth}", size(kib)))
-        };
-        let flush = |(how, method): (&str, &str)| {
-            of(format!("{how} --batch 1 --connections 1 --window 1"), method.to_string())
-        };
-        let log = format!("--log {}", self.log_bytes);
+        let drives = |shape| self.drives(name, self.hardware.jobs(), shape, "");
+        let flush = |(how, method)| of(format!("{how} --connections 1 --window 1"), method);
         let send = |via: &str| {
             let threads = format!("--threads {} --connections {}", self.shards, self.depth);
-            of(format!("{via} {log} {threads}"), via.to_string())
+            of(format!("{via} --log {} {threads}", self.log_bytes()), via)
         };
-        let read = |depth: u32| of(format!("read {log} --depth {depth}"), format!("1M x {depth}"));
         match self.kind {
-            PeakKind::Durable => [(4096, 8), (1024, 16), (256, 32)].map(write).to_vec(),
+            PeakKind::Durable => [(1024, 16), (256, 32)].map(drives).to_vec(),
             PeakKind::Single => {
                 [("dsync", "RWF_DSYNC"), ("prewritten", "fdatasync")].map(flush).to_vec()
             }
             PeakKind::Cached => ["sendfile", "splice", "send"].map(send).to_vec(),
-            PeakKind::Cold => [8, 32].map(read).to_vec(),
+            PeakKind::Cold => [(1024, 8), (1024, 32)].map(drives).to_vec(),
             PeakKind::Direct | PeakKind::Small | PeakKind::Os => Vec::new(),
         }
     }
@@ -186,10 +231,4 @@ impl PeakLoad {
 
 fn size(kib: u32) -> String {
     if kib >= 1024 { format!("{}M", kib / 1024) } else { format!("{kib}K") }
-}
-
-/// `flags` is one word that may have spaces.
-pub fn case(name: &str, words: &str, flags: Option<String>) -> Case {
-    let workload = Workload::parse(words.split_whitespace().map(String::from).chain(flags));
-    Case::new(name, workload.expect("these words are our own"))
 }

@@ -15,7 +15,8 @@ use serde::{Serialize, Serializer};
 use serde_json::json;
 
 use super::flags::{CommonArgs, EngineArg, LimitArgs, TimeArgs};
-use super::{CommandOutput, Experiment, RunResults, quoted, run_experiment, schedule};
+use super::sizing::Hardware;
+use super::{BUDGET_S, CommandOutput, Experiment, RunResults, quoted, run_experiment, schedule};
 use crate::harness::testbed::TrialSpan;
 use crate::harness::threads::ThreadArgs;
 use crate::harness::workload::Case;
@@ -25,13 +26,14 @@ use crate::trials::metric::Metric;
 use crate::trials::scheduler::{PlannedCase, TrialPlan};
 use crate::units::{parse_budget, parse_bytes, parse_seconds};
 use loads::PeakKind;
-use peaks::{Bounds, Peaks};
+use peaks::Peaks;
 use report::PeakReport;
 use rows::ROWS;
 
-/// Maximum bytes that a trial may write, and the size of the logs that are read.
-const BYTES_MAX: u64 = 256 << 20;
 const TRIALS: u32 = 7;
+const CEILING_TRIALS: u32 = 2;
+/// The default budget grows by this for each row with a fixed load.
+const FIXED_ROW_S: f64 = 2.0;
 
 #[derive(Args, Clone, Debug, Serialize)]
 pub struct QuickArgs {
@@ -52,13 +54,13 @@ pub struct QuickArgs {
     #[arg(long, value_name = "DIR")]
     #[serde(skip)]
     pub out: Option<PathBuf>,
-    /// Time for the run [default: 60s]
+    /// Time for the run [default: 60s; about twice that with all rows, as for --json]
     #[arg(long, value_parser = parse_budget, value_name = "TIME")]
     pub budget: Option<f64>,
     /// Number of trials for each row, instead of a budget
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=20))]
     pub passes: Option<u32>,
-    /// Seconds of load in a trial [default: 0.5]
+    /// Seconds of load in a trial [default: 1]
     #[arg(long, value_parser = parse_seconds, value_name = "SECONDS")]
     pub seconds_per_row: Option<f64>,
     /// I/O engine of the server under test
@@ -70,9 +72,10 @@ pub struct QuickArgs {
     /// Load threads [default: one for each shard]
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1000))]
     pub clients: Option<u32>,
-    /// Maximum bytes that the run may write; trials end early to keep within it
-    #[arg(long, default_value = "16GiB", value_parser = parse_bytes, value_name = "BYTES")]
-    pub max_write: u64,
+    /// Maximum bytes that the run may write; trials end early to keep within it [default: what the
+    /// drives can write in the run's time, and at least 16GiB]
+    #[arg(long, value_parser = parse_bytes, value_name = "BYTES")]
+    pub max_write: Option<u64>,
     /// Measure only rows whose name contains one of these texts, such as "os 64K,hot"; --verbose
     /// lists all rows
     #[arg(long, value_name = "TEXT", value_delimiter = ',')]
@@ -127,66 +130,72 @@ impl QuickArgs {
 }
 
 pub fn main(flags: &QuickArgs) -> Result<(), String> {
-    let seconds = if flags.smoke { 0.1 } else { flags.seconds_per_row.unwrap_or(0.5) };
-    let bounds = Bounds {
-        shards_max: flags.shards,
-        log_bytes: if flags.smoke { 4 << 20 } else { BYTES_MAX },
-        span: TrialSpan { seconds, bytes_max: BYTES_MAX, warm_up: 0.1 },
-        is_smoke: flags.smoke,
-    };
-    let mut experiment = define(flags, bounds)?;
+    let mut experiment = define(flags)?;
     let peaks = Rc::new(OnceCell::new());
-    let found = Rc::clone(&peaks);
-    experiment.search = Some(Box::new(move |search, plan| {
-        found.get_or_init(|| peaks::search(search, plan, bounds));
+    let (found, shards) = (Rc::clone(&peaks), flags.shards);
+    experiment.search = Some(Box::new(move |search, plan, hardware| {
+        found.get_or_init(|| peaks::search(search, plan, with_shards(hardware, shards), shards));
     }));
-    let limits = LimitArgs { max_write: Some(flags.max_write), ..LimitArgs::default() };
+    let limits = LimitArgs { max_write: flags.max_write, ..LimitArgs::default() };
     run_experiment(experiment, &flags.common(), &limits, |run| {
         output(flags, run, peaks.get().expect("the search comes first"))
     })
 }
 
-/// The rows of the table with their first loads and ceilings, and the rows with fixed loads.
-fn all_cases(flags: &QuickArgs, bounds: Bounds) -> Vec<PlannedCase> {
-    let of_table = PeakKind::ALL.into_iter().flat_map(|kind| {
-        let load = kind.first_load(1, bounds.log_bytes);
-        [load.case()].into_iter().chain(load.ceilings().into_iter().take(1).map(|one| one.case))
-    });
-    let planned = |case: Case| PlannedCase::new(case, bounds.span, TRIALS);
-    // These rows are many, so by default each gets one short trial.
-    let is_screening = flags.rows.is_empty() && !flags.ceilings && flags.passes.is_none();
-    let fixed = |row: &rows::FixedRow| {
-        let words = row.words.replace("256MiB", &bounds.log_bytes.to_string());
-        let mut planned = planned(loads::case(row.name, &words, None));
-        if is_screening {
-            planned.trials_min = 1;
-            planned.span.seconds = flags.seconds_per_row.unwrap_or(0.2).min(bounds.span.seconds);
-        }
-        planned
-    };
-    of_table.map(planned).chain(ROWS.iter().filter(|_| flags.wants_all()).map(fixed)).collect()
+fn with_shards(hardware: Hardware, shards: Option<u32>) -> Hardware {
+    Hardware { shards: shards.unwrap_or(hardware.shards), ..hardware }
 }
 
-fn define(flags: &QuickArgs, bounds: Bounds) -> Result<Experiment, String> {
-    let all = all_cases(flags, bounds);
-    let is_wanted = |PlannedCase { case, .. }: &&PlannedCase| {
+/// The rows of the table with their first loads and ceilings, and the rows with fixed loads.
+fn all_cases(flags: &QuickArgs, hardware: Hardware) -> Vec<PlannedCase> {
+    let seconds = if flags.smoke { 0.1 } else { flags.seconds_per_row.unwrap_or(1.0) };
+    let span = TrialSpan { seconds, bytes_max: u64::MAX, warm_up: 0.1 };
+    let mut all = Vec::new();
+    for load in PeakKind::ALL.map(|kind| kind.first_load(with_shards(hardware, flags.shards))) {
+        all.push(PlannedCase::new(load.case(), span, TRIALS));
+        let ceiling = load.ceilings().into_iter().take(1).map(|one| one.case);
+        all.extend(ceiling.map(|case| PlannedCase::new(case, span, CEILING_TRIALS)));
+        all.extend(load.by_dir().into_iter().map(|case| PlannedCase::new(case, span, 1)));
+    }
+    // These rows are many, so by default each gets one trial.
+    let trials = if flags.rows.is_empty() && !flags.ceilings { 1 } else { TRIALS };
+    for row in ROWS.iter().filter(|_| flags.wants_all()) {
+        let is_cold = row.words.contains("--cold");
+        let log = if is_cold { hardware.cold_log(1) } else { hardware.hot_log(1) };
+        let words = row.words.replace("LOG", &log.to_string());
+        all.push(PlannedCase::new(Case::parse(row.name, &words, None), span, trials));
+    }
+    all
+}
+
+fn plan(flags: &QuickArgs, hardware: Hardware) -> TrialPlan {
+    let mut cases = all_cases(flags, hardware);
+    cases.retain(|PlannedCase { case, .. }| {
         (flags.rows.is_empty() || flags.rows.iter().any(|part| case.name.contains(part.as_str())))
             && !(flags.ceilings && case.workload.target().is_some())
-    };
-    let cases: Vec<PlannedCase> = all.iter().filter(is_wanted).cloned().collect();
-    if cases.is_empty() {
-        let names: Vec<&str> = all.iter().map(|one| one.case.name.as_str()).collect();
-        return Err(format!("--rows: no row has such a name; there are {}", names.join(", ")));
-    }
+    });
     let case = |name| cases.iter().find(|one| one.case.name == name).map(|one| one.case.clone());
     let pair = case("produce group 1K").zip(case("produce each 1K"));
     let pairs = pair.map(|(group, each)| (group, each, Metric::Throughput)).into_iter().collect();
+    TrialPlan::new(cases, pairs)
+}
+
+pub(super) fn define(flags: &QuickArgs) -> Result<Experiment, String> {
+    let (plan, own) = (plan(flags, Hardware::default()), flags.clone());
+    if plan.cases.is_empty() {
+        let all = all_cases(flags, Hardware::default());
+        let names: Vec<&str> = all.iter().map(|one| one.case.name.as_str()).collect();
+        return Err(format!("--rows: no row has such a name; there are {}", names.join(", ")));
+    }
+    let is_fixed = |one: &&PlannedCase| ROWS.iter().any(|row| row.name == one.case.name);
+    let budget_s = BUDGET_S + FIXED_ROW_S * plan.cases.iter().filter(is_fixed).count() as f64;
     let time = TimeArgs { budget: flags.budget, rounds: flags.passes, ..TimeArgs::default() };
     Ok(Experiment {
         name: "quick".into(),
         question: "How fast can records be appended and read on this machine?".into(),
-        plan: TrialPlan::new(cases, pairs),
-        schedule: schedule(&time, &flags.common()),
+        plan,
+        replan: Some(Box::new(move |hardware| self::plan(&own, hardware))),
+        schedule: schedule(&time.or_budget(budget_s), &flags.common()),
         bounds: rows::bounds(),
         ..Experiment::default()
     })
@@ -197,14 +206,16 @@ fn output(flags: &QuickArgs, run: &RunResults<'_>, peaks: &Peaks) -> CommandOutp
     let report = RunReport { next: flags.next(verdict.soak_flags()), ..verdict.build() };
     let mut flushes: Vec<f64> = run.trials.iter().map(|trial| trial.row.sentinel_us).collect();
     let bytes: u64 = run.trials.iter().filter_map(|trial| trial.row.device_written).sum();
+    let (span, hardware) = (run.experiment.plan.cases[0].span, peaks.rows[0].load.hardware);
     let budget = json!({
-        "seconds_per_row": run.experiment.plan.cases[0].span.seconds,
-        "small_bytes": BYTES_MAX, "medium_bytes": BYTES_MAX, "large_bytes": BYTES_MAX,
-        "prewritten_bytes": BYTES_MAX, "fetch_range_bytes": BYTES_MAX,
-        "total_bytes": bytes, "scale": 1.0,
+        "seconds_per_row": span.seconds,
+        "small_bytes": span.bytes_max, "medium_bytes": span.bytes_max,
+        "large_bytes": span.bytes_max, "prewritten_bytes": hardware.job_files(1),
+        "fetch_range_bytes": hardware.hot_log(1), "total_bytes": bytes, "scale": 1.0,
     });
+    let settings = QuickArgs { max_write: Some(peaks.write_limit), ..flags.clone() };
     let more = json!({
-        "label": "screening", "settings": flags, "budget": budget,
+        "label": "screening", "settings": settings, "budget": budget,
         "usual_sentinel_us": median(&mut flushes),
     });
     let details = json!({ "peaks": verdict.rows });
@@ -223,7 +234,7 @@ mod tests {
         let names: Vec<&str> = ROWS.iter().map(|row| row.name).chain(own.flatten()).collect();
         assert_eq!(names.iter().collect::<HashSet<_>>().len(), names.len());
         for row in &ROWS {
-            let case = loads::case(row.name, row.words, None);
+            let case = Case::parse(row.name, &row.words.replace("LOG", "8MiB"), None);
             assert_eq!(case.workload.target().is_some(), row.is_server(), "{}", row.name);
         }
     }

@@ -5,9 +5,9 @@ use ringlog::io::probe::DirFacts;
 use ringlog::io::probe::commit::CommitMethod;
 
 use super::loads::{CeilingCase, PeakKind, PeakLoad};
+use crate::commands::sizing::Hardware;
 use crate::harness::testbed::TrialSpan;
 use crate::harness::workload::Case;
-use crate::machine::placement::default_shards;
 use crate::metrics::row::TrialRow;
 use crate::trials::metric::Metric;
 use crate::trials::scheduler::{PlannedCase, TrialPlan};
@@ -15,8 +15,9 @@ use crate::trials::search::Search;
 
 /// A larger load is taken only if it raises the throughput by this factor.
 const GAIN_MIN: f64 = 1.07;
-/// A trial of the search lasts this share of an interleaved one.
-const SEARCH_SPAN: f64 = 0.6;
+/// A step of the search lasts this share of a trial. It only chooses a load, and is not reported.
+const SEARCH_SPAN: f64 = 0.3;
+const IN_FLIGHT_MAX: u64 = 64 << 20;
 /// The run's writes are divided into this many trials.
 const WRITING_TRIALS: u64 = 64;
 /// The largest batch, in records of 1 KiB. With their headers they fit into `max.message.bytes`.
@@ -24,20 +25,12 @@ const KIB_MAX: u32 = 1000;
 /// The points of the latency curve have these depths for each shard, beside the peak's.
 const SMALL_DEPTHS: [u32; 2] = [16, 64];
 
-/// The user's part of the search.
-#[derive(Copy, Clone, Debug)]
-pub struct Bounds {
-    pub shards_max: Option<u32>,
-    pub log_bytes: u64,
-    pub span: TrialSpan,
-    /// Only the headline's load is searched.
-    pub is_smoke: bool,
-}
-
 #[derive(Clone, Debug)]
 pub struct Peak {
     pub load: PeakLoad,
     pub ceiling: Option<CeilingCase>,
+    /// A trial of the drives alone, with as many bytes in flight as the load has.
+    pub at_own_depth: Option<TrialRow>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -46,7 +39,9 @@ pub struct Peaks {
     pub machine: String,
     /// How the journal commits on this drive.
     pub commit: Option<CommitMethod>,
-    shards_max: u32,
+    /// The device of each directory.
+    pub devices: Vec<String>,
+    pub write_limit: u64,
     /// In the order of [`PeakKind::ALL`].
     pub rows: Vec<Peak>,
     /// The headline's load for each number of shards.
@@ -60,7 +55,8 @@ pub struct Peaks {
 
 type Step<'a> = &'a dyn Fn(PeakLoad) -> Option<PeakLoad>;
 
-/// Repeats each step while it raises the throughput, and begins again until none does.
+/// Repeats each step while it raises the throughput, and begins again until none does. One trial
+/// may be low by chance, so a step ends only after two in a row without a gain.
 fn climb(
     first: PeakLoad,
     steps: &[Step<'_>],
@@ -70,10 +66,12 @@ fn climb(
     loop {
         let before = best.0;
         for step in steps {
-            while let Some(next) = step(best.0)
-                && let Some(rate) = rate(next).filter(|rate| *rate > best.1 * GAIN_MIN)
-            {
-                best = (next, rate);
+            let (mut load, mut misses) = (best.0, 0);
+            while let Some(next) = step(load).filter(|_| misses < 2) {
+                (load, misses) = (next, misses + 1);
+                if let Some(rate) = rate(next).filter(|rate| *rate > best.1 * GAIN_MIN) {
+                    (best, misses) = ((next, rate), 0);
+                }
             }
         }
         if best.0 == before {
@@ -82,18 +80,20 @@ fn climb(
     }
 }
 
-/// Finds a row's peak. A load has at most `in_flight_max` bytes in flight.
+/// Finds a row's peak. Each shard of a load has at most `in_flight_max` bytes in flight.
 fn find_peak(
     first: PeakLoad,
-    shards_max: u32,
     in_flight_max: u64,
     rate: impl FnMut(PeakLoad) -> Option<f64>,
 ) -> PeakLoad {
-    let is_read = matches!(first.kind, PeakKind::Cached | PeakKind::Cold);
+    let (hardware, is_read) = (first.hardware, first.kind.is_read());
     let fits = |load: &PeakLoad| is_read || u64::from(load.kib * load.depth) << 10 <= in_flight_max;
+    // More shards would fill the page cache with more than the drives write back in seconds.
+    let is_buffered = first.kind == PeakKind::Os;
+    let most =
+        if is_buffered { hardware.shards_for(2 * hardware.write_rate) } else { hardware.shards };
     let shards = |load: PeakLoad| {
-        (load.shards < shards_max)
-            .then(|| PeakLoad { shards: (2 * load.shards).min(shards_max), ..load })
+        (load.shards < most).then(|| PeakLoad { shards: (2 * load.shards).min(most), ..load })
     };
     let depth_max = match first.kind {
         PeakKind::Cached | PeakKind::Cold => 8,
@@ -113,45 +113,56 @@ fn find_peak(
         PeakKind::Durable | PeakKind::Direct => {
             climb(first, &[&shards, &depth, &batch, &partitions], rate)
         }
-        PeakKind::Small | PeakKind::Cold => climb(first, &[&shards, &depth], rate),
+        PeakKind::Small => climb(first, &[&shards, &depth], rate),
+        PeakKind::Cold => climb(first, &[&depth], rate),
         PeakKind::Os => climb(first, &[&shards], rate),
         PeakKind::Single | PeakKind::Cached => first,
     }
 }
 
-/// Replaces the first loads among the plan's cases by those that the search finds.
-pub fn search(search: &mut Search<'_>, plan: &mut TrialPlan, bounds: Bounds) -> Peaks {
+/// Replaces the first loads among the plan's cases by those that the search finds. `last_shards`
+/// is the end of the curve by shards, if the user has named it.
+pub fn search(
+    search: &mut Search<'_>,
+    plan: &mut TrialPlan,
+    hardware: Hardware,
+    last_shards: Option<u32>,
+) -> Peaks {
     let testbed = search.testbed();
-    let shards_max = bounds.shards_max.unwrap_or(default_shards(&testbed.topology) as u32);
     let facts = DirFacts::probe(testbed.device.dir()).ok();
-    let commit = facts.map(|facts| CommitMethod::probe(EngineKind::Syscall, &facts));
-    let mut peaks = Peaks { machine: testbed.summary(), commit, shards_max, ..Peaks::default() };
-    let bytes_max = bounds.span.bytes_max.min(testbed.bytes_left() / WRITING_TRIALS);
-    let span = TrialSpan { seconds: bounds.span.seconds * SEARCH_SPAN, bytes_max, ..bounds.span };
+    let mut peaks = Peaks {
+        machine: testbed.summary(),
+        commit: facts.map(|facts| CommitMethod::probe(EngineKind::Syscall, &facts)),
+        devices: testbed.device.names.clone(),
+        write_limit: testbed.limits.writes,
+        ..Peaks::default()
+    };
+    let (span, bytes_max) = (plan.cases[0].span, testbed.bytes_left() / WRITING_TRIALS);
+    let span = TrialSpan { seconds: span.seconds * SEARCH_SPAN, bytes_max, ..span };
     let has = |plan: &TrialPlan, name: &str| plan.cases.iter().any(|one| one.case.name == name);
     // The fastest durable load so far, and its throughput.
-    let mut headline = (PeakKind::Durable.first_load(1, bounds.log_bytes), 0.0);
+    let mut headline = (PeakKind::Durable.first_load(hardware), 0.0);
     for kind in PeakKind::ALL {
-        // Cached reads share nothing, so they peak with all shards.
-        let first_shards = match kind {
-            PeakKind::Single => 1,
-            PeakKind::Cached => shards_max,
-            PeakKind::Direct => 1,
-            _ => headline.0.shards,
+        let mut load = match (kind, kind.first_load(hardware)) {
+            (PeakKind::Direct, _) => PeakLoad { kind, ..headline.0 },
+            (PeakKind::Small, first) => PeakLoad { shards: headline.0.shards, ..first },
+            (_, first) => first,
         };
-        let mut load = kind.first_load(first_shards, bounds.log_bytes);
-        let is_searched = kind == PeakKind::Durable || !bounds.is_smoke;
+        let is_searched = kind == PeakKind::Durable || !hardware.is_smoke;
+        let mut at_own_depth = None;
         if has(plan, kind.name())
             && is_searched
             && !matches!(kind, PeakKind::Single | PeakKind::Cached)
         {
-            let mut rate = |load: PeakLoad| Some(search.trial(&load.case(), &span)?.row.rate());
-            load = find_peak(load, shards_max, bytes_max / 4, &mut rate);
+            let mut row = |case: Case| search.trial(&case, &span).map(|trial| trial.row);
+            let mut rate = |load: PeakLoad| Some(row(load.case())?.rate());
+            load = find_peak(load, IN_FLIGHT_MAX.min(bytes_max / 4), &mut rate);
             if matches!(kind, PeakKind::Durable | PeakKind::Direct)
                 && let Some(rate) = rate(load).filter(|rate| *rate > headline.1)
             {
                 headline = (load, rate);
             }
+            at_own_depth = (kind != PeakKind::Os).then(|| row(load.at_own_depth())).flatten();
         }
         let mut candidates = load.ceilings();
         candidates.retain(|one| has(plan, &one.case.name));
@@ -166,10 +177,11 @@ pub fn search(search: &mut Search<'_>, plan: &mut TrialPlan, bounds: Bounds) -> 
             cases.filter(|one| one.case.name == case.name).for_each(|one| one.case = case.clone());
         }
         let shared = peaks.rows.first().filter(|_| kind == PeakKind::Direct);
-        peaks.rows.push(Peak { load, ceiling: shared.map_or(ceiling, |row| row.ceiling.clone()) });
+        let ceiling = shared.map_or(ceiling, |row| row.ceiling.clone());
+        peaks.rows.push(Peak { load, ceiling, at_own_depth });
     }
     peaks.is_incomplete = search.is_over();
-    add_curves(&mut peaks, plan, headline.0, bounds);
+    add_curves(&mut peaks, plan, headline.0, last_shards);
     peaks
 }
 
@@ -181,20 +193,20 @@ pub fn score(kind: PeakKind, row: &TrialRow) -> f64 {
     }
 }
 
-fn add_curves(peaks: &mut Peaks, plan: &mut TrialPlan, durable: PeakLoad, bounds: Bounds) {
+fn add_curves(peaks: &mut Peaks, plan: &mut TrialPlan, durable: PeakLoad, last: Option<u32>) {
     let mut add = |peak: PeakLoad, load: PeakLoad, name: String| {
         let like = plan.cases.iter().find(|one| one.case == peak.case())?.clone();
         if load == peak {
             return Some(like.case);
         }
         let case = load.case_named(&name);
-        plan.cases.push(PlannedCase { case: case.clone(), trials_min: 3, ..like });
+        plan.cases.push(PlannedCase { case: case.clone(), trials_min: 1, ..like });
         Some(case)
     };
     let small = peaks.rows[PeakKind::Small as usize].load;
     peaks.is_curve_direct = durable.kind == PeakKind::Direct;
     // The curve ends one step behind the knee, unless the user has named its end.
-    let last = bounds.shards_max.unwrap_or((2 * durable.shards).min(peaks.shards_max));
+    let last = last.unwrap_or((2 * durable.shards).min(durable.hardware.shards));
     for shards in (0..7).map(|power| 1 << power).filter(|shards| *shards < last).chain([last]) {
         let case =
             add(durable, PeakLoad { shards, ..durable }, format!("durable, {shards} shards"));
@@ -213,6 +225,16 @@ fn add_curves(peaks: &mut Peaks, plan: &mut TrialPlan, durable: PeakLoad, bounds
 mod tests {
     use super::*;
 
+    fn first(kind: PeakKind, shards: u32) -> PeakLoad {
+        kind.first_load(Hardware { shards, ..Hardware::default() })
+    }
+
+    #[test]
+    fn one_low_trial_does_not_end_a_step() {
+        let noisy = |load: PeakLoad| Some(if load.shards == 2 { 1.0 } else { modelled(load) });
+        assert_eq!(find_peak(first(PeakKind::Durable, 64), 64 << 20, noisy).shards, 8);
+    }
+
     /// A drive of 7,000 MB/s that needs 8 MiB in flight, and shards that take 1,100 MB/s each.
     fn modelled(load: PeakLoad) -> f64 {
         let in_flight_mib = f64::from(load.kib * load.depth * load.shards) / 1024.0;
@@ -222,12 +244,12 @@ mod tests {
     #[test]
     fn the_search_stops_at_the_drive_with_few_trials_and_no_more_shards_than_that_needs() {
         let mut trials = std::collections::HashSet::new();
-        let peak = find_peak(PeakKind::Durable.first_load(1, 0), 64, 64 << 20, |load| {
+        let peak = find_peak(first(PeakKind::Durable, 64), 64 << 20, |load| {
             trials.insert(format!("{load:?}"));
             Some(modelled(load))
         });
         assert_eq!((peak.shards, modelled(peak)), (8, 7000.0));
-        assert!(trials.len() <= 10, "{trials:#?}");
+        assert!(trials.len() <= 12, "{trials:#?}");
     }
 
     #[test]
@@ -236,7 +258,7 @@ mod tests {
         let rate = |load: PeakLoad| {
             Some((f64::from(load.shards) * 1100.0).min(f64::from(load.depth) * 20.0))
         };
-        let peak = find_peak(PeakKind::Durable.first_load(1, 0), 6, 64 << 20, rate);
+        let peak = find_peak(first(PeakKind::Durable, 6), 64 << 20, rate);
         assert_eq!((peak.shards, peak.depth), (6, 256));
     }
 
@@ -244,12 +266,12 @@ mod tests {
     fn every_load_that_a_search_may_reach_is_a_valid_workload() {
         for kind in PeakKind::ALL {
             let mut rate = 1.0;
-            let peak = find_peak(kind.first_load(1, 256 << 20), 64, u64::MAX / 2, |load| {
+            let peak = find_peak(first(kind, 64), u64::MAX / 2, |load| {
                 rate *= 2.0;
                 (load.case().workload.partitions() >= load.shards as usize).then_some(rate)
             });
             assert_eq!(peak.ceilings().is_empty(), kind.ceiling_name().is_none());
+            peak.at_own_depth();
         }
-        PeakKind::Cached.first_load(64, 256 << 20).case();
     }
 }

@@ -4,8 +4,6 @@ use serde::Serialize;
 
 use super::loads::{PeakKind, SMALL_PARTITIONS};
 use super::peaks::{Peak, Peaks, score};
-use crate::commands::soak::SOAK_S;
-use crate::commands::workloads::WRITE_BYTES_MAX;
 use crate::commands::{RunResults, values};
 use crate::harness::workload::Case;
 use crate::metrics::row::{Bottleneck, TrialRow};
@@ -22,8 +20,6 @@ const AT_CEILING: f64 = 0.85;
 const ABOVE_CEILING: f64 = 1.1;
 /// Fewer shards are enough if they reach this share of the peak.
 const ENOUGH: f64 = 0.93;
-/// A soak's write limit allows for a write amplification of two, and for a faster run.
-const SOAK_WRITES_PER_BYTE: f64 = 3.0;
 
 /// A row of the table, and of the JSON's `details.peaks`.
 #[derive(Clone, Debug, Serialize)]
@@ -57,29 +53,44 @@ fn mb_per_s(row: &TrialRow) -> Option<f64> {
 }
 
 /// The best trial counts, because a ceiling says what the hardware can do.
-fn ceiling(run: &RunResults<'_>, peak: &Peak) -> Option<f64> {
-    let (kind, case) = (peak.load.kind, &peak.ceiling.as_ref()?.case);
-    let trials = run.trials.iter().chain(run.searched);
-    let rows = trials.filter(|one| one.case == *case && one.row.is_valid()).map(|one| &one.row);
-    let best = rows.max_by(|a, b| score(kind, a).total_cmp(&score(kind, b)))?;
-    if kind == PeakKind::Single { Some(Metric::P50.of(best)? / 1e3) } else { mb_per_s(best) }
+fn best_trial<'a>(run: &RunResults<'a>, peak: &Peak) -> Option<&'a TrialRow> {
+    let rows = run.trial_set().valid(&peak.ceiling.as_ref()?.case).into_iter().map(|one| &one.row);
+    rows.max_by(|a, b| score(peak.load.kind, a).total_cmp(&score(peak.load.kind, b)))
 }
 
-/// `share` is that of the ceiling, and `bound` the resource that most trials saturated.
-fn limited_by(kind: PeakKind, share: Option<f64>, bound: Bottleneck) -> &'static str {
+fn ceiling(run: &RunResults<'_>, peak: &Peak) -> Option<f64> {
+    let (best, is_single) = (best_trial(run, peak)?, peak.load.kind == PeakKind::Single);
+    if is_single { Some(Metric::P50.of(best)? / 1e3) } else { mb_per_s(best) }
+}
+
+/// `share` is that of the ceiling, and `bound` the resource that most trials saturated. A drive
+/// that is always busy proves nothing, so its traffic is compared with what it does alone.
+fn limited_by(
+    run: &RunResults<'_>,
+    peak: &Peak,
+    share: Option<f64>,
+    bound: Bottleneck,
+) -> &'static str {
+    let kind = peak.load.kind;
+    let traffic = |row: &TrialRow| {
+        let bytes = if kind.is_read() { row.device_read } else { row.device_written };
+        Some(bytes? as f64 / row.seconds)
+    };
+    let own = run.trial_set().median(&peak.load.case(), traffic);
+    let alone = peak.at_own_depth.as_ref().and_then(traffic);
+    let is_at_drive = own.zip(alone).is_some_and(|(own, alone)| own >= AT_CEILING * alone);
     match (kind, bound) {
         (PeakKind::Single, _) => "drive + RTT",
         (PeakKind::Cached, _) if share >= Some(AT_CEILING) => "loopback",
         _ if share >= Some(AT_CEILING) => "drive",
         (_, Bottleneck::ServerCpu) => "shard CPU",
         (_, Bottleneck::ClientCpu) => "load CPU",
-        (_, Bottleneck::Unknown) => "unknown",
-        (PeakKind::Durable | PeakKind::Direct | PeakKind::Small, Bottleneck::Device) => {
-            "flush latency"
-        }
         (PeakKind::Os, Bottleneck::Device) => "write-back",
-        (PeakKind::Cold, Bottleneck::Device) => "read latency",
-        _ => "round trips",
+        (PeakKind::Os | PeakKind::Cached, _) => "round trips",
+        _ if alone.is_none() => "unknown",
+        _ if is_at_drive => "drive at depth",
+        (PeakKind::Cold, _) => "read path",
+        _ => "write path",
     }
 }
 
@@ -103,7 +114,7 @@ fn measurement(run: &RunResults<'_>, peak: &Peak) -> Option<Measurement> {
         p99_ms: latencies.percentile_ms(0.99),
         cpu_s_per_gb: trial_set.median(&case, |row| row.cpu_s_per_gb.server),
         ceiling,
-        limited_by: limited_by(load.kind, ceiling.map(|ceiling| speed / ceiling), *bound),
+        limited_by: limited_by(run, peak, ceiling.map(|ceiling| speed / ceiling), *bound),
     })
 }
 
@@ -139,6 +150,7 @@ impl<'a> PeakReport<'a> {
             self.by_shards(),
             self.cpu_time(),
             self.drive(),
+            self.each_drive(),
             self.above_ceilings(),
         ];
         let cases = self.run.experiment.plan.cases.iter().map(|one| &one.case);
@@ -179,14 +191,10 @@ impl<'a> PeakReport<'a> {
         rows.max_by(|a, b| a.mb_per_s.total_cmp(&b.mb_per_s))
     }
 
-    /// The flags with which `soak` runs the headline's load to its end.
+    /// The flags with which `soak` runs the headline's load.
     pub fn soak_flags(&self) -> Option<String> {
         let row = self.fastest()?;
-        let load = self.peaks.rows.iter().find(|peak| peak.load.kind == row.kind)?.load;
-        let written = row.mb_per_s * 1e6 * SOAK_S * SOAK_WRITES_PER_BYTE;
-        let limit = (written > WRITE_BYTES_MAX as f64)
-            .then(|| format!(" --max-write {}TB", (written / 1e12).ceil()));
-        Some(load.soak_flags() + &limit.unwrap_or_default())
+        Some(self.peaks.rows[row.kind as usize].load.soak_flags())
     }
 
     fn headline_text(&self) -> Option<String> {
@@ -251,6 +259,17 @@ impl<'a> PeakReport<'a> {
         let commit = self.peaks.commit.map(|method| format!(" A journal commit is {method}."));
         let text = format!("{}.{}", parts.join(", "), commit.unwrap_or_default());
         (!parts.is_empty()).then(|| Sentence::new("The drive alone", text))
+    }
+
+    fn each_drive(&self) -> Option<Sentence> {
+        let [writes, reads] = [PeakKind::Durable, PeakKind::Cold]
+            .map(|it| self.peaks.rows[it as usize].load.by_dir());
+        let speed = |case| self.speed(case).map_or("-".into(), rounded);
+        let part = |(name, (write, read))| format!("{name} {}/{}", speed(write), speed(read));
+        let parts: Vec<String> =
+            self.peaks.devices.iter().zip(writes.iter().zip(&reads)).map(part).collect();
+        let lead = "Each directory alone, MB/s written/read";
+        (!parts.is_empty()).then(|| Sentence::new(lead, format!("{}.", parts.join(", "))))
     }
 
     fn above_ceilings(&self) -> Option<Sentence> {

@@ -1,7 +1,7 @@
 //! The rows with fixed loads, which `quick` adds for `--verbose`, `--json` and `--rows`.
 
 /// A row: its name, and its workload as on the command line. The size in a name is that of a batch.
-/// Batches of 1 KiB, 4 KiB and 64 KiB hold one, three and 63 records.
+/// Batches of 1 KiB, 4 KiB and 64 KiB hold one, three and 63 records. `LOG` is the size of a log.
 pub struct FixedRow {
     pub name: &'static str,
     pub words: &'static str,
@@ -73,15 +73,17 @@ pub const ROWS: [FixedRow; 33] = [
         "ceiling --of serve-durable --record 1024 --batch 63 --connections 16 --window 1"),
     row("produce group 64K",
         "produce --record 1024 --batch 63 --connections 16 --window 1 --flags=--flush=group"),
-    row("min hot send", "ceiling --of send --connections 1 --log 256MiB"),
-    row("min hot sendfile", "ceiling --of sendfile --connections 1 --log 256MiB"),
-    row("fetch hot send", "fetch --connections 1 --log 256MiB --flags=--fetch-path=send"),
-    row("fetch hot sendfile", "fetch --connections 1 --log 256MiB --flags=--fetch-path=sendfile"),
-    row("fetch hot", "fetch --connections 1 --log 256MiB"),
-    row("min cold send", "ceiling --of send --connections 1 --log 256MiB --cold"),
-    row("min cold sendfile", "ceiling --of sendfile --connections 1 --log 256MiB --cold"),
-    row("fetch cold send", "fetch --connections 1 --log 256MiB --cold --flags=--fetch-path=send"),
+    row("min hot send", "ceiling --of send --connections 1 --log LOG"),
+    row("min hot sendfile", "ceiling --of sendfile --connections 1 --log LOG"),
+    row("fetch hot send", "fetch --timed --connections 1 --log LOG --flags=--fetch-path=send"),
+    row("fetch hot sendfile",
+        "fetch --timed --connections 1 --log LOG --flags=--fetch-path=sendfile"),
+    row("fetch hot", "fetch --timed --connections 1 --log LOG"),
+    row("min cold send", "ceiling --of send --connections 1 --log LOG --cold"),
+    row("min cold sendfile", "ceiling --of sendfile --connections 1 --log LOG --cold"),
+    row("fetch cold send",
+        "fetch --timed --connections 1 --log LOG --cold --flags=--fetch-path=send"),
     row("fetch cold sendfile",
-        "fetch --connections 1 --log 256MiB --cold --flags=--fetch-path=sendfile"),
-    row("fetch cold", "fetch --connections 1 --log 256MiB --cold"),
+        "fetch --timed --connections 1 --log LOG --cold --flags=--fetch-path=sendfile"),
+    row("fetch cold", "fetch --timed --connections 1 --log LOG --cold"),
 ];

@@ -10,7 +10,8 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::flags::{CommonArgs, LimitArgs, TimeArgs};
-use super::{CommandOutput, Experiment, RunResults, WRITES_IN_ROUNDS, run_experiment, schedule};
+use super::sizing::WRITES_IN_ROUNDS;
+use super::{CommandOutput, Experiment, RunResults, run_experiment, schedule};
 use crate::harness::testbed::TrialSpan;
 use crate::harness::workload::Case;
 use crate::output;
@@ -97,12 +98,8 @@ fn define(flags: &RatiosArgs, checks: &[&RatioCheck]) -> Result<Experiment, Stri
     let pairs = checks.iter().filter_map(pair).flatten().collect();
     let mut works: Vec<&str> = checks.iter().map(|check| check.work).collect();
     works.dedup();
-    let budget = flags.budget.unwrap_or((works.len() as f64 * SECONDS_PER_CHECK).max(60.0));
-    let time = TimeArgs {
-        budget: flags.budget.or((flags.rounds.is_none()).then_some(budget)),
-        rounds: flags.rounds,
-        seconds: None,
-    };
+    let time = TimeArgs { budget: flags.budget, rounds: flags.rounds, seconds: None };
+    let time = time.or_budget((works.len() as f64 * SECONDS_PER_CHECK).max(60.0));
     Ok(Experiment {
         name: "ratios".into(),
         question: "How near does ringlog come to minimal programs that do the same work?".into(),

@@ -130,6 +130,7 @@ impl Cell {
                 connections: shape.connections,
                 partitions: 1,
                 seeks: false,
+                timed: false,
                 as_group: false,
                 replies: Some(BatchFetches { batch: records.clone(), window: shape.window }),
             }),

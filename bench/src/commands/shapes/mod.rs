@@ -13,7 +13,8 @@ use std::rc::Rc;
 use clap::Args;
 
 use super::flags::{EngineArg, ExperimentArgs, LimitArgs, TimeArgs};
-use super::{Experiment, WRITES_IN_ROUNDS, run_experiment, schedule};
+use super::sizing::WRITES_IN_ROUNDS;
+use super::{Experiment, run_experiment, schedule};
 use crate::harness::testbed::TrialSpan;
 use crate::harness::workload::Case;
 use crate::sys;

@@ -13,8 +13,26 @@ use crate::text::push_wrapped;
 use crate::trials::Trial;
 use crate::trials::scheduler::{PlannedCase, TrialPlan};
 
-/// The default of `--max-write`: 1 TB, which is well under a percent of an SSD's endurance.
-pub const WRITE_BYTES_MAX: u64 = 1_000_000_000_000;
+/// The default of `--max-write` is at least 1 TB, well under a percent of an SSD's endurance.
+const WRITES_USUAL: u64 = 1_000_000_000_000;
+/// The default allows a fixed rate this much write amplification.
+const AMPLIFICATION_MAX: f64 = 4.0;
+
+pub fn define(long: &LongRun, limits: &LimitArgs, common: &CommonArgs) -> Experiment {
+    let case = Case::new(&long.name, Workload::Produce(long.workload.clone()));
+    let planned = PlannedCase::new(case, limits.span(long.seconds), 1);
+    // A server that was running already is limited only if its load has no end of its own.
+    let share = if long.workload.target.is_managed() { long.full_speed_share() } else { 1.0 };
+    let needed = long.planned_bytes().unwrap_or(0) as f64 * AMPLIFICATION_MAX * share;
+    Experiment {
+        name: long.name.clone(),
+        question: "Is this load sustained, with producers and consumers together?".into(),
+        plan: TrialPlan::new(vec![planned], Vec::new()),
+        schedule: schedule(&TimeArgs { rounds: Some(long.rounds), ..TimeArgs::default() }, common),
+        usual_writes: WRITES_USUAL.max(needed as u64),
+        ..Experiment::default()
+    }
+}
 
 pub fn execute(
     long: &LongRun,
@@ -25,30 +43,15 @@ pub fn execute(
     if flags.p99.is_some() && long.workload.rate.is_none() {
         return Err("--p99 needs a --rate: a closed loop has the latency of a full queue".into());
     }
-    // A server that was running already is limited only if its load has no end of its own.
-    let unlimited = long.planned_bytes().filter(|_| !long.workload.target.is_managed());
-    let usual = WRITE_BYTES_MAX.max(unlimited.map_or(0, |bytes| bytes.saturating_mul(4)));
-    let limits = LimitArgs { max_write: Some(limits.max_write.unwrap_or(usual)), ..*limits };
-    let mut plan = String::new();
+    let (experiment, mut plan) = (define(long, limits, common), String::new());
     push_wrapped(&mut plan, &long.describe(), "");
-    push_wrapped(&mut plan, &long.forecast(limits.max_write.unwrap_or(usual)), "");
+    push_wrapped(&mut plan, &long.forecast(limits.max_write, experiment.usual_writes), "");
     if flags.dry_run {
         return print(&plan);
     }
     note!("{}", plan.trim_end());
-    let case = Case::new(&long.name, Workload::Produce(long.workload.clone()));
-    let experiment = Experiment {
-        name: long.name.clone(),
-        question: "Is this load sustained, with producers and consumers together?".into(),
-        plan: TrialPlan::new(
-            vec![PlannedCase::new(case, limits.span(long.seconds), 1)],
-            Vec::new(),
-        ),
-        schedule: schedule(&TimeArgs { rounds: Some(long.rounds), ..TimeArgs::default() }, common),
-        ..Experiment::default()
-    };
     let mut failure = None;
-    run_experiment(experiment, common, &limits, |run| {
+    run_experiment(experiment, common, limits, |run| {
         failure = run.trials.iter().find_map(|trial| trial.row.timeline.as_ref()?.failure.clone());
         output(long, flags.p99, run)
     })?;

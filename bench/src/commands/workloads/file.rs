@@ -89,7 +89,7 @@ pub fn is_workload(name: &str) -> bool {
 }
 
 /// Opens a file by its path, or a built-in workload by its name and scales it to `shards`.
-pub fn open(name: &str, flags: &WorkloadArgs, shards: usize) -> Result<LongRun, String> {
+pub fn open(name: &str, flags: &WorkloadArgs, shards: u32) -> Result<LongRun, String> {
     let built_in = BUILT_IN.iter().find(|it| it.0 == name);
     let open = || {
         let mut bytes = built_in.map_or(Vec::new(), |it| it.2.into());
@@ -107,8 +107,10 @@ pub fn open(name: &str, flags: &WorkloadArgs, shards: usize) -> Result<LongRun, 
         let for_users = |why: serde_saphyr::Error| why.render_with_formatter(&UserMessageFormatter);
         let mut file: WorkloadFile = serde_saphyr::from_str(&text).map_err(for_users)?;
         if built_in.is_some() {
-            file.producer_rate *= shards as f64;
-            file.backlog_gib = file.backlog_gib.map(|gib| gib * shards as f64);
+            file.producer_rate *= f64::from(shards);
+            file.backlog_gib = file.backlog_gib.map(|gib| gib * f64::from(shards));
+            file.producers_per_topic = file.producers_per_topic.max(shards);
+            file.consumer_per_subscription = file.consumer_per_subscription.max(shards);
         }
         file.check()?;
         file.into_run(Path::new(name), flags, built_in.is_some())

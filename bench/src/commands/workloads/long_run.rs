@@ -1,6 +1,7 @@
 //! A long run's plan: its load, the retention that bounds its space, and both in words.
 
 use crate::commands::flags::CommonArgs;
+use crate::commands::sizing::FULL_SPEED_MAX_S;
 use crate::harness::scratch_dir::usable_space;
 use crate::harness::workload::{ConnectionArgs, MixedLoad, ProduceWorkload};
 use crate::load::mixed::stamps::STAMP_BYTES;
@@ -8,7 +9,7 @@ use crate::load::records::SizeRange;
 use crate::machine::placement::default_shards;
 use crate::machine::topology::Topology;
 use crate::server::target::flag_value;
-use crate::text::{counted, duration, size, thousands};
+use crate::text::{counted, duration, rounded, size, thousands};
 
 /// The share of the space that retention keeps. The rest is for the journal, for each partition's
 /// active and preallocated segments, and for what arrives between two retention checks.
@@ -30,8 +31,9 @@ pub struct LongRun {
     pub changes: Vec<String>,
 }
 
-pub fn usual_shards() -> usize {
-    default_shards(&Topology::read(&crate::sys::allowed_cpus().unwrap_or_default(), None))
+pub fn shards(common: &CommonArgs) -> u32 {
+    let topology = || Topology::read(&crate::sys::allowed_cpus().unwrap_or_default(), None);
+    common.threads.shards.unwrap_or_else(|| default_shards(&topology()) as u32)
 }
 
 impl LongRun {
@@ -81,8 +83,7 @@ impl LongRun {
         let (segment_min, is_large) =
             (SEGMENT_BYTES.0.max(batch + 1024), batch + 1024 > SEGMENT_BYTES.0);
         let is_managed = self.workload.target.is_managed();
-        let shards = common.threads.shards.map_or_else(usual_shards, |it| it as usize) as u64;
-        let journals = shards * common.dir.len().max(1) as u64;
+        let journals = u64::from(shards(common)) * common.dir.len().max(1) as u64;
         let journals =
             if is_managed && partitions > 1 { JOURNAL_BYTES * journals.min(partitions) } else { 0 };
         let ConnectionArgs { connections, window } = self.workload.shape;
@@ -173,20 +174,39 @@ impl LongRun {
         )
     }
 
-    /// Says what the run will write, and which limit may end it.
-    pub fn forecast(&self, write_bytes_max: u64) -> String {
-        let (planned, target) = (self.planned_bytes(), &self.workload.target);
-        let mut text = format!(
-            "It will write {}. It stops if its writes, with write amplification, reach {} \
-             (--max-write).",
-            planned
-                .map_or("as much as it can".into(), |bytes| format!("{} of records", size(bytes))),
-            size(write_bytes_max)
+    /// The share of the run for which the default write limit lasts at any speed.
+    pub fn full_speed_share(&self) -> f64 {
+        (FULL_SPEED_MAX_S / (self.seconds * f64::from(self.rounds))).min(1.0)
+    }
+
+    /// Says what the run will write, and which limit may end it: `asked`, or else `usual` or more.
+    pub fn forecast(&self, asked: Option<u64>, usual: u64) -> String {
+        let (target, limit) = (&self.workload.target, asked.unwrap_or(usual));
+        let stops = format!(
+            "It stops if its writes, with write amplification, reach {} (--max-write)",
+            size(limit)
         );
-        text += match planned.unwrap_or(0) {
-            bytes if bytes > write_bytes_max => " That is not enough: raise it.",
-            bytes if bytes > write_bytes_max / 3 => " That may not be enough: raise it.",
-            _ => "",
+        let mut text = match self.planned_bytes() {
+            Some(bytes) => {
+                let advice = match bytes {
+                    _ if bytes > limit => " That is not enough: raise it.",
+                    _ if bytes > limit / 3 => " That may not be enough: raise it.",
+                    _ => "",
+                };
+                format!("It will write {} of records. {stops}.{advice}", size(bytes))
+            }
+            None if asked.is_some() || !target.is_managed() => {
+                let rate = rounded(limit as f64 / self.seconds / f64::from(self.rounds) / 1e6);
+                format!("It will write as much as it can. {stops}, so early above {rate} MB/s.")
+            }
+            None => {
+                let advice = " That may end a run of more than an hour early: raise it.";
+                format!(
+                    "It will write as much as it can, which wears the drive. It first measures the \
+                     drive, and sets --max-write to match.{}",
+                    if self.full_speed_share() < 1.0 { advice } else { "" }
+                )
+            }
         };
         if self.space > 0 {
             text += &format!(" Retention keeps the data within {} (--space)", size(self.space));

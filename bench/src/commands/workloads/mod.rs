@@ -19,12 +19,10 @@ use crate::load::records::parse_codec;
 use crate::server::target::ServerSpec;
 use crate::text::{duration, size, thousands};
 use crate::units::{parse_bytes, parse_duration, parse_ms, parse_rate_or_zero};
-pub use execute::{WRITE_BYTES_MAX, execute};
+pub use execute::execute;
 pub use file::{BUILT_IN, is_workload};
-pub use long_run::LongRun;
+pub use long_run::{LongRun, shards};
 
-/// The built-in workloads grow with the shards up to this number. More would only find the drive.
-const SCALED_SHARDS_MAX: usize = 8;
 const BATCH_BYTES_MAX: u64 = 4 << 20;
 
 // The structs below have no doc comments, because clap would show those as the commands' help.
@@ -34,7 +32,7 @@ pub struct LongArgs {
     #[arg(long, value_parser = parse_duration, value_name = "TIME", conflicts_with = "seconds")]
     pub duration: Option<f64>,
     /// Disk space for topics and journals; retention deletes the rest [default: for soak 4GiB
-    /// beside the journals, or what its partitions need; otherwise 70 % of the free space, and no
+    /// a shard beside the journals, or what its partitions need; otherwise 70 % of the free space, and no
     /// limit on a running server]
     #[arg(long, value_parser = parse_bytes, value_name = "BYTES")]
     pub space: Option<u64>,
@@ -96,8 +94,7 @@ pub fn main(name: &str, flags: &WorkloadArgs, set: &ExperimentArgs) -> Result<()
     if set.time.budget.is_some() {
         return Err("a workload has no --budget: use --duration".into());
     }
-    let shards = set.common.threads.shards.map_or_else(long_run::usual_shards, |it| it as usize);
-    let mut run = file::open(name, flags, shards.min(SCALED_SHARDS_MAX))?;
+    let mut run = file::open(name, flags, shards(&set.common))?;
     let LongRun { workload, seconds, changes, .. } = &mut run;
     let load = workload.mixed.as_mut().expect("a workload file describes a mixed load");
     let mut change =

@@ -1,0 +1,200 @@
+//! Sizes a run by time. Its logs and its limits follow from the measured speed of its drives.
+
+use super::Experiment;
+use crate::harness::testbed::{RunLimits, Testbed, TrialSpan};
+use crate::harness::workload::{Case, Workload};
+use crate::machine::device::meminfo_bytes;
+use crate::machine::placement::{SHARDS_MAX, default_shards};
+use crate::trials::scheduler::{PlannedCase, TrialPlan};
+use crate::trials::search::Search;
+
+/// The name of the trials that measure the drives before a run.
+pub const SIZING: &str = "sizing";
+const SIZING_S: f64 = 0.4;
+/// The default of `--max-write` is at least this.
+const WRITES_USUAL: u64 = 16 << 30;
+/// The same with `--rounds`, which may take much longer.
+pub const WRITES_IN_ROUNDS: u64 = 64 << 30;
+/// The default of `--max-write` lets a run write at full speed for at most this long.
+pub const FULL_SPEED_MAX_S: f64 = 3600.0;
+/// Most blocks that are expected in a run with a budget.
+const BLOCKS_EXPECTED: f64 = 12.0;
+/// The logs that are written for reading may take this share of `--max-write` and of the space.
+const LOGS_SHARE: f64 = 0.6;
+/// The bytes per second that a shard usually moves, and that no thread exceeds.
+const SHARD_RATE: u64 = 1_000_000_000;
+const THREAD_RATE_MAX: u64 = 8_000_000_000;
+const JOBS_PER_DRIVE: u32 = 4;
+const JOB_FILE_BYTES: u64 = 256 << 20;
+const LOG_BYTES_MIN: u64 = 256 << 20;
+const MIB: u64 = 1 << 20;
+
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
+pub struct Hardware {
+    /// Bytes per second of all drives together; 0 if they were not measured.
+    pub write_rate: u64,
+    pub read_rate: u64,
+    pub cpus: u32,
+    /// The most shards that a server gets.
+    pub shards: u32,
+    pub dirs: u32,
+    pub drives: u32,
+    /// The bytes that the run may use on the drives, and in the page cache.
+    pub space: u64,
+    pub memory: u64,
+    pub is_smoke: bool,
+}
+
+impl Hardware {
+    pub fn of(testbed: &Testbed, shards: Option<u32>, is_smoke: bool) -> Self {
+        let (topology, device) = (&testbed.topology, &testbed.device);
+        let meminfo = std::fs::read_to_string("/proc/meminfo").unwrap_or_default();
+        Self {
+            cpus: topology.quota.unwrap_or(topology.cpus.len()) as u32,
+            shards: shards.unwrap_or(default_shards(topology) as u32),
+            dirs: device.dirs.len() as u32,
+            drives: device.drives.len() as u32,
+            space: testbed.space,
+            memory: meminfo_bytes(&meminfo, "MemAvailable").map_or(u64::MAX, |bytes| bytes / 2),
+            is_smoke,
+            ..Self::default()
+        }
+    }
+
+    /// Measures the drives, unless the run cannot reach its write limit or need not know them.
+    pub fn measure(&mut self, search: &mut Search<'_>, experiment: &Experiment, is_limited: bool) {
+        let is_closed = |PlannedCase { case: Case { workload, .. }, .. }: &PlannedCase| {
+            (workload.is_closed_append() || workload.mixed().is_some() && workload.rate().is_none())
+                && workload.target().is_none_or(|target| target.is_managed())
+        };
+        let most = (u64::from(self.shards) * THREAD_RATE_MAX) as f64 * writing_s(experiment) / 2.0;
+        let may_exceed = !is_limited && most > usual_writes(experiment) as f64;
+        let is_needed = may_exceed && experiment.plan.cases.iter().any(is_closed);
+        if self.is_smoke || !is_needed && experiment.replan.is_none() {
+            return;
+        }
+        let bytes_max = search.testbed().bytes_left().min(self.space) / 16;
+        let (span, jobs) = (TrialSpan { seconds: SIZING_S, bytes_max, warm_up: 0.0 }, self.jobs());
+        let log = (JOB_FILE_BYTES * u64::from(jobs)).min(bytes_max).max(16 * MIB);
+        let mut rate = |words: &str| {
+            let case = Case::parse(SIZING, &format!("ceiling --threads {jobs} {words}"), None);
+            search.trial(&case, &span).map_or(0, |trial| trial.row.rate() as u64)
+        };
+        self.write_rate = rate("--of dsync --record 65536 --batch 16 --connections 1 --window 16");
+        self.read_rate = rate(&format!("--of read --depth 16 --log {log}"));
+    }
+
+    /// The jobs of a ceiling over all drives. Each directory has equally many.
+    pub fn jobs(self) -> u32 {
+        let (dirs, most) = (self.dirs.max(1), self.cpus.min(SHARDS_MAX as u32));
+        ((JOBS_PER_DRIVE * self.drives.max(1)).min(most) / dirs).max(1) * dirs
+    }
+
+    /// The bytes of the files of so many jobs.
+    pub fn job_files(self, jobs: u32) -> u64 {
+        u64::from(jobs) * if self.is_smoke { 4 * MIB } else { JOB_FILE_BYTES }
+    }
+
+    /// The shards that usually suffice for this many bytes per second.
+    pub fn shards_for(self, rate: u64) -> u32 {
+        (rate.div_ceil(SHARD_RATE).next_power_of_two() as u32).min(self.shards).max(1)
+    }
+
+    /// A log that so many threads need more than a second to read from the drives.
+    pub fn cold_log(self, threads: u32) -> u64 {
+        let rate = self.read_rate.min(u64::from(threads) * THREAD_RATE_MAX);
+        if self.is_smoke { 8 * MIB } else { (rate / 5 * 6).max(LOG_BYTES_MIN) / MIB * MIB }
+    }
+
+    /// A log that is larger than the CPU caches of so many shards.
+    pub fn hot_log(self, shards: u32) -> u64 {
+        let bytes = (u64::from(shards) * 64 * MIB).min(self.memory).max(LOG_BYTES_MIN);
+        if self.is_smoke { 8 * MIB } else { bytes }
+    }
+}
+
+fn usual_writes(experiment: &Experiment) -> u64 {
+    let is_long = experiment.schedule.budget.is_none() && experiment.schedule.blocks > 1;
+    experiment.usual_writes.max(if is_long { WRITES_IN_ROUNDS } else { WRITES_USUAL })
+}
+
+fn block_s(plan: &TrialPlan) -> f64 {
+    plan.cases.iter().map(|planned| planned.span.seconds).sum()
+}
+
+/// The seconds for which a run may write at the measured speed. A budget has pauses. A run without
+/// one gets twice its time, because a drive may be faster than it was.
+fn writing_s(Experiment { plan, schedule, .. }: &Experiment) -> f64 {
+    let timed_s = || 2.0 * (block_s(plan) * f64::from(schedule.blocks)).min(FULL_SPEED_MAX_S);
+    schedule.budget.map_or_else(timed_s, |budget| budget.as_secs_f64().min(FULL_SPEED_MAX_S))
+}
+
+/// Fits an experiment's plan to the hardware, and returns its limits. `asked` is `--max-write`.
+pub fn fit(experiment: &mut Experiment, hardware: Hardware, asked: Option<u64>) -> RunLimits {
+    if let Some(replan) = &experiment.replan {
+        experiment.plan = replan(hardware);
+    }
+    let (plan, Hardware { write_rate, space, .. }) = (&experiment.plan, hardware);
+    let needed = (write_rate as f64 * writing_s(experiment)) as u64;
+    let longest_s = plan.cases.iter().map(|planned| planned.span.seconds).fold(0.0, f64::max);
+    // Retention bounds the space of a mixed load. The records of short trials can be deleted.
+    let is_mixed = plan.cases.iter().any(|planned| planned.case.workload.mixed().is_some());
+    let is_short = (1..=space / 4).contains(&((write_rate as f64 * longest_s) as u64));
+    let is_deleted = is_short && plan.cases.len() > 1;
+    let writes = asked.unwrap_or(usual_writes(experiment).max(needed));
+    let writes = if is_mixed || is_deleted { writes } else { writes.min(space) };
+    let logs = log_sizes(plan);
+    let total = |bytes_max: u64| logs.iter().map(|log| bytes_max.min(*log)).sum::<u64>();
+    let share = (writes.min(space) as f64 * LOGS_SHARE) as u64;
+    let mut cuts = (1..=share / MIB).rev().map(|mib| mib * MIB);
+    let log_bytes =
+        (total(u64::MAX) > share).then(|| cuts.find(|cut| total(*cut) <= share).unwrap_or(MIB));
+    RunLimits {
+        writes,
+        trial_bytes: if is_deleted { space / 4 } else { u64::MAX },
+        log_bytes,
+        logs_total: total(log_bytes.unwrap_or(u64::MAX)),
+        is_ample: needed > 0 && writes >= needed,
+    }
+}
+
+/// The size of each log that the plan writes for reading.
+fn log_sizes(plan: &TrialPlan) -> Vec<u64> {
+    let mut logs = Vec::new();
+    for mut workload in plan.cases.iter().map(|planned| planned.case.workload.clone()) {
+        let Some(&mut bytes) = workload.log_bytes_mut() else { continue };
+        // Workloads share a log if these properties are equal.
+        let own = match &workload {
+            Workload::Fetch(fetch) => format!("{:?}", fetch.replies.as_ref().map(|one| &one.batch)),
+            Workload::Endtoend(live) if live.behind.is_some() => "appended".to_string(),
+            Workload::Restart(_) => "restart".to_string(),
+            Workload::Remote(remote) => format!("remote {}", remote.load.appends_to_log()),
+            _ => "None".to_string(),
+        };
+        let log =
+            (bytes, workload.target().map(|target| target.server()), workload.partitions(), own);
+        if !logs.contains(&log) {
+            logs.push(log);
+        }
+    }
+    logs.into_iter().map(|log| log.0).collect()
+}
+
+/// The bytes that each closed-loop trial may append, of the `left` ones. With an ample limit that
+/// only restrains bursts into the page cache, and otherwise all trials must fit.
+pub fn trial_share(experiment: &Experiment, limits: RunLimits, left: u64) -> u64 {
+    let (plan, schedule) = (&experiment.plan, experiment.schedule);
+    let blocks = match schedule.budget {
+        Some(_) if schedule.is_sweep => 1,
+        Some(budget) => (budget.as_secs_f64() / block_s(plan)).clamp(1.0, BLOCKS_EXPECTED) as u64,
+        None => schedule.blocks.into(),
+    };
+    let most = |planned: &PlannedCase| {
+        if plan.asks_about(&planned.case) { blocks } else { blocks.min(planned.trials_min.into()) }
+    };
+    let closed = plan.cases.iter().filter(|planned| planned.case.workload.is_closed_append());
+    let trials = closed.map(most).sum::<u64>().max(1);
+    // Half of a scarce limit may go to zero-fill preallocation.
+    let parts = if limits.is_ample { trials.min(8) } else { 2 * trials };
+    (left.saturating_sub(limits.logs_total) / parts).min(limits.trial_bytes)
+}
