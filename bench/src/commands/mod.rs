@@ -171,6 +171,7 @@ pub fn run_experiment(
             log_bytes_max: testbed.limits.log_bytes,
         };
         let mut output = make(&run);
+        output.report.shorten();
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         output.report.disturbed =
             noise_warnings(&trials, cores, testbed.env.no_disk(), experiment.shows_stalls);
@@ -296,7 +297,8 @@ fn announce(testbed: &Testbed, experiment: &Experiment, hardware: Hardware) {
 fn summary(run: &RunResults<'_>, testbed: &Testbed, output: CommandOutput) -> RunSummary {
     let RunResults { experiment, trials, .. } = run;
     let CommandOutput { report, details, more, has_flat_rows, files } = output;
-    let sentences = report.sentences.iter().map(|it| format!("{}: {}", it.lead, it.text));
+    let sentences = report.sentences.iter().chain(&report.notes);
+    let sentences = sentences.map(|it| format!("{}: {}", it.lead, it.text));
     let mut names: Vec<String> = Vec::new();
     for planned in &experiment.plan.cases {
         if planned.case.workload.rate().is_some() && !names.contains(&planned.case.name) {

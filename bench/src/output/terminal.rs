@@ -26,6 +26,7 @@ pub fn render(report: &RunReport) -> String {
         out.push_str(&table(&report.table));
     }
     out.push('\n');
+    report.notes.iter().for_each(|note| push_wrapped(&mut out, &line(note), "  "));
     if !report.asked.is_empty() {
         push_wrapped(&mut out, &report.asked, "  ");
     }
@@ -50,13 +51,13 @@ pub fn line(Sentence { lead, text }: &Sentence) -> String {
     }
 }
 
-/// Renders the table, and drops minor columns from the right until the remarks fit.
+/// Renders the table, and drops minor columns from the left until the remarks fit.
 fn table(whole: &ReportTable) -> String {
     let mut table = whole.clone();
     loop {
         let text = lines(&table);
         let fits = |line: &str| !line.starts_with("  ") && line.chars().count() <= width_max(whole);
-        let minor = table.columns.iter().rposition(|column| column.is_minor);
+        let minor = table.columns.iter().position(|column| column.is_minor);
         let Some(at) = minor.filter(|_| !text.lines().all(fits)) else { return text };
         table.columns.remove(at);
         let cells = table.entries.iter_mut().map(|entry| &mut entry.cells);

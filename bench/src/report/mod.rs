@@ -16,15 +16,24 @@ pub struct RunReport {
     pub disturbed: Option<String>,
     /// The load and the limits: "Asked for: 20,000 records/s of 1 KB, ...".
     pub asked: String,
-    /// Usually three: the verdict, further findings, and the confidence in the verdict.
+    /// The answer: the verdict, and at most two more findings.
     pub sentences: Vec<Sentence>,
     pub table: ReportTable,
+    /// Further findings, which follow the table.
+    pub notes: Vec<Sentence>,
     /// Commands to run next: `lead` is the purpose, `text` the command.
     pub next: Vec<Sentence>,
     #[serde(rename = "pictures")]
     pub charts: Vec<Chart>,
     /// Paragraphs on the method, which the HTML page shows collapsed.
     pub method: Vec<String>,
+}
+
+impl RunReport {
+    /// Moves all sentences but the first three to the notes.
+    pub fn shorten(&mut self) {
+        self.notes.splice(..0, self.sentences.drain(self.sentences.len().min(3)..));
+    }
 }
 
 /// A sentence in two parts. `lead` sums it up ("Use 'group'"), and `text` gives the details

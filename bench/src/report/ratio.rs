@@ -152,6 +152,13 @@ impl Comparison {
         Some(Self { primary: ratios.next()?, secondary: ratios.collect() })
     }
 
+    /// The same without its inconclusive ratios; `None` if the primary one is among them.
+    pub fn conclusive(&self) -> Option<Self> {
+        let all = std::iter::once(&self.primary).chain(&self.secondary);
+        Self::of(all.filter(|it| it.is_conclusive()).cloned())
+            .filter(|it| it.primary == self.primary)
+    }
+
     /// The secondary ratios that the primary one would hide: those that point the other way, and
     /// those that differ although the primary one does not.
     pub fn dissent(&self) -> Vec<&Ratio> {

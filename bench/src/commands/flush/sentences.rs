@@ -3,6 +3,7 @@
 use super::advice::Advice;
 use super::results::{FlushResults, PolicyResult};
 use super::search::Cutoff;
+use super::table::is_doubtful;
 use super::{FlushArgs, cases};
 use crate::report::Sentence;
 use crate::server::target::Loss;
@@ -49,7 +50,8 @@ pub fn load(flags: &FlushArgs) -> String {
 /// The measured p99, and the limit.
 fn p99_and_limit(flags: &FlushArgs, candidate: &PolicyResult) -> String {
     let p99 = beside_limit(flags, candidate.p99.measured_ms);
-    format!("a p99 of {p99} ms (limit {})", limit(flags))
+    let doubt = if is_doubtful(candidate) { ", too close to be sure" } else { "" };
+    format!("a p99 of {p99} ms (limit {}{doubt})", limit(flags))
 }
 
 fn loss(candidate: &PolicyResult) -> String {
@@ -84,11 +86,11 @@ fn headroom(flags: &FlushArgs, results: &FlushResults, best: &PolicyResult) -> S
     let shown = thousands(rate as i64);
     let mut text = match (best.max_rate.cutoff, best.max_rate.broke_at) {
         (Some(cutoff), _) => {
-            format!("it keeps the limit up to at least {shown} records/s; {}.", reason(cutoff))
+            format!("it keeps the limit up to at least {shown} records/s; {}", reason(cutoff))
         }
         (None, broke_at) => {
             let above = broke_at.map(|it| format!(", and broke it at {}", thousands(it as i64)));
-            format!("it keeps the limit up to {shown} records/s{}.", above.unwrap_or_default())
+            format!("it keeps the limit up to {shown} records/s{}", above.unwrap_or_default())
         }
     };
     let rivals = results.candidates.iter().filter(|it| it.meets_limits());
@@ -96,14 +98,14 @@ fn headroom(flags: &FlushArgs, results: &FlushResults, best: &PolicyResult) -> S
         && rival_rate > rate * CLEARLY_HIGHER
     {
         let (label, rival_rate) = (rival.policy.label(), thousands(rival_rate as i64));
-        text.push_str(&format!(" '{label}' keeps it at {rival_rate}."));
+        text.push_str(&format!("; '{label}' keeps it at {rival_rate}"));
     }
     let lead = match best.max_rate.cutoff {
         _ if rate > flags.rate => "Headroom",
         Some(_) => "Headroom is unknown",
         None => "Little headroom",
     };
-    Sentence::new(lead, text)
+    Sentence::new(lead, text + ".")
 }
 
 pub fn reason(cutoff: Cutoff) -> &'static str {

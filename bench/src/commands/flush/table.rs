@@ -11,9 +11,12 @@ use crate::text::{rounded, thousands};
 
 const TITLES: [&str; 7] =
     ["p50 ms", "p99 ms", "max rec/s", "syncs/s", "sync wait", "written", "loss"];
+/// These columns stay on a narrow screen.
+const DECIDING: [&str; 3] = ["p99 ms", "max rec/s", "loss"];
 
 pub fn table(results: &FlushResults, advice: Advice<'_>) -> ReportTable {
-    let column = |title: &str| TableColumn { title: title.into(), is_minor: title == TITLES[0] };
+    let column =
+        |title| TableColumn { is_minor: !DECIDING.contains(&title), ..TableColumn::new(title) };
     let measured = results.candidates.iter().map(|candidate| entry(candidate, advice));
     ReportTable {
         title: title(results),
@@ -58,7 +61,7 @@ fn entry(candidate: &PolicyResult, advice: Advice<'_>) -> TableRow {
 }
 
 /// True if a safe policy's trials leave open on which side of the limit its p99 lies.
-fn is_doubtful(candidate: &PolicyResult) -> bool {
+pub fn is_doubtful(candidate: &PolicyResult) -> bool {
     candidate.is_safe && candidate.keeps_up && candidate.is_near_limit
 }
 

@@ -145,25 +145,21 @@ impl<'a> PeakReport<'a> {
 
     pub fn build(&self) -> RunReport {
         let machine = Sentence::new("Machine", format!("{}.", self.peaks.machine));
-        let sentences = [
-            self.headline(),
-            self.by_shards(),
-            self.cpu_time(),
+        let sentences = [self.headline(), self.small_appends(), self.reads(), self.others()];
+        let notes = [
             self.drive(),
             self.each_drive(),
             self.above_ceilings(),
+            self.by_shards(),
+            self.cpu_time(),
+            Some(machine),
         ];
         let cases = self.run.experiment.plan.cases.iter().map(|one| &one.case);
         let missing = values::missing(self.run.trial_set(), cases);
         let charts = [self.shards_curve(), self.latency_curve(), self.bars()];
         RunReport {
-            sentences: sentences
-                .into_iter()
-                .flatten()
-                .chain(self.others())
-                .chain(missing)
-                .chain([machine])
-                .collect(),
+            sentences: sentences.into_iter().flatten().chain(missing).collect(),
+            notes: notes.into_iter().flatten().collect(),
             table: self.table(),
             asked: self.legend(),
             charts: charts.into_iter().flatten().collect(),
@@ -206,10 +202,23 @@ impl<'a> PeakReport<'a> {
 
     fn headline(&self) -> Option<Sentence> {
         let row = self.fastest()?;
-        let flags = if row.direct { "--io direct" } else { "default flags" };
+        let flags = if row.direct { "--io direct" } else { "the default flags" };
         let (shards, partitions) = (row.shards as usize, row.partitions as usize);
         let load = format!("{}, {}", counted(shards, "shard"), counted(partitions, "partition"));
-        Some(Sentence::new(self.headline_text()?, format!("{load}, {flags}.")))
+        Some(Sentence::new(self.headline_text()?, format!("that takes {load} and {flags}.")))
+    }
+
+    fn small_appends(&self) -> Option<Sentence> {
+        let rate = rounded(self.row(PeakKind::Small)?.records_per_s);
+        let alone = self.row(PeakKind::Single).map(|it| rounded(it.p50_ms));
+        let alone = alone.map_or(String::new(), |ms| format!(", and one alone takes {ms} ms"));
+        Some(Sentence::new(format!("Single records of 1 KiB reach {rate}/s{alone}"), ""))
+    }
+
+    fn reads(&self) -> Option<Sentence> {
+        let [hot, cold] = [PeakKind::Cached, PeakKind::Cold].map(|it| self.row(it));
+        let (hot, cold) = (hot?.result(), cold?.result());
+        Some(Sentence::new(format!("Reads reach {hot} from the page cache, and {cold} cold"), ""))
     }
 
     fn shard_points(&self) -> Vec<(f64, f64)> {
@@ -303,7 +312,8 @@ impl<'a> PeakReport<'a> {
             TableRow::new(row.kind.title(), cells)
         };
         let columns = ["size x depth", "shards", "ringlog", "ceiling", "limited by"];
-        let columns = columns.map(TableColumn::new).to_vec();
+        let mut columns = columns.map(TableColumn::new).to_vec();
+        columns[..2].iter_mut().for_each(|column| column.is_minor = true);
         let title = "ringlog beside the ceilings of this machine".into();
         ReportTable {
             title,

@@ -4,7 +4,6 @@ use super::rows::RowResult;
 use crate::commands::values::{missing, value};
 use crate::report::Sentence;
 use crate::report::ratio::{Comparison, noun, unit};
-use crate::stats::ratio::Certainty;
 use crate::text::precise;
 use crate::trials::metric::Metric;
 use crate::trials::trial_set::TrialSet;
@@ -13,16 +12,18 @@ use crate::trials::trial_set::TrialSet;
 const COMPARISONS_MAX: usize = 3;
 
 pub fn sentences(rows: &[RowResult<'_>], trials: TrialSet<'_>, seconds: f64) -> Vec<Sentence> {
-    let mut compared: Vec<(&RowResult<'_>, &Comparison)> =
+    let compared: Vec<(&RowResult<'_>, &Comparison)> =
         rows.iter().filter_map(|row| Some((row, row.comparison.as_ref()?))).collect();
-    compared.sort_by(|one, other| weight(other.1).total_cmp(&weight(one.1)));
-    let sentence = |(row, comparison): &(&RowResult<'_>, &Comparison)| {
+    let decided = compared.iter().filter_map(|(row, it)| Some((*row, it.conclusive()?)));
+    let mut decided: Vec<_> = decided.collect();
+    decided.sort_by(|one, other| weight(&other.1).total_cmp(&weight(&one.1)));
+    let sentence = |(row, comparison): &(&RowResult<'_>, Comparison)| {
         let headline = comparison.headline(&row.label, &rows[row.baseline?].label);
         Some(Sentence::new(sentence_case(headline), comparison.evidence()))
     };
     let mut all: Vec<Sentence> =
-        compared.iter().take(COMPARISONS_MAX).filter_map(sentence).collect();
-    if compared.is_empty() {
+        decided.iter().take(COMPARISONS_MAX).filter_map(sentence).collect();
+    if decided.is_empty() {
         all = results(rows, trials);
     }
     let overloaded = rows.iter().filter(|row| row.is_overloaded);
@@ -53,15 +54,9 @@ fn sentence_case(mut text: String) -> String {
     text
 }
 
-/// The rank of a comparison: significant ones first, and large differences before small ones.
+/// The rank of a comparison: large differences come first.
 fn weight(comparison: &Comparison) -> f64 {
-    let certainty = match comparison.primary.certainty() {
-        Certainty::Sure => 100.0,
-        Certainty::Likely => 50.0,
-        Certainty::NoDifference => 25.0,
-        Certainty::TooClose => 0.0,
-    };
-    certainty + comparison.primary.times().ln().abs()
+    comparison.primary.times().ln().abs()
 }
 
 /// For rows that are not compared: one sentence for each metric by which some are judged.

@@ -56,6 +56,7 @@ pub fn page(content: &PageContent<'_>) -> String {
         let (title, table) = (heading(&report.table.title), tables::entries(&report.table));
         let _ = write!(html, "<section>\n{title}{table}</section>\n\n");
     }
+    html.extend(report.notes.iter().map(finding));
     let names = names(report);
     for chart in &report.charts {
         let (title, note, drawing) = match chart {
@@ -125,6 +126,12 @@ fn paragraph(class: &str, text: &str) -> String {
     }
 }
 
+fn finding(Sentence { lead, text }: &Sentence) -> String {
+    let end = if text.is_empty() { "." } else { ":" };
+    let end = if lead.is_empty() || lead.ends_with(['.', ':', '?', '!']) { "" } else { end };
+    format!("<p><b>{}{end}</b> {}</p>\n", prose(lead), prose(text))
+}
+
 /// The top of the page: warnings, the question, the result, and the commands to run next.
 fn header(html: &mut String, content: &PageContent<'_>) {
     let report = content.report;
@@ -143,10 +150,7 @@ fn header(html: &mut String, content: &PageContent<'_>) {
     let class = if lead.chars().count() > SHORT { " class=\"sentence\"" } else { "" };
     let _ = writeln!(html, "<h1{class}>{}</h1>", prose(lead));
     html.push_str(&paragraph("lead", &capitalized(&text)));
-    for Sentence { lead, text } in &sentences {
-        let colon = if lead.is_empty() || lead.ends_with(['.', ':', '?', '!']) { "" } else { ":" };
-        let _ = writeln!(html, "<p><b>{}{colon}</b> {}</p>", prose(lead), prose(text));
-    }
+    html.extend(sentences.iter().map(finding));
     if !report.next.is_empty() {
         // A command's purpose is a shell comment above it, so that the whole block can be copied.
         html.push_str("<pre>");
@@ -397,6 +401,7 @@ mod tests {
             asked: text(),
             sentences: vec![Sentence::new(evil, evil), Sentence::new(evil, evil)],
             table,
+            notes: vec![Sentence::new(evil, evil)],
             next: vec![Sentence::new(evil, evil)],
             charts: vec![Chart::Curves(curves), Chart::Bars(bars)],
             method: vec![text()],
