@@ -198,3 +198,85 @@ pub fn trial_share(experiment: &Experiment, limits: RunLimits, left: u64) -> u64
     let parts = if limits.is_ample { trials.min(8) } else { 2 * trials };
     (left.saturating_sub(limits.logs_total) / parts).min(limits.trial_bytes)
 }
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+
+    use super::*;
+    use crate::cli::{BenchCli, Command};
+    use crate::commands::{compare, flush, hotcold, quick, soak, workloads};
+
+    fn define(line: &str) -> Result<Experiment, String> {
+        match BenchCli::parse_from(["bench"].into_iter().chain(line.split(' '))).command {
+            Command::Quick(flags) => quick::define(&flags),
+            Command::Flush(flags) => flush::define(&flags),
+            Command::Hotcold(flags) => hotcold::define(&flags.set, &flags.reads),
+            Command::Compare(flags) => Ok(compare::define(&flags, &flags.both()?)),
+            Command::Soak(flags) => {
+                let (long, load) = (soak::long_run(&flags.long, &flags.load)?, &flags.load);
+                Ok(workloads::define(&long, &load.limits, &load.common))
+            }
+            _ => Err("no question".into()),
+        }
+    }
+
+    fn machines() -> impl Iterator<Item = Hardware> {
+        let drives = [(1, 300_000_000), (1, 7_000_000_000), (4, 28_000_000_000)];
+        drives.into_iter().flat_map(|(drives, rate)| {
+            [2, 16, 128].map(|cpus| Hardware {
+                write_rate: rate,
+                read_rate: rate,
+                cpus,
+                shards: cpus.div_ceil(4),
+                dirs: drives,
+                drives,
+                space: u64::from(drives) * (300 << 30),
+                memory: u64::from(cpus) << 31,
+                is_smoke: false,
+            })
+        })
+    }
+
+    #[test]
+    fn each_question_has_trials_and_cold_logs_of_a_second_on_any_machine() {
+        for line in ["quick", "quick --json", "flush", "hotcold", "compare a:1 b:2"] {
+            for hardware in machines() {
+                let mut experiment = define(line).unwrap();
+                let limits = fit(&mut experiment, hardware, None);
+                let share = trial_share(&experiment, limits, limits.writes / 10 * 9);
+                assert!(limits.is_ample && limits.log_bytes.is_none(), "{line}: {hardware:?}");
+                for PlannedCase { case, span, .. } in &experiment.plan.cases {
+                    let what = format!("{line}, {}: {hardware:?}", case.name);
+                    let bytes = span.bytes_max.min(share);
+                    assert!(span.seconds >= 1.0 && bytes >= hardware.write_rate, "{what}");
+                    if let Workload::Fetch(read) = &case.workload {
+                        // Each reader needs a CPU, and the drives set the pace of many.
+                        let threads = read.connections.min(hardware.cpus / 2);
+                        let rate = hardware.read_rate.min(u64::from(threads) * THREAD_RATE_MAX);
+                        assert!(if read.cold { read.log >= rate } else { read.timed }, "{what}");
+                    }
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn a_soak_reaches_its_end_on_any_machine() {
+        for (line, seconds) in [("soak", 900), ("soak --batch 250 --duration 30m", 1800)] {
+            for hardware in machines() {
+                let limits = fit(&mut define(line).unwrap(), hardware, None);
+                assert!(limits.writes / 10 * 9 > hardware.write_rate * seconds, "{hardware:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn the_users_limit_binds_and_a_long_trial_fits_the_space() {
+        let hardware = machines().last().unwrap();
+        let limits = fit(&mut define("hotcold").unwrap(), hardware, Some(1 << 30));
+        assert!(limits.writes == 1 << 30 && limits.logs_total < 1 << 30, "{limits:?}");
+        let limits = fit(&mut define("flush --seconds 600").unwrap(), hardware, None);
+        assert_eq!(limits.writes, hardware.space);
+    }
+}

@@ -2,6 +2,7 @@
 //! here, so that they agree with each other.
 
 use crate::harness::workload::Case;
+use crate::metrics::row::Bottleneck;
 use crate::report::ratio::{Ratio, noun, unit};
 use crate::report::{Bar, BarChart, ChartLine, LineChart, Sentence, TableCell};
 use crate::text::precise;
@@ -40,6 +41,12 @@ pub fn cell(value: Option<f64>) -> TableCell {
 /// show how long the queue has grown.
 pub fn is_overloaded(trials: TrialSet<'_>, case: &Case) -> bool {
     !trials.valid(case).is_empty() && !trials.kept_up(case)
+}
+
+/// The resource that most trials of a row have saturated.
+pub fn bottleneck(trials: TrialSet<'_>, case: &Case) -> Option<Bottleneck> {
+    let all: Vec<Bottleneck> = trials.valid(case).iter().map(|trial| trial.row.bound).collect();
+    all.iter().copied().max_by_key(|one| all.iter().filter(|other| *other == one).count())
 }
 
 #[derive(Copy, Clone)]

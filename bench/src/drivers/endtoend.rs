@@ -10,7 +10,7 @@ use super::fetch::COLD_SECONDS_MAX;
 use super::page_cache::CacheSetup;
 use crate::ceiling::TrialContext;
 use crate::load::mixed;
-use crate::load::mixed::plan::{Flow, Production};
+use crate::load::mixed::plan::{Flow, Production, Reading};
 use crate::load::result::{LoadResult, LoadTally};
 use crate::machine::meter::MachineSnapshot;
 use crate::metrics::row::RawMetrics;
@@ -34,6 +34,7 @@ pub struct FlowPlan {
     pub behind: i64,
     /// The consumers' limit in bytes per second, over all of them.
     pub read_pace: Option<u64>,
+    pub reading: Reading,
 }
 
 impl FlowPlan {
@@ -44,13 +45,14 @@ impl FlowPlan {
         Ok(Flow {
             production: self.production.clone(),
             read_pace: self.read_pace.map(|pace| (pace / readers).max(1)),
+            reading: self.reading,
             ..Flow::new(vec![topic], self.consumers.min(1), self.consumers)
         })
     }
 }
 
 /// Measures `live`. The trial lasts for its time and until the consumers have caught up. If the
-/// background load is a reader, it lasts until that has read everything.
+/// background load is a reader, its [`Reading`] decides.
 pub fn follow(
     ctx: &TrialContext<'_>,
     mut live: Flow,
@@ -61,7 +63,11 @@ pub fn follow(
     let (live, beside) = (&flows[0], flows.get(1));
     let (rate, is_behind) = (live.production.rate, live.backlog() > 0);
     let reader = beside.filter(|flow| flow.subscriptions > 0);
-    mixed::run(&flows, &ctx.placement.clients, |load| {
+    let read_time =
+        |it: &Flow| if it.reading == Reading::Whole { COLD_SECONDS_MAX } else { ctx.seconds };
+    let lacks =
+        |flow: &Flow, records| flow.reading == Reading::Repeated || flow.backlog() > records;
+    mixed::run(&flows, ctx.placement, |load| {
         live.set_reading(!is_behind);
         load.take()?;
         load.wait(load.start + WARM_UP, || false)?;
@@ -70,14 +76,14 @@ pub fn follow(
         load.take()?;
         let lag_max =
             rate.map_or(0, |rate| (rate * CAUGHT_UP_S) as u64 + live.production.batch as u64);
-        let has_caught_up = || live.backlog() <= lag_max || sys::stopped();
+        let has_caught_up = || !lacks(live, lag_max) || sys::stopped();
         let (mut caught_up_s, mut catching_up) = (None, None);
-        if is_behind && load.wait(begin.at + COLD_SECONDS_MAX, has_caught_up)? && rate.is_some() {
+        if is_behind && load.wait(begin.at + read_time(live), has_caught_up)? && rate.is_some() {
             caught_up_s = Some(begin.at.elapsed().as_secs_f64());
             catching_up = Some(load.take()?);
         }
-        let seconds = if reader.is_some() { COLD_SECONDS_MAX } else { ctx.seconds };
-        let is_read = || reader.is_some_and(|flow| flow.backlog() == 0);
+        let seconds = reader.map_or(ctx.seconds, read_time);
+        let is_read = || reader.is_some_and(|flow| !lacks(flow, 0));
         load.wait(begin.at + seconds, || rate.is_none() || is_read() || sys::stopped())?;
         let end = MachineSnapshot::take(ctx.device);
         let is_late = is_behind && caught_up_s.is_none() && !has_caught_up();
@@ -97,13 +103,13 @@ pub fn follow(
             Some(_) => result.into_open_loop_metrics(&tally.delay.summary()),
             None => result.into_metrics(),
         };
-        if is_behind {
+        if is_behind && live.reading == Reading::Whole {
             // The time to catch up does not depend on how punctually the live records left.
             measured.invalid_reason = is_late.then(|| "the consumer did not catch up".into());
         }
         let moved = beside.map(Flow::bytes);
         measured.flags.extend(moved.map(|bytes| format!("{} MiB moved beside it", bytes >> 20)));
-        Ok(RawMetrics { caught_up_s, ..measured })
+        Ok(RawMetrics { caught_up_s, beside_bytes: moved, ..measured })
     })
 }
 
@@ -140,7 +146,7 @@ impl EndToEndDriver {
         }
         measured.engine = server.identity.engine.clone();
         // Live records of earlier trials are smaller than the old ones, so fewer bytes may be read.
-        let served = if self.beside.is_some() { old_bytes } else { old_bytes.min(measured.bytes) };
+        let served = old_bytes.min(measured.beside_bytes.unwrap_or(measured.bytes));
         Ok(match cache {
             Some(cache) => cache.annotate(measured, served),
             None => measured,

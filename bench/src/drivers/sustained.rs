@@ -90,7 +90,7 @@ impl SustainedDriver {
         flow.production = Production { backlog_max: self.records_in(lag), ..production.clone() };
         let flows = [flow];
         let (measured, commits) = commits::during(&flows[0], || {
-            mixed::run(&flows, &ctx.placement.clients, |running| {
+            mixed::run(&flows, ctx.placement, |running| {
                 // The drain's length is unknown, so it is taken for that of the build-up.
                 let builds_s =
                     production.rate.map_or(0.0, |rate| self.records_in(load.backlog) as f64 / rate);

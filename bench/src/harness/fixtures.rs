@@ -19,7 +19,7 @@ use crate::ceiling::fetch::{FetchMethod, ServedFile};
 use crate::ceiling::store::AckAfter;
 use crate::ceiling::{self, TrialContext};
 use crate::drivers::backlog::{Backlog, LOG_BATCH_BYTES};
-use crate::drivers::endtoend::EndToEndDriver;
+use crate::drivers::endtoend::{EndToEndDriver, FlowPlan};
 use crate::drivers::fetch::FetchDriver;
 use crate::drivers::page_cache::CacheSetup;
 use crate::drivers::produce::{ProduceDriver, ProduceMode};
@@ -30,6 +30,7 @@ use crate::load::Concurrency;
 use crate::load::batches::{self, BatchSet};
 use crate::load::frames::ProduceFrames;
 use crate::load::library::{LibraryPlan, ProducerKind};
+use crate::load::mixed::plan::Reading;
 use crate::load::open_loop::{Arrivals, OpenLoopPlan};
 use crate::load::records::RecordSpec;
 use crate::load::threads::{ThreadShare, in_parallel};
@@ -243,9 +244,10 @@ impl FixturePool {
             }
             Workload::Fetch(row) if row.as_group => {
                 let backlog = self.log(ctx, &row.target, row.into())?;
+                let reader = flows::reader(&backlog, row.connections as usize, u64::MAX);
                 let driver = EndToEndDriver {
                     server: self.servers.of(&row.target)?,
-                    live: flows::reader(&backlog, row.connections as usize, u64::MAX),
+                    live: FlowPlan { reading: Reading::of(row.timed, row.cold), ..reader },
                     beside: None,
                     backlog: Some(backlog),
                     is_cold: row.cold,
@@ -304,7 +306,7 @@ impl FixturePool {
         // cannot share it.
         let (partitions, is_appended) = (row.partitions.unwrap_or(1), behind.is_some());
         let old = BacklogSpec { bytes: *log, partitions, is_appended, batch: None };
-        let reads_old = is_appended || *beside == BackgroundLoad::ColdReader;
+        let reads_old = is_appended || beside.reads();
         let backlog = reads_old.then(|| self.log(ctx, target, old)).transpose()?;
         let is_crowded = *beside == BackgroundLoad::Partitions;
         let crowd = is_crowded.then(|| self.crowd(ctx, target, crowd.unwrap_or(CROWD)));

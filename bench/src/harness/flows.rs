@@ -9,7 +9,7 @@ use crate::drivers::endtoend::{EndToEndDriver, FlowPlan};
 use crate::drivers::produce::{ProduceDriver, ProduceMode};
 use crate::drivers::sustained::SustainedDriver;
 use crate::load::closed_loop::ClosedLoopClient;
-use crate::load::mixed::plan::Production;
+use crate::load::mixed::plan::{Production, Reading};
 use crate::load::records::{RecordSpec, SizeRange};
 use crate::load::{Concurrency, batches};
 use crate::server::instance::{BenchTopic, PartitionAddr, ServerUnderTest};
@@ -74,8 +74,10 @@ pub fn endtoend(
         (BackgroundLoad::Compaction, ..) => {
             producer(create("compacted", 1, &COMPACTED)?, 64 << 10, 16, 16)?
         }
-        (BackgroundLoad::ColdReader, Some(log), _) => {
-            Some(FlowPlan { read_pace: *pace, ..reader(log, consumers, u64::MAX) })
+        (BackgroundLoad::ColdReader | BackgroundLoad::HotReader, Some(log), _) => {
+            let is_cold = *beside == BackgroundLoad::ColdReader;
+            let reading = Reading::of(row.timed || !is_cold, is_cold);
+            Some(FlowPlan { read_pace: *pace, reading, ..reader(log, consumers, u64::MAX) })
         }
         // Only the partitions on the shards of the live records disturb those.
         (.., Some(crowd)) => {

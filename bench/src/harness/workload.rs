@@ -223,7 +223,7 @@ pub struct EndToEndWorkload {
     /// Rate limit of the background load, in bytes per second [default: none]
     #[arg(long, value_parser = parse_bytes, value_name = "BYTES", requires = "beside")]
     pub pace: Option<u64>,
-    /// Size of the old log, for a cold reader or a consumer that begins behind
+    /// Size of the old log, for another reader or a consumer that begins behind
     #[arg(long, default_value = "1GiB", value_parser = parse_log, value_name = "BYTES")]
     pub log: u64,
     /// Initial lag of the consumer in bytes, which it has to catch up on
@@ -232,6 +232,10 @@ pub struct EndToEndWorkload {
     /// Read the missed records from the disk, not from the cache
     #[arg(long, requires = "behind")]
     pub cold: bool,
+    // A trial lasts for its time, and leaves the rest of a cold reader's log.
+    #[arg(long, hide = true)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub timed: bool,
     /// Number of partitions of the live topic and of the old log [default: 1]
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -249,6 +253,8 @@ pub enum BackgroundLoad {
     Nothing,
     /// Another consumer reads the whole old log, cold
     ColdReader,
+    /// Another consumer reads the old log from the page cache, again and again
+    HotReader,
     /// Another producer sends batches of 64 KiB as fast as the server takes them
     Flood,
     /// Another producer sends small batches to 10,000 partitions, round-robin
@@ -258,10 +264,15 @@ pub enum BackgroundLoad {
 }
 
 impl BackgroundLoad {
+    pub fn reads(self) -> bool {
+        matches!(self, Self::ColdReader | Self::HotReader)
+    }
+
     pub fn words(self) -> &'static str {
         match self {
             Self::Nothing => "nothing beside",
             Self::ColdReader => "a cold reader beside",
+            Self::HotReader => "a hot reader beside",
             Self::Flood => "a flood beside",
             Self::Partitions => "appends to many partitions beside",
             Self::Compaction => "a compaction beside",
@@ -420,11 +431,7 @@ impl Workload {
             Self::Fetch(FetchWorkload { log, .. })
             | Self::Remote(RemoteWorkload { log, .. })
             | Self::Restart(RestartWorkload { log, .. }) => Some(log),
-            Self::Endtoend(it)
-                if it.behind.is_some() || it.beside == BackgroundLoad::ColdReader =>
-            {
-                Some(&mut it.log)
-            }
+            Self::Endtoend(it) if it.behind.is_some() || it.beside.reads() => Some(&mut it.log),
             Self::Ceiling(it) if it.of.reads() || it.of == CeilingLoop::Compact => {
                 Some(&mut it.log)
             }

@@ -162,6 +162,7 @@ pub struct RawMetrics {
     pub flushes: Option<Latencies>,
     pub sync_wait: Option<Latencies>,
     pub caught_up_s: Option<f64>,
+    pub beside_bytes: Option<u64>,
     pub first_record_ms: Option<f64>,
     pub logins_per_s: Option<f64>,
     pub downloaded: Option<u64>,
@@ -279,6 +280,9 @@ pub struct TrialRow {
     /// Time that a lagging consumer needed to catch up.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub caught_up_s: Option<f64>,
+    /// Bytes that a background load moved.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub beside_bytes: Option<u64>,
     /// Logins that were completed beside the load.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub logins_per_s: Option<f64>,
@@ -369,6 +373,7 @@ impl TrialRow {
             open: measured.open.clone(),
             exposed_bytes: measured.exposed_bytes,
             caught_up_s: measured.caught_up_s,
+            beside_bytes: measured.beside_bytes,
             logins_per_s: measured.logins_per_s,
             first_record_ms: measured.first_record_ms,
             downloaded: measured.downloaded,

@@ -9,8 +9,10 @@ use clap::Args;
 
 use super::bucket::BucketArgs;
 use super::flags::ExperimentArgs;
+use super::sizing::Hardware;
 use super::{CommandOutput, Experiment, run_experiment, schedule};
-use crate::harness::workload::{Case, FetchWorkload, Workload};
+use crate::harness::testbed::TrialSpan;
+use crate::harness::workload::{Case, Workload};
 use crate::load::bucket::BucketSpec;
 use crate::trials::metric::Metric;
 use crate::trials::scheduler::{PlannedCase, TrialPlan};
@@ -22,14 +24,15 @@ pub const QUESTION: &str = "What does a cold read cost, what else does it slow d
 
 /// The background readers have no rate limit. One that leaves the disk idle for half of the time
 /// delays half of the live records, and their p50 then jumps between the two halves.
-const BESIDE: &str = "LIVE --beside cold-reader";
+const BESIDE: &str = "LIVE COLD --beside cold-reader";
 const DONTCACHE: Option<&str> = Some("--cold-reads=dontcache");
-/// Each row's name, workload and server flags. [`Rows::new`] fills in the words in capitals.
-const ROWS: [(&str, &str, Option<&str>); 8] = [
-    ("hot", "FETCH", None),
-    ("cold", "FETCH --cold", None),
-    ("cold, dontcache", "FETCH --cold", DONTCACHE),
+/// Each row's name, workload and server flags. [`Rows::cases`] fills in the words in capitals.
+const ROWS: [(&str, &str, Option<&str>); 9] = [
+    ("hot", "FETCH HOT", None),
+    ("cold", "FETCH COLD --cold", None),
+    ("cold, dontcache", "FETCH COLD --cold", DONTCACHE),
     ("live", "LIVE", None),
+    ("live, hot reader", "LIVE HOT --beside hot-reader", None),
     ("live, cold reader", BESIDE, None),
     ("live, dontcache", BESIDE, DONTCACHE),
     ("behind, hot", "LIVE BEHIND", None),
@@ -37,10 +40,11 @@ const ROWS: [(&str, &str, Option<&str>); 8] = [
 ];
 /// Number of trials for a row that is in no open comparison.
 const FEW: u32 = 3;
-/// A live row ends with its cold reader, so on a fast drive its p99 needs more trials.
-const FEW_LIVE: u32 = 5;
-/// The default budget with `--remote`, which more than doubles the rows.
+/// The default budgets. `--remote` more than doubles the rows.
+const BUDGET_S: f64 = 90.0;
 const REMOTE_BUDGET_S: f64 = 120.0;
+/// The default log with `--remote`, of which half is uploaded.
+const REMOTE_LOG_BYTES: u64 = 512 << 20;
 
 #[derive(Args)]
 pub struct HotColdArgs {
@@ -52,14 +56,14 @@ pub struct HotColdArgs {
 
 #[derive(Args, Default)]
 pub struct ReadArgs {
-    /// Size of the log that is read; a consumer that catches up has missed half of it [default:
-    /// 512MiB]
+    /// Size of the log, which each trial then reads whole; a consumer that catches up has missed
+    /// half of it [default: more than the drive reads in a second]
     #[arg(long, value_parser = parse_log, value_name = "BYTES")]
     log: Option<u64>,
     /// Number of consumers that share the partitions [default: 1]
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1000))]
     readers: Option<u32>,
-    /// Number of partitions of each topic [default: one for each reader]
+    /// Number of partitions of each topic [default: one for each reader, or for each --dir]
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     partitions: Option<u32>,
     /// Flags for the ringlog server that is started, such as "--io direct"
@@ -69,108 +73,133 @@ pub struct ReadArgs {
     bucket: BucketArgs,
 }
 
+#[derive(Clone)]
 struct Rows {
-    cases: Vec<Case>,
-    has_remote: bool,
+    bucket: Option<BucketSpec>,
     readers: u32,
     partitions: u32,
-    /// The consumers' lag in bytes when they begin to catch up, unless the log is cut to less.
-    behind: u64,
+    /// The size of all logs, unless they follow from the hardware.
+    log: Option<u64>,
+    flags: Option<String>,
+    span: TrialSpan,
 }
 
 impl Rows {
-    fn new(smoke: bool, reads: &ReadArgs, bucket: Option<&BucketSpec>) -> Self {
-        let log = reads.log.unwrap_or(if smoke { 8 << 20 } else { 512 << 20 });
-        let (readers, behind) = (reads.readers.unwrap_or(1), log / 2);
-        let partitions = reads.partitions.unwrap_or(readers);
-        let live = format!(
-            "endtoend --rate 10000 --batch 10 --log {log} --readers {readers} \
-             --partitions {partitions}"
-        );
-        let cases = ROWS.map(|(name, words, own)| {
-            let flags: Vec<&str> = reads.flags.as_deref().into_iter().chain(own).collect();
-            let flags = (!flags.is_empty()).then(|| format!("--flags={}", flags.join(" ")));
-            let words =
-                words.replace("FETCH", &format!("fetch --log {log} --connections {readers}"));
-            let words =
-                words.replace("LIVE", &live).replace("BEHIND", &format!("--behind {behind}"));
-            let workload = Workload::parse(words.split_whitespace().map(String::from).chain(flags));
-            Case::new(
-                name,
-                match workload.expect("rows of our own") {
-                    Workload::Fetch(it) => {
-                        Workload::Fetch(FetchWorkload { partitions, as_group: true, ..it })
-                    }
-                    other => other,
-                },
-            )
-        });
-        let has_remote = bucket.is_some();
-        let mut rows = Self { cases: cases.into(), has_remote, readers, partitions, behind };
-        let models = (&rows.of("hot").workload, &rows.of("live, cold reader").workload);
-        if let (Some(bucket), (Workload::Fetch(hot), Workload::Endtoend(live))) = (bucket, models) {
-            let more = remote::cases(bucket, hot, live, behind);
-            rows.cases.extend(more);
+    fn new(set: &ExperimentArgs, reads: &ReadArgs) -> Result<Self, String> {
+        let (readers, bucket) = (reads.readers.unwrap_or(1), reads.bucket.checked()?);
+        let partitions = reads.partitions.unwrap_or(readers.max(set.common.dir.len() as u32));
+        if readers > partitions {
+            return Err(format!(
+                "--readers {readers}: each needs a partition, so raise --partitions"
+            ));
         }
-        rows
+        if bucket.is_some() && partitions > 1 {
+            return Err(
+                "--remote compares one reader of one partition: leave out the others".into()
+            );
+        }
+        if bucket.is_some() && reads.flags.is_some() {
+            return Err("--remote starts its own servers: leave out --flags".into());
+        }
+        let usual = if set.common.smoke { 8 << 20 } else { REMOTE_LOG_BYTES };
+        let log = reads.log.or(bucket.is_some().then_some(usual));
+        let span = set.limits.span(set.time.seconds.unwrap_or(1.0));
+        Ok(Self { bucket, readers, partitions, log, flags: reads.flags.clone(), span })
     }
 
-    fn of(&self, name: &str) -> &Case {
-        let found = self.cases.iter().find(|case| case.name == name);
-        found.expect("rows are asked for by names of our own")
+    /// `pace` is the speed of the hot reader beside the live consumer, in bytes per second.
+    fn cases(&self, hardware: Hardware, pace: Option<u64>) -> Vec<Case> {
+        let Self { readers, partitions, .. } = *self;
+        let cold = self.log.unwrap_or(hardware.cold_log(readers));
+        let behind = self.log.map_or(hardware.memory.min(cold / 2), |log| log / 2).max(1 << 20);
+        let log =
+            |usual| self.log.map_or(format!("--timed --log {usual}"), |it| format!("--log {it}"));
+        let live = format!("--rate 10000 --batch 10 --readers {readers} --partitions {partitions}");
+        let pace = pace.map_or(String::new(), |pace| format!(" --pace {pace}"));
+        let parts = [
+            ("FETCH", format!("fetch --connections {readers}")),
+            ("LIVE", format!("endtoend {live}")),
+            ("HOT", log(hardware.hot_log(readers))),
+            ("COLD", log(cold)),
+            (
+                "BEHIND",
+                format!("--log {} --behind {behind}", self.log.unwrap_or(behind.max(8 << 20))),
+            ),
+            ("hot-reader", format!("hot-reader{pace}")),
+        ];
+        let mut cases = Vec::from(ROWS.map(|(name, words, own)| {
+            let flags: Vec<&str> = self.flags.as_deref().into_iter().chain(own).collect();
+            let flags = (!flags.is_empty()).then(|| format!("--flags={}", flags.join(" ")));
+            let words = parts.iter().fold(words.into(), |all: String, it| all.replace(it.0, &it.1));
+            let mut case = Case::parse(name, &words, flags);
+            if let Workload::Fetch(fetch) = &mut case.workload {
+                (fetch.partitions, fetch.as_group) = (partitions, true);
+            }
+            case
+        }));
+        let models = (&named(&cases, "hot").workload, &named(&cases, "live, cold reader").workload);
+        if let (Some(bucket), (Workload::Fetch(hot), Workload::Endtoend(live))) =
+            (&self.bucket, models)
+        {
+            cases.extend(remote::cases(bucket, hot, live, behind));
+        }
+        cases
+    }
+
+    fn plan(&self, hardware: Hardware, pace: Option<u64>) -> TrialPlan {
+        let cases = self.cases(hardware, pace);
+        let pair = |case, against, metric| {
+            (named(&cases, case).clone(), named(&cases, against).clone(), metric)
+        };
+        let mut pairs = vec![
+            pair("cold", "hot", Metric::Throughput),
+            pair("live, cold reader", "live", Metric::P99),
+            pair("behind, cold", "behind, hot", Metric::CatchingUp),
+            pair("live, cold reader", "live", Metric::P50),
+            pair("live, cold reader", "live, hot reader", Metric::P50),
+        ];
+        let remote = remote::COMPARISONS.iter().filter(|_| self.bucket.is_some());
+        pairs.extend(remote.map(|it| pair(it.row, it.baseline, it.metric)));
+        TrialPlan::new(
+            cases.iter().map(|it| PlannedCase::new(it.clone(), self.span, FEW)).collect(),
+            pairs,
+        )
     }
 }
 
+fn named<'c>(cases: impl IntoIterator<Item = &'c Case>, name: &str) -> &'c Case {
+    let found = cases.into_iter().find(|case| case.name == name);
+    found.expect("rows are asked for by names of our own")
+}
+
 pub fn main(set: &ExperimentArgs, reads: &ReadArgs) -> Result<(), String> {
-    let readers = reads.readers.unwrap_or(1);
-    let (partitions, bucket) = (reads.partitions.unwrap_or(readers), reads.bucket.checked()?);
-    if readers > partitions {
-        return Err(format!("--readers {readers}: each needs a partition, so raise --partitions"));
-    }
-    if bucket.is_some() && partitions > 1 {
-        return Err("--remote compares one reader of one partition: leave out the others".into());
-    }
-    if bucket.is_some() && reads.flags.is_some() {
-        return Err("--remote starts its own servers: leave out --flags".into());
-    }
-    let rows = Rows::new(set.common.smoke, reads, bucket.as_ref());
-    let experiment = define(set, &rows);
-    run_experiment(experiment, &set.common, &set.limits, |run| {
-        let plan = &run.experiment.plan;
-        let report = HotColdResults { trials: run.trial_set(), rows: &rows, plan }.build();
+    let rows = Rows::new(set, reads)?;
+    run_experiment(define(set, reads)?, &set.common, &set.limits, |run| {
+        let report = HotColdResults { run, trials: run.trial_set(), rows: &rows }.build();
         CommandOutput { report, ..CommandOutput::default() }
     })
 }
 
-fn define(set: &ExperimentArgs, rows: &Rows) -> Experiment {
-    let seconds = set.time.seconds.unwrap_or(0.7);
-    let span = set.limits.span(seconds);
-    let planned = |case: &Case| {
-        let trials = if case.name == "live, dontcache" { FEW_LIVE } else { FEW };
-        PlannedCase::new(case.clone(), span, trials)
-    };
-    let pair = |case: &str, against: &str, metric| {
-        (rows.of(case).clone(), rows.of(against).clone(), metric)
-    };
-    let mut pairs = vec![
-        pair("cold", "hot", Metric::Throughput),
-        pair("live, cold reader", "live", Metric::P99),
-        pair("behind, cold", "behind, hot", Metric::CatchingUp),
-        pair("live, cold reader", "live", Metric::P50),
-    ];
-    let mut time = set.time.clone();
-    if rows.has_remote {
-        pairs.extend(remote::COMPARISONS.map(|it| pair(it.row, it.baseline, it.metric)));
-        time.budget = time.budget.or(time.rounds.is_none().then_some(REMOTE_BUDGET_S));
-    }
-    Experiment {
+pub(super) fn define(set: &ExperimentArgs, reads: &ReadArgs) -> Result<Experiment, String> {
+    let rows = Rows::new(set, reads)?;
+    let budget_s = if rows.bucket.is_some() { REMOTE_BUDGET_S } else { BUDGET_S };
+    let [sized, paced] = [rows.clone(), rows.clone()];
+    Ok(Experiment {
         name: "hotcold".into(),
         question: QUESTION.into(),
         guess: "Hot reads cost one copy, cold ones are bound by the disk; a live consumer hardly \
                 notices a cold reader beside it."
             .into(),
-        plan: TrialPlan::new(rows.cases.iter().map(planned).collect(), pairs),
-        schedule: schedule(&time, &set.common),
+        plan: rows.plan(Hardware::default(), None),
+        replan: Some(Box::new(move |hardware| sized.plan(hardware, None))),
+        // The hot reader is the control, so it must be as fast as the cold one.
+        search: Some(Box::new(move |search, plan, hardware| {
+            let cold = named(plan.cases.iter().map(|it| &it.case), "live, cold reader");
+            let row = search.trial(cold, &paced.span).map(|trial| trial.row);
+            let pace = row.and_then(|row| Some((row.beside_bytes? as f64 / row.seconds) as u64));
+            *plan = paced.plan(hardware, pace.filter(|pace| *pace > 0));
+        })),
+        schedule: schedule(&set.time.or_budget(budget_s), &set.common),
         ..Experiment::default()
-    }
+    })
 }

@@ -97,9 +97,7 @@ fn limited_by(
 fn measurement(run: &RunResults<'_>, peak: &Peak) -> Option<Measurement> {
     let (trial_set, load, case) = (run.trial_set(), peak.load, peak.load.case());
     let (speed, ceiling) = (trial_set.median(&case, mb_per_s)?, ceiling(run, peak));
-    let bounds: Vec<Bottleneck> = trial_set.valid(&case).iter().map(|one| one.row.bound).collect();
-    let bound =
-        bounds.iter().max_by_key(|one| bounds.iter().filter(|other| other == one).count())?;
+    let bound = values::bottleneck(trial_set, &case)?;
     let latencies = trial_set.latencies_with_stalls(&case);
     Some(Measurement {
         kind: load.kind,
@@ -114,7 +112,7 @@ fn measurement(run: &RunResults<'_>, peak: &Peak) -> Option<Measurement> {
         p99_ms: latencies.percentile_ms(0.99),
         cpu_s_per_gb: trial_set.median(&case, |row| row.cpu_s_per_gb.server),
         ceiling,
-        limited_by: limited_by(run, peak, ceiling.map(|ceiling| speed / ceiling), *bound),
+        limited_by: limited_by(run, peak, ceiling.map(|ceiling| speed / ceiling), bound),
     })
 }
 

@@ -19,6 +19,8 @@ use crate::load::records::parse_codec;
 use crate::server::target::ServerSpec;
 use crate::text::{duration, size, thousands};
 use crate::units::{parse_bytes, parse_duration, parse_ms, parse_rate_or_zero};
+#[cfg(test)]
+pub use execute::define;
 pub use execute::execute;
 pub use file::{BUILT_IN, is_workload};
 pub use long_run::{LongRun, shards};

@@ -182,7 +182,7 @@ impl ServedTrial<'_> {
     ) -> io::Result<RawMetrics> {
         let production = Production::of(self.live, None, Some(rate))?;
         let partitions = vec![location];
-        let live = FlowPlan { partitions, production, consumers: 1, behind, read_pace: None };
+        let live = FlowPlan { partitions, production, consumers: 1, behind, ..FlowPlan::default() };
         let live = live.flow(self.server)?;
         self.metered(|| endtoend::follow(self.ctx, live, beside))
     }

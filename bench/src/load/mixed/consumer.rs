@@ -9,7 +9,9 @@ use ringlog::format::batch::{self, BatchRef, Codec};
 use ringlog::format::codec::{Workspace, decompress};
 use ringlog::format::record;
 
-use super::plan::{CHECK_FAILED, Flow, FlowPartition, FlowTopic, NextStep, StepContext};
+use super::plan::{
+    CHECK_FAILED, Flow, FlowPartition, FlowTopic, NextStep, Reading, STEP_BYTES, StepContext,
+};
 use super::stamps::Stamp;
 use crate::load::channel::Channel;
 use crate::load::fetch::PartitionRef;
@@ -93,7 +95,7 @@ impl<'a> MixedConsumer<'a> {
     /// Reads the response, and sends the next fetch.
     pub fn step(&mut self, cx: &mut StepContext<'_>) -> io::Result<NextStep> {
         let Self { channel, reader, asked_at, asked, .. } = self;
-        channel.receive(cx.step_bytes, |frame| {
+        channel.receive(STEP_BYTES, |frame| {
             let asked_at = asked_at.take();
             let (answered, parts) = match &mut reader.session {
                 Some(session) => session.fetched(frame)?,
@@ -164,9 +166,12 @@ impl SubscriptionReader<'_> {
                 bytes += found.bytes.len() as u64;
                 self.first = (at + 1) % self.cursors.len();
             }
-            let cursor = &self.cursors[at];
+            let cursor = &mut self.cursors[at];
             cursor.partition.positions[self.subscription].store(cursor.next, Relaxed);
             records += (cursor.next - from) as u64;
+            if cx.flow.reading == Reading::Repeated && cursor.next >= cursor.partition.old.end {
+                cursor.next = cursor.partition.old.start;
+            }
         }
         if cx.flow.production.producers == 0 && records > 0 {
             // Without live records there is only the latency of the fetch itself.

@@ -18,6 +18,7 @@ use std::sync::atomic::Ordering::SeqCst;
 use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
 
+use crate::machine::placement::Placement;
 use crate::metrics::timeline::MixedTally;
 use crate::sys;
 pub use plan::CHECK_FAILED;
@@ -29,23 +30,31 @@ const SILENCE_MAX: Duration = Duration::from_secs(30);
 /// The interval at which [`RunningLoad::wait`] checks its condition.
 const CHECK_INTERVAL: Duration = Duration::from_millis(2);
 
-/// Connects the clients of `flows`, spreads them over one thread for each of `cpus`, and runs
-/// `script`. Producers start at once, consumers when they are resumed. Only the first flow is
-/// measured; the others are background load.
+/// Connects the clients of `flows`, gives each flow one thread for each of the load's CPUs, and
+/// runs `script`. Producers start at once, consumers when they are resumed. Only the first flow is
+/// measured. The others run at the lowest priority, on any CPU that has no shard.
 pub fn run<T>(
     flows: &[Flow],
-    cpus: &[usize],
+    Placement { shards, clients: cpus, .. }: &Placement,
     script: impl FnOnce(&mut RunningLoad<'_>) -> io::Result<T>,
 ) -> io::Result<T> {
     let shared = &SharedState::default();
-    let workers = Worker::connect_all(flows, cpus.len())?;
+    let workers = flows.iter().map(|flow| Worker::connect_all(flow, cpus.len()));
+    let workers = workers.collect::<io::Result<Vec<_>>>()?;
+    let mut spare = sys::allowed_cpus()?;
+    spare.retain(|cpu| cpus.contains(cpu) || !shards.contains(cpu));
     let (sender, tallies) = channel();
     let start = Instant::now();
     std::thread::scope(|scope| {
-        for (mut worker, cpu) in workers.into_iter().zip(cpus) {
-            let sender = sender.clone();
+        for (at, mut worker) in workers.into_iter().flatten().enumerate() {
+            let (sender, spare, cpu) = (sender.clone(), &spare, cpus.get(at));
             scope.spawn(move || {
-                let outcome = sys::pin_to(*cpu).and_then(|()| worker.run(start, shared, &sender));
+                let placed = match cpu {
+                    Some(cpu) => sys::pin_to(*cpu),
+                    None => sys::confine_to(spare).and_then(|()| sys::idle_priority()),
+                };
+                let outcome =
+                    placed.and_then(|()| worker.run(start, shared, cpu.and(Some(&sender))));
                 outcome.unwrap_or_else(|error| drop(sender.send(Err(error))));
             });
         }

@@ -18,6 +18,8 @@ use crate::metrics::timeline::MixedTally;
 
 /// The start of every error that shows a lost, repeated or damaged record.
 pub const CHECK_FAILED: &str = "the check of the records failed";
+/// The most bytes of one read or write.
+pub(super) const STEP_BYTES: usize = 1 << 20;
 /// The number of distinct keys, as in the OpenMessaging Benchmark.
 const KEYS: usize = 10_000;
 /// The usual number of distinct values. No batch has one twice, which would make it compress.
@@ -43,6 +45,27 @@ pub struct FlowTopic {
     pub partitions: Vec<FlowPartition>,
 }
 
+/// When the consumers of old records stop.
+#[derive(Copy, Clone, Default, PartialEq, Eq)]
+pub enum Reading {
+    #[default]
+    Whole,
+    /// At the end of the trial's time, or of the records.
+    Timed,
+    /// At the end of the trial's time. They begin again at the end of the records.
+    Repeated,
+}
+
+impl Reading {
+    pub fn of(is_timed: bool, is_cold: bool) -> Self {
+        match (is_timed, is_cold) {
+            (false, _) => Self::Whole,
+            (true, true) => Self::Timed,
+            (true, false) => Self::Repeated,
+        }
+    }
+}
+
 /// Topics with their producers and subscriptions.
 #[derive(Default)]
 pub struct Flow {
@@ -53,6 +76,7 @@ pub struct Flow {
     pub consumers: usize,
     /// The most bytes per second that each consumer reads.
     pub read_pace: Option<u64>,
+    pub reading: Reading,
     /// If set, end-to-end latencies are also kept in time slices, for a trial of this length.
     pub sliced_over: Option<Duration>,
     pub counts: FlowCounts,
@@ -194,8 +218,6 @@ pub(super) struct StepContext<'a> {
     pub start: Instant,
     pub flow: &'a Flow,
     pub is_finishing: bool,
-    /// The most bytes for one read or write.
-    pub step_bytes: usize,
     pub tally: &'a mut MixedTally,
 }
 

@@ -17,7 +17,7 @@ use ringlog_client::raw::partition_for_key;
 use ringlog_kafka::RecordsRange;
 use ringlog_kafka::messages::PartitionProduceData;
 
-use super::plan::{Flow, FlowPartition, FlowTopic, NextStep, StepContext};
+use super::plan::{Flow, FlowPartition, FlowTopic, NextStep, STEP_BYTES, StepContext};
 use super::send_buffer::SendBuffer;
 use super::stamps::{BatchWriter, Stamp};
 use crate::load::batches::now_ms;
@@ -180,7 +180,7 @@ impl<'a> MixedProducer<'a> {
         }
         let mut has_more = false;
         for channel in &mut self.channels {
-            has_more |= channel.send(cx.step_bytes)? || channel.is_readable;
+            has_more |= channel.send(STEP_BYTES)? || channel.is_readable;
         }
         let next = if self.has_unsent() { NextStep::OnEvent } else { next };
         Ok(if has_more { NextStep::Now } else { next })
@@ -270,7 +270,7 @@ impl<'a> MixedProducer<'a> {
         let (mut records, mut bytes, mut now) = (0, 0, None);
         for (channel, sent) in self.channels.iter_mut().zip(&mut self.in_flight) {
             let before = sent.acked;
-            channel.receive(cx.step_bytes, |ack| {
+            channel.receive(STEP_BYTES, |ack| {
                 let is_next = protocol.acked(ack)? == sent.acked;
                 let request = sent.requests.pop_front().filter(|_| is_next);
                 let request = request.ok_or_else(|| io::Error::other("an ack for no request"))?;

@@ -1,7 +1,7 @@
 //! A thread of the mixed load: an event loop over its producers and consumers.
 //!
 //! One thread runs both kinds, because two threads on one core would measure the kernel's
-//! scheduler. For the same reason a background load moves in small steps.
+//! scheduler. A background load has threads of its own, which never take a CPU from these.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -19,8 +19,6 @@ use crate::load::open_loop::WAKE_UP_LATENCY;
 use crate::metrics::timeline::MixedTally;
 use crate::sys::{self, EdgePoller};
 
-/// The most bytes of one read or write: of the measured flow, and of a background load.
-const STEP_BYTES: [usize; 2] = [1 << 20, 32 << 10];
 /// A change of the shared state is noticed within this time.
 const SLEEP_MAX: Duration = Duration::from_millis(2);
 /// All fetches in flight together ask for this many bytes, each for 64 KiB to 8 MiB.
@@ -50,13 +48,12 @@ impl Client<'_> {
 
 struct Slot<'a> {
     client: Client<'a>,
-    flow: usize,
     /// The time of its latest timer.
     wakes_at: u64,
 }
 
 pub(super) struct Worker<'a> {
-    flows: &'a [Flow],
+    flow: &'a Flow,
     slots: Vec<Slot<'a>>,
     epoll: EdgePoller,
     /// The slot and the channel of each epoll token.
@@ -64,57 +61,53 @@ pub(super) struct Worker<'a> {
 }
 
 impl<'a> Worker<'a> {
-    /// Connects all clients, and deals them to `threads` workers.
-    pub fn connect_all(flows: &'a [Flow], threads: usize) -> io::Result<Vec<Self>> {
-        let worker = |epoll| Self { flows, slots: Vec::new(), epoll, owners: Vec::new() };
+    /// Connects the clients of a flow, and deals them to `threads` workers.
+    pub fn connect_all(flow: &'a Flow, threads: usize) -> io::Result<Vec<Self>> {
+        let worker = |epoll| Self { flow, slots: Vec::new(), epoll, owners: Vec::new() };
         let workers = (0..threads).map(|_| EdgePoller::new(EVENTS_MAX).map(worker));
         let (mut workers, mut count) = (workers.collect::<io::Result<Vec<_>>>()?, 0);
-        for (at, flow) in flows.iter().enumerate() {
-            let mut deal = |client| {
-                count += 1;
-                workers[(count - 1) % threads].add(client, at)
-            };
-            for index in 0..flow.production.producers * flow.topics.len() {
-                deal(Client::Producer(Box::new(MixedProducer::connect(flow, index)?)))?;
-            }
-            let members = flow.subscriptions * flow.consumers;
-            let bytes =
-                (FETCHES_BYTES / (members * flow.topics.len()).max(1)).clamp(64 << 10, 8 << 20);
-            for (topic, member) in
-                flow.topics.iter().flat_map(|it| (0..members).map(move |n| (it, n)))
-            {
-                let all = topic.partitions.iter().map(|partition| partition.addr).zip(0..);
-                let own = all.skip(member % flow.consumers).step_by(flow.consumers);
-                for (_, partitions) in by_address(own) {
-                    let group = (topic, member / flow.consumers);
-                    let consumer = MixedConsumer::connect(flow, group, partitions, bytes)?;
-                    deal(Client::Consumer(Box::new(consumer)))?;
-                }
+        let mut deal = |client| {
+            count += 1;
+            workers[(count - 1) % threads].add(client)
+        };
+        for index in 0..flow.production.producers * flow.topics.len() {
+            deal(Client::Producer(Box::new(MixedProducer::connect(flow, index)?)))?;
+        }
+        let members = flow.subscriptions * flow.consumers;
+        let bytes = (FETCHES_BYTES / (members * flow.topics.len()).max(1)).clamp(64 << 10, 8 << 20);
+        for (topic, member) in flow.topics.iter().flat_map(|it| (0..members).map(move |n| (it, n)))
+        {
+            let all = topic.partitions.iter().map(|partition| partition.addr).zip(0..);
+            let own = all.skip(member % flow.consumers).step_by(flow.consumers);
+            for (_, partitions) in by_address(own) {
+                let group = (topic, member / flow.consumers);
+                let consumer = MixedConsumer::connect(flow, group, partitions, bytes)?;
+                deal(Client::Consumer(Box::new(consumer)))?;
             }
         }
         Ok(workers)
     }
 
-    fn add(&mut self, mut client: Client<'a>, flow: usize) -> io::Result<()> {
+    fn add(&mut self, mut client: Client<'a>) -> io::Result<()> {
         for (at, channel) in client.channels().iter().enumerate() {
             self.epoll.add(&channel.stream, self.owners.len())?;
             self.owners.push((self.slots.len(), at));
         }
-        self.slots.push(Slot { client, flow, wakes_at: 0 });
+        self.slots.push(Slot { client, wakes_at: 0 });
         Ok(())
     }
 
+    /// Only the measured flow has `tallies`, to which it hands over what it has counted.
     pub fn run(
         &mut self,
         start: Instant,
         shared: &SharedState,
-        tallies: &Sender<io::Result<MixedTally>>,
+        tallies: Option<&Sender<io::Result<MixedTally>>>,
     ) -> io::Result<()> {
-        let Self { flows, slots, epoll, owners } = self;
-        let mut tally = [MixedTally::default(), MixedTally::default()];
+        let Self { flow, slots, epoll, owners } = self;
+        let mut tally = MixedTally::default();
         // A load that lingers anyway gains nothing from spinning before its records are due.
-        let spin =
-            if flows[0].production.linger.is_some() { Duration::ZERO } else { WAKE_UP_LATENCY };
+        let spin = if flow.production.linger.is_some() { Duration::ZERO } else { WAKE_UP_LATENCY };
         let (mut epoch, mut cpu, mut spun, mut now) = (0, sys::thread_cpu(), 0, 0);
         let (mut timers, mut ready, mut active) = (BinaryHeap::new(), Vec::new(), Vec::new());
         let mut was_idle = false;
@@ -127,14 +120,15 @@ impl<'a> Worker<'a> {
                 &mut ready,
             )?;
             if epoch != shared.epoch.load(SeqCst) {
-                let fresh = shared.fresh.lock().ok().and_then(|mut all| all.pop());
-                let mut done = std::mem::replace(&mut tally[0], fresh.unwrap_or_default());
-                let before = std::mem::replace(&mut cpu, sys::thread_cpu());
-                (done.load_cpu, done.busiest_cpu) = (
-                    cpu - before,
-                    (cpu - before).saturating_sub(Duration::from_nanos(std::mem::take(&mut spun))),
-                );
-                tallies.send(Ok(done)).ok();
+                if let Some(tallies) = tallies {
+                    let fresh = shared.fresh.lock().ok().and_then(|mut all| all.pop());
+                    let mut done = std::mem::replace(&mut tally, fresh.unwrap_or_default());
+                    let before = std::mem::replace(&mut cpu, sys::thread_cpu());
+                    let spun = Duration::from_nanos(std::mem::take(&mut spun));
+                    (done.load_cpu, done.busiest_cpu) =
+                        (cpu - before, (cpu - before).saturating_sub(spun));
+                    tallies.send(Ok(done)).ok();
+                }
                 epoch += 1;
                 active.extend(0..slots.len());
             }
@@ -153,10 +147,8 @@ impl<'a> Worker<'a> {
             active.dedup();
             let (is_finishing, mut kept) = (shared.is_finishing.load(SeqCst), 0);
             for at in 0..active.len() {
-                let Slot { client, flow, wakes_at } = &mut slots[active[at]];
-                let (tally, step_bytes) = (&mut tally[(*flow).min(1)], STEP_BYTES[(*flow).min(1)]);
-                let flow = &flows[*flow];
-                let cx = &mut StepContext { start, flow, is_finishing, step_bytes, tally };
+                let Slot { client, wakes_at } = &mut slots[active[at]];
+                let cx = &mut StepContext { start, flow, is_finishing, tally: &mut tally };
                 match client.step(cx)? {
                     NextStep::Now => (active[kept], kept) = (active[at], kept + 1),
                     NextStep::At(next) if next != *wakes_at => {
