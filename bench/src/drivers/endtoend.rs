@@ -98,7 +98,8 @@ pub fn follow(
             bytes: read.bytes,
             latencies,
         };
-        let result = LoadResult { begin, end, tally: counts, client_cpu };
+        let result =
+            LoadResult { begin, end, tally: counts, client_cpu, busiest: tally.busiest.runnable() };
         let mut measured = match rate {
             Some(_) => result.into_open_loop_metrics(&tally.delay.summary()),
             None => result.into_metrics(),

@@ -2,17 +2,17 @@
 //!
 //! It never asks the server, so it keeps its pace while the server hangs.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::time::{Duration, Instant};
 
 use crate::ceiling::TrialContext;
 use crate::load::mixed::RunningLoad;
 use crate::load::mixed::plan::Flow;
-use crate::machine::device::{SmartReading, free_bytes};
+use crate::machine::device::free_bytes;
 use crate::machine::meter::{MachineSnapshot, MachineUsage, process_io, resident_bytes};
+use crate::machine::neighbours::Neighbours;
+use crate::machine::schedstat::ThreadTime;
 use crate::machine::stalls::StallDetector;
-use crate::machine::writers::OtherWriters;
 use crate::metrics::row::{OpenLoopMetrics, RawMetrics};
 use crate::metrics::series::LatencySeries;
 use crate::metrics::timeline::{LatencySpread, MixedTally, Period, RunPhase, Timeline};
@@ -31,7 +31,10 @@ struct Reading {
     machine: MachineSnapshot,
     server_cpu: Option<f64>,
     server_read: Option<u64>,
-    writers: OtherWriters,
+    server_written: Option<u64>,
+    shards: Vec<ThreadTime>,
+    writers: Neighbours,
+    readers: Neighbours,
     free_bytes: u64,
 }
 
@@ -56,19 +59,23 @@ pub(super) struct Recorder<'a> {
     whole: MixedTally,
     series: LatencySeries,
     stalls: StallDetector,
-    smart: BTreeMap<String, SmartReading>,
     timeline: Timeline,
 }
 
 impl Reading {
     fn take(ctx: &TrialContext<'_>, server: &ServerUnderTest) -> Self {
         // A server whose process cannot be seen would count as another program.
-        let writers = server.pid().map(|pid| OtherWriters::read(&[pid])).unwrap_or_default();
+        let others =
+            |name| server.pid().map(|pid| Neighbours::read(&[pid], name)).unwrap_or_default();
+        let own = |name| process_io(&server.pid()?.to_string(), name);
         Self {
             machine: MachineSnapshot::take(ctx.device),
             server_cpu: server.cpu_seconds().ok().flatten(),
-            server_read: server.pid().and_then(|pid| process_io(&pid.to_string(), "read_bytes")),
-            writers,
+            server_read: own("read_bytes"),
+            server_written: own("write_bytes"),
+            shards: server.pid().map(ThreadTime::of_shards).unwrap_or_default(),
+            writers: others("write_bytes"),
+            readers: others("read_bytes"),
             free_bytes: if server.is_local() { free_bytes(&ctx.device.dirs) } else { 0 },
         }
     }
@@ -85,7 +92,6 @@ impl<'a> Recorder<'a> {
         // A run has at least ten intervals, and at most about 600 unless it takes hours.
         let wanted = (expected_s / 10.0).min(1.0).max(expected_s / 500.0);
         let interval = INTERVALS_S.into_iter().rfind(|seconds| *seconds <= wanted);
-        let smart = ctx.device.smart();
         let first = Reading::take(ctx, server);
         let watched = [ctx.server_cpu, ctx.client_cpu].into_iter().flatten();
         Self {
@@ -101,7 +107,6 @@ impl<'a> Recorder<'a> {
             whole: MixedTally::default(),
             series: LatencySeries::over(Duration::from_secs_f64(expected_s.min(1e7))),
             stalls: StallDetector::over(&watched.collect::<Vec<_>>(), ctx.server_cpu),
-            smart,
             timeline: Timeline::default(),
         }
     }
@@ -195,6 +200,13 @@ impl<'a> Recorder<'a> {
         let (seconds, cpu) = (usage.wall.as_secs_f64().max(1e-9), usage.cpu.unwrap_or_default());
         let disk = usage.disk.filter(|_| self.server.is_local()).unwrap_or_default();
         let (others_written, other_writer) = end.writers.since(&begin.writers);
+        let (others_read, other_reader) = end.readers.since(&begin.readers);
+        let grown = |of: fn(&Reading) -> Option<u64>| Some(of(end)?.saturating_sub(of(begin)?));
+        let server_read = grown(|it| it.server_read);
+        // The others may have used another drive. The server's counter charges a whole folio for
+        // a small write.
+        let own_written = grown(|it| it.server_written).unwrap_or(0).min(tally.acked.bytes * 5 / 2);
+        let shards = end.shards.iter().zip(&begin.shards);
         Period {
             phase,
             from_s: (begin.machine.at - self.start).as_secs_f64(),
@@ -213,12 +225,16 @@ impl<'a> Recorder<'a> {
             device_flushes: disk.flushes,
             device_busy: disk.busy_ms as f64 / 1e3 / seconds,
             device_write_ms: disk.write_ms as f64 / disk.writes.max(1) as f64,
-            server_read: end.server_read.zip(begin.server_read).map(|(a, b)| a.saturating_sub(b)),
-            others_written: others_written.min(disk.written_bytes),
+            server_read,
+            others_written: others_written.min(disk.written_bytes.saturating_sub(own_written)),
             other_writer,
+            others_read: others_read.min(disk.read_bytes.saturating_sub(server_read.unwrap_or(0))),
+            other_reader,
             server_cores: end.server_cpu.zip(begin.server_cpu).map(|(a, b)| (a - b) / seconds),
             load_cores: tally.load_cpu.as_secs_f64() / seconds,
-            busiest_load_thread: tally.busiest_cpu.as_secs_f64() / seconds,
+            busiest_load_thread: tally.busiest.ran / seconds,
+            load_waited: tally.busiest.waited / seconds,
+            shards: shards.map(|(now, then)| now.since(*then, seconds)).collect(),
             machine_busy: cpu.busy / (cpu.busy + cpu.idle).max(1e-9),
             steal: cpu.steal_percent() / 100.0,
             server_memory: self.server.pid().and_then(resident_bytes),
@@ -241,11 +257,6 @@ impl<'a> Recorder<'a> {
         timeline.failure = outcome.err().map(|error| error.to_string());
         timeline.checked =
             (timeline.failure.is_none() && !sys::is_interrupted()).then(|| flow.acked());
-        let both = |(name, after)| Some((String::clone(&name), [*self.smart.get(&name)?, after]));
-        timeline.smart_by_drive = self.ctx.device.smart().into_iter().filter_map(both).collect();
-        timeline.smart = timeline.smart_by_drive.values().copied().reduce(|one, other| {
-            [0, 1].map(|at| (one[at].0.max(other[at].0), one[at].1 + other[at].1))
-        });
         let open = flow.production.rate.map(|offered| OpenLoopMetrics {
             offered,
             behind: timeline.intervals.last().map_or(0, |last| last.behind),

@@ -10,8 +10,12 @@ use serde::{Deserialize, Serialize};
 
 use super::recorder::Recorder;
 use crate::ceiling::TrialContext;
+use crate::ceiling::direct::{BlockState, WriteShape, dsync};
 use crate::load::mixed::plan::{Flow, Production};
 use crate::load::mixed::{self, RunningLoad, commits};
+use crate::machine::device::free_bytes;
+use crate::machine::meter::MachineUsage;
+use crate::machine::placement::Placement;
 use crate::metrics::row::RawMetrics;
 use crate::metrics::timeline::{BACKLOG_GREW, RunPhase};
 use crate::server::instance::{PartitionAddr, ServerUnderTest};
@@ -25,6 +29,9 @@ const BACKLOG_GROWTH_MAX: f64 = 1.2;
 const CLOSED_LOOP_LAG_BYTES: u64 = 64 << 20;
 /// Consumers read on for this long after the last record, in case it comes twice.
 const AFTERMATH: Duration = Duration::from_millis(200);
+/// The limits of the measurement of the drives alone. The bytes are those of each job.
+const PROBE_TIME: Duration = Duration::from_secs(1);
+const PROBE_BYTES: u64 = 1 << 30;
 
 /// A workload adds these settings to the flags of `produce`. Of those flags, `--connections` then
 /// counts the producers of each topic, and `--partitions` the partitions of each topic.
@@ -88,7 +95,7 @@ impl SustainedDriver {
         let share = load.retained / 4 / (load.consumers * load.topics).max(1) as u64;
         let lag = CLOSED_LOOP_LAG_BYTES.min(share) * load.subscriptions as u64;
         flow.production = Production { backlog_max: self.records_in(lag), ..production.clone() };
-        let flows = [flow];
+        let (flows, smart) = ([flow], ctx.device.smart());
         let (measured, commits) = commits::during(&flows[0], || {
             mixed::run(&flows, ctx.placement, |running| {
                 // The drain's length is unknown, so it is taken for that of the build-up.
@@ -104,7 +111,37 @@ impl SustainedDriver {
         measured
             .flags
             .extend(commits.err().map(|why| format!("offsets were not committed: {why}")));
+        let request_bytes = measured.bytes / measured.requests.max(1);
+        if let Some(timeline) = &mut measured.timeline {
+            let both = |(name, after)| Some((String::clone(&name), [*smart.get(&name)?, after]));
+            timeline.smart_by_drive = ctx.device.smart().into_iter().filter_map(both).collect();
+            timeline.smart = timeline.smart_by_drive.values().copied().reduce(|one, other| {
+                [0, 1].map(|at| (one[at].0.max(other[at].0), one[at].1 + other[at].1))
+            });
+            timeline.drives_alone = self.drives_alone(ctx, request_bytes);
+        }
         Ok(measured)
+    }
+
+    /// Measures what the drives write to new blocks with as many bytes in flight as the load may
+    /// have. That is done last, because a drive may have become slower during the run.
+    fn drives_alone(&self, ctx: &TrialContext<'_>, request_bytes: u64) -> Option<f64> {
+        (self.server.is_child() && !sys::stopped()).then(|| ctx.device.syncfs().ok())??;
+        let seconds = PROBE_TIME.min(ctx.seconds / 10);
+        // Each directory needs a job, even if there are fewer shards.
+        let count = ctx.placement.shards.len().max(ctx.device.dirs.len());
+        let shards = ctx.placement.shards.iter().copied().cycle().take(count).collect();
+        let placement = &Placement { shards, ..Placement::default() };
+        let free = free_bytes(&ctx.device.dirs).min(ctx.bytes_max);
+        let bytes_max = (PROBE_BYTES * count as u64).min(free / 8);
+        let mut jobs = TrialContext { seconds, bytes_max, placement, ..*ctx }.jobs(None);
+        let Production { producers, window, .. } = self.production;
+        let each = (request_bytes as usize).saturating_mul(producers * self.topics.len() * window);
+        let each = each.clamp(4096, 16 << 20);
+        let (bytes, depth) = (each.min(1 << 20), each.div_ceil(1 << 20));
+        let shape = WriteShape { bytes, depth, blocks: BlockState::Fallocated };
+        let MachineUsage { disk, wall, .. } = dsync(&mut jobs, shape).ok()?.accepted;
+        Some(disk?.written_bytes as f64 / wall.as_secs_f64())
     }
 
     fn records_in(&self, bytes: u64) -> u64 {

@@ -13,11 +13,12 @@ use crate::ceiling::TrialContext;
 use crate::machine::device::{TestDevice, free_bytes};
 use crate::machine::env::{Cores, Env};
 use crate::machine::meter::{self, ForeignCpu, IdleBaseline};
+use crate::machine::neighbours::Neighbours;
 use crate::machine::page_reserve::PageReserve;
 use crate::machine::placement::{Demand, Placement, place};
+use crate::machine::schedstat::ThreadTime;
 use crate::machine::stalls::{StallDetector, StallSpan, Stalls};
 use crate::machine::topology::Topology;
-use crate::machine::writers::OtherWriters;
 use crate::metrics::row::{RawMetrics, TrialRow};
 use crate::metrics::slices::steady_state_flags;
 use crate::server::Servers;
@@ -329,7 +330,10 @@ impl Testbed {
         // The tiered server, and perhaps the store, would count as other programs.
         let is_remote = matches!(case.workload, Workload::Remote(_));
         let pids = self.pool.pids().filter(|_| !is_remote);
-        let writers = || pids.as_deref().map(OtherWriters::read).unwrap_or_default();
+        let writers =
+            || pids.as_ref().map(|it| Neighbours::read(it, "write_bytes")).unwrap_or_default();
+        let shards = || pids.iter().flatten().flat_map(|pid| ThreadTime::of_shards(*pid));
+        let shards_before: Vec<ThreadTime> = shards().collect();
         let (writers_before, others) = (writers(), pids.clone().map(ForeignCpu::watch));
         self.watch.take();
         let measured =
@@ -339,12 +343,14 @@ impl Testbed {
             stops: self.watch.take(),
             others_written: writers().since(&writers_before).0,
         };
+        let spent = shards().zip(shards_before).map(|(now, then)| now.since(then, 1.0).runnable());
+        let busiest_shard = spent.fold(0.0, f64::max);
         if is_filling {
             // Evicts the trial's pages and reserves them again, for the next buffered trial.
             self.device.evict_pages()?;
             self.pages.hold();
         }
-        Ok((RawMetrics { placement: Some(placement.clone()), ..measured? }, noise))
+        Ok((RawMetrics { placement: Some(placement.clone()), busiest_shard, ..measured? }, noise))
     }
 
     pub fn failures(&self) -> &[(Case, String)] {

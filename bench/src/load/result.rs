@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::CLOSED_LOOP;
 use crate::machine::device::TestDevice;
 use crate::machine::meter::{MachineSnapshot, MachineUsage};
+use crate::machine::schedstat::ThreadTime;
 use crate::metrics::histogram::LatencyPercentiles;
 use crate::metrics::row::RawMetrics;
 use crate::metrics::series::LatencySeries;
@@ -39,16 +40,20 @@ pub struct Stopwatch<'a> {
     device: &'a TestDevice,
     pub begin: MachineSnapshot,
     cpu: Duration,
+    waited: f64,
 }
 
 impl Stopwatch<'_> {
     pub fn start(device: &TestDevice) -> Stopwatch<'_> {
-        Stopwatch { device, begin: MachineSnapshot::take(device), cpu: sys::thread_cpu() }
+        let waited = ThreadTime::own().waited;
+        Stopwatch { device, begin: MachineSnapshot::take(device), cpu: sys::thread_cpu(), waited }
     }
 
     pub fn stop(self, tally: LoadTally) -> LoadResult {
         let client_cpu = (sys::thread_cpu() - self.cpu).as_secs_f64();
-        LoadResult { begin: self.begin, end: MachineSnapshot::take(self.device), tally, client_cpu }
+        let end = MachineSnapshot::take(self.device);
+        let busiest = client_cpu + ThreadTime::own().waited - self.waited;
+        LoadResult { begin: self.begin, end, tally, client_cpu, busiest }
     }
 }
 
@@ -57,6 +62,8 @@ pub struct LoadResult {
     pub end: MachineSnapshot,
     pub tally: LoadTally,
     pub client_cpu: f64,
+    /// Seconds for which the busiest thread ran or waited for a CPU.
+    pub busiest: f64,
 }
 
 impl LoadResult {
@@ -69,6 +76,7 @@ impl LoadResult {
         self.tally.bytes += other.tally.bytes;
         self.tally.latencies.merge(&other.tally.latencies);
         self.client_cpu += other.client_cpu;
+        self.busiest = self.busiest.max(other.busiest);
         self
     }
 
@@ -87,6 +95,7 @@ impl LoadResult {
             began: Some(self.begin),
             accepted: MachineUsage::between(&self.begin, &self.end),
             client_cpu: self.client_cpu,
+            busiest_client: self.busiest,
             flags: vec![CLOSED_LOOP.into()],
             ..RawMetrics::default()
         }

@@ -85,6 +85,12 @@ pub struct Utilization {
     pub server_core: Option<f64>,
     pub client_core: Option<f64>,
     pub device_time: Option<f64>,
+    /// The share of the time in which the busiest shard ran or waited for its CPU.
+    #[serde(default)]
+    pub busiest_shard: f64,
+    /// The same for the load's threads.
+    #[serde(default)]
+    pub busiest_client: f64,
 }
 
 /// A row's throughput relative to its ceiling's in the same block.
@@ -176,6 +182,9 @@ pub struct RawMetrics {
     /// CPU seconds of the server process or loop, until write-back ended.
     pub server_cpu: Option<f64>,
     pub client_cpu: f64,
+    /// Seconds for which the busiest shard, and the busiest load thread, ran or waited for a CPU.
+    pub busiest_shard: f64,
+    pub busiest_client: f64,
     pub placement: Option<Placement>,
     pub requests_by_shard: Vec<u64>,
     pub engine: String,
@@ -479,12 +488,14 @@ fn shares(measured: &RawMetrics, seconds: f64) -> Utilization {
         server_core: measured.server_cpu.map(|cpu| cpu / server_time),
         client_core: (measured.client_cpu > 0.0).then(|| measured.client_cpu / time_of(&clients)),
         device_time: measured.accepted.disk.map(|disk| disk.busy_ms as f64 / 1e3 / seconds),
+        busiest_shard: measured.busiest_shard / seconds,
+        busiest_client: measured.busiest_client / seconds,
     }
 }
 
 fn bound(work: DataPath, shares: &Utilization) -> Bottleneck {
-    let server = shares.server_core.unwrap_or(0.0);
-    let client = shares.client_core.unwrap_or(0.0);
+    let server = shares.server_core.unwrap_or(0.0).max(shares.busiest_shard);
+    let client = shares.client_core.unwrap_or(0.0).max(shares.busiest_client);
     let device = shares.device_time.unwrap_or(0.0);
     let cores_full = server >= SATURATED || client >= SATURATED;
     match work {
@@ -646,7 +657,10 @@ mod tests {
             server_core: Some(server),
             client_core: Some(client),
             device_time: Some(device),
+            ..Utilization::default()
         };
+        let one_hot = Utilization { busiest_shard: 0.99, ..of(0.03, 0.1, 0.99) };
+        assert_eq!(bound(DataPath::Served, &one_hot), Bottleneck::ServerCpu);
         assert_eq!(bound(DataPath::Served, &of(0.95, 0.5, 0.99)), Bottleneck::ServerCpu);
         assert_eq!(bound(DataPath::Served, &of(0.9, 0.95, 0.0)), Bottleneck::ClientCpu);
         assert_eq!(bound(DataPath::Served, &of(0.3, 0.3, 0.9)), Bottleneck::Device);

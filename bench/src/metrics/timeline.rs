@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::histogram::{Latencies, enough_beyond};
 use super::series::LatencySeries;
 use crate::machine::device::SmartReading;
+use crate::machine::schedstat::ThreadTime;
 
 /// The reason for an early end that is a verdict itself.
 pub const BACKLOG_GREW: &str = "the backlog grew while the consumers read it";
@@ -70,9 +71,9 @@ pub struct MixedTally {
     /// How much later than it could a producer sent each request.
     pub delay: Latencies,
     pub split: SplitLatencies<Latencies>,
-    /// CPU time of all load threads, and of the busiest one without its spinning.
+    /// CPU time of all load threads, and the seconds of the busiest one without its spinning.
     pub load_cpu: Duration,
-    pub busiest_cpu: Duration,
+    pub busiest: ThreadTime,
     /// True if a fetch showed that the start of a log was deleted.
     pub has_deleted: bool,
 }
@@ -101,15 +102,17 @@ impl MixedTally {
         self.delay.merge(&later.delay);
         self.split.merge(&later.split);
         self.load_cpu += later.load_cpu;
-        self.busiest_cpu += later.busiest_cpu;
+        self.busiest.ran += later.busiest.ran;
+        self.busiest.waited += later.busiest.waited;
         self.has_deleted |= later.has_deleted;
     }
 
     /// Adds another thread's tally of the same time.
     pub fn add_thread(&mut self, other: &Self) {
-        let busiest_cpu = self.busiest_cpu.max(other.busiest_cpu);
+        let is_busier = other.busiest.runnable() > self.busiest.runnable();
+        let busiest = if is_busier { other.busiest } else { self.busiest };
         self.add(other);
-        self.busiest_cpu = busiest_cpu;
+        self.busiest = busiest;
     }
 }
 
@@ -167,6 +170,7 @@ impl RunPhase {
 
 /// The metrics of an interval or a phase. Counts are for the period, and gauges for its end.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
 pub struct Period {
     pub phase: RunPhase,
     pub from_s: f64,
@@ -193,15 +197,20 @@ pub struct Period {
     /// The mean time of a write, with its wait in the queue.
     pub device_write_ms: f64,
     /// Bytes that the server's process read from storage, if it can be seen from here.
-    #[serde(default)]
     pub server_read: Option<u64>,
     /// Bytes that other programs wrote, and the one that wrote most.
     pub others_written: u64,
     pub other_writer: Option<String>,
+    /// The same for reads.
+    pub others_read: u64,
+    pub other_reader: Option<String>,
     /// CPU use, in cores.
     pub server_cores: Option<f64>,
     pub load_cores: f64,
     pub busiest_load_thread: f64,
+    /// The share of the time in which that thread waited for a CPU.
+    pub load_waited: f64,
+    pub shards: Vec<ThreadTime>,
     /// Shares of all CPUs' time: not idle, and withheld by the hypervisor.
     pub machine_busy: f64,
     pub steal: f64,
@@ -237,6 +246,9 @@ pub struct Timeline {
     pub stalls: Vec<(f64, f64)>,
     /// The acked records, if every subscription has read each of them once and in order.
     pub checked: Option<u64>,
+    /// Bytes per second that the drives wrote alone after the run, at the depth of its load.
+    #[serde(default)]
+    pub drives_alone: Option<f64>,
     /// The error that ended the run.
     pub failure: Option<String>,
     /// The limit that ended the run before its time.

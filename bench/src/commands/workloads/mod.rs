@@ -1,8 +1,9 @@
 //! Long runs with producers and consumers together: the workloads of `run`, and `soak`.
 //!
 //! [`mod@file`] reads a workload, [`long_run`] fits it to the disk, and [`mod@execute`] runs it.
-//! [`verdict`], [`charts`] and [`result_file`] show its timeline.
+//! [`verdict`], [`blame`], [`charts`] and [`result_file`] show its timeline.
 
+mod blame;
 mod charts;
 mod execute;
 mod file;

@@ -1,9 +1,10 @@
-//! The sentences about a long run: whether its rate was sustained, and if not, when and why.
+//! The sentences about a long run: whether its rate was sustained, and what else happened.
 
 use std::ops::Range;
 
+use super::blame::{limit, other_writer};
 use super::long_run::LongRun;
-use crate::metrics::row::{SATURATED, TrialRow};
+use crate::metrics::row::TrialRow;
 use crate::metrics::timeline::{BACKLOG_GREW, Period, RunPhase, Timeline};
 use crate::report::Sentence;
 use crate::stats::median;
@@ -16,19 +17,19 @@ const SLOWDOWN_S: (f64, f64) = (10.0, 60.0);
 /// A run's drift is the change between the first and the last of this many parts.
 const DRIFT_PARTS: usize = 5;
 /// The fewest intervals that make a trend.
-const TREND: usize = 3;
+pub const TREND: usize = 3;
 /// A longer wait for an ack gets a sentence.
 const STALL_MS: f64 = 500.0;
 
 pub const SUSTAINED: &str = "Sustained";
 
 /// The mean of a value over time.
-fn mean(periods: &[Period], of: impl Fn(&Period) -> f64) -> f64 {
+pub fn mean(periods: &[Period], of: impl Fn(&Period) -> f64) -> f64 {
     let seconds: f64 = periods.iter().map(|it| it.seconds).sum();
     periods.iter().map(|it| of(it) * it.seconds).sum::<f64>() / seconds.max(1e-9)
 }
 
-fn mb_per_s(periods: &[Period]) -> f64 {
+pub fn mb_per_s(periods: &[Period]) -> f64 {
     mean(periods, |it| it.mb_per_s(it.acked.bytes))
 }
 
@@ -45,29 +46,28 @@ pub fn sentences(
         None => slowed_down(all),
     };
     let mut first = headline(run, timeline, all, slow.clone());
-    if first.lead == SUSTAINED {
-        if let Some(limit_ms) = p99_max_ms {
-            first = with_p99(&first, limit_ms, row, timeline);
-        }
-        first.text.extend(drift(run, all));
+    let is_kept = first.lead == SUSTAINED;
+    if let Some(limit_ms) = p99_max_ms.filter(|_| is_kept) {
+        first = with_p99(&first, limit_ms, row, timeline);
     }
-    first.text.extend(other_writer(all));
     let limited = slow.or(run.workload.rate.is_none().then_some(0..all.len()));
     let rest = [
-        limited.filter(|range| !range.is_empty()).map(|range| limit(row, all, range)),
+        limited.filter(|it| !it.is_empty()).map(|it| limit(all, it, timeline.drives_alone)),
         backlog(timeline),
+        drift(run, all).filter(|_| is_kept),
+        other_writer(all),
         stall(all, timeline),
-        retention(run, &timeline.intervals),
         timeline.checked.filter(|_| run.load().subscriptions > 0).map(|records| {
             let groups = counted(run.load().subscriptions, "subscription");
             let text = format!("{groups} read each of them once and in order.");
             Sentence::new(format!("{} records were acked", thousands(records as i64)), text)
         }),
+        retention(run, &timeline.intervals),
         row.flags
             .iter()
             .find(|flag| flag.starts_with("offsets"))
             .map(|it| Sentence::new("Note", it)),
-        (!all.is_empty()).then(|| resources(all, timeline)),
+        (!all.is_empty()).then(|| resources(all, row, timeline)),
     ];
     [first].into_iter().chain(rest.into_iter().flatten()).collect()
 }
@@ -97,7 +97,7 @@ fn headline(
         );
     }
     if all.len() < TREND {
-        return Sentence::new("No verdict", "the run was too short. Raise --duration.");
+        return Sentence::new("No verdict", "the run was too short, so raise --duration.");
     }
     let Some(Range { start, end }) = slow else {
         if mb_per_s(all) == 0.0 {
@@ -141,16 +141,19 @@ fn with_p99(kept: &Sentence, limit_ms: f64, row: &TrialRow, timeline: &Timeline)
     let (p99, rate) = (rounded_apart(p99_ms, limit_ms).0, kept.text.trim_end_matches('.'));
     let windows = &timeline.windows;
     let over = windows.iter().filter(|it| it.publish.measured(0.99) > limit_ms).count();
-    let mut text = format!("{rate}, with a p99 of {p99} ms (limit {limit_ms} ms).");
+    let mut text = format!("{rate}, with a p99 of {p99} ms (limit {limit_ms} ms)");
     if over > 0 && windows.len() > 1 {
-        text += &format!(" {over} of {} windows of 10 s were over the limit.", windows.len());
+        text += &format!("; {over} of {} windows of 10 s were over the limit", windows.len());
     }
-    Sentence::new(if p99_ms <= limit_ms { SUSTAINED } else { "Rate kept, but too slow" }, text)
+    Sentence::new(
+        if p99_ms <= limit_ms { SUSTAINED } else { "Rate kept, but too slow" },
+        text + ".",
+    )
 }
 
 /// Compares the end of a run with its start: a closed loop by its rate, and an open one by the
 /// median of its intervals' p99.
-fn drift(run: &LongRun, all: &[Period]) -> Option<String> {
+fn drift(run: &LongRun, all: &[Period]) -> Option<Sentence> {
     let all =
         &all[all.iter().rposition(|it| it.phase != RunPhase::Tailing).map_or(0, |at| at + 1)..];
     let len = Some(all.len() / DRIFT_PARTS).filter(|len| *len >= TREND)?;
@@ -160,10 +163,12 @@ fn drift(run: &LongRun, all: &[Period]) -> Option<String> {
         median(&mut acked.map(|it| it.publish.measured(0.99)).collect::<Vec<_>>())
     };
     let (what, [first, last], unit) = match run.workload.rate {
-        None => ("Appends had", parts.map(|part| precise(mb_per_s(part))), "MB/s"),
-        Some(_) => ("The typical p99 was", [p99(parts[0])?, p99(parts[1])?].map(rounded), "ms"),
+        None => ("appends had", parts.map(|part| precise(mb_per_s(part))), "MB/s"),
+        Some(_) => ("the typical p99 was", [p99(parts[0])?, p99(parts[1])?].map(rounded), "ms"),
     };
-    Some(format!(" {what} {first} {unit} in the first fifth of the run, and {last} in the last."))
+    let text =
+        format!("{what} {first} {unit} in the first fifth of the run, and {last} in the last.");
+    Some(Sentence::new("Drift", text))
 }
 
 fn lasts(all: &[Period], range: &Range<usize>) -> bool {
@@ -218,86 +223,6 @@ fn slowed_down(all: &[Period]) -> Option<Range<usize>> {
         counts.then(|| ((high - low).powi(2) * before * len / (before + len), range))
     };
     ranges.filter_map(score).max_by(|a, b| a.0.total_cmp(&b.0)).map(|(_, range)| range)
-}
-
-/// Names the moment at which another program began its largest writes.
-fn other_writer(all: &[Period]) -> Option<String> {
-    let is_writing = |it: &Period| {
-        it.mb_per_s(it.others_written) >= 1.0 && it.others_written * 30 >= it.device_written
-    };
-    let writing: Vec<usize> = (0..all.len()).filter(|at| is_writing(&all[*at])).collect();
-    let episodes = writing.chunk_by(|a, b| b - a <= TREND).filter(|it| it.len() >= TREND);
-    let episode =
-        episodes.max_by_key(|it| it.iter().map(|at| all[*at].others_written).sum::<u64>())?;
-    let (before, during) = all[..=*episode.last()?].split_at(episode[0]);
-    let name = during.iter().max_by_key(|it| it.others_written)?.other_writer.as_deref();
-    let writes = precise(mean(during, |it| it.mb_per_s(it.others_written)));
-    let name = name.unwrap_or("which has ended");
-    Some(match before {
-        [] => format!(" Another program, {name}, wrote {writes} MB/s from the start."),
-        _ => format!(
-            " Another program, {name}, began to write {writes} MB/s after {}. Beside it appends \
-             had {} MB/s, from {} MB/s before.",
-            duration(during[0].from_s),
-            precise(mb_per_s(during)),
-            precise(mb_per_s(before))
-        ),
-    })
-}
-
-/// Says which resource was saturated in these intervals.
-fn limit(row: &TrialRow, all: &[Period], range: Range<usize>) -> Sentence {
-    let (before, during) = (&all[..range.start], &all[range]);
-    let of = |value: fn(&Period) -> f64| mean(during, value);
-    let shards = row.placement.as_ref().map_or(0, |placement| placement.shards.len());
-    let server = of(|it| it.server_cores.unwrap_or(0.0)) / shards as f64;
-    let (load, machine, steal) =
-        (of(|it| it.busiest_load_thread), of(|it| it.machine_busy), of(|it| it.steal));
-    let (lead, text) = match of(|it| it.device_busy) {
-        _ if load >= SATURATED => (
-            "The load was the limit",
-            format!("its busiest thread ran {} of the time. Raise --clients.", percent(load)),
-        ),
-        _ if steal >= 1.0 - SATURATED => {
-            ("The host was the limit", format!("it withheld {} of the CPU time.", percent(steal)))
-        }
-        _ if shards > 0 && server >= SATURATED => (
-            "The server's CPUs were the limit",
-            format!("they ran {} of the time.", percent(server.min(1.0))),
-        ),
-        _ if machine >= SATURATED => (
-            "This machine's CPUs were the limit",
-            format!("they ran {} of the time.", percent(machine)),
-        ),
-        busy if busy >= SATURATED => {
-            let write_ms = |periods| rounded(mean(periods, |it| it.device_write_ms));
-            let earlier = if before.is_empty() {
-                String::new()
-            } else {
-                format!(" ({} ms before)", write_ms(before))
-            };
-            let written = precise(of(|it| it.mb_per_s(it.device_written)));
-            (
-                "The drive was the limit",
-                format!(
-                    "it was always busy, and wrote {written} MB/s at {} ms a write{earlier}.",
-                    write_ms(during)
-                ),
-            )
-        }
-        busy => {
-            let cores =
-                during[0].server_cores.map(|_| rounded(of(|it| it.server_cores.unwrap_or(0.0))));
-            let server =
-                cores.map_or(String::new(), |cores| format!(" The server used {cores} cores."));
-            let (load, busy) = (percent(load), percent(busy));
-            (
-                "The load was not the limit",
-                format!("it ran {load} of the time, and the local drive {busy}.{server}"),
-            )
-        }
-    };
-    Sentence::new(lead, text)
 }
 
 fn backlog(timeline: &Timeline) -> Option<Sentence> {
@@ -369,7 +294,7 @@ fn retention(run: &LongRun, all: &[Period]) -> Option<Sentence> {
     ))
 }
 
-fn resources(all: &[Period], timeline: &Timeline) -> Sentence {
+fn resources(all: &[Period], row: &TrialRow, timeline: &Timeline) -> Sentence {
     let mut text = format!("the load used {} cores", rounded(mean(all, |it| it.load_cores)));
     let memory = |part: &[Period]| part.iter().filter_map(|it| it.server_memory).max().map(size);
     let (early, late) = all.split_at(all.len() / 2);
@@ -378,6 +303,10 @@ fn resources(all: &[Period], timeline: &Timeline) -> Sentence {
         text += &format!(
             ", and the server {cores}, with an RSS of {early} in the first half and {late} later"
         );
+    }
+    if let Some(times) = row.write_amplification.filter(|it| *it > 0.0 && !row.has_other_writers())
+    {
+        text += &format!(". The write amplification was {}x", rounded(times));
     }
     for (name, [(cool, before), (warm, after)]) in &timeline.smart_by_drive {
         let written = size((after - before) as u64);

@@ -16,6 +16,7 @@ use super::producer::MixedProducer;
 use crate::load::channel::Channel;
 use crate::load::frames::by_address;
 use crate::load::open_loop::WAKE_UP_LATENCY;
+use crate::machine::schedstat::ThreadTime;
 use crate::metrics::timeline::MixedTally;
 use crate::sys::{self, EdgePoller};
 
@@ -108,7 +109,8 @@ impl<'a> Worker<'a> {
         let mut tally = MixedTally::default();
         // A load that lingers anyway gains nothing from spinning before its records are due.
         let spin = if flow.production.linger.is_some() { Duration::ZERO } else { WAKE_UP_LATENCY };
-        let (mut epoch, mut cpu, mut spun, mut now) = (0, sys::thread_cpu(), 0, 0);
+        let (mut epoch, mut spun, mut now) = (0, 0, 0);
+        let mut times = (sys::thread_cpu(), ThreadTime::own().waited);
         let (mut timers, mut ready, mut active) = (BinaryHeap::new(), Vec::new(), Vec::new());
         let mut was_idle = false;
         active.extend(0..slots.len());
@@ -123,10 +125,13 @@ impl<'a> Worker<'a> {
                 if let Some(tallies) = tallies {
                     let fresh = shared.fresh.lock().ok().and_then(|mut all| all.pop());
                     let mut done = std::mem::replace(&mut tally, fresh.unwrap_or_default());
-                    let before = std::mem::replace(&mut cpu, sys::thread_cpu());
-                    let spun = Duration::from_nanos(std::mem::take(&mut spun));
-                    (done.load_cpu, done.busiest_cpu) =
-                        (cpu - before, (cpu - before).saturating_sub(spun));
+                    let now = (sys::thread_cpu(), ThreadTime::own().waited);
+                    let (cpu, waited) = std::mem::replace(&mut times, now);
+                    done.load_cpu = now.0 - cpu;
+                    // The time of spinning includes the waits for a CPU during it.
+                    let ran = done.load_cpu.as_secs_f64() - std::mem::take(&mut spun) as f64 / 1e9;
+                    let waited = (now.1 - waited + ran.min(0.0)).max(0.0);
+                    done.busiest = ThreadTime { ran: ran.max(0.0), waited };
                     tallies.send(Ok(done)).ok();
                 }
                 epoch += 1;
