@@ -16,7 +16,7 @@ use crate::server::target::ServerSpec;
 use crate::text::counted;
 use crate::units::{parse_bytes, parse_log, parse_rate};
 
-/// Number of partitions for `--beside partitions` with `--smoke`.
+/// The most partitions and connections with `--smoke`.
 const TINY_CROWD: u32 = 20;
 const TINY_LOG: u64 = 8 << 20;
 
@@ -111,8 +111,8 @@ pub struct ProduceWorkload {
     #[arg(long, value_parser = parse_rate, value_name = "RATE", requires = "user")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub logins: Option<f64>,
-    // No flag: only the question 'transactions' sets it.
-    #[arg(skip)]
+    // Only the question 'transactions' sets it.
+    #[arg(long, hide = true, requires = "by")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub transactions: Option<TransactionLoad>,
     // No flag: `soak` and workload files set it.
@@ -343,10 +343,17 @@ impl Workload {
         Self::parse(own.into_iter().flatten().chain(more.split_whitespace().map(String::from)))
     }
 
-    /// Shrinks the background load for `--smoke`.
+    /// Shrinks the load for `--smoke`.
     pub fn shrink(&mut self) {
-        if let Self::Endtoend(EndToEndWorkload { crowd, log, behind: None, .. }) = self {
-            (*crowd, *log) = (Some(TINY_CROWD), TINY_LOG.min(*log));
+        self.log_bytes_mut().into_iter().for_each(|log| *log = TINY_LOG.min(*log));
+        match self {
+            Self::Endtoend(live) => live.crowd = Some(TINY_CROWD),
+            Self::Produce(ProduceWorkload { partitions, shape, .. })
+            | Self::Ceiling(CeilingWorkload { partitions, shape, .. }) => {
+                *partitions = TINY_CROWD.min(*partitions);
+                shape.connections = TINY_CROWD.min(shape.connections);
+            }
+            _ => {}
         }
     }
 

@@ -33,6 +33,19 @@ pub struct TransactionLoad {
     pub interval_ms: Option<u64>,
 }
 
+impl std::str::FromStr for TransactionLoad {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        const FORM: &str = "give commit or wait, and perhaps milliseconds, as in commit:100";
+        let (kind, ms) = text.split_once(':').map_or((text, None), |(kind, ms)| (kind, Some(ms)));
+        let interval_ms =
+            ms.map(|ms| ms.parse::<u16>().map(u64::from)).transpose().or(Err(FORM))?;
+        let commits = kind == "commit";
+        (commits || kind == "wait").then_some(Self { commits, interval_ms }).ok_or(FORM)
+    }
+}
+
 #[derive(Clone, Debug)]
 pub struct TransactionPlan {
     pub load: TransactionLoad,

@@ -1,15 +1,20 @@
 //! Reads experiment files (TOML). Their rows have the flags of the command line, and name their
 //! baselines.
 
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 use std::path::Path;
 
 use serde::Deserialize;
 use toml::{Spanned, Table, Value};
 
 use super::rows::Descriptions;
+use super::targets::CostRatio;
 use crate::harness::workload::{Case, Workload};
 
-pub const BUILT_IN: [(&str, &str); 10] = [
+pub const BUILT_IN: [(&str, &str); 12] = [
+    ("tls", include_str!("../../../experiments/tls.toml")),
+    ("transactions", include_str!("../../../experiments/transactions.toml")),
     ("scale", include_str!("../../../experiments/scale.toml")),
     ("ceiling", include_str!("../../../experiments/ceiling.toml")),
     ("prealloc", include_str!("../../../experiments/prealloc.toml")),
@@ -24,10 +29,11 @@ pub const BUILT_IN: [(&str, &str); 10] = [
 
 /// Maximum rows of a file after its lists are expanded. More are taken for a mistake.
 const ROWS_MAX: usize = 1000;
+const SECONDS: RangeInclusive<f64> = 0.05..=3600.0;
 const WORKS: [&str; 5] = ["produce", "fetch", "endtoend", "restart", "ceiling"];
 
 #[derive(Clone, Debug)]
-pub(super) struct ExperimentFile {
+pub struct ExperimentFile {
     pub name: String,
     pub question: String,
     pub guess: String,
@@ -36,6 +42,11 @@ pub(super) struct ExperimentFile {
     pub seconds: f64,
     pub cases: Vec<Case>,
     pub descriptions: Descriptions,
+    /// The rows that have trials of their own length, by their names.
+    pub row_seconds: BTreeMap<String, f64>,
+    /// If there are any, they make the answer.
+    pub ratios: Vec<CostRatio>,
+    pub legend: String,
 }
 
 #[derive(Deserialize)]
@@ -44,10 +55,14 @@ struct FileFormat {
     question: String,
     #[serde(default)]
     guess: String,
+    #[serde(default)]
+    legend: String,
     rounds: Option<u32>,
     #[serde(default = "one")]
     seconds: f64,
     row: Vec<Spanned<Table>>,
+    #[serde(default)]
+    ratio: Vec<CostRatio>,
     /// Flags for all rows with the work `produce`. The tables below are the same for the other
     /// works.
     #[serde(default)]
@@ -74,8 +89,7 @@ impl ExperimentFile {
         }
         let bytes = std::fs::read(name).map_err(|error| {
             let known = BUILT_IN.map(|(name, _)| name).join(", ");
-            let known =
-                format!("tailing, fan-out, backlog, hotcold, shapes, tls, transactions, {known}");
+            let known = format!("tailing, fan-out, backlog, hotcold, shapes, {known}");
             format!("{name}: {error}; name a file or one of these: {known}")
         })?;
         let text = ringlog_client::files::text(&bytes).map_err(|why| format!("{name}: {why}"))?;
@@ -83,22 +97,22 @@ impl ExperimentFile {
         Self::parse(&stem, &text)
     }
 
-    fn parse(name: &str, text: &str) -> Result<Self, String> {
+    pub fn parse(name: &str, text: &str) -> Result<Self, String> {
         let form: FileFormat = toml::from_str(text).map_err(|error| format!("{name}: {error}"))?;
         let rounds = form.rounds.unwrap_or(1);
-        if !(1..=1000).contains(&rounds) || !(0.05..=3600.0).contains(&form.seconds) {
+        if !(1..=1000).contains(&rounds) || !SECONDS.contains(&form.seconds) {
             return Err(format!("{name}: rounds must be 1 to 1000, and seconds 0.05 to 3600"));
         }
-        let mut cases = Vec::new();
-        let mut lines = Vec::new();
-        let mut descriptions = Descriptions::new();
+        let (mut cases, mut lines) = (Vec::new(), Vec::new());
+        let (mut descriptions, mut row_seconds) = (Descriptions::new(), BTreeMap::new());
         for (number, row) in form.row.iter().enumerate() {
             let before = text.get(..row.span().start).unwrap_or_default();
             let line = 1 + before.matches('\n').count();
             let place = format!("{name}, line {line}, row {}", number + 1);
             let more = form.cases(row.get_ref()).map_err(|why| format!("{place}: {why}"))?;
             lines.extend(more.iter().map(|_| place.clone()));
-            for Variant { case, about } in more {
+            for Variant { case, about, seconds } in more {
+                row_seconds.extend(seconds.map(|seconds| (case.name.clone(), seconds)));
                 descriptions.extend(about.map(|about| (case.name.clone(), about)));
                 cases.push(case);
             }
@@ -109,9 +123,24 @@ impl ExperimentFile {
         for (case, place) in cases.iter().zip(&lines) {
             baseline(case, &cases).map_err(|why| format!("{place}: {why}"))?;
         }
-        let FileFormat { question, guess, rounds, seconds, .. } = form;
+        let FileFormat { question, guess, rounds, seconds, ratio: ratios, legend, .. } = form;
+        let is_unknown = |row: &&String| cases.iter().all(|case| case.name != **row);
+        if let Some(row) = ratios.iter().flat_map(|it| [&it.row, &it.against]).find(is_unknown) {
+            return Err(format!("{name}: a ratio names '{row}', but no row has this name"));
+        }
         let name = name.to_string();
-        Ok(Self { name, question, guess, rounds, seconds, cases, descriptions })
+        Ok(Self {
+            name,
+            question,
+            guess,
+            rounds,
+            seconds,
+            cases,
+            descriptions,
+            row_seconds,
+            ratios,
+            legend,
+        })
     }
 }
 
@@ -133,6 +162,7 @@ struct Variant {
     case: Case,
     /// The description by which sentences and charts name the row.
     about: Option<String>,
+    seconds: Option<f64>,
 }
 
 impl FileFormat {
@@ -149,11 +179,14 @@ impl FileFormat {
             "ceiling" => &self.ceiling,
             _ => return Err(format!("work '{work}' is not one of {}", WORKS.join(", "))),
         };
+        let number = |value: &Value| plain(value).parse().ok().filter(|it| SECONDS.contains(it));
+        let seconds = row.get("seconds").map(|it| number(it).ok_or("seconds must be 0.05 to 3600"));
+        let seconds = seconds.transpose()?;
         let mut flags = all.clone();
         flags.extend(row.clone());
         let mut variants = vec![(vec![work.to_string()], String::new())];
         for (key, value) in &flags {
-            if ["name", "about", "work", "against"].contains(&key.as_str()) {
+            if ["name", "about", "work", "against", "seconds"].contains(&key.as_str()) {
                 continue;
             }
             let values = value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
@@ -183,7 +216,11 @@ impl FileFormat {
                 against: text("against").map(|against| format!("{against}{suffix}")),
                 workload: Workload::parse(words)?,
             };
-            Ok(Variant { case, about: text("about").map(|about| format!("{about}{suffix}")) })
+            Ok(Variant {
+                case,
+                about: text("about").map(|about| format!("{about}{suffix}")),
+                seconds,
+            })
         };
         variants.into_iter().map(case).collect()
     }

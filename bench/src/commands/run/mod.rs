@@ -6,8 +6,6 @@ mod rows;
 mod sentences;
 mod table;
 mod targets;
-mod tls;
-mod transactions;
 
 use clap::Args;
 
@@ -28,13 +26,15 @@ use rows::Descriptions;
 
 /// Trials per case if nothing is compared.
 const TRIALS: u32 = 5;
+/// The workloads, and the questions on TLS and transactions.
+const LISTED: usize = 5;
 
 #[derive(Args, Clone, Debug)]
 pub struct RunArgs {
     /// A built-in workload or question, a workload file (.yaml), or a question file (.toml)
     #[arg(required_unless_present = "list")]
     pub experiment: Option<String>,
-    /// List the built-in workloads and questions
+    /// List the built-in workloads and questions; with --verbose also those for developers
     #[arg(long)]
     pub list: bool,
     #[command(flatten)]
@@ -61,23 +61,22 @@ pub struct LoadArgs<T: Args> {
     pub common: CommonArgs,
 }
 
-fn list() -> Result<(), String> {
-    let mut text: String =
-        workloads::BUILT_IN.map(|(name, about, _)| format!("{name:<12} {about}\n")).concat();
-    text += &format!("{:<12} {}\n", "hotcold", hotcold::QUESTION);
-    text += &format!("{:<12} {}\n", "shapes", shapes::QUESTION);
-    text += &format!("{:<12} {}\n", "tls", tls::QUESTION);
-    text += &format!("{:<12} {}\n", "transactions", transactions::QUESTION);
+/// Only the first of these are for users, and the others serve ringlog's development.
+fn list(is_verbose: bool) -> Result<(), String> {
+    let mut all: Vec<_> = workloads::BUILT_IN.map(|it| (it.0, it.1.to_string())).into();
     for (name, _) in BUILT_IN {
-        text += &format!("{name:<12} {}\n", ExperimentFile::open(name)?.question);
+        all.push((name, ExperimentFile::open(name)?.question));
     }
-    output::print(&text)
+    all.extend([("hotcold", hotcold::QUESTION.into()), ("shapes", shapes::QUESTION.into())]);
+    let shown = all.iter().take(if is_verbose { all.len() } else { LISTED });
+    let text: String = shown.map(|(name, about)| format!("{name:<12} {about}\n")).collect();
+    output::print(&(text + if is_verbose { "" } else { "For ringlog's developers: --verbose.\n" }))
 }
 
 pub fn main(run: &RunArgs) -> Result<(), String> {
     let name = run.experiment.as_deref().unwrap_or_default();
     match name {
-        _ if run.list => list(),
+        _ if run.list => list(run.set.common.verbose),
         _ if !run.workload.is_unused() && !workloads::is_workload(name) => Err(format!(
             "flags such as --rate, --duration and --kafka are for workloads, and {name} is none: \
              name tailing, fan-out, backlog or a FILE.yaml"
@@ -88,27 +87,32 @@ pub fn main(run: &RunArgs) -> Result<(), String> {
         }
         name if workloads::is_workload(name) => workloads::main(name, &run.workload, &run.set),
         "hotcold" => hotcold::main(&run.set, &Default::default()),
-        "tls" => tls::main(&run.set),
-        "transactions" => transactions::main(&run.set),
         name => from_file(name, &run.set),
     }
 }
 
 fn from_file(name: &str, set: &ExperimentArgs) -> Result<(), String> {
-    let ExperimentFile { name, question, guess, rounds, seconds, mut cases, descriptions } =
-        ExperimentFile::open(name)?;
-    if set.common.smoke {
-        cases.iter_mut().for_each(|case| case.workload.shrink());
-    }
-    let rounds = set.time.rounds.or(rounds.filter(|_| set.time.budget.is_none()));
+    let mut file = ExperimentFile::open(name)?;
+    file.cases.iter_mut().filter(|_| set.common.smoke).for_each(|case| case.workload.shrink());
+    let rounds = set.time.rounds.or(file.rounds.filter(|_| set.time.budget.is_none()));
     let time = TimeArgs { rounds, ..set.time.clone() };
-    // A budget is better spent on many short trials than on few long ones.
-    let short = if time.budget.is_some() { seconds.min(1.0) } else { seconds };
-    let seconds = time.seconds.unwrap_or(short);
+    let mut plan = plan(file.cases, set.limits.span(file.seconds));
+    for PlannedCase { case, span, .. } in &mut plan.cases {
+        let own = file.row_seconds.get(&case.name).copied().unwrap_or(file.seconds);
+        // A budget is better spent on many short trials than on few long ones.
+        span.seconds =
+            time.seconds.unwrap_or(if time.budget.is_some() { own.min(1.0) } else { own });
+    }
+    if !file.ratios.is_empty() {
+        targets::compare(&file.ratios, &mut plan);
+    }
+    let (name, question, guess) = (file.name, file.question, file.guess);
     let schedule = schedule(&time, &set.common);
-    let plan = plan(cases, set.limits.span(seconds));
     let experiment = Experiment { name, question, guess, plan, schedule, ..Experiment::default() };
-    run_experiment(experiment, &set.common, &set.limits, |run| describe(run, &descriptions))
+    run_experiment(experiment, &set.common, &set.limits, |run| match &file.ratios[..] {
+        [] => describe(run, &file.descriptions),
+        ratios => targets::output(ratios, &file.legend, run),
+    })
 }
 
 pub fn run_single<T: Args + Clone>(
