@@ -10,6 +10,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::flags::{CommonArgs, LimitArgs, TimeArgs};
+use super::run::file::ExperimentFile;
 use super::sizing::WRITES_IN_ROUNDS;
 use super::{CommandOutput, Experiment, RunResults, run_experiment, schedule};
 use crate::harness::testbed::TrialSpan;
@@ -20,7 +21,7 @@ use crate::text::push_wrapped;
 use crate::trials::metric::Metric;
 use crate::trials::scheduler::{PlannedCase, TrialPlan};
 use crate::units::{parse_budget, parse_bytes, parse_seconds};
-use checks::{RatioCheck, RatioTarget, RowSpec, WORKS};
+use checks::{RatioCheck, RatioTarget, TARGETS};
 use outcomes::{RatioOutcome, outcome};
 
 /// Time that a work usually needs for a verdict, in seconds.
@@ -78,13 +79,23 @@ pub fn main(flags: &RatiosArgs) -> Result<(), String> {
 }
 
 fn define(flags: &RatiosArgs, checks: &[&RatioCheck]) -> Result<Experiment, String> {
-    let entries = checks::entries(checks);
+    let file = ExperimentFile::parse("ratios", include_str!("../../../experiments/ratios.toml"))?;
     let span = TrialSpan { seconds: flags.seconds, bytes_max: BYTES_MAX, warm_up: 0.2 };
-    let planned = |entry: &&RowSpec| {
-        let case = entry.case(&flags.durable, &flags.fetch_path, flags.common.smoke)?;
-        Ok(PlannedCase { group: entry.group, ..PlannedCase::new(case, span, 2) })
-    };
-    let cases = entries.iter().map(planned).collect::<Result<Vec<_>, String>>()?;
+    let mut cases = Vec::new();
+    for mut case in file.cases.into_iter().filter(|case| checks::needs(checks, &case.name)) {
+        if let Some(target) = case.workload.target_mut() {
+            let own = target.flags.replace("PATH", &flags.fetch_path);
+            target.flags = if own == "DURABLE" { flags.durable.clone() } else { own };
+        }
+        if flags.common.smoke {
+            case.workload.shrink();
+        }
+        let group = TARGETS.groups.iter().position(|group| group.contains(&case.name.as_str()));
+        cases.push(PlannedCase {
+            group: group.unwrap_or(0) as u32,
+            ..PlannedCase::new(case, span, 2)
+        });
+    }
     let find = |name: &str| -> Option<Case> {
         cases.iter().find(|planned| planned.case.name == name).map(|planned| planned.case.clone())
     };
@@ -102,7 +113,7 @@ fn define(flags: &RatiosArgs, checks: &[&RatioCheck]) -> Result<Experiment, Stri
     let time = time.or_budget((works.len() as f64 * SECONDS_PER_CHECK).max(60.0));
     Ok(Experiment {
         name: "ratios".into(),
-        question: "How near does ringlog come to minimal programs that do the same work?".into(),
+        question: file.question,
         plan: TrialPlan::new(cases, pairs),
         schedule: schedule(&time, &flags.common),
         ..Experiment::default()
@@ -132,8 +143,8 @@ fn output(flags: &RatiosArgs, checks: &[&RatioCheck], run: &RunResults<'_>) -> C
 /// The text for `--list`: the works with their targets.
 fn list(checks: &[&RatioCheck]) -> String {
     let mut out = String::new();
-    for (work, text) in WORKS {
-        let of_work: Vec<_> = checks.iter().filter(|check| check.work == work).collect();
+    for (work, text) in &TARGETS.works {
+        let of_work: Vec<_> = checks.iter().filter(|check| check.work == *work).collect();
         if of_work.is_empty() {
             continue;
         }

@@ -210,12 +210,12 @@ fn choose<'r>(
     match *against {
         Baseline::Writes(name) | Baseline::Records(_, name) => Some((name, 1.0)),
         // All of them must have been measured, because a missing one could be the best.
-        Baseline::Best(names) => {
+        Baseline::Best(ref names) => {
             let rates: Option<Vec<_>> =
                 names.iter().map(|&name| Some((rate(name)?, name))).collect();
             rates?.into_iter().max_by(|a, b| a.0.total_cmp(&b.0)).map(|(_, name)| (name, 1.0))
         }
-        Baseline::Lowest(shares) => {
+        Baseline::Lowest(ref shares) => {
             let rates: Option<Vec<_>> = shares
                 .iter()
                 .map(|&(share, name)| Some((rate(name)? * share, name, share)))
@@ -266,7 +266,7 @@ fn why_none(check: &RatioCheck, own: &[&TrialRow], bounds: &[&TrialRow]) -> Stri
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::commands::ratios::checks::CHECKS;
+    use crate::commands::ratios::checks::TARGETS;
     use crate::machine::meter::{IdleBaseline, MachineUsage};
     use crate::metrics::row::{DataPath, RawMetrics, RowLabel, ServerCounters};
     use std::time::Duration;
@@ -298,7 +298,7 @@ mod tests {
 
     fn ask(work: &str, against: &str, rows: &[TrialRow]) -> RatioOutcome {
         let is_it = |q: &&RatioCheck| q.work == work && q.against_what.contains(against);
-        outcome(CHECKS.iter().find(is_it).unwrap(), &rows.iter().collect::<Vec<_>>())
+        outcome(TARGETS.check.iter().find(is_it).unwrap(), &rows.iter().collect::<Vec<_>>())
     }
 
     #[test]

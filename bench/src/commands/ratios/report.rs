@@ -1,6 +1,6 @@
 //! The report of `ratios`: sentences, a table and a chart.
 
-use super::checks::WORKS;
+use super::checks::TARGETS;
 use super::outcomes::{RatioOutcome, TargetVerdict};
 use crate::commands::RunResults;
 use crate::commands::values::missing;
@@ -28,7 +28,7 @@ pub fn build(outcomes: &[RatioOutcome], run: &RunResults<'_>) -> RunReport {
     };
     sentences.extend(outcomes.iter().filter_map(reason));
     sentences.extend(absent);
-    let works = WORKS.iter().filter(|(work, _)| outcomes.iter().any(|it| it.work == *work));
+    let works = TARGETS.works.iter().filter(|(work, _)| outcomes.iter().any(|it| it.work == *work));
     let works: Vec<String> = works.map(|(work, text)| format!("'{work}': {text}.")).collect();
     RunReport {
         asked: "Each ratio is ringlog's value to a baseline's; --list describes both.".into(),
