@@ -83,7 +83,7 @@ fn write(
     if is_result(&dir) && own.and_then(|own| own.canonicalize().ok()).as_ref() != Some(&dir) {
         return Ok(());
     }
-    write_charts(report, &dir).map_err(at_path(&dir))
+    write_charts(report, &dir).map(drop).map_err(at_path(&dir))
 }
 
 /// The report stored in the result. A result of an earlier version has none, so it is rebuilt from

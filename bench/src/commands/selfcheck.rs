@@ -10,15 +10,11 @@ use super::flags::{CommonArgs, LimitArgs, TimeArgs};
 use super::values::missing;
 use super::{CommandOutput, Experiment, RunResults, run_experiment, schedule};
 use crate::harness::testbed::TrialSpan;
-use crate::harness::workload::{
-    Case, CeilingLoop, CeilingWorkload, ConnectionArgs, ProduceWorkload, Workload,
-};
-use crate::load::records::RecordSpec;
+use crate::harness::workload::Case;
 use crate::report::ratio::interval;
 use crate::report::{
     Bar, BarChart, Chart, ReportTable, RunReport, Sentence, TableCell, TableColumn, TableRow,
 };
-use crate::server::target::ServerSpec;
 use crate::stats::ratio::{BlockComparison, Certainty, RATIOS_MIN, interval_95};
 use crate::text::{factor, percent, rounded};
 use crate::trials::metric::Metric;
@@ -28,7 +24,6 @@ use crate::units::parse_seconds;
 const BYTES_MAX: u64 = 16 << 20;
 /// The injected slowdown, in percent.
 const INJECTED: u32 = 10;
-const SHAPE: ConnectionArgs = ConnectionArgs { connections: 4, window: 1 };
 
 #[derive(Args, Clone, Debug)]
 pub struct SelfcheckArgs {
@@ -69,18 +64,12 @@ pub fn main(flags: &SelfcheckArgs) -> Result<(), String> {
 
 /// The cases: the minimal server twice, the same 10 % slower, and `group` twice.
 fn cases() -> [Case; 5] {
-    let small = |name: &str, slower| {
-        let ceiling =
-            CeilingWorkload::plain(CeilingLoop::ServeDurable, RecordSpec::plain(1024, 4), SHAPE);
-        let workload = Workload::Ceiling(CeilingWorkload { slower, ..ceiling });
-        Case::new(name, workload)
+    let small = |name: &str, slower: u32| {
+        let words = "ceiling --of serve-durable --batch 4 --connections 4 --window 1";
+        Case::parse(name, &format!("{words} --slower {slower}"), None)
     };
     let group = |name: &str| {
-        let shape = ConnectionArgs { connections: 16, window: 16 };
-        let target = ServerSpec::with_flags("--flush group");
-        let produce =
-            ProduceWorkload::new(RecordSpec::plain(1024, 20), target, Some(20_000.0), shape);
-        Case::new(name, Workload::Produce(produce))
+        Case::parse(name, "produce --batch 20 --rate 20000", Some("--flags=--flush group".into()))
     };
     [
         small("small server", 0),

@@ -329,6 +329,14 @@ pub struct RowLabel {
     pub exposure: Option<String>,
 }
 
+#[cfg(test)]
+impl RowLabel {
+    pub fn sample(name: &str, arm: RowKind, block: u32) -> Self {
+        let (name, setup) = (name.to_string(), String::new());
+        Self { name, arm, work: DataPath::Served, block, setup, exposure: None }
+    }
+}
+
 impl TrialRow {
     pub fn new(label: RowLabel, measured: RawMetrics, idle: &IdleBaseline) -> Self {
         let seconds = measured.accepted.wall.as_secs_f64();
@@ -545,11 +553,6 @@ mod tests {
     use crate::machine::meter::CpuTimes;
     use std::time::Duration;
 
-    fn label(name: &str, arm: RowKind, block: u32) -> RowLabel {
-        let (name, setup) = (name.to_string(), String::new());
-        RowLabel { name, arm, work: DataPath::Served, block, setup, exposure: None }
-    }
-
     fn measured(bytes: u64, seconds: f64) -> RawMetrics {
         let wall = Duration::from_secs_f64(seconds);
         let cpu = CpuTimes { busy: 1.5 * seconds, user: 0.5, idle: 0.5 * seconds, steal: 0.0 };
@@ -568,7 +571,7 @@ mod tests {
 
     fn row(bytes: u64) -> TrialRow {
         TrialRow::new(
-            label("x", RowKind::Server, 1),
+            RowLabel::sample("x", RowKind::Server, 1),
             measured(bytes, 2.0),
             &IdleBaseline::default(),
         )
@@ -577,8 +580,11 @@ mod tests {
     #[test]
     fn rates_cpu_and_amplification_of_known_numbers() {
         let idle = IdleBaseline { busy: Some(0.25), written: 5e8 };
-        let row =
-            TrialRow::new(label("x", RowKind::Server, 1), measured(4_000_000_000, 2.0), &idle);
+        let row = TrialRow::new(
+            RowLabel::sample("x", RowKind::Server, 1),
+            measured(4_000_000_000, 2.0),
+            &idle,
+        );
         assert_eq!(row.accepted, Throughput { bytes_per_s: 2e9, records_per_s: 2e6 });
         // Server: 1.0 s for 4 GB. Machine: 3.0 s busy - 0.5 s client - 0.5 s idle.
         assert_eq!(row.cpu_s_per_gb, CpuPerGb { server: Some(0.25), machine: Some(0.5) });
@@ -586,8 +592,11 @@ mod tests {
         assert!(row.is_valid());
         // Without an idle baseline there is nothing to subtract, so there is no value.
         let blind = IdleBaseline { busy: None, ..idle };
-        let row =
-            TrialRow::new(label("x", RowKind::Server, 1), measured(4_000_000_000, 2.0), &blind);
+        let row = TrialRow::new(
+            RowLabel::sample("x", RowKind::Server, 1),
+            measured(4_000_000_000, 2.0),
+            &blind,
+        );
         assert_eq!(row.cpu_s_per_gb, CpuPerGb { server: Some(0.25), machine: None });
     }
 
@@ -603,7 +612,7 @@ mod tests {
     fn ratio_is_taken_within_a_pass_between_valid_rows_only() {
         let mut half = row(1_000_000);
         let whole = TrialRow::new(
-            label("c", RowKind::Ceiling, 1),
+            RowLabel::sample("c", RowKind::Ceiling, 1),
             measured(2_000_000, 2.0),
             &IdleBaseline::default(),
         );
@@ -611,7 +620,7 @@ mod tests {
         assert_eq!(half.ceiling, Some(CeilingShare { name: "c".into(), percent: 50.0 }));
 
         let mut other_pass = row(1_000_000);
-        let pass_2 = label("c", RowKind::Ceiling, 2);
+        let pass_2 = RowLabel::sample("c", RowKind::Ceiling, 2);
         other_pass.compare(&TrialRow::new(
             pass_2,
             measured(2_000_000, 2.0),
@@ -644,7 +653,12 @@ mod tests {
             let disk = DiskCounters { written_bytes: on_device, ..DiskCounters::default() };
             measured.accepted.disk = Some(disk);
             measured.drained = drained.then_some(measured.accepted);
-            TrialRow::new(label("x", RowKind::Server, 1), measured, &IdleBaseline::default()).flags
+            TrialRow::new(
+                RowLabel::sample("x", RowKind::Server, 1),
+                measured,
+                &IdleBaseline::default(),
+            )
+            .flags
         };
         assert_eq!(with(499_999, true), vec!["into memory"]);
         assert!(with(500_000, true).is_empty());
@@ -674,7 +688,7 @@ mod tests {
 
     #[test]
     fn a_row_left_out_keeps_its_reason_and_no_rate() {
-        let row = TrialRow::left_out(label("x", RowKind::Server, 1), "no server".into());
+        let row = TrialRow::left_out(RowLabel::sample("x", RowKind::Server, 1), "no server".into());
         assert_eq!(row.invalid, vec!["no server"]);
         assert_eq!(row.rate(), 0.0);
     }

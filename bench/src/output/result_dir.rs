@@ -148,8 +148,8 @@ pub fn finalize(dir: &Path, summary: &RunSummary, trials: &[Trial]) -> io::Resul
     write_histograms(trials, BufWriter::new(File::create(dir.join("latencies.hlog"))?))?;
     let report = &summary.verdict;
     write_page(summary, report, trials, &dir.join(PAGE))?;
-    write_charts(report, dir)?;
-    fs::write(dir.join("README.md"), readme::render(summary, report, &html::svg_files(report)))?;
+    let charts = write_charts(report, dir)?;
+    fs::write(dir.join("README.md"), readme::render(summary, report, &charts))?;
     for (name, content) in &summary.files {
         fs::write(dir.join(name), to_json(content).map_err(io::Error::other)?)?;
     }
@@ -163,9 +163,9 @@ pub fn is_result(dir: &Path) -> bool {
 }
 
 /// Writes each chart as an SVG file. The page does not need these.
-pub fn write_charts(report: &RunReport, dir: &Path) -> io::Result<()> {
-    let write = |SvgFile { name, svg, .. }| fs::write(dir.join(format!("{name}.svg")), svg);
-    html::svg_files(report).into_iter().try_for_each(write)
+pub fn write_charts(report: &RunReport, dir: &Path) -> io::Result<Vec<SvgFile>> {
+    let write = |it: SvgFile| fs::write(dir.join(format!("{}.svg", it.name)), &it.svg).map(|()| it);
+    html::svg_files(report).into_iter().map(write).collect()
 }
 
 pub fn write_page(

@@ -3,7 +3,6 @@
 //! Commands fill in these types, and `output` renders them for the terminal, as HTML and as JSON.
 //! Field and variant names are part of the JSON format.
 
-pub mod confidence;
 pub mod noise;
 pub mod ratio;
 

@@ -3,8 +3,9 @@
 //! A ratio is the quotient of the two values in the table, so that a reader can check it. Its
 //! confidence interval comes from the per-block ratios. If the two disagree, the text gives both.
 
+use std::f64::consts::SQRT_2;
+
 use super::Sentence;
-use super::confidence::longer_run;
 use crate::stats::ratio::{BlockComparison, Certainty, EFFECT_MIN, RATIOS_MIN, ValueRange};
 use crate::text::{factor, precise};
 use crate::trials::metric::Metric;
@@ -12,6 +13,7 @@ use crate::trials::metric::Metric;
 /// A secondary metric that differs by this factor is shown even if its comparison is inconclusive.
 /// A p99 can be ten times another one and still lack the trials for a confidence interval.
 const NOTABLE: f64 = 1.2;
+const BUDGET_MAX_S: f64 = 7200.0;
 
 /// Stands in place of a confidence interval that is too wide to say anything.
 pub const TOO_NOISY: &str =
@@ -51,6 +53,17 @@ pub fn unit(metric: Metric) -> &'static str {
 /// Formats an interval of ratios: "4.1-7.1x".
 pub fn interval(ValueRange { low, high }: ValueRange) -> String {
     format!("{}-{}", factor(low).trim_end_matches('x'), factor(high))
+}
+
+/// The `--budget` option for a run that could decide a ratio, after `seconds` gave this interval.
+/// Returns `None` if that run would be too long to recommend.
+fn longer_run(times: f64, range: ValueRange, seconds: f64) -> Option<String> {
+    // An interval half as wide takes four times as many blocks. The advice is always a run at
+    // least twice as long.
+    let needed = times.ln().abs().max(EFFECT_MIN);
+    let wider = ((range.high / range.low).ln() / 2.0 / needed).max(SQRT_2);
+    let more = Some(seconds * wider * wider).filter(|more| *more <= BUDGET_MAX_S)?;
+    Some(format!("--budget {:.0}min", (more / 60.0).ceil().max(1.0)))
 }
 
 impl Ratio {

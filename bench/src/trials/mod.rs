@@ -46,7 +46,7 @@ mod tests {
     use crate::harness::workload::Workload;
     use crate::machine::meter::{IdleBaseline, MachineUsage};
     use crate::metrics::histogram::{Latencies, LatencyPercentiles};
-    use crate::metrics::row::{DataPath, OpenLoopMetrics, RawMetrics, RowKind, RowLabel};
+    use crate::metrics::row::{OpenLoopMetrics, RawMetrics, RowKind, RowLabel};
 
     /// A trial of a second at 10,000 records per second, all with this latency.
     fn trial(latency_ms: u64, behind: u64) -> Trial {
@@ -56,14 +56,7 @@ mod tests {
         let (lag, warm_up) = (LatencyPercentiles::default(), LatencyPercentiles::default());
         let open = Some(OpenLoopMetrics { offered: 10_000.0, behind, lag, warm_up });
         let measured = RawMetrics { latencies, accepted, open, ..RawMetrics::default() };
-        let label = RowLabel {
-            name: "a".into(),
-            arm: RowKind::Server,
-            work: DataPath::Served,
-            block: 1,
-            setup: String::new(),
-            exposure: None,
-        };
+        let label = RowLabel::sample("a", RowKind::Server, 1);
         let workload = Workload::parse(["produce".to_string()]).expect("a task");
         let case = Case::new("a", workload);
         Trial { case, row: TrialRow::new(label, measured, &IdleBaseline::default()) }

@@ -9,7 +9,7 @@ use super::*;
 use crate::machine::meter::{IdleBaseline, MachineUsage};
 use crate::metrics::histogram::Latencies;
 use crate::metrics::row::{
-    DataPath, OpenLoopMetrics, RawMetrics, RowKind, RowLabel, ServerCounters, TrialRow,
+    OpenLoopMetrics, RawMetrics, RowKind, RowLabel, ServerCounters, TrialRow,
 };
 use crate::output::terminal;
 use crate::report::Chart;
@@ -62,14 +62,7 @@ impl Run {
             open: Some(OpenLoopMetrics { offered: rate, ..OpenLoopMetrics::default() }),
             ..RawMetrics::default()
         };
-        let label = RowLabel {
-            name: case.name.clone(),
-            arm: RowKind::Server,
-            work: DataPath::Served,
-            block,
-            setup: String::new(),
-            exposure: None,
-        };
+        let label = RowLabel::sample(&case.name, RowKind::Server, block);
         let mut row = TrialRow::new(label, measured, &IdleBaseline::default());
         row.histogram = Some(latencies(1000, ms));
         self.trials.push(Trial { case, row });

@@ -11,14 +11,13 @@ use std::path::PathBuf;
 use std::rc::Rc;
 
 use clap::Args;
-use serde::{Serialize, Serializer};
+use serde::Serialize;
 use serde_json::json;
 
-use super::flags::{CommonArgs, EngineArg, LimitArgs, TimeArgs};
+use super::flags::{CommonArgs, LimitArgs, TimeArgs};
 use super::sizing::Hardware;
 use super::{BUDGET_S, CommandOutput, Experiment, RunResults, quoted, run_experiment, schedule};
 use crate::harness::testbed::TrialSpan;
-use crate::harness::threads::ThreadArgs;
 use crate::harness::workload::Case;
 use crate::report::{RunReport, Sentence};
 use crate::stats::median;
@@ -36,24 +35,10 @@ const CEILING_TRIALS: u32 = 2;
 const FIXED_ROW_S: f64 = 2.0;
 
 #[derive(Args, Clone, Debug, Serialize)]
+#[command(mut_arg("shards", |flag| {
+    flag.help("Maximum shards that the search tries [default: half the physical cores]")
+}))]
 pub struct QuickArgs {
-    /// Directory to measure in, once for each drive; a temporary directory is created there and
-    /// removed at the end [default: the build's target directory; the current directory for an
-    /// installed program]
-    #[arg(long, value_name = "DIR")]
-    #[serde(serialize_with = "as_text")]
-    pub dir: Vec<PathBuf>,
-    /// Print the environment and the trials of all rows as JSON
-    #[arg(long)]
-    pub json: bool,
-    /// Show every row and the machine below the report
-    #[arg(long)]
-    #[serde(skip)]
-    pub verbose: bool,
-    /// Also write the report, an HTML page with charts and every trial into this new directory
-    #[arg(long, value_name = "DIR")]
-    #[serde(skip)]
-    pub out: Option<PathBuf>,
     /// Time for the run [default: 60s; about twice that with all rows, as for --json]
     #[arg(long, value_parser = parse_budget, value_name = "TIME")]
     pub budget: Option<f64>,
@@ -63,15 +48,6 @@ pub struct QuickArgs {
     /// Seconds of load in a trial [default: 1]
     #[arg(long, value_parser = parse_seconds, value_name = "SECONDS")]
     pub seconds_per_row: Option<f64>,
-    /// I/O engine of the server under test
-    #[arg(long, value_enum, default_value_t = EngineArg::Auto)]
-    pub engine: EngineArg,
-    /// Maximum shards that the search tries [default: half the physical cores]
-    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=64))]
-    pub shards: Option<u32>,
-    /// Load threads [default: one for each shard]
-    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1000))]
-    pub clients: Option<u32>,
     /// Maximum bytes that the run may write; trials end early to keep within it [default: what the
     /// drives can write in the run's time, and at least 16GiB]
     #[arg(long, value_parser = parse_bytes, value_name = "BYTES")]
@@ -83,40 +59,15 @@ pub struct QuickArgs {
     /// Measure only the ceilings of this machine, without a server
     #[arg(long)]
     pub ceilings: bool,
-    /// Keep the temporary directory
-    #[arg(long)]
-    pub keep: bool,
-    /// Seed for the random order of the trials [default: the current time]
-    #[arg(long)]
-    pub seed: Option<u64>,
-    /// Tiny sizes, to see that everything runs; the results mean nothing
-    #[arg(long, hide = true)]
-    pub smoke: bool,
-}
-
-/// The JSON has the first path. A path need not be UTF-8, and JSON must be.
-fn as_text<S: Serializer>(paths: &[PathBuf], to: S) -> Result<S::Ok, S::Error> {
-    paths.first().map(|path| path.display().to_string()).serialize(to)
+    #[command(flatten)]
+    #[serde(flatten)]
+    pub common: CommonArgs,
 }
 
 impl QuickArgs {
-    fn common(&self) -> CommonArgs {
-        CommonArgs {
-            seed: self.seed,
-            dir: self.dir.clone(),
-            json: self.json,
-            verbose: self.verbose,
-            out: self.out.clone(),
-            engine: self.engine,
-            threads: ThreadArgs { shards: None, clients: self.clients },
-            keep: self.keep,
-            smoke: self.smoke,
-        }
-    }
-
     fn next(&self, soak_flags: Option<String>) -> Vec<Sentence> {
         let flag = |dir: &PathBuf| format!(" --dir {}", quoted(&dir.display().to_string()));
-        let dir: String = self.dir.iter().map(flag).collect();
+        let dir: String = self.common.dir.iter().map(flag).collect();
         let flush = format!("ringlog-bench flush{dir} --rate 10000 --p99 10ms --partitions 100");
         let soak = soak_flags.map(|flags| format!("ringlog-bench soak{dir} {flags}"));
         let soak = soak.map(|command| Sentence::new("Sustained", command));
@@ -125,19 +76,26 @@ impl QuickArgs {
 
     /// True if the user wants more rows than the report needs.
     fn wants_all(&self) -> bool {
-        self.json || self.verbose || self.ceilings || self.passes.is_some() || !self.rows.is_empty()
+        self.common.json
+            || self.common.verbose
+            || self.ceilings
+            || self.passes.is_some()
+            || !self.rows.is_empty()
     }
 }
 
 pub fn main(flags: &QuickArgs) -> Result<(), String> {
     let mut experiment = define(flags)?;
     let peaks = Rc::new(OnceCell::new());
-    let (found, shards) = (Rc::clone(&peaks), flags.shards);
+    let (found, shards) = (Rc::clone(&peaks), flags.common.threads.shards);
     experiment.search = Some(Box::new(move |search, plan, hardware| {
         found.get_or_init(|| peaks::search(search, plan, with_shards(hardware, shards), shards));
     }));
     let limits = LimitArgs { max_write: flags.max_write, ..LimitArgs::default() };
-    run_experiment(experiment, &flags.common(), &limits, |run| {
+    // The loads that the search finds name their shards, and the fixed ones have one.
+    let mut common = flags.common.clone();
+    common.threads.shards = None;
+    run_experiment(experiment, &common, &limits, |run| {
         output(flags, run, peaks.get().expect("the search comes first"))
     })
 }
@@ -148,10 +106,12 @@ fn with_shards(hardware: Hardware, shards: Option<u32>) -> Hardware {
 
 /// The rows of the table with their first loads and ceilings, and the rows with fixed loads.
 fn all_cases(flags: &QuickArgs, hardware: Hardware) -> Vec<PlannedCase> {
-    let seconds = if flags.smoke { 0.1 } else { flags.seconds_per_row.unwrap_or(1.0) };
+    let seconds = if flags.common.smoke { 0.1 } else { flags.seconds_per_row.unwrap_or(1.0) };
     let span = TrialSpan { seconds, bytes_max: u64::MAX, warm_up: 0.1 };
     let mut all = Vec::new();
-    for load in PeakKind::ALL.map(|kind| kind.first_load(with_shards(hardware, flags.shards))) {
+    for load in PeakKind::ALL
+        .map(|kind| kind.first_load(with_shards(hardware, flags.common.threads.shards)))
+    {
         all.push(PlannedCase::new(load.case(), span, TRIALS));
         let ceiling = load.ceilings().into_iter().take(1).map(|one| one.case);
         all.extend(ceiling.map(|case| PlannedCase::new(case, span, CEILING_TRIALS)));
@@ -195,7 +155,7 @@ pub(super) fn define(flags: &QuickArgs) -> Result<Experiment, String> {
         question: "How fast can records be appended and read on this machine?".into(),
         plan,
         replan: Some(Box::new(move |hardware| self::plan(&own, hardware))),
-        schedule: schedule(&time.or_budget(budget_s), &flags.common()),
+        schedule: schedule(&time.or_budget(budget_s), &flags.common),
         bounds: rows::bounds(),
         ..Experiment::default()
     })
@@ -213,7 +173,8 @@ fn output(flags: &QuickArgs, run: &RunResults<'_>, peaks: &Peaks) -> CommandOutp
         "large_bytes": span.bytes_max, "prewritten_bytes": hardware.job_files(1),
         "fetch_range_bytes": hardware.hot_log(1), "total_bytes": bytes, "scale": 1.0,
     });
-    let settings = QuickArgs { max_write: Some(peaks.write_limit), ..flags.clone() };
+    let mut settings = json!(QuickArgs { max_write: Some(peaks.write_limit), ..flags.clone() });
+    settings["dir"] = json!(flags.common.dir.first().map(|dir| dir.display().to_string()));
     let more = json!({
         "label": "screening", "settings": settings, "budget": budget,
         "usual_sentinel_us": median(&mut flushes),

@@ -268,19 +268,13 @@ mod tests {
     use super::*;
     use crate::commands::ratios::checks::TARGETS;
     use crate::machine::meter::{IdleBaseline, MachineUsage};
-    use crate::metrics::row::{DataPath, RawMetrics, RowLabel, ServerCounters};
+    use crate::metrics::row::{RawMetrics, RowLabel, ServerCounters};
     use std::time::Duration;
 
     fn row(name: &str, block: u32, mb: u64) -> TrialRow {
         let is_loop = ["min", "device"].iter().any(|start| name.starts_with(start));
-        let label = RowLabel {
-            name: name.into(),
-            arm: if is_loop { RowKind::Ceiling } else { RowKind::Server },
-            work: DataPath::Served,
-            block,
-            setup: String::new(),
-            exposure: None,
-        };
+        let arm = if is_loop { RowKind::Ceiling } else { RowKind::Server };
+        let label = RowLabel::sample(name, arm, block);
         let accepted = MachineUsage { wall: Duration::from_secs(4), ..MachineUsage::default() };
         let (bytes, records) = (mb * 4_000_000, mb * 4000);
         let served =
