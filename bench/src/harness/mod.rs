@@ -1,6 +1,5 @@
 //! The test harness: the workloads, their setup, and the limits of a run.
 
-mod ceiling_workload;
 mod fixtures;
 mod flows;
 pub mod scratch_dir;

@@ -403,10 +403,8 @@ impl TrialRow {
             invalid: Vec::new(),
         };
         row.label_memory(&measured);
-        row.invalid.extend(measured.invalid_reason);
-        if row.bytes == 0 && row.invalid.is_empty() {
-            row.invalid.push("nothing was transferred".to_string());
-        }
+        let nothing = (row.bytes == 0).then(|| "nothing was transferred".to_string());
+        row.invalid.extend(measured.invalid_reason.or(nothing));
         row
     }
 

@@ -13,6 +13,8 @@ use crate::machine::schedstat::ThreadTime;
 
 /// The reason for an early end that is a verdict itself.
 pub const BACKLOG_GREW: &str = "the backlog grew while the consumers read it";
+/// The fewest intervals that make a trend.
+pub const TREND: usize = 3;
 /// The quantiles of a [`LatencySpread`]. They are those of the OpenMessaging Benchmark.
 pub const QUANTILES: [f64; 7] = [0.5, 0.75, 0.95, 0.99, 0.999, 0.9999, 1.0];
 
@@ -229,6 +231,16 @@ impl Period {
     pub fn mb_per_s(&self, bytes: u64) -> f64 {
         bytes as f64 / 1e6 / self.seconds.max(1e-9)
     }
+}
+
+/// The mean of a value over time.
+pub fn mean(periods: &[Period], of: impl Fn(&Period) -> f64) -> f64 {
+    let seconds: f64 = periods.iter().map(|it| it.seconds).sum();
+    periods.iter().map(|it| of(it) * it.seconds).sum::<f64>() / seconds.max(1e-9)
+}
+
+pub fn mb_per_s(periods: &[Period]) -> f64 {
+    mean(periods, |it| it.mb_per_s(it.acked.bytes))
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

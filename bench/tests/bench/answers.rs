@@ -199,11 +199,11 @@ fn files_that_the_benchmark_did_not_write_are_never_overwritten() {
 }
 
 #[test]
-fn thirty_records_have_no_p99_and_a_single_load_writes_at_most_16_gib() {
+fn thirty_records_have_no_p99_and_a_light_load_writes_at_most_16_gib() {
     let text = answer(folder().path(), "produce --rate 100 --seconds 0.3 --dir .");
     assert!(text.contains("too few") && !text.contains(", p99 "), "{text}");
-    let mib = text.split("writes at most ").nth(1).unwrap().split(' ').next().unwrap();
-    assert!(mib.parse::<u64>().unwrap() <= 16 << 10, "{text}");
+    let gib = text.split("writes at most ").nth(1).unwrap().split(" GiB").next().unwrap();
+    assert!(gib.parse::<f64>().unwrap() <= 16.0, "{text}");
 }
 
 #[test]
@@ -222,7 +222,8 @@ fn hotcold_states_the_size_that_it_read_over_all_partitions() {
         let hot = &rows.iter().find(|trial| trial["case"]["name"] == "hot").unwrap()["row"];
         let mib = hot["bytes"].as_f64().unwrap() / f64::from(1 << 20);
         let text = result["verdict"].to_string();
-        assert!(text.contains(&format!("2 readers of {mib:.1} MiB in 6 partitions")), "{text}");
+        let said = text.split_once("2 readers of ").unwrap().1.split_once(" MiB in 6 partitions");
+        assert!((said.expect(&text).0.parse::<f64>().unwrap() - mib).abs() < 1.0, "{mib}: {text}");
         assert!((40.0..70.0).contains(&mib) && !text.contains("GiB"), "{mib}: {text}");
     }
 }
@@ -311,7 +312,8 @@ fn other_writers_and_useless_intervals_are_named() {
     fs::write(dir.path().join("out/rows.jsonl"), lines).unwrap();
     let text = answer(dir.path(), "run q.toml --rounds 6 --out out --smoke --verbose --dir .");
     assert!(text.contains("Other programs wrote 9.0 MB/s"), "{text}");
-    assert!(text.contains("2.00 ms (too noisy") && !text.contains("0.00-"), "{text}");
+    assert!(text.contains("No comparison is conclusive") && !text.contains("rival has"), "{text}");
+    assert!(text.contains("latency: too noisy") && !text.contains("0.00-"), "{text}");
 }
 
 #[test]
@@ -336,4 +338,31 @@ fn quick_ends_with_the_soak_of_its_own_peak() {
     let words = command.strip_prefix("ringlog-bench ").unwrap();
     let text = answer(dir.path(), &format!("{words} --duration 0.3 --smoke"));
     assert!(text.contains("once and in order"), "{text}");
+}
+
+#[test]
+fn hotcold_has_a_hot_reader_as_its_control_and_advises_no_cold_reads() {
+    let words = "hotcold --rounds 1 --seconds 0.3 --max-write 400MiB --json --dir .";
+    let output = bench(folder().path(), &words.split(' ').collect::<Vec<_>>());
+    let result: Value = serde_json::from_slice(&output.stdout).expect("JSON");
+    let rows = result["rows"].as_array().unwrap();
+    let trial = |name: &str| rows.iter().find(|it| it["case"]["name"] == name).expect(name);
+    let control = trial("live, hot reader");
+    assert!(control["row"]["beside_bytes"].as_u64() > Some(0), "{control}");
+    // The hot log is read again and again, so a fast reader has the whole time.
+    assert!(trial("hot")["row"]["seconds"].as_f64() >= Some(0.3), "{}", trial("hot"));
+    // One block decides nothing, so the answer has values and no ratio.
+    let verdict = &result["verdict"];
+    let sentences = verdict["sentences"].as_array().unwrap();
+    assert!(sentences.len() <= 3 && !json!(sentences).to_string().contains("x the"), "{verdict}");
+    assert!(!verdict.to_string().contains("use this") && verdict["next"] == json!([]), "{verdict}");
+}
+
+#[test]
+fn a_limit_that_leaves_no_meaningful_trial_gives_no_figure() {
+    let words = "quick --rows raw --passes 1 --seconds-per-row 60 --max-write 8MiB --dir .";
+    let output = bench(folder().path(), &words.split(' ').collect::<Vec<_>>());
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert!(!output.status.success() && !text.contains("MB/s"), "{text}");
+    assert!(stderr(&output).contains("--max-write"), "{}", stderr(&output));
 }

@@ -3,6 +3,7 @@
 mod answers;
 mod compat;
 mod cores;
+mod drives;
 mod experiments;
 mod flush;
 mod kafka;

@@ -347,13 +347,15 @@ fn verdict(template: &Value, words: &str, change: impl Fn(usize, &mut Value)) ->
             "acked": {"requests": 1, "records": 1000, "bytes": (100 + second % 7) * 1_000_000},
             "device_written": 200_000_000, "device_busy": 0.5, "device_write_ms": 1.0, "steal": 0.0,
             "others_written": 0, "server_cores": 0.3, "busiest_load_thread": 0.1,
-            "machine_busy": 0.2,
+            "machine_busy": 0.2, "load_waited": 0.0, "shards": [], "others_read": 0,
+            "device_read": 0,
         });
         it.as_object_mut().unwrap().extend(healthy.as_object().unwrap().clone());
         change(second, &mut it);
         it
     };
     trial["row"]["timeline"]["intervals"] = (0..100).map(interval).collect();
+    trial["row"]["timeline"]["drives_alone"] = json!(1e9);
     fs::create_dir(dir.path().join("out")).unwrap();
     fs::write(dir.path().join("out/rows.jsonl"), format!("{trial}\n")).unwrap();
     measure(dir.path(), &format!("{words} --out out"))["answer"].as_str().unwrap().into()
@@ -403,6 +405,30 @@ fn a_closed_loop_that_slows_down_names_the_moment_and_the_cause() {
         &slow(5, 100, json!({"busiest_load_thread": 0.99})),
         &["after 5 s", "The load was the limit"],
     );
+}
+
+#[test]
+fn a_busy_drive_is_blamed_only_if_no_thread_or_neighbour_explains_the_limit() {
+    let words = "soak --duration 0.3 --space 1GiB";
+    let template = measure(folder("", "").path(), words);
+    assert!(timeline(&template)["drives_alone"].as_f64() > Some(0.0));
+    assert!(timeline(&template)["phases"][0]["shards"][0]["ran"].as_f64() > Some(0.0));
+    let [idle, hot] = [0.01, 0.97].map(|ran| json!({"ran": ran, "waited": 0.0}));
+    let reader = json!({"device_read": 500_000_000, "others_read": 500_000_000});
+    for (cause, blamed) in [
+        (json!({}), "No thread and no drive was at its limit"),
+        (json!({"device_written": 900_000_000}), "The drive was the limit"),
+        (json!({"shards": [idle, idle, hot, idle]}), "Shard 2 was the limit"),
+        (json!({"load_waited": 0.85}), "The load was the limit"),
+        (reader, "Another program shared the drive: it read 500"),
+        (json!({"others_written": 120_000_000}), "Another program shared the drive: it wrote"),
+    ] {
+        let text = verdict(&template, words, |_, it| {
+            it["device_busy"] = json!(1.0);
+            it.as_object_mut().unwrap().extend(cause.as_object().unwrap().clone());
+        });
+        assert!(text.contains(blamed), "{cause}: {text}");
+    }
 }
 
 #[test]

@@ -243,6 +243,11 @@ impl PolicyResult {
         self.keeps_up && self.within.holds
     }
 
+    /// True if a safe policy's trials leave open on which side of the limit its p99 lies.
+    pub fn is_doubtful(&self) -> bool {
+        self.is_safe && self.keeps_up && self.is_near_limit
+    }
+
     pub fn meets_limits(&self) -> bool {
         self.is_fast() && self.is_safe
     }

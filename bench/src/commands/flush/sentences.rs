@@ -3,7 +3,6 @@
 use super::advice::Advice;
 use super::results::{FlushResults, PolicyResult};
 use super::search::Cutoff;
-use super::table::is_doubtful;
 use super::{FlushArgs, cases};
 use crate::report::Sentence;
 use crate::server::target::Loss;
@@ -50,7 +49,7 @@ pub fn load(flags: &FlushArgs) -> String {
 /// The measured p99, and the limit.
 fn p99_and_limit(flags: &FlushArgs, candidate: &PolicyResult) -> String {
     let p99 = beside_limit(flags, candidate.p99.measured_ms);
-    let doubt = if is_doubtful(candidate) { ", too close to be sure" } else { "" };
+    let doubt = if candidate.is_doubtful() { ", too close to be sure" } else { "" };
     format!("a p99 of {p99} ms (limit {}{doubt})", limit(flags))
 }
 

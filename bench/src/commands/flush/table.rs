@@ -38,7 +38,7 @@ fn title(results: &FlushResults) -> String {
 
 fn entry(candidate: &PolicyResult, advice: Advice<'_>) -> TableRow {
     let plain = |text: Option<String>| TableCell::new(text.unwrap_or("-".into()));
-    let doubt = if is_doubtful(candidate) { "?" } else { "" };
+    let doubt = if candidate.is_doubtful() { "?" } else { "" };
     let cells = vec![
         plain(Some(latency(candidate.p50))),
         TableCell { text: latency(candidate.p99) + doubt, fails: !candidate.is_fast() },
@@ -58,11 +58,6 @@ fn entry(candidate: &PolicyResult, advice: Advice<'_>) -> TableRow {
         _ => "too slow",
     };
     TableRow { name: candidate.policy.label(), cells, remark: remark.into(), is_best }
-}
-
-/// True if a safe policy's trials leave open on which side of the limit its p99 lies.
-pub fn is_doubtful(candidate: &PolicyResult) -> bool {
-    candidate.is_safe && candidate.keeps_up && candidate.is_near_limit
 }
 
 fn empty_entry(unmeasured: &Unmeasured) -> TableRow {
@@ -107,7 +102,7 @@ pub fn legend(results: &FlushResults) -> String {
     if candidates.iter().any(|it| it.p50.stalls_matter() || it.p99.stalls_matter()) {
         text.push_str(" In parentheses: without host stalls.");
     }
-    if candidates.iter().any(is_doubtful) {
+    if candidates.iter().any(PolicyResult::is_doubtful) {
         text.push_str(" A p99 with '?' may lie on either side of the limit; raise --budget.");
     }
     let mut cutoffs: Vec<Cutoff> = candidates.iter().filter_map(|it| it.max_rate.cutoff).collect();

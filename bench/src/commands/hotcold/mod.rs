@@ -102,7 +102,7 @@ impl Rows {
             return Err("--remote starts its own servers: leave out --flags".into());
         }
         let usual = if set.common.smoke { 8 << 20 } else { REMOTE_LOG_BYTES };
-        let log = reads.log.or(bucket.is_some().then_some(usual));
+        let log = reads.log.or((bucket.is_some() || set.common.smoke).then_some(usual));
         let span = set.limits.span(set.time.seconds.unwrap_or(1.0));
         Ok(Self { bucket, readers, partitions, log, flags: reads.flags.clone(), span })
     }

@@ -23,8 +23,10 @@ pub fn sentences(rows: &[RowResult<'_>], trials: TrialSet<'_>, seconds: f64) -> 
     };
     let mut all: Vec<Sentence> =
         decided.iter().take(COMPARISONS_MAX).filter_map(sentence).collect();
-    if decided.is_empty() {
+    if compared.is_empty() {
         all = results(rows, trials);
+    } else if decided.is_empty() {
+        all.push(Sentence::new("No comparison is conclusive", "the table has what was measured."));
     }
     let overloaded = rows.iter().filter(|row| row.is_overloaded);
     let overloaded: Vec<String> = overloaded.map(|row| format!("'{}'", row.case.title())).collect();

@@ -75,7 +75,9 @@ pub fn output(ratios: &[CostRatio], legend: &str, run: &RunResults<'_>) -> Comma
             continue;
         };
         let verdict = cost.verdict(row, &ratio, trials);
-        let has_commits = matches!(&row.workload, Workload::Produce(load) if load.transactions.is_some_and(|it| it.commits));
+        let load =
+            if let Workload::Produce(load) = &row.workload { load.transactions } else { None };
+        let has_commits = load.is_some_and(|load| load.commits);
         let commits =
             trials.median(row, |row| has_commits.then(|| row.requests as f64 / row.seconds));
         let logins = trials.median(row, |row| row.logins_per_s);

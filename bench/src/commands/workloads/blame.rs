@@ -2,10 +2,9 @@
 
 use std::ops::Range;
 
-use super::verdict::{TREND, mb_per_s, mean};
 use crate::machine::schedstat::ThreadTime;
 use crate::metrics::row::SATURATED;
-use crate::metrics::timeline::Period;
+use crate::metrics::timeline::{Period, TREND, mb_per_s, mean};
 use crate::report::Sentence;
 use crate::text::{duration, percent, precise, rounded};
 

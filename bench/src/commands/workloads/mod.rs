@@ -34,9 +34,9 @@ pub struct LongArgs {
     /// Length of the run after its warm-up and its backlog, such as 90s, 30m or 12h
     #[arg(long, value_parser = parse_duration, value_name = "TIME", conflicts_with = "seconds")]
     pub duration: Option<f64>,
-    /// Disk space for topics and journals; retention deletes the rest [default: for soak 4GiB
-    /// a shard beside the journals, or what its partitions need; otherwise 70 % of the free space, and no
-    /// limit on a running server]
+    /// Disk space for topics and journals; retention deletes the rest [default: for soak 4GiB a
+    /// shard beside the journals, or what its partitions need; otherwise 70 % of the free space,
+    /// and no limit on a running server]
     #[arg(long, value_parser = parse_bytes, value_name = "BYTES")]
     pub space: Option<u64>,
     /// The longest p99 from a record's due time until its ack with which a fixed rate counts as

@@ -5,7 +5,7 @@ use std::ops::Range;
 use super::blame::{limit, other_writer};
 use super::long_run::LongRun;
 use crate::metrics::row::TrialRow;
-use crate::metrics::timeline::{BACKLOG_GREW, Period, RunPhase, Timeline};
+use crate::metrics::timeline::{BACKLOG_GREW, Period, RunPhase, TREND, Timeline, mb_per_s, mean};
 use crate::report::Sentence;
 use crate::stats::median;
 use crate::text::{counted, duration, percent, precise, rounded, rounded_apart, size, thousands};
@@ -16,22 +16,10 @@ const SLOWED_DOWN: f64 = 0.8;
 const SLOWDOWN_S: (f64, f64) = (10.0, 60.0);
 /// A run's drift is the change between the first and the last of this many parts.
 const DRIFT_PARTS: usize = 5;
-/// The fewest intervals that make a trend.
-pub const TREND: usize = 3;
 /// A longer wait for an ack gets a sentence.
 const STALL_MS: f64 = 500.0;
 
 pub const SUSTAINED: &str = "Sustained";
-
-/// The mean of a value over time.
-pub fn mean(periods: &[Period], of: impl Fn(&Period) -> f64) -> f64 {
-    let seconds: f64 = periods.iter().map(|it| it.seconds).sum();
-    periods.iter().map(|it| of(it) * it.seconds).sum::<f64>() / seconds.max(1e-9)
-}
-
-pub fn mb_per_s(periods: &[Period]) -> f64 {
-    mean(periods, |it| it.mb_per_s(it.acked.bytes))
-}
 
 pub fn sentences(
     run: &LongRun,
@@ -271,7 +259,7 @@ fn retention(run: &LongRun, all: &[Period]) -> Option<Sentence> {
     let written: u64 = all.iter().map(|it| it.acked.bytes).sum();
     let Some(at) = all.iter().position(|it| it.has_deleted) else {
         let text = if (1..written).contains(&run.space) {
-            "the topics outgrew --space. Lower the server's retention check interval."
+            "the topics outgrew --space, so lower the server's retention check interval."
         } else {
             "run for longer, or lower --space."
         };

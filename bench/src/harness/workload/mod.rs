@@ -1,11 +1,12 @@
 //! The workloads. They have the same flags on the command line and in an experiment file.
 
+mod ceiling;
+
 use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use serde::{Deserialize, Serialize};
 
-pub use super::ceiling_workload::{CeilingLoop, CeilingWorkload};
 pub use crate::drivers::remote::{LiveCondition, RemoteLoad};
 pub use crate::drivers::sustained::MixedLoad;
 use crate::load::bucket::BucketSpec;
@@ -15,6 +16,7 @@ use crate::load::transactions::TransactionLoad;
 use crate::server::target::ServerSpec;
 use crate::text::counted;
 use crate::units::{parse_bytes, parse_log, parse_rate};
+pub use ceiling::{CeilingLoop, CeilingWorkload};
 
 /// The most partitions and connections with `--smoke`.
 const TINY_CROWD: u32 = 20;
@@ -291,7 +293,7 @@ pub struct RestartWorkload {
     pub log: u64,
 }
 
-pub(super) fn one() -> u32 {
+fn one() -> u32 {
     1
 }
 

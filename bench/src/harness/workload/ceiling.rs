@@ -3,7 +3,7 @@
 use clap::{Args, ValueEnum};
 use serde::{Deserialize, Serialize};
 
-use super::workload::{ConnectionArgs, one};
+use super::{ConnectionArgs, one};
 use crate::load::records::RecordSpec;
 use crate::metrics::row::DataPath;
 use crate::units::parse_log;

@@ -1,0 +1,59 @@
+//! Runs over several directories, as on a machine with several drives.
+
+use std::fs;
+use std::path::Path;
+use std::process::{Command, Output};
+
+use serde_json::Value;
+
+/// Runs a command with the directories `a` and `b` below the one that it returns.
+fn bench(words: &str) -> (Output, tempfile::TempDir) {
+    let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    let words = words.split(' ').chain(["--smoke", "--json", "--dir", "a", "--dir", "b"]);
+    let mut command = Command::new(env!("CARGO_BIN_EXE_ringlog-bench"));
+    (command.args(words).current_dir(&dir).output().unwrap(), dir)
+}
+
+fn report(output: &Output) -> Value {
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    serde_json::from_slice(&output.stdout).unwrap()
+}
+
+fn names(dir: &Path) -> Vec<String> {
+    fs::read_dir(dir).unwrap().map(|it| it.unwrap().file_name().into_string().unwrap()).collect()
+}
+
+#[test]
+fn one_server_has_partitions_in_every_directory_and_all_are_read_cold() {
+    let (output, dir) = bench("fetch --cold --log 16MiB --keep");
+    assert!(report(&output)["rows"][0]["row"]["bytes"].as_u64() > Some(15 << 20));
+    for parent in ["a", "b"].map(|name| dir.path().join(name)) {
+        let data = names(&parent.join(&names(&parent)[0]).join("server-0"));
+        assert_eq!(data.iter().filter(|name| name.starts_with("old-")).count(), 1, "{data:?}");
+    }
+}
+
+#[test]
+fn quick_has_a_ceiling_for_each_directory_and_for_all() {
+    let (output, dir) = bench("quick --rows drive --passes 1 --keep");
+    let report = report(&output);
+    let rows = report["rows"].as_array().unwrap();
+    for name in ["drive write", "drive write, --dir 2", "drive read", "drive read, --dir 1"] {
+        let row = rows.iter().find(|row| row["name"] == name).expect(name);
+        assert!(row["bytes"].as_u64() > Some(0), "{row}");
+    }
+    assert!(report["answer"].as_str().unwrap().contains("Each directory alone"), "{report}");
+    let second = dir.path().join("b");
+    assert!(names(&second.join(&names(&second)[0])).contains(&"prewritten-1".into()));
+}
+
+#[test]
+fn a_directory_that_gets_no_records_is_said_and_none_are_left_behind() {
+    let (output, dir) = bench("produce --seconds 0.1 --partitions 1");
+    let warning = report(&output)["verdict"]["disturbed"].to_string();
+    assert!(warning.contains("only 1 of the 2 directories"), "{warning}");
+    assert!(["a", "b"].iter().all(|name| names(&dir.path().join(name)).is_empty()));
+    let (output, dir) = bench("produce --seconds 0.1 --flags=--data-dir=c");
+    assert!(String::from_utf8_lossy(&output.stderr).contains("repeat --dir"));
+    assert!(!output.status.success() && !dir.path().join("c").exists());
+}
