@@ -56,7 +56,7 @@ busy=$(awk '{ print ($1 > 0.5) ? $1 : "" }' /proc/loadavg)
 if [ -n "$busy" ]; then look "load $busy: stop other programs"; else ok "no other load"; fi
 free=$(df --output=avail -B1G "$dir" | tail -n 1 | tr -d ' ')
 if [ "$free" -lt 80 ]; then look "$free GiB free: set --max-write to less"; else ok "$free GiB free"; fi
-echo "ringlog-bench says beforehand how much it will write. --max-write limits it (default: 64GiB)."
+echo "ringlog-bench says beforehand how much it will write. --max-write limits it."
 
 if [ -n "$trim" ]; then
   mount=$(findmnt -no TARGET --target "$dir")

@@ -35,7 +35,7 @@ use crate::output::{print_result, result_dir};
 use crate::report::RunReport;
 use crate::report::noise::noise_warnings;
 use crate::sys;
-use crate::text::{rounded, size};
+use crate::text::{percent, rounded, size};
 use crate::trials::Trial;
 use crate::trials::scheduler::{BlockRunner, PlannedCase, Recheck, RunSchedule, TrialPlan};
 use crate::trials::search::{SEARCH_BLOCK, Search};
@@ -147,7 +147,8 @@ pub fn run_experiment(
         prepare(&mut experiment, &mut search, common, limits.max_write);
         let mut searched = search.into_trials().map_err(|error| error.to_string())?;
         searched.retain(|trial| trial.case.name != SIZING);
-        let trial_bytes = sizing::trial_share(&experiment, testbed.limits, testbed.bytes_left());
+        let trial_bytes =
+            sizing::trial_share(&experiment, testbed.limits, testbed.bytes_for_trials());
         let cases = experiment.plan.cases.iter_mut();
         for planned in cases.filter(|planned| planned.case.workload.mixed().is_none()) {
             planned.span.bytes_max = planned.span.bytes_max.min(trial_bytes);
@@ -226,11 +227,8 @@ fn open(
     let unmeasured = Hardware { space: usable_space(dirs), ..Hardware::default() };
     let limits = sizing::fit(experiment, unmeasured, max_write);
     let cases = &experiment.plan.cases;
-    let fills = cases.iter().filter_map(|PlannedCase { case, span, .. }| {
-        let appended = span.bytes_max.min(PAGE_RESERVE_MAX);
-        case.workload.is_closed_append().then_some(appended).or(case.workload.cold_log_bytes())
-    });
-    let fills = fills.max().unwrap_or(0);
+    let closed = cases.iter().filter(|planned| planned.case.workload.is_closed_append());
+    let fills = closed.map(|it| it.span.bytes_max.min(PAGE_RESERVE_MAX)).max().unwrap_or(0);
     let mut flags = Vec::new();
     if common.engine != EngineArg::Auto {
         flags.push(("--engine", common.engine.name()));
@@ -262,36 +260,30 @@ fn announce(testbed: &Testbed, experiment: &Experiment, hardware: Hardware) {
     let fs = device.mount.as_ref().map_or("unknown", |mount| mount.fs.as_str());
     device.dirs.iter().for_each(|dir| note!("directory  {}", dir.display()));
     note!("device     {} ({fs})", device.name().as_deref().unwrap_or("none"));
+    let (cases, schedule) = (experiment.plan.cases.iter(), experiment.schedule);
+    let each = |it: &PlannedCase| {
+        it.span.seconds + it.case.workload.mixed().map_or(TRIAL_OVERHEAD_S, |load| load.warm_up_s)
+    };
+    let timed_s = cases.clone().map(each).sum::<f64>() * f64::from(schedule.blocks);
+    let seconds = schedule.budget.map_or(timed_s, |budget| budget.as_secs_f64());
+    let mut writes = testbed.limits.writes;
+    note!("writes     at most {} (--max-write)", size(writes));
     if hardware.write_rate > 0 {
         let [write, read] = [hardware.write_rate, hardware.read_rate].map(|it| it as f64 / 1e6);
         note!("speed      about {} MB/s written and {} MB/s read", rounded(write), rounded(read));
+        writes = writes.min((write * 1e6 * seconds) as u64);
     }
-    let writes = testbed.limits.writes;
-    let share = device.capacity().map(|bytes| rounded(writes as f64 / bytes as f64));
-    let wear = share.map(|share| format!(", which is {share} times the drives' capacity"));
-    note!("writes     at most {}{}", size(writes), wear.unwrap_or_default());
+    if let Some(share) = device.capacity().map(|bytes| percent(writes as f64 / bytes as f64)) {
+        note!("wear       up to about {}, which is {share} of the capacity", size(writes));
+    }
     testbed.env.warnings.iter().for_each(|warning| note!("note       {warning}"));
-    match experiment.schedule.budget {
-        Some(budget) => note!(
-            "takes      about {:.0} s or less, unless one trial of each case needs longer",
-            budget.as_secs_f64()
-        ),
-        None => {
-            let cases = experiment.plan.cases.iter();
-            let seconds = |it: &PlannedCase| {
-                it.span.seconds
-                    + it.case.workload.mixed().map_or(TRIAL_OVERHEAD_S, |load| load.warm_up_s)
-            };
-            let seconds =
-                cases.clone().map(seconds).sum::<f64>() * f64::from(experiment.schedule.blocks);
-            let has_backlog =
-                cases.filter_map(|it| it.case.workload.mixed()).any(|it| it.backlog > 0);
-            note!(
-                "takes      about {seconds:.0} s{}",
-                if has_backlog { ", and the backlog's time" } else { "" }
-            );
-        }
-    }
+    let has_backlog = cases.filter_map(|it| it.case.workload.mixed()).any(|it| it.backlog > 0);
+    let more = match schedule.budget {
+        Some(_) => " or less, unless one trial of each case needs longer",
+        None if has_backlog => ", and the backlog's time",
+        None => "",
+    };
+    note!("takes      about {seconds:.0} s{more}");
 }
 
 fn summary(run: &RunResults<'_>, testbed: &Testbed, output: CommandOutput) -> RunSummary {

@@ -63,14 +63,14 @@ impl Hardware {
 
     /// Measures the drives, unless the run cannot reach its write limit or need not know them.
     pub fn measure(&mut self, search: &mut Search<'_>, experiment: &Experiment, is_limited: bool) {
-        let is_closed = |PlannedCase { case: Case { workload, .. }, .. }: &PlannedCase| {
-            (workload.is_closed_append() || workload.mixed().is_some() && workload.rate().is_none())
-                && workload.target().is_none_or(|target| target.is_managed())
-        };
+        let own = experiment.plan.cases.iter().map(|planned| &planned.case.workload);
+        let mut own = own.filter(|it| it.target().is_none_or(|target| target.is_managed()));
         let most = (u64::from(self.shards) * THREAD_RATE_MAX) as f64 * writing_s(experiment) / 2.0;
-        let may_exceed = !is_limited && most > usual_writes(experiment) as f64;
-        let is_needed = may_exceed && experiment.plan.cases.iter().any(is_closed);
-        if self.is_smoke || !is_needed && experiment.replan.is_none() {
+        let is_needed = own.any(|it| match it.mixed() {
+            Some(_) => it.rate().is_none(),
+            None => it.is_closed_append() && most > usual_writes(experiment) as f64,
+        });
+        if self.is_smoke || (is_limited || !is_needed) && experiment.replan.is_none() {
             return;
         }
         let bytes_max = search.testbed().bytes_left().min(self.space) / 16;
@@ -136,10 +136,12 @@ pub fn fit(experiment: &mut Experiment, hardware: Hardware, asked: Option<u64>) 
     }
     let (plan, Hardware { write_rate, space, .. }) = (&experiment.plan, hardware);
     let needed = (write_rate as f64 * writing_s(experiment)) as u64;
-    let longest_s = plan.cases.iter().map(|planned| planned.span.seconds).fold(0.0, f64::max);
+    // A closed loop ends at its share of the space, but nothing ends an open one.
+    let open = plan.cases.iter().filter(|planned| planned.case.workload.rate().is_some());
+    let open_s = open.map(|planned| planned.span.seconds).fold(0.0, f64::max);
     // Retention bounds the space of a mixed load. The records of short trials can be deleted.
     let is_mixed = plan.cases.iter().any(|planned| planned.case.workload.mixed().is_some());
-    let is_short = (1..=space / 4).contains(&((write_rate as f64 * longest_s) as u64));
+    let is_short = write_rate > 0 && write_rate as f64 * open_s <= (space / 2) as f64;
     let is_deleted = is_short && plan.cases.len() > 1;
     let writes = asked.unwrap_or(usual_writes(experiment).max(needed));
     let writes = if is_mixed || is_deleted { writes } else { writes.min(space) };
@@ -196,7 +198,7 @@ pub fn trial_share(experiment: &Experiment, limits: RunLimits, left: u64) -> u64
     let trials = closed.map(most).sum::<u64>().max(1);
     // Half of a scarce limit may go to zero-fill preallocation.
     let parts = if limits.is_ample { trials.min(8) } else { 2 * trials };
-    (left.saturating_sub(limits.logs_total) / parts).min(limits.trial_bytes)
+    (left / parts).clamp(1, limits.trial_bytes.max(1))
 }
 
 #[cfg(test)]
@@ -244,7 +246,8 @@ mod tests {
             for hardware in machines() {
                 let mut experiment = define(line).unwrap();
                 let limits = fit(&mut experiment, hardware, None);
-                let share = trial_share(&experiment, limits, limits.writes / 10 * 9);
+                let share =
+                    trial_share(&experiment, limits, limits.writes / 10 * 9 - limits.logs_total);
                 assert!(limits.is_ample && limits.log_bytes.is_none(), "{line}: {hardware:?}");
                 for PlannedCase { case, span, .. } in &experiment.plan.cases {
                     let what = format!("{line}, {}: {hardware:?}", case.name);
@@ -278,5 +281,9 @@ mod tests {
         assert!(limits.writes == 1 << 30 && limits.logs_total < 1 << 30, "{limits:?}");
         let limits = fit(&mut define("flush --seconds 600").unwrap(), hardware, None);
         assert_eq!(limits.writes, hardware.space);
+        // A small and fast drive is written many times over.
+        let limits =
+            fit(&mut define("quick").unwrap(), Hardware { space: 8 << 30, ..hardware }, None);
+        assert!(limits.is_ample && limits.logs_total + limits.trial_bytes < 8 << 30, "{limits:?}");
     }
 }

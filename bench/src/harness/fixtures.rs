@@ -163,6 +163,10 @@ impl FixturePool {
         }
     }
 
+    pub fn log_bytes(&self) -> u64 {
+        self.logs.iter().map(|(.., log)| log.bytes).sum()
+    }
+
     /// Deletes the topics of closed fixtures from the servers that the run has started.
     pub fn delete_free_topics(&mut self) -> io::Result<()> {
         for (target, _, topic) in self.free.extract_if(.., |(target, ..)| target.is_managed()) {

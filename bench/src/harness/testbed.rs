@@ -193,6 +193,12 @@ impl Testbed {
         self.write_limit.left(&self.device)
     }
 
+    /// The bytes that are left for trials once all logs are written.
+    pub fn bytes_for_trials(&self) -> u64 {
+        let unwritten = self.limits.logs_total.saturating_sub(self.pool.log_bytes());
+        self.bytes_left().saturating_sub(unwritten)
+    }
+
     /// Describes a case's load as it is run.
     pub fn load_of(&self, case: &Case) -> String {
         self.fitted(case).0.workload.load()
@@ -325,6 +331,8 @@ impl Testbed {
         };
         let is_filling = fills_the_cache(&case.workload);
         if is_filling {
+            // A cold read fills more than is worth holding, so its pages are only touched.
+            PageReserve::new(case.workload.cold_log_bytes().unwrap_or(0)).hold();
             self.pages.release();
         }
         // The tiered server, and perhaps the store, would count as other programs.

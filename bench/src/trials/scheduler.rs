@@ -102,8 +102,7 @@ impl<'a> BlockRunner<'a> {
         }
         for block in 1..=self.schedule.blocks {
             let order = self.wanted(block);
-            let has_time = self.schedule.is_sweep || block == 1 || self.has_time(&order);
-            if order.is_empty() || !has_time || !self.has_bytes(&order) || sys::stopped() {
+            if order.is_empty() || !self.has_bytes(&order) || sys::stopped() {
                 break;
             }
             if !self.block(order, block, &mut keep)? {

@@ -57,3 +57,20 @@ fn a_directory_that_gets_no_records_is_said_and_none_are_left_behind() {
     assert!(String::from_utf8_lossy(&output.stderr).contains("repeat --dir"));
     assert!(!output.status.success() && !dir.path().join("c").exists());
 }
+
+/// The small file system needs user namespaces, and a kernel whose tmpfs takes `O_DIRECT`.
+#[test]
+fn a_run_writes_more_than_a_small_drive_holds() {
+    let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    let script = "mount -t tmpfs -o size=256m none \"$1\" && \"$0\" quick --json --passes 12 \
+                  --rows 'raw append,produce os' --dir \"$1\"";
+    let words = ["-rm", "sh", "-c", script, env!("CARGO_BIN_EXE_ringlog-bench")];
+    let Ok(output) = Command::new("unshare").args(words).arg(dir.path()).output() else { return };
+    if !String::from_utf8_lossy(&output.stderr).contains("MB/s written") {
+        return;
+    }
+    let report: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let rows = report["rows"].as_array().unwrap().iter();
+    let bytes = rows.filter(|row| row["arm"] == "server").map(|row| row["bytes"].as_u64().unwrap());
+    assert!(bytes.sum::<u64>() > 400 << 20, "{}", report["answer"]);
+}

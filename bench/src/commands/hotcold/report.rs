@@ -68,7 +68,7 @@ pub(super) struct HotColdResults<'a> {
 
 /// Follows a finding with the ratio of cold to hot, unless that is inconclusive.
 fn with_ratio(lead: String, ratio: Option<Ratio>) -> Sentence {
-    let text = |it: Ratio| format!("cold has {} of hot ({}).", it.phrase(), it.confidence());
+    let text = |it: Ratio| format!("cold has {} of hot.", it.phrase());
     Sentence::new(lead, ratio.filter(Ratio::is_conclusive).map(text).unwrap_or_default())
 }
 
@@ -140,7 +140,17 @@ impl HotColdResults<'_> {
         let remote = "A remote trial counts only if a restart had emptied the chunk cache, and \
                       downloads covered 90 % of the bytes served. The time to the first record is \
                       that of one fetch of 1 MiB after a seek.";
-        [METHOD.into(), local].into_iter().chain(has_remote.then(|| remote.into())).collect()
+        let interval = |(row, baseline, metric): &(Case, Case, Metric)| {
+            let ratio = self.ratio(&row.name, &baseline.name, *metric)?;
+            let (row, baseline, mark) = (&row.name, &baseline.name, ratio.mark());
+            Some(format!("'{row}' has {mark} of '{baseline}' ({}).", ratio.confidence()))
+        };
+        let intervals: Vec<_> =
+            self.run.experiment.plan.pairs.iter().filter_map(interval).collect();
+        [METHOD.into(), intervals.join(" "), local]
+            .into_iter()
+            .chain(has_remote.then(|| remote.into()))
+            .collect()
     }
 
     fn sources(&self) -> impl Iterator<Item = Source> {
@@ -178,15 +188,12 @@ impl HotColdResults<'_> {
         let speed = self.ratio(CACHED.fetch, MEMORY.fetch, Metric::Throughput)?;
         let (cold, hot) = (precise(speed.value), precise(speed.baseline));
         let lead = format!("Cold reads reach {cold} MB/s, and hot ones {hot}");
-        Some(if self.is_hot_limited() {
+        let limit = bottleneck(self.trials, self.case(MEMORY.fetch));
+        Some(if limit == Some(Bottleneck::ClientCpu) {
             Sentence::new(lead, "the load's CPU limited the hot ones, so the server can do more.")
         } else {
             with_ratio(lead, Some(speed))
         })
-    }
-
-    fn is_hot_limited(&self) -> bool {
-        bottleneck(self.trials, self.case(MEMORY.fetch)) == Some(Bottleneck::ClientCpu)
     }
 
     /// Says what a cold reader does to the latency of a live consumer, beyond what any reader does.

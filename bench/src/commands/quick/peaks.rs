@@ -16,7 +16,7 @@ use crate::trials::search::Search;
 /// A larger load is taken only if it raises the throughput by this factor.
 const GAIN_MIN: f64 = 1.07;
 /// A step of the search lasts this share of a trial. It only chooses a load, and is not reported.
-const SEARCH_SPAN: f64 = 0.3;
+const SEARCH_SPAN: f64 = 0.25;
 const IN_FLIGHT_MAX: u64 = 64 << 20;
 /// The run's writes are divided into this many trials.
 const WRITING_TRIALS: u64 = 64;
@@ -137,7 +137,7 @@ pub fn search(
         write_limit: testbed.limits.writes,
         ..Peaks::default()
     };
-    let (span, bytes_max) = (plan.cases[0].span, testbed.bytes_left() / WRITING_TRIALS);
+    let (span, bytes_max) = (plan.cases[0].span, testbed.bytes_for_trials() / WRITING_TRIALS);
     let span = TrialSpan { seconds: span.seconds * SEARCH_SPAN, bytes_max, ..span };
     let has = |plan: &TrialPlan, name: &str| plan.cases.iter().any(|one| one.case.name == name);
     // The fastest durable load so far, and its throughput.

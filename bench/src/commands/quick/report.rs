@@ -315,7 +315,7 @@ impl<'a> PeakReport<'a> {
         let title = "ringlog beside the ceilings of this machine".into();
         ReportTable {
             title,
-            of: String::new(),
+            of: "load".into(),
             columns,
             entries: self.rows.iter().map(entry).collect(),
         }
@@ -337,7 +337,7 @@ impl<'a> PeakReport<'a> {
             let high = speeds.iter().copied().fold(0.0, f64::max);
             parts.push(format!(
                 "Medians of bursts: the first row had {} of {} s, from {} to {} MB/s.",
-                speeds.len(),
+                counted(speeds.len(), "trial"),
                 rounded(seconds),
                 rounded(low),
                 rounded(high)

@@ -64,7 +64,7 @@ fn busiest_thread(during: &[Period]) -> Option<Sentence> {
     let shards: Vec<ThreadTime> = (0..during[0].shards.len()).map(shard).collect();
     let hot = shards.iter().enumerate().max_by(|a, b| a.1.runnable().total_cmp(&b.1.runnable()));
     let times = |it: ThreadTime| match percent(it.ran.min(1.0)) {
-        ran if it.waited < 1.0 - SATURATED => format!("ran {ran} of the time"),
+        ran if it.ran >= SATURATED => format!("ran {ran} of the time"),
         ran => format!("ran {ran} of the time and waited {} for its CPU", percent(it.waited)),
     };
     let all = shards.iter().map(|shard| shard.ran).sum::<f64>();

@@ -43,13 +43,13 @@ pub fn sentences(
         limited.filter(|it| !it.is_empty()).map(|it| limit(all, it, timeline.drives_alone)),
         backlog(timeline),
         drift(run, all).filter(|_| is_kept),
-        other_writer(all),
         stall(all, timeline),
         timeline.checked.filter(|_| run.load().subscriptions > 0).map(|records| {
             let groups = counted(run.load().subscriptions, "subscription");
             let text = format!("{groups} read each of them once and in order.");
             Sentence::new(format!("{} records were acked", thousands(records as i64)), text)
         }),
+        other_writer(all),
         retention(run, &timeline.intervals),
         row.flags
             .iter()

@@ -57,6 +57,7 @@ pub fn page(content: &PageContent<'_>) -> String {
         let _ = write!(html, "<section>\n{title}{table}</section>\n\n");
     }
     html.extend(report.notes.iter().map(finding));
+    html.push_str(&paragraph("note", &report.asked));
     let names = names(report);
     for chart in &report.charts {
         let (title, note, drawing) = match chart {
@@ -132,12 +133,11 @@ fn finding(Sentence { lead, text }: &Sentence) -> String {
     format!("<p><b>{}{end}</b> {}</p>\n", prose(lead), prose(text))
 }
 
-/// The top of the page: warnings, the question, the result, and the commands to run next.
+/// The top of the page: warnings, the answer, and the commands to run next.
 fn header(html: &mut String, content: &PageContent<'_>) {
     let report = content.report;
     html.push_str("<header>\n");
     html.push_str(&paragraph("disturbed", report.disturbed.as_deref().unwrap_or_default()));
-    html.push_str(&paragraph("note", &report.asked));
     let mut sentences = report.sentences.clone();
     sentences.retain(|sentence| *sentence != Sentence::default());
     if sentences.is_empty() {
@@ -488,7 +488,7 @@ mod tests {
         let html =
             show(&RunReport { disturbed, asked: "Asked for: all".into(), ..RunReport::default() });
         let place = |text: &str| html.find(text).expect("the page has the text");
-        assert!(place("Other programs") < place("Asked for") && place("Asked for") < place("<h1>"));
+        assert!(place("Other programs") < place("<h1>") && place("<h1>") < place("Asked for"));
     }
 
     #[test]
