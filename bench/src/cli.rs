@@ -184,6 +184,9 @@ pub fn matches() -> ArgMatches {
     let number = |name| flags.try_get_one::<u32>(name).ok().flatten().copied();
     let dirs = flags.try_get_raw("dir").ok().flatten().map_or(1, |dirs| dirs.len() as u32);
     let wanted = number("shards").unwrap_or(1).next_multiple_of(dirs);
+    // The server of `--tokio-uring` has only one partition.
+    let wanted =
+        if flags.try_get_one("tokio_uring").ok() == Some(Some(&true)) { 1 } else { wanted };
     let raised = ["partitions", "connections"].into_iter().filter(|name| {
         number(name).is_some_and(|usual| usual < wanted)
             && flags.value_source(name) == Some(ValueSource::DefaultValue)

@@ -13,6 +13,7 @@ use crate::trials::scheduler::TrialPlan;
 
 /// A trial that its limit cuts to less than this, and than a tenth of its time, is no result.
 const MEANINGFUL_S: f64 = 0.1;
+const LIMITS: &str = "--max-write or the free space";
 
 fn is_cut(trial: &Trial, trial_bytes: u64) -> bool {
     trial.case.workload.is_closed_append() && trial.row.bytes >= trial_bytes
@@ -24,7 +25,7 @@ pub fn refuse_short(trials: &mut [Trial], plan: &TrialPlan, trial_bytes: u64) {
         let planned = plan.cases.iter().find(|planned| planned.case == trial.case);
         if trial.row.seconds < planned.map_or(0.0, |it| it.span.seconds / 10.0).min(MEANINGFUL_S) {
             let bytes = size(trial_bytes);
-            let why = format!("--max-write or the free space leaves only {bytes} for a trial");
+            let why = format!("{LIMITS} leaves only {bytes} for a trial");
             trial.row.invalid.push(why);
         }
     }
@@ -38,10 +39,10 @@ fn ended_early(run: &RunResults<'_>, trial_bytes: u64) -> Option<String> {
         [only] if only.case.workload.mixed().is_some() => return None,
         [only] => {
             let wanted = duration(only.span.seconds);
-            format!("The run ended early, at --max-write: after {} of {wanted}.", seconds?)
+            format!("The run ended early, after {} of {wanted}: {LIMITS} was used up.", seconds?)
         }
-        _ if sys::is_halted() => "The run ended early, at --max-write.".into(),
-        _ => format!("--max-write or the free space cut trials to as little as {}.", seconds?),
+        _ if sys::is_halted() => format!("The run ended early: {LIMITS} was used up."),
+        _ => format!("{LIMITS} cut trials to as little as {}.", seconds?),
     })
 }
 
@@ -75,8 +76,7 @@ pub fn add(report: &mut RunReport, testbed: &mut Testbed, run: &RunResults<'_>, 
         widest.filter(|widest| *widest < dirs).map(|widest| {
             format!("This load uses only {widest} of the {dirs} directories at a time.")
         }),
-        (run.log_bytes_max)
-            .map(|it| format!("--max-write or the free space cut the logs to {} MiB.", it >> 20)),
+        (run.log_bytes_max).map(|it| format!("{LIMITS} cut the logs to {} MiB.", it >> 20)),
         ended_early(run, trial_bytes),
     ];
     let warnings: Vec<String> = warnings.into_iter().flatten().collect();

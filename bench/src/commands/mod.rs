@@ -28,7 +28,7 @@ use serde_json::Value;
 use crate::harness::scratch_dir::{in_scratch_dirs, usable_space};
 use crate::harness::testbed::{Testbed, TestbedConfig};
 use crate::harness::threads::ThreadArgs;
-use crate::harness::workload::Case;
+use crate::harness::workload::{Case, Workload};
 use crate::load::mixed::CHECK_FAILED;
 use crate::output::summary::{PairResult, RunSummary};
 use crate::output::{print_result, result_dir};
@@ -38,10 +38,10 @@ use crate::sys;
 use crate::text::{percent, rounded, size};
 use crate::trials::Trial;
 use crate::trials::scheduler::{BlockRunner, PlannedCase, Recheck, RunSchedule, TrialPlan};
-use crate::trials::search::{SEARCH_BLOCK, Search};
+use crate::trials::search::{SEARCH_BLOCK, SIZING, Search};
 use crate::trials::trial_set::TrialSet;
 use flags::{CommonArgs, EngineArg, LimitArgs, TimeArgs};
-use sizing::{Hardware, SIZING};
+use sizing::Hardware;
 
 const BUDGET_S: f64 = 60.0;
 /// Seconds of the budget reserved for stopping servers, removing files and writing the report.
@@ -273,11 +273,23 @@ fn announce(testbed: &Testbed, experiment: &Experiment, hardware: Hardware) {
         note!("speed      about {} MB/s written and {} MB/s read", rounded(write), rounded(read));
         writes = writes.min((write * 1e6 * seconds) as u64);
     }
-    if let Some(share) = device.capacity().map(|bytes| percent(writes as f64 / bytes as f64)) {
-        note!("wear       up to about {}, which is {share} of the capacity", size(writes));
+    // A fixed rate is assumed to be written twice, as by the journal.
+    let offered = |it: &PlannedCase| match &it.case.workload {
+        Workload::Produce(load) => Some(2.0 * load.rate? * load.records.sizes().mean() * each(it)),
+        _ => None,
+    };
+    let has_backlog =
+        cases.clone().filter_map(|it| it.case.workload.mixed()).any(|it| it.backlog > 0);
+    if let Some(bytes) = cases.clone().map(offered).sum::<Option<f64>>().filter(|_| !has_backlog) {
+        writes = writes.min((bytes * f64::from(schedule.blocks)) as u64);
+    }
+    let is_own = cases.clone().any(|it| it.case.workload.target().is_none_or(|it| it.is_managed()));
+    if let Some(share) =
+        device.capacity().filter(|_| is_own).map(|bytes| percent(writes as f64 / bytes as f64))
+    {
+        note!("wear       about {}, which is {share} of the capacity", size(writes));
     }
     testbed.env.warnings.iter().for_each(|warning| note!("note       {warning}"));
-    let has_backlog = cases.filter_map(|it| it.case.workload.mixed()).any(|it| it.backlog > 0);
     let more = match schedule.budget {
         Some(_) => " or less, unless one trial of each case needs longer",
         None if has_backlog => ", and the backlog's time",

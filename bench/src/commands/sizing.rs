@@ -6,10 +6,8 @@ use crate::harness::workload::{Case, Workload};
 use crate::machine::device::meminfo_bytes;
 use crate::machine::placement::{SHARDS_MAX, default_shards};
 use crate::trials::scheduler::{PlannedCase, TrialPlan};
-use crate::trials::search::Search;
+use crate::trials::search::{SIZING, Search};
 
-/// The name of the trials that measure the drives before a run.
-pub const SIZING: &str = "sizing";
 const SIZING_S: f64 = 0.4;
 /// The default of `--max-write` is at least this.
 const WRITES_USUAL: u64 = 16 << 30;

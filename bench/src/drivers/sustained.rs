@@ -112,27 +112,30 @@ impl SustainedDriver {
             .flags
             .extend(commits.err().map(|why| format!("offsets were not committed: {why}")));
         let request_bytes = measured.bytes / measured.requests.max(1);
+        let written = measured.accepted.disk.map_or(0, |it| it.written_bytes).max(measured.bytes);
         if let Some(timeline) = &mut measured.timeline {
             let both = |(name, after)| Some((String::clone(&name), [*smart.get(&name)?, after]));
             timeline.smart_by_drive = ctx.device.smart().into_iter().filter_map(both).collect();
             timeline.smart = timeline.smart_by_drive.values().copied().reduce(|one, other| {
                 [0, 1].map(|at| (one[at].0.max(other[at].0), one[at].1 + other[at].1))
             });
-            timeline.drives_alone = self.drives_alone(ctx, request_bytes);
+            timeline.drives_alone =
+                self.drives_alone(ctx, request_bytes, ctx.bytes_max.saturating_sub(written));
         }
         Ok(measured)
     }
 
     /// Measures what the drives write to new blocks with as many bytes in flight as the load may
     /// have. That is done last, because a drive may have become slower during the run.
-    fn drives_alone(&self, ctx: &TrialContext<'_>, request_bytes: u64) -> Option<f64> {
-        (self.server.is_child() && !sys::stopped()).then(|| ctx.device.syncfs().ok())??;
+    fn drives_alone(&self, ctx: &TrialContext<'_>, request_bytes: u64, left: u64) -> Option<f64> {
+        (self.server.is_child() && left >= PROBE_BYTES / 8 && !sys::stopped())
+            .then(|| ctx.device.syncfs().ok())??;
         let seconds = PROBE_TIME.min(ctx.seconds / 10);
         // Each directory needs a job, even if there are fewer shards.
         let count = ctx.placement.shards.len().max(ctx.device.dirs.len());
         let shards = ctx.placement.shards.iter().copied().cycle().take(count).collect();
         let placement = &Placement { shards, ..Placement::default() };
-        let free = free_bytes(&ctx.device.dirs).min(ctx.bytes_max);
+        let free = free_bytes(&ctx.device.dirs).min(left);
         let bytes_max = (PROBE_BYTES * count as u64).min(free / 8);
         let mut jobs = TrialContext { seconds, bytes_max, placement, ..*ctx }.jobs(None);
         let Production { producers, window, .. } = self.production;

@@ -78,9 +78,8 @@ pub struct Testbed {
     threads: ThreadArgs,
     write_limit: WriteLimit,
     pub limits: RunLimits,
-    /// The space that the run could use at its start, and the free bytes then.
+    /// The space that the run could use at its start.
     pub space: u64,
-    free_bytes: u64,
     pub env: Env,
     pub cores: Cores,
     pub idle: IdleBaseline,
@@ -116,7 +115,6 @@ impl Testbed {
             write_limit: WriteLimit::new(settings.limits.writes, &device),
             limits: settings.limits,
             space: usable_space(dirs),
-            free_bytes: free_bytes(dirs),
             device,
             topology,
             threads,
@@ -163,9 +161,9 @@ impl Testbed {
 
     /// Deletes the records of earlier trials if the next one might not fit beside them.
     fn make_space(&mut self) -> io::Result<()> {
-        let used = |device: &TestDevice, free: u64| free.saturating_sub(free_bytes(&device.dirs));
+        let used = || self.write_limit.free_before.saturating_sub(free_bytes(&self.device.dirs));
         let Some(used_max) = self.space.checked_sub(self.limits.trial_bytes) else { return Ok(()) };
-        if used(&self.device, self.free_bytes) <= used_max {
+        if used() <= used_max {
             return Ok(());
         }
         let appends = |(case, _): &mut (Case, _)| matches!(case.workload, Workload::Produce(_));
@@ -181,8 +179,8 @@ impl Testbed {
         }
         // The servers unlink in the background, and the device then discards the blocks.
         let mut before = u64::MAX;
-        while before > used(&self.device, self.free_bytes) {
-            before = used(&self.device, self.free_bytes);
+        while before > used() {
+            before = used();
             std::thread::sleep(UNLINK_WAIT);
             self.device.syncfs()?;
         }

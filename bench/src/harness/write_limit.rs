@@ -1,25 +1,29 @@
 //! Enforces `--max-write`, write amplification included.
 //!
 //! Trials are planned to fit. Where they do not, as under a fixed rate or with tiny durable
-//! appends, a watchdog ends the run shortly before the limit.
+//! appends, a watchdog ends the run shortly before the limit, or before a disk is full.
 
 use std::fs;
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::Duration;
 
-use crate::machine::device::TestDevice;
+use crate::machine::device::{TestDevice, free_bytes};
 use crate::machine::meter::process_io;
 use crate::sys;
 
 /// The watchdog acts at this share of the limit, because appends are still in flight then.
 const HALT_SHARE: f64 = 0.9;
-/// The watchdog sleeps as long as the rest of the limit would last at this rate.
+/// The watchdog sleeps as long as the rest of the limit would last at this rate for each drive.
 const BYTES_PER_SECOND_MAX: f64 = 20e9;
+/// The watchdog leaves the free space of the start, divided by this.
+const SPARED_PARTS: u64 = 20;
 const PAUSE_MIN: Duration = Duration::from_millis(5);
 
 pub(super) struct WriteLimit {
     pub limit: u64,
     device_before: Option<u64>,
+    /// The bytes that were free at the start.
+    pub free_before: u64,
     /// Bytes of the records that finished trials have appended.
     payload: u64,
 }
@@ -27,7 +31,7 @@ pub(super) struct WriteLimit {
 impl WriteLimit {
     pub fn new(limit: u64, device: &TestDevice) -> Self {
         let device_before = device.counters().map(|disk| disk.written_bytes);
-        Self { limit, device_before, payload: 0 }
+        Self { limit, device_before, free_before: free_bytes(&device.dirs), payload: 0 }
     }
 
     pub fn count_payload(&mut self, bytes: u64) {
@@ -54,11 +58,15 @@ impl WriteLimit {
         std::thread::scope(|scope| {
             scope.spawn(move || {
                 loop {
-                    let left = self.left(device);
+                    let free =
+                        free_bytes(&device.dirs).saturating_sub(self.free_before / SPARED_PARTS);
+                    let left = self.left(device).min(free);
                     if left == 0 {
                         return sys::halt();
                     }
-                    let pause = Duration::from_secs_f64(left as f64 / BYTES_PER_SECOND_MAX);
+                    let rate =
+                        BYTES_PER_SECOND_MAX * device.drives.len().max(device.dirs.len()) as f64;
+                    let pause = Duration::from_secs_f64(left as f64 / rate);
                     if ended.recv_timeout(pause.max(PAUSE_MIN)) != Err(RecvTimeoutError::Timeout) {
                         return;
                     }

@@ -17,7 +17,7 @@ use crate::metrics::histogram::{LogInterval, write_log};
 use crate::report::RunReport;
 use crate::text::at_path;
 use crate::trials::Trial;
-use crate::trials::search::SEARCH_BLOCK;
+use crate::trials::search::SIZING;
 
 const ROWS: &str = "rows.jsonl";
 const ENV: &str = "env.json";
@@ -53,8 +53,8 @@ pub fn create(dir: &Path) -> Result<(), String> {
 }
 
 /// Creates the directory, or returns the trials of an interrupted run in it, so that this run
-/// resumes. Trials of other cases than `cases` are refused, unless both runs start with trials that
-/// decide their cases.
+/// resumes. Trials of other cases than `cases` are refused, but if trials decide the cases
+/// (`is_open`), only the name of the first one is compared.
 pub fn create_or_resume(
     dir: &Path,
     cases: Vec<&Case>,
@@ -72,9 +72,13 @@ pub fn create_or_resume(
     if trials.is_empty() {
         return create(dir).map(|()| Vec::new());
     }
-    let is_searched = |trial: &Trial| trial.row.block == SEARCH_BLOCK;
-    let is_open = is_open && is_searched(&trials[0]);
-    match trials.iter().find(|it| !is_open && !is_searched(it) && !cases.contains(&&it.case)) {
+    let mut own = trials.iter().filter(|trial| trial.case.name != SIZING);
+    let other = if is_open {
+        own.next().filter(|first| cases.iter().all(|case| case.name != first.case.name))
+    } else {
+        own.find(|trial| !cases.contains(&&trial.case))
+    };
+    match other {
         Some(other) => Err(format!(
             "--out {}: the directory has rows of another experiment ('{}')",
             dir.display(),

@@ -14,6 +14,8 @@ use crate::sys;
 
 /// The block number of a search's trials. Interleaved blocks count from 1.
 pub const SEARCH_BLOCK: u32 = 0;
+/// The name of the trials that measure the drives before a run.
+pub const SIZING: &str = "sizing";
 
 pub struct Search<'a> {
     testbed: &'a mut Testbed,

@@ -58,17 +58,33 @@ fn a_directory_that_gets_no_records_is_said_and_none_are_left_behind() {
     assert!(!output.status.success() && !dir.path().join("c").exists());
 }
 
-/// The small file system needs user namespaces, and a kernel whose tmpfs takes `O_DIRECT`.
+/// Runs a command on the directories `a` and `b`, which hold 256 MiB each. Returns `None` if this
+/// machine has no user namespaces, which the mounts need.
+fn on_small_drives(words: &str) -> Option<Output> {
+    let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    let mounts =
+        "for it in a b; do mkdir $it && mount -t tmpfs -o size=256m none $it || exit; done";
+    let script = format!("{mounts}; \"$0\" {words} --json");
+    let words = ["-rm", "sh", "-c", &script, env!("CARGO_BIN_EXE_ringlog-bench")];
+    let output = Command::new("unshare").args(words).current_dir(&dir).output().ok()?;
+    String::from_utf8_lossy(&output.stderr).contains("directory  ").then_some(output)
+}
+
+#[test]
+fn a_load_on_one_of_two_directories_ends_before_that_is_full() {
+    let words = "produce --smoke --partitions 1 --rate 500 --batch 10 --record 100000 \
+                 --seconds 600 --flags=--flush=os --dir a --dir b";
+    let Some(output) = on_small_drives(words) else { return };
+    let warning = report(&output)["verdict"]["disturbed"].to_string();
+    assert!(warning.contains("ended early"), "{warning}");
+}
+
 #[test]
 fn a_run_writes_more_than_a_small_drive_holds() {
-    let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
-    let script = "mount -t tmpfs -o size=256m none \"$1\" && \"$0\" quick --json --passes 12 \
-                  --rows 'raw append,produce os' --dir \"$1\"";
-    let words = ["-rm", "sh", "-c", script, env!("CARGO_BIN_EXE_ringlog-bench")];
-    let Ok(output) = Command::new("unshare").args(words).arg(dir.path()).output() else { return };
-    if !String::from_utf8_lossy(&output.stderr).contains("MB/s written") {
-        return;
-    }
+    let output = on_small_drives("quick --passes 12 --rows 'raw append,produce os' --dir a");
+    // An older kernel's tmpfs has no `O_DIRECT`, so its speed stays unknown.
+    let is_sized = |it: &Output| String::from_utf8_lossy(&it.stderr).contains("MB/s written");
+    let Some(output) = output.filter(is_sized) else { return };
     let report: Value = serde_json::from_slice(&output.stdout).unwrap();
     let rows = report["rows"].as_array().unwrap().iter();
     let bytes = rows.filter(|row| row["arm"] == "server").map(|row| row["bytes"].as_u64().unwrap());

@@ -191,6 +191,12 @@ fn an_experiment_that_was_cut_short_goes_on_where_it_ended() {
     fs::remove_file(out.join("env.json")).unwrap();
     fs::write(&file, QUESTION.replace("500", "600").replace("1000", "1200")).unwrap();
     assert!(stderr(&bench(work.path(), &words)).contains("another experiment"));
+    // So is the search of one that has its cases from a search.
+    fs::write(out.join("rows.jsonl"), rows.replace("\"pass\":1", "\"pass\":0")).unwrap();
+    for command in ["hotcold", "produce"] {
+        let other = bench(work.path(), &[command, "--out", out.to_str().unwrap()]);
+        assert!(stderr(&other).contains("another experiment"), "{}", stderr(&other));
+    }
 }
 
 #[test]

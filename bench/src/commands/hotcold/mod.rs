@@ -87,7 +87,8 @@ struct Rows {
 impl Rows {
     fn new(set: &ExperimentArgs, reads: &ReadArgs) -> Result<Self, String> {
         let (readers, bucket) = (reads.readers.unwrap_or(1), reads.bucket.checked()?);
-        let partitions = reads.partitions.unwrap_or(readers.max(set.common.dir.len() as u32));
+        let dirs = if bucket.is_some() { 1 } else { set.common.dir.len() as u32 };
+        let partitions = reads.partitions.unwrap_or(readers.max(dirs));
         if readers > partitions {
             return Err(format!(
                 "--readers {readers}: each needs a partition, so raise --partitions"

@@ -203,6 +203,9 @@ impl HotColdResults<'_> {
             let text = "the live latencies show how long the queue grew.";
             return Some(Sentence::new("The server did not keep up with the live records", text));
         }
+        // The hot reader is no control if the speed of the cold one could not be measured first.
+        matches!(&self.case(MEMORY.live).workload, Workload::Endtoend(it) if it.pace.is_some())
+            .then_some(())?;
         let [cold, hot, alone] = rows.map(|row| self.value(row, Metric::P50).map(precise));
         let lead = format!(
             "A live consumer has a p50 of {} ms beside a cold reader, {} beside an equally fast \

@@ -46,8 +46,8 @@ impl CostRatio {
     /// A target is met or missed only if the ratio and its whole interval lie on one side of it.
     fn verdict(&self, case: &Case, ratio: &Ratio, trials: TrialSet<'_>) -> Option<&'static str> {
         let (target, times) = (self.target?, ratio.times());
-        let Workload::Produce(load) = &case.workload else { return None };
-        let logins = trials.median(case, |row| row.logins_per_s).zip(load.logins);
+        let wanted = if let Workload::Produce(load) = &case.workload { load.logins } else { None };
+        let logins = trials.median(case, |row| row.logins_per_s).zip(wanted);
         let lacks_logins = logins.is_some_and(|(rate, wanted)| rate < LOGINS_SHARE_MIN * wanted);
         let meets = |times: f64| {
             if self.metric.less_is_better() { times <= target } else { times >= target }
