@@ -24,7 +24,7 @@ kafka() {
 }
 
 case $1 in
-quick) ask 'cached reads [0-9KMx ,.]+ MB/s .* cold reads [0-9KMx ,.]+ MB/s' quick --budget 20s --max-write 1GiB ;;
+quick) ask 'cached reads [0-9KMx ,.]+ MB/s .* cold reads [0-9KMx ,.]+ MB/s' quick --budget 20s --seconds-per-row 0.1 --max-write 2GiB ;;
 flush) ask 'group' flush --rate 200 --p99 2s --max-loss none --partitions 20 --budget 20s ;;
 hotcold) ask ' hot [0-9].* cold [0-9]' hotcold --log 16MiB --rounds 1 ;;
 tailing) ask '[Ss]ustained' run tailing --rate 200 --duration 12s ;;

@@ -25,7 +25,7 @@ pub fn refuse_short(trials: &mut [Trial], plan: &TrialPlan, trial_bytes: u64) {
         let planned = plan.cases.iter().find(|planned| planned.case == trial.case);
         if trial.row.seconds < planned.map_or(0.0, |it| it.span.seconds / 10.0).min(MEANINGFUL_S) {
             let bytes = size(trial_bytes);
-            let why = format!("{LIMITS} leaves only {bytes} for a trial");
+            let why = format!("{LIMITS} leaves only {bytes} for a trial; allow more");
             trial.row.invalid.push(why);
         }
     }

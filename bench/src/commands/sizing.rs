@@ -17,8 +17,10 @@ pub const WRITES_IN_ROUNDS: u64 = 64 << 30;
 pub const FULL_SPEED_MAX_S: f64 = 3600.0;
 /// Most blocks that are expected in a run with a budget.
 const BLOCKS_EXPECTED: f64 = 12.0;
-/// The logs that are written for reading may take this share of `--max-write` and of the space.
+/// The logs that are written for reading may take this share of `--max-write` and of the space,
+/// or less if closed loops need bytes too.
 const LOGS_SHARE: f64 = 0.6;
+const LOGS_SHARE_BESIDE_APPENDS: f64 = 0.25;
 /// The bytes per second that a shard usually moves, and that no thread exceeds.
 const SHARD_RATE: u64 = 1_000_000_000;
 const THREAD_RATE_MAX: u64 = 8_000_000_000;
@@ -141,17 +143,21 @@ pub fn fit(experiment: &mut Experiment, hardware: Hardware, asked: Option<u64>) 
     let is_mixed = plan.cases.iter().any(|planned| planned.case.workload.mixed().is_some());
     let is_short = write_rate > 0 && write_rate as f64 * open_s <= (space / 2) as f64;
     let is_deleted = is_short && plan.cases.len() > 1;
-    let writes = asked.unwrap_or(usual_writes(experiment).max(needed));
-    let writes = if is_mixed || is_deleted { writes } else { writes.min(space) };
     let logs = log_sizes(plan);
     let total = |bytes_max: u64| logs.iter().map(|log| bytes_max.min(*log)).sum::<u64>();
-    let share = (writes.min(space) as f64 * LOGS_SHARE) as u64;
+    let for_logs = (total(needed) as f64 / LOGS_SHARE_BESIDE_APPENDS) as u64;
+    let writes = asked.unwrap_or(usual_writes(experiment).max(needed).max(for_logs));
+    let writes = if is_mixed || is_deleted { writes } else { writes.min(space) };
+    let appends = plan.cases.iter().any(|planned| planned.case.workload.is_closed_append());
+    let of_writes = if appends { LOGS_SHARE_BESIDE_APPENDS } else { LOGS_SHARE };
+    let share = (writes as f64 * of_writes).min(space as f64 * LOGS_SHARE) as u64;
     let mut cuts = (1..=share / MIB).rev().map(|mib| mib * MIB);
     let log_bytes =
         (total(u64::MAX) > share).then(|| cuts.find(|cut| total(*cut) <= share).unwrap_or(MIB));
     RunLimits {
         writes,
         trial_bytes: if is_deleted { space / 4 } else { u64::MAX },
+        trial_bytes_min: if plan.cases.len() > 1 { write_rate / 5 } else { 0 },
         log_bytes,
         logs_total: total(log_bytes.unwrap_or(u64::MAX)),
         is_ample: needed > 0 && writes >= needed,
@@ -193,10 +199,12 @@ pub fn trial_share(experiment: &Experiment, limits: RunLimits, left: u64) -> u64
         if plan.asks_about(&planned.case) { blocks } else { blocks.min(planned.trials_min.into()) }
     };
     let closed = plan.cases.iter().filter(|planned| planned.case.workload.is_closed_append());
-    let trials = closed.map(most).sum::<u64>().max(1);
+    let trials = closed.clone().map(most).sum::<u64>().max(1);
     // Half of a scarce limit may go to zero-fill preallocation.
     let parts = if limits.is_ample { trials.min(8) } else { 2 * trials };
-    (left / parts).clamp(1, limits.trial_bytes.max(1))
+    // One block of meaningful trials is worth more than many that are not.
+    let least = limits.trial_bytes_min.min(left / closed.count().max(1) as u64);
+    (left / parts).max(least).clamp(1, limits.trial_bytes.max(1))
 }
 
 #[cfg(test)]

@@ -88,6 +88,10 @@ pub fn bars(trials: TrialSet<'_>, metric: Metric, rows: &[(String, &Case)]) -> O
     })
 }
 
+pub fn undecided() -> Sentence {
+    Sentence::new("No comparison is conclusive", "a longer run may decide what the table shows.")
+}
+
 /// One sentence for each reason why some of these rows have no valid trial.
 pub fn missing<'c>(
     trials: TrialSet<'_>,

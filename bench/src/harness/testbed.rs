@@ -46,6 +46,7 @@ pub struct RunLimits {
     pub writes: u64,
     /// The most bytes of one trial. If it has such a limit, old records are deleted to make space.
     pub trial_bytes: u64,
+    pub trial_bytes_min: u64,
     /// Larger logs are cut to this size. `None` if all of them fit.
     pub log_bytes: Option<u64>,
     pub logs_total: u64,

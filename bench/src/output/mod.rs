@@ -50,14 +50,17 @@ pub fn print_result(
     trials: &[Trial],
     options: &OutputOptions,
 ) -> Result<(), String> {
+    // Interrupted trials are not finalized. They are already saved, so a later run can resume.
+    let is_final = !summary.interrupted || trials.iter().any(|trial| trial.row.timeline.is_some());
     let screen = terminal::render(&summary.verdict);
     print(&match options {
         OutputOptions { json: true, .. } => result_dir::json(summary, trials)?,
         OutputOptions { verbose: true, .. } => screen + "\n" + &verbose::render(summary, trials),
+        _ if !is_final && options.out.is_some() => {
+            screen + "The same command continues this run.\n"
+        }
         _ => screen + &options.more(),
     })?;
-    // Interrupted trials are not finalized. They are already saved, so a later run can resume.
-    let is_final = !summary.interrupted || trials.iter().any(|trial| trial.row.timeline.is_some());
     let Some(out) = options.out.as_ref().filter(|_| is_final) else { return Ok(()) };
     result_dir::finalize(out, summary, trials).map_err(at_path(out))
 }

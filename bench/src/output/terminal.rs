@@ -17,6 +17,7 @@ pub fn render(report: &RunReport) -> String {
     above.iter().for_each(|sentence| push_wrapped(&mut out, &line(sentence), "  "));
     if let Some(disturbed) = &report.disturbed {
         push_wrapped(&mut out, disturbed, "");
+        out.extend(above.is_empty().then_some('\n'));
     }
     for sentence in below {
         push_wrapped(&mut out, &line(sentence), "  ");

@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::ffi::OsString;
 use std::io::{self, BufRead, BufReader, Read};
 use std::net::SocketAddr;
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{Receiver, channel};
@@ -115,6 +116,8 @@ impl ServerProcess {
     fn spawn(mut command: Command, has_metrics: bool) -> io::Result<Self> {
         remove_settings(&mut command);
         sys::end_with_this(&mut command);
+        // A terminal sends Ctrl-C to its whole group, but the run still needs the server then.
+        command.process_group(0);
         let mut child =
             command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
         let (sender, lines) = channel();

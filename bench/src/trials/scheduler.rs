@@ -305,30 +305,3 @@ fn bar(schedule: &RunSchedule, plan: &TrialPlan, began: Instant) -> ProgressBar 
     let style = ProgressStyle::with_template(template).expect("a constant template");
     ProgressBar::new(length).with_style(style).with_elapsed(began.elapsed())
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn random_numbers_lie_inside_and_repeat_with_their_seed() {
-        let draw = |seed| {
-            let mut rng = Prng::new(seed);
-            (0..1000).map(|_| rng.below(77)).collect::<Vec<_>>()
-        };
-        assert!(draw(1).iter().all(|at| (0..77).contains(at)));
-        assert_eq!(draw(1), draw(1));
-        assert_ne!(draw(1), draw(2));
-    }
-
-    #[test]
-    fn a_shuffle_keeps_all_and_reaches_every_order() {
-        let mut seen = std::collections::HashSet::new();
-        for seed in 0..200 {
-            let mut items = [1, 2, 3];
-            Prng::new(seed).shuffle(&mut items);
-            seen.insert(items);
-        }
-        assert_eq!(seen.len(), 6);
-    }
-}

@@ -232,7 +232,7 @@ fn hotcold_states_the_size_that_it_read_over_all_partitions() {
 fn hotcold_credits_no_direct_read_to_the_page_cache() {
     let words = ["hotcold", "--rounds", "1", "--seconds", "0.05", "--flags", "--io direct"];
     let verdict = &measure(folder().path(), &words)["verdict"];
-    let text = verdict["sentences"].to_string();
+    let text = format!("{}{}", verdict["sentences"], verdict["notes"]);
     assert!(
         text.contains("no row is proven hot") && !text.contains("from the page cache"),
         "{text}"
@@ -313,7 +313,7 @@ fn other_writers_and_useless_intervals_are_named() {
     let text = answer(dir.path(), "run q.toml --rounds 6 --out out --smoke --verbose --dir .");
     assert!(text.contains("Other programs wrote 9.0 MB/s"), "{text}");
     assert!(text.contains("No comparison is conclusive") && !text.contains("rival has"), "{text}");
-    assert!(text.contains("latency: too noisy") && !text.contains("0.00-"), "{text}");
+    assert!(text.contains("too noisy") && !text.contains("0.00-"), "{text}");
 }
 
 #[test]

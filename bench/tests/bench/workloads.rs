@@ -276,6 +276,27 @@ fn a_soak_survives_a_logout_under_nohup_and_keeps_its_page_when_it_is_stopped() 
 }
 
 #[test]
+fn a_terminals_ctrl_c_keeps_the_result_of_a_soak() {
+    let dir = folder("", "");
+    let words = "soak --rate 2000 --duration 10m --flags=--flush=os --out out --smoke --dir data";
+    let mut command = Command::new(BENCH);
+    command.args(words.split(' ')).current_dir(dir.path()).process_group(0);
+    let mut run = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let has_records = "find data -name '*.log' -path '*/bench-*' -size +1024k | grep -q .";
+    let shell = |script: &str| {
+        let output = Command::new("bash").args(["-c", script]).current_dir(dir.path()).output();
+        output.unwrap().status.success()
+    };
+    while !shell(has_records) && run.try_wait().unwrap().is_none() {
+        std::thread::sleep(Duration::from_millis(100));
+    }
+    assert!(shell(&format!("kill -INT -- -{}", run.id())));
+    let text = said(&run.wait_with_output().unwrap());
+    assert_has(&text, &["Ended early", "a signal stopped the run"]);
+    assert!(dir.path().join("out/throughput.svg").exists(), "{text}");
+}
+
+#[test]
 fn a_pause_of_the_server_shows_in_the_series_and_in_the_tail() {
     let dir = folder("keyDistributor: KEY_ROUND_ROBIN", "warmupDurationMinutes: 0");
     let (server, at) = serve(dir.path(), "--shards 1", "listening on ");
@@ -348,7 +369,7 @@ fn verdict(template: &Value, words: &str, change: impl Fn(usize, &mut Value)) ->
             "device_written": 200_000_000, "device_busy": 0.5, "device_write_ms": 1.0, "steal": 0.0,
             "others_written": 0, "server_cores": 0.3, "busiest_load_thread": 0.1,
             "machine_busy": 0.2, "load_waited": 0.0, "shards": [], "others_read": 0,
-            "device_read": 0,
+            "device_read": 0, "other_reader": null, "other_writer": null,
         });
         it.as_object_mut().unwrap().extend(healthy.as_object().unwrap().clone());
         change(second, &mut it);

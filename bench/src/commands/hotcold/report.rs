@@ -274,7 +274,7 @@ impl HotColdResults<'_> {
             title: "Reads by their source, and a live consumer beside them".into(),
             of: "reads".into(),
             columns,
-            entries: self.sources().map(entry).chain([TableRow::new("none", alone)]).collect(),
+            entries: self.sources().map(entry).chain([TableRow::new("no reader", alone)]).collect(),
         }
     }
 

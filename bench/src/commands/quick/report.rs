@@ -275,7 +275,7 @@ impl<'a> PeakReport<'a> {
         let part = |(name, (write, read))| format!("{name} {}/{}", speed(write), speed(read));
         let parts: Vec<String> =
             self.peaks.devices.iter().zip(writes.iter().zip(&reads)).map(part).collect();
-        let lead = "Each directory alone, MB/s written/read";
+        let lead = "Each directory alone, in the order of --dir, MB/s written/read";
         (!parts.is_empty()).then(|| Sentence::new(lead, format!("{}.", parts.join(", "))))
     }
 
@@ -344,8 +344,7 @@ impl<'a> PeakReport<'a> {
             ));
         }
         if self.peaks.is_incomplete {
-            parts
-                .push("The search ran out of time, so peaks may be higher: raise --budget.".into());
+            parts.push("The search ended early, so a longer run may find higher peaks.".into());
         }
         parts.join(" ")
     }

@@ -78,7 +78,7 @@ pub fn main(run: &RunArgs) -> Result<(), String> {
     match name {
         _ if run.list => list(run.set.common.verbose),
         _ if !run.workload.is_unused() && !workloads::is_workload(name) => Err(format!(
-            "flags such as --rate, --duration and --kafka are for workloads, and {name} is none: \
+            "flags such as --rate, --dry-run and --kafka are for workloads, and {name} is none: \
              name tailing, fan-out, backlog or a FILE.yaml"
         )),
         "shapes" => shapes::main(&run.set, &run.part),
@@ -177,7 +177,7 @@ fn describe(run: &RunResults<'_>, descriptions: &Descriptions) -> CommandOutput 
     let legend = format!("The rows. {}", legend.collect::<Vec<_>>().join(" "));
     let report = RunReport {
         asked: notes.join(" "),
-        sentences: sentences::sentences(&rows, trials, run.seconds),
+        sentences: sentences::sentences(&rows, trials),
         table: table::table(&rows, trials),
         charts: table::charts(&rows, trials),
         method: (!descriptions.is_empty())

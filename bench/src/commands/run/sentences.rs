@@ -1,7 +1,7 @@
 //! The sentences of an experiment file's report: its clearest comparisons, or else its results.
 
 use super::rows::RowResult;
-use crate::commands::values::{missing, value};
+use crate::commands::values::{missing, undecided, value};
 use crate::report::Sentence;
 use crate::report::ratio::{Comparison, noun, unit};
 use crate::text::precise;
@@ -11,7 +11,7 @@ use crate::trials::trial_set::TrialSet;
 /// Maximum comparisons that get a sentence. The table has all of them.
 const COMPARISONS_MAX: usize = 3;
 
-pub fn sentences(rows: &[RowResult<'_>], trials: TrialSet<'_>, seconds: f64) -> Vec<Sentence> {
+pub fn sentences(rows: &[RowResult<'_>], trials: TrialSet<'_>) -> Vec<Sentence> {
     let compared: Vec<(&RowResult<'_>, &Comparison)> =
         rows.iter().filter_map(|row| Some((row, row.comparison.as_ref()?))).collect();
     let decided = compared.iter().filter_map(|(row, it)| Some((*row, it.conclusive()?)));
@@ -26,7 +26,7 @@ pub fn sentences(rows: &[RowResult<'_>], trials: TrialSet<'_>, seconds: f64) -> 
     if compared.is_empty() {
         all = results(rows, trials);
     } else if decided.is_empty() {
-        all.push(Sentence::new("No comparison is conclusive", "the table has what was measured."));
+        all.push(undecided());
     }
     let overloaded = rows.iter().filter(|row| row.is_overloaded);
     let overloaded: Vec<String> = overloaded.map(|row| format!("'{}'", row.case.title())).collect();
@@ -36,15 +36,9 @@ pub fn sentences(rows: &[RowResult<'_>], trials: TrialSet<'_>, seconds: f64) -> 
         all.push(Sentence::new("The server did not keep up", text));
     }
     all.extend(missing(trials, rows.iter().map(|row| row.case)));
-    let open = compared.iter().filter(|(_, comparison)| !comparison.primary.is_conclusive());
-    match (open.count(), &compared[..]) {
-        (0, _) => {}
-        (_, [(_, only)]) => all.push(only.primary.confidence_sentence(seconds)),
-        (open, _) => all.push(Sentence::new(
-            format!("Inconclusive: {open} of {} comparisons", compared.len()),
-            "",
-        )),
-    }
+    let open = Some(compared.len() - decided.len()).filter(|open| *open > 0 && !decided.is_empty());
+    let lead = open.map(|open| format!("Inconclusive: {open} of {} comparisons", compared.len()));
+    all.extend(lead.map(|lead| Sentence::new(lead, "")));
     all
 }
 

@@ -3,7 +3,7 @@
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::commands::values::{METHOD, RowPair, cell, is_overloaded, missing};
+use crate::commands::values::{METHOD, RowPair, cell, is_overloaded, missing, undecided};
 use crate::commands::{CommandOutput, RunResults};
 use crate::harness::workload::{Case, Workload};
 use crate::report::ratio::{Ratio, unit};
@@ -86,7 +86,8 @@ pub fn output(ratios: &[CostRatio], legend: &str, run: &RunResults<'_>) -> Comma
         let lead = format!("{} for {}", ratio.phrase(), cost.name);
         let list = if ratio.is_conclusive() { &mut sentences } else { &mut notes };
         list.push(Sentence::new(lead, format!("{}{at}.", ratio.evidence())));
-        let target = cost.target.map_or("-".into(), factor);
+        let side = if cost.metric.less_is_better() { "<=" } else { ">=" };
+        let target = cost.target.map_or("-".into(), |target| format!("{side}{}", factor(target)));
         let texts = [factor(ratio.times()), target].map(TableCell::new);
         let values = [ratio.value, ratio.baseline].map(|value| cell(Some(value)));
         entries.push(TableRow {
@@ -103,6 +104,7 @@ pub fn output(ratios: &[CostRatio], legend: &str, run: &RunResults<'_>) -> Comma
             "commits_per_s": commits,
         }));
     }
+    sentences.extend(sentences.is_empty().then(undecided));
     sentences.extend(missing(trials, plan.cases.iter().map(|it| &it.case)));
     let columns = [("with", true), ("without", true), ("ratio", false), ("target", false)];
     let columns = columns.map(|(title, is_minor)| TableColumn { title: title.into(), is_minor });
