@@ -6,6 +6,7 @@
 # Usage: scripts/planted_limits.sh [DIR [LIMIT]...]
 #   LIMIT  is drive, shard, load, reader or writer (default: all)
 #   RUNS   is the number of runs for each (default: 5)
+# shellcheck disable=SC2317,SC2329 # The functions are called through $run.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 bench=${RINGLOG_BENCH:-target/release/ringlog-bench} runs=${RUNS:-5}

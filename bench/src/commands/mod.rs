@@ -287,7 +287,7 @@ fn announce(testbed: &Testbed, experiment: &Experiment, hardware: Hardware) {
     if let Some(share) =
         device.capacity().filter(|_| is_own).map(|bytes| percent(writes as f64 / bytes as f64))
     {
-        note!("wear       about {}, which is {share} of the capacity", size(writes));
+        note!("wear       up to about {}, which is {share} of the capacity", size(writes));
     }
     testbed.env.warnings.iter().for_each(|warning| note!("note       {warning}"));
     let more = match schedule.budget {
