@@ -10,7 +10,7 @@ trap 'rm -rf "$dir"' EXIT
 ask() { # EXPECTED WORD...
   ringlog-bench "${@:2}" --dir "$dir" | tee "$dir.answer"
   local answer
-  answer=$(grep -v '^cold, dontcache ' "$dir.answer" | tr -s '\n ' ' ' |
+  answer=$(tr -s '\n ' ' ' <"$dir.answer" | sed 's/cold, dontcache [ -]*not measured//' |
     sed "s/'cold, dontcache', 'live, dontcache[^']*' were not measured: the server's --cold-reads//")
   [[ $answer != *"not measured"* && $answer != *"not be measured"* && $answer =~ $1 ]] ||
     { echo "the answer is not whole: it should match /$1/, and lack no row"; return 1; }
