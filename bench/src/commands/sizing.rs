@@ -219,7 +219,9 @@ mod tests {
         match BenchCli::parse_from(["bench"].into_iter().chain(line.split(' '))).command {
             Command::Quick(flags) => quick::define(&flags),
             Command::Flush(flags) => flush::define(&flags),
-            Command::Hotcold(flags) => hotcold::define(&flags.set, &flags.reads),
+            Command::Hotcold(flags) => {
+                Ok(hotcold::define(&flags.set, &hotcold::Rows::new(&flags.set, &flags.reads)?))
+            }
             Command::Compare(flags) => Ok(compare::define(&flags, &flags.both()?)),
             Command::Soak(flags) => {
                 let (long, load) = (soak::long_run(&flags.long, &flags.load)?, &flags.load);

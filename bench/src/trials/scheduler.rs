@@ -262,6 +262,16 @@ impl TrialPlan {
         Self { cases, pairs, limits: Vec::new() }
     }
 
+    pub fn case(&self, name: &str) -> Option<&Case> {
+        self.cases.iter().map(|planned| &planned.case).find(|case| case.name == name)
+    }
+
+    /// Adds a comparison of two cases by their names, if the plan has both.
+    pub fn compare(&mut self, case: &str, against: &str, metric: Metric) {
+        let pair = self.case(case).cloned().zip(self.case(against).cloned());
+        self.pairs.extend(pair.map(|(case, against)| (case, against, metric)));
+    }
+
     /// The cases with an undecided test.
     fn open(&self, trials: TrialSet<'_>, settled: &[Case]) -> Vec<&Case> {
         let mut open = Vec::new();

@@ -74,7 +74,7 @@ pub struct ReadArgs {
 }
 
 #[derive(Clone)]
-struct Rows {
+pub(super) struct Rows {
     bucket: Option<BucketSpec>,
     readers: u32,
     partitions: u32,
@@ -85,7 +85,7 @@ struct Rows {
 }
 
 impl Rows {
-    fn new(set: &ExperimentArgs, reads: &ReadArgs) -> Result<Self, String> {
+    pub(super) fn new(set: &ExperimentArgs, reads: &ReadArgs) -> Result<Self, String> {
         let (readers, bucket) = (reads.readers.unwrap_or(1), reads.bucket.checked()?);
         let dirs = if bucket.is_some() { 1 } else { set.common.dir.len() as u32 };
         let partitions = reads.partitions.unwrap_or(readers.max(dirs));
@@ -138,9 +138,9 @@ impl Rows {
             }
             case
         }));
-        let models = (&named(&cases, "hot").workload, &named(&cases, "live, cold reader").workload);
-        if let (Some(bucket), (Workload::Fetch(hot), Workload::Endtoend(live))) =
-            (&self.bucket, models)
+        let model = |name| cases.iter().find(|it| it.name == name).map(|it| &it.workload);
+        if let (Some(bucket), Some(Workload::Fetch(hot)), Some(Workload::Endtoend(live))) =
+            (&self.bucket, model("hot"), model("live, cold reader"))
         {
             cases.extend(remote::cases(bucket, hot, live, behind));
         }
@@ -148,44 +148,31 @@ impl Rows {
     }
 
     fn plan(&self, hardware: Hardware, pace: Option<u64>) -> TrialPlan {
-        let cases = self.cases(hardware, pace);
-        let pair = |case, against, metric| {
-            (named(&cases, case).clone(), named(&cases, against).clone(), metric)
-        };
-        let mut pairs = vec![
-            pair("cold", "hot", Metric::Throughput),
-            pair("live, cold reader", "live", Metric::P99),
-            pair("behind, cold", "behind, hot", Metric::CatchingUp),
-            pair("live, cold reader", "live", Metric::P50),
-            pair("live, cold reader", "live, hot reader", Metric::P50),
-        ];
-        let remote = remote::COMPARISONS.iter().filter(|_| self.bucket.is_some());
-        pairs.extend(remote.map(|it| pair(it.row, it.baseline, it.metric)));
-        TrialPlan::new(
-            cases.iter().map(|it| PlannedCase::new(it.clone(), self.span, FEW)).collect(),
-            pairs,
-        )
+        let planned = |case| PlannedCase::new(case, self.span, FEW);
+        let cases = self.cases(hardware, pace).into_iter().map(planned).collect();
+        let mut plan = TrialPlan::new(cases, Vec::new());
+        plan.compare("cold", "hot", Metric::Throughput);
+        plan.compare("live, cold reader", "live", Metric::P99);
+        plan.compare("behind, cold", "behind, hot", Metric::CatchingUp);
+        plan.compare("live, cold reader", "live", Metric::P50);
+        plan.compare("live, cold reader", "live, hot reader", Metric::P50);
+        remote::COMPARISONS.iter().for_each(|it| plan.compare(it.row, it.baseline, it.metric));
+        plan
     }
-}
-
-fn named<'c>(cases: impl IntoIterator<Item = &'c Case>, name: &str) -> &'c Case {
-    let found = cases.into_iter().find(|case| case.name == name);
-    found.expect("rows are asked for by names of our own")
 }
 
 pub fn main(set: &ExperimentArgs, reads: &ReadArgs) -> Result<(), String> {
     let rows = Rows::new(set, reads)?;
-    run_experiment(define(set, reads)?, &set.common, &set.limits, |run| {
+    run_experiment(define(set, &rows), &set.common, &set.limits, |run| {
         let report = HotColdResults { run, trials: run.trial_set(), rows: &rows }.build();
         CommandOutput { report, ..CommandOutput::default() }
     })
 }
 
-pub(super) fn define(set: &ExperimentArgs, reads: &ReadArgs) -> Result<Experiment, String> {
-    let rows = Rows::new(set, reads)?;
+pub(super) fn define(set: &ExperimentArgs, rows: &Rows) -> Experiment {
     let budget_s = if rows.bucket.is_some() { REMOTE_BUDGET_S } else { BUDGET_S };
     let [sized, paced] = [rows.clone(), rows.clone()];
-    Ok(Experiment {
+    Experiment {
         name: "hotcold".into(),
         question: QUESTION.into(),
         guess: "Hot reads cost one copy, cold ones are bound by the disk; a live consumer hardly \
@@ -195,12 +182,12 @@ pub(super) fn define(set: &ExperimentArgs, reads: &ReadArgs) -> Result<Experimen
         replan: Some(Box::new(move |hardware| sized.plan(hardware, None))),
         // The hot reader is the control, so it must be as fast as the cold one.
         search: Some(Box::new(move |search, plan, hardware| {
-            let cold = named(plan.cases.iter().map(|it| &it.case), "live, cold reader");
-            let row = search.trial(cold, &paced.span).map(|trial| trial.row);
+            let cold = plan.case("live, cold reader");
+            let row = cold.and_then(|case| search.trial(case, &paced.span)).map(|trial| trial.row);
             let pace = row.and_then(|row| Some((row.beside_bytes? as f64 / row.seconds) as u64));
             *plan = paced.plan(hardware, pace.filter(|pace| *pace > 0));
         })),
         schedule: schedule(&set.time.or_budget(budget_s), &set.common),
         ..Experiment::default()
-    })
+    }
 }

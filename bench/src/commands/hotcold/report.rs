@@ -1,7 +1,7 @@
 //! The report of `hotcold`: sentences, a table and charts.
 
+use super::Rows;
 use super::remote::COMPARISONS;
-use super::{Rows, named};
 use crate::commands::RunResults;
 use crate::commands::values::{
     INCONCLUSIVE_LEGEND, METHOD, RowPair, bars, bottleneck, cell, is_overloaded, latency_chart,
@@ -111,7 +111,7 @@ impl HotColdResults<'_> {
     }
 
     fn case(&self, row: &str) -> &Case {
-        named(self.cases(), row)
+        self.run.experiment.plan.case(row).expect("rows are asked for by names of our own")
     }
 
     /// The old records that a row reads. `--max-write` may have cut its log.

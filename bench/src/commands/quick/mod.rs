@@ -139,12 +139,11 @@ fn plan(flags: &QuickArgs, hardware: Hardware) -> TrialPlan {
         (flags.rows.is_empty() || flags.rows.iter().any(|part| case.name.contains(part.as_str())))
             && !(flags.ceilings && case.workload.target().is_some())
     });
-    let case = |name| cases.iter().find(|one| one.case.name == name).map(|one| one.case.clone());
-    let pair = case("produce group 1K").zip(case("produce each 1K"));
-    let pairs = pair.map(|(group, each)| (group, each, Metric::Throughput)).into_iter().collect();
     // The table's rows are not compared, so the budget may end the run within a block.
     cases.iter_mut().zip(1..).for_each(|(planned, group)| planned.group = group);
-    TrialPlan::new(cases, pairs)
+    let mut plan = TrialPlan::new(cases, Vec::new());
+    plan.compare("produce group 1K", "produce each 1K", Metric::Throughput);
+    plan
 }
 
 pub(super) fn define(flags: &QuickArgs) -> Result<Experiment, String> {

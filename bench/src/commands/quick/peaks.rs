@@ -139,7 +139,6 @@ pub fn search(
     };
     let (span, bytes_max) = (plan.cases[0].span, testbed.bytes_for_trials() / WRITING_TRIALS);
     let span = TrialSpan { seconds: span.seconds * SEARCH_SPAN, bytes_max, ..span };
-    let has = |plan: &TrialPlan, name: &str| plan.cases.iter().any(|one| one.case.name == name);
     // The fastest durable load so far, and its throughput.
     let mut headline = (PeakKind::Durable.first_load(hardware), 0.0);
     for kind in PeakKind::ALL {
@@ -150,7 +149,7 @@ pub fn search(
         };
         let is_searched = kind == PeakKind::Durable || !hardware.is_smoke;
         let mut at_own_depth = None;
-        if has(plan, kind.name())
+        if plan.case(kind.name()).is_some()
             && is_searched
             && !matches!(kind, PeakKind::Single | PeakKind::Cached)
         {
@@ -165,7 +164,7 @@ pub fn search(
             at_own_depth = (kind != PeakKind::Os).then(|| row(load.at_own_depth())).flatten();
         }
         let mut candidates = load.ceilings();
-        candidates.retain(|one| has(plan, &one.case.name));
+        candidates.retain(|one| plan.case(&one.case.name).is_some());
         let scores: Vec<f64> = (candidates.iter().filter(|_| is_searched))
             .map(|one| search.trial(&one.case, &span).map_or(0.0, |it| score(kind, &it.row)))
             .collect();

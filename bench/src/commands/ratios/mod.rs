@@ -14,7 +14,6 @@ use super::run::file::ExperimentFile;
 use super::sizing::WRITES_IN_ROUNDS;
 use super::{CommandOutput, Experiment, RunResults, run_experiment, schedule};
 use crate::harness::testbed::TrialSpan;
-use crate::harness::workload::Case;
 use crate::output;
 use crate::report::ratio::noun;
 use crate::text::push_wrapped;
@@ -96,17 +95,12 @@ fn define(flags: &RatiosArgs, checks: &[&RatioCheck]) -> Result<Experiment, Stri
             ..PlannedCase::new(case, span, 2)
         });
     }
-    let find = |name: &str| -> Option<Case> {
-        cases.iter().find(|planned| planned.case.name == name).map(|planned| planned.case.clone())
-    };
+    let mut plan = TrialPlan::new(cases, Vec::new());
     // Each row is compared with all of its candidate baselines, until that is decided.
-    let pair = |check: &&RatioCheck| {
-        let bounds = check.against.names();
-        let against = bounds.into_iter().filter_map(&find);
-        let own = find(check.row)?;
-        Some(against.map(move |other| (own.clone(), other, Metric::Throughput)).collect::<Vec<_>>())
-    };
-    let pairs = checks.iter().filter_map(pair).flatten().collect();
+    for check in checks {
+        let baselines = check.against.names().into_iter();
+        baselines.for_each(|other| plan.compare(check.row, other, Metric::Throughput));
+    }
     let mut works: Vec<&str> = checks.iter().map(|check| check.work).collect();
     works.dedup();
     let time = TimeArgs { budget: flags.budget, rounds: flags.rounds, seconds: None };
@@ -114,7 +108,7 @@ fn define(flags: &RatiosArgs, checks: &[&RatioCheck]) -> Result<Experiment, Stri
     Ok(Experiment {
         name: "ratios".into(),
         question: file.question,
-        plan: TrialPlan::new(cases, pairs),
+        plan,
         schedule: schedule(&time, &flags.common),
         ..Experiment::default()
     })

@@ -33,12 +33,9 @@ pub struct CostRatio {
 
 /// Adds the comparisons of these ratios to a plan, in their order and before all others.
 pub fn compare(ratios: &[CostRatio], plan: &mut TrialPlan) {
-    let case = |name: &String| {
-        plan.cases.iter().find(|it| it.case.name == *name).map(|it| it.case.clone())
-    };
-    let pairs =
-        ratios.iter().filter_map(|it| Some((case(&it.row)?, case(&it.against)?, it.metric)));
-    plan.pairs.splice(..0, pairs);
+    let others = std::mem::take(&mut plan.pairs);
+    ratios.iter().for_each(|it| plan.compare(&it.row, &it.against, it.metric));
+    plan.pairs.extend(others);
     plan.cases.iter_mut().for_each(|planned| planned.trials_min = TRIALS_MIN);
 }
 
