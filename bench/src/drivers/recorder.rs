@@ -65,8 +65,7 @@ pub(super) struct Recorder<'a> {
 impl Reading {
     fn take(ctx: &TrialContext<'_>, server: &ServerUnderTest) -> Self {
         // A server whose process cannot be seen would count as another program.
-        let others =
-            |name| server.pid().map(|pid| Neighbours::read(&[pid], name)).unwrap_or_default();
+        let (writers, readers) = server.pid().map(|it| Neighbours::read(&[it])).unwrap_or_default();
         let own = |name| process_io(&server.pid()?.to_string(), name);
         Self {
             machine: MachineSnapshot::take(ctx.device),
@@ -74,8 +73,8 @@ impl Reading {
             server_read: own("read_bytes"),
             server_written: own("write_bytes"),
             shards: server.pid().map(ThreadTime::of_shards).unwrap_or_default(),
-            writers: others("write_bytes"),
-            readers: others("read_bytes"),
+            writers,
+            readers,
             free_bytes: if server.is_local() { free_bytes(&ctx.device.dirs) } else { 0 },
         }
     }

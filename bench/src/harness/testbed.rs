@@ -337,8 +337,7 @@ impl Testbed {
         // The tiered server, and perhaps the store, would count as other programs.
         let is_remote = matches!(case.workload, Workload::Remote(_));
         let pids = self.pool.pids().filter(|_| !is_remote);
-        let writers =
-            || pids.as_ref().map(|it| Neighbours::read(it, "write_bytes")).unwrap_or_default();
+        let writers = || pids.as_deref().map(Neighbours::read).unwrap_or_default().0;
         let shards = || pids.iter().flatten().flat_map(|pid| ThreadTime::of_shards(*pid));
         let shards_before: Vec<ThreadTime> = shards().collect();
         let (writers_before, others) = (writers(), pids.clone().map(ForeignCpu::watch));

@@ -5,24 +5,27 @@ use std::collections::HashMap;
 use std::fs;
 use std::path::Path;
 
-use super::device::read_trimmed;
-use super::meter::process_io;
+use super::device::{field_of, read_trimmed};
 
 /// The bytes that each other program has written, or read, so far.
 #[derive(Clone, Default)]
 pub struct Neighbours(HashMap<u32, u64>);
 
 impl Neighbours {
-    /// Leaves out this process, `servers`, and kernel threads, which work for the servers.
-    /// `counter` is `write_bytes` or `read_bytes`.
-    pub fn read(servers: &[u32], counter: &str) -> Self {
+    /// Returns the writers and the readers. Leaves out this process, `servers`, and kernel threads,
+    /// which work for the servers.
+    pub fn read(servers: &[u32]) -> (Self, Self) {
         let bytes = |entry: fs::DirEntry| {
             let pid: u32 = entry.file_name().to_str()?.parse().ok()?;
             let is_other = pid != std::process::id() && !servers.contains(&pid);
             entry.path().join("exe").read_link().ok().filter(|_| is_other)?;
-            Some((pid, process_io(&pid.to_string(), counter)?))
+            let io = fs::read_to_string(entry.path().join("io")).ok()?;
+            let counter = |name| Some((pid, field_of(&io, name)?.parse::<u64>().ok()?));
+            counter("write_bytes").zip(counter("read_bytes"))
         };
-        Self(fs::read_dir("/proc").into_iter().flatten().flatten().filter_map(bytes).collect())
+        let all = fs::read_dir("/proc").into_iter().flatten().flatten();
+        let (writers, readers) = all.filter_map(bytes).unzip();
+        (Self(writers), Self(readers))
     }
 
     /// The bytes since `earlier`, and the program that has most of them. The count of a process
