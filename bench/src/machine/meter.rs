@@ -157,13 +157,12 @@ impl MachineUsage {
     }
 }
 
-/// The activity of the idle machine, which is subtracted from the cost of a trial.
+/// The CPU use of the idle machine, which is subtracted from that of a trial. Its writes are not,
+/// because they come in bursts, and a short sample would be mistaken for their rate.
 #[derive(Copy, Clone, Debug, Default)]
 pub struct IdleBaseline {
     /// CPU seconds used per second; `None` if other programs ran during the measurement.
     pub busy: Option<f64>,
-    /// Bytes written to the device per second.
-    pub written: f64,
 }
 
 impl IdleBaseline {
@@ -179,7 +178,6 @@ impl IdleBaseline {
                 .cpu
                 .filter(|_| others.share().is_some_and(|share| share <= OTHERS_CORE_MAX))
                 .map(|cpu| cpu.busy / seconds),
-            written: window.disk.map_or(0.0, |disk| disk.written_bytes as f64 / seconds),
         }
     }
 }

@@ -246,7 +246,7 @@ pub struct TrialRow {
     /// Bytes read from the device, by all programs.
     pub device_read: Option<u64>,
     pub device_flushes: Option<u64>,
-    /// Device bytes per payload byte until write-back ended, minus the idle baseline.
+    /// Device bytes per payload byte until write-back ended.
     pub write_amplification: Option<f64>,
     /// Describes the acked data that a power cut could lose.
     pub exposure: Option<String>,
@@ -371,8 +371,8 @@ impl TrialRow {
             device_written: written,
             device_read: whole.disk.map(|disk| disk.read_bytes),
             device_flushes: whole.disk.map(|disk| disk.flushes),
-            write_amplification: written
-                .and_then(|written| amplification(written, &measured, &whole, idle)),
+            write_amplification: (written.filter(|_| measured.bytes > 0))
+                .map(|written| written as f64 / measured.bytes as f64),
             exposure: label.exposure,
             file_extents: measured.extents,
             served: measured.served,
@@ -534,16 +534,6 @@ fn cpu_per_gb(measured: &RawMetrics, whole: &MachineUsage, idle: &IdleBaseline) 
     CpuPerGb { server: measured.server_cpu.map(|cpu| cpu / gb), machine }
 }
 
-fn amplification(
-    written: u64,
-    measured: &RawMetrics,
-    whole: &MachineUsage,
-    idle: &IdleBaseline,
-) -> Option<f64> {
-    let own = written as f64 - idle.written * whole.wall.as_secs_f64();
-    (measured.bytes > 0).then(|| own.max(0.0) / measured.bytes as f64)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -577,7 +567,7 @@ mod tests {
 
     #[test]
     fn rates_cpu_and_amplification_of_known_numbers() {
-        let idle = IdleBaseline { busy: Some(0.25), written: 5e8 };
+        let idle = IdleBaseline { busy: Some(0.25) };
         let row = TrialRow::new(
             RowLabel::sample("x", RowKind::Server, 1),
             measured(4_000_000_000, 2.0),
@@ -586,10 +576,10 @@ mod tests {
         assert_eq!(row.accepted, Throughput { bytes_per_s: 2e9, records_per_s: 2e6 });
         // Server: 1.0 s for 4 GB. Machine: 3.0 s busy - 0.5 s client - 0.5 s idle.
         assert_eq!(row.cpu_s_per_gb, CpuPerGb { server: Some(0.25), machine: Some(0.5) });
-        assert_eq!(row.write_amplification, Some(0.75));
+        assert_eq!(row.write_amplification, Some(1.0));
         assert!(row.is_valid());
         // Without an idle baseline there is nothing to subtract, so there is no value.
-        let blind = IdleBaseline { busy: None, ..idle };
+        let blind = IdleBaseline { busy: None };
         let row = TrialRow::new(
             RowLabel::sample("x", RowKind::Server, 1),
             measured(4_000_000_000, 2.0),
@@ -601,8 +591,7 @@ mod tests {
     #[test]
     fn cpu_time_of_the_machine_is_not_told_from_a_few_ticks() {
         let short = measured(4_000_000_000, 0.1);
-        let per_gb =
-            cpu_per_gb(&short, &short.accepted, &IdleBaseline { busy: Some(0.0), written: 0.0 });
+        let per_gb = cpu_per_gb(&short, &short.accepted, &IdleBaseline { busy: Some(0.0) });
         assert_eq!(per_gb, CpuPerGb { server: Some(0.0125), machine: None });
     }
 

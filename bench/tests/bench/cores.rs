@@ -1,6 +1,8 @@
 //! Runs with several shards and load threads, and within a limit on their writes.
 
-use std::process::{Command, Output};
+use std::io::{BufRead, BufReader};
+use std::os::unix::fs::FileExt;
+use std::process::{Command, Output, Stdio};
 
 use serde_json::Value;
 
@@ -86,6 +88,31 @@ fn write_amplification_counts_against_max_write() {
     assert!(report["verdict"]["disturbed"].as_str().unwrap().contains("ended early"));
     let requests = report["rows"][0]["row"]["requests"].as_u64().unwrap();
     assert!((1..2000).contains(&requests), "{requests}");
+}
+
+#[test]
+fn another_programs_writes_before_a_run_do_not_lower_its_write_amplification() {
+    let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    let mut child = Command::new(env!("CARGO_BIN_EXE_ringlog-bench"))
+        .args("produce --smoke --seconds 0.5 --rate 2000 --json --dir".split(' '))
+        .arg(dir.path())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let mut stderr = BufReader::new(child.stderr.take().unwrap()).lines();
+    let file = std::fs::File::create(dir.path().join("burst")).unwrap();
+    std::thread::scope(|scope| {
+        // The run says how long it takes once it has looked at the idle machine.
+        let announced = scope.spawn(|| stderr.any(|line| line.unwrap().starts_with("takes")));
+        while !announced.is_finished() {
+            file.write_all_at(&[1; 1 << 20], 0).and_then(|()| file.sync_data()).unwrap();
+        }
+    });
+    let report: Value = serde_json::from_slice(&child.wait_with_output().unwrap().stdout).unwrap();
+    let row = &report["rows"][0]["row"];
+    // A file system without a block device has no such figure.
+    assert!(row["write_amplification"].as_f64().is_none_or(|times| times >= 1.0), "{row}");
 }
 
 #[test]
