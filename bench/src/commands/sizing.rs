@@ -84,6 +84,11 @@ impl Hardware {
         self.read_rate = rate(&format!("--of read --depth 16 --log {log}"));
     }
 
+    /// How often the drives may store each byte. A volume of several drives may be a mirror.
+    pub fn copies(self) -> u64 {
+        if self.drives > self.dirs { 2 } else { 1 }
+    }
+
     /// The jobs of a ceiling over all drives. Each directory has equally many.
     pub fn jobs(self) -> u32 {
         let (dirs, most) = (self.dirs.max(1), self.cpus.min(SHARDS_MAX as u32));
@@ -135,7 +140,7 @@ pub fn fit(experiment: &mut Experiment, hardware: Hardware, asked: Option<u64>) 
         experiment.plan = replan(hardware);
     }
     let (plan, Hardware { write_rate, space, .. }) = (&experiment.plan, hardware);
-    let needed = (write_rate as f64 * writing_s(experiment)) as u64;
+    let needed = (write_rate as f64 * writing_s(experiment)) as u64 * hardware.copies();
     // A closed loop ends at its share of the space, but nothing ends an open one.
     let open = plan.cases.iter().filter(|planned| planned.case.workload.rate().is_some());
     let open_s = open.map(|planned| planned.span.seconds).fold(0.0, f64::max);
@@ -151,9 +156,12 @@ pub fn fit(experiment: &mut Experiment, hardware: Hardware, asked: Option<u64>) 
     let appends = plan.cases.iter().any(|planned| planned.case.workload.is_closed_append());
     let of_writes = if appends { LOGS_SHARE_BESIDE_APPENDS } else { LOGS_SHARE };
     let share = (writes as f64 * of_writes).min(space as f64 * LOGS_SHARE) as u64;
-    let mut cuts = (1..=share / MIB).rev().map(|mib| mib * MIB);
+    // Small logs stay whole, and each step shares out what they leave.
+    let raise = |cut: u64, _: &u64| {
+        cut + (share - total(cut)) / logs.iter().filter(|log| **log > cut).count().max(1) as u64
+    };
     let log_bytes =
-        (total(u64::MAX) > share).then(|| cuts.find(|cut| total(*cut) <= share).unwrap_or(MIB));
+        (total(u64::MAX) > share).then(|| (logs.iter().fold(0, raise) / MIB).max(1) * MIB);
     RunLimits {
         writes,
         trial_bytes: if is_deleted { space / 4 } else { u64::MAX },
@@ -275,9 +283,11 @@ mod tests {
     #[test]
     fn a_soak_reaches_its_end_on_any_machine() {
         for (line, seconds) in [("soak", 900), ("soak --batch 250 --duration 30m", 1800)] {
-            for hardware in machines() {
-                let limits = fit(&mut define(line).unwrap(), hardware, None);
-                assert!(limits.writes / 10 * 9 > hardware.write_rate * seconds, "{hardware:?}");
+            for (hardware, copies) in machines().flat_map(|it| [(it, 1), (it, 2)]) {
+                let mirrored = Hardware { drives: hardware.drives * copies, ..hardware };
+                let limits = fit(&mut define(line).unwrap(), mirrored, None);
+                let written = hardware.write_rate * seconds * u64::from(copies);
+                assert!(limits.writes / 10 * 9 > written, "{mirrored:?}");
             }
         }
     }

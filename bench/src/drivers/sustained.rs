@@ -32,6 +32,8 @@ const AFTERMATH: Duration = Duration::from_millis(200);
 /// The limits of the measurement of the drives alone. The bytes are those of each job.
 const PROBE_TIME: Duration = Duration::from_secs(1);
 const PROBE_BYTES: u64 = 1 << 30;
+/// A fixed rate that never lagged by this many seconds met no limit, so the drives are spared.
+const PROBE_LAG_S: f64 = 0.1;
 
 /// A workload adds these settings to the flags of `produce`. Of those flags, `--connections` then
 /// counts the producers of each topic, and `--partitions` the partitions of each topic.
@@ -119,8 +121,11 @@ impl SustainedDriver {
             timeline.smart = timeline.smart_by_drive.values().copied().reduce(|one, other| {
                 [0, 1].map(|at| (one[at].0.max(other[at].0), one[at].1 + other[at].1))
             });
-            timeline.drives_alone =
-                self.drives_alone(ctx, request_bytes, ctx.bytes_max.saturating_sub(written));
+            let lag = timeline.intervals.iter().map(|it| it.behind + it.backlog).max().unwrap_or(0);
+            if production.rate.is_none_or(|rate| lag as f64 > rate * PROBE_LAG_S) {
+                timeline.drives_alone =
+                    self.drives_alone(ctx, request_bytes, ctx.bytes_max.saturating_sub(written));
+            }
         }
         Ok(measured)
     }
