@@ -221,7 +221,7 @@ mod tests {
 
     use super::*;
     use crate::cli::{BenchCli, Command};
-    use crate::commands::{compare, flush, hotcold, quick, soak, workloads};
+    use crate::commands::{compare, flush, hotcold, quick, run, soak, workloads};
 
     fn define(line: &str) -> Result<Experiment, String> {
         match BenchCli::parse_from(["bench"].into_iter().chain(line.split(' '))).command {
@@ -231,6 +231,10 @@ mod tests {
                 Ok(hotcold::define(&flags.set, &hotcold::Rows::new(&flags.set, &flags.reads)?))
             }
             Command::Compare(flags) => Ok(compare::define(&flags, &flags.both()?)),
+            Command::Run(flags) => {
+                let file = run::file::ExperimentFile::open(&flags.experiment.unwrap())?;
+                Ok(run::define(&file, &flags.set))
+            }
             Command::Soak(flags) => {
                 let (long, load) = (soak::long_run(&flags.long, &flags.load)?, &flags.load);
                 Ok(workloads::define(&long, &load.limits, &load.common))
@@ -258,7 +262,8 @@ mod tests {
 
     #[test]
     fn each_question_has_trials_and_cold_logs_of_a_second_on_any_machine() {
-        for line in ["quick", "quick --json", "flush", "hotcold", "compare a:1 b:2"] {
+        let lines = "quick,quick --json,flush,hotcold,compare a:1 b:2,run tls,run transactions";
+        for line in lines.split(',') {
             for hardware in machines() {
                 let mut experiment = define(line).unwrap();
                 let limits = fit(&mut experiment, hardware, None);
@@ -269,12 +274,18 @@ mod tests {
                     let what = format!("{line}, {}: {hardware:?}", case.name);
                     let bytes = span.bytes_max.min(share);
                     assert!(span.seconds >= 1.0 && bytes >= hardware.write_rate, "{what}");
-                    if let Workload::Fetch(read) = &case.workload {
-                        // Each reader needs a CPU, and the drives set the pace of many.
-                        let threads = read.connections.min(hardware.cpus / 2);
-                        let rate = hardware.read_rate.min(u64::from(threads) * THREAD_RATE_MAX);
-                        assert!(if read.cold { read.log >= rate } else { read.timed }, "{what}");
-                    }
+                    // A hot log is read again and again, but a backlog must fit into memory.
+                    let (cold, readers, most) = match &case.workload {
+                        Workload::Fetch(it) if it.cold => (it.log, it.connections, u64::MAX),
+                        Workload::Endtoend(it) if it.cold => match it.behind {
+                            Some(behind) => (behind, 1, hardware.memory),
+                            None => (it.log, 1, u64::MAX),
+                        },
+                        _ => continue,
+                    };
+                    // Each reader needs a CPU, and the drives set the pace of many.
+                    let rate = u64::from(readers.min(hardware.cpus / 2)) * THREAD_RATE_MAX;
+                    assert!(cold >= hardware.read_rate.min(rate).min(most), "{what}");
                 }
             }
         }

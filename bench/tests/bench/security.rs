@@ -36,7 +36,7 @@ pub fn answer(output: &Output) -> Value {
 #[test]
 fn run_tls_measures_secured_servers_against_plain_ones() {
     let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
-    let answer = answer(&bench(dir.path(), "run tls --keep"));
+    let answer = answer(&bench(dir.path(), "run tls --seconds 0.25 --keep"));
     let rows = answer["rows"].as_array().unwrap();
     assert_eq!(rows.len(), 9);
     for trial in rows {

@@ -7,8 +7,9 @@ use std::process::{Command, Output, Stdio};
 
 use serde_json::Value;
 
-/// The rows of `quick` with one shard: fixed loads, peaks, their ceilings, and the latency curve.
-const ROWS: usize = 33 + 7 + 4 + 2;
+/// The rows of `quick` with one shard: fixed loads, peaks, their ceilings, the latency curve, and
+/// the drive at the headline's depth.
+const ROWS: usize = 33 + 7 + 4 + 2 + 1;
 
 fn quick(extra: &[&str]) -> (Output, tempfile::TempDir) {
     let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();

@@ -5,7 +5,7 @@ use super::security::{answer, bench};
 #[test]
 fn run_transactions_measures_commits_against_plain_appends() {
     let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
-    let answer = answer(&bench(dir.path(), "run transactions"));
+    let answer = answer(&bench(dir.path(), "run transactions --seconds 0.35"));
     assert_eq!(answer["rows"].as_array().unwrap().len(), 8);
     let ratios = answer["details"]["ratios"].as_array().unwrap();
     for ratio in &ratios[ratios.len() - 2..] {

@@ -57,7 +57,7 @@ pub struct HotColdArgs {
 #[derive(Args, Default)]
 pub struct ReadArgs {
     /// Size of the log, which each trial then reads whole; a consumer that catches up has missed
-    /// half of it [default: more than the drive reads in a second]
+    /// half of it [default: both are more than the drive reads in a second]
     #[arg(long, value_parser = parse_log, value_name = "BYTES")]
     log: Option<u64>,
     /// Number of consumers that share the partitions [default: 1]
@@ -112,7 +112,7 @@ impl Rows {
     fn cases(&self, hardware: Hardware, pace: Option<u64>) -> Vec<Case> {
         let Self { readers, partitions, .. } = *self;
         let cold = self.log.unwrap_or(hardware.cold_log(readers));
-        let behind = self.log.map_or(hardware.memory.min(cold / 2), |log| log / 2).max(1 << 20);
+        let behind = self.log.map_or(hardware.memory.min(cold), |log| log / 2).max(1 << 20);
         let log =
             |usual| self.log.map_or(format!("--timed --log {usual}"), |it| format!("--log {it}"));
         let live = format!("--rate 10000 --batch 10 --readers {readers} --partitions {partitions}");

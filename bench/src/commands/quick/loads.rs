@@ -190,7 +190,9 @@ impl PeakLoad {
     pub fn at_own_depth(self) -> Case {
         let in_flight = (self.kib * self.depth).max(64);
         let shape = (in_flight.min(1024), (in_flight / 1024).clamp(1, 64));
-        self.drives("own depth", self.shards.max(self.hardware.dirs), shape, "").case
+        let own = self.drives("", self.shards.max(self.hardware.dirs), shape, "");
+        let verb = if self.kind.is_read() { "reads" } else { "writes" };
+        Case { name: format!("{verb} by {}", own.method), ..own.case }
     }
 
     /// The ceiling of this row for each directory alone, if there are several.

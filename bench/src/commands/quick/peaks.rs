@@ -29,8 +29,6 @@ const SMALL_DEPTHS: [u32; 2] = [16, 64];
 pub struct Peak {
     pub load: PeakLoad,
     pub ceiling: Option<CeilingCase>,
-    /// A trial of the drives alone, with as many bytes in flight as the load has.
-    pub at_own_depth: Option<TrialRow>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -148,20 +146,21 @@ pub fn search(
             (_, first) => first,
         };
         let is_searched = kind == PeakKind::Durable || !hardware.is_smoke;
-        let mut at_own_depth = None;
         if plan.case(kind.name()).is_some()
             && is_searched
             && !matches!(kind, PeakKind::Single | PeakKind::Cached)
         {
-            let mut row = |case: Case| search.trial(&case, &span).map(|trial| trial.row);
-            let mut rate = |load: PeakLoad| Some(row(load.case())?.rate());
+            let mut rate = |load: PeakLoad| Some(search.trial(&load.case(), &span)?.row.rate());
             load = find_peak(load, IN_FLIGHT_MAX.min(bytes_max / 4), &mut rate);
             if matches!(kind, PeakKind::Durable | PeakKind::Direct)
                 && let Some(rate) = rate(load).filter(|rate| *rate > headline.1)
             {
                 headline = (load, rate);
             }
-            at_own_depth = (kind != PeakKind::Os).then(|| row(load.at_own_depth())).flatten();
+            if kind != PeakKind::Os && plan.case(&load.at_own_depth().name).is_none() {
+                let like = plan.cases[0].clone();
+                plan.cases.push(PlannedCase { case: load.at_own_depth(), trials_min: 1, ..like });
+            }
         }
         let mut candidates = load.ceilings();
         candidates.retain(|one| plan.case(&one.case.name).is_some());
@@ -177,7 +176,7 @@ pub fn search(
         }
         let shared = peaks.rows.first().filter(|_| kind == PeakKind::Direct);
         let ceiling = shared.map_or(ceiling, |row| row.ceiling.clone());
-        peaks.rows.push(Peak { load, ceiling, at_own_depth });
+        peaks.rows.push(Peak { load, ceiling });
     }
     peaks.is_incomplete = search.is_over();
     add_curves(&mut peaks, plan, headline.0, last_shards);

@@ -77,7 +77,7 @@ fn limited_by(
         Some(bytes? as f64 / row.seconds)
     };
     let own = run.trial_set().median(&peak.load.case(), traffic);
-    let alone = peak.at_own_depth.as_ref().and_then(traffic);
+    let alone = run.trial_set().median(&peak.load.at_own_depth(), traffic);
     let is_at_drive = own.zip(alone).is_some_and(|(own, alone)| own >= AT_CEILING * alone);
     match (kind, bound) {
         (PeakKind::Single, _) => "drive + RTT",

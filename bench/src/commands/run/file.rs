@@ -1,7 +1,6 @@
 //! Reads experiment files (TOML). Their rows have the flags of the command line, and name their
 //! baselines.
 
-use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::path::Path;
 
@@ -42,8 +41,6 @@ pub struct ExperimentFile {
     pub seconds: f64,
     pub cases: Vec<Case>,
     pub descriptions: Descriptions,
-    /// The rows that have trials of their own length, by their names.
-    pub row_seconds: BTreeMap<String, f64>,
     /// If there are any, they make the answer.
     pub ratios: Vec<CostRatio>,
     pub legend: String,
@@ -104,15 +101,14 @@ impl ExperimentFile {
             return Err(format!("{name}: rounds must be 1 to 1000, and seconds 0.05 to 3600"));
         }
         let (mut cases, mut lines) = (Vec::new(), Vec::new());
-        let (mut descriptions, mut row_seconds) = (Descriptions::new(), BTreeMap::new());
+        let mut descriptions = Descriptions::new();
         for (number, row) in form.row.iter().enumerate() {
             let before = text.get(..row.span().start).unwrap_or_default();
             let line = 1 + before.matches('\n').count();
             let place = format!("{name}, line {line}, row {}", number + 1);
             let more = form.cases(row.get_ref()).map_err(|why| format!("{place}: {why}"))?;
             lines.extend(more.iter().map(|_| place.clone()));
-            for Variant { case, about, seconds } in more {
-                row_seconds.extend(seconds.map(|seconds| (case.name.clone(), seconds)));
+            for Variant { case, about } in more {
                 descriptions.extend(about.map(|about| (case.name.clone(), about)));
                 cases.push(case);
             }
@@ -129,18 +125,7 @@ impl ExperimentFile {
             return Err(format!("{name}: a ratio names '{row}', but no row has this name"));
         }
         let name = name.to_string();
-        Ok(Self {
-            name,
-            question,
-            guess,
-            rounds,
-            seconds,
-            cases,
-            descriptions,
-            row_seconds,
-            ratios,
-            legend,
-        })
+        Ok(Self { name, question, guess, rounds, seconds, cases, descriptions, ratios, legend })
     }
 }
 
@@ -162,7 +147,6 @@ struct Variant {
     case: Case,
     /// The description by which sentences and charts name the row.
     about: Option<String>,
-    seconds: Option<f64>,
 }
 
 impl FileFormat {
@@ -179,14 +163,11 @@ impl FileFormat {
             "ceiling" => &self.ceiling,
             _ => return Err(format!("work '{work}' is not one of {}", WORKS.join(", "))),
         };
-        let number = |value: &Value| plain(value).parse().ok().filter(|it| SECONDS.contains(it));
-        let seconds = row.get("seconds").map(|it| number(it).ok_or("seconds must be 0.05 to 3600"));
-        let seconds = seconds.transpose()?;
         let mut flags = all.clone();
         flags.extend(row.clone());
         let mut variants = vec![(vec![work.to_string()], String::new())];
         for (key, value) in &flags {
-            if ["name", "about", "work", "against", "seconds"].contains(&key.as_str()) {
+            if ["name", "about", "work", "against"].contains(&key.as_str()) {
                 continue;
             }
             let values = value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
@@ -216,11 +197,7 @@ impl FileFormat {
                 against: text("against").map(|against| format!("{against}{suffix}")),
                 workload: Workload::parse(words)?,
             };
-            Ok(Variant {
-                case,
-                about: text("about").map(|about| format!("{about}{suffix}")),
-                seconds,
-            })
+            Ok(Variant { case, about: text("about").map(|about| format!("{about}{suffix}")) })
         };
         variants.into_iter().map(case).collect()
     }

@@ -92,27 +92,27 @@ pub fn main(run: &RunArgs) -> Result<(), String> {
 }
 
 fn from_file(name: &str, set: &ExperimentArgs) -> Result<(), String> {
-    let mut file = ExperimentFile::open(name)?;
-    file.cases.iter_mut().filter(|_| set.common.smoke).for_each(|case| case.workload.shrink());
-    let rounds = set.time.rounds.or(file.rounds.filter(|_| set.time.budget.is_none()));
-    let time = TimeArgs { rounds, ..set.time.clone() };
-    let mut plan = plan(file.cases, set.limits.span(file.seconds));
-    for PlannedCase { case, span, .. } in &mut plan.cases {
-        let own = file.row_seconds.get(&case.name).copied().unwrap_or(file.seconds);
-        // A budget is better spent on many short trials than on few long ones.
-        span.seconds =
-            time.seconds.unwrap_or(if time.budget.is_some() { own.min(1.0) } else { own });
-    }
-    if !file.ratios.is_empty() {
-        targets::compare(&file.ratios, &mut plan);
-    }
-    let (name, question, guess) = (file.name, file.question, file.guess);
-    let schedule = schedule(&time, &set.common);
-    let experiment = Experiment { name, question, guess, plan, schedule, ..Experiment::default() };
-    run_experiment(experiment, &set.common, &set.limits, |run| match &file.ratios[..] {
+    let file = ExperimentFile::open(name)?;
+    run_experiment(define(&file, set), &set.common, &set.limits, |run| match &file.ratios[..] {
         [] => describe(run, &file.descriptions),
         ratios => targets::output(ratios, &file.legend, run),
     })
+}
+
+pub(super) fn define(file: &ExperimentFile, set: &ExperimentArgs) -> Experiment {
+    let ExperimentFile { name, question, guess, mut cases, .. } = file.clone();
+    cases.iter_mut().filter(|_| set.common.smoke).for_each(|case| case.workload.shrink());
+    let rounds = set.time.rounds.or(file.rounds.filter(|_| set.time.budget.is_none()));
+    let mut time = TimeArgs { rounds, ..set.time.clone() };
+    // A budget is better spent on many short trials than on few long ones.
+    let usual = if time.budget.is_some() { file.seconds.min(1.0) } else { file.seconds };
+    let mut plan = plan(cases, set.limits.span(time.seconds.unwrap_or(usual)));
+    if !file.ratios.is_empty() {
+        targets::compare(&file.ratios, &mut plan);
+        time = time.or_budget(targets::BUDGET_S);
+    }
+    let schedule = schedule(&time, &set.common);
+    Experiment { name, question, guess, plan, schedule, ..Experiment::default() }
 }
 
 pub fn run_single<T: Args + Clone>(

@@ -15,7 +15,9 @@ use crate::trials::scheduler::TrialPlan;
 use crate::trials::trial_set::TrialSet;
 
 /// A difference is significant after a few trials, but its size takes more to narrow down.
-const TRIALS_MIN: u32 = 12;
+const TRIALS_MIN: u32 = 8;
+/// The default budget, in which about ten rows get that many trials.
+pub const BUDGET_S: f64 = 120.0;
 /// A run that reached less than this share of the logins has not tested their target.
 const LOGINS_SHARE_MIN: f64 = 0.9;
 
