@@ -271,7 +271,7 @@ fn announce(testbed: &Testbed, experiment: &Experiment, hardware: Hardware) {
     if hardware.write_rate > 0 {
         let [write, read] = [hardware.write_rate, hardware.read_rate].map(|it| it as f64 / 1e6);
         note!("speed      about {} MB/s written and {} MB/s read", rounded(write), rounded(read));
-        writes = writes.min((write * 1e6 * seconds) as u64 * hardware.copies());
+        writes = writes.min((write * 1e6 * seconds * hardware.copies()) as u64);
     }
     // A fixed rate is assumed to be written twice, as by the journal.
     let offered = |it: &PlannedCase| match &it.case.workload {
@@ -281,7 +281,7 @@ fn announce(testbed: &Testbed, experiment: &Experiment, hardware: Hardware) {
     let has_backlog =
         cases.clone().filter_map(|it| it.case.workload.mixed()).any(|it| it.backlog > 0);
     if let Some(bytes) = cases.clone().map(offered).sum::<Option<f64>>().filter(|_| !has_backlog) {
-        writes = writes.min((bytes * f64::from(schedule.blocks)) as u64 * hardware.copies());
+        writes = writes.min((bytes * f64::from(schedule.blocks) * hardware.copies()) as u64);
     }
     let is_own = cases.clone().any(|it| it.case.workload.target().is_none_or(|it| it.is_managed()));
     if let Some(share) =

@@ -85,8 +85,8 @@ impl Hardware {
     }
 
     /// How often the drives may store each byte. A volume of several drives may be a mirror.
-    pub fn copies(self) -> u64 {
-        if self.drives > self.dirs { 2 } else { 1 }
+    pub fn copies(self) -> f64 {
+        if self.drives > self.dirs { 2.0 } else { 1.0 }
     }
 
     /// The jobs of a ceiling over all drives. Each directory has equally many.
@@ -140,7 +140,7 @@ pub fn fit(experiment: &mut Experiment, hardware: Hardware, asked: Option<u64>) 
         experiment.plan = replan(hardware);
     }
     let (plan, Hardware { write_rate, space, .. }) = (&experiment.plan, hardware);
-    let needed = (write_rate as f64 * writing_s(experiment)) as u64 * hardware.copies();
+    let needed = (write_rate as f64 * writing_s(experiment) * hardware.copies()) as u64;
     // A closed loop ends at its share of the space, but nothing ends an open one.
     let open = plan.cases.iter().filter(|planned| planned.case.workload.rate().is_some());
     let open_s = open.map(|planned| planned.span.seconds).fold(0.0, f64::max);
