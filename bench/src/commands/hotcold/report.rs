@@ -246,6 +246,7 @@ impl HotColdResults<'_> {
                 None => "-",
                 Some(Bottleneck::ServerCpu) => "shard CPU",
                 Some(Bottleneck::ClientCpu) => "load CPU",
+                Some(_) if source.name.starts_with("cold") => "drive + RTT",
                 Some(_) => "round trips",
             };
             let mut cells = vec![cell(self.value(source.fetch, Metric::Throughput))];
