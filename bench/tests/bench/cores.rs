@@ -116,6 +116,14 @@ fn another_programs_writes_before_a_run_do_not_lower_its_write_amplification() {
 }
 
 #[test]
+fn a_rate_that_was_kept_does_not_wear_the_drive_with_a_measurement_of_it() {
+    let words = "soak --smoke --rate 2000 --batch 10 --duration 0.5 --space 1GiB";
+    // A host stall makes a run lag, and then the drive is measured.
+    let mut timelines = (0..5).map(|_| report(words, &[])["rows"][0]["row"]["timeline"].take());
+    assert!(timelines.any(|it| it.is_object() && it["drives_alone"].is_null()));
+}
+
+#[test]
 fn a_fixed_rate_ends_at_max_write() {
     let words = "produce --smoke --seconds 600 --rate 5000 --max-write 4MiB";
     let (output, _dir) = bench(words, &["--flags=--prealloc none"]);

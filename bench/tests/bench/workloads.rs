@@ -429,14 +429,6 @@ fn a_closed_loop_that_slows_down_names_the_moment_and_the_cause() {
 }
 
 #[test]
-fn a_rate_that_was_kept_does_not_wear_the_drive_with_a_measurement_of_it() {
-    let words = "soak --rate 2000 --batch 10 --duration 0.5 --space 1GiB";
-    // A host stall makes a run lag, and then the drive is measured.
-    let mut runs = (0..5).map(|_| measure(folder("", "").path(), words));
-    assert!(runs.any(|result| timeline(&result)["drives_alone"].is_null()));
-}
-
-#[test]
 fn a_busy_drive_is_blamed_only_if_no_thread_or_neighbour_explains_the_limit() {
     let words = "soak --duration 0.3 --space 1GiB";
     let template = measure(folder("", "").path(), words);
