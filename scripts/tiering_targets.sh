@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures tiered storage against a SeaweedFS on 127.0.0.1, in about two minutes: first with
+# Measures tiered storage against a SeaweedFS on 127.0.0.1, in about six minutes: first with
 # `ringlog-bench hotcold --remote`, then what scripts/tiering_targets.py adds.
 #
 # Usage: scripts/tiering_targets.sh [FLAGS of ringlog-bench hotcold]
@@ -14,6 +14,6 @@ scratch=$(mktemp -d "$(realpath "${SCRATCH:-target}")/tiering-XXXXXX")
 trap 'seaweedfs_stop; rm -rf "$scratch"' EXIT
 seaweedfs_start "$scratch/store"
 
-"${RINGLOG_BIN_DIR:-target/release}/ringlog-bench" hotcold --budget 85s --dir "$scratch" \
+"${RINGLOG_BIN_DIR:-target/release}/ringlog-bench" hotcold --dir "$scratch" \
   --remote s3://ringlog --remote-endpoint "$endpoint" "$@"
 scripts/tiering_targets.py "$endpoint" "$seaweedfs_pid" "$scratch"

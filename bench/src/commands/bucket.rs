@@ -9,7 +9,7 @@ use crate::load::bucket::{BenchPrefix, BucketSpec};
 #[derive(Args, Clone, Debug, Default)]
 pub struct BucketArgs {
     /// Also measure with this object store, in new prefixes that are removed at the end. The
-    /// keys come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; hotcold then takes 120s
+    /// keys come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; hotcold then takes 300s
     #[arg(long, value_name = "s3://BUCKET/PREFIX")]
     remote: Option<String>,
     /// Address of the object store, as for `ringlog serve`

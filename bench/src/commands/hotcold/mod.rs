@@ -42,9 +42,9 @@ const ROWS: [(&str, &str, Option<&str>); 9] = [
 const FEW: u32 = 3;
 /// The default budgets. `--remote` more than doubles the rows.
 const BUDGET_S: f64 = 90.0;
-const REMOTE_BUDGET_S: f64 = 120.0;
-/// The default log with `--remote`, of which half is uploaded.
-const REMOTE_LOG_BYTES: u64 = 512 << 20;
+const REMOTE_BUDGET_S: f64 = 300.0;
+/// The default backlog with `--remote`. It is uploaded, so it does not grow with the drive's speed.
+const REMOTE_BACKLOG_BYTES: u64 = 256 << 20;
 
 #[derive(Args)]
 pub struct HotColdArgs {
@@ -102,8 +102,7 @@ impl Rows {
         if bucket.is_some() && reads.flags.is_some() {
             return Err("--remote starts its own servers: leave out --flags".into());
         }
-        let usual = if set.common.smoke { 8 << 20 } else { REMOTE_LOG_BYTES };
-        let log = reads.log.or((bucket.is_some() || set.common.smoke).then_some(usual));
+        let log = reads.log.or(set.common.smoke.then_some(8 << 20));
         let span = set.limits.span(set.time.seconds.unwrap_or(1.0));
         Ok(Self { bucket, readers, partitions, log, flags: reads.flags.clone(), span })
     }
@@ -112,7 +111,8 @@ impl Rows {
     fn cases(&self, hardware: Hardware, pace: Option<u64>) -> Vec<Case> {
         let Self { readers, partitions, .. } = *self;
         let cold = self.log.unwrap_or(hardware.cold_log(readers));
-        let behind = self.log.map_or(hardware.memory.min(cold), |log| log / 2).max(1 << 20);
+        let most = if self.bucket.is_some() { REMOTE_BACKLOG_BYTES } else { hardware.memory };
+        let behind = self.log.map_or(most.min(cold), |log| log / 2).max(1 << 20);
         let log =
             |usual| self.log.map_or(format!("--timed --log {usual}"), |it| format!("--log {it}"));
         let live = format!("--rate 10000 --batch 10 --readers {readers} --partitions {partitions}");
