@@ -57,7 +57,7 @@ pub struct HotColdArgs {
 #[derive(Args, Default)]
 pub struct ReadArgs {
     /// Size of the log, which each trial then reads whole; a consumer that catches up has missed
-    /// half of it [default: both are more than the drive reads in a second]
+    /// half of it [default: more than a second of cold reading for both]
     #[arg(long, value_parser = parse_log, value_name = "BYTES")]
     log: Option<u64>,
     /// Number of consumers that share the partitions [default: 1]
@@ -107,12 +107,14 @@ impl Rows {
         Ok(Self { bucket, readers, partitions, log, flags: reads.flags.clone(), span })
     }
 
-    /// `pace` is the speed of the hot reader beside the live consumer, in bytes per second.
+    /// `pace` is the cold reader's measured speed in bytes per second. The hot reader beside the
+    /// live consumer is held to it, and a backlog takes more than a second at it.
     fn cases(&self, hardware: Hardware, pace: Option<u64>) -> Vec<Case> {
         let Self { readers, partitions, .. } = *self;
         let cold = self.log.unwrap_or(hardware.cold_log(readers));
         let most = if self.bucket.is_some() { REMOTE_BACKLOG_BYTES } else { hardware.memory };
-        let behind = self.log.map_or(most.min(cold), |log| log / 2).max(1 << 20);
+        let read = pace.map_or(cold, |pace| cold.min((pace / 4 * 5) >> 20 << 20));
+        let behind = self.log.map_or(most.min(read), |log| log / 2).max(1 << 20);
         let log =
             |usual| self.log.map_or(format!("--timed --log {usual}"), |it| format!("--log {it}"));
         let live = format!("--rate 10000 --batch 10 --readers {readers} --partitions {partitions}");
