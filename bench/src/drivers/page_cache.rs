@@ -18,6 +18,8 @@ use crate::sys;
 const CACHED_BELOW_FACTOR: f64 = 1.2;
 /// The device or the object store must have delivered at least this share of the bytes served.
 pub const READ_SHARE_MIN: f64 = 0.9;
+/// A log is hot if this share of its pages is cached.
+const HOT_SHARE_MIN: f64 = 0.99;
 const STEP_BYTES: usize = 1 << 20;
 /// Bytes to read when probing for a cache below the kernel.
 const PROBE_BYTES: u64 = 32 << 20;
@@ -165,7 +167,8 @@ impl CacheSetup {
             let below = probe_below(first, len);
             Self::Cold { before: evict(&files)?, below }
         } else {
-            Self::Hot { resident: warm(&files)? }
+            // Proactive reclaim may take pages of a large log while the rest is read.
+            Self::Hot { resident: warm(&files).and_then(|_| warm(&files))? }
         })
     }
 
@@ -190,7 +193,7 @@ impl CacheSetup {
     pub fn annotate(self, mut measured: RawMetrics, served: u64) -> RawMetrics {
         match self {
             Self::Hot { resident: None } => measured.flags.push("hot, but not proven".into()),
-            Self::Hot { resident: Some(share) } if share < 0.999 => {
+            Self::Hot { resident: Some(share) } if share < HOT_SHARE_MIN => {
                 let percent = share * 100.0;
                 measured.invalid_reason =
                     Some(format!("not hot: only {percent:.1} % was in the cache"));
@@ -240,6 +243,12 @@ mod tests {
         assert!(
             invalid_reason(&CacheState::Cached(3), 1000, Some(1000)).unwrap().contains("3 pages")
         );
+    }
+
+    #[test]
+    fn a_few_reclaimed_pages_do_not_fail_a_hot_trial() {
+        let hot = |it| CacheSetup::Hot { resident: Some(it) }.annotate(RawMetrics::default(), 1);
+        assert!(hot(0.998).invalid_reason.is_none() && hot(0.98).invalid_reason.is_some());
     }
 
     #[test]
