@@ -182,11 +182,16 @@ pub(super) fn define(set: &ExperimentArgs, rows: &Rows) -> Experiment {
             .into(),
         plan: rows.plan(Hardware::default(), None),
         replan: Some(Box::new(move |hardware| sized.plan(hardware, None))),
-        // The hot reader is the control, so it must be as fast as the cold one.
+        // The hot reader is the control, so it must be as fast as the cold one. A disturbance can
+        // only slow a trial down, so the best one counts.
         search: Some(Box::new(move |search, plan, hardware| {
-            let cold = plan.case("live, cold reader");
-            let row = cold.and_then(|case| search.trial(case, &paced.span)).map(|trial| trial.row);
-            let pace = row.and_then(|row| Some((row.beside_bytes? as f64 / row.seconds) as u64));
+            let mut pace_in = |trial| {
+                let cold = plan.case("live, cold reader")?.workload.clone();
+                let row =
+                    search.trial(&Case::new(&format!("pace {trial}"), cold), &paced.span)?.row;
+                Some((row.beside_bytes? as f64 / row.seconds) as u64)
+            };
+            let pace = (0..FEW).filter_map(&mut pace_in).max();
             *plan = paced.plan(hardware, pace.filter(|pace| *pace > 0));
         })),
         schedule: schedule(&set.time.or_budget(budget_s), &set.common),
