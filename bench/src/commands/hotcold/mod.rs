@@ -187,8 +187,7 @@ pub(super) fn define(set: &ExperimentArgs, rows: &Rows) -> Experiment {
         search: Some(Box::new(move |search, plan, hardware| {
             let mut pace_in = |trial| {
                 let cold = plan.case("live, cold reader")?.workload.clone();
-                let row =
-                    search.trial(&Case::new(&format!("pace {trial}"), cold), &paced.span)?.row;
+                let row = search.trial(&Case::new(format!("pace {trial}"), cold), &paced.span)?.row;
                 Some((row.beside_bytes? as f64 / row.seconds) as u64)
             };
             let pace = (0..FEW).filter_map(&mut pace_in).max();
