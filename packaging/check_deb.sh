@@ -10,6 +10,7 @@
 # Usage: packaging/check_deb.sh [FLAG of ringlog-bench quick]...
 set -euo pipefail
 self=$(realpath "$0")
+root=$(dirname "$(dirname "$self")")
 unit=/usr/lib/systemd/system/ringlog.service data=/var/lib/ringlog
 
 fail() { echo "deb: FAILED: $1" >&2; exit 1; }
@@ -133,6 +134,20 @@ check_service() { # SETTING...
   [ "$(ctl show ringlog -P Result)" = success ] || fail "unclean stop: $(cat "$WORK/log")"
 }
 
+# The commands of the page run as they are written. The first block makes the certificate.
+check_tls() {
+  echo "== the service with TLS, by docs/security.md"
+  # shellcheck disable=SC2016 # The backticks are the fences of the page.
+  page() { sed -n "/^## $1/,/^## $2/p" "$root/docs/security.md" | sed -n '/^```sh$/,/^```$/{/^```/!p}'; }
+  : >"$WORK/settings"
+  { echo 'systemctl() { command systemctl --user "$@"; }'; page 'Five commands' 'With the' &&
+    page 'With the Debian' Users; } | bash -e 2>&1 | tee tls.log
+  grep -q '^created orders' tls.log || fail "the page's commands do not work"
+  ! ringlog topic list --tls-ca server.pem || fail "the service requires no login"
+  ctl stop ringlog
+  rm /etc/ringlog/server.{pem,key}
+}
+
 checksums() { find $data -type f -exec cksum {} + | sort; }
 
 inside() {
@@ -153,6 +168,7 @@ inside() {
   check_service RINGLOG_ENGINE=uring RINGLOG_IO=direct
   check_service RINGLOG_ENGINE=uring RINGLOG_FETCH_PATH=splice
   check_service RINGLOG_ENGINE=syscall RINGLOG_RECALIBRATE=true
+  check_tls
   rm -r /run/systemd/system
 
   echo "== the benchmark, as nobody"

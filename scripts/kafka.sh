@@ -50,10 +50,13 @@ kafka_exec() { # [JVM_FLAGS] CLASS [ARGUMENTS]
 }
 kafka_tests=$PWD/tests/kafka
 
-# Prints the first commands under a heading of docs/security.md, so that scripts run them as written.
+# Prints the commands under a heading of docs/security.md, so that scripts run them as written. In a
+# block with output, a command follows a prompt and continues after a backslash.
 security_commands() { # HEADING
-  awk -v heading="$1" '$0 == heading { found = 1 } inside && /^```$/ { exit } inside { print }
-    found && /^```sh$/ { inside = 1 }' "$kafka_tests/../../docs/security.md" | grep .
+  awk -v heading="$1" '$0 == heading { found = 1; next } !found { next }
+    /^```/ { kind = substr($0, 4); next } kind == "" && /^#/ { exit }
+    kind == "sh" || continues || (kind == "console" && sub(/^\$ /, "")) { print; continues = /\\$/ }
+  ' "$kafka_tests/../../docs/security.md" | grep .
 }
 
 # Writes NAME.pem and NAME.key for ca, server and alice into the current folder.

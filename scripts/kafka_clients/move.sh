@@ -1,4 +1,4 @@
-# Data directories move between ringlog and a real broker by the steps of docs/kafka.md, and a group
+# Data directories move between ringlog and a real broker by the steps of docs/migrating.md, and a group
 # goes on where it was.
 
 limit_s=600

@@ -1,4 +1,4 @@
-//! Backup and restore by the commands of `docs/operating.md`, with two data directories.
+//! Backup and restore by the commands of `docs/backup.md`, with two data directories.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -10,13 +10,14 @@ use ringlog_client::blocking::Client;
 use crate::aborted::{assert_committed, producer, send};
 use crate::support::process::{Server, ringlog};
 
-const MANUAL: &str = include_str!("../../docs/operating.md");
+const MANUAL: &str = include_str!("../../docs/backup.md");
 const DISKS: [&str; 2] = ["first", "second"];
 
 /// Runs the commands under a heading of the manual as a shell does when they are pasted: without
 /// `-e`. The test itself stops and starts the server, and owns the files.
 fn paste(heading: &str, data: &Path, backup: &Path) -> Output {
-    let block = MANUAL.split_once(heading).unwrap().1.split("```sh").nth(1).unwrap();
+    let block =
+        MANUAL.split_once(&format!("\n{heading}\n")).unwrap().1.split("```sh").nth(1).unwrap();
     let script = block.split_once("```").unwrap().0;
     let script = script.replace("systemctl ", ": ").replace("chown ", ": ");
     let script = script.replace("/var/lib/ringlog", "\"$1\"");
@@ -101,7 +102,7 @@ fn a_stopped_copy_restores_records_settings_and_offsets_and_nothing_newer() {
     let saved = contents(&server);
     assert_eq!(saved.len(), 1 + 2 + 10 + 35 + 40, "{saved:#?}");
     assert!(server.stop().success());
-    follow("### A copy of a stopped server", &data, &backup);
+    follow("## A copy of a stopped server", &data, &backup);
 
     let server = serve(&data);
     ask(&server, "produce events", Some(&input));
@@ -110,7 +111,7 @@ fn a_stopped_copy_restores_records_settings_and_offsets_and_nothing_newer() {
     ask(&server, "topic create later", None);
     server.kill();
 
-    follow("### Restore", &data, &backup);
+    follow("## Restore", &data, &backup);
     assert_eq!(contents(&serve(&data)), saved);
 }
 
@@ -134,8 +135,8 @@ fn a_transaction_that_is_open_in_a_copy_is_hidden_after_the_restore_until_it_is_
     send(&mut open, "b1");
     assert!(server.stop().success());
     drop(open);
-    follow("### A copy of a stopped server", &data, &backup);
-    follow("### Restore", &data, &backup);
+    follow("## A copy of a stopped server", &data, &backup);
+    follow("## Restore", &data, &backup);
 
     let server = serve(&data);
     assert_eq!(ask(&server, "consume t", None), "a1\nb1\n");
@@ -153,7 +154,7 @@ fn a_second_backup_or_restore_never_copies_over_existing_files() {
         fs::create_dir(dir).unwrap();
         fs::write(dir.join(number.to_string()), "").unwrap();
     }
-    for heading in ["### A copy of a stopped server", "### Restore"] {
+    for heading in ["## A copy of a stopped server", "## Restore"] {
         assert!(!paste(heading, &dirs[0], &dirs[2]).status.success(), "{heading}");
         assert!(dirs.iter().all(|dir| fs::read_dir(dir).unwrap().count() == 1), "{heading}");
     }
@@ -169,7 +170,7 @@ fn a_snapshot_of_a_running_server_restores_them_under_other_paths() {
     assert!(snapshot.join(DISKS[0]).join("ringlog-topics.changes").exists());
 
     DISKS.iter().for_each(|disk| fs::create_dir(data.join(disk)).unwrap());
-    follow("### Restore", &data, &snapshot);
+    follow("## Restore", &data, &snapshot);
     fs::remove_dir_all(snapshot).unwrap();
     let mut server = serve(&data);
     assert_eq!(contents(&server), saved);

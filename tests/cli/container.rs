@@ -1,4 +1,4 @@
-//! The settings of the container image, with the commands of `docs/operating.md`. No container is
+//! The settings of the container image, with the commands of `docs/install.md`. No container is
 //! started, and nothing listens.
 
 use super::{output_of, ringlog};
@@ -26,7 +26,7 @@ fn settings(args: &[&str]) -> String {
 
 #[test]
 fn the_image_serves_each_port_that_it_exposes_or_that_a_recipe_publishes() {
-    let page = include_str!("../../docs/operating.md").replace("\\\n", "");
+    let page = include_str!("../../docs/install.md").replace("\\\n", "");
     for engine in ["docker run ", "podman run "] {
         let recipe = page.lines().find(|line| line.starts_with(engine)).expect(engine);
         let words: Vec<&str> = recipe.split_whitespace().collect();

@@ -5,6 +5,8 @@ mod checks;
 mod effective;
 mod layers;
 mod notices;
+#[cfg(test)]
+mod reference;
 mod table;
 mod value;
 
