@@ -342,7 +342,7 @@ fn quick_ends_with_the_soak_of_its_own_peak() {
 
 #[test]
 fn hotcold_has_a_hot_reader_as_its_control_and_advises_no_cold_reads() {
-    let words = "hotcold --rounds 1 --seconds 0.3 --max-write 400MiB --json --dir .";
+    let words = "hotcold --rounds 1 --seconds 0.3 --max-write 2GiB --json --dir .";
     let output = bench(folder().path(), &words.split(' ').collect::<Vec<_>>());
     let result: Value = serde_json::from_slice(&output.stdout).expect("JSON");
     let rows = result["rows"].as_array().unwrap();
