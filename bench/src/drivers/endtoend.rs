@@ -52,7 +52,7 @@ impl FlowPlan {
 }
 
 /// Measures `live`. The trial lasts for its time and until the consumers have caught up. If the
-/// background load is a reader, its [`Reading`] decides.
+/// background load is a reader, its [`Reading`] decides, but it gets at least one response.
 pub fn follow(
     ctx: &TrialContext<'_>,
     mut live: Flow,
@@ -85,6 +85,9 @@ pub fn follow(
         let seconds = reader.map_or(ctx.seconds, read_time);
         let is_read = || reader.is_some_and(|flow| !lacks(flow, 0));
         load.wait(begin.at + seconds, || rate.is_none() || is_read() || sys::stopped())?;
+        // The background has the lowest priority, so a busy machine may not have run it yet.
+        let has_read = || reader.is_none_or(|flow| flow.bytes() > 0) || sys::stopped();
+        load.wait(begin.at + COLD_SECONDS_MAX, has_read)?;
         let end = MachineSnapshot::take(ctx.device);
         let is_late = is_behind && caught_up_s.is_none() && !has_caught_up();
         let mut tally = if is_late { load.take()? } else { load.finish()? };
