@@ -24,21 +24,19 @@ use crate::io::process::affinity;
 use crate::io::send_path::SendRates;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::io::uring::{UringIo, UringOptions, WritePath};
-use crate::io::{FileId, Io};
+use crate::io::{Errno, FileId, Io};
 use crate::log::datadir::META;
 use crate::shard::downloads::DownloadLink;
 use crate::shard::kafka::cluster::Cluster;
 use crate::shard::mailbox::{ControlBox, FromShard, ShardBox, ToShard};
 use crate::shard::mailbox_wait::WaitFlag;
 use crate::shard::security::ShardSecurity;
-use crate::shard::{ColdReads, FetchConfig, Hello, Shard, ShardConfig, ShardLimits};
+use crate::shard::thread::ShardSetup;
+use crate::shard::{ColdReads, FetchConfig, Hello, ShardConfig, ShardLimits};
 use crate::types::{Micros, ShardId};
 
 /// Zero-copy sends may pin at most this fraction (1/n) of a shard's memory.
 const PINNED_FRACTION: usize = 4;
-
-/// At a shutdown, a `syncfs` replaces this many flushes or more.
-const STOP_SYNCFS_FLUSHES_MIN: usize = 8;
 
 /// The choices that startup made for all shards.
 #[derive(Clone)]
@@ -197,7 +195,6 @@ impl ShardThread {
     }
 
     fn run_on_syscalls(self) -> Result<(), String> {
-        let pool = Pool::new(self.config.shard_memory_bytes);
         let pipes_max = self.tuning.descriptors.pipes_per_shard();
         let options = SyscallOptions::for_sockets(self.tuning.descriptors.connections_per_shard);
         // Each direct write in flight takes a thread, and must leave some for reads and flushes.
@@ -205,14 +202,13 @@ impl ShardThread {
         match SyscallIo::new(SyscallOptions { pipes_max, workers_max, ..options }) {
             Ok(mut io) => {
                 io.confine_workers(&self.worker_cpus());
-                self.serve(io, pool)
+                self.serve(io, ShardSetup::run_on_syscalls)
             }
             Err(errno) => self.report_engine_error(&format!("system calls: {errno}")),
         }
     }
 
     fn run_on_uring(self) -> Result<(), String> {
-        let pool = Pool::new(self.config.shard_memory_bytes);
         let options = UringOptions {
             write_path: self.tuning.write_path,
             pinned_bytes_max: self.config.shard_memory_bytes / PINNED_FRACTION,
@@ -232,7 +228,7 @@ impl ShardThread {
         if self.tuning.polls_busily {
             io.enable_busy_poll();
         }
-        self.serve(io, pool)
+        self.serve(io, ShardSetup::run_on_uring)
     }
 
     fn worker_cpus(&self) -> Vec<usize> {
@@ -289,7 +285,11 @@ impl ShardThread {
         }
     }
 
-    fn serve<I: Io>(self, mut io: I, pool: Pool) -> Result<(), String> {
+    fn serve<I: Io>(
+        self,
+        mut io: I,
+        run: fn(ShardSetup, I) -> Result<(), Errno>,
+    ) -> Result<(), String> {
         let listening = self.listen(&mut io, self.config.listen, "listen").and_then(|own| {
             let kafka = self.config.kafka.listen.map(|first| self.listen(&mut io, first, "kafka"));
             Ok((own, kafka.transpose()?.unzip()))
@@ -306,46 +306,24 @@ impl ShardThread {
         let Ok(signal) = self.start_signal.recv() else { return Ok(()) };
         let StartSignal { hello, cluster, downloads, inbox, wait_flag } = signal;
 
-        let config = self.shard_config(hello);
-        let control = ControlBox::new(self.control.clone());
-        let wanted = config.connections_max;
-        let mut shard = Shard::new(io, pool, config, listener, inbox, control);
-        shard.set_limits(self.config.memory.shard);
-        shard.await_mailboxes_with(wait_flag);
-        shard.report_saturation(self.config.layout.spare_cores());
-        if self.config.storage.shares_syncs() {
-            shard.share_stop_flushes(&self.tuning.online_dirs, STOP_SYNCFS_FLUSHES_MIN);
-        }
-        if let Some(listener) = kafka_listener {
-            shard.listen_for_kafka(listener, cluster);
-        }
-        if let Some(security) = &self.security {
-            shard.secure(security);
-        }
-        if let Some(journal) = self.config.storage.journal() {
-            shard.use_journal(journal);
-            shard.flush_commits(self.config.storage.flushes_commits());
-        }
-        if let Some(link) = downloads {
-            shard.use_downloads(link);
-        }
-        if !self.config.autotune.is_on() {
-            shard.fix_send_path();
-        }
-        shard.recover_in_parallel();
-        let taken = shard.connections_max();
-        // A ring's size is a power of two, so a few are often missing.
-        if taken < wanted - wanted / 10 {
-            tracing::warn!(
-                "shard {}: accepts only {taken} connections at once, not {wanted}, because its \
-                 ring or its memory is too small; raise `ulimit -l` or --shard-memory, or lower \
-                 --connections-max",
-                self.id
-            );
-        }
-        while !shard.is_ended() {
-            shard.tick().map_err(|errno| format!("its engine: {errno}"))?;
-        }
-        Ok(())
+        let storage = &self.config.storage;
+        let setup = ShardSetup {
+            config: self.shard_config(hello),
+            limits: self.config.memory.shard,
+            pool: Pool::new(self.config.shard_memory_bytes),
+            listener,
+            kafka: kafka_listener.map(|listener| (listener, cluster)),
+            security: self.security,
+            inbox,
+            wait_flag,
+            control: ControlBox::new(self.control),
+            downloads,
+            journal: storage.journal(),
+            flushes_commits: storage.flushes_commits(),
+            stop_syncfs_dirs: if storage.shares_syncs() { self.tuning.online_dirs } else { vec![] },
+            tunes_send_path: self.config.autotune.is_on(),
+            spare_cores: self.config.layout.spare_cores(),
+        };
+        run(setup, io).map_err(|errno| format!("its engine: {errno}"))
     }
 }

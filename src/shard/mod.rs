@@ -28,6 +28,7 @@
 //! | appends and reads for internal topics              | `internal_requests.rs`    |
 //! | responses that wait for the bucket                 | `remote_acks.rs`          |
 //! | responses that wait for the lease                  | `lease.rs`                |
+//! | what a shard is given at its start                 | `thread.rs`               |
 //! | counters and latencies                             | `histograms.rs`           |
 //!
 //! Each folder is a part with private fields. [`Shard`] owns the parts and runs them in order.
@@ -45,6 +46,7 @@ pub(crate) mod internal;
 pub(crate) mod lease;
 pub(crate) mod mailbox_wait;
 pub(crate) mod security;
+pub(crate) mod thread;
 pub(crate) mod upload;
 
 mod brokers;

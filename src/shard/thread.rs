@@ -1,0 +1,94 @@
+//! The body of a shard's thread: it sets a [`Shard`] up, and runs its event loop until shutdown.
+//!
+//! Generic code is compiled in the crate that names its types. The two entry points here name
+//! them, so the whole hot path is compiled in one unit with this module, whoever calls it.
+
+use std::path::PathBuf;
+use std::sync::mpsc::Receiver;
+
+use super::brokers::cluster::Cluster;
+use super::downloads::DownloadLink;
+use super::mailbox::{ControlBox, ToShard};
+use super::mailbox_wait::WaitFlag;
+use super::security::ShardSecurity;
+use super::{JournalConfig, Shard, ShardConfig, ShardLimits};
+use crate::io::buffers::Pool;
+use crate::io::syscall::SyscallIo;
+use crate::io::uring::UringIo;
+use crate::io::{Errno, FileId, Io};
+
+/// At a shutdown, a `syncfs` replaces this many flushes or more.
+const STOP_SYNCFS_FLUSHES_MIN: usize = 8;
+
+/// All that a shard needs beside its engine, to which the listeners belong.
+pub(crate) struct ShardSetup {
+    pub config: ShardConfig,
+    pub limits: ShardLimits,
+    pub pool: Pool,
+    pub listener: FileId,
+    pub kafka: Option<(FileId, Cluster)>,
+    pub security: Option<ShardSecurity>,
+    pub inbox: Receiver<ToShard>,
+    pub wait_flag: WaitFlag,
+    pub control: ControlBox,
+    pub downloads: Option<DownloadLink>,
+    pub journal: Option<JournalConfig>,
+    /// True if the journal commits by a write and an `fdatasync`, and not by `RWF_DSYNC`.
+    pub flushes_commits: bool,
+    /// The data directories in which a shutdown may replace flushes by a `syncfs`.
+    pub stop_syncfs_dirs: Vec<PathBuf>,
+    /// False if a fixed rule chooses the send path.
+    pub tunes_send_path: bool,
+    /// The cores that the machine has left for more shards.
+    pub spare_cores: usize,
+}
+
+impl ShardSetup {
+    pub fn run_on_uring(self, io: UringIo) -> Result<(), Errno> {
+        self.run(io)
+    }
+
+    pub fn run_on_syscalls(self, io: SyscallIo) -> Result<(), Errno> {
+        self.run(io)
+    }
+
+    fn run<I: Io>(self, io: I) -> Result<(), Errno> {
+        let Self { config, pool, listener, inbox, control, .. } = self;
+        let (id, wanted) = (config.id, config.connections_max);
+        let mut shard = Shard::new(io, pool, config, listener, inbox, control);
+        shard.set_limits(self.limits);
+        shard.await_mailboxes_with(self.wait_flag);
+        shard.report_saturation(self.spare_cores);
+        shard.share_stop_flushes(&self.stop_syncfs_dirs, STOP_SYNCFS_FLUSHES_MIN);
+        if let Some((listener, cluster)) = self.kafka {
+            shard.listen_for_kafka(listener, cluster);
+        }
+        if let Some(security) = &self.security {
+            shard.secure(security);
+        }
+        if let Some(journal) = self.journal {
+            shard.use_journal(journal);
+            shard.flush_commits(self.flushes_commits);
+        }
+        if let Some(link) = self.downloads {
+            shard.use_downloads(link);
+        }
+        if !self.tunes_send_path {
+            shard.fix_send_path();
+        }
+        shard.recover_in_parallel();
+        let taken = shard.connections_max();
+        // A ring's size is a power of two, so a few are often missing.
+        if taken < wanted - wanted / 10 {
+            tracing::warn!(
+                "shard {id}: accepts only {taken} connections at once, not {wanted}, because its \
+                 ring or its memory is too small; raise `ulimit -l` or --shard-memory, or lower \
+                 --connections-max"
+            );
+        }
+        while !shard.is_ended() {
+            shard.tick()?;
+        }
+        Ok(())
+    }
+}
