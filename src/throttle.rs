@@ -45,6 +45,8 @@ pub fn allow(kind: &'static LocalKey<RefCell<LogThrottle>>) -> Option<u64> {
 
 /// Like `tracing::warn!` and its siblings, but logs at most one line per call site and thread every
 /// ten seconds. The field `not_logged` counts the suppressed lines.
+#[doc(hidden)]
+#[macro_export]
 macro_rules! log_seldom {
     ($level:ident, $($said:tt)+) => {{
         use std::cell::RefCell;
@@ -58,7 +60,7 @@ macro_rules! log_seldom {
         }
     }};
 }
-pub(crate) use log_seldom;
+pub use log_seldom;
 
 #[cfg(test)]
 mod tests {

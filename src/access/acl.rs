@@ -6,9 +6,9 @@ use std::sync::Arc;
 use super::host::HostPattern;
 
 /// The name that matches every resource, and the host that matches every address.
-pub(crate) const WILDCARD: &str = "*";
+pub const WILDCARD: &str = "*";
 /// The only name of the resource type `Cluster`.
-pub(crate) const CLUSTER_NAME: &str = "kafka-cluster";
+pub const CLUSTER_NAME: &str = "kafka-cluster";
 /// The longest resource name, principal or host of a binding.
 const TEXT_BYTES_MAX: usize = 1024;
 
@@ -17,10 +17,10 @@ macro_rules! kafka_enum {
         $(#[$doc])*
         #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         #[derive(serde::Serialize, serde::Deserialize)]
-        pub(crate) enum $name { $($variant = $code,)+ }
+        pub enum $name { $($variant = $code,)+ }
 
         impl $name {
-            pub(crate) fn from_wire(code: i8) -> Option<$name> {
+            pub fn from_wire(code: i8) -> Option<$name> {
                 match code { $($code => Some($name::$variant),)+ _ => None }
             }
         }
@@ -108,17 +108,17 @@ impl ResourceType {
 
 /// The principal of a request, in Kafka's notation: `User:alice`. It is cheap to clone.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct Principal(Arc<str>);
+pub struct Principal(Arc<str>);
 
 impl Principal {
     const PREFIX: &str = "User:";
 
-    pub(crate) fn user(name: &str) -> Principal {
+    pub fn user(name: &str) -> Principal {
         Principal([Self::PREFIX, name].concat().into())
     }
 
     /// A client that has not logged in, under `--login optional`.
-    pub(crate) fn anonymous() -> Principal {
+    pub fn anonymous() -> Principal {
         Principal::user("ANONYMOUS")
     }
 
@@ -127,7 +127,7 @@ impl Principal {
         &self.0[Self::PREFIX.len()..]
     }
 
-    pub(crate) fn as_str(&self) -> &str {
+    pub fn as_str(&self) -> &str {
         &self.0
     }
 }
@@ -141,7 +141,7 @@ impl fmt::Display for Principal {
 
 /// The resource against which a request is authorized.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Resource<'a> {
+pub enum Resource<'a> {
     Topic(&'a str),
     Group(&'a str),
     Cluster,
@@ -168,7 +168,7 @@ impl<'a> Resource<'a> {
 
 /// The resources that a binding covers. The literal name `*` covers all of its type.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct ResourcePattern {
+pub struct ResourcePattern {
     pub kind: ResourceType,
     pub name: String,
     pub pattern: PatternType,
@@ -185,7 +185,7 @@ impl ResourcePattern {
 
 /// One rule. Its texts are kept as they were given, so that Kafka's tools find them again.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct AclBinding {
+pub struct AclBinding {
     pub resource: ResourcePattern,
     /// `User:alice`, or `User:*` for everybody.
     pub principal: String,
@@ -197,7 +197,7 @@ pub(crate) struct AclBinding {
 
 impl AclBinding {
     /// The reason why no client can match this binding, if there is one.
-    pub(crate) fn never_matches(&self) -> Option<String> {
+    pub fn never_matches(&self) -> Option<String> {
         let AclBinding { principal, host, .. } = self;
         if HostPattern::parse(host).is_none() {
             Some(format!("the host {host:?} is not an IP address, a CIDR range or {WILDCARD}"))
@@ -209,7 +209,7 @@ impl AclBinding {
     }
 
     /// Refuses what a Kafka broker refuses, and overlong texts.
-    pub(crate) fn check(&self) -> Result<(), String> {
+    pub fn check(&self) -> Result<(), String> {
         let ResourcePattern { kind, name, .. } = &self.resource;
         if [name, &self.principal, &self.host].iter().any(|text| text.len() > TEXT_BYTES_MAX) {
             return Err(format!("a name, principal or host has at most {TEXT_BYTES_MAX} bytes"));

@@ -3,11 +3,11 @@
 use super::acl::{AclBinding, Operation, PatternType, Permission, ResourceType};
 
 /// In Kafka's protocol, the value of a filter's field that matches every binding.
-pub(crate) const ANY_CODE: i8 = 1;
+pub const ANY_CODE: i8 = 1;
 
 /// How a filter's name is compared with a binding's.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) enum PatternFilter {
+pub enum PatternFilter {
     /// The names are equal.
     #[default]
     Any,
@@ -19,7 +19,7 @@ pub(crate) enum PatternFilter {
 
 /// A field that is `None` matches every binding.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct AclFilter {
+pub struct AclFilter {
     pub kind: Option<ResourceType>,
     pub name: Option<String>,
     pub pattern: PatternFilter,
@@ -30,7 +30,7 @@ pub(crate) struct AclFilter {
 }
 
 impl AclFilter {
-    pub(crate) fn matches(&self, binding: &AclBinding) -> bool {
+    pub fn matches(&self, binding: &AclBinding) -> bool {
         let resource = &binding.resource;
         let has_name = self.name.as_ref().is_none_or(|name| match self.pattern {
             PatternFilter::Match => resource.covers(name),

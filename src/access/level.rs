@@ -3,7 +3,7 @@
 use super::acl::{Operation, ResourceType};
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq, clap::ValueEnum)]
-pub(crate) enum AccessLevel {
+pub enum AccessLevel {
     /// Consume from topics, be a member of groups, see the cluster's metrics
     Read,
     /// Produce to topics
@@ -26,7 +26,7 @@ impl AccessLevel {
     }
 
     /// The operations that the level stands for. It may have none on a type of resource.
-    pub(crate) fn operations(self, kind: ResourceType) -> &'static [Operation] {
+    pub fn operations(self, kind: ResourceType) -> &'static [Operation] {
         use Operation::*;
         match (self, kind) {
             (Self::Admin, _) => &[All],

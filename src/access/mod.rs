@@ -12,7 +12,7 @@
 //! | `sasl/`       | PLAIN and SCRAM, and the check of plain passwords                   |
 //! | `index.rs`    | finds the bindings that apply to a request                          |
 
-pub(crate) mod sasl;
+pub mod sasl;
 
 mod acl;
 mod filter;
@@ -23,14 +23,14 @@ mod level;
 mod rules;
 mod verifier;
 
-pub(crate) use acl::{
+pub use acl::{
     AclBinding, CLUSTER_NAME, Operation, PatternType, Permission, Principal, Resource,
     ResourcePattern, ResourceType, WILDCARD,
 };
-pub(crate) use filter::{ANY_CODE, AclFilter, PatternFilter};
+pub use filter::{ANY_CODE, AclFilter, PatternFilter};
 pub(crate) use identity::Identity;
-pub(crate) use level::AccessLevel;
-pub(crate) use rules::{AccessData, AccessRules, SharedRules, check_user_name};
-pub(crate) use verifier::{
+pub use level::AccessLevel;
+pub use rules::{AccessData, AccessRules, SharedRules, check_user_name};
+pub use verifier::{
     NEW_SALT_BYTES, SCRAM_ITERATIONS, ScramHash, ScramVerifier, WHOLE_USER_CODE, random_bytes,
 };

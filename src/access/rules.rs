@@ -12,7 +12,7 @@ use super::verifier::{ScramHash, ScramVerifier, random_bytes};
 const USER_NAME_BYTES_MAX: usize = 255;
 
 /// Checks the name of a new user.
-pub(crate) fn check_user_name(name: &str) -> Result<(), String> {
+pub fn check_user_name(name: &str) -> Result<(), String> {
     if name.is_empty() || name.len() > USER_NAME_BYTES_MAX {
         Err(format!("a user's name has 1 to {USER_NAME_BYTES_MAX} bytes"))
     } else if name.contains(|letter: char| letter == ':' || letter.is_control()) {
@@ -26,7 +26,7 @@ pub(crate) fn check_user_name(name: &str) -> Result<(), String> {
 
 /// The users and ACLs in the form in which they are changed and stored.
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) struct AccessData {
+pub struct AccessData {
     /// Each user has at least one verifier.
     pub users: BTreeMap<String, BTreeMap<ScramHash, ScramVerifier>>,
     pub acls: BTreeSet<AclBinding>,
@@ -35,9 +35,9 @@ pub(crate) struct AccessData {
     pub decoy_key: [u8; 32],
 }
 
-impl AccessData {
+impl Default for AccessData {
     /// No users, no ACLs, and a new decoy key.
-    pub(crate) fn new() -> AccessData {
+    fn default() -> AccessData {
         AccessData { users: BTreeMap::new(), acls: BTreeSet::new(), decoy_key: random_bytes() }
     }
 }
@@ -58,18 +58,18 @@ impl Default for AccessRules {
 }
 
 impl AccessRules {
-    pub(crate) fn new(data: AccessData, generation: u64) -> AccessRules {
+    pub fn new(data: AccessData, generation: u64) -> AccessRules {
         let mut index = AclIndex::default();
         data.acls.iter().for_each(|binding| index.insert(binding));
         AccessRules { generation, data, index }
     }
 
     /// A number that grows with each change. A cached verdict is valid while it stays the same.
-    pub(crate) fn generation(&self) -> u64 {
+    pub fn generation(&self) -> u64 {
         self.generation
     }
 
-    pub(crate) fn data(&self) -> &AccessData {
+    pub fn data(&self) -> &AccessData {
         &self.data
     }
 
@@ -82,7 +82,7 @@ impl AccessRules {
     }
 
     /// True if a binding allows the operation, or one that implies it, and none denies it.
-    pub(crate) fn allows(
+    pub fn allows(
         &self,
         who: &Principal,
         host: IpAddr,
@@ -130,14 +130,14 @@ impl fmt::Debug for AccessRules {
 
 /// The current rules, for threads that may take a lock. Shards get theirs by mail.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct SharedRules(Arc<Mutex<Arc<AccessRules>>>);
+pub struct SharedRules(Arc<Mutex<Arc<AccessRules>>>);
 
 impl SharedRules {
-    pub(crate) fn current(&self) -> Arc<AccessRules> {
+    pub fn current(&self) -> Arc<AccessRules> {
         Arc::clone(&self.0.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    pub(crate) fn publish(&self, rules: Arc<AccessRules>) {
+    pub fn publish(&self, rules: Arc<AccessRules>) {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner) = rules;
     }
 }

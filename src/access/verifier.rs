@@ -7,19 +7,19 @@ use std::ops::RangeInclusive;
 use aws_lc_rs::{constant_time, digest, hmac, pbkdf2};
 
 /// The PBKDF2 iterations of the verifiers that ringlog makes.
-pub(crate) const SCRAM_ITERATIONS: u32 = 4096;
+pub const SCRAM_ITERATIONS: u32 = 4096;
 /// Kafka's bounds. The upper one limits what a PLAIN login costs the server.
 const ITERATIONS: RangeInclusive<u32> = SCRAM_ITERATIONS..=16384;
 const SALT_BYTES: RangeInclusive<usize> = 1..=256;
 /// The salts that ringlog makes. False ones must be as long, or they would reveal an unknown user.
-pub(crate) const NEW_SALT_BYTES: usize = 24;
+pub const NEW_SALT_BYTES: usize = 24;
 
 /// In a deletion of AlterUserScramCredentials, this mechanism stands for the whole user: all its
 /// credentials, and the ACLs that allow it something. It is ringlog's own; Kafka has none below 0.
-pub(crate) const WHOLE_USER_CODE: i8 = -1;
+pub const WHOLE_USER_CODE: i8 = -1;
 
 /// Returns bytes from the system's secure generator.
-pub(crate) fn random_bytes<const N: usize>() -> [u8; N] {
+pub fn random_bytes<const N: usize>() -> [u8; N] {
     let mut bytes = [0; N];
     aws_lc_rs::rand::fill(&mut bytes).expect("AWS-LC aborts if it has no entropy");
     bytes
@@ -27,20 +27,20 @@ pub(crate) fn random_bytes<const N: usize>() -> [u8; N] {
 
 /// The hash function of a SCRAM mechanism, with the mechanism's number in Kafka's protocol.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum ScramHash {
+pub enum ScramHash {
     Sha256 = 1,
     Sha512 = 2,
 }
 
 impl ScramHash {
-    pub(crate) const ALL: [ScramHash; 2] = [ScramHash::Sha256, ScramHash::Sha512];
+    pub const ALL: [ScramHash; 2] = [ScramHash::Sha256, ScramHash::Sha512];
 
-    pub(crate) fn from_wire(code: i8) -> Option<ScramHash> {
+    pub fn from_wire(code: i8) -> Option<ScramHash> {
         Self::ALL.into_iter().find(|hash| *hash as i8 == code)
     }
 
     /// The name of the SASL mechanism.
-    pub(crate) fn mechanism(self) -> &'static str {
+    pub fn mechanism(self) -> &'static str {
         match self {
             ScramHash::Sha256 => "SCRAM-SHA-256",
             ScramHash::Sha512 => "SCRAM-SHA-512",
@@ -54,7 +54,7 @@ impl ScramHash {
         }
     }
 
-    pub(crate) fn output_bytes(self) -> usize {
+    pub fn output_bytes(self) -> usize {
         self.algorithm().digest_algorithm().output_len()
     }
 
@@ -68,7 +68,7 @@ impl ScramHash {
 
     /// Computes `SaltedPassword`. This takes milliseconds, so a shard never calls it. The password
     /// is not normalised, as in Kafka.
-    pub(crate) fn salt_password(self, password: &[u8], salt: &[u8], iterations: u32) -> Vec<u8> {
+    pub fn salt_password(self, password: &[u8], salt: &[u8], iterations: u32) -> Vec<u8> {
         let algorithm = match self {
             ScramHash::Sha256 => pbkdf2::PBKDF2_HMAC_SHA256,
             ScramHash::Sha512 => pbkdf2::PBKDF2_HMAC_SHA512,
@@ -82,7 +82,7 @@ impl ScramHash {
 
 /// The SCRAM verifier that is stored instead of a user's password, for one mechanism.
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) struct ScramVerifier {
+pub struct ScramVerifier {
     pub hash: ScramHash,
     pub iterations: u32,
     pub salt: Vec<u8>,
@@ -92,7 +92,7 @@ pub(crate) struct ScramVerifier {
 
 impl ScramVerifier {
     /// Makes a verifier of `SaltedPassword`, which is what Kafka's admin clients send.
-    pub(crate) fn from_salted(
+    pub fn from_salted(
         hash: ScramHash,
         salted_password: &[u8],
         salt: &[u8],
@@ -104,12 +104,7 @@ impl ScramVerifier {
     }
 
     /// Makes a verifier of a password. This takes milliseconds.
-    pub(crate) fn derive(
-        hash: ScramHash,
-        password: &[u8],
-        salt: &[u8],
-        iterations: u32,
-    ) -> ScramVerifier {
+    pub fn derive(hash: ScramHash, password: &[u8], salt: &[u8], iterations: u32) -> ScramVerifier {
         Self::from_salted(hash, &hash.salt_password(password, salt, iterations), salt, iterations)
     }
 
@@ -120,7 +115,7 @@ impl ScramVerifier {
     }
 
     /// Checks a verifier that comes from a client or a file.
-    pub(crate) fn check(&self) -> Result<(), String> {
+    pub fn check(&self) -> Result<(), String> {
         let key_bytes = self.hash.output_bytes();
         if !ITERATIONS.contains(&self.iterations) {
             Err(format!("iterations must be from {} to {}", ITERATIONS.start(), ITERATIONS.end()))

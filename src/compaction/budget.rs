@@ -28,7 +28,7 @@ const KEY_MAP_BYTES_MIN: usize = 256 << 10;
 
 /// All memory that a pass may allocate.
 #[derive(Copy, Clone, Debug)]
-pub(crate) struct PassBudget {
+pub struct PassBudget {
     /// Bytes for the key map, batches and transactions.
     shared_bytes: usize,
     /// Bytes for the offset index and the time index of a new segment.

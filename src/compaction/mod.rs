@@ -40,7 +40,7 @@ use transactions::{ControlType, TransactionTracker};
 
 #[doc(hidden)]
 pub use crate::compat::compaction::{Alone, Done, Host, Job, Survey, settle, undo};
-pub(crate) use budget::PassBudget;
+pub use budget::PassBudget;
 pub use error::Error;
 pub use output::{NewSegment, path_of};
 pub use survey::{LogSurvey, survey};
@@ -139,7 +139,7 @@ pub fn run<I: Io>(
 }
 
 /// Like [`run`], within a memory budget.
-pub(crate) fn run_within<I: Io>(
+pub fn run_within<I: Io>(
     b: &mut BlockingFs<'_, I>,
     job: &CompactionJob<'_>,
     budget: PassBudget,

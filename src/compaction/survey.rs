@@ -46,7 +46,7 @@ impl LogSurvey {
 
     /// The offset up to which a server compacts. The active segment's `.txnindex` is incomplete, so
     /// the transactions that it aborts still count as open.
-    pub(crate) fn indexed_stable(&self) -> i64 {
+    pub fn indexed_stable(&self) -> i64 {
         self.last_stable().min(self.aborted_from.unwrap_or(i64::MAX))
     }
 

@@ -19,7 +19,7 @@ static POWERS: [[u32; 256]; 4] = powers();
 
 /// A range of a buffer, and the CRC-32C of its bytes.
 #[derive(Clone, Debug)]
-pub(crate) struct KnownCrc {
+pub struct KnownCrc {
     pub range: Range<usize>,
     pub crc: u32,
 }

@@ -36,7 +36,8 @@ impl OffsetEntry {
     }
 
     /// Validates this entry, in slot `entry`, as the successor of `last`.
-    pub(crate) fn check(self, last: Option<Self>, entry: usize) -> Result<(), IndexFault> {
+    #[doc(hidden)]
+    pub fn check(self, last: Option<Self>, entry: usize) -> Result<(), IndexFault> {
         if self.relative_offset > COLUMN_MAX || self.pos > COLUMN_MAX {
             return Err(IndexFault::Column { entry });
         }
@@ -63,7 +64,8 @@ impl TimeEntry {
     }
 
     /// Validates this entry, in slot `entry`, as the successor of `last`.
-    pub(crate) fn check(self, last: Option<Self>, entry: usize) -> Result<(), IndexFault> {
+    #[doc(hidden)]
+    pub fn check(self, last: Option<Self>, entry: usize) -> Result<(), IndexFault> {
         if self.relative_offset > COLUMN_MAX {
             return Err(IndexFault::Column { entry });
         }

@@ -21,23 +21,23 @@ use super::crc_combine::{KnownCrc, crc32c_with};
 use super::take;
 
 /// The subdirectory of a data directory. A Kafka broker refuses to start while it exists.
-pub(crate) const DIR_NAME: &str = "ringlog-journal";
+pub const DIR_NAME: &str = "ringlog-journal";
 /// An empty file in that directory, which makes ringlog 0.2.0 refuse to start.
-pub(crate) const GUARD_NAME: &str = "partition.metadata";
-pub(crate) const EXTENSION: &str = ".journal";
+pub const GUARD_NAME: &str = "partition.metadata";
+pub const EXTENSION: &str = ".journal";
 /// The name of a file begins so if it has the entries that a replay could not apply.
-pub(crate) const UNAPPLIED_PREFIX: &str = "unapplied-";
+pub const UNAPPLIED_PREFIX: &str = "unapplied-";
 
-pub(crate) const BLOCK_BYTES: usize = 4096;
-pub(crate) const COMMIT_HEAD_BYTES: usize = 32;
+pub const BLOCK_BYTES: usize = 4096;
+pub const COMMIT_HEAD_BYTES: usize = 32;
 /// A commit's checksum covers the bytes from here on, behind the salt and the checksum itself.
 const CHECKED_FROM: usize = 12;
-pub(crate) const ENTRY_HEAD_BYTES: usize = 48;
+pub const ENTRY_HEAD_BYTES: usize = 48;
 /// The size limit of a journal file, so that a reader may load one whole.
-pub(crate) const FILE_BYTES_MAX: usize = 16 << 20;
+pub const FILE_BYTES_MAX: usize = 16 << 20;
 
 /// No shard writes a longer commit.
-pub(crate) const COMMIT_BYTES_MAX: usize = 4 << 20;
+pub const COMMIT_BYTES_MAX: usize = 4 << 20;
 
 const MAGIC: [u8; 8] = *b"ringlogJ";
 const VERSION: u32 = 1;
@@ -46,7 +46,7 @@ const HEADER_BYTES: usize = 24;
 /// Identifies a partition across restarts. The name counts too, because a copied directory has the
 /// topic id of its original.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub(crate) struct PartitionKey {
+pub struct PartitionKey {
     pub name_crc: u32,
     pub index: u32,
     /// Ids are random. This one sorts last, so that a simulated replay is repeatable.
@@ -61,7 +61,7 @@ impl PartitionKey {
 
 /// The position of an entry's batches in their log.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(crate) struct EntryHead {
+pub struct EntryHead {
     pub partition: PartitionKey,
     pub segment: i64,
     pub pos: u32,
@@ -84,7 +84,7 @@ impl EntryHead {
 }
 
 #[derive(Copy, Clone, Debug)]
-pub(crate) struct JournalEntry<'a> {
+pub struct JournalEntry<'a> {
     pub head: EntryHead,
     pub batches: &'a [u8],
 }
@@ -108,7 +108,7 @@ impl JournalEntry<'_> {
 
 /// The end of a commit, padding included, in the file with this salt.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct CommitEnd {
+pub struct CommitEnd {
     pub salt: u64,
     pub pos: u64,
 }
@@ -125,19 +125,19 @@ fn concat<const N: usize>(fields: &[&[u8]]) -> [u8; N] {
 }
 
 /// Returns a random salt. It is never 0, the content of unwritten blocks.
-pub(crate) fn new_salt() -> u64 {
+pub fn new_salt() -> u64 {
     let (high, low) = super::random::uuid().as_u64_pair();
     (high ^ low).max(1)
 }
 
-pub(crate) fn header_block(salt: u64) -> [u8; BLOCK_BYTES] {
+pub fn header_block(salt: u64) -> [u8; BLOCK_BYTES] {
     let fields: [u8; 20] = concat(&[&MAGIC, &VERSION.to_be_bytes(), &salt.to_be_bytes()]);
     concat(&[&fields, &crc32c(&fields).to_be_bytes()])
 }
 
 /// Fills in the head of `commit`, which holds space for the head and then the entries. The
 /// `known` ranges of it are not read.
-pub(crate) fn seal_commit(commit: &mut [u8], salt: u64, previous: CommitEnd, known: &[KnownCrc]) {
+pub fn seal_commit(commit: &mut [u8], salt: u64, previous: CommitEnd, known: &[KnownCrc]) {
     let len = (commit.len() - COMMIT_HEAD_BYTES) as u32;
     let fields: [u8; 20] =
         concat(&[&len.to_be_bytes(), &previous.salt.to_be_bytes(), &previous.pos.to_be_bytes()]);
@@ -149,7 +149,7 @@ pub(crate) fn seal_commit(commit: &mut [u8], salt: u64, previous: CommitEnd, kno
 }
 
 #[derive(Debug)]
-pub(crate) struct Commit<'a> {
+pub struct Commit<'a> {
     pub pos: u64,
     pub previous: CommitEnd,
     pub entries: Vec<JournalEntry<'a>>,
@@ -194,7 +194,7 @@ fn parse_entry<'a>(rest: &mut &'a [u8]) -> Option<JournalEntry<'a>> {
 
 /// The reason why none of a file's commits can be read.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum HeaderError {
+pub enum HeaderError {
     #[error("its header is damaged, and it has no valid commit")]
     Damaged,
     #[error("it has format version {0}, which a later ringlog wrote: start that version")]
@@ -203,7 +203,7 @@ pub(crate) enum HeaderError {
 
 /// The valid commits of a file.
 #[derive(Debug, Default)]
-pub(crate) struct JournalFile<'a> {
+pub struct JournalFile<'a> {
     pub commits: Vec<Commit<'a>>,
     /// The end of the last valid commit.
     pub end: CommitEnd,

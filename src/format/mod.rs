@@ -18,12 +18,14 @@ pub mod damage;
 pub mod dump;
 pub mod identity;
 pub mod index;
-pub(crate) mod journal;
+#[doc(hidden)]
+pub mod journal;
 #[doc(hidden)]
 pub mod marker;
 pub mod name;
 pub mod node_file;
-pub(crate) mod random;
+#[doc(hidden)]
+pub mod random;
 #[doc(hidden)]
 pub mod remote;
 pub mod snapshot;

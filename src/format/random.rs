@@ -11,7 +11,7 @@ thread_local! {
 }
 
 /// Returns a random UUID of version 4.
-pub(crate) fn uuid() -> Uuid {
+pub fn uuid() -> Uuid {
     #[cfg(feature = "unstable-internals")]
     if let Some(bits) = INJECTED.with_borrow_mut(|generator| generator.as_mut().map(|draw| draw()))
     {
@@ -22,6 +22,6 @@ pub(crate) fn uuid() -> Uuid {
 
 /// Replaces the source of this thread.
 #[cfg(feature = "unstable-internals")]
-pub(crate) fn inject(generator: impl FnMut() -> u128 + 'static) {
+pub fn inject(generator: impl FnMut() -> u128 + 'static) {
     INJECTED.set(Some(Box::new(generator)));
 }

@@ -40,7 +40,8 @@ impl ProducerEntry {
     }
 
     /// Returns true if the partition has had a transaction marker of this producer.
-    pub(crate) fn has_marker(&self) -> bool {
+    #[doc(hidden)]
+    pub fn has_marker(&self) -> bool {
         self.coordinator_epoch >= 0
     }
 

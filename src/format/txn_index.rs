@@ -15,7 +15,8 @@ use std::fmt::Write;
 use super::checkpoint::{TextError, columns, parse_rows, rows_head};
 use super::checksum::crc32c;
 
-pub(crate) const CHECKSUMS_FILE: &str = "ringlog-txnindex-crcs";
+#[doc(hidden)]
+pub const CHECKSUMS_FILE: &str = "ringlog-txnindex-crcs";
 
 pub const TXN_ENTRY_LEN: usize = 34;
 const VERSION: i16 = 0;
@@ -85,7 +86,8 @@ pub(crate) fn checksum(entries: &[AbortedTxn]) -> u32 {
 /// The checksum of a segment's `.txnindex`. It holds only for a `.log` of this size, because
 /// programs that do not know the row may append to the segment or compact it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct TxnIndexChecksum {
+#[doc(hidden)]
+pub struct TxnIndexChecksum {
     pub base: i64,
     pub log_bytes: u64,
     pub crc: u32,
@@ -99,7 +101,8 @@ pub(crate) fn parse_checksums(bytes: &[u8]) -> Result<Vec<TxnIndexChecksum>, Tex
     })
 }
 
-pub(crate) fn render_checksums(rows: &[TxnIndexChecksum]) -> String {
+#[doc(hidden)]
+pub fn render_checksums(rows: &[TxnIndexChecksum]) -> String {
     let mut text = rows_head(rows.len());
     for TxnIndexChecksum { base, log_bytes, crc } in rows {
         let _ = writeln!(text, "{base} {log_bytes} {crc}");

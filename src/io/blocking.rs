@@ -25,7 +25,7 @@ const RETRIES: u32 = 20;
 const RETRY_PAUSE: Micros = Micros(100_000);
 
 /// Name prefix of the reserve files. No partition directory can have such a name.
-pub(crate) const RESERVE_NAME: &str = "ringlog-reserve.";
+pub const RESERVE_NAME: &str = "ringlog-reserve.";
 /// Reserve files per directory. Each serves one request on a full disk.
 const RESERVES: u32 = 4;
 

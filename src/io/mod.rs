@@ -38,7 +38,7 @@ use std::path::Path;
 use crate::types::{Micros, WallMs};
 use buffers::Window;
 use op::{IoCounters, Waker};
-pub(crate) use sys::{boot_time, now};
+pub use sys::{boot_time, now};
 
 #[doc(hidden)]
 pub use crate::compat::io::{

@@ -549,12 +549,12 @@ pub(crate) fn eventfd_take(fd: RawFd) -> Result<u64, Errno> {
 }
 
 /// Reads the monotonic clock.
-pub(crate) fn now() -> Micros {
+pub fn now() -> Micros {
     clock(libc::CLOCK_MONOTONIC)
 }
 
 /// Unlike [`now`], this also advances while the machine is suspended.
-pub(crate) fn boot_time() -> Micros {
+pub fn boot_time() -> Micros {
     clock(libc::CLOCK_BOOTTIME)
 }
 

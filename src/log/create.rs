@@ -62,7 +62,7 @@ pub fn create_many<I: Io>(
 
 /// The first step of [`create`]: the directory, its leader epochs, and `partition.metadata` under a
 /// temporary name. A start removes a directory that has got no further.
-pub(crate) fn stage_identity<I: Io>(
+pub fn stage_identity<I: Io>(
     b: &mut BlockingFs<'_, I>,
     dir: &Path,
     topic_id: Uuid,
@@ -81,20 +81,14 @@ pub(crate) fn stage_identity<I: Io>(
 }
 
 /// The second step, which makes the directory a partition.
-pub(crate) fn commit_identity<I: Io>(
-    b: &mut BlockingFs<'_, I>,
-    dir: &Path,
-) -> Result<(), CreateError> {
+pub fn commit_identity<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<(), CreateError> {
     let path = dir.join(METADATA_NAME);
     let renamed = b.rename(&dir.join(STAGED_METADATA_NAME), &path);
     renamed.and_then(|()| b.sync_dir(dir)).map_err(io("writing", &path))
 }
 
 /// The third step: the files of the first segment.
-pub(crate) fn create_files<I: Io>(
-    b: &mut BlockingFs<'_, I>,
-    dir: &Path,
-) -> Result<(), CreateError> {
+pub fn create_files<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<(), CreateError> {
     FILES.into_iter().try_for_each(|kind| write_file(b, &dir.join(file_name(0, kind)), &[]))
 }
 

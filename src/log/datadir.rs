@@ -20,15 +20,15 @@ use crate::types::Offset;
 #[doc(hidden)]
 pub use crate::compat::log_datadir::*;
 
-pub(crate) const CLEAN_MARKER: &str = ".kafka_cleanshutdown";
+pub const CLEAN_MARKER: &str = ".kafka_cleanshutdown";
 pub const META: &str = "meta.properties";
 /// The cache of tiered storage, in Kafka as here. It holds no log.
-pub(crate) const REMOTE_CACHE_DIR: &str = "remote-log-index-cache";
+pub const REMOTE_CACHE_DIR: &str = "remote-log-index-cache";
 /// The file that a data directory holds while a restore into it is unfinished.
-pub(crate) const UNFINISHED_MARKER: &str = "ringlog-restoring";
+pub const UNFINISHED_MARKER: &str = "ringlog-restoring";
 /// A former owner moves its data into a subdirectory whose name is this, and the id of the commit
 /// that fenced it.
-pub(crate) const FENCED_PREFIX: &str = "ringlog-fenced.";
+pub const FENCED_PREFIX: &str = "ringlog-fenced.";
 /// Kafka's KRaft metadata topic, whose directories ringlog leaves alone.
 const METADATA_TOPIC: &str = "__cluster_metadata";
 const TEXT_BYTES_MAX: usize = 64 << 20;

@@ -63,7 +63,7 @@ pub use acks::{AckTimes, LogAck, Waiter};
 pub use batches::{AppendBatches, BatchSummary, Summaries};
 pub use config::LogConfig;
 pub use create::{CreateError, METADATA_NAME, create, create_many, is_incomplete_dir};
-pub(crate) use create::{commit_identity, create_files, stage_identity};
+pub use create::{commit_identity, create_files, stage_identity};
 pub use damage::Damage;
 pub use error::{AckError, AppendError};
 pub use files::shared::SharedFile;
@@ -77,7 +77,7 @@ pub use lookup::isolation::View;
 pub use lookup::reader::LookupStep;
 pub use op_sink::{LocalTag, OpSink};
 pub use partition::{ClosedSegments, LogCounters, Partition, Staged};
-pub(crate) use partition::{CopiedEnd, SegmentPrefix, TAKEOVER_EPOCHS};
+pub use partition::{CopiedEnd, SegmentPrefix, TAKEOVER_EPOCHS};
 #[doc(hidden)]
 pub use partition::{CopyState, LocalSegment};
 pub use producers::PRODUCER_WINDOW_MAX;
@@ -86,7 +86,7 @@ pub use recovery::{
     DamagedFile, Fault, OpenError, OpenParams, OpenReport, RecoveryCut, Visibility, open,
     open_with_visibility,
 };
-pub(crate) use recovery::{
+pub use recovery::{
     DetachedLog, JournaledRange, extend_epoch, overwrites_other_batch, store_with_evicted,
 };
 #[doc(hidden)]

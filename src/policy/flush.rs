@@ -5,6 +5,8 @@
 use std::fmt;
 use std::str::FromStr;
 
+use serde::{Deserialize, Deserializer};
+
 use super::units::{parse_size, parse_time, show_size, show_time};
 use crate::types::Micros;
 
@@ -158,6 +160,12 @@ const LINGER_MAX: Micros = Micros(1_000_000);
      records:1000,interval:10ms, each, group, group:50us (at most a second) or dsync"
 )]
 pub struct PolicyError(String);
+
+impl<'de> Deserialize<'de> for FlushPolicy {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<FlushPolicy, D::Error> {
+        String::deserialize(deserializer)?.parse().map_err(serde::de::Error::custom)
+    }
+}
 
 impl FromStr for FlushPolicy {
     type Err = PolicyError;

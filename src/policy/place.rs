@@ -3,12 +3,12 @@
 use crate::types::ShardId;
 
 /// The share of its time from which a shard counts as saturated, in percent.
-pub(crate) const SATURATED_PERCENT_MIN: u64 = 90;
+pub const SATURATED_PERCENT_MIN: u64 = 90;
 
 /// The number of partitions on each shard. A start places all topics anew, in the order of their
 /// creation, so nothing is stored.
 #[derive(Debug)]
-pub(crate) struct ShardLoads(Vec<usize>);
+pub struct ShardLoads(Vec<usize>);
 
 impl ShardLoads {
     pub fn new(shards: usize) -> ShardLoads {

@@ -39,7 +39,7 @@ impl Default for TieringConfig {
 
 impl TieringConfig {
     /// Returns true if the log's new records are copied to an object store.
-    pub(crate) fn copies(&self) -> bool {
+    pub fn copies(&self) -> bool {
         self.has_store && self.mode == TieringMode::Copy
     }
 

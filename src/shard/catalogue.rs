@@ -32,18 +32,18 @@ macro_rules! marks {
         pub struct Marks {
             $($(#[doc = $doc])* pub $name: AtomicI64,)+
             /// The last stable offset as of the last scrape, so that appends do not pay for it.
-            pub(crate) scraped_last_stable: AtomicI64,
+            pub scraped_last_stable: AtomicI64,
             /// Likewise, the offset after the last committed record.
-            pub(crate) scraped_committed_end: AtomicI64,
+            pub scraped_committed_end: AtomicI64,
             /// The next producer id at the time when the partition was assigned to its shard.
-            pub(crate) first_new_producer: AtomicI64,
+            pub first_new_producer: AtomicI64,
             /// The topic has `remote.acks`. The control thread sets this before it has the shard
             /// open or alter the partition.
-            pub(crate) remote_acks: AtomicBool,
+            pub remote_acks: AtomicBool,
             /// The topic is copied to the bucket. This is set together with `remote_acks`.
-            pub(crate) is_copied: AtomicBool,
+            pub is_copied: AtomicBool,
             /// The control thread has just created the log, so all its files are durable.
-            pub(crate) is_new: AtomicBool,
+            pub is_new: AtomicBool,
             /// The fields hold an open log's values. Otherwise they are placeholders or stale.
             is_open: AtomicBool,
         }
@@ -105,12 +105,12 @@ marks! {
 impl Marks {
     /// Returns `None` while the partition awaits its recovery, and once it is offline. Whatever is
     /// persisted must come from here.
-    pub(crate) fn if_open(&self) -> Option<MarksNow> {
+    pub fn if_open(&self) -> Option<MarksNow> {
         self.is_open.load(Ordering::Acquire).then(|| self.now())
     }
 
     /// Marks the partition as offline. Its offsets stay, so a concurrent reader sees no zeros.
-    pub(crate) fn set_offline(&self) {
+    pub fn set_offline(&self) {
         self.publish(MarksNow { state: STATE_NOT_OPEN, ..self.now() });
     }
 }
@@ -140,7 +140,7 @@ pub struct TopicEntry {
 }
 
 impl TopicEntry {
-    pub(crate) fn has_config(&self, name: &str) -> bool {
+    pub fn has_config(&self, name: &str) -> bool {
         self.configs.iter().any(|(key, _)| key == name)
     }
 
@@ -148,7 +148,7 @@ impl TopicEntry {
         self.partitions.first().is_some_and(|first| first.marks.is_copied.load(Ordering::Relaxed))
     }
 
-    pub(crate) fn has_remote_acks(&self) -> bool {
+    pub fn has_remote_acks(&self) -> bool {
         self.partitions.first().is_some_and(|first| first.marks.remote_acks.load(Ordering::Relaxed))
     }
 }
@@ -181,7 +181,7 @@ impl Catalogue {
     }
 
     /// Returns a copy with these topics added or replaced.
-    pub(crate) fn with(&self, topics: impl IntoIterator<Item = Arc<TopicEntry>>) -> Catalogue {
+    pub fn with(&self, topics: impl IntoIterator<Item = Arc<TopicEntry>>) -> Catalogue {
         let mut catalogue = self.clone();
         topics.into_iter().for_each(|topic| catalogue.insert(topic));
         catalogue
@@ -221,7 +221,7 @@ impl Catalogue {
     }
 
     /// The number of partitions of all topics.
-    pub(crate) fn partitions(&self) -> usize {
+    pub fn partitions(&self) -> usize {
         self.partitions
     }
 
@@ -236,7 +236,7 @@ impl Catalogue {
 
     /// The topic of a partition, unless the handle is stale.
     #[inline]
-    pub(crate) fn topic_of(&self, handle: Handle) -> Option<&TopicEntry> {
+    pub fn topic_of(&self, handle: Handle) -> Option<&TopicEntry> {
         let (current, _, position) = (*self.owners.get(handle_index(handle))?)?;
         (current == handle).then(|| &*self.topics[position as usize])
     }

@@ -57,7 +57,7 @@ pub struct ShardConfig {
 
 /// The bounds on a shard's memory outside its buffer pool, and on Kafka's requests.
 #[derive(Copy, Clone, Debug)]
-pub(crate) struct ShardLimits {
+pub struct ShardLimits {
     /// Largest Kafka request. A large Produce request is streamed, so this reserves no memory.
     pub kafka_request_bytes_max: usize,
     /// Largest batch of a streamed request, and largest request of any other kind.

@@ -98,7 +98,7 @@ macro_rules! counters {
     ($($(#[doc = $doc:literal])+ $name:ident: $kind:ident,)+ @added $($added:tt)*) => {
         counter_set! {
             /// The counters and gauges of a shard.
-            pub(crate) struct ShardCounters, SHARD_COUNTERS;
+            pub struct ShardCounters, SHARD_COUNTERS;
             $($(#[doc = $doc])+ $name: $kind,)+ $($added)*
         }
 

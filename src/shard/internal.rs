@@ -15,7 +15,7 @@ use crate::log::Waiter;
 use crate::types::Handle;
 
 #[derive(Debug)]
-pub(crate) enum InternalRequest {
+pub enum InternalRequest {
     /// Appends one record batch. The reply comes when it is durable.
     Append { handle: Handle, batch: Vec<u8> },
     /// Reads from the batch that holds `offset`, or from the start of the log if that is later. A
@@ -38,14 +38,14 @@ pub(crate) enum InternalRequest {
 }
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct PartitionEpoch {
+pub struct PartitionEpoch {
     pub handle: Handle,
     pub epoch: i32,
 }
 
 /// The coordinator's word that a partition belongs to a producer's ongoing transaction.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(crate) struct PartitionGrant {
+pub struct PartitionGrant {
     pub handle: Handle,
     pub producer_id: i64,
     pub epoch: i16,
@@ -53,7 +53,7 @@ pub(crate) struct PartitionGrant {
 
 /// The end of a producer's transaction in one partition.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(crate) struct PartitionMarker {
+pub struct PartitionMarker {
     pub handle: Handle,
     pub producer_id: i64,
     pub epoch: i16,
@@ -61,7 +61,7 @@ pub(crate) struct PartitionMarker {
 }
 
 #[derive(Debug)]
-pub(crate) enum InternalReply {
+pub enum InternalReply {
     Done,
     /// The result of each marker, in the order of the request.
     Markers(Vec<Result<(), InternalError>>),
@@ -81,7 +81,7 @@ pub(crate) enum InternalReply {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct InternalError {
+pub struct InternalError {
     pub code: ErrorCode,
     pub why: String,
 }
@@ -102,7 +102,7 @@ impl From<RequestError> for InternalError {
     }
 }
 
-pub(crate) type InternalResult = Result<InternalReply, InternalError>;
+pub type InternalResult = Result<InternalReply, InternalError>;
 
 /// A request from another thread of the server, with the channel for its reply.
 #[derive(Debug)]
@@ -113,7 +113,7 @@ pub struct InternalCall {
 
 impl InternalCall {
     /// The receiver is disconnected if the shard ends without a reply.
-    pub(crate) fn new(request: InternalRequest) -> (Box<InternalCall>, Receiver<InternalResult>) {
+    pub fn new(request: InternalRequest) -> (Box<InternalCall>, Receiver<InternalResult>) {
         let (sender, receiver) = sync_channel(1);
         (Box::new(InternalCall { request, reply: ReplySender(Some(sender)) }), receiver)
     }

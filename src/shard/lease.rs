@@ -13,7 +13,7 @@ use crate::types::{Micros, ShardId};
 const ENDED: u64 = u64::MAX;
 
 #[derive(Debug)]
-pub(crate) struct LeaseGate {
+pub struct LeaseGate {
     /// The lease ends at this time of `CLOCK_BOOTTIME`.
     valid_until: AtomicU64,
     roll_call: AtomicU64,
@@ -24,7 +24,7 @@ pub(crate) struct LeaseGate {
 
 /// The answers to the last roll call.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Attendance {
+pub enum Attendance {
     /// A shard is still recovering its partitions, is busy, or hangs.
     Incomplete,
     Fit,

@@ -139,7 +139,7 @@ pub enum ToShard {
 
 /// A compacted topic in which the server keeps state of its own.
 #[derive(Copy, Clone, Debug)]
-pub(crate) struct InternalTopic {
+pub struct InternalTopic {
     pub name: &'static str,
     pub settings: &'static [(&'static str, &'static str)],
 }
@@ -148,10 +148,10 @@ pub(crate) type PreparedTopic = Result<Arc<TopicEntry>, InternalError>;
 
 /// A message to the control thread whose kinds are private.
 #[derive(Debug)]
-pub struct ControlCall(pub(crate) ControlRequest);
+pub struct ControlCall(pub ControlRequest);
 
 #[derive(Debug)]
-pub(crate) enum ControlRequest {
+pub enum ControlRequest {
     /// Creates the topic, or adds the settings that it lacks.
     PrepareTopic { topic: InternalTopic, reply: SyncSender<PreparedTopic> },
     /// The transaction coordinator asks for a producer id.
@@ -188,7 +188,7 @@ impl From<ControlRequest> for FromShard {
 
 /// The values that the control thread and the shards supply for one request of the metrics page.
 #[derive(Debug)]
-pub(crate) struct Scrape {
+pub struct Scrape {
     pub snapshot: MetricsSnapshot,
     /// All counters, by shard.
     pub counters: Vec<ShardCounters>,
@@ -198,7 +198,7 @@ pub(crate) struct Scrape {
 
 /// The lag of all consumer groups, and the state of the transaction coordinator beside them.
 #[derive(Clone, Debug)]
-pub(crate) struct LagReport {
+pub struct LagReport {
     /// False if some stored groups are not served, and so are missing here.
     pub is_complete: bool,
     pub groups: usize,
@@ -224,7 +224,7 @@ impl LagReport {
 
 /// The metrics of the transaction coordinator.
 #[derive(Copy, Clone, Debug)]
-pub(crate) struct TransactionReport {
+pub struct TransactionReport {
     /// False if some stored transactional ids are not served, and so are missing here.
     pub is_complete: bool,
     pub ids: usize,
@@ -255,7 +255,7 @@ impl TransactionReport {
 
 /// The lag of one group in one topic, over the open partitions that have a committed offset.
 #[derive(Clone, Debug)]
-pub(crate) struct TopicLag {
+pub struct TopicLag {
     pub group: String,
     pub topic: String,
     pub members: usize,
@@ -488,16 +488,16 @@ impl ShardBox {
     }
 
     /// Makes the shard run an iteration.
-    pub(crate) fn wake(&self) {
+    pub fn wake(&self) {
         self.waker.wake();
     }
 
-    pub(crate) fn wait_flag(&self) -> WaitFlag {
+    pub fn wait_flag(&self) -> WaitFlag {
         self.waiting.clone()
     }
 
     /// A thread that shards send to calls this after it has handled messages.
-    pub(crate) fn wake_if_waiting(&self) {
+    pub fn wake_if_waiting(&self) {
         if self.waiting.take() {
             self.waker.wake();
         }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst, fence};
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct WaitFlag(Arc<AtomicBool>);
+pub struct WaitFlag(Arc<AtomicBool>);
 
 impl WaitFlag {
     /// Lowers the flag, and returns true if it was raised.

@@ -40,14 +40,14 @@ pub mod histograms;
 pub mod kafka;
 pub mod mailbox;
 
-pub(crate) mod counters;
-pub(crate) mod guard;
-pub(crate) mod internal;
-pub(crate) mod lease;
-pub(crate) mod mailbox_wait;
-pub(crate) mod security;
-pub(crate) mod thread;
-pub(crate) mod upload;
+pub mod counters;
+pub mod guard;
+pub mod internal;
+pub mod lease;
+pub mod mailbox_wait;
+pub mod security;
+pub mod thread;
+pub mod upload;
 
 mod brokers;
 mod config;
@@ -106,11 +106,11 @@ use remote_acks::RemoteAcks;
 use saturation::SaturationWatch;
 use transactions::markers::PendingMarkers;
 
-pub(crate) use config::ShardLimits;
+pub use config::ShardLimits;
 pub use config::{ColdReads, FetchConfig, Hello, ShardConfig};
-pub(crate) use coordinator::call::{AnyCall, ExtraCall, ReturnAddress};
-pub(crate) use coordinator::groups_mailbox;
-pub(crate) use coordinator::reply::CallReply;
+pub use coordinator::call::{AnyCall, ExtraCall, ReturnAddress};
+pub use coordinator::groups_mailbox;
+pub use coordinator::reply::CallReply;
 pub use partitions::{JournalConfig, traffic};
 
 /// Receive buffers of idle connections may hold at most one part in this many of the buffer pool.
@@ -274,7 +274,7 @@ impl<I: Io> Shard<I> {
     }
 
     /// Turns on TLS or logins, before the shard serves.
-    pub(crate) fn secure(&mut self, security: &security::ShardSecurity) {
+    pub fn secure(&mut self, security: &security::ShardSecurity) {
         let waker = self.events.io().waker();
         self.connections.secure(security, &waker);
     }

@@ -14,7 +14,7 @@ use crate::io::op::Waker;
 const JOBS_MAX: usize = 256;
 
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) enum LoginMode {
+pub enum LoginMode {
     /// Every client has all rights.
     #[default]
     Off,
@@ -25,14 +25,14 @@ pub(crate) enum LoginMode {
 
 /// The protection of one listener. The default is none.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct ListenerSecurity {
+pub struct ListenerSecurity {
     pub has_tls: bool,
     pub login: LoginMode,
 }
 
 /// The settings of a shard on a server with TLS or logins.
 #[derive(Clone, Debug)]
-pub(crate) struct ShardSecurity {
+pub struct ShardSecurity {
     pub native: ListenerSecurity,
     pub kafka: ListenerSecurity,
     pub tls: Option<CurrentTls>,
@@ -41,14 +41,14 @@ pub(crate) struct ShardSecurity {
 }
 
 /// The TLS configuration for new connections, which changes when its files do.
-pub(crate) type CurrentTls = watch::Receiver<Arc<rustls::ServerConfig>>;
+pub type CurrentTls = watch::Receiver<Arc<rustls::ServerConfig>>;
 
 /// The user that a client certificate names, or the reason why it names none.
-pub(crate) type CertificateName = Result<String, &'static str>;
+pub type CertificateName = Result<String, &'static str>;
 
 /// The common name in the client's certificate; `None` until the handshake has verified one.
 /// Several common names are refused, because CAs disagree about which of them is the holder's.
-pub(crate) fn certificate_name(session: &rustls::ServerConnection) -> Option<CertificateName> {
+pub fn certificate_name(session: &rustls::ServerConnection) -> Option<CertificateName> {
     let der = session.peer_certificates().filter(|_| !session.is_handshaking())?.first()?;
     let Ok((_, certificate)) = x509_parser::parse_x509_certificate(der) else {
         return Some(Err("the client certificate's subject cannot be parsed"));
@@ -63,7 +63,7 @@ pub(crate) fn certificate_name(session: &rustls::ServerConnection) -> Option<Cer
 }
 
 /// Says why the handshake with a client has failed.
-pub(crate) fn explain_handshake(error: &rustls::Error) -> String {
+pub fn explain_handshake(error: &rustls::Error) -> String {
     // rustls passes these two on from webpki as opaque values.
     let is_opaque = |name: &str| format!("{error:?}").contains(name);
     let text = match error {
@@ -86,11 +86,11 @@ pub(crate) fn explain_handshake(error: &rustls::Error) -> String {
     text.to_owned()
 }
 
-pub(crate) type LoginJob = Box<dyn FnOnce() + Send>;
+pub type LoginJob = Box<dyn FnOnce() + Send>;
 
 /// The sending end of one of a login thread's queues. [`LoginJobs`] bounds its length.
 #[derive(Clone, Debug)]
-pub(crate) struct LoginQueue {
+pub struct LoginQueue {
     pub jobs: Sender<LoginJob>,
     pub thread: Thread,
 }

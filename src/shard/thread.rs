@@ -21,7 +21,7 @@ use crate::io::{Errno, FileId, Io};
 const STOP_SYNCFS_FLUSHES_MIN: usize = 8;
 
 /// All that a shard needs beside its engine, to which the listeners belong.
-pub(crate) struct ShardSetup {
+pub struct ShardSetup {
     pub config: ShardConfig,
     pub limits: ShardLimits,
     pub pool: Pool,

@@ -24,7 +24,7 @@ use crate::types::{Handle, Micros};
 /// every append in a cut was on the disk before the number rose, and whatever had been acked or
 /// read before that append is in the cut too, on any shard.
 #[derive(Debug, Default)]
-pub(crate) struct CutSignal {
+pub struct CutSignal {
     number: AtomicU64,
     wanted: Notify,
 }
@@ -51,10 +51,10 @@ impl CutSignal {
 
 /// A request from the upload thread to a shard.
 #[derive(Debug)]
-pub struct UploadCall(pub(crate) UploadOrder);
+pub struct UploadCall(pub UploadOrder);
 
 #[derive(Debug)]
-pub(crate) enum UploadOrder {
+pub enum UploadOrder {
     /// Asks for views of these logs. Like all answers here, one is `None` if its log is not open.
     Survey {
         handles: Vec<Handle>,
@@ -91,7 +91,7 @@ pub(crate) enum UploadOrder {
 }
 
 #[derive(Debug)]
-pub(crate) enum LogOrder {
+pub enum LogOrder {
     Flush,
     /// Rolls the active segment if it begins before this offset.
     RollBefore(i64),
@@ -106,7 +106,7 @@ pub(crate) enum LogOrder {
 }
 
 #[derive(Copy, Clone, Debug, Default)]
-pub(crate) struct WrittenTick {
+pub struct WrittenTick {
     /// The number of its cut.
     pub cut: u64,
     /// The cut has all partitions of the internal topics.
@@ -114,7 +114,7 @@ pub(crate) struct WrittenTick {
 }
 
 #[derive(Debug)]
-pub(crate) struct UnwrittenRange {
+pub struct UnwrittenRange {
     pub handle: Handle,
     /// The base offset of the segment.
     pub segment: i64,
@@ -123,7 +123,7 @@ pub(crate) struct UnwrittenRange {
 
 /// These offsets tell a shard how much of a log the bucket has, so that it reports only the rest.
 #[derive(Copy, Clone, Debug)]
-pub(crate) struct CopiedOffsets {
+pub struct CopiedOffsets {
     pub end: i64,
     /// The bucket has the [`DeletedBatches`] before this offset. `None` asks for none of them.
     pub deleted_before: Option<i64>,
@@ -135,7 +135,7 @@ impl CopiedOffsets {
 
 /// A log's part of a cut. All but the segments are as of the request.
 #[derive(Clone, Debug)]
-pub(crate) struct LogCut {
+pub struct LogCut {
     pub mode: TieringMode,
     pub log_start: i64,
     pub epochs: Vec<EpochStart>,
@@ -150,14 +150,14 @@ pub(crate) struct LogCut {
 }
 
 #[derive(Debug)]
-pub(crate) struct ClosedLog {
+pub struct ClosedLog {
     pub view: LogView,
     pub cut: LogCut,
 }
 
 /// The state of a log at one moment.
 #[derive(Debug)]
-pub(crate) struct LogView {
+pub struct LogView {
     pub handle: Handle,
     pub state: CopyState,
     /// The manifest by which the log reads and evicts.
@@ -174,7 +174,7 @@ pub(crate) struct LogView {
 
 /// What the control thread knows and a tick needs.
 #[derive(Debug, Default)]
-pub(crate) struct Inventory {
+pub struct Inventory {
     pub cluster_id: String,
     pub node: NodeState,
     pub next_producer_id: i64,
@@ -187,7 +187,7 @@ pub(crate) struct Inventory {
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct InventoryTopic {
+pub struct InventoryTopic {
     pub entry: Arc<TopicEntry>,
     /// The effective settings.
     pub settings: BTreeMap<String, String>,

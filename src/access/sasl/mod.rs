@@ -13,7 +13,7 @@ use super::rules::{AccessData, AccessRules};
 use super::verifier::{NEW_SALT_BYTES, SCRAM_ITERATIONS, ScramHash, ScramVerifier, random_bytes};
 use scram::ScramChallenge;
 
-pub(crate) use password::{PasswordCheck, PasswordVerdict, Passwords};
+pub use password::{PasswordCheck, PasswordVerdict, Passwords};
 
 const PLAIN: &str = "PLAIN";
 
@@ -120,7 +120,7 @@ impl Default for ExampleSaslServer {
     fn default() -> ExampleSaslServer {
         let salt = STANDARD.decode("W22ZaJ0SNY7soEsUEjb6gQ==").expect("valid Base64");
         let verifier = ScramVerifier::derive(ScramHash::Sha256, b"pencil", &salt, 4096);
-        let mut data = AccessData::new();
+        let mut data = AccessData::default();
         data.users.insert("user".into(), [(ScramHash::Sha256, verifier)].into());
         ExampleSaslServer(AccessRules::new(data, 1))
     }

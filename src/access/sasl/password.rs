@@ -11,7 +11,7 @@ use crate::access::verifier::{ScramHash, ScramVerifier, random_bytes};
 
 /// Remembers each user's last good password as a keyed hash, so that it is hashed by PBKDF2 only
 /// once. The key never leaves the process.
-pub(crate) struct Passwords {
+pub struct Passwords {
     key: [u8; 32],
     good: HashMap<String, GoodPassword>,
 }
@@ -23,7 +23,7 @@ struct GoodPassword {
 }
 
 /// The slow part of a check, which another thread can run.
-pub(crate) struct PasswordCheck {
+pub struct PasswordCheck {
     user: String,
     password: Vec<u8>,
     tag: Vec<u8>,
@@ -31,7 +31,7 @@ pub(crate) struct PasswordCheck {
 }
 
 /// The result of a [`PasswordCheck`], for [`Passwords::conclude`].
-pub(crate) struct PasswordVerdict {
+pub struct PasswordVerdict {
     user: String,
     good: Option<GoodPassword>,
 }
@@ -44,7 +44,7 @@ impl Default for Passwords {
 
 impl Passwords {
     /// Does a whole check on this thread. That takes milliseconds, unless the password is recalled.
-    pub(crate) fn check(&mut self, rules: &AccessRules, user: &str, password: &[u8]) -> bool {
+    pub fn check(&mut self, rules: &AccessRules, user: &str, password: &[u8]) -> bool {
         let check = self.begin(rules, user, password);
         self.recalls(rules, &check) || self.conclude(rules, check.run())
     }

@@ -10,12 +10,12 @@ use serde::{Deserialize, Serialize};
 use super::document::Document;
 use super::key::UploadId;
 
-pub(crate) const LEASE_KEY: &str = "lease";
+pub const LEASE_KEY: &str = "lease";
 /// No valid flags give a longer lease, and adding this to a time cannot overflow.
 const DURATION_MS_MAX: u64 = 1 << 42;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Lease {
+pub struct Lease {
     /// Each write has a new id, and so a new ETag.
     pub id: UploadId,
     /// The leader epoch of the root that the writer owns, or is about to replace.
@@ -27,7 +27,7 @@ pub(crate) struct Lease {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum LeaseState {
+pub enum LeaseState {
     Serving,
     /// The owner serves what it can, and asks a standby to replace it.
     Unfit,

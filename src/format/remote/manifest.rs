@@ -13,7 +13,7 @@ use crate::format::name::FileKind;
 /// segment's files, so a Kafka broker ignores it.
 pub const SAVED_MANIFEST_FILE: &str = "ringlog-remote.json";
 /// The file beside it with the decimal offset before which compaction may have changed segments.
-pub(crate) const COMPACTED_FILE: &str = "ringlog-remote.compacted";
+pub const COMPACTED_FILE: &str = "ringlog-remote.compacted";
 
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Manifest {

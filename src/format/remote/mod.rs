@@ -29,13 +29,13 @@ mod tick;
 pub use chunks::{CHUNK_BYTES, ChunkRow, ChunkTable};
 pub use document::{DOCUMENT_BYTES_MAX, Document, DocumentError};
 pub use key::{PartitionPrefix, ROOT_KEY, UploadId, upload_of_key};
-pub(crate) use lease::{LEASE_KEY, Lease, LeaseState};
-pub(crate) use manifest::COMPACTED_FILE;
+pub use lease::{LEASE_KEY, Lease, LeaseState};
+pub use manifest::COMPACTED_FILE;
 pub use manifest::{Manifest, RemoteSegment, SAVED_MANIFEST_FILE, SavedManifest, TailPiece};
-pub(crate) use producers::{DeletedBatch, DeletedBatches, EARLIER_BATCHES_FILE};
+pub use producers::{DeletedBatch, DeletedBatches, EARLIER_BATCHES_FILE};
 pub use root::{Root, RootTopic};
-pub(crate) use state::{BucketState, LogTail, TailSegment, merged};
-pub(crate) use tick::{
+pub use state::{BucketState, LogTail, TailSegment, merged};
+pub use tick::{
     AccessCopy, CutStatus, FENCE, JOURNAL_DIR, NodeState, TICK_OBJECT_BYTES, TailChange, Tick,
     TickCatalogue, TickExtent, sequence_of_key, tick_key,
 };

@@ -10,17 +10,17 @@ use crate::format::snapshot::ProducerEntry;
 /// A restore writes this file into a partition's directory. It has the format of a producer
 /// snapshot, with up to four entries for each producer: the batches before its last one, newest
 /// first.
-pub(crate) const EARLIER_BATCHES_FILE: &str = "ringlog-remote.batches";
+pub const EARLIER_BATCHES_FILE: &str = "ringlog-remote.batches";
 
 /// The last batch of each recent producer that has none at or after an offset.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) struct DeletedBatches {
+pub struct DeletedBatches {
     pub before: i64,
     pub batches: Vec<DeletedBatch>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) struct DeletedBatch {
+pub struct DeletedBatch {
     pub producer_id: i64,
     pub epoch: i16,
     pub last_sequence: i32,

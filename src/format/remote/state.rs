@@ -26,7 +26,7 @@ const GAPS_MAX: usize = 8;
 
 /// Version 2 of the root. Version 1 is a [`Root`] alone, and reads as one with an empty journal.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct BucketState {
+pub struct BucketState {
     #[serde(flatten)]
     pub root: Root,
     #[serde(default)]
@@ -34,7 +34,7 @@ pub(crate) struct BucketState {
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct JournalState {
+pub struct JournalState {
     /// The sequence number of the first object that this state does not include.
     pub next: u64,
     /// False until the first tick, so also in a bucket of version 1.
@@ -57,7 +57,7 @@ pub(crate) struct JournalState {
 
 /// The journal's part of a log's copy: the segments after those of its manifest.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct LogTail {
+pub struct LogTail {
     pub is_in_cut: bool,
     pub log_start: i64,
     pub end: i64,
@@ -74,7 +74,7 @@ pub(crate) struct LogTail {
 
 /// The first bytes of a segment, which are spread over ticks.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct TailSegment {
+pub struct TailSegment {
     pub base: i64,
     pub end: i64,
     pub bytes: u64,
@@ -180,7 +180,7 @@ impl JournalState {
 }
 
 /// Returns the union of the ranges, as disjoint ones in order.
-pub(crate) fn merged(mut ranges: Vec<Range<u64>>) -> Vec<Range<u64>> {
+pub fn merged(mut ranges: Vec<Range<u64>>) -> Vec<Range<u64>> {
     ranges.sort_by_key(|range| range.start);
     ranges.dedup_by(|next, last| {
         let overlaps = next.start <= last.end;

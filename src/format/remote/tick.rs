@@ -16,16 +16,16 @@ use super::producers::DeletedBatches;
 use super::root::{RootTopic, validate_topics};
 use crate::format::checkpoint::EpochStart;
 
-pub(crate) const JOURNAL_DIR: &str = "journal";
+pub const JOURNAL_DIR: &str = "journal";
 /// A new owner writes this in place of a tick, so that the old owner's next PUT fails. It is never
 /// deleted, because that owner may be paused for any time.
-pub(crate) const FENCE: &[u8] = b"fence\n";
+pub const FENCE: &[u8] = b"fence\n";
 /// The most bytes of records in one object.
-pub(crate) const TICK_OBJECT_BYTES: u64 = 8 << 20;
+pub const TICK_OBJECT_BYTES: u64 = 8 << 20;
 const SEQUENCE_DIGITS: usize = 20;
 
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Tick {
+pub struct Tick {
     pub sequence: u64,
     /// The writer recognizes its tick by this after an unclear answer. It also names the data
     /// objects.
@@ -43,7 +43,7 @@ pub(crate) struct Tick {
 
 /// What a server has besides its logs.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct TickCatalogue {
+pub struct TickCatalogue {
     pub cluster_id: String,
     pub node: NodeState,
     /// Only the root names manifests, so all partitions are `None` here.
@@ -59,7 +59,7 @@ pub(crate) type TopicOverrides = BTreeMap<String, BTreeMap<String, String>>;
 
 /// What native clients remember of a server across their connections.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) struct NodeState {
+pub struct NodeState {
     pub id: i32,
     /// The generation of the partitions' handles.
     pub generation: u32,
@@ -73,7 +73,7 @@ impl Default for NodeState {
 
 /// The object with the file of users and ACLs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) struct AccessCopy {
+pub struct AccessCopy {
     /// The tick with which it was uploaded.
     pub sequence: u64,
     pub id: UploadId,
@@ -84,7 +84,7 @@ pub(crate) struct AccessCopy {
 /// The relation of a log's copy to the consistent cut.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum CutStatus {
+pub enum CutStatus {
     /// The copy has all records that were durable at the last tick.
     Included,
     /// The copy may lack some. No tick adds to it.
@@ -96,7 +96,7 @@ pub(crate) enum CutStatus {
 /// Like an extent, this is stored as an array of its fields in order. With many partitions, the
 /// names would outweigh the records.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
-pub(crate) struct TailChange {
+pub struct TailChange {
     pub log: PartitionPrefix,
     pub status: CutStatus,
     pub log_start: i64,
@@ -114,7 +114,7 @@ pub(crate) struct TailChange {
 
 /// A range of a segment's `.log`. A log's last extent in a tick ends with a whole batch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Deserialize)]
-pub(crate) struct TickExtent {
+pub struct TickExtent {
     /// The base offset of the segment.
     pub segment: i64,
     /// The offset at which the segment ends after this tick.
@@ -142,12 +142,12 @@ impl Serialize for TickExtent {
     }
 }
 
-pub(crate) fn tick_key(sequence: u64) -> String {
+pub fn tick_key(sequence: u64) -> String {
     format!("{JOURNAL_DIR}/{sequence:0SEQUENCE_DIGITS$}")
 }
 
 /// Returns the tick that an object belongs to, or `None` for a key of another layout.
-pub(crate) fn sequence_of_key(key: &str) -> Option<u64> {
+pub fn sequence_of_key(key: &str) -> Option<u64> {
     let name = key.strip_prefix(JOURNAL_DIR)?.strip_prefix('/')?;
     let (digits, rest) = name.split_at_checked(SEQUENCE_DIGITS)?;
     let id = rest.strip_prefix('-').and_then(|rest| UploadId::parse(rest.split_once('-')?.0));

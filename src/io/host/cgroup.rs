@@ -48,7 +48,7 @@ impl Quota {
     }
 }
 
-pub(crate) fn machine_memory_bytes() -> Option<u64> {
+pub fn machine_memory_bytes() -> Option<u64> {
     meminfo_bytes("MemTotal")
 }
 

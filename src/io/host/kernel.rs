@@ -115,7 +115,7 @@ pub fn memlock() -> Rlimit {
 }
 
 /// RLIMIT_DATA (`ulimit -d`): the limit on the heap and other private mappings.
-pub(crate) fn data_limit() -> Rlimit {
+pub fn data_limit() -> Rlimit {
     limit(libc::RLIMIT_DATA)
 }
 

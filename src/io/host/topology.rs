@@ -46,7 +46,7 @@ pub fn cpu_list(cpus: &[usize]) -> String {
 
 /// Returns the NUMA node, if it is known, of each distinct drive that holds one of the directories.
 /// Those need not exist yet. A file system without a block device counts as one drive.
-pub(crate) fn drive_nodes(dirs: &[PathBuf]) -> Vec<Option<usize>> {
+pub fn drive_nodes(dirs: &[PathBuf]) -> Vec<Option<usize>> {
     let (mounts, mut drives) = (mounts::read(), BTreeMap::new());
     for (position, dir) in dirs.iter().enumerate() {
         let dir = std::path::absolute(dir).unwrap_or_default();

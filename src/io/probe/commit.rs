@@ -35,7 +35,7 @@ impl CommitMethod {
     }
 
     /// Calls `measure` only if the device has both methods.
-    pub(crate) fn of(dir: &DirFacts, measure: impl FnOnce() -> Option<FlushCosts>) -> CommitMethod {
+    pub fn of(dir: &DirFacts, measure: impl FnOnce() -> Option<FlushCosts>) -> CommitMethod {
         let device = dir.device.as_ref().filter(|_| dir.direct.works);
         CommitMethod(match device.and_then(|it| it.write_cache.as_deref().zip(it.fua)) {
             None => Evidence::UnknownDevice,

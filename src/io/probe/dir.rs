@@ -91,7 +91,7 @@ pub struct BlockDevice {
 impl DirFacts {
     /// Tells whether `--flush-method auto` chooses the journal here. The journal pays off only if
     /// overwrites change no metadata and a sync reaches a device.
-    pub(crate) fn suits_journal(&self) -> DirCheck {
+    pub fn suits_journal(&self) -> DirCheck {
         let (holds, why) = match self.fs.as_str() {
             _ if !self.durable.holds => (false, "fdatasync is not durable here".to_owned()),
             _ if self.copies_on_write => (false, format!("{} copies on write", self.fs)),
@@ -102,7 +102,7 @@ impl DirFacts {
     }
 
     /// Tells whether reads with RWF_DONTCACHE work here, which `--cold-reads dontcache` needs.
-    pub(crate) fn reads_uncached(&self) -> DirCheck {
+    pub fn reads_uncached(&self) -> DirCheck {
         bypass::dontcache(&self.path, &self.fs)
     }
 

@@ -64,7 +64,7 @@ pub fn measure(engine: EngineKind, dir: &Path) -> Result<FlushCosts, Errno> {
 }
 
 /// Like [`measure`] with one write at a time, as the journal commits.
-pub(crate) fn measure_commits(engine: EngineKind, dir: &Path) -> Result<FlushCosts, Errno> {
+pub fn measure_commits(engine: EngineKind, dir: &Path) -> Result<FlushCosts, Errno> {
     measure_at(engine, dir, 1)
 }
 

@@ -28,7 +28,7 @@ pub fn pin(core: usize) -> Result<(), Errno> {
 
 /// Restricts the calling thread, and the threads that it spawns later, to `cpus`. An empty list, or
 /// one that the kernel refuses, changes nothing: the thread works anywhere.
-pub(crate) fn confine(cpus: &[usize]) {
+pub fn confine(cpus: &[usize]) {
     let _ = set_allowed(cpus);
 }
 

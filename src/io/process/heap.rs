@@ -12,7 +12,7 @@ pub fn share() {
 
 /// Makes glibc return large blocks to the kernel when they are freed. By default it raises its mmap
 /// threshold to the largest block that was freed, and then keeps twice that in each thread's arena.
-pub(crate) fn return_freed_memory() {
+pub fn return_freed_memory() {
     #[cfg(target_env = "gnu")]
     // SAFETY: mallopt(3) takes no pointers, and a failed call changes nothing.
     unsafe {

@@ -122,7 +122,7 @@ impl DirLock {
     }
 
     /// The file that each ring must hold which writes to the directory.
-    pub(crate) fn io_lock(&self) -> Option<Arc<File>> {
+    pub fn io_lock(&self) -> Option<Arc<File>> {
         self.io_lock.clone()
     }
 
@@ -156,7 +156,7 @@ fn await_io_lock(file: &File, dir: &Path, pause: impl FnMut()) -> Result<(), Err
 }
 
 /// True if a ringlog process holds the lock of `dir`.
-pub(crate) fn is_held_by_ringlog(dir: &Path) -> bool {
+pub fn is_held_by_ringlog(dir: &Path) -> bool {
     let mut options = OpenOptions::new();
     let opened = options.read(true).custom_flags(libc::O_NONBLOCK).open(dir.join(LOCK_FILE));
     // An OFD lock has no pid.

@@ -4,5 +4,5 @@ pub mod affinity;
 pub mod hangup;
 pub mod heap;
 pub mod lock;
-pub(crate) mod owner;
+pub mod owner;
 pub mod signal;

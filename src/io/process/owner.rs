@@ -33,7 +33,7 @@ struct Account {
 
 /// If this thread is root's and `dir` is another user's, continues as that user. A directory that
 /// does not exist yet counts as its parent's. `inputs` are other paths that must stay readable.
-pub(crate) fn switch_to_owner(dir: &Path, inputs: &[&Path]) -> Result<(), String> {
+pub fn switch_to_owner(dir: &Path, inputs: &[&Path]) -> Result<(), String> {
     // SAFETY: `geteuid` has no arguments and cannot fail.
     if unsafe { libc::geteuid() } != 0 {
         return Ok(());
@@ -66,7 +66,7 @@ pub(crate) fn switch_to_owner(dir: &Path, inputs: &[&Path]) -> Result<(), String
 
 /// If this thread is root's and `dir` is another user's, runs `work` in a thread with the rights
 /// that a service of that user has: its groups, and no capabilities. `work` gets the user's id.
-pub(crate) fn run_as_owner<R: Send>(dir: &Path, work: impl FnOnce(u32) -> R + Send) -> Option<R> {
+pub fn run_as_owner<R: Send>(dir: &Path, work: impl FnOnce(u32) -> R + Send) -> Option<R> {
     // SAFETY: `geteuid` has no arguments and cannot fail.
     let account = (unsafe { libc::geteuid() } == 0).then(|| account_of(dir))??;
     let groups = account.groups();

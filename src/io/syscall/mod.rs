@@ -97,7 +97,7 @@ pub struct SyscallIo {
 
 impl SyscallIo {
     /// Restricts the worker threads to `cpus`, unless that is empty.
-    pub(crate) fn confine_workers(&mut self, cpus: &[usize]) {
+    pub fn confine_workers(&mut self, cpus: &[usize]) {
         self.workers.confine(cpus);
     }
 

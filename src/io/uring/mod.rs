@@ -230,14 +230,14 @@ impl UringIo {
 
     /// Keeps these files, and so their locks, until the ring's last operation has ended, even if
     /// the process is killed. Call this once, before any file is opened.
-    pub(crate) fn hold_locks(&mut self, locks: &[Arc<File>]) -> Result<(), Errno> {
+    pub fn hold_locks(&mut self, locks: &[Arc<File>]) -> Result<(), Errno> {
         assert!(self.fixed.is_empty(), "a slot for a lock may be taken");
         let fds: Vec<_> = locks.iter().map(|file| file.as_raw_fd()).collect();
         if fds.is_empty() { Ok(()) } else { self.ring.hold_files(&fds) }
     }
 
     /// Restricts the kernel's and the engine's worker threads to `cpus`, unless that is empty.
-    pub(crate) fn confine_workers(&mut self, cpus: &[usize]) {
+    pub fn confine_workers(&mut self, cpus: &[usize]) {
         if !cpus.is_empty() {
             self.ring.confine_workers(cpus);
             self.workers.confine(cpus);

@@ -17,7 +17,7 @@ mod transactions;
 pub use accessors::LogCounters;
 pub use append::Staged;
 pub use compacted::ClosedSegments;
-pub(crate) use tiered::{CopiedEnd, SegmentPrefix, TAKEOVER_EPOCHS};
+pub use tiered::{CopiedEnd, SegmentPrefix, TAKEOVER_EPOCHS};
 pub use tiered::{CopyState, LocalSegment};
 
 use std::path::PathBuf;

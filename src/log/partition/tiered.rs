@@ -39,11 +39,11 @@ pub struct SegmentPrefix {
 
 /// A takeover raises the leader epochs by this much. The old server may have raised its own after
 /// its last tick, once per restart, and their consumers must detect the truncation too.
-pub(crate) const TAKEOVER_EPOCHS: i32 = 1000;
+pub const TAKEOVER_EPOCHS: i32 = 1000;
 
 /// The end of the records that the bucket has.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct CopiedEnd {
+pub struct CopiedEnd {
     pub end: Offset,
     /// Its position in its segment, unless it is that segment's end.
     pub position: u64,

@@ -10,7 +10,7 @@ use crate::io::buffers::Pool;
 use crate::log::partition::{Partition, Recovered};
 
 /// A recovered log without open files or buffers, so that it can move to another thread.
-pub(crate) struct DetachedLog(Recovered);
+pub struct DetachedLog(Recovered);
 
 impl DetachedLog {
     /// Recovers a log as [`super::open_with_visibility`] does.

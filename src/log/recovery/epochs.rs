@@ -53,7 +53,7 @@ pub(super) fn write<I: Io>(
 /// Moves the start of the latest epoch behind batches of the older `epoch` that end at `end`. A log
 /// that was opened without its journal has begun that epoch where the replay has now put them, and
 /// their readers would be told of a truncation.
-pub(crate) fn extend_epoch<I: Io>(
+pub fn extend_epoch<I: Io>(
     b: &mut BlockingFs<'_, I>,
     dir: &Path,
     epoch: i32,

@@ -18,7 +18,7 @@ use crate::types::Offset;
 
 /// The part of one segment that the journal's entries cover.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct JournaledRange {
+pub struct JournaledRange {
     /// The segment's base offset.
     pub base: i64,
     /// The position of the first entry.
@@ -74,7 +74,7 @@ impl JournaledRange {
 }
 
 /// Returns true if writing `batches` at `pos` would destroy another valid batch in a segment.
-pub(crate) fn overwrites_other_batch<I: Io>(
+pub fn overwrites_other_batch<I: Io>(
     b: &mut BlockingFs<'_, I>,
     path: &Path,
     pos: u64,

@@ -59,11 +59,11 @@ use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId, Io};
 use crate::types::{Micros, Offset};
 
-pub(crate) use detached::DetachedLog;
-pub(crate) use epochs::extend_epoch;
-pub(crate) use journaled::{JournaledRange, overwrites_other_batch};
+pub use detached::DetachedLog;
+pub use epochs::extend_epoch;
+pub use journaled::{JournaledRange, overwrites_other_batch};
 pub use open::{open, open_with_visibility};
-pub(crate) use remote::store_with_evicted;
+pub use remote::store_with_evicted;
 
 /// The size up to which an index file is read. A larger offset or time index is rebuilt.
 const INDEX_BYTES_MAX: usize = 64 << 20;

@@ -25,7 +25,7 @@ fn read<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<Option<SavedMani
 
 /// Returns the URL of the store if it alone has some of this log's records. `log_start` is the
 /// checkpointed log start offset.
-pub(crate) fn store_with_evicted<I: Io>(
+pub fn store_with_evicted<I: Io>(
     b: &mut BlockingFs<'_, I>,
     dir: &Path,
     log_start: Option<Offset>,

@@ -34,7 +34,7 @@ pub(crate) struct AccessStore {
 impl AccessStore {
     /// A directory without the file has no users, and allows nothing.
     pub(crate) fn open(dir: &Path) -> Result<AccessStore, ControlError> {
-        let data = file::load(dir)?.unwrap_or_else(AccessData::new);
+        let data = file::load(dir)?.unwrap_or_default();
         Ok(AccessStore { dir: dir.to_path_buf(), rules: Arc::new(AccessRules::new(data, 1)) })
     }
 

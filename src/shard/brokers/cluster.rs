@@ -193,7 +193,7 @@ impl Cluster {
         self.metadata_for(&Rights::All, catalogue, request, version)
     }
 
-    pub(crate) fn metadata_for(
+    pub fn metadata_for(
         &self,
         rights: &Rights,
         catalogue: &Catalogue,

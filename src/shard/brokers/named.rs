@@ -34,7 +34,7 @@ impl<'c> Named<'c> {
 
     /// Like [`Named::find`], for a client. A forbidden name fails alike whether it exists or not.
     #[inline]
-    pub(crate) fn authorized(
+    pub fn authorized(
         rights: &Rights,
         operation: Operation,
         catalogue: &'c Catalogue,

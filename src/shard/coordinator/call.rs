@@ -32,7 +32,7 @@ pub struct Caller {
 
 /// Like [`Call`], for the APIs that [`Request`] lacks. All are for the group coordinator.
 #[derive(Debug)]
-pub(crate) struct ExtraCall {
+pub struct ExtraCall {
     pub from: ReturnAddress,
     pub received: ParsedExtraRequest,
     pub peer: String,
@@ -43,20 +43,20 @@ pub(crate) struct ExtraCall {
 
 /// The entry in a connection's request queue that awaits a response.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct ReturnAddress {
+pub struct ReturnAddress {
     pub shard: ShardId,
     pub waiter: Waiter,
 }
 
 impl Caller {
-    pub(crate) fn address(self) -> ReturnAddress {
+    pub fn address(self) -> ReturnAddress {
         ReturnAddress { shard: self.shard, waiter: self.waiter }
     }
 }
 
 /// A call of either kind.
 #[derive(Debug)]
-pub(crate) enum AnyCall {
+pub enum AnyCall {
     Plain(Box<Call>),
     Extra(Box<ExtraCall>),
 }

@@ -34,7 +34,7 @@ impl Caller {
     }
 
     /// See [`ReturnAddress::reply_when_applied`].
-    pub(crate) fn respond_when_applied(self, shards: &[ShardBox], response: &Response) {
+    pub fn respond_when_applied(self, shards: &[ShardBox], response: &Response) {
         self.address().reply_when_applied(shards, CallReply::new(self.head, response));
     }
 

@@ -23,16 +23,16 @@ pub struct GroupsMailbox {
 }
 
 /// The receiving end.
-pub(crate) struct GroupsInbox(Receiver<Option<AnyQueuedCall>>);
+pub struct GroupsInbox(Receiver<Option<AnyQueuedCall>>);
 
 #[derive(Debug)]
-pub(crate) enum AnyQueuedCall {
+pub enum AnyQueuedCall {
     Plain(QueuedCall),
     Extra(QueuedCall<ExtraCall>),
 }
 
 #[derive(Debug)]
-pub(crate) struct QueuedCall<C = Call> {
+pub struct QueuedCall<C = Call> {
     pub call: Box<C>,
     pub rights: Rights,
     pub charge: QueueCharge,
@@ -40,7 +40,7 @@ pub(crate) struct QueuedCall<C = Call> {
 
 /// A request's heap bytes, which count against the mailbox's bound until this is dropped.
 #[derive(Debug)]
-pub(crate) struct QueueCharge {
+pub struct QueueCharge {
     bytes: usize,
     queued_bytes: Arc<AtomicUsize>,
 }
@@ -58,14 +58,14 @@ impl Drop for QueueCharge {
 }
 
 impl GroupsMailbox {
-    pub(crate) fn new(bytes_max: usize) -> (GroupsMailbox, GroupsInbox) {
+    pub fn new(bytes_max: usize) -> (GroupsMailbox, GroupsInbox) {
         let (sender, receiver) = sync_channel(MAILBOX_MESSAGES_MAX);
         (GroupsMailbox { sender, queued_bytes: Arc::default(), bytes_max }, GroupsInbox(receiver))
     }
 
     /// Never blocks. An empty mailbox takes a request of any size, so that the thread can refuse
     /// it.
-    pub(crate) fn try_send(&self, call: AnyCall, rights: Rights) -> Result<(), TrySendError<()>> {
+    pub fn try_send(&self, call: AnyCall, rights: Rights) -> Result<(), TrySendError<()>> {
         let bytes = match &call {
             AnyCall::Plain(call) => call_bytes(call),
             AnyCall::Extra(call) => extra_call_bytes(call),
@@ -85,7 +85,7 @@ impl GroupsMailbox {
         })
     }
 
-    pub(crate) fn wake(&self) {
+    pub fn wake(&self) {
         // If the mailbox is full, the thread is awake anyway.
         let _ = self.sender.try_send(None);
     }
@@ -106,7 +106,7 @@ impl GroupsInbox {
 }
 
 /// The bytes that glibc's `malloc` takes for an allocation of `len` bytes.
-pub(crate) const fn allocated(len: usize) -> usize {
+pub const fn allocated(len: usize) -> usize {
     match len {
         0 => 0,
         1..=24 => 32,
@@ -114,12 +114,12 @@ pub(crate) const fn allocated(len: usize) -> usize {
     }
 }
 
-pub(crate) fn string_bytes(string: &String) -> usize {
+pub fn string_bytes(string: &String) -> usize {
     allocated(string.capacity())
 }
 
 /// The heap bytes of a vector and of all that its items own.
-pub(crate) fn vec_bytes<T>(items: &Vec<T>, owned_by: impl Fn(&T) -> usize) -> usize {
+pub fn vec_bytes<T>(items: &Vec<T>, owned_by: impl Fn(&T) -> usize) -> usize {
     allocated(items.capacity() * size_of::<T>()) + items.iter().map(owned_by).sum::<usize>()
 }
 

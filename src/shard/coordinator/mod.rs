@@ -8,7 +8,7 @@
 //! | `groups_mailbox.rs` | bounds the requests that await the coordinator |
 //! | `reply.rs`          | the response, encoded or typed                 |
 
-pub(crate) mod groups_mailbox;
+pub mod groups_mailbox;
 
 pub(super) mod call;
 pub(super) mod forward;

@@ -15,7 +15,7 @@ pub(in crate::shard) fn own_head(api: ApiKey) -> RequestHead {
 }
 
 #[derive(Debug)]
-pub(crate) enum CallReply {
+pub enum CallReply {
     Frame(Vec<u8>),
     Typed(RequestHead, Box<Response>),
 }

@@ -7,7 +7,7 @@ use ringlog_kafka::{Code, Request, Response};
 
 /// Fails every item of a request for which `is_about_access` holds. Only the first item has the
 /// message, which would otherwise make the response many times as large as the request.
-pub(crate) fn access_failure(request: &Request, error_code: Code, why: String) -> Response {
+pub fn access_failure(request: &Request, error_code: Code, why: String) -> Response {
     let mut error_message = Some(why);
     match request {
         Request::DescribeAcls(_) => {

@@ -116,10 +116,7 @@ fn transaction_refused(rights: &Rights, received: &ParsedRequest) -> Option<Resp
     })
 }
 
-pub(crate) fn commit_refused(
-    request: &OffsetCommitRequest,
-    error_code: Code,
-) -> OffsetCommitResponse {
+pub fn commit_refused(request: &OffsetCommitRequest, error_code: Code) -> OffsetCommitResponse {
     let topics = request.topics.iter().map(|topic| {
         let partitions = topic.partitions.iter().map(|one| OffsetCommitResponsePartition {
             partition_index: one.partition_index,
@@ -131,7 +128,7 @@ pub(crate) fn commit_refused(
     OffsetCommitResponse { throttle_time_ms: 0, topics: topics.collect() }
 }
 
-pub(crate) fn txn_commit_refused(
+pub fn txn_commit_refused(
     request: &TxnOffsetCommitRequest,
     error_code: Code,
 ) -> TxnOffsetCommitResponse {

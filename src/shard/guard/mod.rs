@@ -13,8 +13,8 @@
 //! The group coordinator checks the requests of `ExtraApi` itself. ShareGroupHeartbeat needs no
 //! right, because every client is refused.
 
-pub(crate) mod access;
-pub(crate) mod kafka;
+pub mod access;
+pub mod kafka;
 
 pub(super) mod native;
 
@@ -25,7 +25,7 @@ use std::sync::Arc;
 use super::ids::ConnId;
 use crate::access::{AccessRules, Identity};
 
-pub(crate) use rights::{Denied, Rights};
+pub use rights::{Denied, Rights};
 
 /// The rights of a shard's connections.
 #[derive(Default)]

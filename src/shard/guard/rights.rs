@@ -30,7 +30,7 @@ const GUARDED_ON_INTERNAL: i32 = Write.bit() | Create.bit() | Delete.bit() | Alt
 const LOGGED_BYTES_MAX: usize = 256;
 
 #[derive(Clone, Debug)]
-pub(crate) enum Rights {
+pub enum Rights {
     /// The client's listener has no login.
     All,
     Nothing,
@@ -38,7 +38,7 @@ pub(crate) enum Rights {
 }
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct RightsClass<'a> {
+pub struct RightsClass<'a> {
     is_unrestricted: bool,
     /// The generation of the rules, the principal, and the class of its host.
     grantee: Option<(u64, &'a str, Vec<bool>)>,
@@ -46,7 +46,7 @@ pub(crate) struct RightsClass<'a> {
 
 /// A client under one generation of the rules.
 #[derive(Debug)]
-pub(crate) struct Grantee {
+pub struct Grantee {
     identity: Identity,
     principal: Principal,
     host: IpAddr,
@@ -291,7 +291,7 @@ fn words(kind: ResourceType) -> (&'static str, &'static str) {
 
 /// A refusal. It lacks the resource's name, which the client may not know.
 #[derive(Copy, Clone, Debug)]
-pub(crate) struct Denied {
+pub struct Denied {
     code: ErrorCode,
     operation: Operation,
     kind: ResourceType,
