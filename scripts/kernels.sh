@@ -59,7 +59,7 @@ part_tests() {
   local modules=(basics data_dirs environment fetch_paths kill signals storage tuning)
   server=$(test_program tests/server/main.rs server)
   as_user tests "\
-unit$t$(test_program src/lib.rs ringlog) --test-threads 2 io:: --skip sim::
+unit$t$(test_program src/lib.rs ringlog_engine) --test-threads 2 io:: --skip sim::
 io$t$(test_program tests/io/main.rs io) --test-threads 2 --skip sim::
 process$t$(test_program tests/process/main.rs process)
 server$t$server --test-threads 2 ${modules[*]/%/::} --skip client:: --skip memory_and_descriptors

@@ -26,6 +26,8 @@ Json = Any
 Definition = tuple[str, ...]
 
 CRATES = ["ringlog_wire", "ringlog_kafka", "ringlog_client", "ringlog"]
+# This crate is no API, but `ringlog` re-exports some of its items. 0.4.0 does not have it.
+ENGINE = "ringlog_engine"
 # The crates whose types appear in signatures, by the names under which programs import them.
 FOREIGN = {"core": "std", "alloc": "std", "std": "std", "uuid": "uuid", "tokio": "tokio",
            "clap_builder": "clap", "serde_core": "serde", "serde_json": "serde_json",
@@ -50,7 +52,8 @@ def rustdoc(checkout: Path, has_hidden: bool) -> dict[str, Json]:
         wrapper.chmod(0o755)
         subprocess.run(["cargo", "doc", "--workspace", "--no-deps", "--lib"], cwd=checkout,
                        env={**os.environ, "RUSTDOC": str(wrapper)}, check=True)
-    return {name: json.loads((checkout / f"target/doc/{name}.json").read_text()) for name in CRATES}
+    crates = CRATES + [ENGINE] * (checkout / "engine").exists()
+    return {name: json.loads((checkout / f"target/doc/{name}.json").read_text()) for name in crates}
 
 
 def split(tagged: Json) -> tuple[str, Json]:
@@ -68,8 +71,8 @@ class Api:
                     self.items[tuple(known["path"]), known["kind"]] = doc, doc["index"][number]
         self.imports: dict[str, set[str]] = {}
         self.paths: dict[tuple[Definition, str], list[str]] = {}
-        for name, doc in docs.items():
-            self.visit(doc, doc["index"][str(doc["root"])], name, ())
+        for name in CRATES:
+            self.visit(docs[name], docs[name]["index"][str(docs[name]["root"])], name, ())
         for paths in self.paths.values():
             paths.sort(key=lambda path: (path.count("::"), path))
         # A type whose name is unique is imported, which halves the program.

@@ -9,9 +9,10 @@
 //! Items that are hidden from these pages are no API, and may change in any version. Only those
 //! that version 0.4.0 exported stay as they are.
 
+#[doc(inline)]
+pub use ringlog_engine::format;
 pub use ringlog_wire::{errors, protocol, types};
 
-pub mod format;
 pub mod server;
 
 #[doc(hidden)]
@@ -19,25 +20,16 @@ pub use access::sasl::ExampleSaslServer;
 #[doc(hidden)]
 pub use ringlog_client::raw as client;
 #[doc(hidden)]
-pub mod cli;
+pub use ringlog_engine::{compaction, io, log, policy, shard};
 #[doc(hidden)]
-pub mod compaction;
+pub mod cli;
 #[cfg(feature = "unstable-internals")]
 #[doc(hidden)]
 pub mod internals;
 #[doc(hidden)]
-pub mod io;
-#[doc(hidden)]
-pub mod log;
-#[doc(hidden)]
-pub mod policy;
-#[doc(hidden)]
-pub mod shard;
-#[doc(hidden)]
 pub mod tools;
 
-mod access;
 mod compat;
-mod deque;
 mod text;
-mod throttle;
+
+use ringlog_engine::{access, throttle};

@@ -9,14 +9,14 @@ type ModulePath = Vec<String>;
 
 /// The imports that close a cycle between folders, and are tolerated. This list may only shrink.
 const BACK_IMPORTS: [(&str, &str); 10] = [
-    ("src/log/files/", "src/log/prealloc/"),
-    ("src/log/lookup/", "src/log/partition/"),
-    ("src/log/recovery/", "src/log/partition/"),
-    ("src/log/segments/", "src/log/durable/"),
-    ("src/log/segments/", "src/log/files/"),
-    ("src/log/segments/", "src/log/prealloc/"),
-    ("src/log/segments/", "src/log/retention/"),
-    ("src/log/write/", "src/log/durable/"),
+    ("engine/src/log/files/", "engine/src/log/prealloc/"),
+    ("engine/src/log/lookup/", "engine/src/log/partition/"),
+    ("engine/src/log/recovery/", "engine/src/log/partition/"),
+    ("engine/src/log/segments/", "engine/src/log/durable/"),
+    ("engine/src/log/segments/", "engine/src/log/files/"),
+    ("engine/src/log/segments/", "engine/src/log/prealloc/"),
+    ("engine/src/log/segments/", "engine/src/log/retention/"),
+    ("engine/src/log/write/", "engine/src/log/durable/"),
     ("src/server/config/", "src/server/tuning/"),
     ("src/server/remote/", "src/server/control/"),
 ];

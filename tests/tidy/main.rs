@@ -12,7 +12,7 @@ const FUNCTION_LINES_MAX: usize = 70;
 const COLUMNS_MAX: usize = 100;
 
 /// module -> the crate modules it may name. A module may always name itself. Those that are not in
-/// `src/` come from `wire/` and `client/`.
+/// `src/` or `engine/src/` come from `wire/` and `client/`.
 const LAYERS: &[(&str, &[&str])] = &[
     ("types", &[]),
     ("errors", &[]),
@@ -150,7 +150,7 @@ const BENCH_LAYERS: &[(&str, &[&str])] = &[
     ("main", &[]),
 ];
 
-/// Files outside `src/io/` that may hold `unsafe`, each for a reason stated in its header.
+/// Files outside `engine/src/io/` that may hold `unsafe`, each for a reason stated in its header.
 const UNSAFE_ELSEWHERE: &[&str] = &[
     "bench/src/sys/mod.rs",
     "bench/src/sys/process.rs",
@@ -164,29 +164,29 @@ const UNSAFE_ELSEWHERE: &[&str] = &[
 const CLOSED_STRUCTS: &[(&str, &str)] = &[
     ("client/src/core/sending.rs", "SendQueues"),
     ("client/src/core/reading.rs", "LogCursor"),
-    ("src/log/partition/mod.rs", "Partition"),
-    ("src/log/segments/mod.rs", "Segments"),
-    ("src/log/segments/segment.rs", "Segment"),
-    ("src/log/segments/index.rs", "SegmentIndex"),
-    ("src/log/producers/mod.rs", "Producers"),
-    ("src/log/producers/transactions.rs", "UnstableTransactions"),
-    ("src/log/write/mod.rs", "Writer"),
-    ("src/log/durable/mod.rs", "Durable"),
-    ("src/log/durable/progress.rs", "Progress"),
-    ("src/log/swap_gate.rs", "SwapGate"),
-    ("src/log/acks.rs", "Acks"),
-    ("src/log/files/mod.rs", "Files"),
-    ("src/log/files/log_file.rs", "LogFile"),
-    ("src/log/prealloc/mod.rs", "Preallocation"),
-    ("src/log/prealloc/space.rs", "PreallocSpace"),
-    ("src/log/journal_tail.rs", "JournalTail"),
-    ("src/log/seal/mod.rs", "Sealer"),
-    ("src/log/seal/reindex.rs", "Reindexer"),
-    ("src/log/retention/mod.rs", "Retention"),
-    ("src/log/retention/age.rs", "FileAge"),
-    ("src/log/lookup/mod.rs", "Lookup"),
-    ("src/log/damage.rs", "SegmentDamage"),
-    ("src/log/health.rs", "Health"),
+    ("engine/src/log/partition/mod.rs", "Partition"),
+    ("engine/src/log/segments/mod.rs", "Segments"),
+    ("engine/src/log/segments/segment.rs", "Segment"),
+    ("engine/src/log/segments/index.rs", "SegmentIndex"),
+    ("engine/src/log/producers/mod.rs", "Producers"),
+    ("engine/src/log/producers/transactions.rs", "UnstableTransactions"),
+    ("engine/src/log/write/mod.rs", "Writer"),
+    ("engine/src/log/durable/mod.rs", "Durable"),
+    ("engine/src/log/durable/progress.rs", "Progress"),
+    ("engine/src/log/swap_gate.rs", "SwapGate"),
+    ("engine/src/log/acks.rs", "Acks"),
+    ("engine/src/log/files/mod.rs", "Files"),
+    ("engine/src/log/files/log_file.rs", "LogFile"),
+    ("engine/src/log/prealloc/mod.rs", "Preallocation"),
+    ("engine/src/log/prealloc/space.rs", "PreallocSpace"),
+    ("engine/src/log/journal_tail.rs", "JournalTail"),
+    ("engine/src/log/seal/mod.rs", "Sealer"),
+    ("engine/src/log/seal/reindex.rs", "Reindexer"),
+    ("engine/src/log/retention/mod.rs", "Retention"),
+    ("engine/src/log/retention/age.rs", "FileAge"),
+    ("engine/src/log/lookup/mod.rs", "Lookup"),
+    ("engine/src/log/damage.rs", "SegmentDamage"),
+    ("engine/src/log/health.rs", "Health"),
     ("src/server/control/mod.rs", "Control"),
     ("src/server/control/lifecycle.rs", "Lifecycle"),
     ("src/server/dirs/mod.rs", "DataDirs"),
@@ -207,32 +207,32 @@ const CLOSED_STRUCTS: &[(&str, &str)] = &[
     ("src/server/groups/table.rs", "GroupTable"),
     ("src/server/state_store/mod.rs", "StateStore"),
     ("src/server/topic_file/change_log.rs", "TopicWriter"),
-    ("src/shard/internal_requests.rs", "InternalRequests"),
-    ("src/shard/connections/kafka.rs", "KafkaProtocol"),
-    ("src/shard/fetch/kafka/session.rs", "Session"),
-    ("src/shard/fetch/kafka/session_cache.rs", "SessionCache"),
-    ("src/shard/mod.rs", "Shard"),
-    ("src/shard/event_loop.rs", "EventLoop"),
-    ("src/shard/metrics.rs", "ShardMetrics"),
-    ("src/shard/connections/mod.rs", "Connections"),
-    ("src/shard/connections/connection.rs", "Connection"),
-    ("src/shard/connections/queue.rs", "RequestQueue"),
-    ("src/shard/connections/receive_buffer.rs", "ReceiveBuffer"),
-    ("src/shard/connections/transport.rs", "Transport"),
-    ("src/shard/partitions/mod.rs", "Partitions"),
-    ("src/shard/partitions/scheduler.rs", "Scheduler"),
-    ("src/shard/partitions/totals.rs", "Totals"),
-    ("src/shard/partitions/open_files.rs", "OpenFiles"),
-    ("src/shard/partitions/log_memory.rs", "LogMemory"),
-    ("src/shard/partitions/open_partition.rs", "OpenPartition"),
-    ("src/shard/partitions/flushes.rs", "Flushes"),
-    ("src/shard/partitions/journal/mod.rs", "Journals"),
-    ("src/shard/partitions/journal/commit.rs", "Committer"),
-    ("src/shard/partitions/journal/files.rs", "JournalFiles"),
-    ("src/shard/produce/mod.rs", "Produce"),
-    ("src/shard/fetch/mod.rs", "Fetches"),
-    ("src/shard/read_ahead.rs", "ReadAheadState"),
-    ("src/shard/fetch/send_path.rs", "SendPathChooser"),
+    ("engine/src/shard/internal_requests.rs", "InternalRequests"),
+    ("engine/src/shard/connections/kafka.rs", "KafkaProtocol"),
+    ("engine/src/shard/fetch/kafka/session.rs", "Session"),
+    ("engine/src/shard/fetch/kafka/session_cache.rs", "SessionCache"),
+    ("engine/src/shard/mod.rs", "Shard"),
+    ("engine/src/shard/event_loop.rs", "EventLoop"),
+    ("engine/src/shard/metrics.rs", "ShardMetrics"),
+    ("engine/src/shard/connections/mod.rs", "Connections"),
+    ("engine/src/shard/connections/connection.rs", "Connection"),
+    ("engine/src/shard/connections/queue.rs", "RequestQueue"),
+    ("engine/src/shard/connections/receive_buffer.rs", "ReceiveBuffer"),
+    ("engine/src/shard/connections/transport.rs", "Transport"),
+    ("engine/src/shard/partitions/mod.rs", "Partitions"),
+    ("engine/src/shard/partitions/scheduler.rs", "Scheduler"),
+    ("engine/src/shard/partitions/totals.rs", "Totals"),
+    ("engine/src/shard/partitions/open_files.rs", "OpenFiles"),
+    ("engine/src/shard/partitions/log_memory.rs", "LogMemory"),
+    ("engine/src/shard/partitions/open_partition.rs", "OpenPartition"),
+    ("engine/src/shard/partitions/flushes.rs", "Flushes"),
+    ("engine/src/shard/partitions/journal/mod.rs", "Journals"),
+    ("engine/src/shard/partitions/journal/commit.rs", "Committer"),
+    ("engine/src/shard/partitions/journal/files.rs", "JournalFiles"),
+    ("engine/src/shard/produce/mod.rs", "Produce"),
+    ("engine/src/shard/fetch/mod.rs", "Fetches"),
+    ("engine/src/shard/read_ahead.rs", "ReadAheadState"),
+    ("engine/src/shard/fetch/send_path.rs", "SendPathChooser"),
 ];
 
 /// A layer, the struct that holds its parts, and the only files there that may give it methods: a
@@ -259,48 +259,49 @@ const METHODS_STAND_IN: &[(&str, &str, &[&str])] = &[
         ],
     ),
     (
-        "src/log/",
+        "engine/src/log/",
         "Partition",
         &[
-            "src/log/partition/mod.rs",
-            "src/log/partition/append.rs",
-            "src/log/partition/requests.rs",
-            "src/log/partition/accessors.rs",
-            "src/log/partition/rollback.rs",
-            "src/log/partition/close.rs",
-            "src/log/partition/compacted.rs",
-            "src/log/partition/journaled.rs",
-            "src/log/partition/tiered.rs",
-            "src/log/partition/transactions.rs",
+            "engine/src/log/partition/mod.rs",
+            "engine/src/log/partition/append.rs",
+            "engine/src/log/partition/requests.rs",
+            "engine/src/log/partition/accessors.rs",
+            "engine/src/log/partition/rollback.rs",
+            "engine/src/log/partition/close.rs",
+            "engine/src/log/partition/compacted.rs",
+            "engine/src/log/partition/journaled.rs",
+            "engine/src/log/partition/tiered.rs",
+            "engine/src/log/partition/transactions.rs",
         ],
     ),
     (
-        "src/shard/",
+        "engine/src/shard/",
         "Shard",
         &[
-            "src/shard/mod.rs",
-            "src/shard/iteration.rs",
-            "src/shard/requests.rs",
-            "src/shard/inbox.rs",
-            "src/shard/stop.rs",
+            "engine/src/shard/mod.rs",
+            "engine/src/shard/iteration.rs",
+            "engine/src/shard/requests.rs",
+            "engine/src/shard/inbox.rs",
+            "engine/src/shard/stop.rs",
         ],
     ),
     (
-        "src/shard/",
+        "engine/src/shard/",
         "Partitions",
         &[
-            "src/shard/partitions/mod.rs",
-            "src/shard/partitions/open.rs",
-            "src/shard/partitions/plan.rs",
-            "src/shard/partitions/close.rs",
-            "src/shard/partitions/compact.rs",
-            "src/shard/partitions/upload.rs",
+            "engine/src/shard/partitions/mod.rs",
+            "engine/src/shard/partitions/open.rs",
+            "engine/src/shard/partitions/plan.rs",
+            "engine/src/shard/partitions/close.rs",
+            "engine/src/shard/partitions/compact.rs",
+            "engine/src/shard/partitions/upload.rs",
         ],
     ),
 ];
 
 /// The source directory of each crate.
-const CRATE_DIRS: &[&str] = &["src", "wire/src", "kafka/src", "client/src", "bench/src"];
+const CRATE_DIRS: &[&str] =
+    &["src", "engine/src", "wire/src", "kafka/src", "client/src", "bench/src"];
 
 /// Names that several public or crate-wide types may have, each with the reason.
 const SHARED_TYPE_NAMES: &[(&str, &str)] = &[
@@ -365,7 +366,7 @@ fn files(dirs: &[&str], extension: &str) -> Vec<Source> {
 
 /// All Rust files but the generated ones.
 fn rust() -> Vec<Source> {
-    files(&["src", "wire", "kafka", "client", "bench", "tests", "fuzz", "examples"], "rs")
+    files(&["src", "engine", "wire", "kafka", "client", "bench", "tests", "fuzz", "examples"], "rs")
         .into_iter()
         .filter(|s| !s.path.contains("/target/") && !s.path.contains("/released/"))
         .collect()
@@ -408,6 +409,7 @@ fn crate_names(line: &str, prefix: &str) -> Vec<String> {
 #[test]
 fn layers_name_only_what_stands_below_them() {
     let mut faults = wrong_edges("src/", LAYERS);
+    faults.extend(wrong_edges("engine/src/", LAYERS));
     faults.extend(wrong_edges("wire/src/", WIRE_LAYERS));
     faults.extend(wrong_edges("client/src/", CLIENT_LAYERS));
     faults.extend(wrong_edges("bench/src/", BENCH_LAYERS));
@@ -521,7 +523,7 @@ fn parts_keep_their_fields_to_themselves() {
 #[test]
 fn who_holds_parts_has_its_methods_in_few_files() {
     let mut faults = Vec::new();
-    for source in rust().iter().filter(|source| source.path.starts_with("src/")) {
+    for source in rust() {
         for (number, line) in source.text.lines().enumerate() {
             let Some(name) = struct_with_methods(line) else { continue };
             let is_elsewhere = |(layer, holder, files): &(&str, &str, &[&str])| {
@@ -551,7 +553,7 @@ fn struct_with_methods(line: &str) -> Option<&str> {
 fn unsafe_stays_in_its_cage() {
     let mut faults = Vec::new();
     for source in rust() {
-        let caged = source.path.starts_with("src/io/")
+        let caged = source.path.starts_with("engine/src/io/")
             || UNSAFE_ELSEWHERE.contains(&source.path.as_str())
             || source.path == "tests/tidy/main.rs";
         let loose = source.text.lines().any(|line| {
@@ -569,17 +571,18 @@ fn unsafe_stays_in_its_cage() {
 #[test]
 fn random_ids_have_one_source() {
     let draws = |source: &Source| source.code().contains("Uuid::new_v4");
-    let others = product_files("src").into_iter().filter(draws).map(|source| source.path);
+    let server = ["src", "engine/src"].into_iter().flat_map(product_files);
+    let others = server.filter(draws).map(|source| source.path);
     report(
         "ids that bypass format::random",
-        others.filter(|it| it != "src/format/random.rs").collect(),
+        others.filter(|it| it != "engine/src/format/random.rs").collect(),
     );
 }
 
 #[test]
 fn outside_bytes_are_never_indexed_or_unwrapped() {
     for module in [
-        "src/format/mod.rs",
+        "engine/src/format/mod.rs",
         "wire/src/format/mod.rs",
         "wire/src/protocol/mod.rs",
         "kafka/src/lib.rs",
@@ -636,12 +639,11 @@ fn every_part_is_on_the_map_and_every_cargo_call_names_its_workspace() {
     let map = fs::read_to_string(root().join("ARCHITECTURE.md")).expect("ARCHITECTURE.md");
     let mut faults = Vec::new();
     // The inside of a layer is explained by its `mod.rs`.
-    for source in files(&["src"], "rs") {
-        let Some((folder, _)) = source.path.rsplit_once('/') else { continue };
-        let folder = folder.split('/').take(2).collect::<Vec<_>>().join("/");
-        if let [_, "log" | "shard" | "server", part, "mod.rs"] =
-            Vec::from_iter(source.path.split('/'))[..]
-        {
+    for source in files(&["src", "engine/src"], "rs") {
+        let (crate_dir, inner) = source.path.split_once("src/").expect("a source");
+        let Some((layer, _)) = inner.split_once('/') else { continue };
+        let folder = format!("{crate_dir}src/{layer}");
+        if let ["log" | "shard" | "server", part, "mod.rs"] = Vec::from_iter(inner.split('/'))[..] {
             let layer = fs::read_to_string(root().join(&folder).join("mod.rs")).expect("mod.rs");
             if !layer
                 .lines()
@@ -650,12 +652,12 @@ fn every_part_is_on_the_map_and_every_cargo_call_names_its_workspace() {
                 faults.push(format!("{folder}/mod.rs has no line on `{part}/`"));
             }
         }
-        if !folder.ends_with("src") && !map.contains(&format!("| `{folder}/` |")) {
+        if !map.contains(&format!("| `{folder}/` |")) {
             faults.push(format!("ARCHITECTURE.md has no line on `{folder}/`"));
         }
     }
     for path in map.split('`').filter(|word| word.ends_with(".rs") && word.contains('/')) {
-        if !["", "src"].iter().any(|dir| root().join(dir).join(path).exists()) {
+        if !["", "src", "engine/src"].iter().any(|dir| root().join(dir).join(path).exists()) {
             faults.push(format!("ARCHITECTURE.md names {path}, which does not exist"));
         }
     }

@@ -103,7 +103,8 @@ fn every_link_resolves() {
 
 #[test]
 fn the_programs_have_every_message_of_the_page_on_troubleshooting() {
-    let sources = ["src", "client/src", "kafka/src", "wire/src"].map(|dir| files(dir, "rs", true));
+    let crates = ["src", "client/src", "engine/src", "kafka/src", "wire/src"];
+    let sources = crates.map(|dir| files(dir, "rs", true));
     // A string may be continued on the next line.
     let code: String = sources.concat().iter().map(read).collect();
     let code: String = code.split("\\\n").map(str::trim_start).collect();
