@@ -175,8 +175,11 @@ pub fn main() -> ExitCode {
 /// colours unless `NO_COLOR` is set (<https://no-color.org>).
 fn log_to_stderr() {
     use tracing_subscriber::EnvFilter;
-    let filter = EnvFilter::try_from_env("RINGLOG_LOG")
-        .unwrap_or_else(|_| EnvFilter::new(DEFAULT_LOG_FILTER));
+    // A module has the name under which `ringlog` exports it, whichever crate defines it.
+    let both =
+        |asked: String| format!("{asked},{}", asked.replace("ringlog::", "ringlog_engine::"));
+    let filter = std::env::var("RINGLOG_LOG").ok().and_then(|it| EnvFilter::try_new(both(it)).ok());
+    let filter = filter.unwrap_or_else(|| EnvFilter::new(DEFAULT_LOG_FILTER));
     let wants_none = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
     let ansi = !wants_none && std::io::IsTerminal::is_terminal(&std::io::stderr());
     tracing_subscriber::fmt()

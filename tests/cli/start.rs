@@ -4,6 +4,7 @@ use std::process::Stdio;
 
 use super::ringlog;
 use super::server::Server;
+use crate::support::process;
 
 #[test]
 fn a_normal_start_says_where_the_data_is_the_flush_policy_the_shards_and_the_address() {
@@ -22,6 +23,18 @@ fn a_normal_start_says_where_the_data_is_the_flush_policy_the_shards_and_the_add
         server.stop();
         server.restart();
     }
+}
+
+#[test]
+fn the_log_filter_knows_a_module_by_the_name_that_ringlog_exports() {
+    let home = tempfile::tempdir().unwrap();
+    let flags = ["--fetch-path", "send"];
+    let mut server = process::Server::start(&home.path().join("data"), 1, &flags, |command| {
+        command.env("RINGLOG_LOG", "off,ringlog::shard=debug");
+    });
+    assert!(server.stop().success());
+    let log = server.log_text();
+    assert!(log.contains("fetch path: send for every") && !log.contains("listening on"), "{log}");
 }
 
 /// Runs in a terminal of its own, because the log has colours only there.
