@@ -37,6 +37,24 @@ fn a_directory_without_topics_is_blank_although_a_server_has_run_on_it() {
 }
 
 #[test]
+fn a_standby_stops_saying_that_there_is_no_owner_as_soon_as_it_finds_one() {
+    let site = Site::new();
+    let blank = site.stand_by("b", ANY_PORT, &SOON);
+    let status =
+        || crate::run(&["remote", "status", "--data-dir", site.path("b").to_str().unwrap()]).1;
+    wait_until(&blank, "it finds no owner", || status().contains("has no owner yet"));
+    blank.signal("STOP");
+    let mut owner = site.serve("a", &[]);
+    create(&owner, &[]);
+    wait_for_copy(&site, &owner);
+    assert!(owner.stop().success());
+    site.s3.inject(|request| request.is_write().then_some(Fault::Pause));
+    blank.signal("CONT");
+    await_line(&blank, "the standby checks the store");
+    assert!(!status().contains("has no owner yet"));
+}
+
+#[test]
 fn status_and_promote_name_the_topics_that_a_takeover_would_empty() {
     let (site, metrics) = (Site::new(), free_address());
     let mut owner = site.serve("a", &[]);

@@ -230,6 +230,10 @@ impl<'a> Follower<'a> {
         if needs_root {
             (self.checked_at, self.polls_until_root) = (began, POLLS_PER_ROOT);
         }
+        if self.position.is_none() {
+            // The first download takes a while, and "no owner" would invite a second `--force`.
+            self.standby.monitor.update_standby(|status| status.error = None);
+        }
         if self.position.replace(self.view.position()) != Some(self.view.position()) {
             (self.moved_at, self.is_updated) = (now(), false);
             self.watch.on_write_seen(now());
