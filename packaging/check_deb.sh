@@ -137,11 +137,15 @@ check_service() { # SETTING...
 # The commands of the page run as they are written. The first block makes the certificate.
 check_tls() {
   echo "== the service with TLS, by docs/security.md"
-  # shellcheck disable=SC2016 # The backticks are the fences of the page.
-  page() { sed -n "/^## $1/,/^## $2/p" "$root/docs/security.md" | sed -n '/^```sh$/,/^```$/{/^```/!p}'; }
   : >"$WORK/settings"
-  { echo 'systemctl() { command systemctl --user "$@"; }'; page 'Five commands' 'With the' &&
-    page 'With the Debian' Users; } | bash -e 2>&1 | tee tls.log
+  (
+    cd "$root"
+    # shellcheck source=/dev/null
+    . scripts/kafka.sh
+    echo 'systemctl() { command systemctl --user "$@"; }'
+    security_commands '## Five commands' | sed '/ringlog user add/,$d'
+    security_commands '## With the Debian package'
+  ) | bash -e 2>&1 | tee tls.log
   grep -q '^created orders' tls.log || fail "the page's commands do not work"
   ! ringlog topic list --tls-ca server.pem || fail "the service requires no login"
   ctl stop ringlog

@@ -7,13 +7,10 @@ const INTRODUCTION: &str = "\
 # Topic settings
 
 This page is generated from the server's table of settings. They have Kafka's names and defaults;
-`flush.policy` and `remote.acks` are ringlog's own. Give one with `--config KEY=VALUE` to \
-    `ringlog topic
-create` or `ringlog topic alter`, or for all topics with `ringlog serve --topic-default \
-    KEY=VALUE`. A size
-may be written as `64MiB`, and a time as `10s`. [A \
-    change](../internals/recovery.md#changing-a-topics-settings)
-needs no restart.
+`flush.policy` and `remote.acks` are ringlog's own. Give one with `--config KEY=VALUE` to
+`ringlog topic create` or `ringlog topic alter`, or for all topics with
+`ringlog serve --topic-default KEY=VALUE`. A size may be written as `64MiB`, and a time as `10s`.
+[A change](../internals/recovery.md#changing-a-topics-settings) needs no restart.
 
 | Setting | Default | Values | Meaning |
 |---|---|---|---|

@@ -54,6 +54,9 @@ fn the_commands_of_each_page_print_what_it_shows() {
     let (mut faults, mut count) = (Vec::new(), 0);
     for path in files("docs", "md", false).into_iter().chain(["README.md".into()]) {
         let commands = commands(&path, runs_all);
+        if commands.is_empty() {
+            continue;
+        }
         count += commands.len();
         for (command, outcome) in commands.iter().zip(shell::paste(&commands)) {
             if outcome.code != Some(0) || !command.accepts(&outcome.printed) {

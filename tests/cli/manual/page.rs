@@ -1,6 +1,7 @@
 //! Reads the commands of a page, and compares an output with the one that it shows.
 
-/// Who runs a block, by the comment above it.
+/// The runner of a block is the test or script that executes it. The HTML comment above the block
+/// chooses it.
 #[derive(Clone)]
 pub enum Runner {
     EveryTest,
@@ -78,8 +79,12 @@ impl Command {
             let printed: Vec<String> = printed.lines().map(without_figures).collect();
             return names.all(|name| printed.iter().any(|line| line.starts_with(&name)));
         }
-        let shown: Vec<String> = shown.iter().map(|line| without_figures(line)).collect();
-        matches(&shown, &Vec::from_iter(printed.lines().map(without_figures)))
+        // Records are the same in every run, so their numbers count.
+        let is_exact = self.text.starts_with("ringlog consume") && !self.text.contains("produce");
+        let compared =
+            |line: &str| if is_exact { line.trim_end().into() } else { without_figures(line) };
+        let shown: Vec<String> = shown.iter().map(|line| compared(line)).collect();
+        matches(&shown, &Vec::from_iter(printed.lines().map(compared)))
     }
 }
 
@@ -128,4 +133,10 @@ fn an_output_may_differ_only_in_its_figures_and_ids() {
     for wrong in [format!("{first}\nEnd"), format!("{first}\nend\nmore"), "id: 3\nend".into()] {
         assert!(!commands[0].accepts(&wrong), "{wrong}");
     }
+}
+
+#[test]
+fn consumed_records_may_not_differ_at_all() {
+    let blocks = blocks("\n```console\n$ ringlog consume t\n1001\n```");
+    assert!(blocks[0].commands[0].accepts("1001\n") && !blocks[0].commands[0].accepts("1002\n"));
 }

@@ -7,11 +7,9 @@ const INTRODUCTION: &str = "\
 # The flags of `ringlog serve`
 
 This page is generated from `ringlog serve --help`. Each flag can also be given as an environment
-variable, such as `RINGLOG_DATA_DIR` for `--data-dir`, or as a line `data-dir = ...` of the \
-    [settings
-file](../operating.md#settings). Sizes and times have units, as in `64MiB` and `10s`. All other \
-    commands
-explain their flags by `--help`.
+variable, such as `RINGLOG_DATA_DIR` for `--data-dir`, or as a line `data-dir = ...` of the
+[settings file](../operating.md#settings). Sizes and times have units, as in `64MiB` and `10s`.
+All other commands explain their flags by `--help`.
 ";
 
 /// Makes a help text fit for a cell of a table.
