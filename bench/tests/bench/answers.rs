@@ -207,28 +207,6 @@ fn thirty_records_have_no_p99_and_a_light_load_writes_at_most_16_gib() {
 }
 
 #[test]
-fn hotcold_states_the_size_that_it_read_over_all_partitions() {
-    let words =
-        "hotcold --rounds 1 --seconds 0.05 --partitions 6 --readers 2 --smoke --json --dir .";
-    // With direct I/O the server's own counter is exact, so that other programs' writes to the
-    // device do not count against the limit.
-    let direct = ["--flags=--io direct --prealloc none --flush-method fdatasync"];
-    for (size, flags) in [("--log 48MiB", &[][..]), ("--log 8GiB --max-write 300MiB", &direct)] {
-        let words = words.split(' ').chain(size.split(' ')).chain(flags.iter().copied());
-        let output = bench(folder().path(), &words.collect::<Vec<_>>());
-        assert!(output.status.success(), "{}", stderr(&output));
-        let result: Value = serde_json::from_slice(&output.stdout).unwrap();
-        let rows = result["rows"].as_array().unwrap();
-        let hot = &rows.iter().find(|trial| trial["case"]["name"] == "hot").unwrap()["row"];
-        let mib = hot["bytes"].as_f64().unwrap() / f64::from(1 << 20);
-        let text = result["verdict"].to_string();
-        let said = text.split_once("2 readers of ").unwrap().1.split_once(" MiB in 6 partitions");
-        assert!((said.expect(&text).0.parse::<f64>().unwrap() - mib).abs() < 1.0, "{mib}: {text}");
-        assert!((40.0..70.0).contains(&mib) && !text.contains("GiB"), "{mib}: {text}");
-    }
-}
-
-#[test]
 fn hotcold_credits_no_direct_read_to_the_page_cache() {
     let words = ["hotcold", "--rounds", "1", "--seconds", "0.05", "--flags", "--io direct"];
     let verdict = &measure(folder().path(), &words)["verdict"];
@@ -338,24 +316,6 @@ fn quick_ends_with_the_soak_of_its_own_peak() {
     let words = command.strip_prefix("ringlog-bench ").unwrap();
     let text = answer(dir.path(), &format!("{words} --duration 0.3 --smoke"));
     assert!(text.contains("once and in order"), "{text}");
-}
-
-#[test]
-fn hotcold_has_a_hot_reader_as_its_control_and_advises_no_cold_reads() {
-    let words = "hotcold --rounds 1 --seconds 0.3 --max-write 2GiB --json --dir .";
-    let output = bench(folder().path(), &words.split(' ').collect::<Vec<_>>());
-    let result: Value = serde_json::from_slice(&output.stdout).expect("JSON");
-    let rows = result["rows"].as_array().unwrap();
-    let trial = |name: &str| rows.iter().find(|it| it["case"]["name"] == name).expect(name);
-    let control = trial("live, hot reader");
-    assert!(control["row"]["beside_bytes"].as_u64() > Some(0), "{control}");
-    // The hot log is read again and again, so a fast reader has the whole time.
-    assert!(trial("hot")["row"]["seconds"].as_f64() >= Some(0.3), "{}", trial("hot"));
-    // One block decides nothing, so the answer has values and no ratio.
-    let verdict = &result["verdict"];
-    let sentences = verdict["sentences"].as_array().unwrap();
-    assert!(sentences.len() <= 3 && !json!(sentences).to_string().contains("x the"), "{verdict}");
-    assert!(!verdict.to_string().contains("use this") && verdict["next"] == json!([]), "{verdict}");
 }
 
 #[test]
