@@ -105,7 +105,11 @@ macro_rules! bodies {
     ($keys:ident, $any:ident: $($api:ident $message:ident)+) => {
         impl $any {
             pub(crate) fn read(api: $keys, from: &mut Reader<'_>) -> Result<$any, Malformed> {
-                match api { $($keys::$api => $message::read(from).map($any::$api),)+ }
+                // Inlined into one function, all parsers take much longer to compile.
+                let read: fn(&mut Reader<'_>) -> Result<$any, Malformed> = match api {
+                    $($keys::$api => |from| $message::read(from).map($any::$api),)+
+                };
+                read(from)
             }
 
             pub(crate) fn body(&self) -> &dyn Field {
