@@ -88,7 +88,7 @@ pub fn explain_handshake(error: &rustls::Error) -> String {
 
 pub type LoginJob = Box<dyn FnOnce() + Send>;
 
-/// The sending end of one of a login thread's queues. [`LoginJobs`] bounds its length.
+/// The sending end of one of a login thread's queues. `LoginJobs` bounds its length.
 #[derive(Clone, Debug)]
 pub struct LoginQueue {
     pub jobs: Sender<LoginJob>,

@@ -30,7 +30,7 @@ pub struct PasswordCheck {
     verifiers: [ScramVerifier; 2],
 }
 
-/// The result of a [`PasswordCheck`], for [`Passwords::conclude`].
+/// The result of a [`PasswordCheck`], for `Passwords::conclude`.
 pub struct PasswordVerdict {
     user: String,
     good: Option<GoodPassword>,
