@@ -181,7 +181,7 @@ fn room_to_grow_is_a_rate_that_kept_the_limit_in_the_interleaved_trials() {
     assert!(run.build().charts.iter().any(is_title));
     run.trials.pop();
     run.trial(JOURNAL, 25_000.0, 12.0);
-    run.assert_says(&["Headroom is unknown", "did not confirm", "10,000+"]);
+    run.assert_says(&["Headroom is unknown", "gave another result", "10,000+"]);
 }
 
 #[test]
