@@ -7,19 +7,19 @@ use ringlog::cli::usage;
 
 use crate::ceiling::tokio::TokioServerArgs;
 use crate::commands::ceiling::CeilingArgs;
+use crate::commands::checksum::ChecksumArgs;
 use crate::commands::compare::CompareArgs;
 use crate::commands::flush::FlushArgs;
 use crate::commands::hotcold::HotColdArgs;
+use crate::commands::lookup::LookupArgs;
 use crate::commands::quick::QuickArgs;
 use crate::commands::ratios::RatiosArgs;
+use crate::commands::receive::ReceiveArgs;
 use crate::commands::report::ReportArgs;
 use crate::commands::run::{LoadArgs, RunArgs};
 use crate::commands::selfcheck::SelfcheckArgs;
 use crate::commands::soak::SoakArgs;
 use crate::harness::workload;
-use crate::micro::checksum::ChecksumArgs;
-use crate::micro::lookup::LookupArgs;
-use crate::micro::receive::ReceiveArgs;
 use crate::server::process::ChildServerArgs;
 
 #[derive(Parser)]

@@ -125,6 +125,7 @@ const BENCH_LAYERS: &[(&str, &[&str])] = &[
     ("ceiling", &["sys", "machine", "metrics", "load"]),
     ("server", &["sys", "machine", "metrics", "load"]),
     ("drivers", &["sys", "machine", "metrics", "load", "ceiling", "server"]),
+    ("micro", &["sys", "machine", "metrics", "load", "drivers"]),
     (
         "harness",
         &["sys", "text", "units", "machine", "metrics", "load", "ceiling", "server", "drivers"],
@@ -135,18 +136,11 @@ const BENCH_LAYERS: &[(&str, &[&str])] = &[
     (
         "commands",
         &[
-            "sys", "text", "units", "stats", "machine", "metrics", "load", "server", "harness",
-            "trials", "report", "output",
+            "sys", "text", "units", "stats", "machine", "metrics", "load", "server", "drivers",
+            "micro", "harness", "trials", "report", "output",
         ],
     ),
-    (
-        "micro",
-        &[
-            "sys", "text", "units", "stats", "machine", "metrics", "load", "drivers", "harness",
-            "output",
-        ],
-    ),
-    ("cli", &["ceiling", "server", "harness", "commands", "micro"]),
+    ("cli", &["ceiling", "server", "harness", "commands"]),
     ("main", &[]),
 ];
 

@@ -1,4 +1,4 @@
-//! Microbenchmarks of one operation each, without a server.
+//! The timed loops of the microbenchmarks: one operation each, without a server.
 
 pub mod checksum;
 pub mod lookup;

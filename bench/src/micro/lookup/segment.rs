@@ -57,7 +57,7 @@ fn other(what: impl std::fmt::Display) -> io::Error {
 
 impl TestSegment {
     /// Writes the segment and the start of the next one, which seals it. Then reopens the log.
-    pub fn write(dir: &Path, shape: SegmentShape, wrote: impl Fn(u64)) -> io::Result<Self> {
+    pub fn write(dir: &Path, shape: SegmentShape, wrote: &dyn Fn(u64)) -> io::Result<Self> {
         let config = LogConfig {
             segment_bytes: shape.segment_bytes,
             flush: FlushPolicy::Os,
@@ -78,7 +78,7 @@ impl TestSegment {
         Ok(segment)
     }
 
-    fn fill(&mut self, shape: SegmentShape, wrote: impl Fn(u64)) -> io::Result<()> {
+    fn fill(&mut self, shape: SegmentShape, wrote: &dyn Fn(u64)) -> io::Result<()> {
         let mut batch = template(shape);
         let count = i64::from(batch::verify(&batch).map_err(other)?.records_count);
         let in_segment = shape.segment_bytes / batch.len() as u64;
