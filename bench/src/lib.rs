@@ -8,27 +8,20 @@
 //! A run goes from `commands` to `trials` (which case runs next), `harness` (setup and limits),
 //! `drivers` or `ceiling` (one trial) and `load` (the clients). `stats` compares the rows, `report`
 //! states the result, and `output` renders it.
+//!
+//! This crate is compiled without optimisation. Code whose speed shows in a result belongs into
+//! `ringlog-measure`, behind a function that is not generic.
 
 #![deny(clippy::print_stdout, clippy::print_stderr)]
 
 #[macro_use]
-mod stderr;
+extern crate ringlog_measure;
 
-mod ceiling;
 mod cli;
 mod commands;
-mod drivers;
 mod harness;
-mod load;
-mod machine;
-mod metrics;
-mod micro;
 mod output;
 mod report;
-mod server;
-mod stats;
-mod sys;
-mod text;
 mod trials;
 mod units;
 
@@ -36,6 +29,7 @@ use std::process::ExitCode;
 
 use clap::FromArgMatches;
 use ringlog::io::process::signal;
+use ringlog_measure::{ceiling, drivers, load, machine, metrics, micro, server, stats, sys, text};
 
 use cli::{BenchCli, Command, command_line};
 use commands::run::{self, run_single};

@@ -146,9 +146,9 @@ const BENCH_LAYERS: &[(&str, &[&str])] = &[
 
 /// Files outside `engine/src/io/` that may hold `unsafe`, each for a reason stated in its header.
 const UNSAFE_ELSEWHERE: &[&str] = &[
-    "bench/src/sys/mod.rs",
-    "bench/src/sys/process.rs",
-    "bench/src/sys/receive.rs",
+    "measure/src/sys/mod.rs",
+    "measure/src/sys/process.rs",
+    "measure/src/sys/receive.rs",
     "tests/support/confine.rs",
     "tests/allocations/counting.rs",
 ];
@@ -295,7 +295,7 @@ const METHODS_STAND_IN: &[(&str, &str, &[&str])] = &[
 
 /// The source directory of each crate.
 const CRATE_DIRS: &[&str] =
-    &["src", "engine/src", "wire/src", "kafka/src", "client/src", "bench/src"];
+    &["src", "engine/src", "wire/src", "kafka/src", "client/src", "bench/src", "measure/src"];
 
 /// Names that several public or crate-wide types may have, each with the reason.
 const SHARED_TYPE_NAMES: &[(&str, &str)] = &[
@@ -360,17 +360,23 @@ fn files(dirs: &[&str], extension: &str) -> Vec<Source> {
 
 /// All Rust files but the generated ones.
 fn rust() -> Vec<Source> {
-    files(&["src", "engine", "wire", "kafka", "client", "bench", "tests", "fuzz", "examples"], "rs")
-        .into_iter()
-        .filter(|s| !s.path.contains("/target/") && !s.path.contains("/released/"))
-        .collect()
+    files(
+        &[
+            "src", "engine", "wire", "kafka", "client", "bench", "measure", "tests", "fuzz",
+            "examples",
+        ],
+        "rs",
+    )
+    .into_iter()
+    .filter(|s| !s.path.contains("/target/") && !s.path.contains("/released/"))
+    .collect()
 }
 
 fn report(what: &str, faults: Vec<String>) {
     assert!(faults.is_empty(), "{what}:\n  {}", faults.join("\n  "));
 }
 
-/// `src/log/recovery/scan.rs` below `src/` -> `log`; `src/main.rs` -> `main`.
+/// `src/server/dirs/mod.rs` below `src/` -> `server`; `src/main.rs` -> `main`.
 fn module_of<'p>(path: &'p str, below: &str) -> Option<&'p str> {
     let inner = path.strip_prefix(below)?;
     let first = inner.split('/').next()?;
@@ -407,6 +413,7 @@ fn layers_name_only_what_stands_below_them() {
     faults.extend(wrong_edges("wire/src/", WIRE_LAYERS));
     faults.extend(wrong_edges("client/src/", CLIENT_LAYERS));
     faults.extend(wrong_edges("bench/src/", BENCH_LAYERS));
+    faults.extend(wrong_edges("measure/src/", BENCH_LAYERS));
     report("edges that the layer tables forbid", faults);
 }
 

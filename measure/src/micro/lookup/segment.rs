@@ -40,7 +40,7 @@ pub struct ReadCount {
 }
 
 /// A log whose first segment is full. That segment is the one under test.
-pub(super) struct TestSegment {
+pub struct TestSegment {
     io: SyscallIo,
     pool: Pool,
     log: Partition,

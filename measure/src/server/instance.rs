@@ -439,7 +439,7 @@ pub fn copy_calibration(from: &Path, to: &Path) {
 }
 
 /// Waits for a new server's background calibration. If its file does not appear within
-/// [`CALIBRATION_TIMEOUT`], there was nothing to calibrate.
+/// `CALIBRATION_TIMEOUT`, there was nothing to calibrate.
 pub fn await_calibration(dir: &Path) {
     let deadline = Instant::now() + CALIBRATION_TIMEOUT;
     while !dir.join(CALIBRATION_FILE).exists() && Instant::now() < deadline && !sys::stopped() {

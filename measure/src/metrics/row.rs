@@ -329,8 +329,8 @@ pub struct RowLabel {
     pub exposure: Option<String>,
 }
 
-#[cfg(test)]
 impl RowLabel {
+    /// A label for tests.
     pub fn sample(name: &str, arm: RowKind, block: u32) -> Self {
         let (name, setup) = (name.to_string(), String::new());
         Self { name, arm, work: DataPath::Served, block, setup, exposure: None }

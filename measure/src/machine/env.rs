@@ -14,7 +14,7 @@ const SMALL_CPUS: usize = 4;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Env {
-    /// Facts by name. Those that could not be read have the value [`UNREADABLE`].
+    /// Facts by name. Those that could not be read have the value `UNREADABLE`.
     pub facts: BTreeMap<String, String>,
     /// Caveats that apply to all results of the run.
     pub warnings: Vec<String>,

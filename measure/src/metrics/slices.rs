@@ -43,7 +43,7 @@ pub struct TimeSlice {
     pub device_written: u64,
 }
 
-/// Runs `body`, and samples the counters every [`SAMPLE_INTERVAL`] until it returns.
+/// Runs `body`, and samples the counters every `SAMPLE_INTERVAL` until it returns.
 pub fn sample_during<T>(
     sample: impl Fn() -> Option<CounterSample> + Sync,
     body: impl FnOnce() -> T,
