@@ -3,8 +3,9 @@
 use std::io::Write;
 use std::process::{Child, Stdio};
 
-use super::output_of;
 use super::server::Server;
+use super::support::ports::ReservedPorts;
+use super::{output_of, ringlog};
 
 fn lines(from: u64, to: u64) -> String {
     (from..to).map(|number| format!("line {number} of a file that is sent\n")).collect()
@@ -227,4 +228,13 @@ fn nothing_listening_says_where_and_what_to_do() {
         assert!(error.contains(&server.address), "{error}");
         assert!(error.contains("ringlog serve"), "{error}");
     }
+}
+
+#[test]
+fn a_pair_that_is_down_is_named_whole_and_no_third_server_is_advised() {
+    let (owner, standby) = (ReservedPorts::reserve(), ReservedPorts::reserve());
+    let pair = format!("{},{}", owner.address, standby.address);
+    let output = ringlog().args(["topic", "list", "--server", &pair]).output().unwrap();
+    let error = String::from_utf8_lossy(&output.stderr);
+    assert!(error.contains(&pair) && !error.contains("ringlog serve"), "{error}");
 }

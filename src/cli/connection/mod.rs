@@ -161,6 +161,10 @@ impl ServerArgs {
             }
             _ if is_closed && self.security.has_tls() => CLOSED,
             _ if is_closed => &format!("{CLOSED} {TLS_HINT}"),
+            _ if error.is_disconnect() && self.address.contains(',') => &format!(
+                "None of {} accepts connections. A standby refuses them until it has taken over.",
+                self.address
+            ),
             _ if error.is_disconnect() => {
                 "Is a server listening there? Start one with `ringlog serve --data-dir DIR`."
             }
