@@ -47,6 +47,7 @@ impl Certificates {
         let hosts = config.tls_hosts();
         let contents = PemFiles::read(&files).map_err(RunError::Failed)?;
         let first = contents.load(&files, &hosts).map_err(RunError::Failed)?;
+        tracing::info!("TLS is on, with the certificate in {}", files.cert.display());
         let (to_shards, for_shards) = watch::channel(Arc::clone(&first.for_shards));
         let ((to_all, all), (keeps_reloading, stop)) = (watch::channel(first), channel());
         let reload = move || {

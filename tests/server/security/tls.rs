@@ -209,6 +209,14 @@ fn a_plain_client_gets_no_alert_that_it_could_read_as_a_length() {
 }
 
 #[test]
+fn the_start_says_which_certificate_it_serves() {
+    let (ca, dir) = (Authority::new(), tempfile::tempdir().unwrap());
+    let issued = ca.server();
+    let (server, _) = serve(dir.path(), &issued, &[]);
+    await_line(&server, &format!("TLS is on, with the certificate in {}", issued.cert.display()));
+}
+
+#[test]
 fn a_certificate_behind_a_swapped_link_is_loaded_once_its_key_matches() {
     let (ca, dir) = (Authority::new(), tempfile::tempdir().unwrap());
     let (old, new) = (ca.server(), ca.server());
