@@ -2,7 +2,6 @@
 //! it while the live records use up the write limit. These tests therefore run one at a time.
 
 use std::process::Command;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
 
@@ -59,19 +58,19 @@ fn hotcold_has_a_hot_reader_as_its_control_and_advises_no_cold_reads() {
 
 #[test]
 fn no_trial_ends_before_its_background_reader_has_read() {
-    static IS_OVER: AtomicBool = AtomicBool::new(false);
     let _alone = alone();
-    for _ in 0..thread::available_parallelism().unwrap().get() {
-        thread::spawn(|| {
-            while !IS_OVER.load(Ordering::Relaxed) {
-                std::hint::spin_loop()
-            }
-        });
-    }
     let words = "endtoend --rate 1000 --beside hot-reader --rounds 3 --seconds 0.05 --smoke";
-    let result = std::panic::catch_unwind(|| measure(words.split(' ')));
-    IS_OVER.store(true, Ordering::Relaxed);
-    let result = result.unwrap();
+    let run = thread::spawn(|| measure(words.split(' ')));
+    thread::scope(|scope| {
+        for _ in 0..thread::available_parallelism().unwrap().get() {
+            scope.spawn(|| {
+                while !run.is_finished() {
+                    std::hint::spin_loop()
+                }
+            });
+        }
+    });
+    let result = run.join().unwrap();
     let trials = result["rows"].as_array().unwrap();
     let has_read = |trial: &Value| trial["row"]["beside_bytes"].as_u64() > Some(0);
     assert!(!trials.is_empty() && trials.iter().all(has_read), "{result}");
