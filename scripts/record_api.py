@@ -52,7 +52,7 @@ def rustdoc(checkout: Path, has_hidden: bool) -> dict[str, Json]:
         wrapper.chmod(0o755)
         subprocess.run(["cargo", "doc", "--workspace", "--no-deps", "--lib"], cwd=checkout,
                        env={**os.environ, "RUSTDOC": str(wrapper)}, check=True)
-    crates = CRATES + [ENGINE] * (checkout / "engine").exists()
+    crates = [*CRATES, ENGINE] if (checkout / "engine").exists() else CRATES
     return {name: json.loads((checkout / f"target/doc/{name}.json").read_text()) for name in crates}
 
 
