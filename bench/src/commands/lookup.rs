@@ -22,7 +22,7 @@ use crate::harness::scratch_dir::in_scratch_dirs;
 use crate::machine::device::TestDevice;
 use crate::machine::env::{Cores, Env};
 use crate::micro::lookup::segment::{SegmentShape, TestSegment};
-use crate::micro::lookup::{FileState, LookupBy, LookupRow, measure};
+use crate::micro::lookup::{LookupBy, LookupRow, LookupState, measure};
 use crate::text::{at_path, push_wrapped};
 use crate::units::parse_segment;
 use crate::{output, sys};
@@ -102,11 +102,11 @@ fn run(flags: &LookupArgs, dir: &Path) -> io::Result<()> {
         env.warnings.push("cached below: a second direct pass was faster".to_string());
     }
     let mut rows = Vec::new();
-    for state in [FileState::Hot, FileState::Cold, FileState::First] {
+    for state in [LookupState::Hot, LookupState::Cold, LookupState::First] {
         let count = match state {
-            FileState::Hot => flags.lookups,
-            FileState::Cold => flags.cold_lookups,
-            FileState::First => flags.first_lookups,
+            LookupState::Hot => flags.lookups,
+            LookupState::Cold => flags.cold_lookups,
+            LookupState::First => flags.first_lookups,
         };
         for by in [LookupBy::Offset, LookupBy::Time] {
             rows.push(measure(&device, &mut segment, &files, (by, state), count, flags.seed)?);

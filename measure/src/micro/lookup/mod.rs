@@ -25,7 +25,7 @@ pub enum LookupBy {
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum FileState {
+pub enum LookupState {
     /// The files are in the page cache, and the indexes are loaded.
     Hot,
     /// The files are not cached, but the indexes are loaded.
@@ -34,7 +34,7 @@ pub enum FileState {
     First,
 }
 
-impl FileState {
+impl LookupState {
     pub fn name(self) -> &'static str {
         match self {
             Self::Hot => "hot",
@@ -47,7 +47,7 @@ impl FileState {
 #[derive(Clone, Debug, Serialize)]
 pub struct LookupRow {
     pub by: LookupBy,
-    pub state: FileState,
+    pub state: LookupState,
     pub latency: LatencyPercentiles,
     pub reads_per_lookup: f64,
     pub bytes_per_lookup: f64,
@@ -62,7 +62,7 @@ pub fn measure(
     device: &TestDevice,
     segment: &mut TestSegment,
     files: &[File],
-    (by, state): (LookupBy, FileState),
+    (by, state): (LookupBy, LookupState),
     count: u64,
     seed: u64,
 ) -> io::Result<LookupRow> {
@@ -70,10 +70,10 @@ pub fn measure(
     let (mut latencies, mut all) = (Latencies::default(), ReadCount::default());
     let mut before = CacheState::Cold;
     let mut invalid = Vec::new();
-    if state == FileState::Hot && page_cache::warm(files)?.is_none_or(|share| share < 0.99) {
+    if state == LookupState::Hot && page_cache::warm(files)?.is_none_or(|share| share < 0.99) {
         invalid.push("not hot: the files do not stay in the page cache".to_string());
     }
-    // Loads the indexes. `FileState::First` discards them again before each lookup.
+    // Loads the indexes. `LookupState::First` discards them again before each lookup.
     find(segment, by, rng.below(segment.records() as u64) as i64)?;
     let (counters, others) = (device.counters(), ForeignCpu::watch(Vec::new()));
     for _ in 0..count {
@@ -81,10 +81,10 @@ pub fn measure(
             invalid.push("cut short by a signal".to_string());
             break;
         }
-        if state == FileState::First {
+        if state == LookupState::First {
             segment.reopen()?;
         }
-        if state != FileState::Hot && before == CacheState::Cold {
+        if state != LookupState::Hot && before == CacheState::Cold {
             before = page_cache::evict(files)?;
         }
         let at = rng.below(segment.records() as u64) as i64;
@@ -95,7 +95,7 @@ pub fn measure(
         all.bytes += reads.bytes;
     }
     let read = counters.zip(device.counters()).map(|(before, now)| now.since(&before).read_bytes);
-    if state != FileState::Hot {
+    if state != LookupState::Hot {
         invalid.extend(page_cache::invalid_reason(&before, all.bytes, read));
     }
     let share = others.share().filter(|share| *share > OTHERS_CORE_MAX);
