@@ -18,9 +18,9 @@ use crate::commands::receive::ReceiveArgs;
 use crate::commands::report::ReportArgs;
 use crate::commands::run::{LoadArgs, RunArgs};
 use crate::commands::selfcheck::SelfcheckArgs;
+use crate::commands::serve::ChildServerArgs;
 use crate::commands::soak::SoakArgs;
 use crate::harness::workload;
-use crate::server::process::ChildServerArgs;
 
 #[derive(Parser)]
 #[command(name = "ringlog-bench", version, args_override_self = true)]

@@ -69,7 +69,7 @@ pub fn main() -> ExitCode {
         Command::Checksum(flags) => commands::checksum::main(&flags),
         Command::Receive(flags) => commands::receive::main(&flags),
         Command::Man => page(),
-        Command::Serve(flags) => server::process::serve(*flags),
+        Command::Serve(flags) => commands::serve::main(*flags),
         Command::Loop(flags) => ceiling::tokio::serve(&flags),
     };
     match result {

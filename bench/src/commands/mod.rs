@@ -17,6 +17,7 @@ pub mod receive;
 pub mod report;
 pub mod run;
 pub mod selfcheck;
+pub mod serve;
 pub mod shapes;
 mod sizing;
 pub mod soak;

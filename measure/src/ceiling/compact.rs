@@ -6,15 +6,15 @@ use std::fs;
 use std::io;
 use std::path::Path;
 
-use ringlog::compaction::filter::FilterRules;
-use ringlog::compaction::{self, CompactionJob, OfflineHost, OldSegment};
-use ringlog::format::batch::{self, Codec};
-use ringlog::format::builder::BatchBuilder;
-use ringlog::format::index::IndexLimits;
-use ringlog::format::name::{FileKind, file_name};
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::Pool;
-use ringlog::io::syscall::{SyscallIo, SyscallOptions};
+use ringlog_engine::compaction::filter::FilterRules;
+use ringlog_engine::compaction::{self, CompactionJob, OfflineHost, OldSegment};
+use ringlog_engine::format::batch::{self, Codec};
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::format::index::IndexLimits;
+use ringlog_engine::format::name::{FileKind, file_name};
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::Pool;
+use ringlog_engine::io::syscall::{SyscallIo, SyscallOptions};
 
 use super::{TrialContext, create_new, pinned};
 use crate::machine::meter::MachineSnapshot;

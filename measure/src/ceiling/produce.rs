@@ -5,8 +5,8 @@ use std::io::{self, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::sync::Arc;
 
-use ringlog::format::batch;
-use ringlog::format::checksum::crc32c;
+use ringlog_engine::format::batch;
+use ringlog_engine::format::checksum::crc32c;
 
 use super::store::{AckAfter, BatchStore};
 use super::{TrialContext, pinned};

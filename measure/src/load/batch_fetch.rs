@@ -10,7 +10,7 @@ use std::io::{self, Read, Write};
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
-use ringlog::types::Handle;
+use ringlog_wire::types::Handle;
 
 use super::address::ServerAddr;
 use super::result::{LoadResult, LoadTally, Stopwatch};

@@ -4,8 +4,8 @@
 use std::io;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use ringlog::format::batch::HEADER_LEN;
-use ringlog::format::builder::BatchBuilder;
+use ringlog_engine::format::batch::HEADER_LEN;
+use ringlog_engine::format::builder::BatchBuilder;
 
 use super::records::{RecordGenerator, RecordSpec};
 
@@ -93,7 +93,7 @@ pub fn now_ms() -> i64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use ringlog::format::{batch, record};
+    use ringlog_engine::format::{batch, record};
 
     #[test]
     fn every_batch_verifies_walks_and_fits() {

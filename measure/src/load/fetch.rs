@@ -4,8 +4,8 @@
 use std::io::{self, Read, Write};
 use std::time::{Duration, Instant};
 
-use ringlog::format::batch;
-use ringlog::types::Handle;
+use ringlog_engine::format::batch;
+use ringlog_wire::types::Handle;
 
 use super::address::ServerAddr;
 use super::kafka::FetchSession;
@@ -203,9 +203,9 @@ mod tests {
     use super::*;
     use crate::load::batches;
     use crate::load::wire::{HEAD_LEN, bare_fetched, correlation, response_len};
-    use ringlog::format::batch::assign;
-    use ringlog::protocol::api::Message;
-    use ringlog::protocol::fetch::{FetchResponse, PartData, PartHead};
+    use ringlog_engine::format::batch::assign;
+    use ringlog_wire::protocol::api::Message;
+    use ringlog_wire::protocol::fetch::{FetchResponse, PartData, PartHead};
 
     /// Batches with their offsets set, as a log holds them.
     fn log_of(count: i64) -> (Vec<u8>, usize) {

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use ringlog::protocol::produce::request_head;
-use ringlog::types::{AckLevel, Handle};
+use ringlog_wire::protocol::produce::request_head;
+use ringlog_wire::types::{AckLevel, Handle};
 
 use super::WireProtocol;
 use super::address::ServerAddr;
@@ -119,7 +119,7 @@ mod tests {
     use super::*;
     use crate::load::batches;
     use crate::load::wire::{ANY_HANDLE, BATCH_AT, bare_ack, correlation, partition, response_len};
-    use ringlog::format::batch;
+    use ringlog_engine::format::batch;
 
     #[test]
     fn frames_and_acks_agree_on_length_and_correlation() {

@@ -10,7 +10,7 @@
 use std::io;
 use std::time::{Duration, Instant};
 
-use ringlog::io::sim::Prng;
+use ringlog_engine::io::sim::Prng;
 
 use super::connection::ProduceConnection;
 use super::frames::ProduceEndpoint;

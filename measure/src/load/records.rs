@@ -9,7 +9,7 @@ use clap::Args;
 use clap::builder::{PathBufValueParser, TypedValueParser};
 use serde::{Deserialize, Serialize};
 
-use ringlog::format::batch::Codec;
+use ringlog_engine::format::batch::Codec;
 
 use crate::text::significant;
 
@@ -300,7 +300,7 @@ mod tests {
         let packed = |compressible| {
             let records = RecordSpec { compressible, ..RecordSpec::plain(10_000, 1) };
             let value = values(&records, 1).concat();
-            let mut builder = ringlog::format::builder::BatchBuilder::new();
+            let mut builder = ringlog_engine::format::builder::BatchBuilder::new();
             builder.append(None, Some(&value), &[], 0);
             builder.finish(Codec::Zstd, None).unwrap().len() as f64 / value.len() as f64
         };

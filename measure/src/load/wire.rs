@@ -3,15 +3,17 @@
 
 use std::io::{self, Read, Write};
 
-use ringlog::errors::ErrorCode;
-use ringlog::protocol::api::{BODY_AT, Message, Request, encode_request};
-use ringlog::protocol::fetch::{
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::api::{BODY_AT, Message, Request, encode_request};
+use ringlog_wire::protocol::fetch::{
     FRAME_HEAD, FetchPart, FetchRequest, FetchResponse, Isolation, PART_HEAD, PartData, PartHead,
     Parts, frame_head, part_head,
 };
-use ringlog::protocol::hello::{HelloRequest, HelloResponse};
-use ringlog::protocol::produce::{BATCHES_AT, ProduceResponse, RESPONSE_FRAME, response_frame};
-use ringlog::types::{AckLevel, Handle, Offset};
+use ringlog_wire::protocol::hello::{HelloRequest, HelloResponse};
+use ringlog_wire::protocol::produce::{
+    BATCHES_AT, ProduceResponse, RESPONSE_FRAME, response_frame,
+};
+use ringlog_wire::types::{AckLevel, Handle, Offset};
 
 use super::credentials::UserLogin;
 

@@ -7,8 +7,8 @@ use std::os::unix::fs::{FileExt, FileTypeExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use ringlog::io::host::mounts::{self, Mount};
-use ringlog::io::host::topology::{Drive, drives_below};
+use ringlog_engine::io::host::mounts::{self, Mount};
+use ringlog_engine::io::host::topology::{Drive, drives_below};
 
 use crate::stats::median;
 use crate::sys;

@@ -127,7 +127,7 @@ impl Env {
     fn limits(&mut self) {
         let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
         self.put("cpus allowed", field_of(&status, "Cpus_allowed_list"));
-        let memlock = match ringlog::io::host::kernel::memlock().soft {
+        let memlock = match ringlog_engine::io::host::kernel::memlock().soft {
             None => "unlimited".to_string(),
             Some(bytes) => format!("{bytes} bytes"),
         };
@@ -335,7 +335,7 @@ fn irq_numbers(interrupts: &str, device: &str) -> Vec<u32> {
 /// CRC-32C and length of the running binary, to distinguish builds.
 fn binary_hash() -> Option<String> {
     let bytes = fs::read("/proc/self/exe").ok()?;
-    let crc = ringlog::format::checksum::crc32c(&bytes);
+    let crc = ringlog_engine::format::checksum::crc32c(&bytes);
     Some(format!("crc32c {crc:08x}, {} bytes", bytes.len()))
 }
 

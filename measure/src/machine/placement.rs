@@ -3,7 +3,7 @@
 //! Each thread gets a physical core of its own while there are enough, the drive's NUMA node first.
 //! Shards choose before load threads. Only then are SMT siblings used, and then shared CPUs.
 
-use ringlog::io::host::topology::cpu_list;
+use ringlog_engine::io::host::topology::cpu_list;
 use serde::{Deserialize, Serialize};
 
 use super::topology::{Cpu, Topology};

@@ -1,6 +1,6 @@
 //! The CPUs that this process may use: their cores, their NUMA nodes, and the cgroup's CPU quota.
 
-pub use ringlog::io::host::topology::Cpu;
+pub use ringlog_engine::io::host::topology::Cpu;
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Topology {

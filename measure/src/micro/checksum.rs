@@ -9,7 +9,7 @@ const WINDOW_BYTES: usize = 512 << 10;
 
 type Crc = fn(&[u8]) -> u32;
 pub const CRATES: [(&str, Crc); 2] =
-    [("crc-fast", ringlog::format::checksum::crc32c), ("crc32c", crc32c::crc32c)];
+    [("crc-fast", ringlog_engine::format::checksum::crc32c), ("crc32c", crc32c::crc32c)];
 
 /// CPU time in seconds, and ticks of the time-stamp counter, for `total` bytes.
 pub fn one(crc: Crc, bytes: &[u8], size: usize, total: u64) -> (f64, u64) {

@@ -5,15 +5,17 @@ use std::net::{SocketAddr, TcpStream};
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
-use ringlog::client::{Backoff, Client, Options};
-use ringlog::protocol::api::Request;
-use ringlog::protocol::metadata::{MetadataRequest, MetadataResponse};
-use ringlog::protocol::offsets::{ListOffsetsRequest, ListOffsetsResponse};
-use ringlog::protocol::stats::{RemoteRequest, RemoteResponse, StatsRequest, StatsResponse, flags};
-use ringlog::protocol::topics::{
+use ringlog_client::raw::{Backoff, Client, Options};
+use ringlog_wire::protocol::api::Request;
+use ringlog_wire::protocol::metadata::{MetadataRequest, MetadataResponse};
+use ringlog_wire::protocol::offsets::{ListOffsetsRequest, ListOffsetsResponse};
+use ringlog_wire::protocol::stats::{
+    RemoteRequest, RemoteResponse, StatsRequest, StatsResponse, flags,
+};
+use ringlog_wire::protocol::topics::{
     AlterRequest, AlterResponse, CreateRequest, CreateResponse, DeleteRequest, DeleteResponse,
 };
-use ringlog::types::{Handle, ShardId};
+use ringlog_wire::types::{Handle, ShardId};
 
 use crate::load::address::ServerAddr;
 use crate::load::kafka::{EARLIEST, LATEST};
@@ -252,8 +254,8 @@ pub fn parse_address(text: &str) -> io::Result<SocketAddr> {
 mod tests {
     use super::*;
     use crate::load::wire::HEAD_LEN;
-    use ringlog::protocol::api::{Api, Message, encode_response};
-    use ringlog::protocol::topics::Placed;
+    use ringlog_wire::protocol::api::{Api, Message, encode_response};
+    use ringlog_wire::protocol::topics::Placed;
     use std::io::Read;
     use std::net::TcpListener;
 

@@ -10,8 +10,8 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use ringlog::policy::place::shard_of;
-use ringlog::types::Handle;
+use ringlog_engine::policy::place::shard_of;
+use ringlog_wire::types::Handle;
 
 use super::admin::{self, CounterSnapshot, ServerIdentity, StoreTransfers};
 use super::process::{LaunchConfig, ServerProcess};

@@ -11,8 +11,6 @@ use std::sync::mpsc::{Receiver, channel};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use ringlog::server::config::{BusyPollFlag, Flags, ServerFlags};
-
 use super::admin::parse_address;
 use super::program::remove_settings;
 use super::target::flag_value;
@@ -29,29 +27,6 @@ const STOP_MAX: Duration = Duration::from_secs(600);
 const STOP_MAX_INTERRUPTED: Duration = Duration::from_secs(15);
 /// Number of lines kept from the server's standard error, to explain an exit.
 const STDERR_LINES: usize = 8;
-
-#[derive(clap::Args)]
-pub struct ChildServerArgs {
-    #[command(flatten)]
-    flags: ServerFlags,
-}
-
-pub fn serve(ChildServerArgs { mut flags }: ChildServerArgs) -> Result<(), String> {
-    sys::end_with_parent().map_err(|error| format!("prctl: {error}"))?;
-    pin(&mut flags.base).map_err(|error| format!("--cores {:?}: {error}", flags.base.cores))?;
-    flags.run().map_err(|error| error.to_string())
-}
-
-/// Confines all threads of the server to its shards' CPUs, so that none takes time from a load
-/// thread. Busy polling is decided first, because afterwards the server would think that its
-/// clients need the same cores. With `--remote` only the shards are pinned, as in production:
-/// uploads and downloads have threads of their own so that they take no time from a shard.
-fn pin(flags: &mut Flags) -> io::Result<()> {
-    let cpus = flags.cores.iter().flat_map(|list| list.split(','));
-    let cpus: Vec<usize> = cpus.filter_map(|cpu| cpu.parse().ok()).collect();
-    flags.busy_poll = Some(flags.busy_poll.unwrap_or(BusyPollFlag::Auto).decided());
-    if cpus.is_empty() || flags.remote.is_some() { Ok(()) } else { sys::confine_to(&cpus) }
-}
 
 pub struct LaunchConfig<'a> {
     pub data_dirs: &'a [PathBuf],
@@ -227,21 +202,6 @@ fn tail_stderr(from: Option<impl Read + Send + 'static>) -> Arc<Mutex<VecDeque<S
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn the_measured_server_polls_as_one_that_a_user_starts() {
-        let decided = |flags: &Flags| flags.busy_poll.unwrap_or(BusyPollFlag::Auto).decided();
-        for busy_poll in [None, Some(BusyPollFlag::Off)] {
-            let mut flags = Flags { busy_poll, ..Flags::default() };
-            let unpinned = decided(&flags);
-            let pinned = std::thread::spawn(move || {
-                flags.cores = Some(sys::allowed_cpus().unwrap()[0].to_string());
-                pin(&mut flags).unwrap();
-                decided(&flags)
-            });
-            assert_eq!(pinned.join().unwrap(), unpinned);
-        }
-    }
 
     #[test]
     fn last_words_are_the_last_ones() {

@@ -4,7 +4,7 @@
 //! microseconds, for 60 blocks of a second each. They come from a machine with two shared cores:
 //! mostly quiet, with a few outliers.
 
-use ringlog::io::sim::Prng;
+use ringlog_engine::io::sim::Prng;
 
 use super::ratio::{BlockComparison, Certainty, compare};
 use super::tail::{TailCounts, compare_p99};

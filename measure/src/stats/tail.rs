@@ -5,7 +5,7 @@
 //! never averaged: the records of all trials are pooled. The confidence comes from batches of
 //! consecutive blocks, because single records are far from independent.
 
-use ringlog::io::sim::Prng;
+use ringlog_engine::io::sim::Prng;
 use serde::{Deserialize, Serialize};
 
 use super::ratio::{

@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 
 use io_uring::{IoUring, opcode, types};
 use memmap2::{MmapMut, MmapOptions};
-use ringlog::io::sim::Prng;
+use ringlog_engine::io::sim::Prng;
 use rustix::event::epoll::{self, EventData, EventFlags};
 use rustix::fs::{self, Advice, FallocateFlags};
 use rustix::io::{ReadWriteFlags, pwritev2};

@@ -8,7 +8,7 @@ use super::check;
 
 /// CPUs this process may run on, ascending.
 pub fn allowed_cpus() -> io::Result<Vec<usize>> {
-    Ok(ringlog::io::process::affinity::allowed_cores()?)
+    Ok(ringlog_engine::io::process::affinity::allowed_cores()?)
 }
 
 /// Pins the calling thread, and every thread it starts later, to one CPU.

@@ -4,12 +4,12 @@ use std::collections::HashMap;
 use std::io;
 use std::net::SocketAddr;
 
-use ringlog::protocol::groups::GroupsFrame;
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::{
     FetchPartition, FetchRequest, FetchTopic, OffsetCommitRequest, OffsetCommitRequestPartition,
     OffsetCommitRequestTopic,
 };
+use ringlog_wire::protocol::groups::GroupsFrame;
 
 use super::cluster::{KafkaCluster, TIMEOUT, retry};
 use super::error::BrokerError;

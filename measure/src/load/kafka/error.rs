@@ -2,8 +2,8 @@
 
 use std::{fmt, io};
 
-use ringlog::errors::ErrorCode;
 use ringlog_kafka::Code;
+use ringlog_wire::errors::ErrorCode;
 
 const MESSAGE_TOO_LARGE: Code = Code(10);
 const RECORD_LIST_TOO_LARGE: Code = Code(18);

@@ -7,8 +7,8 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use ringlog::format::builder::BatchBuilder;
 use ringlog_client::raw::partition_for_key;
+use ringlog_engine::format::builder::BatchBuilder;
 use ringlog_kafka::RecordsRange;
 use ringlog_kafka::messages::PartitionProduceData;
 

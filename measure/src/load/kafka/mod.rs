@@ -194,7 +194,7 @@ mod tests {
     use super::*;
     use crate::load::batches;
     use crate::load::records::{self, SizeRange};
-    use ringlog::format::batch;
+    use ringlog_engine::format::batch;
     use ringlog_kafka::messages::{
         AbortedTransaction, FetchResponse, FetchedPartition, FetchedTopic,
         PartitionProduceResponse, ProduceResponse, TopicProduceResponse,

@@ -5,9 +5,9 @@ use std::io;
 use std::sync::atomic::Ordering::{Relaxed, SeqCst};
 use std::time::Duration;
 
-use ringlog::format::batch::{self, BatchRef, Codec};
-use ringlog::format::codec::{Workspace, decompress};
-use ringlog::format::record;
+use ringlog_engine::format::batch::{self, BatchRef, Codec};
+use ringlog_engine::format::codec::{Workspace, decompress};
+use ringlog_engine::format::record;
 
 use super::plan::{
     CHECK_FAILED, Flow, FlowPartition, FlowTopic, NextStep, Reading, STEP_BYTES, StepContext,

@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering::SeqCst;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64};
 use std::time::{Duration, Instant};
 
-use ringlog::format::batch::Codec;
+use ringlog_engine::format::batch::Codec;
 
 use super::stamps::STAMP_BYTES;
 use crate::load::address::ServerAddr;

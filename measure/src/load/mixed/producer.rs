@@ -9,13 +9,13 @@ use std::sync::atomic::Ordering::SeqCst;
 use std::time::Duration;
 use std::{io, slice};
 
-use ringlog::format::batch::Codec;
-use ringlog::io::sim::Prng;
-use ringlog::protocol::produce::{BATCHES_AT, request_head};
-use ringlog::types::AckLevel;
 use ringlog_client::raw::partition_for_key;
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::io::sim::Prng;
 use ringlog_kafka::RecordsRange;
 use ringlog_kafka::messages::PartitionProduceData;
+use ringlog_wire::protocol::produce::{BATCHES_AT, request_head};
+use ringlog_wire::types::AckLevel;
 
 use super::plan::{Flow, FlowPartition, FlowTopic, NextStep, STEP_BYTES, StepContext};
 use super::send_buffer::SendBuffer;

@@ -2,9 +2,9 @@
 
 use std::io;
 
-use ringlog::format::batch::{self, BatchHeader, Codec, HEADER_LEN, LENGTH_PREFIX};
-use ringlog::format::builder::BatchBuilder;
-use ringlog::format::{codec, varint};
+use ringlog_engine::format::batch::{self, BatchHeader, Codec, HEADER_LEN, LENGTH_PREFIX};
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::format::{codec, varint};
 
 use crate::load::batches::now_ms;
 

@@ -6,7 +6,7 @@ use std::fs::File;
 use std::io;
 use std::time::Instant;
 
-use ringlog::io::sim::Prng;
+use ringlog_engine::io::sim::Prng;
 use serde::Serialize;
 
 use crate::drivers::page_cache::{self, CacheState};

@@ -5,19 +5,19 @@ use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use ringlog::format::batch::{self, BASE_TIMESTAMP, Codec, MAX_TIMESTAMP};
-use ringlog::format::builder::BatchBuilder;
-use ringlog::format::identity::parse_uuid;
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::{Pool, Window};
-use ringlog::io::syscall::{SyscallIo, SyscallOptions};
-use ringlog::io::{Completion, Errno, FileId, Io, Op, Outcome, Tag, Wait};
-use ringlog::log::{
+use ringlog_engine::format::batch::{self, BASE_TIMESTAMP, Codec, MAX_TIMESTAMP};
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::format::identity::parse_uuid;
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::{Pool, Window};
+use ringlog_engine::io::syscall::{SyscallIo, SyscallOptions};
+use ringlog_engine::io::{Completion, Errno, FileId, Io, Op, Outcome, Tag, Wait};
+use ringlog_engine::log::{
     AppendBatches, AppendError, LocalTag, Located, LogConfig, LookupStep, OffsetLookup, OpSink,
     OpenParams, Partition, TimeLookup, TimeMatch, TimeQuery, View, Waiter, create, open,
 };
-use ringlog::policy::FlushPolicy;
-use ringlog::types::{AckLevel, Offset};
+use ringlog_engine::policy::FlushPolicy;
+use ringlog_wire::types::{AckLevel, Offset};
 
 /// The time of record 0. Each record is one millisecond later than the one before.
 pub const FIRST_TIME_MS: i64 = 1_700_000_000_000;
