@@ -293,9 +293,10 @@ fn candidate(
     })
 }
 
-/// A branch-free test for zeros, which the compiler vectorises.
+/// This compares with `memcmp`, which is fast in an unoptimised build too.
 fn is_zero(bytes: &[u8]) -> bool {
-    bytes.iter().fold(0, |seen, byte| seen | byte) == 0
+    static ZEROS: [u8; 4096] = [0; 4096];
+    bytes.chunks(ZEROS.len()).all(|chunk| chunk == &ZEROS[..chunk.len()])
 }
 
 fn plausible(bytes: &[u8], header: &BatchHeader) -> bool {

@@ -52,6 +52,13 @@ impl ShardSetup {
         self.run(io)
     }
 
+    /// Because this names the simulator, the tests find its event loop compiled and optimised here.
+    /// Each of their binaries would otherwise compile a slow copy.
+    #[cfg(feature = "unstable-internals")]
+    pub fn run_on_simulator(self, io: crate::io::sim::SimIo) -> Result<(), Errno> {
+        self.run(io)
+    }
+
     fn run<I: Io>(self, io: I) -> Result<(), Errno> {
         let Self { config, pool, listener, inbox, control, .. } = self;
         let (id, wanted) = (config.id, config.connections_max);
