@@ -8,7 +8,7 @@ use crate::sys;
 const WINDOW_BYTES: usize = 512 << 10;
 
 type Crc = fn(&[u8]) -> u32;
-pub const CRATES: [(&str, Crc); 2] =
+pub static CRATES: [(&str, Crc); 2] =
     [("crc-fast", ringlog_engine::format::checksum::crc32c), ("crc32c", crc32c::crc32c)];
 
 /// CPU time in seconds, and ticks of the time-stamp counter, for `total` bytes.
