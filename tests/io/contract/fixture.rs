@@ -453,5 +453,8 @@ pub fn received(done: Completion) -> Vec<u8> {
 
 /// Bytes that differ by position and by seed.
 pub fn pattern(len: usize, seed: u8) -> Vec<u8> {
-    (0..len).map(|i| (i % 251) as u8 ^ seed).collect()
+    let period: Vec<u8> = (0..251).map(|at| at ^ seed).collect();
+    let mut bytes = period.repeat(len.div_ceil(period.len()));
+    bytes.truncate(len);
+    bytes
 }
