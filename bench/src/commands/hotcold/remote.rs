@@ -42,13 +42,13 @@ pub(super) const COMPARISONS: [RemoteComparison; 7] = [
     RemoteComparison {
         row: "live, remote reader",
         baseline: "live, tiered",
-        metric: Metric::P99,
+        metric: Metric::P50,
         subjects: ["A live consumer beside a remote reader", "one that is alone"],
     },
     RemoteComparison {
         row: "live, uploads",
         baseline: "live, tiered",
-        metric: Metric::P99,
+        metric: Metric::P50,
         subjects: ["A live consumer beside uploads", "one that is alone"],
     },
     RemoteComparison {
