@@ -10,7 +10,7 @@ use comfy_table::{Table, presets};
 use serde::Serialize;
 
 use crate::machine::env::{self, Cores};
-use crate::micro::checksum::{CRATES, one};
+use crate::micro::checksum::{CRATES, time_checksum};
 use crate::units::parse_bytes;
 use crate::{output, stats, sys};
 
@@ -89,7 +89,7 @@ fn measure(flags: &ChecksumArgs, bytes: &[u8], size: usize) -> Result<[Row; 2], 
     for round in 0..=flags.rounds {
         for step in 0..CRATES.len() {
             let which = (step + round as usize) % CRATES.len();
-            let (seconds, spent) = one(CRATES[which].1, bytes, size, flags.bytes);
+            let (seconds, spent) = time_checksum(CRATES[which].1, bytes, size, flags.bytes);
             if round > 0 {
                 rows[which].rounds.push(flags.bytes as f64 / seconds / 1e9);
                 ticks[which].push(spent as f64 / flags.bytes as f64);

@@ -13,7 +13,7 @@ use comfy_table::{Table, presets};
 use serde::Serialize;
 
 use crate::machine::env::Cores;
-use crate::micro::receive::{CONNECTIONS, one};
+use crate::micro::receive::{CONNECTIONS, cpu_ns};
 use crate::stats::median;
 use crate::sys::receive::ReceiveMode;
 use crate::units::parse_seconds;
@@ -70,7 +70,7 @@ pub fn main(flags: &ReceiveArgs) -> Result<(), String> {
                 modes.reverse();
             }
             for mode in modes {
-                let ns = one(bytes, mode, cores, flags.seconds)
+                let ns = cpu_ns(bytes, mode, cores, flags.seconds)
                     .map_err(|error| format!("{mode:?}, {bytes} bytes: {error}"))?;
                 match mode {
                     _ if round == 0 => {}

@@ -12,7 +12,7 @@ pub static CRATES: [(&str, Crc); 2] =
     [("crc-fast", ringlog_engine::format::checksum::crc32c), ("crc32c", crc32c::crc32c)];
 
 /// CPU time in seconds, and ticks of the time-stamp counter, for `total` bytes.
-pub fn one(crc: Crc, bytes: &[u8], size: usize, total: u64) -> (f64, u64) {
+pub fn time_checksum(crc: Crc, bytes: &[u8], size: usize, total: u64) -> (f64, u64) {
     let places = (WINDOW_BYTES / size).max(1);
     let (began, ticks) = (sys::thread_cpu(), sys::ticks());
     for at in 0..(total as usize).div_ceil(size) {

@@ -11,7 +11,7 @@ use crate::sys::receive::{ReceiveMode, serve};
 pub const CONNECTIONS: usize = 64;
 
 /// CPU time of the receiving thread for each request, in nanoseconds.
-pub fn one(bytes: usize, mode: ReceiveMode, cores: Cores, seconds: f64) -> io::Result<f64> {
+pub fn cpu_ns(bytes: usize, mode: ReceiveMode, cores: Cores, seconds: f64) -> io::Result<f64> {
     let listener = sys::listen()?;
     let to = listener.local_addr()?;
     std::thread::scope(|scope| {

@@ -38,8 +38,8 @@ const ROWS: [(&str, &str, Option<&str>); 9] = [
     ("behind, hot", "LIVE BEHIND", None),
     ("behind, cold", "LIVE BEHIND --cold", None),
 ];
-/// Number of trials for a row that is in no open comparison.
-const FEW: u32 = 3;
+/// Number of trials for the cold reader's pace, and for a row that is in no open comparison.
+const TRIALS_MIN: u32 = 3;
 /// The default budgets. `--remote` more than doubles the rows.
 const BUDGET_S: f64 = 90.0;
 const REMOTE_BUDGET_S: f64 = 300.0;
@@ -150,7 +150,7 @@ impl Rows {
     }
 
     fn plan(&self, hardware: Hardware, pace: Option<u64>) -> TrialPlan {
-        let planned = |case| PlannedCase::new(case, self.span, FEW);
+        let planned = |case| PlannedCase::new(case, self.span, TRIALS_MIN);
         let cases = self.cases(hardware, pace).into_iter().map(planned).collect();
         let mut plan = TrialPlan::new(cases, Vec::new());
         plan.compare("cold", "hot", Metric::Throughput);
@@ -193,7 +193,7 @@ pub(super) fn define(set: &ExperimentArgs, rows: &Rows) -> Experiment {
                 let row = search.trial(&Case::new(format!("pace {trial}"), cold), &paced.span)?.row;
                 Some((row.beside_bytes? as f64 / row.seconds) as u64)
             };
-            let pace = (0..FEW).filter_map(&mut pace_in).max();
+            let pace = (0..TRIALS_MIN).filter_map(&mut pace_in).max();
             *plan = paced.plan(hardware, pace.filter(|pace| *pace > 0));
         })),
         schedule: schedule(&set.time.or_budget(budget_s), &set.common),
