@@ -293,7 +293,7 @@ fn candidate(
     })
 }
 
-/// This compares with `memcmp`, which is fast in an unoptimised build too.
+/// True if all bytes are zero. `==` calls `memcmp`, which is fast in an unoptimised build too.
 fn is_zero(bytes: &[u8]) -> bool {
     static ZEROS: [u8; 4096] = [0; 4096];
     bytes.chunks(ZEROS.len()).all(|chunk| chunk == &ZEROS[..chunk.len()])

@@ -360,16 +360,12 @@ fn files(dirs: &[&str], extension: &str) -> Vec<Source> {
 
 /// All Rust files but the generated ones.
 fn rust() -> Vec<Source> {
-    files(
-        &[
-            "src", "engine", "wire", "kafka", "client", "bench", "measure", "tests", "fuzz",
-            "examples",
-        ],
-        "rs",
-    )
-    .into_iter()
-    .filter(|s| !s.path.contains("/target/") && !s.path.contains("/released/"))
-    .collect()
+    let crates = CRATE_DIRS.iter().map(|dir| dir.trim_end_matches("/src"));
+    let dirs: Vec<&str> = crates.chain(["tests", "fuzz", "examples"]).collect();
+    files(&dirs, "rs")
+        .into_iter()
+        .filter(|s| !s.path.contains("/target/") && !s.path.contains("/released/"))
+        .collect()
 }
 
 fn report(what: &str, faults: Vec<String>) {

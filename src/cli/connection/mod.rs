@@ -83,9 +83,13 @@ impl ServerArgs {
         )
     }
 
+    fn has_several_addresses(&self) -> bool {
+        self.address.contains(',')
+    }
+
     /// The time for which a command waits for a server with these `features` to come back.
     pub fn patience(&self, features: u64) -> Duration {
-        let has_standby = self.address.contains(',') || features & FAILOVER != 0;
+        let has_standby = self.has_several_addresses() || features & FAILOVER != 0;
         if has_standby { FAILOVER_TIMEOUT } else { RESTART_TIMEOUT }
     }
 
@@ -161,7 +165,7 @@ impl ServerArgs {
             }
             _ if is_closed && self.security.has_tls() => CLOSED,
             _ if is_closed => &format!("{CLOSED} {TLS_HINT}"),
-            _ if error.is_disconnect() && self.address.contains(',') => &format!(
+            _ if error.is_disconnect() && self.has_several_addresses() => &format!(
                 "None of {} accepts connections. A standby refuses them until it has taken over.",
                 self.address
             ),
