@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use ringlog_engine::io::host::mounts::{self, Mount};
-use ringlog_engine::io::host::topology::{Drive, drives_below};
+use ringlog_engine::io::host::topology::{Drive, disk_of, drives_below};
 
 use crate::stats::median;
 use crate::sys;
@@ -312,10 +312,7 @@ fn find_block_device(major_minor: &str, mount: Option<&Mount>) -> (Option<String
 fn block_names(by_number: &Path, major_minor: &str) -> (Option<String>, Option<String>) {
     let Ok(real) = by_number.join(major_minor).canonicalize() else { return (None, None) };
     let name = |path: &Path| path.file_name().map(|name| name.to_string_lossy().into_owned());
-    let volume = name(&real);
-    let disk =
-        if real.join("partition").exists() { real.parent().and_then(name) } else { volume.clone() };
-    (disk, volume)
+    (name(disk_of(&real)), name(&real))
 }
 
 /// Measures the disk's sync latency with small writes to one file.

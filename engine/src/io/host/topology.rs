@@ -111,7 +111,8 @@ fn members_of(volume: &Path) -> Vec<PathBuf> {
     if below.is_empty() { vec![volume.to_path_buf()] } else { below }
 }
 
-fn disk_of(volume: &Path) -> &Path {
+/// The disk that a partition's directory in sysfs belongs to. Any other volume is its own disk.
+pub fn disk_of(volume: &Path) -> &Path {
     volume.parent().filter(|_| volume.join("partition").exists()).unwrap_or(volume)
 }
 
