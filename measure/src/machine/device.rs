@@ -307,8 +307,7 @@ fn find_block_device(major_minor: &str, mount: Option<&Mount>) -> (Option<String
     numbers.into_iter().flatten().map(names).find(|(disk, _)| disk.is_some()).unwrap_or_default()
 }
 
-/// Names of the whole disk and of the volume with number `major_minor`, from the links in
-/// `/sys/dev/block`.
+/// Names of the whole disk and of the volume `major_minor`, from the links in `/sys/dev/block`.
 fn block_names(by_number: &Path, major_minor: &str) -> (Option<String>, Option<String>) {
     let Ok(real) = by_number.join(major_minor).canonicalize() else { return (None, None) };
     let name = |path: &Path| path.file_name().map(|name| name.to_string_lossy().into_owned());

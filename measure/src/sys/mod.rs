@@ -143,6 +143,7 @@ pub fn page_bytes() -> u64 {
 /// Number of extents of a file (FIEMAP); `None` if the file system does not tell.
 pub fn extents(file: &File) -> Option<u32> {
     const FS_IOC_FIEMAP: libc::c_ulong = 0xC020_660B;
+    #[derive(Default)]
     #[repr(C)]
     struct Fiemap {
         start: u64,
@@ -152,14 +153,7 @@ pub fn extents(file: &File) -> Option<u32> {
         extent_count: u32,
         reserved: u32,
     }
-    let mut map = Fiemap {
-        start: 0,
-        length: u64::MAX,
-        flags: 0,
-        mapped_extents: 0,
-        extent_count: 0,
-        reserved: 0,
-    };
+    let mut map = Fiemap { length: u64::MAX, ..Fiemap::default() };
     // SAFETY: `map` has the layout of struct fiemap; with `extent_count` 0 the kernel writes the
     // header only, no extent array behind it.
     let ret = unsafe { libc::ioctl(file.as_raw_fd(), FS_IOC_FIEMAP as _, &mut map) };
