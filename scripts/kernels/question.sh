@@ -29,6 +29,7 @@ flush) ask 'group' flush --rate 200 --p99 2s --max-loss none --partitions 20 --b
 hotcold) ask ' hot [0-9].* cold [0-9]' hotcold --log 16MiB --rounds 1 ;;
 tailing) ask '[Ss]ustained' run tailing --rate 200 --duration 12s ;;
 soak) ask '[Ss]ustained' soak --batch 250 --duration 15s --space 1GiB ;;
+amplification-is-the-servers) ask 'amplification was 1\.' soak --shards 1 --connections 2 --batch 100 --duration 5s --space 1GiB --flags='--flush os' ;;
 tls) ask 'TLS' run tls --rounds 1 --seconds 0.25 --max-write 512MiB ;;
 transactions) ask 'transaction' run transactions --rounds 1 ;;
 compare) ask 'old .* new' compare old=/run/bin/ringlog new=/run/bin/ringlog --rounds 1 ;;

@@ -29,6 +29,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use serde_json::Value;
 
+use crate::drivers::sustained::PROBE_BYTES;
 use crate::harness::scratch_dir::{in_scratch_dirs, usable_space};
 use crate::harness::testbed::{Testbed, TestbedConfig};
 use crate::harness::threads::ThreadArgs;
@@ -277,10 +278,12 @@ fn announce(testbed: &Testbed, experiment: &Experiment, hardware: Hardware) {
         note!("speed      about {} MB/s written and {} MB/s read", rounded(write), rounded(read));
         writes = writes.min((write * 1e6 * seconds * hardware.copies()) as u64);
     }
-    // A fixed rate is assumed to be written twice, as by the journal.
-    let offered = |it: &PlannedCase| match &it.case.workload {
-        Workload::Produce(load) => Some(2.0 * load.rate? * load.records.sizes().mean() * each(it)),
-        _ => None,
+    // The journal may write a fixed rate twice, and the drives are measured after a soak that lags.
+    let probe = (PROBE_BYTES * u64::from(hardware.shards.max(hardware.dirs))) as f64;
+    let offered = |it: &PlannedCase| {
+        let Workload::Produce(load) = &it.case.workload else { return None };
+        let after = it.case.workload.mixed().map_or(0.0, |_| probe);
+        Some(2.0 * load.rate? * load.records.sizes().mean() * each(it) + after)
     };
     let has_backlog =
         cases.clone().filter_map(|it| it.case.workload.mixed()).any(|it| it.backlog > 0);

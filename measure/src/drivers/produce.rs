@@ -162,6 +162,11 @@ impl ProduceDriver {
                 measured.drained = measured.began.map(|began| began.until_now(device));
             }
         }
+        // Until here, all that the device wrote counts as write amplification.
+        if let Clients::Sustained(driver) = &client {
+            let alone = driver.drives_alone(ctx, &measured);
+            measured.timeline.iter_mut().for_each(|timeline| timeline.drives_alone = alone);
+        }
         if let Some(share) = self.wire_share {
             let share = share * 100.0;
             let flag = format!("bytes on the wire are {share:.0} % of the uncompressed ones");

@@ -31,7 +31,7 @@ const CLOSED_LOOP_LAG_BYTES: u64 = 64 << 20;
 const AFTERMATH: Duration = Duration::from_millis(200);
 /// The limits of the measurement of the drives alone. The bytes are those of each job.
 const PROBE_TIME: Duration = Duration::from_secs(1);
-const PROBE_BYTES: u64 = 1 << 30;
+pub const PROBE_BYTES: u64 = 1 << 30;
 /// A fixed rate that never lagged by this many seconds met no limit, so the drives are spared.
 const PROBE_LAG_S: f64 = 0.1;
 
@@ -113,28 +113,27 @@ impl SustainedDriver {
         measured
             .flags
             .extend(commits.err().map(|why| format!("offsets were not committed: {why}")));
-        let request_bytes = measured.bytes / measured.requests.max(1);
-        let written = measured.accepted.disk.map_or(0, |it| it.written_bytes).max(measured.bytes);
         if let Some(timeline) = &mut measured.timeline {
             let both = |(name, after)| Some((String::clone(&name), [*smart.get(&name)?, after]));
             timeline.smart_by_drive = ctx.device.smart().into_iter().filter_map(both).collect();
             timeline.smart = timeline.smart_by_drive.values().copied().reduce(|one, other| {
                 [0, 1].map(|at| (one[at].0.max(other[at].0), one[at].1 + other[at].1))
             });
-            let lag = timeline.intervals.iter().map(|it| it.behind + it.backlog).max().unwrap_or(0);
-            if production.rate.is_none_or(|rate| lag as f64 > rate * PROBE_LAG_S) {
-                timeline.drives_alone =
-                    self.drives_alone(ctx, request_bytes, ctx.bytes_max.saturating_sub(written));
-            }
         }
         Ok(measured)
     }
 
     /// Measures what the drives write to new blocks with as many bytes in flight as the load may
     /// have. That is done last, because a drive may have become slower during the run.
-    fn drives_alone(&self, ctx: &TrialContext<'_>, request_bytes: u64, left: u64) -> Option<f64> {
-        (self.server.is_child() && left >= PROBE_BYTES / 8 && !sys::stopped())
+    pub fn drives_alone(&self, ctx: &TrialContext<'_>, measured: &RawMetrics) -> Option<f64> {
+        let intervals = &measured.timeline.as_ref()?.intervals;
+        let lag = intervals.iter().map(|it| it.behind + it.backlog).max().unwrap_or(0) as f64;
+        let is_limited = self.production.rate.is_none_or(|rate| lag > rate * PROBE_LAG_S);
+        let written = measured.accepted.disk.map_or(0, |it| it.written_bytes).max(measured.bytes);
+        let left = ctx.bytes_max.saturating_sub(written);
+        (is_limited && self.server.is_child() && left >= PROBE_BYTES / 8 && !sys::stopped())
             .then(|| ctx.device.syncfs().ok())??;
+        let request_bytes = measured.bytes / measured.requests.max(1);
         let seconds = PROBE_TIME.min(ctx.seconds / 10);
         // Each directory needs a job, even if there are fewer shards.
         let count = ctx.placement.shards.len().max(ctx.device.dirs.len());
