@@ -55,16 +55,21 @@ declare -A expected=(
 )
 status=0
 for limit in "${limits[@]}"; do
-  run=(bulk) right=0 wrong=0
-  case $limit in
-    drive) run=(throttled) ;;
-    shard) run=(soak --shards 4 --partitions 1 --flags "--flush os") ;;
-    load) for _ in 1 2 3 4 5 6; do taskset -c "$second" yes >/dev/null & others+=($!); done ;;
-    reader) neighbour read ;;
-    writer) neighbour write ;;
-  esac
+  right=0 wrong=0
+  # Each run gets its own plant, because a run's setup can take minutes beside a writer.
   for _ in $(seq "$runs"); do
+    run=(bulk)
+    case $limit in
+      drive) run=(throttled) ;;
+      shard) run=(soak --shards 4 --partitions 1 --flags "--flush os") ;;
+      load) for _ in 1 2 3 4 5 6; do taskset -c "$second" yes >/dev/null & others+=($!); done ;;
+      reader) neighbour read ;;
+      writer) neighbour write ;;
+    esac
     answer=$("${run[@]}" | jq -r '.verdict.sentences[1] | .lead + ": " + .text')
+    [ ${#others[@]} = 0 ] || kill -0 "${others[@]}" 2>/dev/null ||
+      { echo "$limit: the planted limit ended before the run did; repeat it" >&2; exit 2; }
+    stop_others
     echo "$answer"
     if [[ $answer =~ ${expected[$limit]} ]]; then
       right=$((right + 1))
@@ -72,7 +77,6 @@ for limit in "${limits[@]}"; do
       wrong=$((wrong + 1))
     fi
   done
-  stop_others
   echo "$limit: named in $right of $runs runs, and blamed on another in $wrong"
   ((5 * right >= 4 * runs && wrong == 0)) || status=1
 done
