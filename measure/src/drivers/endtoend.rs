@@ -88,7 +88,7 @@ pub fn follow(
         // The background has the lowest priority, so a busy machine may not have run it yet.
         let has_read = || reader.is_none_or(|flow| flow.bytes() > 0) || sys::stopped();
         let is_starved = !load.wait(begin.at + COLD_SECONDS_MAX, has_read)?;
-        let end = MachineSnapshot::take(ctx.device);
+        let (moved, end) = (beside.map(Flow::bytes), MachineSnapshot::take(ctx.device));
         let is_late = is_behind && caught_up_s.is_none() && !has_caught_up();
         let mut tally = if is_late { load.take()? } else { load.finish()? };
         // Records that waited for the consumers to catch up count, but their latencies do not.
@@ -113,7 +113,6 @@ pub fn follow(
         }
         measured.invalid_reason =
             is_starved.then(|| "the reader beside it never ran".into()).or(measured.invalid_reason);
-        let moved = beside.map(Flow::bytes);
         measured.flags.extend(moved.map(|bytes| format!("{} MiB moved beside it", bytes >> 20)));
         Ok(RawMetrics { caught_up_s, beside_bytes: moved, ..measured })
     })
