@@ -1,5 +1,5 @@
 //! The cost of a request does not grow with what else the server has. Each test alternates between
-//! a small and a large case, and compares the cheapest rounds.
+//! a small and a large case, and compares them over several rounds.
 
 use ringlog::client::Client;
 use ringlog::format::batch::{Codec, assign};
@@ -55,7 +55,10 @@ fn an_append_costs_the_same_behind_thousands_of_segments() {
     let Served { server, .. } = &Served::on(served.dir, served.flags);
     let client = &mut server.client();
     let mut cost = |topic| cpu_ns(server, "shard", || append(client, topic, &records));
-    let [short, long] = cheapest(|_| ["t0", "t1"].map(&mut cost));
+    // A virtual CPU's speed changes from moment to moment, so costs are compared within a round.
+    let mut rounds = Vec::from_iter((0..3 * ROUNDS).map(|_| ["t0", "t1"].map(&mut cost)));
+    rounds.sort_by_key(|[short, long]| 1000 * long / short.max(&1));
+    let [short, long] = rounds[rounds.len() / 2];
     assert!(2 * long <= 3 * short, "{short} ns with one segment, {long} ns with 4,000");
 }
 
