@@ -159,7 +159,7 @@ impl Rows {
         plan.compare("live, cold reader", "live", Metric::P50);
         plan.compare("live, cold reader", "live, hot reader", Metric::P50);
         remote::COMPARISONS.iter().for_each(|it| plan.compare(it.row, it.baseline, it.metric));
-        // No sentence rests on a p99: dropping a log from the page cache can stall the next trial.
+        // These two get no sentence, because evicting a log can stall the next trial's p99.
         plan.compare("live, remote reader", "live, tiered", Metric::P99);
         plan.compare("live, uploads", "live, tiered", Metric::P99);
         plan
