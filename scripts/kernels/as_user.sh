@@ -10,9 +10,9 @@ wipefs --all --quiet /dev/drive/data
 mkdir $disk && mount /dev/drive/data $disk
 
 # The test programs know the repository's path, and write below it. So it appears there again, with
-# its top directory and target/tmp on the drive, and with no private directory above it.
-mkdir -p $disk/tmp $disk/repo/target/{tmp,debug}
-chmod 1777 $disk/tmp $disk/repo $disk/repo/target/tmp
+# its top directory, engine and target/tmp on the drive, and with no private directory above it.
+mkdir -p $disk/tmp $disk/repo/{engine,target/tmp,target/debug}
+chmod 1777 $disk/tmp $disk/repo $disk/repo/{engine,target/tmp}
 for dir in docs scripts src tests target/debug; do
   [ -d "/run/repo/$dir" ] || continue
   mkdir -p "$disk/repo/$dir" && mount --bind "/run/repo/$dir" "$disk/repo/$dir"
