@@ -95,12 +95,12 @@ fn loss(candidate: &PolicyResult) -> String {
 pub fn legend(results: &FlushResults) -> String {
     let candidates = &results.candidates;
     let mut text = String::from(
-        "The table's latencies are as measured. Max rec/s: the highest rate within the limit. Sync \
-         wait: p99 of an append's wait for its sync. Written: write amplification. Loss: what a \
-         power cut could take; 5 ms means the records that your load sends in 5 ms.",
+        "Max rec/s: the highest rate within the limit. Sync wait: p99 of an append's wait for its \
+         sync. Written: write amplification. Loss: what a power cut could take; 5 ms means the \
+         records that your load sends in 5 ms.",
     );
     if candidates.iter().any(|it| it.p50.stalls_matter() || it.p99.stalls_matter()) {
-        text.push_str(" In parentheses: without host stalls.");
+        text.push_str(" Latencies include host stalls, except those in parentheses.");
     }
     if candidates.iter().any(PolicyResult::is_doubtful) {
         text.push_str(" A p99 with '?' may lie on either side of the limit; raise --budget.");
