@@ -96,8 +96,8 @@ pub fn legend(results: &FlushResults) -> String {
     let candidates = &results.candidates;
     let mut text = String::from(
         "Max rec/s: the highest rate within the limit. Sync wait: p99 of an append's wait for its \
-         sync. Written: write amplification. Loss: what a power cut could take; 5 ms means the \
-         records that your load sends in 5 ms.",
+         sync. Written: write amplification. Loss: what a power cut could take; a time means the \
+         records that your load sends in that time.",
     );
     if candidates.iter().any(|it| it.p50.stalls_matter() || it.p99.stalls_matter()) {
         text.push_str(" Latencies include host stalls, except those in parentheses.");
