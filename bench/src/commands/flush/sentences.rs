@@ -112,7 +112,7 @@ pub fn reason(cutoff: Cutoff) -> &'static str {
         Cutoff::Time => "the search ran out of time (--budget)",
         Cutoff::Bytes => "the search ran out of bytes (--max-write)",
         Cutoff::InvalidTrial => "other rates had no valid trial, as when the client sends late",
-        Cutoff::Unconfirmed => "a rate near the limit gave another result when it was repeated",
+        Cutoff::Unconfirmed => "repeated trials disagreed about the highest rate",
         Cutoff::NotSearched => "only --rates were tried",
     }
 }

@@ -105,17 +105,25 @@ pub fn legend(results: &FlushResults) -> String {
     if candidates.iter().any(PolicyResult::is_doubtful) {
         text.push_str(" A p99 with '?' may lie on either side of the limit; raise --budget.");
     }
-    let mut cutoffs: Vec<Cutoff> = candidates.iter().filter_map(|it| it.max_rate.cutoff).collect();
-    cutoffs.sort_by_key(|cutoff| *cutoff as u8);
-    cutoffs.dedup();
-    let explain = |cutoff: &Cutoff| {
-        let affected = candidates.iter().filter(|it| it.max_rate.cutoff == Some(*cutoff));
-        let labels: Vec<String> = affected.map(|it| it.policy.label()).collect();
-        format!("for {}, {}", labels.join(", "), reason(*cutoff))
-    };
-    if !cutoffs.is_empty() {
-        let reasons: Vec<String> = cutoffs.iter().map(explain).collect();
-        text.push_str(&format!(" At least (+) or unknown (?): {}.", reasons.join("; ")));
+    for (has_rate, meaning) in [(true, "with '+' is a lower bound"), (false, "of '?' is unknown")] {
+        let marked = candidates.iter().filter(|it| it.max_rate.rate.is_some() == has_rate);
+        let reasons = cutoff_reasons(marked);
+        if !reasons.is_empty() {
+            text.push_str(&format!(" A max rec/s {meaning}: {}.", reasons.join("; ")));
+        }
     }
     text
+}
+
+/// Says why searches ended early. Policies with the same reason are named together.
+fn cutoff_reasons<'a>(policies: impl Iterator<Item = &'a PolicyResult> + Clone) -> Vec<String> {
+    let mut cutoffs: Vec<Cutoff> = policies.clone().filter_map(|it| it.max_rate.cutoff).collect();
+    cutoffs.sort_by_key(|cutoff| *cutoff as u8);
+    cutoffs.dedup();
+    let explain = |cutoff: Cutoff| {
+        let affected = policies.clone().filter(|it| it.max_rate.cutoff == Some(cutoff));
+        let labels: Vec<String> = affected.map(|it| it.policy.label()).collect();
+        format!("for {}, {}", labels.join(", "), reason(cutoff))
+    };
+    cutoffs.into_iter().map(explain).collect()
 }

@@ -181,7 +181,8 @@ fn room_to_grow_is_a_rate_that_kept_the_limit_in_the_interleaved_trials() {
     assert!(run.build().charts.iter().any(is_title));
     run.trials.pop();
     run.trial(JOURNAL, 25_000.0, 12.0);
-    run.assert_says(&["Headroom is unknown", "gave another result", "10,000+"]);
+    run.assert_says(&["Headroom is unknown", "repeated trials disagreed", "10,000+"]);
+    assert!(!run.text().contains("'?'"), "the legend explains only the marks that the table has");
 }
 
 #[test]
@@ -198,7 +199,8 @@ fn a_search_that_ran_out_says_so() {
         "at least 50,000 records/s; the search ran out of bytes (--max-write)",
         "group (journal) 3.0 3.0 50,000+",
         "each 900 900 ?",
-        "for each, the search ran out of time (--budget)",
+        "with '+' is a lower bound: for group (journal), the search ran out of bytes",
+        "of '?' is unknown: for each, the search ran out of time (--budget)",
         "dsync 900 900 none",
     ]);
 }
