@@ -14,7 +14,7 @@ cargo deb --version >/dev/null 2>&1 ||
 
 stage=target/deb-assets
 rm -rf "$stage"
-mkdir -p "$stage"/{bin,man}
+mkdir -p "$stage"/{bin,man,doc}
 for program in ringlog ringlog-bench; do
   strip --remove-section=.comment -o "$stage/bin/$program" "$bin/$program"
 done
@@ -28,5 +28,17 @@ for shell in bash zsh fish; do generate ringlog completions "$shell" >"$stage/co
 # Nor must its cores: dpkg would ask about a changed settings file at every upgrade.
 generate ringlog serve --print-config |
   sed -E 's/^# shards = .*/# shards = 4/; s/^# cores = .*/# cores = "0,1,2,3"/' >"$stage/ringlog.toml"
+
+# The manual comes with the files that it links to. The pages of docs/ move up by one directory, and
+# the links into and out of it follow them. Results that begin with a date are the builder's own.
+cp -r --parents ./*.md docs results/[!0-9]* client/README.md bench/experiments scripts/kafka_clients \
+  packaging/{grafana,prometheus,haproxy.cfg,ringlog.service} "$stage/doc"
+(
+  cd "$stage/doc"
+  sed -i 's#](\.\./#](#g' docs/*.md
+  sed -i 's#](\.\./\.\./#](../#g' docs/*/*.md
+  mv docs/* . && rmdir docs
+  find . -name '*.md' -exec sed -Ei 's#(\]\((\.\./)*)docs/#\1#g' {} +
+)
 
 cargo deb --package ringlog --no-build --no-strip "$@"

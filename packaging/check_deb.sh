@@ -46,6 +46,14 @@ clean_up() {
   [ ! -d "$cgroup" ] || find "$cgroup" -depth -type d -delete
 }
 
+check_links() {
+  local page link
+  dpkg-deb --extract "$DEB" "$WORK/files"
+  while IFS=: read -r page link; do
+    [ -e "$(dirname "$page")/$link" ] || fail "${page#"$WORK/files"} links to $link, which the package lacks"
+  done < <(grep -roP --include='*.md' '\]\(\K[^:#)]+(?=[#)])' "$WORK/files/usr/share/doc")
+}
+
 check_files() {
   local file
   for file in /usr/share/man/man1/ringlog{,-serve,-bench}.1.gz \
@@ -165,6 +173,7 @@ inside() {
   unset "${!RINGLOG_@}"
   dpkg --install "$DEB"
   check_files
+  check_links
 
   seq 200000 >input
   start_systemd
