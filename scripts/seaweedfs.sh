@@ -32,7 +32,8 @@ seaweedfs_start() { # FOLDER
     -filer.port.grpc=$((port + 6)) -s3.port.grpc=$((port + 7)) \
     -filer.localSocket=filer.sock -s3.localSocket=s3.sock) >>"$folder/store.log" 2>&1 &
   seaweedfs_pid=$!
-  await_bucket "$seaweedfs_pid" "$folder"
+  # SeaweedFS takes a first object at once, and then holds the next one back for 19 s.
+  await_bucket "$seaweedfs_pid" "$folder" && await_bucket "$seaweedfs_pid" "$folder"
 }
 
 use_dummy_keys() {
