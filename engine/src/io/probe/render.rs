@@ -67,7 +67,12 @@ fn directory(out: &mut String, dir: &DirFacts) {
     line(out, "file system", &on);
     line(out, "mount options", &dir.options.join(" "));
     if let Some(has_journal) = dir.has_journal {
-        line(out, "ext4 journal", if has_journal { "yes" } else { "none" });
+        let text = match (has_journal, dir.durable.holds) {
+            (true, _) => "yes",
+            (false, true) => "none, which is safe on this kernel (this is not ringlog's journal)",
+            (false, false) => "none",
+        };
+        line(out, "ext4 journal", text);
     }
     let holds = if dir.durable.holds { "yes" } else { "NOT GUARANTEED" };
     line(out, "durable", &format!("{holds}: {}", dir.durable.why));
