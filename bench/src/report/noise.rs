@@ -69,7 +69,7 @@ fn other_writers(trials: &[&Trial]) -> Option<String> {
     };
     let mut rates: Vec<f64> = trials.iter().filter(matters).filter_map(|it| rate(it)).collect();
     let rate = rounded(median(&mut rates)?);
-    Some(format!("Other programs wrote {rate} MB/s, which write amplification may include."))
+    Some(format!("Other programs wrote {rate} MB/s, which distorts write amplification."))
 }
 
 /// Warns about host stalls, unless they delayed too few records to change a p99.

@@ -102,6 +102,9 @@ pub fn legend(results: &FlushResults) -> String {
     if candidates.iter().any(|it| it.p50.stalls_matter() || it.p99.stalls_matter()) {
         text.push_str(" Latencies include host stalls, except those in parentheses.");
     }
+    if candidates.iter().any(|it| it.write_amplification.is_none()) {
+        text.push_str(" Written is '-' if other programs wrote too, or the drive has no counters.");
+    }
     if candidates.iter().any(PolicyResult::is_doubtful) {
         text.push_str(" A p99 with '?' may lie on either side of the limit; raise --budget.");
     }

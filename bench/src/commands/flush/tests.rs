@@ -287,6 +287,7 @@ fn a_trial_beside_another_writer_has_no_write_amplification() {
     let row = &mut run.trials[0].row;
     (row.device_written, row.others_written) = (Some(300 << 20), 290 << 20);
     assert!(!terminal::render(&run.build()).contains("2.3x"));
+    run.assert_says(&["Written is '-' if other programs wrote too"]);
 }
 
 #[test]
