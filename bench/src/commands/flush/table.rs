@@ -55,6 +55,7 @@ fn entry(candidate: &PolicyResult, advice: Advice<'_>) -> TableRow {
         PolicyResult { is_safe: false, .. } => "loses data",
         PolicyResult { keeps_up: false, .. } => "overloaded",
         _ if candidate.is_fast() => "also fits",
+        _ if candidate.is_doubtful() => "undecided",
         _ => "too slow",
     };
     TableRow { name: candidate.policy.label(), cells, remark: remark.into(), is_best }

@@ -233,6 +233,8 @@ fn a_p99_that_may_break_the_limit_is_marked_in_the_table() {
     let (clear, close) = (text([0; 8]), text([0, 25, 0, 20, 0, 0, 25, 0]));
     assert!(close.contains("g 4.0 4.0? ") && close.contains("either side"), "{close}");
     assert!(clear.contains("g 4.0 4.0 ") && !clear.contains("either side"), "{clear}");
+    let above = text([0, 35, 0, 30, 0, 0, 35, 0]);
+    assert!(above.contains("undecided") && !above.contains("too slow"), "{above}");
 }
 
 #[test]

@@ -117,7 +117,7 @@ pub fn other_writer(all: &[Period]) -> Option<Sentence> {
         _ => Sentence::new(
             format!("{lead}, began to write {writes} MB/s after {}", duration(during[0].from_s)),
             format!(
-                "beside it appends had {} MB/s, from {} MB/s before.",
+                "appends had {} MB/s beside it, and {} MB/s before.",
                 precise(mb_per_s(during)),
                 precise(mb_per_s(before))
             ),
