@@ -86,7 +86,7 @@ fn max_rate(max: MaxRate) -> String {
 fn loss(candidate: &PolicyResult) -> String {
     match (candidate.policy.loss(), candidate.exposure.filter(|it| it.records > 0.0)) {
         (Loss::Remote | Loss::None, _) => "none".into(),
-        (Loss::Bounded, Some(exposure)) => format!("{} ms", rounded(exposure.ms)),
+        (Loss::Bounded, Some(exposure)) => format!("{} rec", rounded(exposure.records)),
         (Loss::Bounded, None) => "bounded".into(),
         (Loss::Unbounded, _) => "no limit".into(),
     }
@@ -97,8 +97,7 @@ pub fn legend(results: &FlushResults) -> String {
     let candidates = &results.candidates;
     let mut text = String::from(
         "Max rec/s: the highest rate within the limit. Sync wait: p99 of an append's wait for its \
-         sync. Written: write amplification. Loss: what a power cut could take; a time means the \
-         records that your load sends in that time.",
+         sync. Written: write amplification. Loss: what a power cut could take.",
     );
     if candidates.iter().any(|it| it.p50.stalls_matter() || it.p99.stalls_matter()) {
         text.push_str(" Latencies include host stalls, except those in parentheses.");

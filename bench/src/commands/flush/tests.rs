@@ -256,7 +256,7 @@ fn a_row_without_a_result_is_never_advised() {
 fn the_loss_is_the_measured_one_and_not_the_setting() {
     let mut run = Run::new(&["--max-loss", "bounded"]);
     run.trial(INTERVAL, RATE, 1.0).exposed_bytes = Some([50_000, 320_000]);
-    run.assert_says(&["up to 320 (32 ms of the load)", "32 ms <- use this"]);
+    run.assert_says(&["up to 320 (32 ms of the load)", "320 rec <- use this"]);
 }
 
 #[test]
