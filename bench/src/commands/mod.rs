@@ -295,6 +295,7 @@ fn announce(testbed: &Testbed, experiment: &Experiment, hardware: Hardware) {
         device.capacity().filter(|_| is_own).map(|bytes| percent(writes as f64 / bytes as f64))
     {
         note!("wear       up to about {}, which is {share} of the capacity", size(writes));
+        note!("           (bytes written, not the free space that the run needs)");
     }
     testbed.env.warnings.iter().for_each(|warning| note!("note       {warning}"));
     let more = match schedule.budget {
