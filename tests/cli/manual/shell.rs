@@ -54,11 +54,18 @@ pub fn paste(commands: &[Command]) -> Vec<Outcome> {
         // machine, such as its limit on open files.
         let is_noise = |line: &str| line.contains(" Killed ") || line.starts_with("warning: ");
         let lines = printed.split_inclusive('\n').filter(|line| !is_noise(line));
-        // So is this end of the log's line on the flush policy.
-        let lines = lines.map(|line| line.split(" - but this does not hold").next().unwrap());
-        Outcome { code: read(format!("{at}.code")).trim().parse().ok(), printed: lines.collect() }
+        let printed = lines.map(as_on_a_durable_file_system).collect();
+        Outcome { code: read(format!("{at}.code")).trim().parse().ok(), printed }
     };
     (0..commands.len()).map(outcome).collect()
+}
+
+/// The log's line on the flush policy has a caveat where the tests run on tmpfs or the like.
+fn as_on_a_durable_file_system(line: &str) -> String {
+    match line.split_once(" - but this does not hold in ") {
+        Some((guarantee, _)) if line.starts_with("flush policy ") => format!("{guarantee}\n"),
+        _ => line.into(),
+    }
 }
 
 fn programs() -> PathBuf {
