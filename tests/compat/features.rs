@@ -3,7 +3,6 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
 
 use ringlog::client::{Backoff, Client, Options};
 use ringlog::protocol::offsets::InitProducerResponse;
@@ -16,6 +15,7 @@ use crate::fields::{check_fields, fields_of};
 use crate::ports::ReservedPorts;
 use crate::s3::S3;
 use crate::server::{Server, get_metrics, ringlog};
+use crate::wait::wait_until;
 use crate::{released, released_text};
 
 /// The releases that have tiered storage.
@@ -35,14 +35,6 @@ pub fn unpacked(version: &str, name: &str) -> TempDir {
     println!("{name} of version {version}");
     unpack(&released(version, &format!("{name}.tar.gz")), home.path());
     home
-}
-
-fn wait_until(what: &str, mut holds: impl FnMut() -> bool) {
-    let began = Instant::now();
-    while !holds() {
-        assert!(began.elapsed() < Duration::from_secs(120), "it never happened: {what}");
-        std::thread::sleep(Duration::from_millis(20));
-    }
 }
 
 /// Runs each command of a recording, and compares the fields of its output.
@@ -246,6 +238,6 @@ fn an_upgraded_standby_takes_over_from_a_released_owner() {
     promote.args(["remote", "promote", "--force", "--data-dir"]).arg(home.path().join("a"));
     let output = promote.output().expect("runs");
     assert!(output.status.success(), "{output:?}");
-    server.await_listening();
+    server.await_listening(1);
     check_successor(server, store);
 }

@@ -16,11 +16,16 @@ mod frames;
 mod outputs;
 #[path = "../support/ports.rs"]
 mod ports;
+#[path = "../support/process.rs"]
+#[allow(dead_code, reason = "these tests use their part of it")]
+mod process;
 #[path = "../support/s3/mod.rs"]
 #[allow(dead_code, reason = "these tests inject no faults")]
 mod s3;
 mod server;
 mod settings;
+#[path = "../support/wait.rs"]
+mod wait;
 
 use std::collections::BTreeSet;
 use std::path::Path;

@@ -1,11 +1,11 @@
 //! The server and the commands of today, over directories that a test names.
 
-use std::io::{BufRead, BufReader, Write};
+use std::io::Write;
 use std::net::TcpStream;
-use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Output, Stdio};
-use std::sync::mpsc;
-use std::time::Duration;
+use std::path::Path;
+use std::process::{Command, Output};
+
+pub use crate::process::Server;
 
 /// The binary without any setting of whoever runs the tests.
 pub fn ringlog() -> Command {
@@ -27,20 +27,12 @@ pub fn get_metrics(address: &str) -> std::io::Result<String> {
     std::io::read_to_string(stream)
 }
 
-/// A server in a process of its own, killed when the test ends.
-pub struct Server {
-    child: Child,
-    /// The lines that the server prints on standard output.
-    lines: mpsc::Receiver<String>,
-    log: PathBuf,
-    address: String,
-}
-
+/// The flags and commands with which the releases were recorded.
 impl Server {
     /// Starts `ringlog serve` on two data directories below `home`, as the released one had them.
     pub fn over(home: &Path, args: &[&str]) -> Server {
         let mut server = Server::spawn_over(home, args);
-        server.await_listening();
+        server.await_listening(1);
         server
     }
 
@@ -56,44 +48,7 @@ impl Server {
             .args(["--topic-default", "retention.ms=-1", "--producer-expiration", "30000days"])
             .args(["--group-retention", "30000days", "--transactional-id-retention", "30000days"])
             .args(args);
-        Server::spawn(command, home)
-    }
-
-    pub fn start(command: Command, home: &Path) -> Server {
-        let mut server = Server::spawn(command, home);
-        server.await_listening();
-        server
-    }
-
-    fn spawn(mut command: Command, home: &Path) -> Server {
-        let log = home.join("server.log");
-        let errors = std::fs::File::create(&log).expect("a log");
-        let mut child =
-            command.stdout(Stdio::piped()).stderr(errors).spawn().expect("ringlog starts");
-        let output = BufReader::new(child.stdout.take().expect("piped"));
-        let (send, lines) = mpsc::channel();
-        std::thread::spawn(move || {
-            for line in output.lines().map_while(Result::ok) {
-                let _ = send.send(line); // nobody listens once the test has read what it wants
-            }
-        });
-        Server { child, lines, log, address: String::new() }
-    }
-
-    /// Waits until it says that it is ready, as scripts do.
-    pub fn await_listening(&mut self) {
-        let first = self.next_line();
-        self.address = match first.strip_prefix("listening on ") {
-            Some(address) => address.to_string(),
-            None => panic!("scripts wait for `listening on HOST:PORT`; it printed {first:?}"),
-        };
-    }
-
-    pub fn next_line(&mut self) -> String {
-        self.lines.recv_timeout(Duration::from_secs(120)).unwrap_or_else(|_| {
-            let log = std::fs::read_to_string(&self.log).unwrap_or_default();
-            panic!("the server prints nothing more; its log: {log}")
-        })
+        Server::spawn_command(command, &home.join("server.log"), |_| {})
     }
 
     /// The page of a server that was started with `--metrics`. This works once.
@@ -104,10 +59,6 @@ impl Server {
             .and_then(|url| url.strip_suffix("/metrics"))
             .expect("scripts wait for `metrics on http://HOST:PORT/metrics`");
         get_metrics(address).expect("a page")
-    }
-
-    pub fn address(&self) -> &str {
-        &self.address
     }
 
     /// Runs a command against this server.
@@ -131,19 +82,5 @@ impl Server {
         let mut with_file = args.to_vec();
         with_file.extend(["--file", file.path().to_str().expect("a plain path")]);
         self.ok(&with_file)
-    }
-
-    pub fn terminate(mut self) {
-        let pid = self.child.id().to_string();
-        assert!(Command::new("kill").args(["-TERM", &pid]).status().expect("runs").success());
-        let status = self.child.wait().expect("it ends");
-        assert!(status.success(), "SIGTERM ended the server with {status}, no longer with 0");
-    }
-}
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        let _ = self.child.kill(); // it may have ended before
-        let _ = self.child.wait();
     }
 }

@@ -91,7 +91,8 @@ fn variable(name: &str) -> String {
 
 /// Starts a server whose settings come from `command`, and looks at what clients see of them.
 fn check(command: Command, home: &Path) {
-    let mut server = Server::start(command, home);
+    let mut server = Server::spawn_command(command, &home.join("server.log"), |_| {});
+    server.await_listening(1);
     assert!(server.next_line().starts_with("kafka on 127.0.0.1:"), "kafka");
     assert!(server.next_line().starts_with("metrics on http://127.0.0.1:"), "metrics");
     let address = format!("127.0.0.1:{}", server.address().rsplit_once(':').expect("a port").1);

@@ -3,10 +3,12 @@
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Output, Stdio};
+use std::sync::{Mutex, mpsc};
 
 use ringlog::client::{Backoff, Client, Options, Transport};
 
 use super::ports::ReservedPorts;
+use super::wait::STUCK_AFTER;
 
 pub fn ringlog(args: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_ringlog"));
@@ -20,10 +22,12 @@ pub fn output_of(output: &Output) -> String {
     text(&output.stdout) + &text(&output.stderr)
 }
 
-/// A running server process, and the file that its log goes to.
+/// A running server process, and the file that its log goes to. Dropping it kills the process.
 pub struct Server {
     pub child: Child,
     pub addresses: Vec<String>,
+    /// The lines of standard output. The mutex lets threads share a `&Server`.
+    stdout: Mutex<mpsc::Receiver<String>>,
     log: PathBuf,
 }
 
@@ -59,19 +63,51 @@ impl Server {
         args: &[&str],
         confine: impl Fn(&mut Command),
     ) -> Server {
-        let log = dir.with_extension("log");
         let count = shards.to_string();
         let mut command = ringlog(&["serve", "--listen", address, "--shards", &count]);
         command.args(args).arg("--data-dir").arg(dir);
-        command.stdout(Stdio::piped()).stderr(std::fs::File::create(&log).unwrap());
-        confine(&mut command);
-        Server { child: command.spawn().unwrap(), addresses: Vec::new(), log }
+        Server::spawn_command(command, &dir.with_extension("log"), confine)
     }
 
+    /// Spawns a whole `serve` command. `confine` runs last, so it can also redirect the output.
+    pub fn spawn_command(
+        mut command: Command,
+        log: &Path,
+        confine: impl Fn(&mut Command),
+    ) -> Server {
+        command.stdout(Stdio::piped()).stderr(std::fs::File::create(log).unwrap());
+        confine(&mut command);
+        let mut child = command.spawn().unwrap();
+        let (sender, stdout) = mpsc::channel();
+        if let Some(pipe) = child.stdout.take() {
+            let lines = BufReader::new(pipe).lines();
+            std::thread::spawn(move || {
+                lines.map_while(Result::ok).try_for_each(|it| sender.send(it))
+            });
+        }
+        Server { child, addresses: Vec::new(), stdout: Mutex::new(stdout), log: log.to_owned() }
+    }
+
+    /// Reads the addresses of the first `shards` shards from standard output, as scripts do.
     pub fn await_listening(&mut self, shards: usize) {
-        let lines = BufReader::new(self.child.stdout.take().unwrap()).lines().take(shards);
-        self.addresses = lines.map(|line| line.unwrap().replace("listening on ", "")).collect();
-        assert_eq!(self.addresses.len(), shards, "{}", self.log_text());
+        for _ in 0..shards {
+            let line = self.next_line();
+            let Some(address) = line.strip_prefix("listening on ") else {
+                panic!("scripts wait for `listening on HOST:PORT`; it printed {line:?}");
+            };
+            self.addresses.push(address.to_owned());
+        }
+    }
+
+    /// Waits for the next line of standard output.
+    pub fn next_line(&mut self) -> String {
+        let line = self.stdout.get_mut().unwrap().recv_timeout(STUCK_AFTER);
+        line.unwrap_or_else(|_| panic!("the server prints nothing more: {}", self.log_text()))
+    }
+
+    /// The address of the first shard.
+    pub fn address(&self) -> &str {
+        &self.addresses[0]
     }
 
     /// Ends the server with SIGKILL, as a crash does.
@@ -86,7 +122,7 @@ impl Server {
 
     pub fn client(&self) -> Client {
         let options = Options { transport: Transport::Blocking, ..Options::default() };
-        Client::connect(&self.addresses[0], options, Backoff::default()).unwrap()
+        Client::connect(self.address(), options, Backoff::default()).unwrap()
     }
 
     /// Lines of the server's log that contain `part`.
@@ -98,6 +134,12 @@ impl Server {
     pub fn stop(&mut self) -> ExitStatus {
         self.signal("TERM");
         self.child.wait().unwrap()
+    }
+
+    /// Like [`Self::stop`], and asserts that the exit code is 0.
+    pub fn terminate(mut self) {
+        let status = self.stop();
+        assert!(status.success(), "SIGTERM ended the server with {status}: {}", self.log_text());
     }
 
     pub fn signal(&self, name: &str) {
