@@ -1,17 +1,13 @@
 #!/usr/bin/env bash
 # Copies topics with `ringlog consume --json | ringlog produce --input json`.
 #
-#   1. kcat writes null, empty and binary keys, values and headers to three partitions, and must
-#      read the same bytes, partitions and timestamps from the copy.
-#   2. Interleaved trials time that pipe against `consume | produce` with plain lines, on records
-#      of 100 bytes.
+# kcat writes null, empty and binary keys, values and headers to three partitions, and must read the
+# same bytes, partitions and timestamps from the copy.
 #
 # Needs: kcat; cargo build --release --workspace, or programs in the directory RINGLOG_BIN_DIR
-# Usage: scripts/json_copy.sh [RECORDS] [TRIALS]     (default: 1000000 9)
+# Usage: scripts/json_copy.sh
 set -euo pipefail
 cd "$(dirname "$0")/.."
-records=${1:-1000000}
-trials=${2:-9}
 ringlog=${RINGLOG_BIN_DIR:-$PWD/target/release}/ringlog
 [ -x "$ringlog" ] || { echo "build first: cargo build --release --workspace" >&2; exit 2; }
 command -v kcat >/dev/null || { echo "install kcat, for example with apt-get" >&2; exit 2; }
@@ -33,7 +29,6 @@ export RINGLOG_SERVER
 
 client() { timeout 30 kcat -q -b "$bootstrap" "$@"; }
 copy_json() { "$ringlog" consume "$1" --json | "$ringlog" produce "$2" --input json >/dev/null; }
-copy_plain() { "$ringlog" consume "$1" | "$ringlog" produce "$2" >/dev/null; }
 
 # A length of -1 tells null from empty, and %h prints a null header as NULL.
 read_by_kcat() { # TOPIC
@@ -56,24 +51,3 @@ read_by_kcat copy | cmp - "$work/original"
 count=$(grep -ac '^[0-2] [0-6] [0-9]\{13\} ' "$work/original")
 [ "$count" = 21 ] || { echo "kcat read $count records instead of 21" >&2; exit 1; }
 echo "kcat reads the same $count records from both topics"
-
-"$ringlog" topic create source >/dev/null
-seq -f '%0100.0f' "$records" | "$ringlog" produce source >/dev/null
-for trial in $(seq "$trials"); do
-  formats=(plain json)
-  if ((trial % 2 == 0)); then formats=(json plain); fi
-  for format in "${formats[@]}"; do
-    "$ringlog" topic create "$format-$trial" >/dev/null
-    began=$(date +%s%N)
-    "copy_$format" source "$format-$trial"
-    echo $((($(date +%s%N) - began) / 1000000)) >>"$work/$format.ms"
-    [ "$("$ringlog" consume "$format-$trial" | wc -l)" = "$records" ]
-    "$ringlog" topic delete "$format-$trial" >/dev/null
-  done
-done
-median() { sort -n "$work/$1.ms" | sed -n "$(((trials + 1) / 2))p"; }
-for format in plain json; do
-  echo "$format: median $(median "$format") ms of $(paste -sd ' ' "$work/$format.ms")"
-done
-awk -v json="$(median json)" -v plain="$(median plain)" \
-  'BEGIN { printf "JSON takes %.2fx the time of plain lines\n", json / plain }'

@@ -6,7 +6,6 @@
 #
 # SYSTEM is one of
 #   pulsar       standalone, with a journal that is flushed before each ack
-#   rocketmq     name server and broker, SYNC_FLUSH
 #   rabbitmq     quorum queues and publisher confirms
 #   kafka        its defaults, so acks do not wait for the disk
 #   kafka-flush  flush.messages=1
@@ -33,9 +32,9 @@ fail() { echo "$*" >&2; exit 1; }
   fail "usage: peers.sh CACHE_DIR SYSTEM PARTITIONS|tailing [RATE [consume]]"
 system=$2 partitions=$3 rate=${4:-0}
 case $system in
-  pulsar | rocketmq | rabbitmq) client=$system ;;
+  pulsar | rabbitmq) client=$system ;;
   kafka | kafka-flush | ringlog) client=kafka ;;
-  *) fail "SYSTEM must be pulsar, rocketmq, rabbitmq, kafka, kafka-flush or ringlog" ;;
+  *) fail "SYSTEM must be pulsar, rabbitmq, kafka, kafka-flush or ringlog" ;;
 esac
 [[ $# != 5 && $partitions != tailing || $client == kafka ]] ||
   fail "consume and tailing work only with kafka, kafka-flush and ringlog"
@@ -189,36 +188,6 @@ END
     --zookeeper-dir "$work/data/unused" --bookkeeper-port $((port + 2))
 }
 
-start_rocketmq() {
-  port=$((port + 2)) # The broker also listens two ports below its own.
-  printf '%s\n' bindAddress=127.0.0.1 "listenPort=$((port + 1))" >"$work/namesrv.conf"
-  cat >"$work/broker.conf" <<END
-brokerName=broker
-bindAddress=127.0.0.1
-listenPort=$port
-brokerIP1=127.0.0.1
-brokerIP2=127.0.0.1
-namesrvAddr=127.0.0.1:$((port + 1))
-fetchNamesrvAddrByAddressServer=false
-metricsExporterType=DISABLE
-storePathRootDir=$work/data
-flushDiskType=SYNC_FLUSH
-# Under too much load, let requests wait as the other brokers do, instead of refusing them.
-brokerFastFailureEnable=false
-sendThreadPoolQueueCapacity=65536
-osPageCacheBusyTimeOutMills=30000
-syncFlushTimeout=30000
-END
-  mkdir -p "$jars/classes/META-INF/service"
-  echo RocketmqNoReplicas >"$jars/classes/META-INF/service/org.apache.rocketmq.store.ha.HAService"
-  cp "$here/rocketmq/rmq.logback.xml" "$jars/classes"
-  export ROCKETMQ_HOME=$work
-  start namesrv 'boot success' "${java[@]}" -Xmx256m org.apache.rocketmq.namesrv.NamesrvStartup \
-    -c "$work/namesrv.conf"
-  start broker 'boot success' "${broker_java[@]}" -XX:MaxDirectMemorySize=4g \
-    org.apache.rocketmq.broker.BrokerStartup -c "$work/broker.conf"
-}
-
 start_rabbitmq() {
   local erlang=$jars/root/usr/lib/erlang loopback='{127,0,0,1}'
   local programs
@@ -295,8 +264,6 @@ echo "127.0.0.1 localhost $HOSTNAME" >"$work/hosts"
 java=(java -cp "$classpath" "-Djdk.net.hosts.file=$work/hosts" -Djava.net.preferIPv4Stack=true
   "-Duser.home=$work" "-Djava.io.tmpdir=$work" -XX:-UsePerfData
   "-Dlog4j2.configurationFile=$here/log4j2.properties" -Dio.netty.tryReflectionSetAccessible=true)
-# RocketMQ's own benchmark also uses these binary headers in place of JSON.
-java+=(-Drocketmq.serialize.type=ROCKETMQ -Drocketmq.namesrv.domain=127.0.0.1)
 for package in java.{io,lang,nio,util.zip} jdk.internal.{misc,platform,ref} sun.{net,nio.ch}; do
   java+=("--add-opens=java.base/$package=ALL-UNNAMED")
 done

@@ -12,7 +12,6 @@ SYSTEMS = {
     "kafka": ("Kafka", "defaults, `acks=all`"),
     "kafka-flush": ("Kafka with flush", "`flush.messages=1`, `acks=all`"),
     "pulsar": ("Pulsar", "standalone, `journalSyncData=true`"),
-    "rocketmq": ("RocketMQ", "`SYNC_FLUSH`"),
     "rabbitmq": ("RabbitMQ", "a quorum queue for each partition, publisher confirms"),
 }
 PARTITIONS = (1, 100)
