@@ -17,7 +17,12 @@ fail() { echo "deb: FAILED: $1" >&2; exit 1; }
 
 # Builds the package, and runs this script again in the namespaces.
 outside() {
-  [ "$(id -u)" = 0 ] || { echo "deb: skipped, because it needs root"; exit 0; }
+  # shellcheck source=scripts/skip.sh
+  . "$root/scripts/skip.sh"
+  need_root
+  need_programs dpkg dpkg-shlibdeps ip systemd-analyze
+  cargo deb --version >/dev/null 2>&1 || skip "cargo-deb is not installed"
+  findmnt -t cgroup2 >/dev/null || skip "cgroup v2 is not mounted"
   if [ -e $data ] || [ -e /etc/ringlog ] || getent passwd ringlog >/dev/null; then
     fail "this machine has $data, /etc/ringlog or the user ringlog; use one without them"
   fi

@@ -41,7 +41,7 @@ elif command -v valgrind >/dev/null; then
   count=(valgrind --tool=callgrind --callgrind-out-file=/dev/null "--log-file=$work/count")
 else
   echo "cost: skipped, because perf cannot count instructions here and valgrind is not installed"
-  exit 0
+  exit 77
 fi
 
 admin=() writer=()

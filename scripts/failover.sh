@@ -43,8 +43,8 @@ read -ra kinds <<<"${KINDS:-$usual_kinds}"
 ringlog=$(realpath -m "${RINGLOG_BIN_DIR:-target/release}/ringlog")
 [ -x "$ringlog" ] || { echo "build first: cargo build --release --workspace" >&2; exit 2; }
 
-skip() { echo "failover: skipped, because $*"; exit 0; }
-seaweedfs_install || { [ $? = 2 ] && skip "neither weed nor micromamba is installed"; exit 1; }
+need_programs python3
+seaweedfs_install
 [ -z "$(kafka_missing)" ] || skip "$(kafka_missing)"
 [ "$front" = none ] || install_debian haproxy
 install_jars

@@ -14,7 +14,7 @@ root=$PWD cache=$PWD/target/failover
 . scripts/failover/pair.sh
 page=$PWD/docs/failover.md
 PATH=$(realpath -m "${RINGLOG_BIN_DIR:-target/release}"):$PATH
-seaweedfs_install || fail "put weed or micromamba on the PATH"
+seaweedfs_install
 install_debian haproxy
 work=$(mktemp -d "$PWD/target/page.XXXXXX")
 cd "$work"

@@ -9,7 +9,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 . scripts/seaweedfs.sh
 
-seaweedfs_install || { echo "put weed or micromamba on the PATH" >&2; exit 1; }
+seaweedfs_install
 scratch=$(mktemp -d "$(realpath "${SCRATCH:-target}")/failover-XXXXXX")
 trap 'seaweedfs_stop; rm -rf "$scratch"' EXIT
 seaweedfs_start "$scratch/store"

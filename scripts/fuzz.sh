@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the fuzz tests, beginning with the inputs in fuzz/corpus. Does nothing if cargo-fuzz or a
+# Runs the fuzz tests, beginning with the inputs in fuzz/corpus. Ends with 77 if cargo-fuzz or a
 # nightly compiler is missing.
 #
 # An input that fails is kept in fuzz/artifacts. Copy it to fuzz/corpus under a name that describes
@@ -13,12 +13,12 @@ shift || true
 cargo fuzz --version >/dev/null 2>&1 || {
   echo "fuzz: skipped, because cargo-fuzz is missing; install it with:" \
     "cargo install cargo-fuzz --locked --version 0.13.2"
-  exit 0
+  exit 77
 }
 cargo +nightly --version >/dev/null 2>&1 || {
   echo "fuzz: skipped, because there is no nightly compiler; install it with:" \
     "rustup toolchain install nightly"
-  exit 0
+  exit 77
 }
 if [ $# -gt 0 ]; then targets=("$@"); else mapfile -t targets < <(cargo fuzz list --fuzz-dir fuzz); fi
 # No sanitizer is used: the code under test has no `unsafe`, and without one the tests run several

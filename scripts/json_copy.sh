@@ -8,9 +8,10 @@
 # Usage: scripts/json_copy.sh
 set -euo pipefail
 cd "$(dirname "$0")/.."
+. scripts/skip.sh
 ringlog=${RINGLOG_BIN_DIR:-$PWD/target/release}/ringlog
 [ -x "$ringlog" ] || { echo "build first: cargo build --release --workspace" >&2; exit 2; }
-command -v kcat >/dev/null || { echo "install kcat, for example with apt-get" >&2; exit 2; }
+need_programs kcat
 
 mkdir -p target
 work=$(mktemp -d "$PWD/target/json-copy.XXXXXX")

@@ -143,7 +143,7 @@ ringlog_start() { # FOLDER PORT SHARDS [FLAGS of ringlog serve]
 # all servers go. From here on, a JVM has the collector and the heap of kafka-server-start.sh, and
 # both compilers: the first alone lacks the AES intrinsics, for example.
 prepare_comparison() {
-  [ -z "$(kafka_missing)" ] || { kafka_missing >&2; exit 1; }
+  [ -z "$(kafka_missing)" ] || { echo "skipped, because $(kafka_missing)" >&2; exit 77; }
   kafka_jars "$PWD/target/kafka"
   ringlog=$(realpath "${RINGLOG_BIN_DIR:-target/release}/ringlog")
   scratch=$(mktemp -d "$(realpath "${SCRATCH:-target}")/kafka-perf-XXXXXX")

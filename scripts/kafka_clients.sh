@@ -5,6 +5,7 @@
 # gets a server of its own on 127.0.0.1, and prints one line. A suite whose tools cannot be installed
 # says so and is skipped. The tests in SUITE.exceptions are not run; each stands there with its
 # reason. If any other test fails, the script fails, and the logs stay in target/kafka-clients/logs.
+# If none fails but a suite was skipped, the script ends with 77.
 #
 # Needs: cargo build --release --workspace
 # Usage: scripts/kafka_clients.sh [SUITE]...
@@ -110,7 +111,7 @@ report() { # SECONDS_TO_INSTALL
 }
 
 finish_suite() {
-  [ $? = 0 ] || echo "       $suite has failed; its logs are in ${work#"$root"/}"
+  [[ $? =~ ^(0|$SKIPPED)$ ]] || echo "       $suite has failed; its logs are in ${work#"$root"/}"
   kill_trees $(jobs -p)
   [ -n "$KEEP" ] || rm -rf "$work"/server*/data
 }
@@ -127,12 +128,12 @@ run_suite() {
   trap finish_suite EXIT
   if [ -n "$only_ringlog" ] && [ "$SERVER" != ringlog ]; then
     echo "SKIP $suite: it sets the server up with ringlog's commands"
-    return
+    exit "$SKIPPED"
   fi
   if ! limited 900 install_all >"$work/install.log" 2>&1; then
     echo "SKIP $suite: NOTHING WAS TESTED, because its tools could not be installed:"
     tail -n 8 "$work/install.log" | sed 's/^/       /'
-    return
+    exit "$SKIPPED"
   fi
   local installed=$SECONDS
   if [ -n "$ONLY" ]; then
@@ -147,11 +148,12 @@ run_suite() {
 
 trap 'kill_trees $(jobs -p)' EXIT
 # The suites take turns. Side by side on two cores, they make tests miss their own deadlines.
-status=0 results=()
+status=0 has_skipped='' results=()
 for suite; do
   results+=("$cache/logs/$SERVER/$suite/results")
   run_suite &
-  wait $! || status=1
+  wait $! || if [ $? = "$SKIPPED" ]; then has_skipped=1; else status=1; fi
 done
+[ "$status" != 0 ] || [ -z "$has_skipped" ] || exit "$SKIPPED"
 [ -z "$ONLY" ] || grep -q . "${results[@]}" || refuse "no test was run for ONLY=$ONLY"
 exit "$status"

@@ -15,7 +15,7 @@
 #      alone.
 #
 # Each step prints a line with the seconds since the start. The first failure ends the script. It
-# does nothing if Java or Maven is missing. Maven downloads the broker's jars into target/kafka.
+# ends with 77 if Java or Maven is missing. Maven downloads the broker's jars into target/kafka.
 #
 # Needs: cargo build --release --workspace --bins --examples
 # Usage: scripts/kafka_interop.sh [release|debug] [KEEP_DIR]
@@ -24,7 +24,7 @@ set -eEuo pipefail
 cd "$(dirname "$0")/.."
 . scripts/kafka.sh
 missing=$(kafka_missing)
-[ -z "$missing" ] || { echo "kafka interop: skipped, because $missing"; exit 0; }
+[ -z "$missing" ] || { echo "kafka interop: skipped, because $missing"; exit 77; }
 profile=${1:-release}
 bin=$PWD/target/$profile
 for built in "$bin/ringlog" "$bin/examples/kafka_interop"; do

@@ -20,7 +20,7 @@ keep=${1:+$(realpath -m "$1")}
 cd "$(dirname "$0")/.."
 . scripts/kafka.sh
 missing=$(kafka_missing)
-[ -z "$missing" ] || { echo "kafka interop: skipped, because $missing"; exit 0; }
+[ -z "$missing" ] || { echo "kafka interop: skipped, because $missing"; exit 77; }
 ringlog=$(realpath "${RINGLOG_BIN_DIR:-target/release}/ringlog")
 kafka_jars "$PWD/target/kafka"
 [ target/kafka/classes/Interop.class -nt tests/kafka/Interop.java ] ||

@@ -14,6 +14,7 @@
 # programs in RINGLOG_BIN_DIR.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+. scripts/skip.sh
 PACKAGES=(qemu-system-x86 busybox-static kmod cpio xz-utils dmsetup e2fsprogs xfsprogs python3)
 export RINGLOG_BIN_DIR=${RINGLOG_BIN_DIR:-$PWD/target/release}
 export PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=scripts/kernels:scripts/memory_limit
@@ -21,11 +22,16 @@ read -ra kernels <<<"${KERNELS:-6.1 6.12}"
 read -ra file_systems <<<"${FILE_SYSTEMS:-ext4 xfs}"
 [ $# -gt 0 ] || set -- tests questions late-write power-cuts
 
+need_programs dpkg apt-get
 if ! dpkg --status "${PACKAGES[@]}" >/dev/null 2>&1; then
-  [ "$(id -u)" = 0 ] || { echo "install first: apt-get install ${PACKAGES[*]}" >&2; exit 2; }
+  [ "$(id -u)" = 0 ] || skip "it needs: apt-get install ${PACKAGES[*]}"
   apt-get update -qq
   DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${PACKAGES[@]}" >/dev/null
 fi
+for kernel in "${kernels[@]}"; do
+  [ -d "target/kernels/$kernel" ] || [ -n "$(apt-cache pkgnames "linux-image-$kernel.")" ] ||
+    skip "apt knows no Linux $kernel: this needs Debian 12 and apt-get update"
+done
 
 # Sets `out` to a new directory with an empty drive.
 new_machine() { # NAME
@@ -97,12 +103,17 @@ for part; do
     { echo "$test_programs" >&2; exit 1; }
 done
 
+parts=()
+for part; do
+  if [ "$part" != power-cuts ] || [ "$(id -u)" = 0 ]; then parts+=("$part"); fi
+done
+
 # A guest uses one core, so the kernels run side by side.
 pids=()
 for kernel in "${kernels[@]}"; do
   (
     failed=0
-    for part; do "part_${part//-/_}" 2>&1 | sed -u "s/^/$kernel: /" || failed=1; done
+    for part in "${parts[@]}"; do "part_${part//-/_}" 2>&1 | sed -u "s/^/$kernel: /" || failed=1; done
     exit $failed
   ) &
   pids+=($!)
@@ -110,4 +121,5 @@ done
 failed=0
 for pid in "${pids[@]}"; do wait "$pid" || failed=1; done
 [ $failed = 0 ] || { echo "kernels: FAILED; the logs are in target/kernels/" >&2; exit 1; }
+[ ${#parts[@]} = $# ] || skip "the part power-cuts needs root"
 echo "kernels: passed"

@@ -7,7 +7,8 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 . scripts/seaweedfs.sh
 
-seaweedfs_install || { echo "put weed or micromamba on the PATH" >&2; exit 1; }
+need_programs kcat openssl
+seaweedfs_install
 scratch=$(mktemp -d "$PWD/target/manual-XXXXXX")
 trap 'seaweedfs_stop; rm -rf "$scratch"' EXIT
 seaweedfs_start "$scratch"

@@ -4,7 +4,7 @@
 # the recovery after a kill -9, and it must still serve afterwards.
 #
 # The cgroup is a child of this process's own, and is removed at the end. Without root, or where no
-# such cgroup can be made, the script says so and ends with 0.
+# such cgroup can be made, the script says so and ends with 77.
 #
 # Needs: cargo build --release --workspace (or RINGLOG_BIN_DIR=target/debug), python3, 4 GB of disk
 # Usage: scripts/memory_limit.sh [MIB...]     (default: 128 256)
@@ -16,8 +16,9 @@ ringlog=$(realpath -m "${RINGLOG_BIN_DIR:-target/release}/ringlog")
 [ $# -gt 0 ] || set -- 128 256
 read -ra clients <<<"${MIX_CLIENTS:-}"
 read -ra flags <<<"${MIX_FLAGS:-}"
-skip() { echo "memory limit: skipped, $1"; exit 0; }
+skip() { echo "memory limit: skipped, $1"; exit 77; }
 [ "$(id -u)" = 0 ] || skip "needs root"
+command -v python3 >/dev/null || skip "needs python3"
 
 own=$(sed -n 's/^[0-9]*:memory://p' /proc/self/cgroup)
 if [ -n "$own" ]; then

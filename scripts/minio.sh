@@ -2,12 +2,13 @@
 # MinIO in place of SeaweedFS, with the functions of scripts/seaweedfs.sh, which must be included too.
 
 # Sets `minio` to the program on PATH, or else to conda-forge's, which micromamba installs into
-# target/minio. Returns 2 if neither program is on PATH.
+# target/minio. Skips the script if neither program is on PATH.
 minio_install() {
+  need_programs curl
   minio=$(command -v minio) && return
   minio=$PWD/target/minio/bin/minio
   [ ! -x "$minio" ] || return 0
-  command -v micromamba >/dev/null || return 2
+  command -v micromamba >/dev/null || skip "neither minio nor micromamba is installed"
   micromamba create -q -y -p "$PWD/target/minio" -c conda-forge minio-server=2025.01.20 >&2 || return 1
 }
 

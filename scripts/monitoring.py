@@ -211,9 +211,15 @@ def check_page(page: str) -> None:
     require(not unknown, f"the rules use metrics that the page lacks: {unknown}")
 
 
+def skip(reason: str) -> None:
+    print(f"monitoring: skipped, because {reason}", file=sys.stderr)
+    sys.exit(77)
+
+
 def check(stack: contextlib.ExitStack, home: Path) -> None:
     for program in ("prometheus", "promtool"):
-        require(shutil.which(program), f"{program} is missing: install Debian's package prometheus")
+        if not shutil.which(program):
+            skip(f"{program} is missing: install Debian's package prometheus")
     subprocess.run(["promtool", "check", "rules", "--lint-fatal", RULES], check=True)
     subprocess.run(["promtool", "test", "rules", RULES.with_suffix(".test.yml")], check=True)
     server = Server(stack, home, unreachable_store(stack))
@@ -309,6 +315,8 @@ def latency(stack: contextlib.ExitStack, home: Path) -> None:
     load = itertools.cycle(frames)
     # The load shares the shard's CPU, so that the scrape has the others to itself.
     cpus = sorted(os.sched_getaffinity(0))
+    if len(cpus) < 2:
+        skip("the scrapes need a CPU of their own")
     os.sched_setaffinity(0, cpus[:1])
     append_p99(server, load)
 

@@ -9,6 +9,10 @@
 # shellcheck disable=SC2317,SC2329 # The functions are called through $run.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+. scripts/skip.sh
+need_root
+need_programs fio jq
+[ "$(nproc)" -ge 2 ] || skip "it needs two CPUs"
 bench=${RINGLOG_BENCH:-target/release/ringlog-bench} runs=${RUNS:-5}
 dir=$(mktemp -d -p "${1:-target}")
 limits=("${@:2}")

@@ -8,7 +8,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 . scripts/kafka.sh
 missing=$(kafka_missing)
-[ -z "$missing" ] || { echo "peers: skipped, because $missing"; exit 0; }
+[ -z "$missing" ] || { echo "peers: skipped, because $missing"; exit 77; }
 dir=${1:-target/bench-data}
 shift || true
 cargo build --release --workspace

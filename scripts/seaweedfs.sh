@@ -2,14 +2,16 @@
 # Functions for the scripts that need a real S3 server. The scripts include this file with `.`, from
 # the root of the repository; it does nothing by itself. It needs curl.
 . scripts/kafka.sh
+. scripts/skip.sh
 
 # Sets `weed` to SeaweedFS's program: the one on PATH, or else version 4.18 from conda-forge, which
-# micromamba installs into target/seaweedfs. Returns 2 if neither program is on PATH.
+# micromamba installs into target/seaweedfs. Skips the script if neither program is on PATH.
 seaweedfs_install() {
+  need_programs curl
   weed=$(command -v weed) && return
   weed=$PWD/target/seaweedfs/bin/weed
   [ ! -x "$weed" ] || return 0
-  command -v micromamba >/dev/null || return 2
+  command -v micromamba >/dev/null || skip "neither weed nor micromamba is installed"
   micromamba create -q -y -p "$PWD/target/seaweedfs" -c conda-forge seaweedfs=4.18 >&2 || return 1
 }
 

@@ -6,7 +6,7 @@
 #   2. As an ordinary user who may lock 8 MiB of memory.
 #   3. Where a seccomp filter forbids io_uring.
 #
-# 2 needs root. Without it, it is skipped.
+# 2 needs root. Without it, it is skipped, and the script ends with 77.
 # Needs: cargo build --release --workspace --bins --examples, or other programs in RINGLOG_BIN_DIR
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -26,7 +26,7 @@ grep -q "io_uring cannot be used" "$work/forbidden.txt"
 
 if [ "$(id -u)" != 0 ]; then
   echo "smoke: the last run is skipped, because it needs root"
-  exit 0
+  exit 77
 fi
 
 echo "== as nobody, with 8 MiB of locked memory"

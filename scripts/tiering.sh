@@ -25,8 +25,7 @@ client=${1:-}
 ringlog=${RINGLOG_BIN_DIR:-$PWD/target/release}/ringlog
 [ -x "$ringlog" ] || { echo "build first: cargo build --release --workspace" >&2; exit 2; }
 
-skip() { echo "tiering: skipped, because $*"; exit 0; }
-"${backend}_install" || { [ $? = 2 ] && skip "neither $backend nor micromamba is installed"; exit 1; }
+"${backend}_install"
 if [ -n "$client" ]; then
   missing=$(kafka_missing)
   [ -z "$missing" ] || skip "$missing"

@@ -54,6 +54,8 @@ installed() ( # SUITE
 
 install_debian() { # PACKAGE...
   dpkg -s "$@" >/dev/null 2>&1 && return
+  [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null ||
+    { echo "skipped, because installing $* needs root and apt-get" >&2; exit "$SKIPPED"; }
   apt-get update -qq
   DEBIAN_FRONTEND=noninteractive apt-get install -y -qq "$@"
 }

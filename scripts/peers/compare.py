@@ -65,6 +65,8 @@ def measure(cache: Path, case: Case) -> str | None:
             script.terminate()
             script.wait()
             raise
+    if script.returncode == 77:  # The script lacks a tool, and has said which.
+        sys.exit(77)
     return output.splitlines()[-1] if script.returncode == 0 and output else None
 
 

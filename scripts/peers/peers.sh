@@ -40,6 +40,10 @@ esac
   fail "consume and tailing work only with kafka, kafka-flush and ringlog"
 adapter=${client^}${5:+Consumer}Adapter
 here=$(dirname "$(realpath "$0")")
+# shellcheck source=scripts/skip.sh
+. "$here/../skip.sh"
+need_programs java javac mvn
+[ "$system" != rabbitmq ] || need_programs apt-get
 mkdir -p "$1/$client"
 cache=$(realpath "$1")
 jars=$cache/$client
