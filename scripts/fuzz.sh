@@ -21,8 +21,8 @@ cargo +nightly --version >/dev/null 2>&1 || {
   exit 77
 }
 if [ $# -gt 0 ]; then targets=("$@"); else mapfile -t targets < <(cargo fuzz list --fuzz-dir fuzz); fi
-# No sanitizer is used: the code under test has no `unsafe`, and without one the tests run several
-# times as fast.
+# The search uses no sanitizer, which makes it several times as fast. Some targets do reach `unsafe`
+# code, so scripts/fuzz_asan.sh runs the corpus under AddressSanitizer.
 cargo +nightly fuzz build --fuzz-dir fuzz --sanitizer none
 
 one() { # SECONDS TARGET
