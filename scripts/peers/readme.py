@@ -133,6 +133,14 @@ def method(trials: list[Trial]) -> list[str]:
         "less CPU time than Java's. Four producers send records of 1 KiB, and four consumers read "
         "them at once. Its latencies are end-to-end, and its peak counts the records read."
     )
+    congestion = (
+        "The systems did not have the same TCP congestion control. On loopback, ringlog and "
+        "`ringlog-bench` select `reno`, while the other servers and the Java clients keep the "
+        "machine's default. For the published results that is BBR, which paces even loopback and "
+        "slows large fetches. This may favour ringlog in the end-to-end, drain and tailing "
+        "columns, by an amount that has not been measured. It should hardly affect the append "
+        "columns, because there a Java client sends the records to every system."
+    )
     machine = (
         f"A trial has {setup.warm_up_s} s of warm-up and measures {setup.measure_s} s. Client and "
         f"server share {setup.cores} cores, so the client's CPU time can limit the peak. Linux "
@@ -143,6 +151,7 @@ def method(trials: list[Trial]) -> list[str]:
         load,
         consumer if any(trial.case.has_consumer for trial in trials) else "",
         tailing if any(trial.case.is_tailing for trial in trials) else "",
+        congestion,
         machine,
         f"```sh\n{command}\n```",
     ]
