@@ -1,12 +1,12 @@
 //! `ringlog groups NAME --reset` moves a group's offsets, and only while it has no members.
 
 use std::process::Stdio;
-use std::time::Duration;
 
 use serde_json::{Value, json};
 
 use super::consume::numbered;
 use super::server::Server;
+use crate::support::wait::becomes_true;
 
 fn groups(server: &Server, words: &str) -> (i32, String, String) {
     server.run(&["groups"].into_iter().chain(words.split(' ')).collect::<Vec<_>>())
@@ -76,10 +76,7 @@ fn a_group_with_a_member_is_not_reset() {
     server.ok(&["consume", "t", "-g", "g"]);
     let mut command = server.command(&["consume", "t", "-g", "g", "--follow"]);
     let mut member = command.stdout(Stdio::null()).spawn().expect("runs");
-    let has_joined = (0..2000).any(|_| {
-        std::thread::sleep(Duration::from_millis(10));
-        server.ok(&["groups", "g"]).contains("members: 1")
-    });
+    let has_joined = becomes_true(|| server.ok(&["groups", "g"]).contains("members: 1"));
     let (real, dry) = (groups(&server, "g --reset 0"), groups(&server, "g --reset 0 --dry-run"));
     member.kill().expect("it runs");
     member.wait().expect("it ends");

@@ -2,11 +2,11 @@
 
 use std::path::PathBuf;
 use std::process::Command;
-use std::time::{Duration, Instant};
 
 use crate::support::confine::with_data_limit;
 use crate::support::process::Server;
 use crate::support::s3::S3;
+use crate::support::wait::becomes_true;
 
 pub const URL: &str = "s3://bucket/prefix";
 
@@ -102,13 +102,6 @@ impl Site {
 
 /// Polls until `is_done`. Fails with the server's log instead of waiting for ever.
 #[track_caller]
-pub fn wait_until(server: &Server, what: &str, mut is_done: impl FnMut() -> bool) {
-    let deadline = Instant::now() + Duration::from_secs(60);
-    while Instant::now() < deadline {
-        if is_done() {
-            return;
-        }
-        std::thread::sleep(Duration::from_millis(10));
-    }
-    panic!("timed out waiting until {what}:\n{}", server.log_text());
+pub fn wait_until(server: &Server, what: &str, is_done: impl FnMut() -> bool) {
+    assert!(becomes_true(is_done), "timed out waiting until {what}:\n{}", server.log_text());
 }

@@ -12,8 +12,9 @@ use ringlog_client::{ErrorKind, Record, Start};
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::{CreatePartitionsRequest, CreatePartitionsTopic};
 
-use crate::kafka::{Served, TIMEOUT, eventually};
+use crate::kafka::{Served, TIMEOUT};
 use crate::support::process::ringlog;
+use crate::support::wait::wait_until;
 
 /// Starts a server of two shards with a topic of one partition, so that growth needs a connection
 /// to another shard.
@@ -94,7 +95,7 @@ fn producers_spread_keys_over_added_partitions() {
     let mut blocking = client.producer("g").open().unwrap();
     grow(&served, 12);
     let (record, wanted) = (("kitchen", "20.5"), partition_for_key(b"kitchen", 12));
-    eventually("both producers use the new count", || {
+    wait_until("both producers use the new count", || {
         let sent = [blocking.send(record), runtime.block_on(on_tokio.send(record))];
         sent.into_iter().all(|appended| appended.unwrap().partition == wanted)
     });
@@ -116,10 +117,10 @@ fn commands_use_added_partitions() {
         lines += 1;
     };
     write_line();
-    eventually("the commands run", || read("alone") == "0\n" && read("member") == "0\n");
+    wait_until("the commands run", || read("alone") == "0\n" && read("member") == "0\n");
 
     grow(&served, 12);
-    eventually("the key has moved", || {
+    wait_until("the key has moved", || {
         write_line();
         client.offset_at("g", partition_for_key(b"kitchen", 12), &Start::Latest).unwrap() > 0
     });
@@ -127,7 +128,7 @@ fn commands_use_added_partitions() {
     assert!(producer.0.wait().unwrap().success());
     assert!(read("summary").starts_with(&format!("records acked: {lines},")));
     for name in ["alone", "member"] {
-        eventually(name, || read(name).lines().collect::<BTreeSet<_>>().len() == lines);
+        wait_until(name, || read(name).lines().collect::<BTreeSet<_>>().len() == lines);
         assert_eq!(read(name).lines().count(), lines, "{name}");
     }
 }

@@ -12,7 +12,7 @@ use ringlog_client::{Isolation, Record, Start, blocking::Client};
 
 use crate::support::compacted::{TOPICS, batches, stored_files};
 use crate::support::golden::{copy_dir, golden};
-use crate::support::wait::STUCK_AFTER;
+use crate::support::wait::{STUCK_AFTER, wait_until};
 
 /// The flags of a server that looks for work all the time.
 fn eager(dir: &Path, defaults: &[&str]) -> Flags {
@@ -28,14 +28,6 @@ fn eager(dir: &Path, defaults: &[&str]) -> Flags {
 
 fn serve(dir: &Path, defaults: &[&str]) -> Running {
     start(eager(dir, defaults)).unwrap()
-}
-
-pub fn wait_for(what: &str, mut is_there: impl FnMut() -> bool) {
-    let began = Instant::now();
-    while !is_there() {
-        assert!(began.elapsed() < STUCK_AFTER, "{what}");
-        std::thread::sleep(Duration::from_millis(10));
-    }
 }
 
 /// Reads a topic to its end: a line for each record, as the files beside the logs have it.
@@ -77,7 +69,7 @@ fn a_brokers_topics_are_compacted_as_the_broker_does_it() {
         rows
     };
     let wanted = checkpoint(&golden("compaction/2-cleaned"));
-    wait_for("all topics are compacted", || checkpoint(dir.path()) == wanted);
+    wait_until("all topics are compacted", || checkpoint(dir.path()) == wanted);
     let client = Client::connect(&server.addresses[0].to_string()).unwrap();
     for (topic, _) in TOPICS {
         for (isolation, name) in [
@@ -196,7 +188,7 @@ fn the_cleaners_threads_together_compact_every_partition() {
     for number in 0..50 * PARTITIONS {
         producer.send(Record::new("value").key("key").partition(number % PARTITIONS)).unwrap();
     }
-    wait_for("every partition has lost its first record", || {
+    wait_until("every partition has lost its first record", || {
         let mut records = client.consumer("t").stop_at_end().open().unwrap();
         records.all(|record| record.unwrap().offset > 0)
     });

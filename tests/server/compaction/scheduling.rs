@@ -8,7 +8,7 @@ use ringlog::server::config::Flags;
 use ringlog::server::{Running, start};
 use ringlog_client::blocking::Client;
 
-use super::live::wait_for;
+use crate::support::wait::wait_until;
 
 const COMPACTED: [(&str, &str); 4] = [
     ("cleanup.policy", "compact"),
@@ -67,9 +67,9 @@ fn a_log_that_is_always_due_does_not_keep_the_cleaner_from_others() {
                 std::thread::sleep(Duration::from_millis(50));
             }
         });
-        wait_for("a pass over the busy log", || is_being_copied(&dir.path().join("busy-0")));
+        wait_until("a pass over the busy log", || is_being_copied(&dir.path().join("busy-0")));
         append(&client, "calm", 5);
-        wait_for("a pass over the calm log", || count(&client, "calm") == 2);
+        wait_until("a pass over the calm log", || count(&client, "calm") == 2);
         is_over.store(true, Ordering::Release);
     });
     drop(client);
@@ -83,7 +83,7 @@ fn nothing_is_removed_after_a_topic_has_stopped_being_compacted() {
     client.create_topic("t", 1, &COMPACTED[1..]).unwrap();
     append(&client, "t", 20);
     client.alter_topic("t", &[("cleanup.policy", Some("compact"))]).unwrap();
-    wait_for("the pass", || count(&client, "t") < 20);
+    wait_until("the pass", || count(&client, "t") < 20);
     client.alter_topic("t", &[("cleanup.policy", Some("delete"))]).unwrap();
     let left = count(&client, "t");
     append(&client, "t", 5);
@@ -91,7 +91,7 @@ fn nothing_is_removed_after_a_topic_has_stopped_being_compacted() {
     client.create_topic("other", 1, &COMPACTED).unwrap();
     for _ in 0..2 {
         append(&client, "other", 3);
-        wait_for("a pass over the other log", || count(&client, "other") == 2);
+        wait_until("a pass over the other log", || count(&client, "other") == 2);
     }
     assert_eq!(count(&client, "t"), left + 5);
     drop(client);

@@ -6,9 +6,10 @@ use ringlog_kafka::{Code, message};
 
 use super::{OFFSETS, commit, commit_request, fetch, run, run_command};
 use crate::kafka::settings::described;
-use crate::kafka::{Peer, Served, eventually};
+use crate::kafka::{Peer, Served};
 use crate::support::member::Member;
 use crate::support::process::ringlog;
+use crate::support::wait::wait_until;
 use crate::transactions::{Protocol, Transactor, stable_offset};
 
 fn start() -> (Served, Peer) {
@@ -49,7 +50,7 @@ fn describe(peer: &mut Peer) -> DescribedConsumerGroup {
 
 /// Sends heartbeats until the group is stable. Returns each member's number of partitions.
 fn settle<const N: usize>(peer: &mut Peer, mut members: [&mut Member; N]) -> [usize; N] {
-    eventually("a stable group", || {
+    wait_until("a stable group", || {
         for member in &mut members {
             member.revoke();
             beat(peer, member);
@@ -240,7 +241,7 @@ fn a_position_in_a_deleted_topic_is_acked_but_not_committed_to_its_successor() {
     served.server.client().delete_topic("t").unwrap();
     served.server.client().create_topic("t", 1, &[]).unwrap();
     assert_eq!(commit_as(peer, 9, &a, 0), Code::NONE);
-    eventually("the revocation", || beat(peer, &mut a).is_empty());
+    wait_until("the revocation", || beat(peer, &mut a).is_empty());
     assert_eq!([0, 3].map(|partition| commit_as(peer, 9, &a, partition)), [Code::NONE; 2]);
     assert_eq!(commit_as(peer, 9, &a, 4), Code::UNKNOWN_TOPIC_OR_PARTITION);
     assert_eq!((settle(peer, [&mut a]), fetch(served, "g", "t")), ([1], Ok(-1)));

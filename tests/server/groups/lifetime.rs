@@ -10,8 +10,9 @@ use ringlog_kafka::stored::{GroupRecord, OffsetKey, StoredOffset};
 use super::{
     OFFSETS, commit, commit_request, fetch, remove_own_files, restarted, run, run_command,
 };
-use crate::kafka::{Served, eventually};
+use crate::kafka::Served;
 use crate::support::process::ringlog;
+use crate::support::wait::wait_until;
 
 /// Stores offset 60 of group `g` in `t` without a topic id, as brokers before Kafka 4.1 do.
 fn store_brokers_offset(served: &Served) {
@@ -57,7 +58,7 @@ fn offsets_go_with_their_topic_at_once_although_nobody_has_asked_about_a_group()
     let served = Served::new(&[]);
     store_brokers_offset(&served);
     recreate_topic(&served);
-    eventually("the tombstone", || durable_records(&served) == 2);
+    wait_until("the tombstone", || durable_records(&served) == 2);
     assert_eq!(fetch(&served, "g", "t"), Ok(-1));
 }
 
@@ -69,10 +70,10 @@ fn offsets_go_with_their_topic_although_the_server_dies_before_the_tombstones() 
     let mut client = served.server.client();
     client.alter_topic(OFFSETS, &[("max.message.bytes", Some("1"))]).unwrap();
     recreate_topic(&served);
-    eventually("the failure", || !served.server.lines("are not served").is_empty());
+    wait_until("the failure", || !served.server.lines("are not served").is_empty());
     // The next start must remember the deletion, too.
     let served = served.killed_and_restarted();
-    eventually("the failure", || !served.server.lines("are not served").is_empty());
+    wait_until("the failure", || !served.server.lines("are not served").is_empty());
     served.server.client().alter_topic(OFFSETS, &[("max.message.bytes", None)]).unwrap();
     assert_eq!(durable_records(&served), 1);
     assert_eq!(fetch(&served.killed_and_restarted(), "g", "t"), Ok(-1));
@@ -137,7 +138,7 @@ fn offsets_expire_in_a_topic_that_a_living_group_has_left() {
         (request.member_id, request.generation_id_or_member_epoch) = (id.clone(), generation_id);
         assert_eq!(peer.ask(7, request).topics[0].partitions[0].error_code, Code::NONE);
     }
-    eventually("the expiry", || fetch(&served, "g", "left") == Ok(-1));
+    wait_until("the expiry", || fetch(&served, "g", "left") == Ok(-1));
     assert_eq!(fetch(&served, "g", "t"), Ok(5));
 }
 
@@ -149,7 +150,7 @@ fn an_offset_is_kept_as_long_as_its_commit_has_asked_also_after_a_restart() {
     assert_eq!(served.connect(0).ask(2, request).topics[0].partitions[0].error_code, Code::NONE);
     let served = served.killed_and_restarted();
     assert_eq!(commit(&mut served.connect(0), "usual", "t", 7), Code::NONE);
-    eventually("the expiry", || fetch(&served, "usual", "t") == Ok(-1));
+    wait_until("the expiry", || fetch(&served, "usual", "t") == Ok(-1));
     assert_eq!(fetch(&served, "long", "t"), Ok(7));
 }
 

@@ -4,8 +4,9 @@ use std::fs::{self, File};
 use std::ops::Range;
 use std::process::{Command, Stdio};
 
-use super::{Served, eventually};
+use super::Served;
 use crate::support::process::{output_of, ringlog};
+use crate::support::wait::wait_until;
 
 impl Served {
     fn without_listener() -> Served {
@@ -77,14 +78,14 @@ fn commands_of_one_group_share_the_partitions_and_take_over_from_each_other() {
         let mut command = served.command(&format!("consume t --group g --follow --count {count}"));
         command.stdout(File::create(out(name)).unwrap()).spawn().unwrap()
     });
-    eventually("two members", || {
+    wait_until("two members", || {
         let group: serde_json::Value = served.run("groups --json").parse().unwrap_or_default();
         group["state"] == "Stable" && group["members"][1].is_object()
     });
     served.produce(0, 10..20);
     served.produce(1, 20..30);
     for command in &mut commands {
-        eventually("the command's end", || command.try_wait().unwrap().is_some());
+        wait_until("the command's end", || command.try_wait().unwrap().is_some());
     }
     let printed = ["a", "b"].map(|name| fs::read_to_string(out(name)).unwrap()).concat();
     let mut printed: Vec<&str> = printed.split_inclusive('\n').collect();
@@ -106,7 +107,7 @@ fn a_member_says_why_it_ends_when_its_topic_or_its_server_is_gone() {
         served.produce(1, 0..1);
         let mut command = served.command("consume t --group g --follow");
         let member = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
-        eventually("its commit", || served.run("groups --json").contains("\"offset\":1"));
+        wait_until("its commit", || served.run("groups --json").contains("\"offset\":1"));
         match why.contains("topic") {
             true => served.server.client().delete_topic("t").unwrap(),
             false => assert!(served.server.stop().success()),

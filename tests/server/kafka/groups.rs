@@ -4,7 +4,8 @@ use ringlog_kafka::Code;
 use ringlog_kafka::consumer::Subscription;
 use ringlog_kafka::messages::*;
 
-use super::{Peer, Served, eventually};
+use super::{Peer, Served};
+use crate::support::wait::wait_until;
 
 /// A client of the group `g`.
 struct Member {
@@ -114,7 +115,7 @@ fn a_new_member_causes_a_rebalance_and_only_the_current_generation_commits() {
     let stranger = JoinGroupRequest { protocol_type: "connect".into(), ..second.join.clone() };
     assert_eq!(second.peer.ask(9, stranger).error_code, Code::INCONSISTENT_GROUP_PROTOCOL);
     second.begin_join();
-    eventually("the rebalance", || first.heartbeat() == Code::REBALANCE_IN_PROGRESS);
+    wait_until("the rebalance", || first.heartbeat() == Code::REBALANCE_IN_PROGRESS);
     assert_eq!(first.commit(2), Code::NONE, "it still has its partitions");
     assert_eq!(first.join_and_sync(), first.join.member_id);
     let joined = second.joined();
@@ -173,7 +174,7 @@ fn a_commit_is_on_the_disk_when_it_is_acked_and_the_group_goes_on_after_a_kill()
     let log = client.describe_topic("__consumer_offsets").unwrap().partitions.remove(0);
     assert_eq!(log.durable, 101, "the group and each commit");
     client.roll("__consumer_offsets", 0).unwrap();
-    eventually("the compaction", || {
+    wait_until("the compaction", || {
         client.describe_topic("__consumer_offsets").unwrap().partitions[0].bytes < log.bytes / 4
     });
     let served = served.killed_and_restarted();
@@ -202,7 +203,7 @@ fn only_groups_without_members_expire() {
     loner.join.group_id = "other".into();
     member.join_and_sync();
     assert_eq!((member.commit(1), loner.commit(2)), (Code::NONE, Code::NONE));
-    eventually("the expiry", || loner.offset().is_none());
+    wait_until("the expiry", || loner.offset().is_none());
     assert_eq!(member.offset(), Some(1));
 }
 
@@ -216,7 +217,7 @@ fn a_commit_that_cannot_be_stored_is_neither_acked_nor_shown() {
     member.peer.send(9, member.commit_request(2));
     assert_eq!(member.peer.next(), None);
     assert!(!served.server.lines("consumer groups are not served").is_empty());
-    eventually("groups are served again", || {
+    wait_until("groups are served again", || {
         member.peer = served.connect(0);
         member.peer.send(0, ListGroupsRequest::default());
         member.peer.next().is_some()

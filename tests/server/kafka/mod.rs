@@ -12,7 +12,7 @@ pub mod settings;
 
 use std::io::{ErrorKind, Read, Write};
 use std::net::TcpStream;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use crate::support::kafka as kafka_frames;
 use crate::support::process::Server;
@@ -105,13 +105,5 @@ impl Peer {
         let topic = self.ask(12, request).topics.remove(0);
         assert!(topic.partitions.iter().all(|one| one.leader_id > 0), "{topic:?}");
         (topic.error_code, topic.partitions.len())
-    }
-}
-
-pub fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
-    let began = Instant::now();
-    while !holds() {
-        assert!(began.elapsed() < TIMEOUT, "it never happened: {what}");
-        std::thread::sleep(Duration::from_millis(20));
     }
 }

@@ -3,9 +3,10 @@
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 
-use super::{Served, eventually};
+use super::Served;
 use crate::support::kafka::{produce, produced};
 use crate::support::sequenced;
+use crate::support::wait::wait_until;
 
 const STORED: i16 = 0;
 const UNKNOWN_TOPIC: i16 = 3;
@@ -79,7 +80,7 @@ fn a_first_batch_that_was_given_up_is_not_awaited_for_ever() {
     delete(&served);
     assert_eq!(send(&served, producer, 0), UNKNOWN_TOPIC);
     create(&served);
-    eventually("the next batch is stored", || send(&served, producer, 1) == STORED);
+    wait_until("the next batch is stored", || send(&served, producer, 1) == STORED);
 }
 
 #[test]

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 
-use super::{Peer, Served, eventually};
+use super::{Peer, Served};
+use crate::support::wait::wait_until;
 
 const NEVER: &str = "9223372036854775807";
 const TOPIC: i8 = 2;
@@ -107,7 +108,7 @@ fn spelled_out_defaults_keep_acks_durable_and_what_weakens_them_is_said() {
     assert_eq!(replace(peer, "t", &weaker), Code::NONE);
     for topic in ["weak", "t"] {
         let line = format!("topic {topic} has flush.policy=interval:1s instead of group");
-        eventually(&line, || !served.server.lines(&line).is_empty());
+        wait_until(&line, || !served.server.lines(&line).is_empty());
         let notices = served.server.client().describe_topic(topic).unwrap().notices;
         assert!(notices.iter().any(|notice| notice.contains("power cut")), "{notices:?}");
     }

@@ -5,8 +5,9 @@ use std::net::TcpStream;
 use ringlog::client::{Connection, Options};
 use ringlog_kafka::messages::MetadataRequest;
 
-use crate::kafka::{Served, eventually};
+use crate::kafka::Served;
 use crate::support::process::{output_of, ringlog};
+use crate::support::wait::wait_until;
 
 /// The seconds until the first keepalive probe of the server's end of a connection.
 fn keepalive_seconds(client: &TcpStream) -> Option<u64> {
@@ -24,7 +25,7 @@ fn an_idle_connection_is_probed_within_minutes() {
         let served = Served::new(&[engine]);
         for address in [served.address(0), served.server.addresses[0].clone()] {
             let client = TcpStream::connect(address).unwrap();
-            eventually("a probe is due", || keepalive_seconds(&client).is_some_and(|s| s <= 60));
+            wait_until("a probe is due", || keepalive_seconds(&client).is_some_and(|s| s <= 60));
         }
     }
 }

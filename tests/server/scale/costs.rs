@@ -7,10 +7,11 @@ use ringlog::protocol::produce::ProduceRequest;
 use ringlog::types::AckLevel;
 
 use super::{counter, create, in_memory, threads};
-use crate::kafka::{Served, eventually};
+use crate::kafka::Served;
 use crate::support::batch;
 use crate::support::member::Member;
 use crate::support::process::{Server, ringlog};
+use crate::support::wait::wait_until;
 
 const ROUNDS: usize = 7;
 
@@ -81,7 +82,7 @@ fn a_new_topic_costs_a_group_of_logged_in_members_its_matches_only_once() {
     });
     let [small, large] = cheapest(|round| {
         for members in &mut groups {
-            eventually("the group is stable", || {
+            wait_until("the group is stable", || {
                 for member in &mut *members {
                     member.take(&peer.ask_extra(1, member.full()));
                     member.revoke();
@@ -99,7 +100,7 @@ fn a_new_topic_costs_a_group_of_logged_in_members_its_matches_only_once() {
                 member.revoke();
                 member.epoch() > before
             };
-            cpu_ns(&served.server, "groups", || eventually("there is a new assignment", is_new))
+            cpu_ns(&served.server, "groups", || wait_until("there is a new assignment", is_new))
         })
     });
     assert!(large <= 4 * small, "{small} ns with 2 members, {large} ns with 100");

@@ -18,10 +18,11 @@ use rustls::{ClientConfig, ClientConnection, StreamOwned, SupportedProtocolVersi
 use socket2::{Domain, Socket, Type};
 
 use super::Secured;
-use crate::kafka::{TIMEOUT, eventually};
+use crate::kafka::TIMEOUT;
 use crate::support::certs::{Authority, Issued};
 use crate::support::log_capture::warnings;
 use crate::support::process::Server;
+use crate::support::wait::wait_until;
 use crate::support::{batch, kafka};
 
 type Stream = StreamOwned<ClientConnection, TcpStream>;
@@ -194,7 +195,7 @@ fn serve(dir: &Path, server: &Issued, more: &[&str]) -> (Server, SocketAddr) {
 }
 
 fn await_line(server: &Server, part: &str) {
-    eventually(part, || !server.lines(part).is_empty());
+    wait_until(part, || !server.lines(part).is_empty());
 }
 
 #[test]
@@ -385,7 +386,7 @@ fn a_failed_login_to_the_page_is_logged_without_its_words() {
     let line = server.lines("metrics on https://").remove(0);
     let address = line.split_once("https://").unwrap().1.split_once('/').unwrap().0;
     let ask = || get(Dialer::new(&ca).dial(address.parse().unwrap()), "/metrics", "sesame:sesame");
-    eventually("the page is ready", || ask().starts_with("HTTP/1.1 401"));
+    wait_until("the page is ready", || ask().starts_with("HTTP/1.1 401"));
     await_line(&server, "127.0.0.1 failed to log in to the metrics page");
     assert!(!server.log_text().contains("sesame"));
 }

@@ -8,7 +8,8 @@ use ringlog_kafka::stored::TRANSACTIONS_TOPIC;
 use super::Protocol::New;
 use super::stored::restarted_with;
 use super::{Transactor, describe, read_committed, stable_offset};
-use crate::kafka::{Served, eventually};
+use crate::kafka::Served;
+use crate::support::wait::wait_until;
 
 #[test]
 fn each_id_is_listed_by_one_shard_if_it_passes_all_filters() {
@@ -84,6 +85,6 @@ fn the_state_of_transactions_is_not_deleted_while_one_is_open() {
     let served = served.killed_and_restarted();
     assert_eq!(delete(&served).unwrap_err().server_code(), Some(ErrorCode::PolicyViolation));
     assert_eq!(producer.end(&served, true), Code::NONE);
-    eventually("the topic is deleted", || delete(&served).is_ok());
+    wait_until("the topic is deleted", || delete(&served).is_ok());
     assert_eq!(read_committed(&served, 0), (vec!["open".into()], false));
 }

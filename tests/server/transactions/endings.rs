@@ -7,7 +7,8 @@ use super::Protocol::{New, Old};
 use super::{
     Transactor, await_state, describe, init_request, read_committed, settled, stable_offset,
 };
-use crate::kafka::{Served, eventually};
+use crate::kafka::Served;
+use crate::support::wait::wait_until;
 
 #[test]
 fn readers_see_committed_records_and_offsets_and_no_others_under_both_protocols() {
@@ -202,7 +203,7 @@ fn an_idle_id_expires_for_good_and_an_open_one_does_not() {
     let mut idle = Transactor::new(&served, "idle", New);
     let is_gone =
         |served: &Served| describe(served, "idle").error_code == Code::TRANSACTIONAL_ID_NOT_FOUND;
-    eventually("the id expires", || is_gone(&served));
+    wait_until("the id expires", || is_gone(&served));
     served.server.kill();
     let served = Served::on(served.dir, vec!["--kafka=127.0.0.1:0"]);
     assert!(is_gone(&served));

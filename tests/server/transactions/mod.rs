@@ -16,8 +16,9 @@ use ringlog::format::unpack::Unpacker;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{Code, RecordsRange};
 
-use crate::kafka::{Peer, Served, eventually};
+use crate::kafka::{Peer, Served};
 use crate::support::kafka::{fetch, fetched, frame, produced};
+use crate::support::wait::wait_until;
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Protocol {
@@ -60,7 +61,7 @@ impl Transactor {
 
     pub fn with_timeout(served: &Served, id: &str, protocol: Protocol, ms: i32) -> Transactor {
         let mut response = InitProducerIdResponse::default();
-        eventually("the id's last transaction ends", || {
+        wait_until("the id's last transaction ends", || {
             response = served.connect(0).ask(5, init_request(id, ms));
             response.error_code != Code::CONCURRENT_TRANSACTIONS
         });
@@ -211,7 +212,7 @@ pub fn read_committed(served: &Served, index: i32) -> (Vec<String>, bool) {
 
 /// The committed records of a partition of `t`, once no transaction is open in it.
 pub fn settled(served: &Served, index: i32) -> Vec<String> {
-    eventually("the transactions end", || !read_committed(served, index).1);
+    wait_until("the transactions end", || !read_committed(served, index).1);
     read_committed(served, index).0
 }
 
@@ -231,5 +232,5 @@ pub fn describe(served: &Served, id: &str) -> DescribedTransaction {
 }
 
 pub fn await_state(served: &Served, id: &str, state: &str) {
-    eventually(state, || describe(served, id).transaction_state == state);
+    wait_until(state, || describe(served, id).transaction_state == state);
 }

@@ -10,8 +10,9 @@ use super::Protocol::New;
 use super::administration::write_marker;
 use super::stored::restarted_with;
 use super::{Transactor, await_state};
-use crate::kafka::{Served, eventually};
+use crate::kafka::Served;
 use crate::support::process::ringlog;
+use crate::support::wait::wait_until;
 
 const STALL: &str = "last_stable_offset_stall_seconds";
 
@@ -55,7 +56,7 @@ fn the_commands_show_an_open_transaction_and_its_pending_offsets_until_it_ends()
     assert!(views.iter().all(|args| printed(&served, args).contains("pending")));
     let dir = served.dir.path().join("data/t-1");
     let in_log = || json(&["explore", dir.to_str().unwrap(), "--json"])["open_transactions"].take();
-    eventually("the batch is in its segment", || {
+    wait_until("the batch is in its segment", || {
         in_log()[0]["producer_id"] == producer.producer_id
     });
 
@@ -63,7 +64,7 @@ fn the_commands_show_an_open_transaction_and_its_pending_offsets_until_it_ends()
     await_state(&served, &producer.id, "CompleteCommit");
     assert_eq!(printed(&served, &["groups", "--transactions", "--json"]), "");
     assert!(!views.iter().any(|args| printed(&served, args).contains("pending")));
-    eventually("the marker is in its segment", || in_log() == json!([]));
+    wait_until("the marker is in its segment", || in_log() == json!([]));
 }
 
 #[test]
@@ -81,17 +82,17 @@ fn the_page_counts_outcomes_and_tells_an_open_transaction_from_a_hanging_one() {
     assert_eq!(scrape(&served, counts.each_ref().map(String::as_str)), [3.0, 2.0, 1.0]);
     assert_eq!(scrape(&served, ["transactional_ids", "transactions_open"]), [2.0, 1.0]);
     let ages = ["oldest_transaction_age_seconds", STALL];
-    eventually("both ages grow", || scrape(&served, ages).iter().all(|age| *age > 0.0));
+    wait_until("both ages grow", || scrape(&served, ages).iter().all(|age| *age > 0.0));
 
     // Without its state, the coordinator no longer knows the transaction.
     let served = restarted_with(served, &[]);
-    eventually("the stall grows", || scrape(&served, [STALL])[0] > 0.0);
+    wait_until("the stall grows", || scrape(&served, [STALL])[0] > 0.0);
     assert_eq!(scrape(&served, [ages[0], "transactions_available"]), [0.0, 1.0]);
     // Partitions that have only ended transactions do not stall, even if nothing changes in them.
     assert_eq!(write_marker(&served, &producer, "t", false), Code::NONE);
     let served = served.killed_and_restarted();
     let [first] = scrape(&served, ["uptime_seconds"]);
-    eventually("a later page", || scrape(&served, ["uptime_seconds"]) != [first]);
+    wait_until("a later page", || scrape(&served, ["uptime_seconds"]) != [first]);
     assert_eq!(scrape(&served, [STALL]), [0.0]);
 }
 

@@ -5,7 +5,8 @@ use ringlog_kafka::messages::*;
 
 use super::Protocol::{New, Old};
 use super::{Transactor, await_state, describe, settled, stable_offset};
-use crate::kafka::{Served, eventually};
+use crate::kafka::Served;
+use crate::support::wait::wait_until;
 
 const UNSTABLE: Result<i64, Code> = Err(Code::UNSTABLE_OFFSET_COMMIT);
 
@@ -76,7 +77,7 @@ fn a_commit_does_not_bring_back_the_offsets_of_a_deleted_group_or_topic() {
     assert_eq!(stable_offset(&served, "g"), Ok(-1));
     assert_eq!(second.commit_offset(&served, "h", 6), Code::NONE);
     served.server.client().delete_topic("t").unwrap();
-    eventually("a new topic", || served.server.client().create_topic("t", 1, &[]).is_ok());
+    wait_until("a new topic", || served.server.client().create_topic("t", 1, &[]).is_ok());
     assert_eq!(stable_offset(&served, "h"), Ok(-1));
     assert_eq!(second.end(&served, true), Code::NONE);
     let served = served.killed_and_restarted();

@@ -10,7 +10,8 @@ use ringlog_kafka::messages::*;
 
 use super::Protocol::{New, Old};
 use super::{Transactor, settled};
-use crate::kafka::{Served, eventually};
+use crate::kafka::Served;
+use crate::support::wait::wait_until;
 
 /// Commits these offsets in the first partitions of `t`.
 fn commit(served: &Served, group: &str, offsets: &[i64]) {
@@ -56,18 +57,18 @@ fn one_stuck_partition_is_a_stall_but_markers_and_aborted_records_are_none() {
 
     // This group's offsets move in one partition, and are committed again in the stuck one.
     let mut moving = 0;
-    eventually("the stalls grow", || {
+    wait_until("the stalls grow", || {
         moving += 1;
         commit(&served, "stuck", &[1, 1, 0, moving]);
         stalls(&served, ["stuck", "before a commit"]).iter().all(|seconds| *seconds > 1)
     });
     assert_eq!(stalls(&served, ["caught up"]), [0]);
     commit(&served, "before a commit", &[1, 1, 1]);
-    eventually("the stall ends", || stalls(&served, ["before a commit"]) == [0]);
+    wait_until("the stall ends", || stalls(&served, ["before a commit"]) == [0]);
 
     // After a clean stop, recovery reads only the last batch headers.
     assert!(served.server.stop().success());
     let served = Served::on(served.dir, served.flags);
-    eventually("the stall is found again", || stalls(&served, ["stuck"])[0] > 0);
+    wait_until("the stall is found again", || stalls(&served, ["stuck"])[0] > 0);
     assert_eq!(stalls(&served, ["caught up"]), [0]);
 }

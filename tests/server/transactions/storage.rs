@@ -10,7 +10,8 @@ use ringlog_kafka::stored::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 
 use super::Protocol::New;
 use super::{Transactor, describe, fetch_committed, init_request, settled, stable_offset};
-use crate::kafka::{Served, eventually};
+use crate::kafka::Served;
+use crate::support::wait::wait_until;
 
 /// Rolls an internal topic, and waits for a pass over it.
 fn compact(served: &Served, topic: &str) {
@@ -18,7 +19,7 @@ fn compact(served: &Served, topic: &str) {
     let (before, mut client) = (passes(), served.server.client());
     client.roll(topic, 0).unwrap();
     client.alter_topic(topic, &[("min.cleanable.dirty.ratio", Some("0"))]).unwrap();
-    eventually("a pass ends", || passes() > before);
+    wait_until("a pass ends", || passes() > before);
 }
 
 #[test]
@@ -124,13 +125,13 @@ fn a_transaction_outlives_an_offline_directory_with_its_records_or_its_state() {
             assert_eq!((code, has_state()), (Code::COORDINATOR_NOT_AVAILABLE, false));
         } else {
             assert_eq!(producer.end(&served, true), Code::NONE);
-            eventually("the marker is missed", || {
+            wait_until("the marker is missed", || {
                 !served.server.lines("cannot end until").is_empty()
             });
             assert_eq!(describe(&served, "p").transaction_state, "PrepareCommit");
         }
         let served = restarted_with_second(served, true);
-        eventually("the commit is answered", || repeats.end(&served, true) == Code::NONE);
+        wait_until("the commit is answered", || repeats.end(&served, true) == Code::NONE);
         (0..4).for_each(|index| assert_eq!(settled(&served, index), ["record"]));
     }
 }

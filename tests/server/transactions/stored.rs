@@ -16,6 +16,7 @@ use super::{
 };
 use crate::groups::remove_own_files;
 use crate::kafka::Served;
+use crate::support::wait::wait_until;
 
 const LAST_EPOCH: i16 = i16::MAX - 1;
 
@@ -86,7 +87,7 @@ fn a_start_ends_what_a_broker_has_prepared_and_keeps_its_fifty_partitions() {
     let records: Vec<_> = states.map(|(producer, status)| record(producer, status)).collect();
     let served = restarted_with(served, &batches(50, &records));
     // No request starts the coordinator here.
-    crate::kafka::eventually("a marker", || read_committed(&served, 0).0 == ["commits"]);
+    wait_until("a marker", || read_committed(&served, 0).0 == ["commits"]);
     let offsets = ["commits", "aborts", "goes on"].map(|group| stable_offset(&served, group));
     assert_eq!(offsets, [Ok(5), Ok(-1), Err(Code::UNSTABLE_OFFSET_COMMIT)]);
     // The broker's transaction began in 1970, but a start gives it its whole timeout again.

@@ -14,9 +14,9 @@ use ringlog_kafka::{ApiRequest, RequestHead};
 
 use super::*;
 use crate::client::api::{serve, server, topic};
-use crate::kafka::eventually;
 use crate::support::process::Server;
 use crate::support::proxy::Proxy;
+use crate::support::wait::wait_until;
 
 const MOMENT: Duration = Duration::from_millis(20);
 /// Ends a scenario that hangs.
@@ -92,7 +92,7 @@ fn close_commits_the_last_record_and_drop_does_not() {
         let group = Group::on(server(), 1);
         group.append(0, 0..6);
         assert_eq!(take(&mut group.member().await, 3).await, [0, 1, 2]);
-        eventually("the dropped member has left", || group.members().is_empty());
+        wait_until("the dropped member has left", || group.members().is_empty());
         let mut second = group.member().await;
         assert_eq!(take(&mut second, 2).await, [2, 3]);
         close(second).await.unwrap();
@@ -101,7 +101,7 @@ fn close_commits_the_last_record_and_drop_does_not() {
         assert_eq!(take(&mut third, 2).await, [4, 5]);
         assert_eq!(recv(&mut third).await.unwrap(), None);
         drop(third);
-        eventually("the end is committed", || group.committed() == [6]);
+        wait_until("the end is committed", || group.committed() == [6]);
     });
 }
 
@@ -113,7 +113,7 @@ fn a_busy_member_commits_only_the_records_that_it_has_come_back_from() {
         group.append(0, 0..10);
         let mut member = group.member().await;
         take(&mut member, 3).await;
-        eventually("an automatic commit", || group.committed().iter().any(|offset| *offset > 0));
+        wait_until("an automatic commit", || group.committed().iter().any(|offset| *offset > 0));
         assert_eq!(group.committed(), [2]);
         commit(&mut member).await.unwrap();
         assert_eq!(group.committed(), [3]);
@@ -213,7 +213,7 @@ fn close_does_not_wait_for_a_rebalance() {
         take(&mut busy, 1).await;
         let members = group.members();
         assert_eq!(recv_within(&mut joining, MOMENT).await.unwrap(), None);
-        eventually("its join waits", || group.members().len() == 2);
+        wait_until("its join waits", || group.members().len() == 2);
         close(joining).await.unwrap();
         assert_eq!(group.members(), members, "a completed rebalance would have expelled it");
     });

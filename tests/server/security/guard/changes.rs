@@ -6,7 +6,7 @@ use ringlog::protocol::stats::{StatsRequest, StatsResponse, flags};
 use ringlog::protocol::topics::DeleteRequest;
 
 use super::*;
-use crate::kafka::eventually;
+use crate::support::wait::wait_until;
 
 fn fetches_parked(admin: &mut Peer) -> u64 {
     let request = native(&StatsRequest { flags: flags::COUNTERS, partitions_max: None });
@@ -27,7 +27,7 @@ fn a_waiting_fetch_gets_no_record_after_a_revocation() {
         let (max_wait_ms, min_bytes) = (60_000, 1);
         peer.send(13, FetchRequest { max_wait_ms, min_bytes, session_epoch, ..kafka_fetch(topic) });
     }
-    eventually("all fetches wait", || fetches_parked(&mut admin) == 3);
+    wait_until("all fetches wait", || fetches_parked(&mut admin) == 3);
     guarded.set_rights(&[]);
     assert_eq!(native_error(&admin.call(&native_produce(topic.handle)).unwrap()), 0);
     assert_eq!(native_error(&peers[0].next().unwrap()), 29);

@@ -4,8 +4,8 @@ use ringlog_kafka::consumer::{Assignment, Subscription};
 use ringlog_kafka::message;
 
 use super::*;
-use crate::kafka::eventually;
 use crate::support::member::Member;
+use crate::support::wait::wait_until;
 
 #[test]
 fn no_heartbeat_or_description_reveals_a_forbidden_topic() {
@@ -49,7 +49,7 @@ fn a_patterns_assignment_follows_the_rights_of_its_member() {
     for allowed in [&[a][..], &[a, b], &[b], &[]] {
         let rights = allowed.iter().map(|topic| right(READ, TOPIC, topic.name));
         guarded.set_rights(&rights.chain([right(READ, GROUP, "g")]).collect::<Vec<_>>());
-        eventually("the allowed topics are assigned", || {
+        wait_until("the allowed topics are assigned", || {
             member.take(&alice.ask_extra(1, member.full()));
             member.revoke();
             member.owned == allowed.iter().map(|topic| (topic.id, 0)).collect()

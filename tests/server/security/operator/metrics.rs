@@ -4,7 +4,7 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 
 use super::{Site, assert_says};
-use crate::kafka::eventually;
+use crate::support::wait::wait_until;
 
 fn scrape(site: &Site) -> String {
     let line = site.server.as_ref().unwrap().lines("metrics on http://").remove(0);
@@ -30,7 +30,7 @@ fn a_group_name_brings_no_control_character_onto_the_page_and_keeps_its_own_seri
         site.ok(&format!("groups {name} --reset earliest --topic t"));
     }
     let mut page = String::new();
-    eventually("the page has the groups", || {
+    wait_until("the page has the groups", || {
         page = scrape(&site);
         page.contains("\nringlog_groups 4\n")
     });

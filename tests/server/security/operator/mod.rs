@@ -10,8 +10,8 @@ use std::io::Write;
 use std::path::PathBuf;
 use std::process::Stdio;
 
-use crate::kafka::eventually;
 use crate::support::process::{Server, output_of, ringlog};
+use crate::support::wait::wait_until;
 
 /// The password of every user.
 const PASSWORD: &str = "s\u{e9}same";
@@ -76,7 +76,7 @@ impl Site {
     }
 
     fn await_log(&self, part: &str) {
-        eventually(part, || !self.server.as_ref().unwrap().lines(part).is_empty());
+        wait_until(part, || !self.server.as_ref().unwrap().lines(part).is_empty());
     }
 }
 
