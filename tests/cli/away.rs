@@ -5,11 +5,11 @@ use std::io::{BufRead, BufReader, Write};
 use std::path::PathBuf;
 use std::process::Stdio;
 
-use super::server::Server;
+use super::server::TempServer;
 
 /// A server with two data directories, and a topic `t` whose four partitions are spread over both.
 struct TwoDisks {
-    server: Server,
+    server: TempServer,
     second: PathBuf,
     /// Numbers of the partitions on the second disk.
     away: Vec<u32>,
@@ -27,7 +27,7 @@ impl TwoDisks {
         let folder = tempfile::tempdir().expect("a directory");
         let second = folder.path().join("second");
         let args = vec!["--data-dir", leaked(second.display().to_string())];
-        let server = Server::with(Vec::leak(args));
+        let server = TempServer::with(Vec::leak(args));
         server.ok(&["topic", "create", "t", "--partitions", "4"]);
         for partition in ["0", "1", "2", "3"] {
             let lines: String = (0..100).map(|line| format!("{partition} {line:02}\n")).collect();
@@ -200,7 +200,7 @@ fn a_run_outlives_a_disk_that_fails_under_it() {
     let folder = tempfile::tempdir().expect("a directory");
     let second = folder.path().join("second");
     let args = vec!["--data-dir", leaked(second.display().to_string())];
-    let mut server = Server::with(Vec::leak(args));
+    let mut server = TempServer::with(Vec::leak(args));
     server.ok(&["topic", "create", "t", "--partitions", "4"]);
     let mut producer = server
         .command(&["produce", "t", "--batch-bytes", "1000"])
@@ -216,7 +216,7 @@ fn a_run_outlives_a_disk_that_fails_under_it() {
     // The server notices only when it needs a new file on that disk, and one may have been prepared
     // before. So several segments are rolled.
     let mut sent = 0;
-    let mut send = |server: &Server| {
+    let mut send = |server: &TempServer| {
         input.write_all(lines(sent..sent + 1_000).as_bytes()).expect("it reads");
         sent += 1_000;
         server.run(&["topic", "roll", "t"]).0

@@ -7,11 +7,11 @@ use ringlog_client::Record;
 use ringlog_client::blocking::Client;
 
 use super::run;
-use super::server::Server;
+use super::server::TempServer;
 
 /// A server with topic `t`. Record N of partition P has the value `P.N` and the timestamp N.
-pub fn numbered(lengths: &[u64]) -> Server {
-    let server = Server::start();
+pub fn numbered(lengths: &[u64]) -> TempServer {
+    let server = TempServer::start();
     let partitions = lengths.len().to_string();
     server.ok(&["topic", "create", "t", "--partitions", &partitions, "--config=retention.ms=-1"]);
     let client = Client::connect(&server.address).expect("connects");
@@ -34,7 +34,7 @@ fn values(ranges: &[Range<u64>]) -> String {
     ranges.iter().enumerate().flat_map(lines).collect()
 }
 
-fn consumed(server: &Server, flags: &str) -> String {
+fn consumed(server: &TempServer, flags: &str) -> String {
     server.ok(&["consume", "t"].into_iter().chain(flags.split(' ')).collect::<Vec<_>>())
 }
 

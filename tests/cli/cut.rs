@@ -3,16 +3,16 @@
 use std::io::{BufRead, BufReader, Read};
 use std::process::Stdio;
 
-use super::server::{Server, records_len};
+use super::server::{TempServer, records_len};
 
-fn log(server: &Server) -> std::path::PathBuf {
+fn log(server: &TempServer) -> std::path::PathBuf {
     server.path("data").join("t-0").join("00000000000000000000.log")
 }
 
 /// Creates a topic of ten batches, and returns the byte position at which the seventh begins.
-fn ten_batches() -> (Server, u64) {
+fn ten_batches() -> (TempServer, u64) {
     // The journal would restore the records that these tests destroy.
-    let server = Server::with(&["--flush-method", "fdatasync"]);
+    let server = TempServer::with(&["--flush-method", "fdatasync"]);
     server.ok(&["topic", "create", "t"]);
     let mut kept = 0;
     for at in 0..10 {

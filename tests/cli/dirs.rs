@@ -2,11 +2,11 @@
 
 use serde_json::Value;
 
-use super::server::Server;
+use super::server::TempServer;
 
 #[test]
 fn log_dirs_are_shown_within_80_columns_and_as_json() {
-    let server = Server::start();
+    let server = TempServer::start();
     server.ok(&["topic", "create", "events", "--partitions", "2"]);
     server.ok(&["topic", "create", "other"]);
     let (code, _, _) = server.fed(&["produce", "events"], b"one\ntwo\n");
@@ -36,7 +36,7 @@ fn log_dirs_are_shown_within_80_columns_and_as_json() {
 
 #[test]
 fn probe_takes_several_directories() {
-    let server = Server::start();
+    let server = TempServer::start();
     let (one, two) = (server.path("one"), server.path("two"));
     for dir in [&one, &two] {
         std::fs::create_dir(dir).expect("made");

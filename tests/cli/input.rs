@@ -8,19 +8,24 @@ use ringlog_client::blocking::Client;
 use serde_json::json;
 
 use super::produce::{server_with, stored};
-use super::server::Server;
+use super::server::TempServer;
 
 const JSON: [&str; 2] = ["--input", "json"];
 
 /// Returns the exit code and standard error.
-fn produce(server: &Server, topic: &str, flags: &[&str], input: impl AsRef<[u8]>) -> (i32, String) {
+fn produce(
+    server: &TempServer,
+    topic: &str,
+    flags: &[&str],
+    input: impl AsRef<[u8]>,
+) -> (i32, String) {
     let (code, _, error) = server.fed(&[&["produce", topic], flags].concat(), input.as_ref());
     (code, error)
 }
 
 #[test]
 fn records_that_are_already_expired_get_a_warning_and_no_others() {
-    let server = Server::start();
+    let server = TempServer::start();
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis() as i64;
     let lines = |timestamps: &[i64]| -> String {
         timestamps.iter().map(|ms| format!("{{\"timestamp\":{ms},\"value\":\"\"}}\n")).collect()
@@ -50,7 +55,7 @@ fn records_that_are_already_expired_get_a_warning_and_no_others() {
 
 #[test]
 fn the_json_copy_takes_every_record_that_a_topic_with_the_same_limit_holds() {
-    let server = Server::start();
+    let server = TempServer::start();
     let client = Client::connect(&server.address).unwrap();
     for topic in ["pages", "copy"] {
         client.ensure_topic(topic, 1, &[("max.message.bytes", "1024")]).unwrap();
@@ -79,7 +84,7 @@ fn the_json_copy_takes_every_record_that_a_topic_with_the_same_limit_holds() {
 
 #[test]
 fn a_user_who_may_not_read_the_settings_gets_what_the_defaults_need() {
-    let mut server = Server::start();
+    let mut server = TempServer::start();
     server.ok(&["topic", "create", "t"]);
     server.stop();
     let data = format!("--data-dir={}", server.path("data").display());
@@ -97,7 +102,7 @@ fn a_user_who_may_not_read_the_settings_gets_what_the_defaults_need() {
 
 #[test]
 fn the_advice_for_a_record_that_is_too_large_lets_it_through() {
-    let server = Server::start();
+    let server = TempServer::start();
     server.ok(&["topic", "create", "t", "--config", "max.message.bytes=1024"]);
     let mut random = Prng::new(2);
     let picture = server.path("b.png").display().to_string();

@@ -9,14 +9,14 @@ use std::process::{Child, Command, Stdio};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
-use super::server::Server;
+use super::server::TempServer;
 use crate::support::confine::with_default_signal;
 use crate::support::wait::wait_until;
 
 const SIGINT: i32 = 2;
 const SIGTERM: i32 = 15;
 
-fn spawn(server: &Server, args: &[&str]) -> Child {
+fn spawn(server: &TempServer, args: &[&str]) -> Child {
     let mut command = server.command(args);
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     with_default_signal(&mut command, SIGINT);
@@ -55,7 +55,7 @@ fn ended_by(child: Child, number: i32) -> (String, String) {
 
 #[test]
 fn an_interrupted_producer_sends_what_it_has_read_and_says_how_to_go_on() {
-    let server = Server::start();
+    let server = TempServer::start();
     server.ok(&["topic", "create", "t"]);
     let mut before = 0;
     for number in [SIGINT, SIGTERM] {
@@ -81,7 +81,7 @@ fn an_interrupted_producer_sends_what_it_has_read_and_says_how_to_go_on() {
 /// and it still says how to continue.
 #[test]
 fn a_second_signal_ends_a_producer_that_waits_for_its_server() {
-    let mut server = Server::start();
+    let mut server = TempServer::start();
     server.ok(&["topic", "create", "t"]);
     let mut producer = spawn(&server, &["produce", "t"]);
     let mut input = producer.stdin.take().expect("piped");
@@ -112,7 +112,7 @@ fn a_second_signal_ends_a_producer_that_waits_for_its_server() {
 /// record once.
 #[test]
 fn an_interrupted_consumer_says_where_the_next_run_begins() {
-    let server = Server::start();
+    let server = TempServer::start();
     server.ok(&["topic", "create", "t", "--partitions", "2"]);
     let all: String =
         (0..200_000).map(|line| format!("{line:06} of a topic that is read\n")).collect();
@@ -137,7 +137,7 @@ fn an_interrupted_consumer_says_where_the_next_run_begins() {
 
 #[test]
 fn a_consumer_whose_server_is_gone_says_where_to_go_on() {
-    let mut server = Server::start();
+    let mut server = TempServer::start();
     server.ok(&["topic", "create", "t"]);
     server.fed(&["produce", "t"], b"one\ntwo\n");
     let mut consumer = spawn(&server, &["consume", "t", "--follow"]);
@@ -178,7 +178,7 @@ fn an_interrupted_check_says_how_far_it_got() {
 
 #[test]
 fn a_producer_whose_topic_was_replaced_does_not_say_that_its_lines_are_in_the_log() {
-    let server = Server::start();
+    let server = TempServer::start();
     server.ok(&["topic", "create", "t"]);
     let mut producer = spawn(&server, &["produce", "t"]);
     let mut input = producer.stdin.take().expect("piped");

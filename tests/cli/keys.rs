@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::server::Server;
+use super::server::TempServer;
 
 /// Partition, key and value of each stored record.
-fn stored(server: &Server, topic: &str) -> Vec<(u64, String, String)> {
+fn stored(server: &TempServer, topic: &str) -> Vec<(u64, String, String)> {
     let records = server.ok(&["consume", topic, "--json"]);
     let record = |line: &str| {
         let json: Value = serde_json::from_str(line).expect("JSON");
@@ -22,7 +22,7 @@ fn stored(server: &Server, topic: &str) -> Vec<(u64, String, String)> {
 /// of its own, too.
 #[test]
 fn equal_keys_are_in_the_partition_that_kafkas_producer_chooses() {
-    let server = Server::start();
+    let server = TempServer::start();
     server.ok(&["topic", "create", "t", "--partitions", "12"]);
     let keys = [("", 9), ("kitchen", 7), ("hall", 3), ("user-1", 8), ("user-2", 8), ("\u{e9}", 3)];
     let lines: String =
@@ -41,7 +41,7 @@ fn equal_keys_are_in_the_partition_that_kafkas_producer_chooses() {
 
 #[test]
 fn a_partition_that_is_named_wins_over_the_key() {
-    let server = Server::start();
+    let server = TempServer::start();
     server.ok(&["topic", "create", "t", "--partitions", "12"]);
     let args = ["produce", "t", "--key-separator", ":", "--partition", "2"];
     let (code, _, error) = server.fed(&args, b"kitchen:1\nhall:2\n");
@@ -52,7 +52,7 @@ fn a_partition_that_is_named_wins_over_the_key() {
 /// Many short runs, as cron jobs make them, spread their lines over the partitions.
 #[test]
 fn short_runs_without_keys_do_not_all_go_to_the_same_partition() {
-    let server = Server::start();
+    let server = TempServer::start();
     server.ok(&["topic", "create", "t", "--partitions", "4"]);
     for _ in 0..20 {
         server.fed(&["produce", "t"], b"a\nb\n");

@@ -1,49 +1,17 @@
 //! A server that has run out of file descriptors.
 
-use std::io::{BufRead, BufReader, Read};
+use std::io::Read;
 use std::net::TcpStream;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use super::{output_of, ringlog};
+use crate::support::confine::with_open_files;
+use crate::support::process::Server;
 
 const LIMIT: u64 = 256;
 const TOPICS: usize = 5;
 const PARTITIONS: usize = 10;
-
-/// A child process that is killed when the test ends, even if the test fails.
-struct Guard(Child);
-
-impl Drop for Guard {
-    fn drop(&mut self) {
-        let _ = self.0.kill(); // it may have ended already
-        let _ = self.0.wait();
-    }
-}
-
-/// Starts a server of two shards that may open `LIMIT` descriptors. Returns it with the addresses
-/// of its shards.
-fn limited(dir: &Path) -> (Guard, Vec<String>) {
-    let script = format!("ulimit -n {LIMIT}; exec \"$@\"");
-    let mut child = Command::new("sh")
-        .args(["-c", &script, "sh", env!("CARGO_BIN_EXE_ringlog"), "serve"])
-        .args(["--listen", "127.0.0.1:0", "--shards", "2", "--checkpoint-interval", "200ms"])
-        .args(["--stop-timeout", "60s", "--data-dir"])
-        .arg(dir.join("data"))
-        .stdout(Stdio::piped())
-        .stderr(std::fs::File::create(dir.join("log")).expect("a log"))
-        .spawn()
-        .expect("runs");
-    let mut lines = BufReader::new(child.stdout.take().expect("piped")).lines();
-    let mut addresses = Vec::new();
-    while addresses.len() < 2 {
-        let line = lines.next().expect("it starts").expect("text");
-        addresses.extend(line.strip_prefix("listening on ").map(str::to_owned));
-    }
-    std::thread::spawn(move || lines.for_each(drop));
-    (Guard(child), addresses)
-}
 
 fn ask(address: &str, args: &[&str], input: &Path) -> (i32, String, String) {
     let file = std::fs::File::open(input).expect("opens");
@@ -68,7 +36,10 @@ fn idle_connections_neither_stop_the_server_nor_fail_requests() {
     let dir = tempfile::tempdir().expect("a directory");
     let input = dir.path().join("input");
     std::fs::write(&input, "a\n".repeat(200)).expect("written");
-    let (mut child, addresses) = limited(dir.path());
+    let args = ["--checkpoint-interval", "200ms", "--stop-timeout", "60s"];
+    let mut server =
+        Server::start(&dir.path().join("data"), 2, &args, |it| with_open_files(it, LIMIT));
+    let addresses = server.addresses.clone();
     let ok = |args: &[&str]| {
         let (code, stdout, stderr) = ask(&addresses[0], args, &input);
         assert_eq!(code, 0, "{args:?}: {stdout}{stderr}");
@@ -112,10 +83,9 @@ fn idle_connections_neither_stop_the_server_nor_fail_requests() {
         let described = ok(&["topic", "describe", topic]);
         assert!(!described.contains("poisoned"), "{described}");
     }
-    let pid = child.0.id().to_string();
-    assert!(Command::new("kill").args(["-TERM", &pid]).status().expect("runs").success());
-    let log = || std::fs::read_to_string(dir.path().join("log")).expect("a log");
-    assert!(child.0.wait().expect("ends").success(), "{}", log());
+    let status = server.stop();
+    let log = || server.log_text();
+    assert!(status.success(), "{}", log());
     assert!(dir.path().join("data/.kafka_cleanshutdown").exists(), "{}", log());
     assert!(!log().contains("ERROR"), "{}", log());
     let told = log().matches("connections closed at once").count();

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use serde_json::Value;
 
-use super::server::Server;
+use super::server::TempServer;
 
 /// Input with empty lines, binary lines, long lines, carriage returns, and no newline at its end.
 fn awkward() -> Vec<u8> {
@@ -36,7 +36,7 @@ fn json_lines(text: &str) -> Vec<Value> {
 
 #[test]
 fn any_lines_come_back_through_every_codec() {
-    let server = Server::start();
+    let server = TempServer::start();
     let sent = awkward();
     let path = server.path("sent");
     std::fs::write(&path, &sent).expect("written");
@@ -65,7 +65,7 @@ fn any_lines_come_back_through_every_codec() {
 
 #[test]
 fn an_empty_input_is_no_record() {
-    let server = Server::start();
+    let server = TempServer::start();
     server.ok(&["topic", "create", "t"]);
     let (code, told, _) = server.fed(&["produce", "t"], b"");
     assert_eq!(code, 0);
@@ -75,7 +75,7 @@ fn an_empty_input_is_no_record() {
 
 #[test]
 fn keys_null_and_binary_values_stay_apart_in_json() {
-    let server = Server::start();
+    let server = TempServer::start();
     server.ok(&["topic", "create", "t"]);
     let (code, ..) =
         server.fed(&["produce", "t", "--key-separator", "=>"], b"k=>v=>w\n=>\n\xff=>\xfe");
@@ -101,7 +101,7 @@ fn keys_null_and_binary_values_stay_apart_in_json() {
 
 #[test]
 fn a_line_that_no_batch_can_hold_is_named() {
-    let server = Server::start();
+    let server = TempServer::start();
     server.ok(&["topic", "create", "t", "--config", "max.message.bytes=2000"]);
     let mut random = ringlog::io::sim::Prng::new(1);
     let noise: String = (0..400).map(|_| format!("{:x}", random.draw())).collect();
@@ -122,7 +122,7 @@ fn a_line_that_no_batch_can_hold_is_named() {
 
 #[test]
 fn reading_begins_and_ends_where_it_is_told() {
-    let server = Server::start();
+    let server = TempServer::start();
     server.ok(&["topic", "create", "t"]);
     server.fed(&["produce", "t"], b"a\nb\nc\n");
     std::thread::sleep(std::time::Duration::from_millis(20));
@@ -155,7 +155,7 @@ fn reading_begins_and_ends_where_it_is_told() {
 
 #[test]
 fn several_partitions_share_the_batches_and_are_all_read() {
-    let server = Server::start();
+    let server = TempServer::start();
     server.ok(&["topic", "create", "t", "--partitions", "3"]);
     let sent: String = (0..3000).map(|number| format!("{number}\n")).collect();
     let args = ["produce", "t", "--batch-bytes", "1KiB"];
@@ -178,7 +178,7 @@ fn several_partitions_share_the_batches_and_are_all_read() {
 
 #[test]
 fn following_sees_what_comes_later_in_every_partition() {
-    let server = Server::start();
+    let server = TempServer::start();
     server.ok(&["topic", "create", "t", "--partitions", "2"]);
     let mut follower = server
         .command(&["consume", "t", "--offset", "latest", "--follow", "--count", "3"])
@@ -208,7 +208,7 @@ fn following_sees_what_comes_later_in_every_partition() {
 
 #[test]
 fn a_slow_pipe_is_sent_as_it_comes() {
-    let server = Server::start();
+    let server = TempServer::start();
     server.ok(&["topic", "create", "t"]);
     let mut producer = server
         .command(&["produce", "t"])
@@ -228,7 +228,7 @@ fn a_slow_pipe_is_sent_as_it_comes() {
 
 #[test]
 fn a_reader_that_has_enough_is_no_failure() {
-    let server = Server::start();
+    let server = TempServer::start();
     server.ok(&["topic", "create", "t"]);
     server.fed(&["produce", "t"], "many lines\n".repeat(200_000).as_bytes());
     let mut consumer = server
@@ -245,7 +245,7 @@ fn a_reader_that_has_enough_is_no_failure() {
 
 #[test]
 fn topics_are_made_described_altered_and_deleted() {
-    let server = Server::start();
+    let server = TempServer::start();
     let args = ["topic", "create", "t", "--partitions", "2", "--config", "segment.bytes=2097152"];
     server.ok(&[&args[..], &["--config", "max.message.bytes=1000"]].concat());
     let listed = json_lines(&server.ok(&["topic", "list", "--json"]));
@@ -281,7 +281,7 @@ fn topics_are_made_described_altered_and_deleted() {
 /// batch. As with a broker, a user may set it alone: the limit of a batch then follows.
 #[test]
 fn small_segments_need_no_second_setting() {
-    let mut server = Server::start();
+    let mut server = TempServer::start();
     server.ok(&["topic", "create", "t", "--config", "segment.bytes=1MiB"]);
     server.ok(&["topic", "create", "u"]);
     server.ok(&["topic", "alter", "u", "--config", "segment.bytes=1MiB"]);
@@ -301,7 +301,7 @@ fn small_segments_need_no_second_setting() {
 /// setting that has no effect gets a note; a wrong one is refused with a hint.
 #[test]
 fn settings_take_effect_live_and_outlive_a_crash() {
-    let mut server = Server::start();
+    let mut server = TempServer::start();
     let set = |order: &'static str, settings: &[&'static str]| {
         let settings = settings.iter().flat_map(|one| ["--config", one]);
         ["topic", order, "t"].into_iter().chain(settings).collect::<Vec<_>>()
@@ -319,7 +319,7 @@ fn settings_take_effect_live_and_outlive_a_crash() {
         assert!(code == 1 && error.contains(hint) && error.contains("INVALID_CONFIG"), "{error}");
     }
     // The codec is in bits 0 to 2 of a batch's attributes.
-    let codec_at_end = |server: &Server| {
+    let codec_at_end = |server: &TempServer| {
         let log = std::fs::read(server.path("data/t-0/00000000000000000000.log")).expect("a log");
         let last = ringlog::format::batch::scan(&log).last().expect("a batch");
         last.header.codec().expect("a codec").name()
@@ -351,7 +351,7 @@ fn settings_take_effect_live_and_outlive_a_crash() {
 
 #[test]
 fn stats_show_what_was_done() {
-    let server = Server::start();
+    let server = TempServer::start();
     server.ok(&["topic", "create", "t"]);
     server.fed(&["produce", "t", "--batch-bytes", "100"], "some line\n".repeat(2000).as_bytes());
     let text = server.ok(&["stats"]);
@@ -371,7 +371,7 @@ fn stats_show_what_was_done() {
 
 #[test]
 fn stats_leave_out_zeros_only_on_a_terminal_and_explain_a_missing_percentile() {
-    let server = Server::start();
+    let server = TempServer::start();
     server.ok(&["topic", "create", "t"]);
     server.fed(&["produce", "t"], b"one\n");
     let zeros = |text: &str| text.lines().filter(|line| line.trim_end().ends_with("  0")).count();

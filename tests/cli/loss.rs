@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::process::{Child, Stdio};
 
-use super::server::Server;
+use super::server::TempServer;
 use super::support::ports::ReservedPorts;
 use super::{output_of, ringlog};
 
@@ -12,7 +12,7 @@ fn lines(from: u64, to: u64) -> String {
 }
 
 /// Starts a producer whose standard input stays open.
-fn producer(server: &Server, args: &[&str]) -> Child {
+fn producer(server: &TempServer, args: &[&str]) -> Child {
     let mut command = server.command(&[&["produce", "t"], args].concat());
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     command.spawn().expect("runs")
@@ -38,7 +38,7 @@ fn number(text: &str, what: &str) -> u64 {
 /// line of both is stored once, and the lines within a partition are in order.
 #[test]
 fn producers_go_on_by_themselves_after_a_kill() {
-    let mut server = Server::start();
+    let mut server = TempServer::start();
     server.ok(&["topic", "create", "t", "--partitions", "2"]);
     let all = lines(0, 30_000);
     let sending: Vec<_> = ["none", "lz4"]
@@ -77,7 +77,7 @@ fn producers_go_on_by_themselves_after_a_kill() {
 #[test]
 fn without_idempotence_a_lone_producer_goes_on_where_the_log_ends() {
     for compression in ["none", "lz4"] {
-        let mut server = Server::start();
+        let mut server = TempServer::start();
         server.ok(&["topic", "create", "t"]);
         server.fed(&["produce", "t"], b"before\n");
         let all = lines(0, 60_000);
@@ -106,7 +106,7 @@ fn without_idempotence_a_lone_producer_goes_on_where_the_log_ends() {
 
 #[test]
 fn what_a_pipe_brought_before_the_loss_is_not_read_again() {
-    let mut server = Server::start();
+    let mut server = TempServer::start();
     server.ok(&["topic", "create", "t"]);
     let mut sending = producer(&server, &[]);
     put(&mut sending, &lines(0, 10));
@@ -124,7 +124,7 @@ fn what_a_pipe_brought_before_the_loss_is_not_read_again() {
 
 #[test]
 fn without_retries_it_ends_and_says_how_to_resume() {
-    let mut server = Server::start();
+    let mut server = TempServer::start();
     server.ok(&["topic", "create", "t"]);
     server.fed(&["produce", "t"], b"one\ntwo\nthree\n");
     let all = lines(0, 40_000);
@@ -156,7 +156,7 @@ fn without_retries_it_ends_and_says_how_to_resume() {
 
 #[test]
 fn who_is_not_alone_does_not_guess() {
-    let mut server = Server::start();
+    let mut server = TempServer::start();
     server.ok(&["topic", "create", "t"]);
     let mut sending = producer(&server, &["--no-idempotence"]);
     put(&mut sending, &lines(0, 5));
@@ -180,7 +180,7 @@ fn who_is_not_alone_does_not_guess() {
 
 #[test]
 fn over_several_partitions_it_says_from_which_line_to_resume() {
-    let mut server = Server::start();
+    let mut server = TempServer::start();
     server.ok(&["topic", "create", "t", "--partitions", "2"]);
     let mut sending = producer(&server, &["--no-idempotence"]);
     put(&mut sending, &lines(0, 4));
@@ -196,7 +196,7 @@ fn over_several_partitions_it_says_from_which_line_to_resume() {
 
 #[test]
 fn a_refused_batch_ends_the_run_and_is_named() {
-    let server = Server::start();
+    let server = TempServer::start();
     server.ok(&["topic", "create", "t"]);
     let mut sending = producer(&server, &[]);
     put(&mut sending, &lines(0, 3));
@@ -213,7 +213,7 @@ fn a_refused_batch_ends_the_run_and_is_named() {
 
 #[test]
 fn nothing_listening_says_where_and_what_to_do() {
-    let mut server = Server::start();
+    let mut server = TempServer::start();
     server.ok(&["topic", "create", "t"]);
     server.kill();
     for args in [

@@ -5,11 +5,11 @@ use std::io::Write;
 use std::process::Stdio;
 
 use super::output_of;
-use super::server::Server;
+use super::server::TempServer;
 
 #[test]
 fn more_partitions_than_connections_are_written_and_read() {
-    let server = Server::with(&["--connections-max", "12"]);
+    let server = TempServer::with(&["--connections-max", "12"]);
     server.ok(&["topic", "create", "t", "--partitions", "60"]);
     let all: String = (0..6_000).map(|number| format!("{number:06}\n")).collect();
     let args = ["produce", "t", "--batch-bytes", "500", "--acks", "durable"];
@@ -22,7 +22,7 @@ fn more_partitions_than_connections_are_written_and_read() {
 /// Records arrive all the time. None is lost between asking for the end of a log and reading it.
 #[test]
 fn more_partitions_than_connections_are_followed() {
-    let server = Server::with(&["--connections-max", "12"]);
+    let server = TempServer::with(&["--connections-max", "12"]);
     server.ok(&["topic", "create", "t", "--partitions", "70"]);
     let lines = |range: std::ops::Range<u32>| -> String {
         range.map(|number| format!("{number:06}\n")).collect()
@@ -44,7 +44,7 @@ fn more_partitions_than_connections_are_followed() {
 /// The server starts again with fewer shards, so partitions that had two connections now share one.
 #[test]
 fn partitions_keep_their_order_where_they_move_to_another_shard() {
-    let mut server = Server::with(&["--shards", "2"]);
+    let mut server = TempServer::with(&["--shards", "2"]);
     server.ok(&["topic", "create", "t", "--partitions", "5"]);
     let all: String = (0..60_000).map(|number| format!("{number:06}\n")).collect();
     let path = server.path("all");
@@ -68,7 +68,7 @@ fn partitions_keep_their_order_where_they_move_to_another_shard() {
 
 /// Checks that each line is stored once, that each partition has some lines, and that they are in
 /// order.
-fn assert_holds(server: &Server, partitions: usize, all: &str) {
+fn assert_holds(server: &TempServer, partitions: usize, all: &str) {
     let read = server.ok(&["consume", "t", "--json"]);
     let mut last = vec![None; partitions];
     let mut values = Vec::new();
@@ -89,7 +89,7 @@ fn assert_holds(server: &Server, partitions: usize, all: &str) {
 /// need a buffer, not every partition.
 #[test]
 fn many_partitions_are_written_in_bounded_memory() {
-    let server = Server::start();
+    let server = TempServer::start();
     server.ok(&["topic", "create", "t", "--partitions", "500"]);
     let script = "ulimit -v 204800 && exec \"$0\" \"$@\"";
     let mut producer = std::process::Command::new("sh")

@@ -39,12 +39,12 @@ fn ready_comes_when_every_listener_serves_and_stopping_after_the_signal() {
     let dir = tempfile::tempdir().unwrap();
     let (socket, data) = (dir.path().join("notify"), dir.path().join("data"));
     let manager = UnixDatagram::bind(&socket).unwrap();
-    let flags = ["--kafka", "127.0.0.1:0", "--metrics", "127.0.0.1:0", "--listen", "127.0.0.1:0"];
+    let flags = ["--kafka", "127.0.0.1:0", "--metrics", "127.0.0.1:0"];
     let out = dir.path().join("out");
-    let mut command = ringlog();
-    command.args(["serve", "--shards", "2"]).args(flags).arg("--data-dir").arg(&data);
-    command.env("NOTIFY_SOCKET", &socket).env("RINGLOG_LOG", "error");
-    let mut server = KillOnDrop(command.stdout(File::create(&out).unwrap()).spawn().unwrap());
+    let mut server = Server::spawn("127.0.0.1:0", &data, 2, &flags, |command| {
+        command.env("NOTIFY_SOCKET", &socket).env("RINGLOG_LOG", "error");
+        command.stdout(File::create(&out).unwrap());
+    });
 
     assert_eq!(next_state(&manager).unwrap(), "READY=1");
     // The addresses are printed only after all partitions are recovered.
@@ -65,19 +65,9 @@ fn ready_comes_when_every_listener_serves_and_stopping_after_the_signal() {
         }
     }
 
-    let pid = server.0.id().to_string();
-    assert!(std::process::Command::new("kill").arg(pid).status().unwrap().success());
+    server.signal("TERM");
     assert_eq!(next_state(&manager).unwrap(), "STOPPING=1");
-    assert!(server.0.wait().unwrap().success());
-}
-
-struct KillOnDrop(std::process::Child);
-
-impl Drop for KillOnDrop {
-    fn drop(&mut self) {
-        let _ = self.0.kill(); // it may have ended already
-        let _ = self.0.wait();
-    }
+    assert!(server.child.wait().unwrap().success());
 }
 
 #[test]

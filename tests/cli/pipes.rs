@@ -2,7 +2,7 @@
 
 use std::process::{Command, Stdio};
 
-use super::server::Server;
+use super::server::TempServer;
 use super::{output_of, ringlog};
 
 /// A pipe whose reader is closed.
@@ -21,7 +21,7 @@ fn unread(command: &mut Command) -> (i32, String) {
 
 #[test]
 fn every_command_ends_quietly_when_nobody_reads_its_output() {
-    let server = Server::start();
+    let server = TempServer::start();
     server.ok(&["topic", "create", "t", "--partitions", "2"]);
     assert_eq!(server.fed(&["produce", "t", "--partition", "0"], b"a line\n").0, 0);
     let data = server.path("data").display().to_string();

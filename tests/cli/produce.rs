@@ -9,10 +9,10 @@ use ringlog_client::{ConsumerRecord, Record, Start};
 use serde_json::{Value, json};
 
 use super::output_of;
-use super::server::Server;
+use super::server::TempServer;
 
-pub fn server_with(topics: &[&str], partitions: &str) -> Server {
-    let server = Server::start();
+pub fn server_with(topics: &[&str], partitions: &str) -> TempServer {
+    let server = TempServer::start();
     for topic in topics {
         let create = ["topic", "create", topic, "--partitions", partitions];
         server.ok(&[&create[..], &["--config", "retention.ms=-1"]].concat());
@@ -21,13 +21,13 @@ pub fn server_with(topics: &[&str], partitions: &str) -> Server {
 }
 
 /// These fields of each record, as a JSON array of arrays.
-pub fn stored(server: &Server, topic: &str, fields: &[&str]) -> Value {
+pub fn stored(server: &TempServer, topic: &str, fields: &[&str]) -> Value {
     let lines = server.ok(&["consume", topic, "--json"]);
     let records = lines.lines().map(|line| serde_json::from_str::<Value>(line).expect("JSON"));
     records.map(|record| fields.iter().map(|f| record[*f].clone()).collect::<Value>()).collect()
 }
 
-fn produce(server: &Server, flags: &[&str], input: &str) {
+fn produce(server: &TempServer, flags: &[&str], input: &str) {
     let (code, _, error) = server.fed(&[&["produce", "t"], flags].concat(), input.as_bytes());
     assert_eq!(code, 0, "{error}");
 }
@@ -97,7 +97,7 @@ fn flags_override_the_partition_and_timestamp_of_json_lines() {
 #[test]
 fn a_bad_json_line_is_named_with_its_reason_and_where_to_resume() {
     let large = format!(r#"{{"value":"{}"}}"#, "x".repeat(2_000));
-    let server = Server::start();
+    let server = TempServer::start();
     for (topic, bad, reason, next) in [
         ("a", r#"{"value":7}"#, "line 2 is not a JSON record: at byte 10, expected a string", 3),
         ("b", &large, "line 2 needs a batch of", 3),
@@ -177,7 +177,7 @@ fn flags_that_would_be_ignored_or_misread_are_usage_errors() {
 /// left to resend, so no later response completes the batch.
 #[test]
 fn a_flush_returns_if_the_last_ack_came_just_before_a_connection_closed() {
-    let mut server = Server::with(&["--shards", "2"]);
+    let mut server = TempServer::with(&["--shards", "2"]);
     server.ok(&["topic", "create", "t", "--partitions", "2"]);
     let (address, (stopped, is_stopped)) = (server.address.clone(), mpsc::channel());
     let (flushed, is_flushed) = mpsc::channel();

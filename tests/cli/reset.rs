@@ -5,15 +5,15 @@ use std::process::Stdio;
 use serde_json::{Value, json};
 
 use super::consume::numbered;
-use super::server::Server;
+use super::server::TempServer;
 use crate::support::wait::becomes_true;
 
-fn groups(server: &Server, words: &str) -> (i32, String, String) {
+fn groups(server: &TempServer, words: &str) -> (i32, String, String) {
     server.run(&["groups"].into_iter().chain(words.split(' ')).collect::<Vec<_>>())
 }
 
 /// The committed offsets of group `g`, in the order of topics and partitions.
-fn committed(server: &Server) -> Value {
+fn committed(server: &TempServer) -> Value {
     let group: Value = server.ok(&["groups", "g", "--json"]).parse().expect("JSON");
     group["partitions"]
         .as_array()

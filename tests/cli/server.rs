@@ -1,56 +1,56 @@
-//! Starts a real server for a test, on a free port and in a folder of its own.
+//! A server with a temporary directory and an address that outlast its restarts, and the commands
+//! that tests run against it.
 
-use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 
 use ringlog::format::batch;
 
 use super::{output_of, ringlog};
 use crate::support::ports::ReservedPorts;
+use crate::support::process::Server;
+use crate::support::wait::becomes_true;
 
-pub struct Server {
-    child: Child,
+pub struct TempServer {
+    process: Server,
     pub address: String,
     dir: tempfile::TempDir,
     args: &'static [&'static str],
     _ports: ReservedPorts,
 }
 
-impl Server {
-    pub fn start() -> Server {
-        Server::with(&[])
+impl TempServer {
+    pub fn start() -> TempServer {
+        TempServer::with(&[])
     }
 
     /// Starts a server with these arguments, which a restart keeps.
-    pub fn with(args: &'static [&'static str]) -> Server {
+    pub fn with(args: &'static [&'static str]) -> TempServer {
         let dir = tempfile::tempdir().expect("a directory");
         let ports = ReservedPorts::reserve();
-        let (child, address) = spawn(&dir.path().join("data"), &ports.address, args);
-        Server { child, address, dir, args, _ports: ports }
+        let process = serve(&dir.path().join("data"), &ports.address, args);
+        TempServer { address: process.address().to_owned(), process, dir, args, _ports: ports }
     }
 
     /// Stops the server with SIGTERM, as an operator does.
     pub fn stop(&mut self) {
-        let pid = self.child.id().to_string();
-        assert!(Command::new("kill").args(["-TERM", &pid]).status().expect("runs").success());
-        self.child.wait().expect("it ends");
+        self.process.stop();
     }
 
     /// Everything the server has logged since its last start.
     pub fn log(&self) -> String {
-        std::fs::read_to_string(self.path("data.log")).expect("a log")
+        self.process.log_text()
     }
 
     /// Ends the server with SIGKILL, as a crash does.
     pub fn kill(&mut self) {
-        self.child.kill().expect("it runs");
-        self.child.wait().expect("it ends");
+        self.process.child.kill().expect("it runs");
+        self.process.child.wait().expect("it ends");
     }
 
     /// Starts the server again, at the same address and over the same data.
     pub fn restart(&mut self) {
-        (self.child, self.address) = spawn(&self.path("data"), &self.address, self.args);
+        self.process = serve(&self.path("data"), &self.address, self.args);
     }
 
     /// As [`Self::restart`], with other arguments.
@@ -124,66 +124,21 @@ impl Server {
 
     /// Waits until a topic has this many records. Fails after a while instead of waiting for ever.
     pub fn wait_for(&self, topic: &str, records: u64) {
-        for _ in 0..5_000 {
-            if self.records(topic) >= records {
-                return;
-            }
-            std::thread::sleep(std::time::Duration::from_millis(5));
-        }
-        panic!("{topic} has {} records, never {records}", self.records(topic));
+        let has_them = becomes_true(|| self.records(topic) >= records);
+        assert!(has_them, "{topic} has {} records, never {records}", self.records(topic));
     }
 }
 
-impl Drop for Server {
-    fn drop(&mut self) {
-        let _ = self.child.kill(); // it may have been killed before
-        let _ = self.child.wait();
-    }
-}
-
-/// Starts a server. The address may still be in use: the kernel closes a killed server's sockets a
-/// moment after the process is gone, when it takes down its ring.
-fn spawn(data: &Path, listen: &str, args: &[&str]) -> (Child, String) {
-    for _ in 0..200 {
-        if let Some(started) = try_spawn(data, listen, args) {
-            return started;
-        }
-        std::thread::sleep(std::time::Duration::from_millis(20));
-    }
-    panic!("{listen} stays in use");
-}
-
-/// Returns `None` if the address is still in use.
-fn try_spawn(data: &Path, listen: &str, args: &[&str]) -> Option<(Child, String)> {
-    let log = data.with_extension("log");
-    let mut child = ringlog()
-        .args(["serve", "--listen", listen])
-        // These spare the tests time: one shard, and nothing to measure at each start. Flags
-        // override them.
-        .env("RINGLOG_SHARDS", "1")
-        .env("RINGLOG_FETCH_PATH", "send")
-        .env("RINGLOG_PREALLOC", "zero")
-        .arg("--data-dir")
-        .arg(data)
-        .args(args)
-        .stdout(Stdio::piped())
-        .stderr(std::fs::File::create(&log).expect("a log"))
-        .spawn()
-        .expect("runs");
-    let mut lines = BufReader::new(child.stdout.take().expect("piped")).lines();
-    while let Some(line) = lines.next() {
-        let line = line.expect("text");
-        if let Some(address) = line.strip_prefix("listening on ") {
-            let address = address.to_owned();
-            // The server may print more, and must not find the pipe closed.
-            std::thread::spawn(move || lines.for_each(drop));
-            return Some((child, address));
-        }
-    }
-    child.wait().expect("it ends");
-    let told = std::fs::read_to_string(&log).expect("a log");
-    assert!(told.contains("Address already in use"), "it did not start: {told}");
-    None
+fn serve(data: &Path, listen: &str, args: &[&str]) -> Server {
+    let mut command = ringlog();
+    command.args(["serve", "--listen", listen, "--data-dir"]).arg(data).args(args);
+    // These spare the tests time: one shard, and nothing to measure at each start. Flags override
+    // them.
+    command.env("RINGLOG_SHARDS", "1").env("RINGLOG_FETCH_PATH", "send");
+    command.env("RINGLOG_PREALLOC", "zero");
+    let mut server = Server::spawn_command(command, &data.with_extension("log"), |_| {});
+    server.await_listening(1);
+    server
 }
 
 /// Length of the part of a log file that holds records, in bytes. After it the server may have

@@ -1,10 +1,10 @@
 //! Another program shortens a log file while the server has it open. The journal is off, because
 //! its replay would restore the records.
 
-use super::server::{Server, records_len};
+use super::server::{TempServer, records_len};
 
 fn shortened(args: &'static [&'static str]) {
-    let mut server = Server::with(args);
+    let mut server = TempServer::with(args);
     server.ok(&["topic", "create", "t"]);
     for part in 0..20 {
         let (code, _, error) = server.fed(&["produce", "t"], format!("line {part}\n").as_bytes());

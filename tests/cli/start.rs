@@ -3,12 +3,12 @@
 use std::process::Stdio;
 
 use super::ringlog;
-use super::server::Server;
+use super::server::TempServer;
 use crate::support::process;
 
 #[test]
 fn a_normal_start_says_where_the_data_is_the_flush_policy_the_shards_and_the_address() {
-    let mut server = Server::start();
+    let mut server = TempServer::start();
     for start in ["first", "second"] {
         let log = server.log();
         let lines: Vec<&str> = log.lines().filter(|line| line.contains(" INFO ")).collect();

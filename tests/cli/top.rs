@@ -5,7 +5,7 @@ use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
 use serde_json::{Value, json};
 
-use super::server::Server;
+use super::server::TempServer;
 
 const LINES: &[u8] = b"some line\nanother line\na third one\n";
 
@@ -16,7 +16,7 @@ fn json(text: &str) -> Value {
 /// Traffic before the interval does not count, however much it was.
 #[test]
 fn an_interval_without_traffic_is_empty() {
-    let server = Server::start();
+    let server = TempServer::start();
     server.ok(&["topic", "create", "t"]);
     let many = LINES.repeat(2000);
     assert_eq!(server.fed(&["produce", "t", "--batch-bytes", "100"], &many).0, 0);
@@ -34,7 +34,7 @@ fn an_interval_without_traffic_is_empty() {
 
 #[test]
 fn lag_is_that_of_the_consumer_groups() {
-    let server = Server::start();
+    let server = TempServer::start();
     server.ok(&["topic", "create", "t"]);
     assert_eq!(server.fed(&["produce", "t"], &LINES.repeat(100)).0, 0);
     server.ok(&["consume", "t", "--group", "bill\x1bing", "--count", "20"]);
@@ -48,7 +48,7 @@ fn lag_is_that_of_the_consumer_groups() {
 }
 
 /// Runs `top` and produces and consumes until it ends.
-fn busy(server: &Server, args: &[&str]) -> String {
+fn busy(server: &TempServer, args: &[&str]) -> String {
     let mut top = server.command(args).stdout(Stdio::piped()).spawn().expect("runs");
     while top.try_wait().expect("it is ours").is_none() {
         assert_eq!(server.fed(&["produce", "busy", "--partition", "7"], LINES).0, 0);
@@ -61,7 +61,7 @@ fn busy(server: &Server, args: &[&str]) -> String {
 
 #[test]
 fn the_busiest_partition_comes_first_of_as_many_as_asked() {
-    let server = Server::start();
+    let server = TempServer::start();
     server.ok(&["topic", "create", "busy", "--partitions", "20"]);
     let told = json(&busy(&server, &["top", "--json", "--every", "3", "--partitions", "2"]));
     let positive = |value: &Value| value.as_f64().is_some_and(|value| value > 0.0);
@@ -90,7 +90,7 @@ fn the_terminal_is_given_back() {
     if Command::new("script").arg("--version").output().is_err() {
         return; // no `script` command here, so no terminal
     }
-    let mut server = Server::start();
+    let mut server = TempServer::start();
     server.ok(&["topic", "create", "t"]);
     for (end, code) in [("q", 0), ("\x03", 0), ("a signal", 0), ("no server", 1)] {
         let mut terminal = Terminal::open(&server);
@@ -119,7 +119,7 @@ struct Terminal {
 }
 
 impl Terminal {
-    fn open(server: &Server) -> Terminal {
+    fn open(server: &TempServer) -> Terminal {
         let shell = format!(
             "stty cols 80 rows 50; stty -g; sh -c 'echo $$; exec {} top'; echo ended $?; stty -g",
             env!("CARGO_BIN_EXE_ringlog")

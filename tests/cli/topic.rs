@@ -1,10 +1,10 @@
 //! `ringlog topic create` in scripts, and `ringlog topic alter --partitions`.
 
-use super::server::Server;
+use super::server::TempServer;
 
 #[test]
 fn create_says_the_retention_beside_the_line_that_scripts_read() {
-    let server = Server::start();
+    let server = TempServer::start();
     for (name, configs, wanted) in [
         ("a", &[][..], "expire after 7 days (retention.ms)"),
         ("b", &["retention.ms=-1"], "never expire"),
@@ -30,7 +30,7 @@ fn create_says_the_retention_beside_the_line_that_scripts_read() {
 
 #[test]
 fn if_not_exists_leaves_an_existing_topic_as_it_is() {
-    let server = Server::start();
+    let server = TempServer::start();
     let create = ["topic", "create", "t", "--if-not-exists"];
     let created = server.ok(&create);
     let (code, found, note) =
@@ -42,7 +42,7 @@ fn if_not_exists_leaves_an_existing_topic_as_it_is() {
 
 #[test]
 fn added_partitions_take_records_and_outlive_a_crash() {
-    let mut server = Server::start();
+    let mut server = TempServer::start();
     server.ok(&["topic", "create", "t"]);
     server.fed(&["produce", "t"], b"old\n");
     assert_eq!(

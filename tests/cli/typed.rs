@@ -2,14 +2,14 @@
 
 use serde_json::Value;
 
-use super::server::Server;
+use super::server::TempServer;
 
 fn utf_16(text: &str) -> Vec<u8> {
     text.encode_utf16().flat_map(u16::to_le_bytes).collect()
 }
 
 /// Keys and values of a topic's records.
-fn records(server: &Server, topic: &str) -> Vec<(Value, Value)> {
+fn records(server: &TempServer, topic: &str) -> Vec<(Value, Value)> {
     let lines = server.ok(&["consume", topic, "--json"]);
     let record = |line: &str| {
         let mut json: Value = serde_json::from_str(line).expect("JSON");
@@ -21,7 +21,7 @@ fn records(server: &Server, topic: &str) -> Vec<(Value, Value)> {
 /// A table saved by Windows or by a spreadsheet gives the same records in every encoding.
 #[test]
 fn text_is_stored_as_its_characters_however_it_was_saved() {
-    let server = Server::start();
+    let server = TempServer::start();
     let text = "K\u{fc}che\t20,5 \u{b0}C\nBad\t21 \u{1f6c1}\n";
     let marked = format!("\u{feff}{text}");
     let wanted: Vec<(Value, Value)> =
@@ -52,7 +52,7 @@ fn text_is_stored_as_its_characters_however_it_was_saved() {
 
 #[test]
 fn what_begins_like_a_mark_and_is_no_text_passes_unchanged() {
-    let server = Server::start();
+    let server = TempServer::start();
     for (topic, input) in [
         ("a", &b"\xff\xfe\x00\x00\x01\xd8\n\xff\n"[..]),
         ("b", b"\xef\xbb\xbf\xff\xfe\n"),
@@ -70,7 +70,7 @@ fn what_begins_like_a_mark_and_is_no_text_passes_unchanged() {
 
 #[test]
 fn times_may_be_typed_in_all_usual_ways() {
-    let server = Server::start();
+    let server = TempServer::start();
     server.ok(&["topic", "create", "t"]);
     server.fed(&["produce", "t"], b"just now\n");
     let record: Value =

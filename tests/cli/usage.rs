@@ -4,7 +4,7 @@
 mod help_pages;
 
 use super::run;
-use super::server::Server;
+use super::server::TempServer;
 
 #[test]
 fn wrong_usage_exits_2_and_names_the_argument() {
@@ -143,7 +143,7 @@ fn a_flag_of_another_tool_gets_one_tip_that_says_what_to_do() {
 
 #[test]
 fn groups_list_lists_the_groups_unless_one_has_that_name() {
-    let server = Server::start();
+    let server = TempServer::start();
     server.ok(&["topic", "create", "t"]);
     server.ok(&["groups", "billing", "--reset", "earliest", "--topic", "t"]);
     assert_eq!(server.ok(&["groups", "list"]), server.ok(&["groups"]));

@@ -10,7 +10,7 @@ use ringlog::tools::findings::{Finding, Reporter};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use super::server::Server;
+use super::server::TempServer;
 use super::{golden, output_of, ringlog};
 use crate::support::golden::copy_dir;
 
@@ -416,7 +416,7 @@ fn cuts_are_listed_and_removed_on_demand() {
 /// running server.
 #[test]
 fn a_servers_own_directory_is_sound_while_it_runs_and_after_a_kill() {
-    let mut server = Server::start();
+    let mut server = TempServer::start();
     let dir = server.path("data");
     server.ok(&["topic", "create", "t", "--config", "segment.bytes=1048588"]);
     let lines: String = (0..60_000).map(|number| format!("line {number} of many\n")).collect();
@@ -442,7 +442,7 @@ fn a_servers_own_directory_is_sound_while_it_runs_and_after_a_kill() {
 /// not opened for reading, because that would block for ever.
 #[test]
 fn a_fifo_in_place_of_a_file_blocks_neither_verify_nor_the_server() {
-    let mut server = Server::start();
+    let mut server = TempServer::start();
     for topic in ["good", "bad"] {
         server.ok(&["topic", "create", topic]);
         assert_eq!(server.fed(&["produce", topic], b"a line\n").0, 0);

@@ -1,70 +1,26 @@
 //! The real binary: deleted records stay deleted after SIGKILL, and many partitions are served with
 //! few file descriptors. Power cuts are tested in `tests/crash`.
 
-use std::io::{BufRead, BufReader};
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
 
+use crate::support::confine::with_open_files;
 use crate::support::engines::engines;
-use ringlog::client::{Backoff, Client, Error, Options, Producer, ProducerOptions, Transport};
+use crate::support::process::Server;
+use ringlog::client::{Client, Error, Producer, ProducerOptions};
 use ringlog::errors::ErrorCode;
 use ringlog::protocol::offsets::special;
 use ringlog::protocol::stats::flags;
 use ringlog::types::AckLevel;
 
-/// A server process, which is killed when the test ends.
-struct Server {
-    child: Child,
-    address: String,
-}
-
-impl Server {
-    fn start(dir: &Path, engine: &str, nofile: u32) -> Server {
-        let mut child = Command::new("sh")
-            .arg("-c")
-            .arg(format!("ulimit -n {nofile}; exec \"$0\" \"$@\""))
-            .arg(env!("CARGO_BIN_EXE_ringlog"))
-            .args(["serve", "--shards", "1", "--listen", "127.0.0.1:0", "--engine", engine])
-            .args(["--fetch-path", "send", "--prealloc", "zero"])
-            .args(["--connections-max", "32", "--segment-bytes", "16KiB", "--data-dir"])
-            .arg(dir.join("data"))
-            .env("RINGLOG_LOG", "debug")
-            .stdout(Stdio::piped())
-            .stderr(std::fs::File::create(dir.join("log")).expect("a log"))
-            .spawn()
-            .expect("runs");
-        let line = BufReader::new(child.stdout.take().expect("piped")).lines().next();
-        let line = line.map(|line| line.expect("text")).unwrap_or_default();
-        let address = line.replace("listening on ", "");
-        let told = std::fs::read_to_string(dir.join("log")).unwrap_or_default();
-        assert!(!address.is_empty(), "it did not start: {told}");
-        assert!(told.contains(&format!("open files: limit {nofile};")), "{told}");
-        Server { child, address }
-    }
-
-    fn client(&self) -> Client {
-        let options = Options { transport: Transport::Blocking, ..Options::default() };
-        Client::connect(&self.address, options, Backoff::default()).expect("it serves")
-    }
-
-    /// Stops the server with SIGTERM.
-    fn stop(mut self) {
-        let id = self.child.id().to_string();
-        let asked = Command::new("kill").args(["-TERM", &id]).status().expect("kill runs");
-        assert!(asked.success() && self.child.wait().expect("it ends").success());
-    }
-
-    fn descriptors(&self) -> usize {
-        std::fs::read_dir(format!("/proc/{}/fd", self.child.id())).expect("it runs").count()
-    }
-}
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        // The server may have ended already.
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
+fn serve(dir: &Path, engine: &str, nofile: u32) -> Server {
+    let server = Server::start(&dir.join("data"), 1, &["--engine", engine], |command| {
+        command.args(["--fetch-path", "send", "--prealloc", "zero"]).env("RINGLOG_LOG", "debug");
+        command.args(["--connections-max", "32", "--segment-bytes", "16KiB"]);
+        with_open_files(command, nofile.into());
+    });
+    let log = server.log_text();
+    assert!(log.contains(&format!("open files: limit {nofile};")), "{log}");
+    server
 }
 
 fn produce(client: &mut Client, topic: &str, partition: u32, count: u32) {
@@ -95,7 +51,7 @@ fn code<T: std::fmt::Debug>(result: Result<T, Error>) -> Option<ErrorCode> {
 fn deleted_records_stay_deleted_and_rolls_give_the_new_base() {
     for engine in engines() {
         let dir = tempfile::tempdir().expect("a directory");
-        let server = Server::start(dir.path(), engine, 1024);
+        let server = serve(dir.path(), engine, 1024);
         let mut client = server.client();
         client.create_topic("t", 1, &[("retention.ms", "-1")]).expect("made");
         client.create_topic("c", 1, &[("cleanup.policy", "compact")]).expect("made");
@@ -109,13 +65,13 @@ fn deleted_records_stay_deleted_and_rolls_give_the_new_base() {
         let compacted = client.delete_records("c", 0, 0);
         assert_eq!(code(compacted), Some(ErrorCode::PolicyViolation), "{engine}");
         drop(server);
-        let server = Server::start(dir.path(), engine, 1024);
+        let server = serve(dir.path(), engine, 1024);
         let mut client = server.client();
         let earliest = client.list_offsets("t", 0, special::EARLIEST).expect("answered");
         assert_eq!(earliest.0, 500, "{engine}");
         assert_eq!(client.delete_records("t", 0, -1).expect("all of it").get(), 1000);
         drop(server);
-        let server = Server::start(dir.path(), engine, 1024);
+        let server = serve(dir.path(), engine, 1024);
         let mut client = server.client();
         produce(&mut client, "t", 0, 1);
         let latest = client.list_offsets("t", 0, special::LATEST).expect("answered");
@@ -129,7 +85,7 @@ fn many_partitions_are_served_with_few_descriptors() {
     const LIMIT: u32 = 192;
     for engine in engines() {
         let dir = tempfile::tempdir().expect("a directory");
-        let server = Server::start(dir.path(), engine, LIMIT);
+        let server = serve(dir.path(), engine, LIMIT);
         let mut client = server.client();
         client.create_topic("t", PARTITIONS, &[("retention.ms", "-1")]).expect("made");
         for _ in 0..2 {
@@ -141,7 +97,7 @@ fn many_partitions_are_served_with_few_descriptors() {
         assert!(server.descriptors() < LIMIT as usize, "{engine}: {}", server.descriptors());
         drop(server);
         // All partitions work again after a start that has to recover them.
-        let server = Server::start(dir.path(), engine, LIMIT);
+        let server = serve(dir.path(), engine, LIMIT);
         let mut client = server.client();
         for partition in 0..PARTITIONS {
             let found = client.list_offsets("t", partition, 1_700_000_000_000).expect("found");
@@ -159,17 +115,17 @@ fn many_idle_partitions_stop_clean_within_few_descriptors() {
     const LIMIT: u32 = 192;
     for engine in engines() {
         let dir = tempfile::tempdir().expect("a directory");
-        let server = Server::start(dir.path(), engine, LIMIT);
+        let server = serve(dir.path(), engine, LIMIT);
         server.client().create_topic("t", 400, &[("retention.ms", "-1")]).expect("made");
         produce(&mut server.client(), "t", 7, 300);
-        server.stop();
+        server.terminate();
         let marker = dir.path().join("data/.kafka_cleanshutdown");
         assert!(marker.exists(), "{engine}: the stop was not clean");
         // The next start and stop have nothing to write.
-        let server = Server::start(dir.path(), engine, LIMIT);
+        let server = serve(dir.path(), engine, LIMIT);
         assert!(server.descriptors() < LIMIT as usize, "{engine}: {}", server.descriptors());
         assert_eq!(server.client().list_offsets("t", 7, special::LATEST).expect("found").0, 300);
-        server.stop();
+        server.terminate();
         assert!(marker.exists(), "{engine}: the second stop was not clean");
     }
 }

@@ -54,9 +54,7 @@ fn a_log_that_nobody_takes_stops_no_server() {
     };
     let mut server = Server::start(&data, 1, &[], full);
     serves(&server);
-    let pid = server.child.id().to_string();
-    assert!(Command::new("kill").args(["-TERM", &pid]).status().unwrap().success());
-    assert!(server.child.wait().unwrap().success());
+    assert!(server.stop().success());
     assert!(data.join(".kafka_cleanshutdown").exists());
 }
 

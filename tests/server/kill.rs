@@ -2,14 +2,13 @@
 //! Every acked record is there, once and in order, and the log continues after it. Power cuts are
 //! tested in `tests/crash`.
 
-use std::io::{BufRead, BufReader};
-use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::path::Path;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
 use crate::support::engines::engines;
-use crate::support::process::free_address;
+use crate::support::ports::free_address;
+use crate::support::process::Server;
 use crate::support::wait::wait_until;
 use ringlog::client::{
     Backoff, Client, Consumer, ConsumerOptions, Options, Producer, ProducerOptions, Start,
@@ -33,65 +32,11 @@ impl Random {
     }
 }
 
-struct Server {
-    child: Child,
-    addresses: Vec<String>,
-    log: PathBuf,
-}
-
-impl Server {
-    /// Starts a server, and waits until it prints where it listens.
-    fn start(dir: &Path, listen: &str, (engine, more): (&str, &[&str])) -> Server {
-        let log = dir.with_extension("log");
-        let mut child = Command::new(env!("CARGO_BIN_EXE_ringlog"))
-            .args(["serve", "--shards", "2", "--listen", listen, "--engine", engine])
-            .args(["--fetch-path", "send"])
-            .env("RINGLOG_PREALLOC", "zero")
-            .args(["--segment-bytes", "64KiB", "--checkpoint-interval", "50ms"])
-            .args(more)
-            .arg("--data-dir")
-            .arg(dir)
-            .stdout(Stdio::piped())
-            .stderr(std::fs::File::create(&log).expect("a log"))
-            .spawn()
-            .expect("runs");
-        let lines = BufReader::new(child.stdout.take().expect("piped")).lines();
-        let addresses: Vec<String> =
-            lines.take(2).map(|line| line.expect("text").replace("listening on ", "")).collect();
-        let server = Server { child, addresses, log };
-        assert_eq!(server.addresses.len(), 2, "it did not start: {}", server.log_text());
-        server
-    }
-
-    fn log_text(&self) -> String {
-        std::fs::read_to_string(&self.log).unwrap_or_default()
-    }
-
-    fn client(&self) -> Client {
-        connect(&self.addresses[0]).expect("it serves")
-    }
-
-    /// Ends the server with SIGKILL, as a crash does.
-    fn kill(mut self) {
-        self.child.kill().expect("it runs");
-        self.child.wait().expect("it ends");
-    }
-
-    /// Ends the server with SIGTERM, as a service manager does.
-    fn terminate(mut self) {
-        let pid = self.child.id().to_string();
-        let sent = Command::new("kill").args(["-TERM", &pid]).status().expect("kill(1) runs");
-        assert!(sent.success());
-        let ended = self.child.wait().expect("it ends");
-        assert!(ended.success(), "{ended}: {}", self.log_text());
-    }
-}
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        let _ = self.child.kill(); // it has ended already, unless the test failed
-        let _ = self.child.wait();
-    }
+fn serve(dir: &Path, listen: &str, (engine, more): (&str, &[&str])) -> Server {
+    Server::start_at(listen, dir, 2, more, |command| {
+        command.args(["--engine", engine, "--fetch-path", "send"]).env("RINGLOG_PREALLOC", "zero");
+        command.args(["--segment-bytes", "64KiB", "--checkpoint-interval", "50ms"]);
+    })
 }
 
 fn connect(address: &str) -> Result<Client, ringlog::client::Error> {
@@ -170,10 +115,10 @@ fn killed_again_and_again(flags: (&str, &[&str]), seed: u64) {
         names.filter(|entry| entry.path().extension().is_some_and(|name| name == "log")).count()
     };
     for round in 0..ROUNDS {
-        let server = Server::start(&data, &address, flags);
+        let server = serve(&data, &address, flags);
         if round == 0 {
-            server
-                .client()
+            connect(server.address())
+                .expect("it serves")
                 .create_topic(TOPIC, PARTITIONS, &[("retention.ms", "-1")])
                 .expect("a topic");
         }
@@ -189,8 +134,8 @@ fn killed_again_and_again(flags: (&str, &[&str]), seed: u64) {
         assert!(!marker.exists(), "round {round}: a killed server claims a clean stop");
         let ended: Vec<_> = producers.into_iter().map(|one| one.join().expect("ends")).collect();
         // The server starts again at once, at the same address and over the same files.
-        let server = Server::start(&data, &address, flags);
-        let mut client = server.client();
+        let server = serve(&data, &address, flags);
+        let mut client = connect(server.address()).expect("it serves");
         for (partition, &(sent, acked)) in (0..PARTITIONS).zip(&ended) {
             let values = held(&mut client, partition);
             let count = values.len() as u64;

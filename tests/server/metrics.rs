@@ -5,7 +5,6 @@ use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixStream;
-use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use ringlog::client::{Backoff, Client, Options, Producer, ProducerOptions, Transport};
@@ -18,6 +17,8 @@ use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 
 use super::support::kafka;
+use super::support::process::Server;
+use super::support::wait::wait_until;
 
 /// Longer than the server waits for any peer. A scraper that waits this long is blocked.
 const BLOCKED: Duration = Duration::from_secs(60);
@@ -25,7 +26,7 @@ const BLOCKED: Duration = Duration::from_secs(60);
 /// Peers that connect at the same time.
 const CROWD: usize = 300;
 
-struct Server {
+struct InProcessServer {
     running: Option<Running>,
     page: SocketAddr,
     dir: tempfile::TempDir,
@@ -42,12 +43,12 @@ fn flags(dir: &std::path::Path, metrics: &str) -> Flags {
     }
 }
 
-impl Server {
-    fn start() -> Server {
+impl InProcessServer {
+    fn start() -> InProcessServer {
         let dir = tempfile::tempdir().unwrap();
         let running = start(flags(dir.path(), "localhost:0")).unwrap();
         let page = running.metrics().unwrap();
-        Server { running: Some(running), page, dir }
+        InProcessServer { running: Some(running), page, dir }
     }
 
     fn restart(&mut self) {
@@ -132,7 +133,7 @@ impl Server {
     }
 }
 
-impl Drop for Server {
+impl Drop for InProcessServer {
     fn drop(&mut self) {
         self.running.take().unwrap().stop().unwrap();
     }
@@ -158,7 +159,7 @@ fn samples(page: &str) -> BTreeMap<&str, f64> {
 
 #[test]
 fn the_page_tells_what_each_shard_did() {
-    let server = Server::start();
+    let server = InProcessServer::start();
     server.produce(700);
     let page = server.scrape();
     let samples = samples(&page);
@@ -188,7 +189,7 @@ fn the_page_tells_what_each_shard_did() {
 
 #[test]
 fn a_topic_has_its_size_offsets_and_traffic() {
-    let server = Server::start();
+    let server = InProcessServer::start();
     server.produce(700);
     server.client().create_topic("idle", 3, &[]).unwrap();
     let page = server.scrape();
@@ -216,7 +217,7 @@ fn a_topic_has_its_size_offsets_and_traffic() {
 
 #[test]
 fn a_group_without_members_has_a_lag_also_after_a_restart() {
-    let mut server = Server::start();
+    let mut server = InProcessServer::start();
     server.produce(700);
     let topics = ["t".to_owned()];
     server.commit("a \"b\"\n", &topics, &[100, 650]);
@@ -239,7 +240,7 @@ fn a_group_without_members_has_a_lag_also_after_a_restart() {
 
 #[test]
 fn only_the_largest_lags_have_series_and_the_rest_are_counted() {
-    let server = Server::start();
+    let server = InProcessServer::start();
     server.produce(5);
     let (topics, mut client): (Vec<_>, _) =
         ((0..25).map(|n| format!("e{n}")).collect(), server.client());
@@ -265,17 +266,13 @@ fn a_starting_server_is_alive_but_not_ready() {
     stderr.set_nonblocking(true).unwrap();
     while (&stderr).write(&[0; 4096]).is_ok() {}
     stderr.set_nonblocking(false).unwrap();
-    let address = crate::support::process::free_address();
+    let address = crate::support::ports::free_address();
     let dir = tempfile::tempdir().unwrap();
-    let mut server = Command::new(env!("CARGO_BIN_EXE_ringlog"))
-        .args(["serve", "--listen", "127.0.0.1:0", "--shards", "1", "--fetch-path", "send"])
-        .args(["--metrics", &address, "--data-dir"])
-        .arg(dir.path())
-        .env("RINGLOG_LOG", "off,ringlog::server::run=info")
-        .stdout(Stdio::null())
-        .stderr(OwnedFd::from(stderr))
-        .spawn()
-        .unwrap();
+    let args = ["--fetch-path", "send", "--metrics", &address];
+    let server = Server::spawn("127.0.0.1:0", &dir.path().join("data"), 1, &args, |command| {
+        command.env("RINGLOG_LOG", "off,ringlog::server::run=info");
+        command.stderr(OwnedFd::from(stderr.try_clone().unwrap()));
+    });
     let status = |path: &str| {
         let (mut socket, mut line) = (TcpStream::connect(&address).ok()?, [0; 12]);
         socket.set_read_timeout(Some(BLOCKED)).ok()?;
@@ -284,23 +281,20 @@ fn a_starting_server_is_alive_but_not_ready() {
         String::from_utf8_lossy(&line[9..]).parse::<u16>().ok()
     };
     let statuses_after = |awaited: &str| {
-        for _ in (0..6_000).take_while(|_| status(awaited) != Some(200)) {
-            std::thread::sleep(Duration::from_millis(5));
-        }
+        wait_until(awaited, || status(awaited) == Some(200));
         ["/healthz", "/readyz", "/metrics"].map(status)
     };
     let starting = statuses_after("/healthz");
     std::thread::spawn(move || std::io::copy(&mut log, &mut std::io::sink()));
     let serving = statuses_after("/readyz");
-    server.kill().unwrap();
-    server.wait().unwrap();
+    server.kill();
     assert_eq!([starting, serving], [[200, 503, 503].map(Some), [Some(200); 3]]);
 }
 
 /// A decreasing counter looks like a server restart, and makes the next rate spike.
 #[test]
 fn what_a_deleted_topic_did_stays_counted() {
-    let server = Server::start();
+    let server = InProcessServer::start();
     server.produce(700);
     let of = |page: &str, name: &str| -> f64 {
         let samples = samples(page);
@@ -331,7 +325,7 @@ fn the_page_says_what_is_wrong() {
     let begin = || {
         let running = start(flags()).unwrap();
         let page = running.metrics().unwrap();
-        Server { running: Some(running), page, dir: tempfile::tempdir().unwrap() }
+        InProcessServer { running: Some(running), page, dir: tempfile::tempdir().unwrap() }
     };
     let server = begin();
     server.produce(1);
@@ -379,7 +373,7 @@ fn the_page_says_what_is_wrong() {
 /// `_total`.
 #[test]
 fn every_sample_has_its_help_and_type() {
-    let page = Server::start().scrape();
+    let page = InProcessServer::start().scrape();
     let (mut helped, mut kind) = ("", ("", ""));
     for line in page.lines() {
         if let Some(help) = line.strip_prefix("# HELP ") {
@@ -404,7 +398,7 @@ fn every_sample_has_its_help_and_type() {
 
 #[test]
 fn what_is_no_scrape_is_told_so() {
-    let server = Server::start();
+    let server = InProcessServer::start();
     let endless = [&b"GET /metrics HTTP/1.1\r\nA: "[..], &[b'a'; 60_000]].concat();
     for (request, status) in [
         (&b"GET / HTTP/1.1\r\n\r\n"[..], "404"),
@@ -424,7 +418,7 @@ fn what_is_no_scrape_is_told_so() {
 /// waited for all of them, a scrape would be blocked.
 #[test]
 fn slow_peers_do_not_hold_up_a_scrape() {
-    let server = Server::start();
+    let server = InProcessServer::start();
     let mut crowd = Vec::new();
     for says in ["", "GET /metrics HTTP/1.1\r\nA: b\r\n", "GET /metrics HTTP/1.1\r\n\r\n"] {
         for _ in 0..CROWD {

@@ -88,6 +88,20 @@ pub fn with_file_size(command: &mut Command, bytes: u64) {
     unsafe { command.pre_exec(confine) };
 }
 
+/// Limits the child's open files, as `ulimit -n` does.
+pub fn with_open_files(command: &mut Command, count: u64) {
+    let confine = move || {
+        let limit = libc::rlimit64 { rlim_cur: count, rlim_max: count };
+        // SAFETY: `limit` is a local that the call reads.
+        match unsafe { libc::setrlimit64(libc::RLIMIT_NOFILE, &raw const limit) } {
+            0 => Ok(()),
+            _ => Err(io::Error::last_os_error()),
+        }
+    };
+    // SAFETY: as above.
+    unsafe { command.pre_exec(confine) };
+}
+
 /// Limits the heap and the other private memory of a running process, in bytes.
 pub fn limit_memory(pid: u32, bytes: u64) {
     let (limit, no_old) =

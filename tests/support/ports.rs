@@ -23,6 +23,13 @@ impl ReservedPorts {
     }
 }
 
+/// The first of two neighbouring ports that stay reserved until the tests end, so that a restarted
+/// server can use the same addresses.
+#[allow(dead_code, reason = "not every test binary restarts a server")]
+pub fn free_address() -> String {
+    Box::leak(Box::new(ReservedPorts::reserve())).address.clone()
+}
+
 /// The option is set after the `bind`, so that no two reservations share a port.
 fn bound(port: u16) -> Option<Socket> {
     let socket = Socket::new(Domain::IPV4, Type::STREAM, None).unwrap();

@@ -7,11 +7,13 @@ use std::sync::{Mutex, mpsc};
 
 use ringlog::client::{Backoff, Client, Options, Transport};
 
-use super::ports::ReservedPorts;
 use super::wait::STUCK_AFTER;
 
 pub fn ringlog(args: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_ringlog"));
+    let Some(program) = option_env!("CARGO_BIN_EXE_ringlog") else {
+        panic!("the benchmark's package does not build ringlog: use `Server::spawn_command`");
+    };
+    let mut command = Command::new(program);
     command.args(args);
     command
 }
@@ -105,6 +107,15 @@ impl Server {
         line.unwrap_or_else(|_| panic!("the server prints nothing more: {}", self.log_text()))
     }
 
+    /// Reads standard output up to a line that starts with `label`, and returns the rest of it.
+    pub fn printed_after(&mut self, label: &str) -> String {
+        loop {
+            if let Some(rest) = self.next_line().strip_prefix(label) {
+                return rest.to_owned();
+            }
+        }
+    }
+
     /// The address of the first shard.
     pub fn address(&self) -> &str {
         &self.addresses[0]
@@ -162,10 +173,4 @@ impl Drop for Server {
         let _ = self.child.kill(); // it may have ended already
         let _ = self.child.wait();
     }
-}
-
-/// The first of two neighbouring ports that stay reserved until the tests end, so that a restarted
-/// server can use the same addresses.
-pub fn free_address() -> String {
-    Box::leak(Box::new(ReservedPorts::reserve())).address.clone()
 }

@@ -2,10 +2,11 @@
 
 mod mock;
 
-use std::io::{BufRead, BufReader};
-use std::process::{Child, Command, Output, Stdio};
+use std::process::{Command, Output};
 
 use serde_json::Value;
+
+use crate::workloads::serve;
 
 const BENCH: &str = env!("CARGO_BIN_EXE_ringlog-bench");
 
@@ -35,28 +36,10 @@ fn trials(words: &str) -> Vec<Value> {
     rows
 }
 
-/// A ringlog server, which is killed when the test ends.
-pub struct Server(pub Child);
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        let _ = self.0.kill().and_then(|()| self.0.wait());
-    }
-}
-
 #[test]
 fn ringlog_with_two_shards_takes_the_load_as_a_cluster_of_two_brokers() {
     let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
-    let child = Command::new(BENCH)
-        .args(["__serve", "--shards", "2", "--listen", "127.0.0.1:0", "--kafka", "127.0.0.1:0"])
-        .args(["--flush", "os", "--fetch-path", "sendfile", "--data-dir"])
-        .arg(dir.path())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::null())
-        .spawn();
-    let mut server = Server(child.unwrap());
-    let mut lines = BufReader::new(server.0.stdout.as_mut().unwrap()).lines().map(Result::unwrap);
-    let at = lines.find_map(|line| line.strip_prefix("kafka on ").map(String::from)).unwrap();
+    let (_server, at) = serve(dir.path(), "--shards 2 --kafka 127.0.0.1:0 --flush os", "kafka on ");
     let keyed = "--key 8 --batch 20 --codec zstd";
     trials(&format!("produce --kafka {at} --partitions 4 --rounds 1"));
     trials(&format!("produce --kafka {at} --partitions 4 {keyed} --rounds 1"));

@@ -8,10 +8,16 @@ mod experiments;
 mod flush;
 mod kafka;
 mod neighbours;
+#[path = "../../../tests/support/process.rs"]
+#[allow(dead_code, reason = "these tests use their part of it")]
+mod process;
 mod remote;
 mod security;
 mod shapes;
 mod smoke;
 mod transactions;
 mod usage;
+#[path = "../../../tests/support/wait.rs"]
+#[allow(dead_code, reason = "these tests use their part of it")]
+mod wait;
 mod workloads;

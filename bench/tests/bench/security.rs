@@ -1,14 +1,13 @@
 //! The loads with TLS and logins, at a size at which the results mean nothing.
 
 use std::fs;
-use std::io::{BufRead, BufReader};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::{Command, Output, Stdio};
+use std::process::{Command, Output};
 
 use serde_json::Value;
 
-use super::kafka::Server;
+use crate::process::Server;
 
 const BENCH: &str = env!("CARGO_BIN_EXE_ringlog-bench");
 
@@ -68,11 +67,10 @@ fn secured_server(dir: &Path) -> (Server, [String; 2]) {
     let serve = "__serve --shards 2 --listen 127.0.0.1:0 --kafka 127.0.0.1:0 --flush os \
                  --fetch-path send --data-dir data --tls-cert cert --tls-key key --login required";
     let mut command = Command::new(BENCH);
-    command.current_dir(dir).args(serve.split(' ')).stdout(Stdio::piped()).stderr(Stdio::null());
-    let mut server = Server(command.spawn().unwrap());
-    let mut lines = BufReader::new(server.0.stdout.as_mut().unwrap()).lines().map(Result::unwrap);
-    let ports = ["listening on 127.0.0.1:", "kafka on 127.0.0.1:"]
-        .map(|label| lines.find_map(|line| line.strip_prefix(label).map(String::from)).unwrap());
+    command.current_dir(dir).args(serve.split(' '));
+    let mut server = Server::spawn_command(command, &dir.join("server.log"), |_| {});
+    let ports =
+        ["listening on 127.0.0.1:", "kafka on 127.0.0.1:"].map(|label| server.printed_after(label));
     (server, ports)
 }
 

@@ -2,7 +2,7 @@
 
 use std::cell::RefCell;
 use std::fs;
-use std::io::{self, BufRead, BufReader, Read, Write};
+use std::io::{self, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
@@ -20,7 +20,7 @@ use ringlog::protocol::produce::BATCHES_AT;
 use ringlog::protocol::topics::CreateResponse;
 use serde_json::{Value, json};
 
-use crate::kafka::Server;
+use crate::process::Server;
 
 const BENCH: &str = env!("CARGO_BIN_EXE_ringlog-bench");
 const WORKLOAD: &str = "\
@@ -75,18 +75,12 @@ fn sum(periods: &Value, pointer: &str) -> u64 {
 }
 
 /// Starts a server, and returns the address that it prints behind `label`.
-fn serve(dir: &Path, flags: &str, label: &str) -> (Server, String) {
-    let child = Command::new(BENCH)
-        .args(["__serve", "--listen", "127.0.0.1:0", "--fetch-path", "sendfile"])
-        .args(flags.split(' '))
-        .arg("--data-dir")
-        .arg(dir.join("data"))
-        .stdout(Stdio::piped())
-        .stderr(Stdio::null())
-        .spawn();
-    let mut server = Server(child.unwrap());
-    let mut lines = BufReader::new(server.0.stdout.as_mut().unwrap()).lines().map(Result::unwrap);
-    let at = lines.find_map(|line| line.strip_prefix(label).map(String::from)).unwrap();
+pub fn serve(dir: &Path, flags: &str, label: &str) -> (Server, String) {
+    let mut command = Command::new(BENCH);
+    command.args(["__serve", "--listen", "127.0.0.1:0", "--fetch-path", "sendfile"]);
+    command.args(flags.split(' ')).arg("--data-dir").arg(dir.join("data"));
+    let mut server = Server::spawn_command(command, &dir.join("server.log"), |_| {});
+    let at = server.printed_after(label);
     (server, at)
 }
 
@@ -304,9 +298,9 @@ fn a_pause_of_the_server_shows_in_the_series_and_in_the_tail() {
     let result = std::thread::scope(|scope| {
         let run = scope.spawn(|| measure(dir.path(), &words));
         await_records(dir.path(), 1, || run.is_finished());
-        signal("STOP", &server.0);
+        server.signal("STOP");
         std::thread::sleep(Duration::from_secs(2));
-        signal("CONT", &server.0);
+        server.signal("CONT");
         run.join().unwrap()
     });
     let intervals = timeline(&result)["intervals"].as_array().unwrap();

@@ -18,7 +18,8 @@ use super::stored::has_records;
 use super::upload::{UNCLEANED, alter, create, fill, wait_for};
 use crate::aborted::{assert_committed, producer, read, send};
 use crate::support::kafka::{frame, produce};
-use crate::support::process::{Server, free_address};
+use crate::support::ports::free_address;
+use crate::support::process::Server;
 use crate::support::s3::Fault;
 
 pub(super) const REMOTE_ACKS: (&str, &str) = ("remote.acks", "true");

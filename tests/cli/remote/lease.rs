@@ -14,7 +14,7 @@ use super::standby::{ANY_PORT, SOON, await_line, first_owner, following, serving
 use super::upload::create;
 use crate::aborted::read;
 use crate::support::kafka::produce;
-use crate::support::process::free_address;
+use crate::support::ports::free_address;
 use crate::support::s3::Fault;
 
 fn renewals(site: &Site) -> usize {

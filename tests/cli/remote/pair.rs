@@ -13,7 +13,8 @@ use super::standby::{ANY_PORT, SOON, await_line, first_owner, following, get, pr
 use super::stored::has_records;
 use super::upload::{alter, create};
 use crate::aborted::{assert_committed, read, send};
-use crate::support::process::{Server, free_address};
+use crate::support::ports::free_address;
+use crate::support::process::Server;
 use crate::support::s3::Fault;
 
 #[test]

@@ -15,7 +15,8 @@ use super::site::{Site, wait_until};
 use super::upload::{create, roll, wait_for};
 use crate::aborted::read;
 use crate::support::kafka::{produce, produced};
-use crate::support::process::{Server, free_address};
+use crate::support::ports::free_address;
+use crate::support::process::Server;
 
 const DUPLICATE: Code = Code(46);
 

@@ -14,7 +14,8 @@ use super::standby::{ANY_PORT, await_line, first_owner, following, promote, serv
 use super::stored::FENCE;
 use super::upload::{create, fill, wait_for};
 use crate::aborted::{read, send};
-use crate::support::process::{Server, free_address};
+use crate::support::ports::free_address;
+use crate::support::process::Server;
 use crate::support::s3::Fault;
 
 const SEGMENT: &str = "a/t-0/00000000000000000000.log";

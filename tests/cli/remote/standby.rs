@@ -14,7 +14,8 @@ use super::site::{Site, wait_until};
 use super::stored::{BucketCopy, FENCE};
 use super::upload::{alter, create, fill, wait_for};
 use crate::aborted::{assert_committed, read, send};
-use crate::support::process::{Server, free_address};
+use crate::support::ports::free_address;
+use crate::support::process::Server;
 use crate::support::s3::Fault;
 
 pub(super) const ANY_PORT: &str = "127.0.0.1:0";

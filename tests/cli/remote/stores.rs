@@ -10,7 +10,7 @@ use super::standby::{await_line, get};
 use super::stored::has_records;
 use super::upload::{create, roll, wait_for};
 use crate::aborted::read;
-use crate::support::process::free_address;
+use crate::support::ports::free_address;
 use crate::support::s3::{Fault, Request};
 
 fn assert_copies(site: &Site) {

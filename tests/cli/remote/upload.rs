@@ -19,7 +19,8 @@ use super::history::wait_for_state;
 use super::restore::wait_for_copy;
 use super::site::{Site, wait_until};
 use super::stored::{BucketCopy, has_records, parse_root};
-use crate::support::process::{Server, free_address};
+use crate::support::ports::free_address;
+use crate::support::process::Server;
 use crate::support::s3::Fault;
 
 const ENABLE: &str = "remote.storage.enable";

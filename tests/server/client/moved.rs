@@ -3,7 +3,8 @@
 use ringlog_client::Record;
 use ringlog_client::blocking::Client;
 
-use crate::support::process::{Server, free_address};
+use crate::support::ports::free_address;
+use crate::support::process::Server;
 
 #[test]
 fn a_producer_without_idempotence_finds_partitions_that_have_swapped_their_shards() {

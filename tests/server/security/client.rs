@@ -13,7 +13,8 @@ use ringlog_client::{ClientBuilder, Error, ErrorKind, Fate, Security, Tls};
 
 use super::Secured;
 use crate::support::certs::{Authority, Issued};
-use crate::support::process::{free_address, output_of, ringlog};
+use crate::support::ports::free_address;
+use crate::support::process::{output_of, ringlog};
 
 const PASSWORD: &str = "se:same \u{fc}";
 
