@@ -24,5 +24,8 @@ pub mod throttle;
 
 mod compat;
 mod deque;
+#[cfg(test)]
+#[path = "../../tests/support/needs.rs"]
+mod needs;
 
 use ringlog_wire::{errors, protocol, types};

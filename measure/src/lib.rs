@@ -19,3 +19,7 @@ pub mod server;
 pub mod stats;
 pub mod sys;
 pub mod text;
+
+#[cfg(test)]
+#[path = "../../tests/support/needs.rs"]
+mod needs;

@@ -10,6 +10,7 @@ use ringlog::io::process::lock::{DirLock, WithoutLocks};
 
 use super::{golden, run};
 use crate::support::golden::copy_dir;
+use crate::support::needs;
 use crate::support::process::{Server, ringlog};
 use crate::support::wait::wait_until;
 
@@ -136,7 +137,9 @@ fn verify_finds_nothing_in_the_directory_of_a_busy_server() {
             std::thread::sleep(Duration::from_millis(10));
         }
     });
-    let has_space = ringlog::io::host::volume::space(&data).unwrap().usable_bytes > 2 << 30;
+    let volume = rustix::fs::statvfs(&data).unwrap();
+    let free_bytes = volume.f_bavail * volume.f_frsize;
+    let has_space = needs::has("disk_space", free_bytes > 2 << 30, "the journal wants 2 GiB free");
     wait_until("the journal is in use", || !has_space || commits(&server) > 10);
     let (code, said, _) = run(&["verify", data.to_str().unwrap()]);
     producer.kill().unwrap();

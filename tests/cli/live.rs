@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use serde_json::Value;
 
 use super::server::TempServer;
+use crate::support::needs;
 
 /// Input with empty lines, binary lines, long lines, carriage returns, and no newline at its end.
 fn awkward() -> Vec<u8> {
@@ -381,9 +382,10 @@ fn stats_leave_out_zeros_only_on_a_terminal_and_explain_a_missing_percentile() {
     let stats = format!("{} stats --server {}", env!("CARGO_BIN_EXE_ringlog"), server.address);
     let mut script = std::process::Command::new("script");
     script.args(["-qec", &stats, "/dev/null"]).env("SHELL", "/bin/sh");
-    let Ok(output) = script.output() else {
-        return; // no `script` command here, so no terminal
-    };
+    if !needs::has_script() {
+        return;
+    }
+    let output = script.output().expect("runs");
     let shown = String::from_utf8_lossy(&output.stdout);
     assert!(zeros(&shown) == 0 && !shown.contains("fetch.total"), "{shown}");
     assert!(shown.contains("produce.total") && shown.contains("p50 needs 200,"), "{shown}");

@@ -1,5 +1,5 @@
 //! A command that root runs on another user's data directory leaves no file of root's there, and
-//! writes nowhere that this user could not. These tests check nothing unless root runs them.
+//! writes nowhere that this user could not. These tests are skipped unless root runs them.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{MetadataExt, PermissionsExt, lchown, symlink};
@@ -9,6 +9,7 @@ use super::remote::restore::{restore, wait_for_copy};
 use super::remote::site::Site;
 use super::run;
 use super::support::certs::Authority;
+use super::support::needs;
 use super::support::process::Server;
 
 const SERVICE: u32 = 65534;
@@ -21,7 +22,9 @@ fn site() -> Option<(Site, PathBuf)> {
     fs::set_permissions(site.path(""), Permissions::from_mode(0o700)).unwrap();
     fs::create_dir(&dir).unwrap();
     let is_root = fs::metadata(&dir).unwrap().uid() == 0;
-    (is_root && lchown(&dir, Some(SERVICE), Some(SERVICE)).is_ok()).then_some((site, dir))
+    let is_given = is_root && lchown(&dir, Some(SERVICE), Some(SERVICE)).is_ok();
+    needs::has("root", is_given, "only root can give a directory to another user")
+        .then_some((site, dir))
 }
 
 fn fill(server: &Server) {

@@ -3,6 +3,7 @@
 use ringlog::io::host::kernel::{self, UringRestrictions, Version};
 
 use super::run;
+use crate::support::needs;
 
 const PAGE: &str = include_str!("../../docs/requirements.md");
 
@@ -37,10 +38,9 @@ fn the_probe_lacks_only_what_the_page_gives_to_newer_kernels() {
         assert!(may_lack.iter().any(|known| known == feature), "{feature}: {may_lack:?}");
     }
 
-    let file_system = value(&report, "file system");
-    let Some(column) = ["ext4 ", "xfs "].iter().position(|name| file_system.starts_with(name))
-    else {
-        return println!("skipped: the page has no versions for {file_system}");
+    let file_system = needs::file_system(dir.path());
+    let Some(column) = ["ext4", "xfs"].iter().position(|name| *name == file_system) else {
+        return needs::skip("ext4_or_xfs", format!("the page has no versions for {file_system}"));
     };
     let row = PAGE.lines().find(|line| line.starts_with("| `--cold-reads dontcache`")).unwrap();
     let since = Version::parse(cells(row)[1 + column].strip_prefix("from ").unwrap()).unwrap();

@@ -4,6 +4,7 @@ use std::process::Stdio;
 
 use super::ringlog;
 use super::server::TempServer;
+use crate::support::needs;
 use crate::support::process;
 
 #[test]
@@ -40,23 +41,22 @@ fn the_log_filter_knows_a_module_by_the_name_that_ringlog_exports() {
 /// Runs in a terminal of its own, because the log has colours only there.
 #[test]
 fn no_color_is_honoured_in_the_log() {
-    if ringlog_in_terminal("").is_none() {
-        return; // no `script` command here, so no terminal
+    if !needs::has_script() {
+        return;
     }
-    assert!(ringlog_in_terminal("").is_some_and(|told| told.contains("\x1b[")), "colours");
-    let told = ringlog_in_terminal("1").expect("a terminal");
+    assert!(ringlog_in_terminal("").contains("\x1b["), "colours");
+    let told = ringlog_in_terminal("1");
     assert!(told.contains("setting") && !told.contains('\x1b'), "{told:?}");
 }
 
-/// The log of a server that cannot start, as it appears in a terminal. `None` if there is no
-/// `script` command.
-fn ringlog_in_terminal(no_color: &str) -> Option<String> {
+/// The log of a server that cannot start, as it appears in a terminal.
+fn ringlog_in_terminal(no_color: &str) -> String {
     let binary = ringlog();
     let binary = binary.get_program().to_str().expect("UTF-8");
     let serve = format!("{binary} serve --data-dir /dev/null/none --listen 127.0.0.1:0");
     let mut script = std::process::Command::new("script");
     script.args(["-qec", &serve, "/dev/null"]).env("SHELL", "/bin/sh");
     script.env("RINGLOG_LOG", "debug").env("NO_COLOR", no_color).stdin(Stdio::null());
-    let output = script.output().ok()?;
-    Some(String::from_utf8_lossy(&output.stdout).into_owned())
+    let output = script.output().expect("runs");
+    String::from_utf8_lossy(&output.stdout).into_owned()
 }

@@ -6,6 +6,7 @@ use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use serde_json::{Value, json};
 
 use super::server::TempServer;
+use crate::support::needs;
 
 const LINES: &[u8] = b"some line\nanother line\na third one\n";
 
@@ -87,8 +88,8 @@ fn the_busiest_partition_comes_first_of_as_many_as_asked() {
 /// However `top` ends, the terminal's settings are as before. `stty` prints them before and after.
 #[test]
 fn the_terminal_is_given_back() {
-    if Command::new("script").arg("--version").output().is_err() {
-        return; // no `script` command here, so no terminal
+    if !needs::has_script() {
+        return;
     }
     let mut server = TempServer::start();
     server.ok(&["topic", "create", "t"]);

@@ -17,6 +17,8 @@ use ringlog::io::{
 };
 use ringlog::types::{Micros, WallMs};
 
+use crate::needs;
+
 const CREATE: OpenHow =
     OpenHow { write: true, create: true, exclusive: false, truncate: false, direct: false };
 
@@ -72,10 +74,10 @@ fn rigs() -> Vec<Rig> {
     let pooled = SyscallIo::new(SyscallOptions::default()).unwrap();
     let inline = SyscallIo::new(SyscallOptions::inline()).unwrap();
     let mut engines = vec![Box::new(pooled) as Box<dyn Io>, Box::new(inline)];
-    for write_path in [WritePath::Direct, WritePath::Ring] {
-        match UringIo::new(UringOptions { write_path, entries: 64, ..UringOptions::default() }) {
-            Ok(ring) => engines.push(Box::new(ring)),
-            Err(error) => println!("skipped on the ring: {error}"),
+    if needs::has_io_uring() {
+        for write_path in [WritePath::Direct, WritePath::Ring] {
+            let options = UringOptions { write_path, entries: 64, ..UringOptions::default() };
+            engines.push(Box::new(UringIo::new(options).unwrap()));
         }
     }
     engines.into_iter().map(|io| Rig { io: Boxed(io), pool: Pool::new(64 << 20) }).collect()
@@ -182,7 +184,7 @@ fn ops_take_the_paths_that_the_probe_names() {
     let dir = tempfile::tempdir().unwrap();
     let facts = DirFacts::probe(dir.path()).unwrap();
     let mut engines = vec![EngineKind::Syscall];
-    if features.has_uring() {
+    if needs::has_io_uring() {
         engines.push(EngineKind::Uring);
     }
     for engine in engines {
@@ -195,7 +197,7 @@ fn ops_take_the_paths_that_the_probe_names() {
                 Rig { io: Boxed(Box::new(UringIo::new(options).unwrap())), pool: Pool::new(4096) }
             }
         };
-        let seen = seen_paths(&mut rig, dir.path(), facts.direct.works);
+        let seen = seen_paths(&mut rig, dir.path(), needs::has_direct_io(dir.path()));
         for (operation, seen) in seen {
             let row = table.iter().find(|row| row.operation.starts_with(operation));
             let row = row.unwrap_or_else(|| panic!("{operation} is not in the table"));
@@ -373,7 +375,7 @@ fn a_direct_write_costs_no_enter_of_its_own() {
 /// Creates a ring whose buffered writes are inline system calls. `None` without io_uring.
 fn ring_with_direct_writes() -> Option<Rig> {
     let options = UringOptions { write_path: WritePath::Direct, ..UringOptions::default() };
-    let ring = UringIo::new(options).inspect_err(|error| println!("skipped: {error}")).ok()?;
+    let ring = needs::has_io_uring().then(|| UringIo::new(options).unwrap())?;
     Some(Rig { io: Boxed(Box::new(ring)), pool: Pool::new(1 << 20) })
 }
 
@@ -406,10 +408,10 @@ fn an_answer_waits_neither_for_the_writes_nor_for_the_receives_of_its_turn() {
 /// While the ring busy-polls, timers and wake-ups from other threads must still arrive.
 #[test]
 fn a_ring_that_polls_busily_misses_nothing() {
-    let mut io = match UringIo::new(UringOptions::default()) {
-        Ok(ring) => ring,
-        Err(error) => return println!("skipped: {error}"),
-    };
+    if !needs::has_io_uring() {
+        return;
+    }
+    let mut io = UringIo::new(UringOptions::default()).unwrap();
     io.enable_busy_poll();
     let waker = io.waker();
     let mut rig = Rig { io: Boxed(Box::new(io)), pool: Pool::new(1 << 20) };
@@ -498,6 +500,14 @@ fn what_is_no_regular_file_is_refused_at_once() {
 /// Recovery reads a delayed extent as zeros after EIO, so no flushed block may pass for one.
 #[test]
 fn only_unflushed_blocks_await_delayed_allocation() {
+    // Another program's `syncfs` can allocate the block at any time.
+    if !(0..20).any(|_| check_delayed_extents()) {
+        needs::skip("delalloc", "this file system allocates blocks at once");
+    }
+}
+
+/// Returns false if the kernel had allocated the unflushed block already.
+fn check_delayed_extents() -> bool {
     const STRIDE: u64 = 1 << 20;
     let dir = tempfile::tempdir().unwrap();
     let mut io = SyscallIo::new(SyscallOptions::inline()).unwrap();
@@ -507,10 +517,13 @@ fn only_unflushed_blocks_await_delayed_allocation() {
     (0..40).for_each(|at| b.write_at(file, at * STRIDE, &[1; 4096]).unwrap());
     b.fdatasync(file).unwrap();
     b.write_at(file, 40 * STRIDE, &[1; 4096]).unwrap();
-    match b.io.delayed_extent(file, 0) {
-        Some(extent) => assert_eq!(extent.start, 40 * STRIDE),
-        None => println!("this file system has allocated the block already"),
+    let start = b.io.delayed_extent(file, 0).map(|extent| extent.start);
+    let opened = std::fs::File::open(dir.path().join("f")).unwrap();
+    let is_delayed = needs::is_delayed(&opened, 40 * STRIDE);
+    if is_delayed || start.is_some() {
+        assert_eq!(start, Some(40 * STRIDE));
     }
     b.fdatasync(file).unwrap();
     assert_eq!(b.io.delayed_extent(file, 0).filter(|extent| extent.start <= 40 * STRIDE), None);
+    is_delayed
 }

@@ -2,3 +2,5 @@
 
 mod contract;
 mod kernel;
+#[path = "../support/needs.rs"]
+mod needs;

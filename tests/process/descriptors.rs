@@ -8,11 +8,12 @@ use std::path::Path;
 
 use ringlog::io::buffers::Pool;
 use ringlog::io::op::OpenHow;
-use ringlog::io::probe::DirFacts;
 use ringlog::io::syscall::{SyscallIo, SyscallOptions};
 use ringlog::io::uring::{UringIo, UringOptions};
 use ringlog::io::{Completion, Errno, FileId, Io, Op, Outcome, Tag, Wait};
 use ringlog::types::Micros;
+
+use crate::support::needs;
 
 const ROUNDS: u64 = 100;
 
@@ -174,8 +175,8 @@ fn no_byte_arrives_after_the_end() {
     const LEN: u32 = 1 << 20;
     // The file is next to the source code, which is usually on a disk: a read has to take a while.
     let dir = tempfile::tempdir_in(env!("CARGO_MANIFEST_DIR")).unwrap();
-    if !DirFacts::probe(dir.path()).unwrap().direct.works {
-        return println!("skipped: no direct I/O here");
+    if !needs::has_direct_io(dir.path()) {
+        return;
     }
     let path = dir.path().join("f");
     std::fs::write(&path, vec![0xff; LEN as usize]).unwrap();
@@ -233,14 +234,12 @@ fn cancelled_opens_and_accepts_lose_no_descriptor() {
     a_closed_file_goes_with_its_last_op(pooled());
     a_dropped_engine_gives_all_back(inline);
     a_dropped_engine_gives_all_back(pooled);
-    match UringIo::new(UringOptions::default()) {
-        Ok(mut io) => {
-            let ring = || UringIo::new(UringOptions::default()).unwrap();
-            cancels_leave_nothing(&mut io);
-            a_closed_file_goes_with_its_last_op(io);
-            a_dropped_engine_gives_all_back(ring);
-            no_byte_arrives_after_the_end();
-        }
-        Err(error) => println!("skipped on the ring: {error}"),
+    if needs::has_io_uring() {
+        let ring = || UringIo::new(UringOptions::default()).unwrap();
+        let mut io = ring();
+        cancels_leave_nothing(&mut io);
+        a_closed_file_goes_with_its_last_op(io);
+        a_dropped_engine_gives_all_back(ring);
+        no_byte_arrives_after_the_end();
     }
 }

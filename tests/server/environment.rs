@@ -62,9 +62,19 @@ fn a_log_that_nobody_takes_stops_no_server() {
 /// plain system calls then, and one warning says how much is needed and how to allow it.
 #[test]
 fn with_little_locked_memory_the_server_works_and_warns_once() {
+    memlock_warnings(|_| {});
+    // Some kernels do not count rings as locked memory. The filter imitates those that do.
+    assert_eq!(memlock_warnings(|command| confine::without_io_uring(command, libc::ENOMEM)), 1);
+}
+
+/// Checks a server with little locked memory, and counts its warnings about that.
+fn memlock_warnings(filter: fn(&mut Command)) -> usize {
     let dir = tempfile::tempdir().unwrap();
     let data = dir.path().join("data");
-    let little = |command: &mut Command| confine::with_memlock(command, 64 << 10);
+    let little = |command: &mut Command| {
+        confine::with_memlock(command, 64 << 10);
+        filter(command);
+    };
     let server = Server::start(&data, 8, &["--engine", "auto"], little);
     serves(&server);
     let told = server.log_text();
@@ -72,13 +82,13 @@ fn with_little_locked_memory_the_server_works_and_warns_once() {
     let warnings: Vec<_> = warnings.iter().filter(|line| line.contains("WARN")).collect();
     assert!(warnings.len() <= 1, "{warnings:#?}");
     assert!(!told.contains("panicked"), "{told}");
-    // Some kernels do not count rings as locked memory. On all others, the warning must name the
-    // remedies.
-    for warning in warnings.iter().filter(|warning| warning.contains("locked")) {
+    let locked: Vec<_> = warnings.iter().filter(|warning| warning.contains("locked")).collect();
+    for warning in &locked {
         for part in ["64 KiB", "KiB more", "LimitMEMLOCK", "docker", "Kubernetes"] {
             assert!(warning.to_lowercase().contains(&part.to_lowercase()), "{part}: {warning}");
         }
     }
+    locked.len()
 }
 
 /// If io_uring is forbidden, `auto` serves without it and warns with the remedy. `uring` ends with

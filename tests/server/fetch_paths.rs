@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use crate::support::engines::{engines, flag_of};
 use crate::support::log_capture::warnings;
+use crate::support::needs;
 use crate::support::one_shard::{client, flags_for};
 use crate::support::simulated::on_ext4;
 use crate::support::wait::wait_until;
@@ -17,8 +18,7 @@ use ringlog::format::batch;
 use ringlog::io::Io;
 use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
-use ringlog::io::op::{Op, OpenHow};
-use ringlog::io::probe::DirFacts;
+use ringlog::io::op::OpenHow;
 use ringlog::io::syscall::{SyscallIo, SyscallOptions};
 use ringlog::protocol::api::{ResponseHeader, encode_request};
 use ringlog::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
@@ -256,8 +256,8 @@ fn a_send_path_that_direct_io_cannot_use_gets_a_warning() {
 #[test]
 fn direct_io_bypasses_the_page_cache_after_a_compaction_too() {
     let dir = tempfile::tempdir_in(env!("CARGO_MANIFEST_DIR")).unwrap();
-    if !DirFacts::probe(dir.path()).unwrap().direct.works {
-        return println!("skipped: no direct I/O here");
+    if !needs::has_direct_io(dir.path()) {
+        return;
     }
     let flags = Flags {
         io: Some(IoFlag::Direct),
@@ -281,22 +281,13 @@ fn direct_io_bypasses_the_page_cache_after_a_compaction_too() {
     server.stop().unwrap();
 }
 
-/// Returns true if the kernel (6.14 or later) and the file system support RWF_DONTCACHE.
-fn can_leave_nothing(dir: &Path) -> bool {
-    evict_from_page_cache(dir);
-    let mut io = SyscallIo::new(SyscallOptions::default()).unwrap();
-    let pool = Pool::new(1 << 20);
-    let mut b = BlockingFs::new(&mut io, pool.clone());
-    let file = b.open(&logs(dir)[0], OpenHow::default()).unwrap();
-    let into = pool.window(64 << 10).unwrap();
-    b.run(Op::ReadOnce { file, pos: 0, max: 64 << 10, into }).unwrap();
-    !io.is_resident(file, 0, 1)
-}
-
 /// With `--cold-reads dontcache`, readers of old records leave next to nothing in the page cache,
 /// however much they ask for and however it is sent.
 #[test]
 fn cold_reads_that_spare_the_cache_leave_next_to_nothing_in_it() {
+    if !needs::has_dontcache(Path::new(env!("CARGO_MANIFEST_DIR"))) {
+        return;
+    }
     for engine in engines() {
         for path in [FetchPathFlag::Auto, FetchPathFlag::Send, FetchPathFlag::Sendfile] {
             let dir = tempfile::tempdir_in(env!("CARGO_MANIFEST_DIR")).unwrap();
@@ -306,9 +297,6 @@ fn cold_reads_that_spare_the_cache_leave_next_to_nothing_in_it() {
             let mut client = client(&server);
             let files = fill(&mut client, dir.path());
             let handle = client.partition("t", 0).unwrap().handle;
-            if !can_leave_nothing(dir.path()) {
-                return println!("skipped: no RWF_DONTCACHE here (Linux 6.14, ext4, XFS or btrfs)");
-            }
             for max in [100, 300_000, 1 << 20, 8 << 20] {
                 let what = format!("{engine} {path:?}, {max}");
                 evict_from_page_cache(dir.path());

@@ -11,7 +11,7 @@ use rustix::io::{ReadWriteFlags, preadv2};
 
 use crate::support::process::{Server, output_of, ringlog};
 use crate::support::wait::wait_until;
-use crate::support::{confine, engines};
+use crate::support::{confine, engines, needs};
 
 fn append(server: &Server, partition: u32, value: &[u8]) -> bool {
     let mut client = server.client();
@@ -28,8 +28,8 @@ fn greeting(server: &Server) -> String {
 /// A dead process's ring lives until its last write has completed. Here a descriptor keeps it.
 #[test]
 fn no_server_starts_while_the_ring_of_a_killed_one_can_still_write() {
-    if !engines::engines().contains(&"uring") {
-        return println!("skipped: without a ring, a process ends only after its writes");
+    if !needs::has_io_uring() {
+        return;
     }
     let dir = tempfile::tempdir().unwrap();
     let data = dir.path().join("data");
@@ -42,7 +42,7 @@ fn no_server_starts_while_the_ring_of_a_killed_one_can_still_write() {
     };
     let ring = match confine::descriptor_of(pid, (0..100).find(is_ring).expect("a ring")) {
         Ok(ring) => ring,
-        Err(error) => return println!("skipped: no descriptor of a child can be had: {error}"),
+        Err(error) => return needs::skip("pidfd_getfd", error),
     };
     first.kill();
 
@@ -117,14 +117,13 @@ fn a_start_without_space_keeps_direct_io() {
 /// No kernel has RWF_DONTCACHE for a tmpfs.
 #[test]
 fn a_cold_read_mode_that_is_not_in_effect_is_said() {
-    for parent in [&std::env::temp_dir(), Path::new("/dev/shm")] {
-        let Ok(dir) = tempfile::tempdir_in(parent) else { continue };
+    for dir in [tempfile::tempdir().unwrap()].into_iter().chain(needs::tmpfs_dir()) {
         let file = tempfile::tempfile_in(&dir).unwrap();
         let flag = ReadWriteFlags::from_bits_retain(libc::RWF_DONTCACHE as u32);
         let works = preadv2(&file, &mut [IoSliceMut::new(&mut [0])], 0, flag).is_ok();
         let args = ["--cold-reads", "dontcache", "--autotune", "off"];
         let server = Server::start(&dir.path().join("data"), 1, &args, |_| ());
-        assert_eq!(server.lines("dontcache does not work").is_empty(), works, "{parent:?}");
+        assert_eq!(server.lines("dontcache does not work").is_empty(), works, "{dir:?}");
         assert_eq!(greeting(&server).contains("not in effect: --cold-reads"), !works);
         let probe = output_of(&ringlog(&["probe", "--dir"]).arg(dir.path()).output().unwrap());
         assert_eq!(probe.contains("dontcache reads   works"), works, "{probe}");

@@ -1,16 +1,11 @@
 //! The engines that this machine allows, for tests that start a server on each.
 
-use ringlog::io::probe::Features;
 use ringlog::server::config::EngineFlag;
 
+use super::needs;
+
 pub fn engines() -> Vec<&'static str> {
-    match Features::probe().io_uring.refused {
-        None => vec!["syscall", "uring"],
-        Some(why) => {
-            println!("the ring is skipped: {why}");
-            vec!["syscall"]
-        }
-    }
+    if needs::has_io_uring() { vec!["syscall", "uring"] } else { vec!["syscall"] }
 }
 
 /// The value of the `engine` setting for an engine's name.

@@ -15,6 +15,7 @@ pub mod limits;
 pub mod log_capture;
 pub mod member;
 pub mod model_store;
+pub mod needs;
 pub mod one_shard;
 pub mod ports;
 pub mod process;

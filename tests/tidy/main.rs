@@ -150,6 +150,7 @@ const UNSAFE_ELSEWHERE: &[&str] = &[
     "measure/src/sys/process.rs",
     "measure/src/sys/receive.rs",
     "tests/support/confine.rs",
+    "tests/support/needs.rs",
     "tests/allocations/counting.rs",
 ];
 

@@ -10,6 +10,8 @@ use hdrhistogram::Histogram;
 use hdrhistogram::serialization::{Serializer, V2DeflateSerializer};
 use serde_json::{Value, json};
 
+use crate::needs;
+
 const QUESTION: &str = r#"
 question = "Which is faster, ours or theirs?"
 seconds = 0.1
@@ -102,7 +104,7 @@ fn a_result_says_what_its_trials_say_and_stands_without_them() {
 /// Nothing can be read cold from a tmpfs.
 #[test]
 fn a_row_without_a_value_is_not_recommended_and_says_why() {
-    let Ok(dir) = tempfile::tempdir_in("/dev/shm") else { return };
+    let Some(dir) = needs::tmpfs_dir() else { return };
     let result = measure(dir.path(), &["hotcold", "--rounds", "1", "--seconds", "0.05"]);
     let verdict = &result["verdict"];
     let entries = verdict["table"]["entries"].as_array().unwrap();
@@ -114,7 +116,7 @@ fn a_row_without_a_value_is_not_recommended_and_says_why() {
 
 #[test]
 fn a_question_that_was_not_answered_does_not_end_with_0() {
-    let Ok(dir) = tempfile::tempdir_in("/dev/shm") else { return };
+    let Some(dir) = needs::tmpfs_dir() else { return };
     for (words, why) in [
         ("hotcold --log 8MiB --rounds 1 --seconds 0.05 --flags=--autotune=off", "not cold"),
         ("fetch --log 8MiB --seconds 0.05 --flags=--cold-reads=dontcache", "has no effect here"),

@@ -6,6 +6,8 @@ use std::process::{Command, Output, Stdio};
 
 use serde_json::Value;
 
+use crate::needs;
+
 fn bench(words: &str, more: &[&str]) -> (Output, tempfile::TempDir) {
     let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_ringlog-bench"));
@@ -57,7 +59,7 @@ fn threads_together_offer_the_rate_that_was_asked_for() {
 fn shards_among_the_servers_flags_get_cpus_of_their_own_and_idle_ones_are_said() {
     let report = report("produce --smoke --seconds 0.1", &["--flags=--shards 2"]);
     let shards = numbers(&report["rows"][0]["row"]["placement"]["shards"]);
-    assert!(shards.len() == 2 && (shards[0] != shards[1] || cpus() == 1), "{shards:?}");
+    assert!(shards.len() == 2 && (shards[0] != shards[1] || !needs::has_two_cores()), "{shards:?}");
     assert!(report["verdict"]["asked"].as_str().unwrap().contains("Cores: 2 shards on CPU"));
     assert!(report["verdict"]["disturbed"].as_str().unwrap().contains("only 1 partition"));
 }

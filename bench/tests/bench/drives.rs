@@ -6,6 +6,8 @@ use std::process::{Command, Output};
 
 use serde_json::Value;
 
+use crate::needs;
+
 /// Runs a command with the directories `a` and `b` below the one that it returns.
 fn bench(words: &str) -> (Output, tempfile::TempDir) {
     let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
@@ -61,13 +63,15 @@ fn a_directory_that_gets_no_records_is_said_and_none_are_left_behind() {
 /// Runs a command on the directories `a` and `b`, which hold 256 MiB each. Returns `None` if this
 /// machine has no user namespaces, which the mounts need.
 fn on_small_drives(words: &str) -> Option<Output> {
+    if !needs::has_mounts() {
+        return None;
+    }
     let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
     let mounts =
         "for it in a b; do mkdir $it && mount -t tmpfs -o size=256m none $it || exit; done";
     let script = format!("{mounts}; \"$0\" {words} --json");
     let words = ["-rm", "sh", "-c", &script, env!("CARGO_BIN_EXE_ringlog-bench")];
-    let output = Command::new("unshare").args(words).current_dir(&dir).output().ok()?;
-    String::from_utf8_lossy(&output.stderr).contains("directory  ").then_some(output)
+    Some(Command::new("unshare").args(words).current_dir(&dir).output().unwrap())
 }
 
 #[test]
@@ -81,10 +85,13 @@ fn a_load_on_one_of_two_directories_ends_before_that_is_full() {
 
 #[test]
 fn a_run_writes_more_than_a_small_drive_holds() {
-    let output = on_small_drives("quick --passes 12 --rows 'raw append,produce os' --dir a");
-    // An older kernel's tmpfs has no `O_DIRECT`, so its speed stays unknown.
-    let is_sized = |it: &Output| String::from_utf8_lossy(&it.stderr).contains("MB/s written");
-    let Some(output) = output.filter(is_sized) else { return };
+    // Without `O_DIRECT`, the speed of a tmpfs stays unknown.
+    if !needs::tmpfs_dir().is_some_and(|dir| needs::has_direct_io(dir.path())) {
+        return;
+    }
+    let words = "quick --passes 12 --rows 'raw append,produce os' --dir a";
+    let Some(output) = on_small_drives(words) else { return };
+    assert!(String::from_utf8_lossy(&output.stderr).contains("MB/s written"), "{output:?}");
     let report: Value = serde_json::from_slice(&output.stdout).unwrap();
     let rows = report["rows"].as_array().unwrap().iter();
     let bytes = rows.filter(|row| row["arm"] == "server").map(|row| row["bytes"].as_u64().unwrap());

@@ -8,6 +8,8 @@ use std::process::{Command, Output};
 
 use serde_json::Value;
 
+use crate::needs;
+
 fn bench(dir: &Path, words: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_ringlog-bench"))
         .args(words)
@@ -114,7 +116,8 @@ fn every_single_load_runs_and_tells_what_it_is_about() {
         let report =
             json(&bench(dir.path(), &[&words[..], &["--json", "--max-write", "1GiB"]].concat()));
         let row = &report["rows"][0]["row"];
-        if row["invalid"].to_string().contains("io_uring cannot be used") {
+        if row["invalid"].to_string().contains("io_uring cannot be used") && !needs::has_io_uring()
+        {
             return;
         }
         let value = row.pointer(pointer).and_then(Value::as_f64);

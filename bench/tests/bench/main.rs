@@ -7,6 +7,8 @@ mod drives;
 mod experiments;
 mod flush;
 mod kafka;
+#[path = "../../../tests/support/needs.rs"]
+mod needs;
 mod neighbours;
 #[path = "../../../tests/support/process.rs"]
 #[allow(dead_code, reason = "these tests use their part of it")]

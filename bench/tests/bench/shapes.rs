@@ -6,6 +6,8 @@ use std::process::{Command, Output};
 
 use serde_json::Value;
 
+use crate::needs;
+
 fn run(dir: &Path, words: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_ringlog-bench"))
         .args(["run"])
@@ -56,7 +58,7 @@ fn every_chosen_cell_has_its_values_in_json_and_on_the_page() {
 fn both_engines_are_compared_cell_by_cell() {
     let dir = folder();
     let output = run(dir.path(), &["shapes", "--only", "fetch", "--connections", "4", "--json"]);
-    if stderr(&output).contains("io_uring cannot be used here") {
+    if stderr(&output).contains("io_uring cannot be used here") && !needs::has_io_uring() {
         return;
     }
     assert!(output.status.success(), "{}", stderr(&output));
@@ -72,7 +74,7 @@ fn the_headline_counts_only_the_differences_that_are_significant() {
     let dir = folder();
     let part = ["--only", "fetch", "--connections", "4", "--record", "100,64KiB"];
     let output = run(dir.path(), &[&["shapes", "--rounds", "3", "--json"], &part[..]].concat());
-    if stderr(&output).contains("io_uring cannot be used here") {
+    if stderr(&output).contains("io_uring cannot be used here") && !needs::has_io_uring() {
         return;
     }
     assert!(output.status.success(), "{}", stderr(&output));

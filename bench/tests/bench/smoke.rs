@@ -7,6 +7,8 @@ use std::process::{Command, Output, Stdio};
 
 use serde_json::Value;
 
+use crate::needs;
+
 /// The rows of `quick` with one shard: fixed loads, peaks, their ceilings, the latency curve, and
 /// the drive at the headline's depth.
 const ROWS: usize = 33 + 7 + 4 + 2 + 1;
@@ -231,7 +233,7 @@ fn a_receive_that_goes_on_is_compared_size_by_size() {
         .args(["receive", "--rounds", "1", "--seconds", "0.05", "--json"])
         .output()
         .unwrap();
-    let has_uring = ringlog::io::probe::Features::probe().has_uring();
+    let has_uring = needs::has_io_uring();
     assert_eq!(output.status.success(), has_uring, "{}", stderr(&output));
     if !has_uring {
         return;

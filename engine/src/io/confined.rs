@@ -13,8 +13,9 @@ use super::engine::{EngineKind, choose};
 use super::host::kernel;
 use super::op::{Errno, Op, OpenHow, Outcome, WriteHow};
 use super::syscall::{SyscallIo, SyscallOptions};
-use super::uring::setup::{KERNEL_MIN, SetupError};
+use super::uring::setup::SetupError;
 use super::uring::{UringIo, UringOptions, WritePath};
+use crate::needs;
 
 /// The number of io_uring_setup(2), the same on every architecture.
 const IO_URING_SETUP: u32 = 425;
@@ -88,7 +89,8 @@ fn limit_file_size() -> io::Result<()> {
 /// Runs tests of this binary in a child process that `prepare` has limited.
 fn run(args: &[&str], prepare: fn() -> io::Result<()>) -> Output {
     let mut command = Command::new(std::env::current_exe().unwrap());
-    command.args(args);
+    // The child lacks things on purpose, and this process reports what the machine lacks.
+    command.args(args).env_remove("RINGLOG_NO_SKIPS");
     // SAFETY: the closures passed make system calls on locals only. A child of a process with
     // threads may do that between fork and exec.
     unsafe { command.pre_exec(prepare) };
@@ -104,17 +106,9 @@ fn run_inner(name: &str, prepare: fn() -> io::Result<()>) {
     assert!(output.status.success() && text.contains("1 passed"), "{name}:\n{text}");
 }
 
-fn ring_is_possible() -> bool {
-    let possible = Features::probe().has_uring();
-    if !possible {
-        println!("skipped: no ring here to take away");
-    }
-    possible
-}
-
 #[test]
 fn a_forbidden_ring_is_found_at_start_and_system_calls_take_over() {
-    if kernel::running() >= KERNEL_MIN {
+    if needs::has_io_uring() {
         run_inner("inner_ring_is_forbidden", || forbid_ring(libc::EPERM));
         run_inner("inner_ring_is_forbidden", || forbid_ring(libc::ENOSYS));
     }
@@ -147,7 +141,7 @@ fn every_test_of_io_passes_where_the_ring_is_forbidden() {
 /// is tested on every kernel.
 #[test]
 fn little_locked_memory_makes_a_smaller_ring_none_makes_a_message() {
-    if ring_is_possible() {
+    if needs::has_io_uring() {
         run_inner("inner_ring_is_small", || refuse_rings_above(256, libc::ENOMEM));
         run_inner("inner_ring_has_no_memory", || {
             limit_memlock(0).and_then(|()| forbid_ring(libc::ENOMEM))
@@ -163,7 +157,7 @@ fn inner_ring_is_small() {
 
 #[test]
 fn a_ring_is_as_large_as_this_kernel_allows_under_a_memlock_limit() {
-    if ring_is_possible() {
+    if needs::has_io_uring() {
         run_inner("inner_ring_follows_the_kernel", || limit_memlock(64 << 10));
         run_inner("inner_ring_follows_the_kernel", || limit_memlock(0));
     }
@@ -195,6 +189,9 @@ fn inner_ring_has_no_memory() {
 #[test]
 fn a_real_short_write_is_a_result_and_then_an_error() {
     run_inner("inner_writes_are_short", limit_file_size);
+    if needs::has_io_uring() {
+        run_inner("inner_ring_writes_are_short", limit_file_size);
+    }
 }
 
 /// Writes 10,000 bytes to a file that may have 4,096: the first write is short, and the next one
@@ -222,10 +219,13 @@ fn write_past_the_limit(mut io: impl Io) {
 #[ignore = "run by another test, in a child whose files end early"]
 fn inner_writes_are_short() {
     write_past_the_limit(SyscallIo::new(SyscallOptions::default()).unwrap());
+}
+
+#[test]
+#[ignore = "run by another test, in a child whose files end early"]
+fn inner_ring_writes_are_short() {
     for write_path in [WritePath::Direct, WritePath::Ring] {
-        match UringIo::new(UringOptions { write_path, ..UringOptions::default() }) {
-            Ok(io) => write_past_the_limit(io),
-            Err(error) => println!("skipped on the ring: {error}"),
-        }
+        let options = UringOptions { write_path, ..UringOptions::default() };
+        write_past_the_limit(UringIo::new(options).unwrap());
     }
 }

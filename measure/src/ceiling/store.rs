@@ -208,13 +208,17 @@ impl DirectFile {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::needs;
 
     #[test]
     fn direct_batches_lie_one_behind_the_other() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("x");
         std::fs::write(&path, vec![0; 1 << 20]).unwrap();
-        let Ok(file) = sys::open_direct(&path, true) else { return };
+        if !needs::has_direct_io(dir.path()) {
+            return;
+        }
+        let file = sys::open_direct(&path, true).unwrap();
         let stage = sys::zeroed_buf(DirectFile::STAGE_BYTES);
         let mut direct = DirectFile { file, len: 1 << 20, pos: 0, stage };
         let batches: Vec<Vec<u8>> = [100, 4096, 5000, 3092, 1]

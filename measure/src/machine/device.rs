@@ -357,6 +357,7 @@ pub fn field_of(text: &str, key: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::needs;
 
     fn find_mount(mountinfo: &str, path: &str) -> Option<Mount> {
         mounts::containing(&mounts::parse(mountinfo), Path::new(path)).cloned()
@@ -414,7 +415,9 @@ mod tests {
         let names = fs::read_dir("/sys/block").into_iter().flatten().flatten();
         let mut names = names.map(|entry| entry.file_name().to_string_lossy().into_owned());
         // A container may have no device nodes.
-        let Some(name) = names.find(|name| Path::new("/dev").join(name).exists()) else { return };
+        let Some(name) = names.find(|name| Path::new("/dev").join(name).exists()) else {
+            return needs::skip("block_device", "/dev has none");
+        };
         let found = |fs: &str, source: &str| {
             let info = format!("30 22 0:40 / /data rw - {fs} {source} rw\n");
             find_block_device("0:41", find_mount(&info, "/data/x").as_ref()).1

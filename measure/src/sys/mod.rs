@@ -388,6 +388,7 @@ impl SyncRing {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::needs;
     use std::io::Write;
 
     #[test]
@@ -414,10 +415,13 @@ mod tests {
     #[test]
     fn a_ring_reads_and_writes_whole_pieces_and_flushes_many_files() {
         let dir = tempfile::tempdir().unwrap();
-        let Ok(file) = open_direct(&dir.path().join("x"), true) else { return };
+        if !needs::has_direct_io(dir.path()) || !needs::has_io_uring() {
+            return;
+        }
+        let file = open_direct(&dir.path().join("x"), true).unwrap();
         let pieces = [BlockRange { pos: 0, len: 4096 }, BlockRange { pos: 4096, len: 8192 }];
         for op in [DirectOp::WriteDsync, DirectOp::Read] {
-            let Ok(mut ring) = DirectRing::new(op, 8192, 2) else { return };
+            let mut ring = DirectRing::new(op, 8192, 2).unwrap();
             let (mut left, mut count) = (pieces.iter().copied(), 0);
             ring.run(&file, || left.next(), |_| count += 1).unwrap();
             assert_eq!((count, file.metadata().unwrap().len()), (2, 12_288));

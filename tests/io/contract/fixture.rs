@@ -15,6 +15,8 @@ use ringlog::io::uring::{UringIo, UringOptions, WritePath};
 use ringlog::io::{Completion, Errno, FileId, Io, Op, Outcome, Tag, Token, Wait, WriteHow};
 use ringlog::types::Micros;
 
+use crate::needs;
+
 /// A test that waits this long has found an operation that never completes.
 const TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -38,8 +40,7 @@ pub trait Fixture: Sized {
     type Engine: Io;
     /// True if other threads can wake the engine.
     const THREADS: bool;
-    /// Returns the fixtures to run each test in: none, with a line on stdout, if the engine is
-    /// unavailable.
+    /// Returns the fixtures to run each test in: none, and a skip, if the engine is unavailable.
     fn make() -> impl Iterator<Item = Self>;
     /// An engine that refuses more than `queue_max` operations at a time.
     fn engine(&self, queue_max: usize) -> Self::Engine;
@@ -151,17 +152,11 @@ pub struct Uring(tempfile::TempDir);
 /// The ring, with buffered writes going through it, too.
 pub struct UringWrites(tempfile::TempDir);
 
-/// Creates a ring for this many operations in flight. `None`, with a line on stdout, without
-/// io_uring.
+/// Creates a ring for this many operations in flight. Without io_uring it reports a skip.
 fn ring(ops: usize, write_path: WritePath) -> Option<UringIo> {
     let entries = (ops / 4).max(1) as u32;
-    match UringIo::new(UringOptions { entries, write_path, ..UringOptions::default() }) {
-        Ok(io) => Some(io),
-        Err(error) => {
-            println!("skipped: {error}");
-            None
-        }
-    }
+    let options = UringOptions { entries, write_path, ..UringOptions::default() };
+    needs::has_io_uring().then(|| UringIo::new(options).unwrap())
 }
 
 impl Fixture for Uring {

@@ -6,6 +6,7 @@ use ringlog_kafka::Code;
 
 use super::{OFFSETS, commit, data_dir, fetch, run, run_command};
 use crate::kafka::Served;
+use crate::support::needs;
 
 /// Runs `ringlog` in a terminal of its own, and types `keys`.
 fn on_terminal(served: &Served, args: &str, keys: &str) -> (bool, String) {
@@ -38,7 +39,7 @@ fn json_and_dumps_escape_the_characters_that_control_a_terminal() {
     );
     // Outside a terminal, the text of a dump stays that of `kafka-dump-log`.
     assert!(ringlog(&format!("dump {records} --records"), "").contains(NAME));
-    if Command::new("script").arg("--version").output().is_ok() {
+    if needs::has_script() {
         outputs.push(on_terminal(&served, &format!("dump {records} --records"), "").1);
     }
     for printed in outputs {
@@ -49,8 +50,8 @@ fn json_and_dumps_escape_the_characters_that_control_a_terminal() {
 
 #[test]
 fn on_a_terminal_the_groups_topic_is_hidden_and_deleted_only_after_a_confirmation() {
-    if Command::new("script").arg("--version").output().is_err() {
-        return; // Without `script` there is no terminal.
+    if !needs::has_script() {
+        return;
     }
     let served = Served::new(&[]);
     assert_eq!(commit(&mut served.connect(0), "g", "t", 1), Code::NONE);

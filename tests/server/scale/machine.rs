@@ -9,6 +9,7 @@ use ringlog::types::ShardId;
 use ringlog_kafka::messages::*;
 
 use super::{create, in_memory, threads};
+use crate::support::needs;
 use crate::support::ports::ReservedPorts;
 use crate::support::process::{Server, output_of, ringlog};
 
@@ -19,6 +20,7 @@ fn no_other_thread_runs_on_the_core_of_a_shard() {
     let args = ["--cores", &own, "--metrics=127.0.0.1:0", "--kafka=127.0.0.1:0", "--autotune=off"];
     let server = Server::start(&dir.path().join("data"), 1, &args, |_| ());
     assert_eq!(server.lines(&format!("1 shard (--shards) on CPU {own}")).len(), 1);
+    let has_two_cores = needs::has_two_cores();
     let mut names = BTreeSet::new();
     for (name, dir) in threads(&server) {
         let Ok(status) = std::fs::read_to_string(dir.join("status")) else { continue };
@@ -26,7 +28,7 @@ fn no_other_thread_runs_on_the_core_of_a_shard() {
         let last = cpus.rsplit([',', '-']).next().unwrap();
         if name == "shard-0" {
             assert_eq!(cpus, own);
-        } else if ["control", "dispatcher", "metrics"].contains(&&*name) && cores.len() > 1 {
+        } else if ["control", "dispatcher", "metrics"].contains(&&*name) && has_two_cores {
             assert_ne!(last, own, "{name} may run on {cpus}");
         }
         names.insert(name);
@@ -62,9 +64,10 @@ fn shards_have_equally_many_partitions_also_after_deletions_and_a_restart() {
 #[test]
 fn a_partition_on_a_file_system_of_its_own_is_not_left_to_a_syncfs() {
     let dir = tempfile::tempdir().unwrap();
-    // Where a user may not mount, there is nothing to test.
-    let script = r#"mount -t tmpfs none "$1" || exit 77
-        umount "$1"
+    if !needs::has_mounts() {
+        return;
+    }
+    let script = r#"
         "$0" serve --data-dir "$1/d" --shards=1 --listen=127.0.0.1:0 >"$1/out" &
         until grep -qs listening "$1/out"; do kill -0 $! || exit; sleep 0.1; done
         mkdir "$1/d/t-3" && mount -t tmpfs none "$1/d/t-3"
@@ -72,11 +75,9 @@ fn a_partition_on_a_file_system_of_its_own_is_not_left_to_a_syncfs() {
         kill $! && wait $!"#;
     let mut command = Command::new("unshare");
     command.args(["-rm", "sh", "-c", script, env!("CARGO_BIN_EXE_ringlog")]).arg(dir.path());
-    let may_mount =
-        Command::new("unshare").args(["-rm", "true"]).status().is_ok_and(|it| it.success());
-    let Some(ended) = may_mount.then(|| command.output().unwrap()) else { return };
+    let ended = command.output().unwrap();
     let is_noticed = output_of(&ended).contains("t-3 is a mount point");
-    assert!(ended.status.success() && is_noticed || ended.status.code() == Some(77), "{ended:?}");
+    assert!(ended.status.success() && is_noticed, "{ended:?}");
 }
 
 #[test]

@@ -96,6 +96,7 @@ mod tests {
     use std::os::fd::AsRawFd;
 
     use super::*;
+    use crate::needs;
 
     #[test]
     fn a_whole_range_is_read_ahead() {
@@ -107,9 +108,10 @@ mod tests {
         let fd = file.as_raw_fd();
         file.sync_all().unwrap();
         sys::drop_cache(fd).unwrap();
-        if is_cached(fd, 0, 24 << 20) != Ok(false) {
-            return println!("skipped: no cachestat(2), or this file system keeps its cache");
+        if !needs::has_cachestat(&file) || !needs::has_eviction(dir.path()) {
+            return;
         }
+        assert_eq!(is_cached(fd, 0, 24 << 20), Ok(false));
         assert_eq!(next_start(fd, 5, 24 << 20), None, "nothing came");
         start(fd, 5000, 1 << 20).unwrap();
         assert_eq!(next_start(fd, 5000, 24 << 20), Some((5000 + (1 << 20)) / 4096 * 4096 + 4096));

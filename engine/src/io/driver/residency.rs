@@ -74,6 +74,9 @@ fn probe_byte(fd: RawFd, pos: u64) -> Option<bool> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::needs;
+    use rustix::io::{ReadWriteFlags, preadv2};
+    use std::io::IoSliceMut;
     use std::os::fd::AsRawFd;
 
     /// A probe that misses starts a read, and succeeds if that completes before the call returns.
@@ -93,16 +96,21 @@ mod tests {
         std::fs::write(&path, vec![7; 1 << 20]).unwrap();
         let file = std::fs::File::open(&path).unwrap();
         let fd = file.as_raw_fd();
+        let would_block = |pos| {
+            let read =
+                preadv2(&file, &mut [IoSliceMut::new(&mut [0])], pos, ReadWriteFlags::NOWAIT);
+            read == Err(rustix::io::Errno::AGAIN)
+        };
         for has_cachestat in [true, false] {
             let mut residency = ResidencyCheck { has_cachestat };
             assert!(residency.is_resident(fd, 5, 1_000_000), "just written or read");
             file.sync_all().unwrap();
-            if !misses(fd, || probe_byte(fd, 0) != Some(false)) {
-                return println!("skipped: this file system keeps its cache, or cannot say");
+            if !misses(fd, || !(0..1 << 20).step_by(SAMPLE_BYTES as usize).any(would_block)) {
+                return needs::skip("eviction", "no read with RWF_NOWAIT misses the page cache");
             }
             assert!(misses(fd, || residency.is_resident(fd, 0, 1 << 20)));
             // A fast drive can win that race every time if only one page is probed.
-            if residency.has_cachestat {
+            if has_cachestat && needs::has_cachestat(&file) {
                 assert!(misses(fd, || residency.is_resident(fd, 700_000, 1)));
             }
             assert_eq!(std::fs::read(&path).unwrap().len(), 1 << 20);

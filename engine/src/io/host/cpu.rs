@@ -117,6 +117,7 @@ fn mincore(file: &File, off: u64, len: u64) -> Result<u64, Errno> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::needs;
     use std::io::Write;
 
     #[test]
@@ -143,8 +144,13 @@ mod tests {
         file.sync_all().unwrap();
         sys::drop_cache(file.as_raw_fd()).unwrap();
         let after = residency(&file, 0, 16 * page).unwrap();
-        if after.resident > 0 {
-            println!("this file system keeps its pages: {after:?}");
+        // The kernel keeps a page that something else refers to at that moment.
+        let is_gone = |_| {
+            sys::drop_cache(file.as_raw_fd()).unwrap();
+            residency(&file, 0, 16 * page).unwrap().resident == 0
+        };
+        if needs::has_eviction(env!("CARGO_MANIFEST_DIR").as_ref()) {
+            assert!((0..1000).any(is_gone), "{after:?}");
         }
         assert!(after.dirty.is_none_or(|dirty| dirty == 0));
     }

@@ -319,6 +319,7 @@ fn active_scheduler(all: &str) -> &str {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::needs;
 
     fn mount(fs: &str, options: &[&str]) -> Mount {
         Mount { fs: fs.to_string(), options: options.join(","), ..Mount::default() }
@@ -357,7 +358,8 @@ mod tests {
         assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0);
         assert!(facts.path.starts_with(&facts.mount_point));
         // /dev/shm is a tmpfs wherever it exists, so nothing there survives a power cut.
-        if let Ok(facts) = DirFacts::probe(Path::new("/dev/shm")) {
+        if let Some(tmpfs) = needs::tmpfs_dir() {
+            let facts = DirFacts::probe(tmpfs.path()).unwrap();
             assert_eq!((facts.fs.as_str(), facts.durable.holds), ("tmpfs", false));
         }
         assert_eq!(DirFacts::probe(&dir.path().join("no")).unwrap_err(), Errno::ENOENT);

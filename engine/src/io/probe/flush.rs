@@ -129,14 +129,18 @@ fn wait_for<I: Io>(io: &mut I, count: usize) -> Result<(), Errno> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::needs;
 
     #[test]
     fn both_methods_are_timed_and_no_file_stays() {
         let dir = tempfile::tempdir().unwrap();
+        if !needs::has_direct_io(dir.path()) {
+            return;
+        }
         for engine in [EngineKind::Syscall, EngineKind::Uring] {
-            match measure(engine, dir.path()) {
-                Ok(costs) => assert!(costs.dsync_us > 0 && costs.fdatasync_us > 0, "{costs}"),
-                Err(errno) => println!("skipped: {engine}: {errno}"),
+            if engine == EngineKind::Syscall || needs::has_io_uring() {
+                let costs = measure(engine, dir.path()).unwrap();
+                assert!(costs.dsync_us > 0 && costs.fdatasync_us > 0, "{costs}");
             }
         }
         assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0);

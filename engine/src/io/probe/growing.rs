@@ -130,6 +130,7 @@ pub fn measure(dir: &Path, direct: bool) -> Result<GrowthCosts, Errno> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::needs;
 
     #[test]
     fn zeros_pay_where_they_spare_more_than_they_take() {
@@ -146,9 +147,9 @@ mod tests {
     fn all_three_take_time_and_nothing_is_left() {
         let dir = tempfile::tempdir().unwrap();
         for direct in [false, true] {
-            match measure(dir.path(), direct) {
-                Ok(costs) => assert!(costs.zeros_us > 0, "{costs}"),
-                Err(errno) => assert!(direct, "{errno}"), // tmpfs before Linux 6.6
+            if !direct || needs::has_direct_io(dir.path()) {
+                let costs = measure(dir.path(), direct).unwrap();
+                assert!(costs.zeros_us > 0, "{costs}");
             }
         }
         assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0);

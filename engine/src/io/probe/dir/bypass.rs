@@ -104,6 +104,7 @@ fn dio_align(file: &File) -> Option<(u32, u32)> {
 mod tests {
     use super::*;
     use crate::io::probe::DirFacts;
+    use crate::needs;
 
     /// Sectors of 512 and 4096 bytes fit, and larger ones are refused with the reason. If the
     /// kernel does not tell the size, the trial write decides.
@@ -123,9 +124,9 @@ mod tests {
     /// The reported O_DIRECT support matches an actual write, here and on tmpfs.
     #[test]
     fn direct_io_is_tried_in_each_directory() {
-        let dir = tempfile::tempdir().unwrap();
-        for path in [dir.path(), Path::new("/dev/shm")] {
-            let Ok(facts) = DirFacts::probe(path) else { continue };
+        for dir in [tempfile::tempdir().unwrap()].into_iter().chain(needs::tmpfs_dir()) {
+            let path = dir.path();
+            let facts = DirFacts::probe(path).unwrap();
             let opened = trial_file(path, libc::O_DIRECT);
             let block = Pool::new(4096).copied(&[0; 4096]).unwrap();
             let wrote = opened.and_then(|file| {
