@@ -76,7 +76,7 @@ fn on_small_drives(words: &str) -> Option<Output> {
 
 #[test]
 fn a_load_on_one_of_two_directories_ends_before_that_is_full() {
-    let words = "produce --smoke --partitions 1 --rate 500 --batch 10 --record 100000 \
+    let words = "produce --smoke --partitions 1 --rate 1000 --batch 20 --record 50000 \
                  --seconds 600 --flags=--flush=os --dir a --dir b";
     let Some(output) = on_small_drives(words) else { return };
     let warning = report(&output)["verdict"]["disturbed"].to_string();
