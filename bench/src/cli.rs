@@ -1,5 +1,8 @@
 //! Defines the commands of the benchmark. Their flags are defined in the modules that use them.
 
+use std::ffi::OsString;
+use std::path::Path;
+
 use clap::parser::ValueSource;
 use clap::{ArgMatches, CommandFactory, Parser, Subcommand};
 use ringlog::cli::help::{Group, grouped};
@@ -21,6 +24,7 @@ use crate::commands::selfcheck::SelfcheckArgs;
 use crate::commands::serve::ChildServerArgs;
 use crate::commands::soak::SoakArgs;
 use crate::harness::workload;
+use crate::server::target::SplitFlags;
 
 #[derive(Parser)]
 #[command(name = "ringlog-bench", version, args_override_self = true)]
@@ -177,12 +181,18 @@ pub fn command_line() -> clap::Command {
 }
 
 /// Parses this process's arguments. The defaults of `--partitions` and `--connections` grow with
-/// `--shards` and `--dir`, because a shard or a drive without a partition has nothing to do.
+/// `--shards` and `--dir`, because a shard or a drive without a partition has nothing to do. A
+/// `--data-dir` in `--flags` counts as a `--dir`.
 pub fn matches() -> ArgMatches {
     let matches = usage::parse(command_line(), &[]);
     let Some((_, flags)) = matches.subcommand() else { return matches };
     let number = |name| flags.try_get_one::<u32>(name).ok().flatten().copied();
-    let dirs = flags.try_get_raw("dir").ok().flatten().map_or(1, |dirs| dirs.len() as u32);
+    let given: Vec<&Path> =
+        flags.try_get_raw("dir").ok().flatten().into_iter().flatten().map(Path::new).collect();
+    let server_flags = flags.try_get_one::<String>("flags").ok().flatten();
+    let mut added = server_flags.map(|it| SplitFlags::of(it).data_dirs).unwrap_or_default();
+    added.retain(|dir| !given.contains(dir));
+    let dirs = (given.len() + added.len()).max(1) as u32;
     let wanted = number("shards").unwrap_or(1).next_multiple_of(dirs);
     // The server of `--tokio-uring` has only one partition.
     let wanted =
@@ -192,7 +202,10 @@ pub fn matches() -> ArgMatches {
             && flags.value_source(name) == Some(ValueSource::DefaultValue)
     });
     let raised = raised.map(|name| format!("--{name}={wanted}").into());
-    command_line().get_matches_from(std::env::args_os().chain(raised))
+    let mut args: Vec<OsString> = std::env::args_os().chain(raised).collect();
+    // They follow the command's name, so that they come first here as they do for the server.
+    args.splice(2..2, added.iter().map(|dir| format!("--dir={}", dir.display()).into()));
+    command_line().get_matches_from(args)
 }
 
 #[cfg(test)]

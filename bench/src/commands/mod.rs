@@ -30,7 +30,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use serde_json::Value;
 
 use crate::drivers::sustained::PROBE_BYTES;
-use crate::harness::scratch_dir::{in_scratch_dirs, usable_space};
+use crate::harness::scratch_dir::{in_scratch_dirs, usable_space, with_data_dirs};
 use crate::harness::testbed::{Testbed, TestbedConfig};
 use crate::harness::threads::ThreadArgs;
 use crate::harness::workload::{Case, Workload};
@@ -138,7 +138,9 @@ pub fn run_experiment(
     make: impl FnOnce(&RunResults<'_>) -> CommandOutput,
 ) -> Result<(), String> {
     let began = Instant::now();
-    in_scratch_dirs(&common.dir, common.keep, |dirs| {
+    let targets = experiment.plan.cases.iter().filter_map(|it| it.case.workload.target());
+    let parents = with_data_dirs(&common.dir, targets)?;
+    in_scratch_dirs(&parents, common.keep, |dirs| {
         let cases = experiment.plan.cases.iter().map(|planned| &planned.case);
         let is_open = experiment.search.is_some() || experiment.replan.is_some();
         let out = common.out.as_deref();
@@ -250,6 +252,7 @@ fn open(
         seed: experiment.schedule.seed,
         fill_bytes: if common.smoke { 0 } else { fills },
         server_flags: flags,
+        shared_dirs: common.dir.len().max(1),
         threads: ThreadArgs { shards, ..common.threads },
         limits,
         is_smoke: common.smoke,

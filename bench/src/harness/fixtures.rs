@@ -372,7 +372,8 @@ impl FixturePool {
             Fixture::Remote(remote) => remote.run_trial(ctx),
             Fixture::Restart(RestartWorkload { target, log }) => {
                 let batches = &batches::build(LOG_BATCH_BYTES);
-                let data_dirs = &[ctx.path(&format!("{DISPOSABLE}killed-{}", self.trials))];
+                let name = format!("{DISPOSABLE}killed-{}", self.trials);
+                let data_dirs = &[self.servers.parents(target)[0].join(name)];
                 let target = &self.servers.complete(target);
                 restart(ctx, &RestartPlan { data_dirs, target, batches, log_bytes: *log })
             }

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use ringlog::io::host::mounts::{self, Mount};
 
 use crate::machine::device::free_bytes;
+use crate::server::target::{ServerSpec, SplitFlags};
 use crate::sys;
 use crate::text::at_path;
 
@@ -41,6 +42,23 @@ pub fn in_scratch_dirs(
         }
     }
     outcome
+}
+
+/// Adds the directories that the flags of single servers name, as one side of `compare` may. A
+/// missing one is created whatever its name, as `ringlog serve` does.
+pub fn with_data_dirs<'a>(
+    parents: &[PathBuf],
+    targets: impl Iterator<Item = &'a ServerSpec>,
+) -> Result<Vec<PathBuf>, String> {
+    let mut all = parents.to_vec();
+    for dir in targets.flat_map(|target| SplitFlags::of(&target.flags).data_dirs) {
+        std::fs::create_dir_all(dir).map_err(at_path(dir))?;
+        all = or_default(&all);
+        if !all.iter().any(|known| known == dir) {
+            all.push(dir.into());
+        }
+    }
+    Ok(all)
 }
 
 /// The default is in the build's target directory, or else the current directory.

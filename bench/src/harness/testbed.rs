@@ -61,6 +61,8 @@ pub struct TestbedConfig {
     pub fill_bytes: u64,
     /// Flags for each server that is started, unless its own flags say otherwise.
     pub server_flags: Vec<(&'static str, &'static str)>,
+    /// The number of leading directories that all servers use.
+    pub shared_dirs: usize,
     pub threads: ThreadArgs,
     pub limits: RunLimits,
     pub is_smoke: bool,
@@ -100,7 +102,7 @@ pub struct Testbed {
 
 impl Testbed {
     pub fn open(dirs: &[PathBuf], settings: TestbedConfig) -> Result<Self, String> {
-        let TestbedConfig { seed, fill_bytes, server_flags, threads, .. } = settings;
+        let TestbedConfig { seed, fill_bytes, server_flags, shared_dirs, threads, .. } = settings;
         let device = TestDevice::open(dirs).map_err(at_path(&dirs[0]))?;
         let allowed = sys::allowed_cpus().map_err(|error| error.to_string())?;
         let topology = Topology::read(&allowed, device.drives.iter().find_map(|drive| drive.node));
@@ -109,8 +111,13 @@ impl Testbed {
         let cores = Cores::choose(&watched);
         let ring = sys::ring_available().map_err(|error| error.to_string());
         let env = Env::collect(&device, cores, ring);
-        let servers =
-            Servers::new(device.dirs.clone(), cores.server, server_flags, !settings.is_smoke);
+        let servers = Servers::new(
+            device.dirs.clone(),
+            shared_dirs,
+            cores.server,
+            server_flags,
+            !settings.is_smoke,
+        );
         let pool = FixturePool::new(servers);
         Ok(Self {
             write_limit: WriteLimit::new(settings.limits.writes, &device),
@@ -172,7 +179,7 @@ impl Testbed {
             self.pool.take_back(&case.workload, fixture);
         }
         self.pool.delete_free_topics()?;
-        for file in std::fs::read_dir(self.device.dir())?.flatten() {
+        for file in self.device.dirs.iter().flat_map(std::fs::read_dir).flatten().flatten() {
             if file.file_name().to_string_lossy().starts_with(DISPOSABLE) {
                 std::fs::remove_file(file.path())
                     .or_else(|_| std::fs::remove_dir_all(file.path()))?;

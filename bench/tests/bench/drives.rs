@@ -55,9 +55,33 @@ fn a_directory_that_gets_no_records_is_said_and_none_are_left_behind() {
     let warning = report(&output)["verdict"]["disturbed"].to_string();
     assert!(warning.contains("only 1 of the 2 directories"), "{warning}");
     assert!(["a", "b"].iter().all(|name| names(&dir.path().join(name)).is_empty()));
-    let (output, dir) = bench("produce --seconds 0.1 --flags=--data-dir=c");
-    assert!(String::from_utf8_lossy(&output.stderr).contains("repeat --dir"));
-    assert!(!output.status.success() && !dir.path().join("c").exists());
+}
+
+/// The directories of the servers that a run with `--keep` has left below `parent`.
+fn servers(parent: &Path) -> Vec<String> {
+    let [scratch] = &names(parent)[..] else { panic!("{:?}", names(parent)) };
+    names(&parent.join(scratch)).into_iter().filter(|name| name.starts_with("server-")).collect()
+}
+
+#[test]
+fn a_data_dir_in_the_servers_flags_counts_as_a_dir() {
+    let (output, dir) = bench("produce --seconds 0.1 --flags=--data-dir=c,a --keep");
+    let result = report(&output);
+    assert!(!result["verdict"]["disturbed"].to_string().contains("directories"), "{result}");
+    assert!(["a", "b", "c"].iter().all(|name| servers(&dir.path().join(name)) == ["server-0"]));
+    // The tab keeps the flag and its value in one argument.
+    let (output, dir) = bench("produce --seconds 0.1 --flags=--data-dir\tc");
+    report(&output);
+    assert_eq!(names(&dir.path().join("c")), [""; 0], "no records are left behind");
+}
+
+#[test]
+fn each_side_of_a_comparison_keeps_its_own_data_dir() {
+    let sides = "one=--data-dir=drive-1 other=--data-dir=drive-2";
+    let (output, dir) = bench(&format!("compare {sides} --seconds 0.1 --rounds 1 --keep"));
+    report(&output);
+    let [one, other] = ["drive-1", "drive-2"].map(|name| servers(&dir.path().join(name)));
+    assert!(one.len() == 1 && other.len() == 1 && one != other, "{one:?} {other:?}");
 }
 
 /// Runs a command on the directories `a` and `b`, which hold 256 MiB each. Returns `None` if this

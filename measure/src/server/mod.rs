@@ -14,11 +14,13 @@ use std::time::Duration;
 
 use crate::sys;
 use instance::{ServerUnderTest, await_calibration, copy_calibration};
-use target::{Loss, ServerSpec, flag_value};
+use target::{Loss, ServerSpec, SplitFlags, flag_value};
 
 /// The servers of a run. Targets with the same server flags share one.
 pub struct Servers {
     dirs: Vec<PathBuf>,
+    /// All servers use this many of `dirs`. The rest are for those that name them by `--data-dir`.
+    shared_dirs: usize,
     cpu: Option<usize>,
     /// Flags for each ringlog that is started, unless the target sets them itself.
     flags: Vec<(&'static str, &'static str)>,
@@ -36,12 +38,13 @@ impl Servers {
     /// The servers keep their data below `dirs`, and run on core `cpu`.
     pub fn new(
         dirs: Vec<PathBuf>,
+        shared_dirs: usize,
         cpu: Option<usize>,
         flags: Vec<(&'static str, &'static str)>,
         awaits_calibration: bool,
     ) -> Self {
         let (running, unsupported) = Default::default();
-        Self { dirs, cpu, flags, running, unsupported, started: 0, awaits_calibration }
+        Self { dirs, shared_dirs, cpu, flags, running, unsupported, started: 0, awaits_calibration }
     }
 
     /// The server for a target. It is started if it does not run yet.
@@ -80,10 +83,27 @@ impl Servers {
     pub fn new_dirs(&mut self, target: &ServerSpec) -> Vec<PathBuf> {
         let name = format!("server-{}", self.started);
         self.started += 1;
+        let parents = self.parents(target);
         if target.is_managed() && !target.tokio_uring {
-            copy_calibration(&self.dirs[0].join("server-0"), &self.dirs[0].join(&name));
+            copy_calibration(&parents[0].join("server-0"), &parents[0].join(&name));
         }
-        self.dirs.iter().map(|dir| dir.join(&name)).collect()
+        parents.iter().map(|dir| dir.join(&name)).collect()
+    }
+
+    /// The run's directories that a target's server uses. Those of its own `--data-dir` come first,
+    /// so that they get its first partitions.
+    pub fn parents(&self, target: &ServerSpec) -> Vec<&PathBuf> {
+        let named = SplitFlags::of(&target.flags).data_dirs.into_iter().filter_map(|named| {
+            let named = named.canonicalize().ok()?;
+            self.dirs.iter().find(|dir| dir.parent() == Some(&*named))
+        });
+        let mut parents = Vec::new();
+        for dir in named.chain(&self.dirs[..self.shared_dirs]) {
+            if !parents.contains(&dir) {
+                parents.push(dir);
+            }
+        }
+        parents
     }
 
     /// Forgets servers that have crashed, so that the next trial starts new ones. Returns true if

@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 
 use super::admin::parse_address;
 use super::program::remove_settings;
-use super::target::flag_value;
+use super::target::{SplitFlags, flag_value};
 use crate::sys;
 
 /// The server prints this, followed by HOST:PORT, once a shard accepts connections.
@@ -50,11 +50,7 @@ pub(super) struct ServerProcess {
 
 impl ServerProcess {
     pub fn start(setup: &LaunchConfig<'_>) -> io::Result<Self> {
-        if flag_value(setup.flags, "--data-dir").is_some() {
-            let why = "the server's --data-dir would keep the records; repeat --dir instead";
-            return Err(io::Error::other(why));
-        }
-        let flags = setup.flags.split_whitespace();
+        let flags = SplitFlags::of(setup.flags).others;
         let mut command = match setup.binary {
             Some(binary) => {
                 let mut command = Command::new(binary);

@@ -1,6 +1,6 @@
 //! The flags that select and configure a server under test, and the loss that they allow.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
 use serde::{Deserialize, Serialize};
@@ -48,6 +48,34 @@ fn parse_setting(text: &str) -> Result<String, String> {
     match text.split_once('=') {
         Some((name, _)) if !name.is_empty() => Ok(text.to_string()),
         _ => Err(format!("'{text}' does not have the form NAME=VALUE")),
+    }
+}
+
+/// A server's flags, with the values of `--data-dir` apart. The server never gets those: it gets a
+/// temporary directory below each, so that no records are left behind.
+#[derive(Default)]
+pub struct SplitFlags<'a> {
+    pub data_dirs: Vec<&'a Path>,
+    pub others: Vec<&'a str>,
+}
+
+impl<'a> SplitFlags<'a> {
+    pub fn of(flags: &'a str) -> Self {
+        let (mut split, mut words) = (Self::default(), flags.split_whitespace().peekable());
+        while let Some(word) = words.next() {
+            let list = match word {
+                "--data-dir" => words.next_if(|value| !value.starts_with('-')),
+                _ => word.strip_prefix("--data-dir="),
+            };
+            match list {
+                Some(list) => {
+                    let dirs = list.split(',').filter(|dir| !dir.is_empty());
+                    split.data_dirs.extend(dirs.map(Path::new));
+                }
+                None => split.others.push(word),
+            }
+        }
+        split
     }
 }
 
