@@ -212,7 +212,7 @@ fn thirty_records_have_no_p99_and_a_light_load_writes_at_most_16_gib() {
 fn hotcold_credits_no_direct_read_to_the_page_cache() {
     let words = ["hotcold", "--rounds", "1", "--seconds", "0.05", "--flags", "--io direct"];
     let verdict = &measure(folder().path(), &words)["verdict"];
-    let text = format!("{}{}", verdict["sentences"], verdict["notes"]);
+    let text = verdict["sentences"].to_string();
     assert!(
         text.contains("no row is proven hot") && !text.contains("from the page cache"),
         "{text}"

@@ -61,3 +61,23 @@ fn json_keeps_its_fields_and_their_types() {
         fields::check_fields(&format!("ringlog-bench {line}"), &value.to_string(), wanted.lines());
     }
 }
+
+#[test]
+fn sentences_has_every_finding_and_notes_those_after_the_table() {
+    let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("a directory");
+    let dir = dir.path().to_str().expect("a plain path");
+    let out = format!("{dir}/result");
+    let words = "quick --smoke --rows drive --passes 1 --json".split(' ');
+    let output = bench(&words.chain(["--dir", dir, "--out", &out]).collect::<Vec<_>>());
+    let result: serde_json::Value = serde_json::from_slice(&output.stdout).expect("JSON");
+    let [sentences, notes] =
+        ["sentences", "notes"].map(|name| result["verdict"][name].as_array().expect(name));
+    assert!(!notes.is_empty() && sentences.ends_with(notes), "{}", result["verdict"]);
+    let parts = sentences.iter().map(|it| ["lead", "text"].map(|part| it[part].as_str().unwrap()));
+    assert_eq!(result["answer"], parts.map(|it| it.join(": ")).collect::<Vec<_>>().join(" "));
+
+    let page = || std::fs::read_to_string(format!("{out}/report.html")).expect("a page");
+    let mentions = page().matches("Machine").count();
+    assert!(bench(&["report", &out]).status.success());
+    assert_eq!(page().matches("Machine").count(), mentions, "a rebuilt page repeats no note");
+}
