@@ -10,7 +10,8 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{ArgMatches, Command, Error};
 
 use super::help::with_verbatim_examples;
-use crate::server::config::paths::check_expanded;
+use super::output::eprint_line;
+use crate::server::config::paths::path_warning;
 
 /// Advice for arguments that people know from other tools.
 pub struct Tip {
@@ -29,7 +30,7 @@ pub fn parse(command: Command, tips: &[Tip]) -> ArgMatches {
         correct_tip(&mut error, &mut command, args.get(1..).unwrap_or_default(), tips);
         error.exit()
     });
-    check_paths(&mut command, &matches).unwrap_or_else(|error| error.exit());
+    warn_of_paths(&command, &matches);
     matches
 }
 
@@ -69,20 +70,19 @@ fn usage(command: &mut Command, args: &[OsString]) -> StyledStr {
     }
 }
 
-/// Checks the values of all arguments that are paths, also those from the environment.
-fn check_paths(command: &mut Command, matches: &ArgMatches) -> Result<(), Error> {
+/// Warns of unexpanded paths in all arguments, also in those from the environment.
+fn warn_of_paths(command: &Command, matches: &ArgMatches) {
     if let Some((name, inner)) = matches.subcommand() {
-        let found = command.find_subcommand_mut(name);
-        return found.map_or(Ok(()), |command| check_paths(command, inner));
+        return command.find_subcommand(name).into_iter().for_each(|it| warn_of_paths(it, inner));
     }
+    // The server checks its settings itself, together with those from its file.
     let args = command.get_arguments();
+    let args = args.filter(|arg| command.get_name() != "serve" || arg.get_id() == "config");
     for arg in args.filter(|arg| arg.get_value_parser().type_id() == TypeId::of::<PathBuf>()) {
-        for value in matches.get_raw(arg.get_id().as_str()).into_iter().flatten() {
-            if let Err(why) = check_expanded(Path::new(value)) {
-                let message = format!("invalid value '{}' for '{arg}': {why}\n", value.display());
-                return Err(Error::raw(ErrorKind::ValueValidation, message).with_cmd(command));
-            }
+        let name = arg.get_long().map_or("the path".to_owned(), |flag| format!("--{flag}"));
+        let values = matches.get_raw(arg.get_id().as_str()).into_iter().flatten();
+        for warning in values.filter_map(|value| path_warning(&name, Path::new(value))) {
+            eprint_line(&format!("warning: {warning}"));
         }
     }
-    Ok(())
 }

@@ -53,14 +53,21 @@ impl PortRange<'_> {
 }
 
 /// Binds all ports without listening, so that they refuse connections and no other program gets
-/// them. A takeover is too late to learn that one is in use.
-pub(super) fn reserve(config: &ServerConfig) -> Result<Vec<OwnedFd>, RunError> {
+/// them. A takeover is too late to learn that one is in use. That is only a warning, because a
+/// floating address, or a port that the owner holds, becomes available with the failover.
+pub(super) fn reserve(config: &ServerConfig) -> Vec<OwnedFd> {
     let flags = [("listen", Some(config.listen)), ("kafka", config.kafka.listen)];
     let ranges = flags.into_iter().filter_map(|(flag, first)| {
         Some(PortRange { flag, first: first.filter(|it| it.port() != 0)?, shards: config.shards })
     });
     let bind = |addr| hold(addr).map_err(|errno| Errno(errno.raw_os_error()));
-    ranges.flat_map(|range| (0..range.shards).map(move |shard| range.bind(shard, bind))).collect()
+    let warn = |error| {
+        tracing::warn!("a takeover will fail unless this address is available by then: {error}");
+    };
+    let held = ranges.flat_map(|range| {
+        (0..range.shards).map_while(move |shard| range.bind(shard, bind).map_err(warn).ok())
+    });
+    held.collect()
 }
 
 /// `SO_REUSEADDR` gets past connections in TIME_WAIT, but would also let others bind the port.

@@ -149,7 +149,9 @@ fn launch(
 ) -> Result<Option<RunningServer>, RunError> {
     let cores = affinity::allowed_cores().map_err(|e| RunError::Failed(e.to_string()))?;
     let config = ServerConfig::fitted(flags, &cores)?;
-    for warning in config.contradictions().into_iter().chain(config.exposures()) {
+    for warning in
+        config.path_warnings().into_iter().chain(config.contradictions()).chain(config.exposures())
+    {
         tracing::warn!("{warning}");
     }
     if config.memory.is_small() {
@@ -293,7 +295,7 @@ fn await_takeover(
     let Some(monitor) = monitor.filter(|_| config.remote().is_some_and(|it| it.is_standby)) else {
         return Ok(Some(Vec::new()));
     };
-    let reserved_ports = ports::reserve(config)?;
+    let reserved_ports = ports::reserve(config);
     watch_signals()?;
     let is_stopped = || messages.try_iter().any(|it| matches!(it, FromShard::StopAsked));
     let has_taken_over = stand_by(config, monitor, rules, is_stopped).map_err(RunError::Failed)?;

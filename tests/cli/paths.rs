@@ -13,12 +13,13 @@ fn run_in(dir: &Path, line: &str, variables: &[(&str, &str)]) -> (i32, String, S
 }
 
 #[test]
-fn a_path_that_no_shell_has_expanded_is_refused_wherever_it_is_given() {
+fn a_path_that_no_shell_has_expanded_is_reported_wherever_it_is_given() {
     let dir = tempfile::tempdir().unwrap();
-    let refused = |line: &str, variables: &[(&str, &str)]| {
-        let (code, _, error) = run_in(dir.path(), line, variables);
-        assert!(code != 0 && error.contains("write the full path"), "{line}: {error}");
-        error
+    let reported = |line: &str, variables: &[(&str, &str)]| {
+        let (_, _, notes) = run_in(dir.path(), line, variables);
+        assert_eq!(notes.matches("write the full path").count(), 1, "{line}: {notes}");
+        // Some commands create this directory, which would silence the next warning.
+        let _ = fs::remove_dir_all(dir.path().join("~"));
     };
     for settings in [
         "data-dir = '~/d'",
@@ -31,11 +32,10 @@ fn a_path_that_no_shell_has_expanded_is_refused_wherever_it_is_given() {
         "remote-credentials = 'file:~/keys'\ndata-dir = 'd'",
     ] {
         fs::write(dir.path().join("ringlog.toml"), settings).unwrap();
-        let error = refused("serve --check --config ringlog.toml", &[]);
-        assert!(error.contains("ringlog.toml, line 1"), "{error}");
+        reported("serve --check --config ringlog.toml", &[]);
     }
-    refused("serve --check", &[("RINGLOG_DATA_DIR", "~")]);
-    refused("topic list --server 127.0.0.1:1", &[("RINGLOG_TLS_CA", "~/ca.pem")]);
+    reported("serve --check", &[("RINGLOG_DATA_DIR", "~")]);
+    reported("topic list --server 127.0.0.1:1", &[("RINGLOG_TLS_CA", "~/ca.pem")]);
     let store = "--remote=s3://logs/prod --remote-endpoint=http://127.0.0.1:1";
     for line in [
         "serve --check --data-dir=d,~/e",
@@ -45,9 +45,8 @@ fn a_path_that_no_shell_has_expanded_is_refused_wherever_it_is_given() {
         "man --dir=~/man",
         &format!("remote verify {store} --remote-credentials=file:~/keys"),
     ] {
-        refused(line, &[]);
+        reported(line, &[]);
     }
-    assert_eq!(fs::read_dir(&dir).unwrap().count(), 1, "only the settings file is there");
 }
 
 #[test]

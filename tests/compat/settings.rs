@@ -194,6 +194,34 @@ fn the_settings_of_security_and_tiering_are_taken_from_variables_and_from_the_fi
 }
 
 #[test]
+fn a_path_with_a_tilde_or_a_variable_is_taken_literally_with_a_warning() {
+    let home = tempfile::tempdir().expect("a directory");
+    let file = "data-dir = ['~/d', '$DISK/d']\nlisten = '127.0.0.1:0'\nshards = 1\n";
+    fs::write(home.path().join("ringlog.toml"), file).expect("written");
+    let serve = || {
+        let mut command = ringlog();
+        command.args(["serve", "--config=ringlog.toml"]).current_dir(&home);
+        command
+    };
+    for flag in ["--check", "--print-config"] {
+        let output = serve().arg(flag).output().expect("runs");
+        assert!(String::from_utf8_lossy(&output.stdout).contains("$DISK/d"), "{output:?}");
+    }
+    let mut server = Server::spawn_command(serve(), &home.path().join("server.log"), |_| {});
+    server.await_listening(1);
+    assert_eq!(server.log_text().matches("is taken literally").count(), 2);
+    assert!(["~/d", "$DISK/d"].iter().all(|dir| home.path().join(dir).is_dir()));
+}
+
+/// `--print-config` validates the addresses, and binds none.
+#[test]
+fn metrics_on_ipv6_may_have_the_port_of_an_ipv4_listener() {
+    let line = "serve --print-config --listen=0.0.0.0:7440 --metrics=[::1]:7440";
+    let output = ringlog().args(line.split(' ')).output().expect("runs");
+    assert!(output.status.success(), "{output:?}");
+}
+
+#[test]
 fn the_list_above_has_every_setting_that_was_released() {
     let flags = released_lines("flags.txt");
     let names = flags.iter().filter_map(|line| line.strip_prefix("ringlog serve --"));

@@ -1,4 +1,4 @@
-//! The help pages, and command lines that are refused before anything is measured.
+//! The help pages, the list of questions, and the warnings about a command line.
 
 #[path = "../../../tests/support/help_pages.rs"]
 mod help_pages;
@@ -13,13 +13,11 @@ fn every_example_in_the_help_works_when_it_is_pasted() {
 }
 
 #[test]
-fn a_tilde_that_no_shell_has_expanded_makes_no_directory() {
-    let dir = tempfile::tempdir().unwrap();
-    for line in ["produce --smoke --seconds 0.1 --dir=~/d", "report . --out=~/page.html"] {
-        let output =
-            Command::new(PROGRAM).args(line.split(' ')).current_dir(&dir).output().unwrap();
-        let error = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.code() == Some(2) && error.contains("full path"), "{line}: {error}");
-    }
-    assert_eq!(std::fs::read_dir(&dir).unwrap().count(), 0);
+fn a_tilde_that_no_shell_has_expanded_is_taken_literally_with_a_warning() {
+    let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    let words = "produce --smoke --seconds 0.1 --dir=~/d".split(' ');
+    let output = Command::new(PROGRAM).args(words).current_dir(&dir).output().unwrap();
+    let notes = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success() && notes.contains("full path"), "{notes}");
+    assert!(dir.path().join("~/d").is_dir());
 }

@@ -97,7 +97,11 @@ pub(crate) fn shard_ports(flag: &str, first: u16, shards: u16) -> String {
 }
 
 pub(super) fn may_share_address(one: SocketAddr, other: SocketAddr) -> bool {
-    one.ip() == other.ip() || one.ip().is_unspecified() || other.ip().is_unspecified()
+    // `[::]` covers both families, and `0.0.0.0` only its own.
+    let covers =
+        |wide: IpAddr, ip: IpAddr| wide.is_unspecified() && (wide.is_ipv6() || ip.is_ipv4());
+    let [one, other] = [one, other].map(|address| address.ip().to_canonical());
+    one == other || covers(one, other) || covers(other, one)
 }
 
 /// Checks that the native ports exist, and that no shard needs the port of `--metrics`.

@@ -412,7 +412,7 @@ impl ServerConfig {
             stop_timeout: or_secs(flags.stop_timeout, 10),
             allow_unlocked: flags.allow_unlocked.unwrap_or(false),
         };
-        advertised::check_own_ports(&config).and_then(|()| config.with_paths_checked())
+        advertised::check_own_ports(&config).map(|()| config)
     }
 
     /// The settings of tiered storage, if `--remote` is set.

@@ -1,4 +1,4 @@
-//! Refuses paths that were written for a shell and have not passed through one.
+//! Finds paths that were written for a shell and have not passed through one.
 //!
 //! They are not expanded: `~` is another directory under `sudo` or systemd, and a server that has
 //! stored its data below a directory of that name must still find it there.
@@ -24,6 +24,12 @@ pub(crate) fn check_expanded(path: &Path) -> Result<(), String> {
     Ok(())
 }
 
+/// Returns a warning if the value of `argument` is unexpanded. It is no error, because the literal
+/// path works, and released versions accept it.
+pub(crate) fn path_warning(argument: &str, path: &Path) -> Option<String> {
+    check_expanded(path).err().map(|why| format!("{argument} {path:?} is taken literally; {why}"))
+}
+
 impl ServerConfig {
     /// The files that the settings name, each with its flag.
     pub(crate) fn input_files(&self) -> Vec<(&'static str, &Path)> {
@@ -37,17 +43,15 @@ impl ServerConfig {
         files.into_iter().filter_map(|(flag, path)| Some((flag, path?))).collect()
     }
 
-    pub(super) fn with_paths_checked(self) -> ConfigResult<ServerConfig> {
-        for dir in &self.data_dirs {
-            check_setting("data-dir", dir)?;
-        }
-        for (name, path) in self.input_files() {
-            check_setting(name, path)?;
-        }
-        Ok(self)
+    /// Returns a warning for each unexpanded path in the settings.
+    pub(crate) fn path_warnings(&self) -> Vec<String> {
+        let dirs = self.data_dirs.iter().map(|dir| ("data-dir", &**dir));
+        let paths = dirs.chain(self.input_files());
+        paths.filter_map(|(flag, path)| path_warning(&format!("--{flag}"), path)).collect()
     }
 }
 
+/// Refuses the unexpanded path of a file that the command is about to read.
 pub(super) fn check_setting(name: &'static str, path: &Path) -> ConfigResult<()> {
     let wrong = |why| ConfigError::Address { name, given: path.display().to_string(), why };
     check_expanded(path).map_err(wrong)
