@@ -21,3 +21,16 @@ fn a_tilde_that_no_shell_has_expanded_is_taken_literally_with_a_warning() {
     assert!(output.status.success() && notes.contains("full path"), "{notes}");
     assert!(dir.path().join("~/d").is_dir());
 }
+
+#[test]
+fn the_list_has_every_released_question_with_and_without_verbose() {
+    let released = "tailing fan-out backlog hotcold shapes tls transactions scale ceiling prealloc \
+                    fetch-paths connections neighbours compaction client control peers";
+    for line in ["run --list", "run --list --verbose"] {
+        let output = Command::new(PROGRAM).args(line.split(' ')).output().unwrap();
+        let list = String::from_utf8(output.stdout).unwrap();
+        for name in released.split(' ') {
+            assert!(list.lines().any(|row| row.starts_with(name)), "{line} lacks {name}: {list}");
+        }
+    }
+}

@@ -26,15 +26,13 @@ use rows::Descriptions;
 
 /// Trials per case if nothing is compared.
 const TRIALS: u32 = 5;
-/// The workloads, and the questions on TLS and transactions.
-const LISTED: usize = 5;
 
 #[derive(Args, Clone, Debug)]
 pub struct RunArgs {
     /// A built-in workload or question, a workload file (.yaml), or a question file (.toml)
     #[arg(required_unless_present = "list")]
     pub experiment: Option<String>,
-    /// List the built-in workloads and questions; with --verbose also those for developers
+    /// List the built-in workloads and questions
     #[arg(long)]
     pub list: bool,
     #[command(flatten)]
@@ -61,22 +59,21 @@ pub struct LoadArgs<T: Args> {
     pub common: CommonArgs,
 }
 
-/// Only the first of these are for users, and the others serve ringlog's development.
-fn list(is_verbose: bool) -> Result<(), String> {
+/// Those for users come first, and those for ringlog's development after them.
+fn list() -> Result<(), String> {
     let mut all: Vec<_> = workloads::BUILT_IN.map(|it| (it.0, it.1.to_string())).into();
     for (name, _) in BUILT_IN {
         all.push((name, ExperimentFile::open(name)?.question));
     }
     all.extend([("hotcold", hotcold::QUESTION.into()), ("shapes", shapes::QUESTION.into())]);
-    let shown = all.iter().take(if is_verbose { all.len() } else { LISTED });
-    let text: String = shown.map(|(name, about)| format!("{name:<12} {about}\n")).collect();
-    output::print(&(text + if is_verbose { "" } else { "For ringlog's developers: --verbose.\n" }))
+    let text: String = all.iter().map(|(name, about)| format!("{name:<12} {about}\n")).collect();
+    output::print(&text)
 }
 
 pub fn main(run: &RunArgs) -> Result<(), String> {
     let name = run.experiment.as_deref().unwrap_or_default();
     match name {
-        _ if run.list => list(run.set.common.verbose),
+        _ if run.list => list(),
         _ if !run.workload.is_unused() && !workloads::is_workload(name) => Err(format!(
             "flags such as --rate, --dry-run and --kafka are for workloads, and {name} is none: \
              name tailing, fan-out, backlog or a FILE.yaml"
