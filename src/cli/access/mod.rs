@@ -14,6 +14,7 @@ use super::Failure;
 use super::args::warn_of_list;
 use super::connection::ServerArgs;
 use super::connection::coordinator::CoordinatorClient;
+use super::output::eprint_line;
 use super::output::render::escaped;
 use crate::io::process::lock::{DirLock, WithoutLocks};
 use crate::io::process::owner::switch_to_owner;
@@ -26,7 +27,7 @@ struct AccessTarget {
     /// Work on the first data directory of a stopped server. This needs no login.
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
-    /// With --data-dir of a pair's owner: confirm that its standby is stopped too.
+    /// With --data-dir of a pair's owner: its standby is stopped too, so print no warning.
     #[arg(long, requires = "data_dir")]
     standby_stopped: bool,
     #[command(flatten)]
@@ -43,12 +44,12 @@ impl AccessTarget {
     fn open(&self) -> Result<AccessAdmin, Failure> {
         let admin = self.open_to_read()?;
         if self.data_dir.as_deref().is_some_and(is_paired) && !self.standby_stopped {
-            return Err(Failure(
-                "this server is one of a pair, and its standby's takeover would undo the change. \
-                 Stop the standby first and then the owner, repeat this on the owner with \
-                 --standby-stopped, and start the owner first"
-                    .to_owned(),
-            ));
+            // The change is safe if the standby is stopped, which this directory cannot tell.
+            eprint_line(
+                "warning: this server is one of a pair. If its standby takes over, or has already, \
+                 this change is lost. Stop the standby first and then the owner, make the change \
+                 on the owner with --standby-stopped, and start the owner first",
+            );
         }
         Ok(admin)
     }

@@ -119,16 +119,17 @@ fn a_hand_over_pins_only_the_settings_whose_defaults_differ() {
 }
 
 #[test]
-fn an_offline_change_of_users_is_refused_unless_the_standby_is_stopped() {
+fn an_offline_change_of_users_works_and_warns_unless_the_standby_is_stopped() {
     let site = Site::new();
     let mut owner = first_owner(&site, ANY_PORT, &[]);
     wait_for_state(&owner, "ok");
     assert!(owner.stop().success());
     let dir = format!("--data-dir={}", site.path("a").display());
-    let (code, _, refusal) = crate::run(&["user", "add", "alice", &dir]);
-    assert!(code == 1 && refusal.contains("Stop the standby first"), "{refusal}");
-    assert_eq!(crate::run(&["user", "list", &dir]).0, 0);
-    assert_eq!(crate::run(&["user", "add", "alice", &dir, "--standby-stopped"]).0, 0);
+    let (code, _, notes) = crate::run(&["user", "add", "alice", &dir]);
+    assert!(code == 0 && notes.contains("Stop the standby first"), "{notes}");
+    assert!(crate::run(&["user", "list", &dir]).1.contains("alice"));
+    let (code, _, notes) = crate::run(&["user", "add", "bob", &dir, "--standby-stopped"]);
+    assert!(code == 0 && !notes.contains("standby"), "{notes}");
 }
 
 #[test]
