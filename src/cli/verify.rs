@@ -44,17 +44,23 @@ pub struct VerifyArgs {
 }
 
 pub fn run(args: &VerifyArgs) -> Result<(), Failure> {
+    let dir = args.dir.display().to_string();
     if is_standby_dir(&args.dir) || is_standby_dir(&args.dir.join("..")) {
         eprint_line(
             "note: a standby runs here, whose files are complete only after a takeover, so nothing \
              was checked. `ringlog remote status --data-dir DIR` shows its state, and `ringlog \
              remote verify` checks the bucket",
         );
+        // Scripts read the totals, which end every run.
+        let (out, bar) = (StdoutWriter::stdout()?, ScanProgress::new(0));
+        let mut reporter = FindingPrinter { out, bar, json: args.json, dir, findings: 0 };
+        reporter.bar.end();
+        reporter.totals(&Totals::default());
+        reporter.out.finish()?;
         return Ok(());
     }
     let bar = ScanProgress::new(verify::log_bytes(&args.dir)?);
     let out = StdoutWriter::stdout()?;
-    let dir = args.dir.display().to_string();
     interrupt::abort_with({
         let (bar, dir) = (bar.clone(), dir.clone());
         move || {
