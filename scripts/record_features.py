@@ -6,10 +6,12 @@
     crashed          a live journal, transactions, users and ACLs
     crashed-direct   the same with --io direct
     consumers        a group with group.protocol=consumer
+    topics           changes of several topics at once, which only the change log has
     tiered           a data directory and its bucket
     acked            only a bucket, whose ticks hold records of remote.acks, users and transactions
+    pair             both machines of a pair after a failover, and their bucket with its lease
 
-The last two need the S3 server of scripts/seaweedfs.sh: export its `endpoint` as ENDPOINT.
+The last three need the S3 server of scripts/seaweedfs.sh: export its `endpoint` as ENDPOINT.
 """
 
 import atexit
@@ -29,7 +31,7 @@ from functools import partial
 from pathlib import Path
 
 METADATA, PRODUCE, INIT_PRODUCER, END_TRANSACTION = 1, 6, 9, 19
-OFFSET_COMMIT, CONSUMER_HEARTBEAT = 8, 68
+OFFSET_COMMIT, CREATE_TOPICS, DELETE_TOPICS, CONSUMER_HEARTBEAT = 8, 19, 20, 68
 DURABLE = 2
 SEGMENT = "00000000000000000000.log"
 
@@ -45,6 +47,11 @@ class Server:
              "--topic-default", "retention.ms=-1", *args],
             stdout=subprocess.PIPE, text=True)
         atexit.register(self.process.kill)
+        self.address = ""
+        if "--standby" not in args:
+            self.await_listening()
+
+    def await_listening(self) -> None:
         assert self.process.stdout
         self.address = self.process.stdout.readline().removeprefix("listening on ").strip()
 
@@ -106,12 +113,7 @@ class Member:
         self.owned = b"\1"
 
     def call(self, api: int, version: int, body: bytes) -> bytes:
-        head = struct.pack(">hhi", api, version, 0) + string("recorder") + b"\0"
-        frame = head + compact("billing") + body + b"\0"
-        with socket.create_connection(("127.0.0.1", self.port), 60) as peer:
-            peer.sendall(struct.pack(">I", len(frame)) + frame)
-            answers = peer.makefile("rb")
-            return answers.read(int.from_bytes(answers.read(4), "big"))[9:]
+        return kafka(self.port, api, version, b"\0" + compact("billing") + body + b"\0")[5:]
 
     def heartbeat(self) -> bool:
         """Returns true if the coordinator has accepted it."""
@@ -133,6 +135,15 @@ class Member:
         answer = self.call(
             OFFSET_COMMIT, 9, member + b"\2" + compact(topic) + b"\2" + partition + b"\0")
         assert answer[-5:-3] == bytes(2), answer
+
+
+def kafka(port: int, api: int, version: int, body: bytes) -> bytes:
+    """Sends a Kafka request, and returns what follows the response's correlation id."""
+    frame = struct.pack(">hhi", api, version, 0) + string("recorder") + body
+    with socket.create_connection(("127.0.0.1", port), 60) as peer:
+        peer.sendall(struct.pack(">I", len(frame)) + frame)
+        answers = peer.makefile("rb")
+        return answers.read(int.from_bytes(answers.read(4), "big"))[4:]
 
 
 def run(program: str, line: str, given: str = "", address: str = "") -> str:
@@ -270,6 +281,33 @@ def consumers(program: str, home: Path) -> dict[str, str]:
     return {".txt": wanted, "-epochs.txt": epochs}
 
 
+def topics(program: str, home: Path) -> dict[str, str]:
+    """Creates four topics with one request and deletes two with another, without a checkpoint."""
+    server = Server(program, home, "--kafka", "127.0.0.1:0", "--checkpoint-interval", "1h")
+    port, timeout = server.next_port(), struct.pack(">i", 60_000)
+    server.run("topic create alone")
+    names = [string(name) for name in ("events", "prices", "gone", "gone-too")]
+    shape = struct.pack(">ihii", 2, 1, 0, 1) + string("segment.bytes") + string("2097152")
+    created = b"".join(name + shape for name in names)
+    kafka(port, CREATE_TOPICS, 2, struct.pack(">i", 4) + created + timeout + b"\0")
+    for topic in "events", "gone":
+        server.run(f"produce {topic} -K :", keyed(4, topic))
+    kafka(port, DELETE_TOPICS, 1, struct.pack(">i", 2) + b"".join(names[2:]) + timeout)
+    wanted = server.transcript("topic list --json", "consume events --json")
+    wanted += own_settings(server, "prices")
+    server.kill()
+    assert "gone" not in wanted and " [{" in (home / "a/ringlog-topics.changes").read_text()
+    return {".txt": wanted}
+
+
+def own_settings(server: Server, topic: str) -> str:
+    """A transcript of `topic describe` with only the settings that the topic overrides."""
+    line = f"topic describe {topic} --json"
+    own = [{field: one[field] for field in ("key", "value", "source")}
+           for one in json.loads(server.run(line))["configs"] if one["source"] == "topic"]
+    return f"$ {line}\n{json.dumps({'configs': own})}\n"
+
+
 def tiered(program: str, home: Path) -> dict[str, str]:
     """Leaves evicted segments, a compacted topic, and active segments in ticks."""
     store = store_flags("released")
@@ -313,25 +351,30 @@ def tiered(program: str, home: Path) -> dict[str, str]:
     return {".txt": wanted, "-json.txt": samples, "-metrics.txt": types}
 
 
+def write_with_remote_acks(server: Server) -> str:
+    """Stores records, transactions, a user and an offset, and returns what clients then see."""
+    for topic in "paid", "journaled":
+        server.run(f"topic create {topic} --partitions 2 --config remote.acks=true")
+    Transaction(server, "committed").end(server, True)
+    Transaction(server, "aborted").end(server, False)
+    Transaction(server, "open")
+    server.run("user add bob")
+    server.run("acl grant bob write --topic journaled")
+    for _ in range(3):
+        server.run("produce journaled -K :", keyed(8, "acked"))
+    server.run("groups billing --reset 5 --topic journaled:0")
+    return server.transcript(
+        "consume journaled --json", "consume paid --isolation read_committed --json",
+        "groups billing --json", "user list --json", "acl list --json")
+
+
 def acked(program: str, home: Path) -> dict[str, str]:
     """Leaves the bucket of a lost machine. Nothing is sealed, so only ticks hold its records."""
     with tempfile.TemporaryDirectory(dir=".") as lost:
         add_users(program, Path(lost))
         flags = [*store_flags("acked").split(), "--login", "optional"]
         server = Server(program, Path(lost), *flags, "--remote-interval", "1h")
-        for topic in "paid", "journaled":
-            server.run(f"topic create {topic} --partitions 2 --config remote.acks=true")
-        Transaction(server, "committed").end(server, True)
-        Transaction(server, "aborted").end(server, False)
-        Transaction(server, "open")
-        server.run("user add bob")
-        server.run("acl grant bob write --topic journaled")
-        for _ in range(3):
-            server.run("produce journaled -K :", keyed(8, "acked"))
-        server.run("groups billing --reset 5 --topic journaled:0")
-        wanted = server.transcript(
-            "consume journaled --json", "consume paid --isolation read_committed --json",
-            "groups billing --json", "user list --json", "acl list --json")
+        wanted = write_with_remote_acks(server)
         server.kill()
     download("acked", home)
 
@@ -354,11 +397,58 @@ def acked(program: str, home: Path) -> dict[str, str]:
     return {".txt": wanted, "-metrics.txt": types}
 
 
+def standby_status(program: str, home: Path) -> str:
+    """The JSON status of the standby in `home`, which is empty until it has started."""
+    return subprocess.run([program, "remote", "status", "--json", f"--data-dir={home}/a"],
+                          capture_output=True, text=True, check=False).stdout
+
+
+def pair(program: str, home: Path) -> dict[str, str]:
+    """Leaves an owner that has taken over and was killed with its lease. The machine in `former`
+    is its standby, and keeps the records that the failover has lost."""
+    flags = [*store_flags("pair").split(), "--login", "optional", "--remote-interval", "1s",
+             "--standby", "--standby-after", "10s", "--metrics", "127.0.0.1:0"]
+
+    def follow(machine: Path) -> Server:
+        standby = Server(program, machine, *flags)
+        wait_until(lambda: '"is_following":true' in standby_status(program, machine))
+        return standby
+    former = home / "former"
+    add_users(program, former)
+    first = Server(program, former, *flags)
+    wait_until(lambda: "no owner" in standby_status(program, former))
+    run(program, f"remote promote --force --data-dir {former}/a")
+    first.await_listening()
+    first.run("topic create uncopied")
+    first.run("produce uncopied -K :", keyed(3, "lost"))
+    for topic in "quiet", "busy":
+        first.run(f"topic create {topic} --config remote.acks=true")
+    # The ticks of the busy topic become a gap in the quiet one's segment.
+    for topic in ["quiet"] + ["busy"] * 20:
+        first.run(f"produce {topic} -K :", keyed(1, topic))
+    first.run("produce quiet -K : --batch-bytes 100", keyed(20, "repeatable"))
+    owner = follow(home)
+    first.kill()
+    owner.await_listening()
+    standby = follow(former)
+    wanted = write_with_remote_acks(owner) + own_settings(owner, "quiet")
+    wanted += owner.transcript("consume quiet --json", "consume busy --json")
+    samples = f"$ remote status --json\n{standby_status(program, former)}"
+    types = metric_types(owner.next_port(), "ringlog_")
+    standby.kill()
+    owner.kill()
+    download("pair", home)
+    assert '"serving"' in (home / "bucket/pair/lease").read_text()
+    fenced = " ".join(map(str, former.glob("?/ringlog-fenced.*")))
+    lost = run(program, f"remote salvage {fenced} --topic uncopied")
+    return {".txt": wanted, "-json.txt": samples, "-metrics.txt": types, "-lost.txt": lost}
+
+
 def main() -> None:
     name, program, out = sys.argv[1:]
     recorders: dict[str, Callable[[str, Path], dict[str, str]]] = {
         "crashed": partial(crashed, io="buffered"), "crashed-direct": partial(crashed, io="direct"),
-        "consumers": consumers, "tiered": tiered, "acked": acked}
+        "consumers": consumers, "topics": topics, "tiered": tiered, "acked": acked, "pair": pair}
     with tempfile.TemporaryDirectory(dir=".") as home:
         for suffix, text in recorders[name](os.path.abspath(program), Path(home)).items():
             Path(out, name + suffix).write_text(text)

@@ -14,15 +14,19 @@ use crate::server::Server;
 
 #[test]
 fn members_keep_their_epochs_their_partitions_and_their_offsets() {
-    let home = unpacked("0.4.0", "consumers");
-    let wanted = released_text("0.4.0", "consumers.txt");
+    ["0.4.0", "0.5.0"].into_iter().for_each(members_continue);
+}
+
+fn members_continue(version: &str) {
+    let home = unpacked(version, "consumers");
+    let wanted = released_text(version, "consumers.txt");
     // The second start loads what this version has written after the released records.
     for _ in 0..2 {
         let flags = ["--kafka=127.0.0.1:0", "--group-session-timeout=1h"];
         let mut server = Server::over(home.path(), &flags);
         let kafka = server.next_line().replace("kafka on ", "");
         compare(&server, &wanted, false);
-        for line in released_text("0.4.0", "consumers-epochs.txt").lines() {
+        for line in released_text(version, "consumers-epochs.txt").lines() {
             let (member, epoch) = line.split_once(' ').expect("a member and its epoch");
             let epoch = epoch.parse().expect("a number");
             assert_eq!(heartbeat(&kafka, member, epoch), (Code::NONE, epoch), "{member}");

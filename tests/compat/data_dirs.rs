@@ -41,7 +41,7 @@ pub fn unpack(archive: &[u8], home: &Path) {
 }
 
 /// True if `new` has every value that `old` has. It may have more.
-fn holds(new: &Value, old: &Value) -> bool {
+pub fn holds(new: &Value, old: &Value) -> bool {
     match (new, old) {
         (Value::Object(new), Value::Object(old)) => {
             old.iter().all(|(key, value)| new.get(key).is_some_and(|new| holds(new, value)))
@@ -79,16 +79,17 @@ pub fn compare(server: &Server, wanted: &str, appended: bool) {
     }
 }
 
-/// Sends the last batch of a topic once more, as its producer does when an ack was lost.
-fn repeat_last_batch(server: &Server, home: &Path, topic: &str) {
+/// Sends a batch once more, as its producer does when an ack was lost. `later` batches follow it.
+pub fn repeat_batch(server: &Server, home: &Path, topic: &str, later: usize) {
     let log = ["a", "b"]
         .map(|dir| home.join(dir).join(format!("{topic}-0/00000000000000000000.log")))
         .into_iter()
         .find(|path| path.exists())
         .expect("the topic's log");
     let bytes = fs::read(log).expect("a log");
-    let last = batch::scan(&bytes).last().expect("a batch");
-    let as_sent = [&[0; 8], &last.bytes[8..]].concat(); // the server gave it its offset
+    let batches: Vec<_> = batch::scan(&bytes).collect();
+    let batch = &batches[batches.len() - 1 - later];
+    let as_sent = [&[0; 8], &batch.bytes[8..]].concat(); // the server gave it its offset
     let mut client = Client::connect(server.address(), Options::default(), Backoff::default())
         .expect("connects");
     let place = client.partition(topic, 0).expect("the partition");
@@ -99,8 +100,8 @@ fn repeat_last_batch(server: &Server, home: &Path, topic: &str) {
     let answer: ProduceResponse = connection.response().expect("a produce response");
     assert_eq!(
         answer.base.get(),
-        last.header.base_offset,
-        "a producer that repeats its last batch after an upgrade stores it twice"
+        batch.header.base_offset,
+        "a producer that repeats a batch after an upgrade stores it twice"
     );
 }
 
@@ -111,7 +112,7 @@ fn opens_whole_and_continues(version: &str, name: &str) {
     let wanted = released_text(version, &format!("{name}.txt"));
 
     let server = Server::over(home.path(), &[]);
-    repeat_last_batch(&server, home.path(), "group");
+    repeat_batch(&server, home.path(), "group", 0);
     compare(&server, &wanted, false);
     let ends = |server: &Server, topic| -> u64 {
         let told: Value = serde_json::from_str(&server.ok(&["offsets", topic, "--json"])).unwrap();

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use ringlog::client::{Backoff, Client, Options};
 use ringlog::protocol::offsets::InitProducerResponse;
 use ringlog::protocol::transactions::EndTransactionRequest;
+use ringlog::server::topics::FILE_NAME;
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -19,15 +20,20 @@ use crate::wait::wait_until;
 use crate::{released, released_text};
 
 /// The releases that have tiered storage.
-const TIERED: [&str; 2] = ["0.3.0", "0.4.0"];
+const TIERED: [&str; 3] = ["0.3.0", "0.4.0", "0.5.0"];
+/// The releases that have `remote.acks`.
+const ACKED: [&str; 2] = ["0.4.0", "0.5.0"];
 /// The recordings with a live journal, each with the `--io` that opens it.
-const CRASHED: [(&str, &str, &str); 4] = [
+const CRASHED: [(&str, &str, &str); 7] = [
     ("0.3.0", "crashed", "buffered"),
     ("0.4.0", "crashed", "buffered"),
     ("0.4.0", "crashed-direct", "direct"),
     ("0.4.0", "crashed-direct", "buffered"),
+    ("0.5.0", "crashed", "buffered"),
+    ("0.5.0", "crashed-direct", "direct"),
+    ("0.5.0", "crashed-direct", "buffered"),
 ];
-const LOGIN: [&str; 2] = ["--login", "optional"];
+pub const LOGIN: [&str; 2] = ["--login", "optional"];
 const COMMITTED: [&str; 4] = ["consume", "paid", "--isolation", "read_committed"];
 
 pub fn unpacked(version: &str, name: &str) -> TempDir {
@@ -38,7 +44,7 @@ pub fn unpacked(version: &str, name: &str) -> TempDir {
 }
 
 /// Runs each command of a recording, and compares the fields of its output.
-fn check_json(version: &str, name: &str, mut run: impl FnMut(&str) -> String) {
+pub fn check_json(version: &str, name: &str, mut run: impl FnMut(&str) -> String) {
     for asked in released_text(version, &format!("{name}-json.txt")).split("$ ").skip(1) {
         let (line, old) = asked.split_once('\n').expect("a command and its output");
         check_fields(line, &run(line), fields_of(old).iter().map(String::as_str));
@@ -101,6 +107,16 @@ fn commit_the_open_transaction(server: &Server) {
 }
 
 #[test]
+fn a_change_of_several_topics_is_replayed_from_the_change_log() {
+    let home = unpacked("0.5.0", "topics");
+    let topic_file = fs::read_to_string(home.path().join("a").join(FILE_NAME)).expect("text");
+    assert!(!topic_file.contains("prices") && is_stored(home.path(), ".changes", " [{"));
+    for _ in 0..2 {
+        compare(&Server::over(home.path(), &[]), &released_text("0.5.0", "topics.txt"), false);
+    }
+}
+
+#[test]
 fn users_keep_their_passwords_and_their_rights() {
     for version in TIERED {
         let home = unpacked(version, "crashed");
@@ -118,13 +134,13 @@ fn check_alice(server: &Server) {
     assert!(!is_allowed("paid", "wrong horse") && !is_allowed("journaled", "correct horse"));
 }
 
-fn files(dir: &Path) -> Vec<PathBuf> {
+pub fn files(dir: &Path) -> Vec<PathBuf> {
     let paths = fs::read_dir(dir).expect("a directory").map(|it| it.expect("an entry").path());
     paths.flat_map(|path| if path.is_dir() { files(&path) } else { vec![path] }).collect()
 }
 
 /// A recording, and the flags for a mock that has its bucket at `url`.
-fn with_bucket(version: &str, name: &str, url: &'static str) -> (TempDir, [&'static str; 4]) {
+pub fn with_bucket(version: &str, name: &str, url: &'static str) -> (TempDir, [&'static str; 4]) {
     let (home, s3) = (unpacked(version, name), S3::start());
     let bucket = home.path().join("bucket");
     for path in files(&bucket) {
@@ -138,7 +154,7 @@ fn tiered(version: &str) -> (TempDir, [&'static str; 4]) {
     with_bucket(version, "tiered", "s3://ringlog/released")
 }
 
-fn remote_command(line: &str, store: [&str; 4], restore_to: &Path) -> String {
+pub fn remote_command(line: &str, store: [&str; 4], restore_to: &Path) -> String {
     let mut command = ringlog();
     command.args(line.split(' ')).args(store);
     if line.contains("restore") {
@@ -189,15 +205,15 @@ fn continues_its_copy(version: &str) {
 }
 
 /// The bucket of a lost machine, in which only ticks hold the acked records.
-fn acked() -> (TempDir, [&'static str; 4]) {
-    let (home, store) = with_bucket("0.4.0", "acked", "s3://ringlog/acked");
+fn acked(version: &str) -> (TempDir, [&'static str; 4]) {
+    let (home, store) = with_bucket(version, "acked", "s3://ringlog/acked");
     assert!(is_stored(home.path(), "", "acked 7") && !is_stored(home.path(), ".log", "acked 7"));
     (home, store)
 }
 
 /// Checks a server that has taken that bucket over, and that its own acks survive the next loss.
-fn check_successor(server: Server, store: [&str; 4]) {
-    compare(&server, &released_text("0.4.0", "acked.txt"), false);
+pub fn check_successor(server: Server, store: [&str; 4], wanted: &str) {
+    compare(&server, wanted, false);
     check_alice(&server);
     commit_the_open_transaction(&server);
     let committed = "committed\nopen\n".repeat(2);
@@ -215,15 +231,22 @@ fn check_successor(server: Server, store: [&str; 4]) {
 
 #[test]
 fn a_restore_finds_the_records_users_and_transactions_that_only_ticks_hold() {
-    let (home, store) = acked();
-    remote_command("remote verify --deep", store, home.path());
-    remote_command("remote restore", store, home.path());
-    check_successor(Server::over(home.path(), &[&store[..], &LOGIN].concat()), store);
+    for version in ACKED {
+        let (home, store) = acked(version);
+        remote_command("remote verify --deep", store, home.path());
+        remote_command("remote restore", store, home.path());
+        let server = Server::over(home.path(), &[&store[..], &LOGIN].concat());
+        check_successor(server, store, &released_text(version, "acked.txt"));
+    }
 }
 
 #[test]
 fn an_upgraded_standby_takes_over_from_a_released_owner() {
-    let ((home, store), port) = (acked(), ReservedPorts::reserve());
+    ACKED.into_iter().for_each(takes_over);
+}
+
+fn takes_over(version: &str) {
+    let ((home, store), port) = (acked(version), ReservedPorts::reserve());
     let standby = ["--standby", "--metrics", &port.address];
     let mut server = Server::spawn_over(home.path(), &[&store[..], &LOGIN, &standby].concat());
     let mut page = String::new();
@@ -231,7 +254,7 @@ fn an_upgraded_standby_takes_over_from_a_released_owner() {
         page = get_metrics(&port.address).unwrap_or_default();
         page.contains("ringlog_standby_lag_seconds")
     });
-    for line in released_text("0.4.0", "acked-metrics.txt").lines() {
+    for line in released_text(version, "acked-metrics.txt").lines() {
         assert!(page.contains(line), "dashboards and alerts that use this lose it: {line}");
     }
     let mut promote = ringlog();
@@ -239,5 +262,5 @@ fn an_upgraded_standby_takes_over_from_a_released_owner() {
     let output = promote.output().expect("runs");
     assert!(output.status.success(), "{output:?}");
     server.await_listening(1);
-    check_successor(server, store);
+    check_successor(server, store, &released_text(version, "acked.txt"));
 }

@@ -223,6 +223,7 @@ fn old_clients_understand_todays_answers() {
     replay_requests("0.2.0", 18);
     replay_requests("0.3.0", 20);
     replay_requests("0.4.0", 20);
+    replay_requests("0.5.0", 20);
 }
 
 fn replay_requests(version: &str, api_count: u8) {

@@ -6,7 +6,11 @@
 #[path = "released/0.4.0/api.rs"]
 #[rustfmt::skip]
 #[allow(warnings, clippy::all, reason = "it is generated, and only has to compile")]
-mod api;
+mod api_0_4;
+#[path = "released/0.5.0/api.rs"]
+#[rustfmt::skip]
+#[allow(warnings, clippy::all, reason = "it is generated, and only has to compile")]
+mod api_0_5;
 mod command_lines;
 mod consumers;
 mod data_dirs;
@@ -14,6 +18,7 @@ mod features;
 mod fields;
 mod frames;
 mod outputs;
+mod pair;
 #[path = "../support/ports.rs"]
 mod ports;
 #[path = "../support/process.rs"]
@@ -30,7 +35,7 @@ mod wait;
 use std::collections::BTreeSet;
 use std::path::Path;
 
-const RELEASES: [&str; 4] = ["0.1.0", "0.2.0", "0.3.0", "0.4.0"];
+const RELEASES: [&str; 5] = ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0"];
 
 /// A recorded file of a release.
 fn released(version: &str, name: &str) -> Vec<u8> {

@@ -10,17 +10,19 @@ mod fields;
 use std::collections::BTreeSet;
 use std::process::{Command, Output};
 
-const FLAGS: [&str; 4] = [
+const FLAGS: [&str; 5] = [
     include_str!("../released/0.1.0/flags.txt"),
     include_str!("../released/0.2.0/flags.txt"),
     include_str!("../released/0.3.0/flags.txt"),
     include_str!("../released/0.4.0/flags.txt"),
+    include_str!("../released/0.5.0/flags.txt"),
 ];
-const JSON_FIELDS: [&str; 4] = [
+const JSON_FIELDS: [&str; 5] = [
     include_str!("../released/0.1.0/json-fields.txt"),
     include_str!("../released/0.2.0/json-fields.txt"),
     include_str!("../released/0.3.0/json-fields.txt"),
     include_str!("../released/0.4.0/json-fields.txt"),
+    include_str!("../released/0.5.0/json-fields.txt"),
 ];
 
 fn bench(args: &[&str]) -> Output {
