@@ -100,6 +100,9 @@ pub mod io {
 }
 
 pub mod policy {
+    use crate::policy::flush::{FlushMethod, FlushPolicy};
+    use crate::policy::route::{Route, route};
+
     pub use crate::policy::ack::{AckCondition as Answer, UnflushedAcks as Exposure};
     pub use crate::policy::compaction::{CleanerOffsets as Ends, CleanerSegment as Segment};
     pub use crate::policy::group_commit::GroupCommitDelay as Company;
@@ -107,6 +110,10 @@ pub mod policy {
         ExpiredSegments as Doomed, RetentionCandidate as Candidate, RetentionDecision as Verdict,
     };
     pub use crate::policy::{group_commit as company, prealloc as ahead};
+
+    pub fn writes_durably(policy: FlushPolicy, method: FlushMethod) -> bool {
+        route(policy, method, None) == Route::Dsync
+    }
 }
 
 pub mod compaction {

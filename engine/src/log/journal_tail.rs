@@ -15,6 +15,7 @@ use super::packer::Packer;
 use super::write::{StagedAppend, Writer};
 use crate::io::buffers::{Pool, SharedSlice};
 use crate::io::prefetch::{prefetch_back, prefetch_front};
+use crate::policy::route::{Route, ShardLoad};
 use crate::types::{Micros, Offset};
 
 /// Write-behind gathers about this many bytes or appends. Larger writes save nothing more.
@@ -30,7 +31,7 @@ const UNWRITTEN_BYTES_MAX: u64 = 512 << 10;
 pub(crate) struct JournalMode {
     /// A log whose flushes average this many bytes flushes in place, to avoid writing them twice.
     pub in_place_bytes: u64,
-    pub write_behind: bool,
+    pub load: ShardLoad,
     /// A value that differs between logs: see [`JournalMode::staggered`].
     pub stagger: u8,
 }
@@ -114,10 +115,10 @@ impl JournalTail {
         prefetch_back(&self.spans);
     }
 
-    /// Returns true if appends are held back for write-behind, and a plan would not release them.
+    /// Returns true if appends are held back for write-behind, and are too few for a write.
     #[inline]
     pub fn is_gathering(&self, mode: JournalMode, is_direct: bool) -> bool {
-        mode.write_behind && self.has_deferred() && !self.has_gathered_enough(mode, is_direct)
+        self.has_deferred() && !self.has_gathered_enough(mode, is_direct)
     }
 
     /// Returns true if appends wait for the journal.
@@ -187,14 +188,9 @@ impl JournalTail {
     }
 
     /// The next entry for the active segment, which has the base offset `segment`.
-    pub fn offer(
-        &self,
-        segment: Offset,
-        written_pos: u64,
-        mode: JournalMode,
-    ) -> Option<JournalOffer> {
+    pub fn offer(&self, segment: Offset, written_pos: u64, route: Route) -> Option<JournalOffer> {
         let Span { append: first, ordinal } = self.spans.get(self.journaled)?;
-        let limit = written_pos + if mode.write_behind { UNWRITTEN_BYTES_MAX } else { 0 };
+        let limit = written_pos + if route == Route::WriteBehind { UNWRITTEN_BYTES_MAX } else { 0 };
         let fits = |one: &Span| one.append.segment < first.segment || one.append.end.pos <= limit;
         let count = if fits(self.spans.back()?) {
             self.spans.len()

@@ -10,6 +10,9 @@ use serde::{Deserialize, Deserializer};
 use super::units::{parse_size, parse_time, show_size, show_time};
 use crate::types::Micros;
 
+#[doc(hidden)]
+pub use crate::compat::policy::writes_durably;
+
 /// Determines when written data is made durable, and whether acks wait for that.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum FlushPolicy {
@@ -28,7 +31,7 @@ pub enum FlushPolicy {
     /// Group commit: one flush covers all writes completed before its submission. It starts
     /// `linger` after the oldest unflushed write.
     Group { linger: Micros },
-    /// Each write uses RWF_DSYNC, and several are in flight at once.
+    /// Each write uses RWF_DSYNC. With direct I/O, several are in flight at once.
     Dsync,
 }
 
@@ -209,7 +212,7 @@ pub enum FlushMethod {
     /// Plain writes, then one fdatasync for all of them.
     #[default]
     Fdatasync,
-    /// RWF_DSYNC on each write. With buffered I/O, only the policy `dsync` does this.
+    /// RWF_DSYNC on each write, under `each` and under `group` without a linger.
     Dsync,
 }
 
@@ -220,23 +223,6 @@ impl FlushMethod {
             FlushMethod::Fdatasync => "fdatasync",
             FlushMethod::Dsync => "RWF_DSYNC",
         }
-    }
-}
-
-/// True if writes use RWF_DSYNC. A `linger` rules that out, since its purpose is a shared flush.
-pub fn writes_durably(policy: FlushPolicy, method: FlushMethod) -> bool {
-    match policy {
-        FlushPolicy::Dsync => true,
-        FlushPolicy::Each | FlushPolicy::Group { linger: Micros(0) } => {
-            method == FlushMethod::Dsync
-        }
-        FlushPolicy::Group { .. } => false,
-        // These acks do not wait for the disk.
-        FlushPolicy::Os
-        | FlushPolicy::Interval(_)
-        | FlushPolicy::Bytes(_)
-        | FlushPolicy::Records(_)
-        | FlushPolicy::RecordsOrInterval { .. } => false,
     }
 }
 

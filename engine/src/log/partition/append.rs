@@ -265,7 +265,7 @@ impl Partition {
         if self.common.config.direct {
             self.segments.active_mut().space_mut().note_blocks(append.end.pos);
         }
-        self.route(append, now);
+        self.dispatch(append, now);
     }
 
     /// Queues a waiter for everything staged so far.

@@ -10,6 +10,7 @@ use crate::log::journal_tail::{JournalMode, JournalOffer};
 use crate::log::lookup::by_offset::FileRange;
 use crate::log::write::StagedAppend;
 use crate::policy::FlushPolicy;
+use crate::policy::route::{JournalLoad, Route, route};
 use crate::types::{Micros, Offset};
 
 impl Partition {
@@ -19,39 +20,73 @@ impl Partition {
         self.journal = mode;
     }
 
-    /// The journal's mode and the policy's linger, if appends may go through the journal now.
+    /// The journal's mode, if it is safe for appends to go through the journal now.
     ///
     /// All earlier segments must be sealed, and the active one's name durable: replay then needs
     /// nothing but that file, and may move the recovery point into it.
+    #[inline(always)]
+    fn usable_journal(&self) -> Option<&JournalMode> {
+        self.journal.as_ref().filter(|_| {
+            self.common.closing == CloseState::Open
+                && !self.durable.is_changing_policy()
+                && self.health.is_healthy()
+                && self.segments.is_only_active_live()
+                && self.segments.active().file().is_name_durable()
+        })
+    }
+
+    /// The route of appends that would make a journal entry of this size.
+    #[inline(always)]
+    fn route_for(&self, entry_bytes: u64) -> Route {
+        let load = self.usable_journal().map(|mode| JournalLoad {
+            shard: mode.load,
+            is_large: self.prealloc.flush_bytes() >= mode.in_place_bytes
+                || entry_bytes > mode.entry_bytes_max(),
+        });
+        route(self.policy(), self.common.config.flush_method, load)
+    }
+
+    /// The route of the appends that are staged already.
+    #[inline(always)]
+    pub(crate) fn route(&self) -> Route {
+        self.route_for(0)
+    }
+
+    /// Returns true if small appends go through the journal whenever that is safe.
     #[inline]
-    fn usable_journal(&self) -> Option<(JournalMode, Micros)> {
-        let (Some(mode), FlushPolicy::Group { linger }) = (self.journal, self.common.config.flush)
-        else {
-            return None;
-        };
-        let is_usable = self.common.closing == CloseState::Open
-            && !self.durable.is_changing_policy()
-            && self.health.is_healthy()
-            && self.segments.is_only_active_live()
-            && self.segments.active().file().is_name_durable()
-            && self.prealloc.flush_bytes() < mode.in_place_bytes;
-        is_usable.then_some((mode, linger))
+    pub(super) fn prefers_journal(&self, policy: FlushPolicy) -> bool {
+        let load = self.journal.map(|mode| JournalLoad { shard: mode.load, is_large: false });
+        route(policy, self.common.config.flush_method, load).is_journaled()
+    }
+
+    #[inline]
+    fn linger(&self) -> Micros {
+        match self.common.config.flush {
+            FlushPolicy::Group { linger } => linger,
+            _ => Micros(0),
+        }
     }
 
     /// Sends a staged append through the journal, or to the writer for a flush in place.
     #[inline(always)]
-    pub(super) fn route(&mut self, append: StagedAppend, now: Micros) {
-        let waiting = || self.tail.waiting_bytes() + append.bytes.len() as u64;
-        if let Some((mode, _)) = self.usable_journal()
-            && waiting() <= mode.entry_bytes_max()
-        {
-            self.tail.push(append, mode.write_behind.then_some(&self.common.pool), now);
+    pub(super) fn dispatch(&mut self, append: StagedAppend, now: Micros) {
+        let route = self.route_for(self.tail.waiting_bytes() + append.bytes.len() as u64);
+        if route.is_journaled() {
+            let pool = (route == Route::WriteBehind).then_some(&self.common.pool);
+            self.tail.push(append, pool, now);
             self.common.wake.for_tail();
         } else {
             self.flush_in_place();
             self.write.stage(append);
             self.common.wake.soon();
         }
+    }
+
+    /// Returns true if write-behind holds appends back, and a plan would not release them.
+    #[inline(always)]
+    fn is_gathering(&self) -> bool {
+        self.journal.is_some_and(|mode| self.tail.is_gathering(mode, self.common.config.direct))
+            && self.route() == Route::WriteBehind
     }
 
     /// Leaves everything staged so far to an `fdatasync` of its segment.
@@ -73,9 +108,9 @@ impl Partition {
     #[inline]
     pub(crate) fn skip_plan(&mut self, now: Micros) -> bool {
         let (config, active) = (&self.common.config, self.segments.active());
-        self.usable_journal().is_some_and(|(mode, linger)| {
-            linger == Micros(0) && self.tail.is_gathering(mode, config.direct)
-        }) && !config.tiering.has_store
+        self.is_gathering()
+            && self.linger() == Micros(0)
+            && !config.tiering.has_store
             && self.write.is_idle()
             && !self.durable.awaits_flush_in_place()
             && active.open_file().is_some()
@@ -108,14 +143,17 @@ impl Partition {
         if !self.tail.has_waiting() && !self.tail.has_deferred() || self.health.is_poisoned() {
             return;
         }
-        let Some((mode, linger)) = self.usable_journal() else {
+        let route = self.route();
+        let Some(mode) = self.journal.filter(|_| route.is_journaled()) else {
             self.tail.bypass(&mut self.write);
             return self.durable.flush_in_place();
         };
-        if !mode.write_behind || self.tail.has_gathered_enough(mode, self.common.config.direct) {
+        if route == Route::WriteThrough
+            || self.tail.has_gathered_enough(mode, self.common.config.direct)
+        {
             self.tail.release(&mut self.write);
         }
-        let due = self.tail.waiting_since().plus(linger);
+        let due = self.tail.waiting_since().plus(self.linger());
         if self.tail.has_waiting() && now < due {
             self.common.wake.at(due);
         }
@@ -127,17 +165,18 @@ impl Partition {
         if !self.tail.has_waiting() {
             return None;
         }
-        let ((mode, linger), active) = (self.usable_journal()?, self.segments.active());
-        let is_ready = !self.durable.awaits_flush_in_place()
+        let (route, active) = (self.route(), self.segments.active());
+        let is_ready = route.is_journaled()
+            && !self.durable.awaits_flush_in_place()
             && active.open_file().is_some()
-            && now >= self.tail.waiting_since().plus(linger);
-        self.tail.offer(active.base(), active.progress().written().pos, mode).filter(|_| is_ready)
+            && now >= self.tail.waiting_since().plus(self.linger());
+        self.tail.offer(active.base(), active.progress().written().pos, route).filter(|_| is_ready)
     }
 
     /// The bytes that are not durable yet, if appends like them may go through the journal.
     pub(crate) fn uncommitted_bytes(&self) -> u64 {
         let progress = self.segments.active().progress();
-        self.usable_journal().map_or(0, |_| progress.staged().pos - progress.durable().pos)
+        if self.route().is_journaled() { progress.staged().pos - progress.durable().pos } else { 0 }
     }
 
     /// Passes the bytes of an offer to `copy`. From now on they are never rolled back, because a

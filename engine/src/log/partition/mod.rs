@@ -232,7 +232,7 @@ impl Partition {
     /// those.
     fn prealloc_method(&self, policy: FlushPolicy) -> Prealloc {
         let config = &self.common.config;
-        let is_journaled = self.journal.is_some() && matches!(policy, FlushPolicy::Group { .. });
+        let is_journaled = self.prefers_journal(policy);
         let flush_bytes = if is_journaled { u64::MAX } else { self.prealloc.flush_bytes() };
         config.prealloc.under(policy, config.direct, flush_bytes)
     }

@@ -19,8 +19,8 @@ use crate::log::segments::Segments;
 use crate::log::segments::index::IndexPoint;
 use crate::log::write::blocks::{BlockWrite, Blocks, WriteLimits};
 use crate::policy::FlushPolicy;
-use crate::policy::flush::writes_durably;
 use crate::policy::group::{GroupLimits, may_write, takes};
+use crate::policy::route::{Route, route};
 use crate::types::Offset;
 
 /// The maximum number of consecutive retries of a write that makes no progress.
@@ -189,7 +189,7 @@ impl Writer {
             return None;
         }
         let (policy, config) = (cx.policy, cx.config);
-        let is_durable = writes_durably(policy, config.flush_method);
+        let is_durable = route(policy, config.flush_method, None) == Route::Dsync;
         let how = if is_durable { WriteHow::Durable } else { WriteHow::Plain };
         let rules = WriteRules {
             policy,

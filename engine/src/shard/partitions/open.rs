@@ -90,7 +90,7 @@ impl Partitions {
                 let retain_at = first_retention_pass(handle, now, cx.config.retention_interval);
                 let dir = self.free_space.watch(cx.events.io(), &spec.dir);
                 log.set_space_low(self.free_space.is_low(dir));
-                let link = self.journals.link(&spec, shard.0, dir);
+                let link = self.journals.link(cx, &spec, dir);
                 let reopen = Reopen::new(now, usable);
                 let mut partition = OpenPartition::new(spec, log, link, reopen, retain_at);
                 self.uploads.apply_refusal(&mut partition);

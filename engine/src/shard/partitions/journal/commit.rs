@@ -14,6 +14,7 @@ use crate::io::buffers::{BufList, Pool, Window};
 use crate::io::{Completion, Errno, Op, WriteHow};
 use crate::policy::burst_delay::BurstDelay;
 use crate::policy::group_commit::GroupCommitDelay;
+use crate::policy::write_behind::PAUSE;
 use crate::shard::partitions::prefetch::prefetch_next;
 use crate::types::Micros;
 
@@ -29,9 +30,6 @@ const DELAYED_BYTES_MAX: u64 = 64 << 10;
 /// are read again in less time. A debug build compares each result with the checksum of the bytes,
 /// so its limit is low enough for the small batches of the simulator's mix.
 const KNOWN_CRC_BYTES_MIN: usize = if cfg!(debug_assertions) { 128 } else { 4 << 10 };
-
-/// This long without a commit counts as a pause, which ends write-behind.
-pub(super) const IDLE_AFTER: Micros = Micros(10_000);
 
 /// The size of the last commit, and the time when it began or ended.
 #[derive(Copy, Clone, Debug, Default)]
@@ -164,7 +162,7 @@ impl Committer {
         window.grow(padded - len);
         let mut bufs = std::mem::take(&mut self.spare);
         bufs.push(window.take(padded));
-        let earlier = if now.since(self.last.at) < IDLE_AFTER { self.recent_entries } else { 0 };
+        let earlier = if now.since(self.last.at) < PAUSE { self.recent_entries } else { 0 };
         self.recent_entries = earlier.saturating_add(self.in_flight.len());
         self.last =
             LastCommit { bytes: padded as u64, logs: self.in_flight.len(), appends, at: now };

@@ -24,6 +24,8 @@ use super::open_partition::OpenPartition;
 use crate::format::journal::{BLOCK_BYTES, FILE_BYTES_MAX, PartitionKey};
 use crate::io::{Completion, Errno, Io};
 use crate::log::{JournalMode, Partition};
+use crate::policy::route::ShardLoad;
+use crate::policy::write_behind::WriteBehind;
 use crate::shard::catalogue::Catalogue;
 use crate::shard::context::Context;
 use crate::shard::counters::ShardCounters;
@@ -31,18 +33,11 @@ use crate::shard::label::Label;
 use crate::shard::mailbox::PartitionSpec;
 use crate::types::{Micros, Offset};
 use checkpoint::CheckpointPacer;
-use commit::{Committer, IDLE_AFTER, Planned};
+use commit::{Committer, Planned};
 use files::{Demand, JournalFiles};
 
 pub(super) use link::JournalLink;
 
-/// Write-behind holds an append at most this long, and only while commits keep coming.
-const DEFERRED_MAX: Micros = Micros(200_000);
-/// An `O_DIRECT` write competes with the commits for the device, so it waits longer, idle or not.
-const DIRECT_DEFERRED_MAX: Micros = Micros(1_000_000);
-/// Write-behind may use one part in this many of the buffer pool. Beyond that it is off. With
-/// `O_DIRECT` the oldest appends are written instead, and it is off beyond half of the pool.
-const POOL_PART: usize = 3;
 /// This bounds the deferred writes that delay an iteration of the event loop, or a commit.
 const WRITES_PER_ITERATION: usize = 8;
 
@@ -59,6 +54,7 @@ pub struct JournalConfig {
     /// A log whose flushes average this many bytes flushes in place. At most 128 KiB.
     pub in_place_bytes: u64,
     /// Write-behind is on once commits without a pause between them have had this many entries.
+    /// With `usize::MAX` it is always off.
     pub write_behind_logs: usize,
     pub checkpoint_interval: Micros,
     /// A log flushes in place once it has been the only one with appends for this long. One
@@ -81,6 +77,11 @@ impl Default for JournalConfig {
 }
 
 impl JournalConfig {
+    fn write_behind(&self, is_direct: bool, pool_bytes: usize) -> Option<WriteBehind> {
+        (self.write_behind_logs < usize::MAX)
+            .then(|| WriteBehind::new(self.write_behind_logs, is_direct, pool_bytes))
+    }
+
     /// From this size on, a commit's time depends on the device's bandwidth more than its latency.
     fn large_commit_bytes(&self) -> u64 {
         4 * self.in_place_bytes
@@ -112,8 +113,8 @@ struct Journal {
     flushing: Vec<u32>,
     /// The slots of the logs with deferred writes, each with the time when those began.
     deferred: VecDeque<(u32, Micros)>,
-    /// The segments use `O_DIRECT`.
-    has_direct_logs: bool,
+    /// `None` if no write may be deferred.
+    write_behind: Option<WriteBehind>,
     /// The deferred bytes to write early, because the pool is short.
     excess_bytes: u64,
     /// A log has offered an entry since the journal was last idle.
@@ -147,7 +148,12 @@ impl Journals {
     }
 
     /// Connects a partition to the journal of its data directory.
-    pub fn link(&mut self, spec: &PartitionSpec, shard: u16, dir: usize) -> Option<JournalLink> {
+    pub fn link<I: Io>(
+        &mut self,
+        cx: &Context<'_, I>,
+        spec: &PartitionSpec,
+        dir: usize,
+    ) -> Option<JournalLink> {
         let (config, data_dir) = (self.config?, spec.dir.parent()?);
         let known = self.journals.iter().position(|one| one.files.data_dir() == data_dir);
         let index = known.unwrap_or(self.journals.len());
@@ -155,11 +161,11 @@ impl Journals {
             self.journals.push(Journal {
                 index,
                 committer: Committer::new(index, self.flushes_commits),
-                files: JournalFiles::new(data_dir, shard, config),
+                files: JournalFiles::new(data_dir, cx.config.id.0, config),
                 pacer: CheckpointPacer::new(&config, spec.settings.log.direct),
                 flushing: Vec::new(),
                 deferred: VecDeque::new(),
-                has_direct_logs: spec.settings.log.direct,
+                write_behind: config.write_behind(spec.settings.log.direct, cx.pool.bytes_max()),
                 excess_bytes: 0,
                 is_wanted: false,
                 dir,
@@ -171,8 +177,7 @@ impl Journals {
         Some(JournalLink::new(index, self.links.wrapping_mul(159) as u8))
     }
 
-    /// Tells a log how it may use its journal, before it is planned. A log with journaled bytes
-    /// cannot close its file, so none may while the shard `lacks_descriptors`.
+    /// Tells a log what its route depends on in the shard, before it is planned.
     #[inline]
     pub fn before_plan<I: Io>(
         &mut self,
@@ -204,22 +209,18 @@ impl Journals {
         }
         let is_sole_writer =
             journal.last_writer.is_some_and(|(last, at)| last == slot && now >= at);
-        let pool_part = if journal.has_direct_logs { 2 } else { POOL_PART };
-        // A disk that fills up must refuse appends, and not strand acked ones in the journal.
-        // A tick takes unwritten bytes from memory, which spares it the opening of each log's file.
-        let write_behind = !space.may_refuse_writes(journal.dir, now)
-            && (journal.committer.recent_entries() >= config.write_behind_logs
-                || has_remote_acks && config.write_behind_logs < usize::MAX)
-            && cx.pool.in_use() <= cx.pool.bytes_max() / pool_part;
-        let is_usable = link.key.is_some()
-            && !is_sole_writer
-            && !lacks_descriptors
-            && !journal.files.is_draining();
-        let mode = JournalMode {
-            in_place_bytes: config.in_place_bytes,
-            write_behind,
-            stagger: link.stagger,
+        let (limits, entries) = (journal.write_behind.as_ref(), journal.committer.recent_entries());
+        let load = ShardLoad {
+            is_sole_writer,
+            lacks_descriptors,
+            has_frequent_commits: limits.is_some_and(|it| entries >= it.entries_min),
+            has_remote_acks,
+            has_memory: limits.is_some_and(|it| cx.pool.in_use() <= it.pool_bytes_max),
+            is_disk_filling: space.may_refuse_writes(journal.dir, now),
         };
+        let is_usable = link.key.is_some() && !journal.files.is_draining();
+        let mode =
+            JournalMode { in_place_bytes: config.in_place_bytes, load, stagger: link.stagger };
         log.set_journal(is_usable.then_some(mode));
     }
 
@@ -270,8 +271,7 @@ impl Journals {
         for journal in &mut self.journals {
             journal.plan_commit(cx, slots, &mut self.changed);
             if !journal.deferred.is_empty() {
-                // Without memory no more appends arrive, and so no commit that would free some.
-                if journal.has_direct_logs && cx.pool.in_use() > cx.pool.bytes_max() / 2 {
+                if journal.write_behind.is_some_and(|it| it.writes_all(cx.pool.in_use())) {
                     journal.excess_bytes = u64::MAX;
                 }
                 journal.plan_deferred(slots, &mut self.changed, cx.events.now());
@@ -349,9 +349,9 @@ impl Journal {
             Planned::Write(op) => {
                 let last = self.committer.last();
                 self.pacer.count_commit(last.bytes);
-                let is_short = cx.pool.in_use() > cx.pool.bytes_max() / POOL_PART;
-                self.excess_bytes =
-                    if is_short && self.has_direct_logs { 2 * last.bytes } else { 0 };
+                let is_short =
+                    self.write_behind.is_some_and(|it| it.writes_early(cx.pool.in_use()));
+                self.excess_bytes = if is_short { 2 * last.bytes } else { 0 };
                 cx.events.submit(op, Label::JournalCommit(self.index as u16));
                 cx.metrics.count(|sum| {
                     sum.flushes += 1;
@@ -375,11 +375,9 @@ impl Journal {
     /// The time at which the oldest deferred writes are due.
     fn deferred_deadline(&self) -> Micros {
         let Some((_, since)) = self.deferred.front() else { return Micros::NEVER };
-        if self.has_direct_logs {
-            return if self.excess_bytes > 0 { *since } else { since.plus(DIRECT_DEFERRED_MAX) };
-        }
-        let idle_at = self.committer.is_idle().then(|| self.committer.last().at.plus(IDLE_AFTER));
-        since.plus(DEFERRED_MAX).min(idle_at.unwrap_or(Micros::NEVER))
+        let idle_since = self.committer.is_idle().then(|| self.committer.last().at);
+        let limits = self.write_behind.filter(|_| self.excess_bytes == 0);
+        limits.map_or(*since, |limits| limits.deadline(*since, idle_since))
     }
 
     fn plan_deferred(&mut self, slots: &mut Slots, changed: &mut Vec<u32>, now: Micros) {
