@@ -9,8 +9,11 @@ use crate::types::Micros;
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Route {
-    /// A write to the segment, which is flushed when the policy says so.
+    /// A write to the segment, which is flushed when the policy says so. One `syncfs` may replace
+    /// the flushes of many logs.
     InPlace,
+    /// A write to the segment, and an `fdatasync` for this append alone.
+    OwnFlush,
     /// A write to the segment with `RWF_DSYNC`.
     Dsync,
     /// A write to the segment, and then a journal commit.
@@ -23,6 +26,12 @@ impl Route {
     #[inline]
     pub fn is_journaled(self) -> bool {
         matches!(self, Route::WriteThrough | Route::WriteBehind)
+    }
+
+    /// Returns true if a `syncfs` may stand in for an `fdatasync` of the segment. The route `Dsync`
+    /// needs one where `RWF_DSYNC` does not cover a file's growth.
+    pub fn shares_flushes(self) -> bool {
+        !matches!(self, Route::OwnFlush | Route::Dsync)
     }
 }
 
@@ -69,6 +78,7 @@ pub fn route(policy: FlushPolicy, method: FlushMethod, journal: Option<JournalLo
         | (FlushPolicy::Each | FlushPolicy::Group { linger: Micros(0) }, FlushMethod::Dsync) => {
             Route::Dsync
         }
+        (FlushPolicy::Each, FlushMethod::Fdatasync) => Route::OwnFlush,
         // A linger exists to share a flush, and the other policies' acks do not wait for the disk.
         _ => Route::InPlace,
     }
@@ -91,7 +101,7 @@ mod tests {
         for (policy, routes) in [
             ("group", [InPlace, Dsync, WriteBehind]),
             ("group:50us", [InPlace, InPlace, WriteBehind]),
-            ("each", [InPlace, Dsync, InPlace]),
+            ("each", [OwnFlush, Dsync, OwnFlush]),
             ("dsync", [Dsync; 3]),
             ("interval:10ms", [InPlace; 3]),
             ("bytes:1MiB", [InPlace; 3]),

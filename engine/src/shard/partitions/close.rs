@@ -10,6 +10,7 @@ use super::stop_flushes::{HeldFlush, Released};
 use super::watchers::Watchers;
 use super::{Closing, LogEvents, OpenPartition, Partitions, handle_index};
 use crate::io::{Errno, FileId, Io, Outcome};
+use crate::policy::route::Route;
 use crate::shard::context::Context;
 use crate::shard::label::Label;
 use crate::shard::mailbox::{Closed, FromShard};
@@ -117,7 +118,7 @@ impl Partitions {
             Some(Released::Separate(flushes)) => {
                 for HeldFlush { slot, local, op } in flushes {
                     let label = Label::Log { slot, local };
-                    self.flushes.submit(cx.events, op, label, || Client::of(None));
+                    self.flushes.submit(cx.events, op, label, || Client::of(None, Route::InPlace));
                 }
             }
             None => {}

@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 
 use crate::io::Op;
 use crate::log::Waiter;
+use crate::policy::route::Route;
 use crate::shard::ids::{RequestId, is_internal};
 use crate::shard::label::Label;
 
@@ -12,17 +13,23 @@ use crate::shard::label::Label;
 pub(super) type QueuedFlush = (Op, Label);
 
 /// The client that waits for a flush. The coordinators share one queue, and so do the flushes that
-/// nobody waits for.
+/// nobody waits for. Each has a second queue, with an odd number, for the flushes that no `syncfs`
+/// may replace.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) struct Client(usize);
 
 impl Client {
-    pub fn of(waiter: Option<Waiter>) -> Client {
-        Client(match waiter {
+    pub fn of(waiter: Option<Waiter>, route: Route) -> Client {
+        let number = match waiter {
             None => 0,
             Some(waiter) if is_internal(waiter) => 1,
             Some(waiter) => RequestId::of(waiter).conn.slot as usize + 2,
-        })
+        };
+        Client(2 * number + usize::from(!route.shares_flushes()))
+    }
+
+    fn shares_flushes(self) -> bool {
+        self.0.is_multiple_of(2)
     }
 }
 
@@ -32,19 +39,26 @@ pub(super) struct FlushQueue {
     of_clients: Vec<VecDeque<QueuedFlush>>,
     /// The clients with queued flushes, in round-robin order.
     rotation: VecDeque<usize>,
-    len: usize,
+    shareable: usize,
+    unshareable: usize,
 }
 
 impl FlushQueue {
-    pub fn len(&self) -> usize {
-        self.len
+    /// The number of flushes that a `syncfs` may replace.
+    pub fn shareable(&self) -> usize {
+        self.shareable
     }
 
     pub fn is_empty(&self) -> bool {
-        self.len == 0
+        self.rotation.is_empty()
+    }
+
+    fn count_for(&mut self, client: Client) -> &mut usize {
+        if client.shares_flushes() { &mut self.shareable } else { &mut self.unshareable }
     }
 
     pub fn push(&mut self, client: Client, queued: QueuedFlush) {
+        *self.count_for(client) += 1;
         let Client(client) = client;
         if self.of_clients.len() <= client {
             self.of_clients.resize_with(client + 1, VecDeque::new);
@@ -54,17 +68,32 @@ impl FlushQueue {
             self.rotation.push_back(client);
         }
         own.push_back(queued);
-        self.len += 1;
     }
 
     pub fn pop(&mut self) -> Option<QueuedFlush> {
         self.pop_at(0)
     }
 
-    /// The next flush of a client with at most `few` queued, among the next `few` clients.
+    /// Moves all flushes that a `syncfs` may replace to `out`.
+    pub fn take_shareable(&mut self, out: &mut Vec<QueuedFlush>) {
+        self.rotation.retain(|&client| {
+            let shares = Client(client).shares_flushes();
+            if shares {
+                out.extend(self.of_clients[client].drain(..));
+            }
+            !shares
+        });
+        self.shareable = 0;
+    }
+
+    /// The next flush that should not wait for a `syncfs`: it cannot share one, or its client has
+    /// at most `few` queued. Without one of the first kind, the search ends after `few` clients.
     pub fn pop_of_few(&mut self, few: usize) -> Option<QueuedFlush> {
-        let mut next = self.rotation.iter().take(few);
-        let at = next.position(|client| self.of_clients[*client].len() <= few)?;
+        let mut next =
+            self.rotation.iter().take(if self.unshareable > 0 { usize::MAX } else { few });
+        let at = next.position(|&client| {
+            !Client(client).shares_flushes() || self.of_clients[client].len() <= few
+        })?;
         self.pop_at(at)
     }
 
@@ -75,7 +104,7 @@ impl FlushQueue {
         if !own.is_empty() {
             self.rotation.push_back(client);
         }
-        self.len -= 1;
+        *self.count_for(Client(client)) -= 1;
         queued
     }
 }
@@ -91,7 +120,7 @@ mod tests {
         for (client, flushes) in clients {
             for at in 0..*flushes {
                 let file = FileId { slot: *client as u32, generation: at };
-                queue.push(Client(*client), (Op::Fdatasync { file }, Label::Ignore));
+                queue.push(Client(2 * client), (Op::Fdatasync { file }, Label::Ignore));
             }
         }
         queue
@@ -110,16 +139,27 @@ mod tests {
         let order: Vec<_> = (0..6).map(|_| client_of(queue.pop()).unwrap()).collect();
         assert_eq!(order, [7, 9, 8, 7, 8, 7]);
         let rest = std::iter::from_fn(|| queue.pop()).count();
-        assert_eq!((rest, queue.len()), (2997, 0));
+        assert_eq!((rest, queue.shareable()), (2997, 0));
     }
 
     #[test]
     fn neither_a_coordinator_nor_a_connection_waits_behind_a_checkpoint() {
         let request = RequestId { conn: ConnId::new(0, 0), sequence: 0 };
         let [checkpoint, coordinator, connection] =
-            [None, Some(marker_waiter(0)), Some(request.to_waiter())].map(|it| Client::of(it).0);
+            [None, Some(marker_waiter(0)), Some(request.to_waiter())]
+                .map(|it| Client::of(it, Route::InPlace).0);
         let mut queue = queue(&[(checkpoint, 256), (coordinator, 1), (connection, 1)]);
         assert_eq!(std::iter::from_fn(|| queue.pop_of_few(4)).count(), 2);
+    }
+
+    #[test]
+    fn a_flush_that_cannot_share_a_syncfs_does_not_wait_behind_those_that_will() {
+        let mut queue = queue(&[1, 2, 3, 4, 5].map(|client| (client, 100)));
+        for generation in 0..50 {
+            let op = Op::Fdatasync { file: FileId { slot: 0, generation } };
+            queue.push(Client::of(None, Route::OwnFlush), (op, Label::Ignore));
+        }
+        assert_eq!(std::iter::from_fn(|| queue.pop_of_few(4)).count(), 50);
     }
 
     #[test]
@@ -127,6 +167,6 @@ mod tests {
         let mut queue = queue(&[(7, 3000), (9, 1), (8, 2)]);
         let few: Vec<_> = std::iter::from_fn(|| client_of(queue.pop_of_few(4))).collect();
         assert_eq!(few, [9, 8, 8]);
-        assert_eq!(queue.len(), 3000);
+        assert_eq!(queue.shareable(), 3000);
     }
 }

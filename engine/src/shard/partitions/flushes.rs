@@ -10,6 +10,8 @@
 //! syncfs was slower   -> fdatasync each, with exponential backoff before the next syncfs
 //! ```
 //!
+//! The flushes of the policies `each` and `dsync` are never a part of a syncfs.
+//!
 //! A successful syncfs(2) does not always prove that every log is durable. Linux reports a
 //! write-back error once to each open file (`errseq_t`; for a whole file system since 5.8), and
 //! never to a file that is opened after another one had the report. So two rules hold:
@@ -149,13 +151,15 @@ impl Flushes {
         }
     }
 
-    /// The number of flushes that are queued or in flight as an fdatasync.
+    /// The number of flushes that are in flight as an fdatasync, or queued and may share a syncfs.
     fn wanted(&self) -> usize {
-        self.in_flight + self.queued.len()
+        self.in_flight + self.queued.shareable()
     }
 
     fn method(&self, now: Micros) -> Method {
-        let many = self.wanted() >= self.syncfs_min() && self.syncfs_file.is_some();
+        let many = self.wanted() >= self.syncfs_min()
+            && self.queued.shareable() > 0
+            && self.syncfs_file.is_some();
         if !self.in_syncfs.is_empty() {
             return Method::Wait;
         }
@@ -223,7 +227,11 @@ impl Flushes {
             self.busy = Some((events.now(), 0));
         }
         let (method, at_once) = match self.method(events.now()) {
-            Method::Syncfs => return self.submit_syncfs(events, metrics),
+            Method::Syncfs => {
+                self.submit_syncfs(events, metrics);
+                // One syncfs after the other must not starve the flushes that are left.
+                (Method::Wait, BESIDE_SYNCFS)
+            }
             Method::Wait => (Method::Wait, self.beside_syncfs()),
             Method::Fdatasync => (Method::Fdatasync, FDATASYNCS_MAX),
         };
@@ -245,7 +253,7 @@ impl Flushes {
 
     fn submit_syncfs<I: Io>(&mut self, events: &mut EventLoop<I>, metrics: &mut ShardMetrics) {
         let file = self.syncfs_file.expect("flushes are gathered only where there is one");
-        self.in_syncfs.extend(std::iter::from_fn(|| self.queued.pop()));
+        self.queued.take_shareable(&mut self.in_syncfs);
         self.syncfs_since = events.now();
         metrics.count(|sum| sum.flushes_together += self.in_syncfs.len() as u64);
         events.submit(Op::SyncFs { file }, Label::SyncFs);

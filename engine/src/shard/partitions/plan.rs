@@ -164,7 +164,8 @@ impl Partitions {
                 self.stop_flushes.hold(HeldFlush { slot, local, op }, witness, now);
                 continue;
             }
-            let client = || Client::of(partition.log().first_flush_waiter());
+            let log = partition.log();
+            let client = || Client::of(log.first_flush_waiter(), log.route());
             self.flushes.submit(cx.events, op, Label::Log { slot, local }, client);
         }
         for (local, op) in needless {
