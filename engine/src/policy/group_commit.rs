@@ -67,18 +67,6 @@ impl GroupCommitDelay {
         self.appends += 1;
     }
 
-    /// The mean flush latency.
-    #[inline]
-    pub(crate) fn flush_time(&self) -> Micros {
-        self.flush_time
-    }
-
-    /// The longest time for which a flush is held back.
-    #[inline]
-    pub(crate) fn delay_max(&self) -> Micros {
-        Micros(self.flush_time.0 / DELAY_DIVISOR)
-    }
-
     pub fn flush_begins(&mut self, now: Micros) {
         (self.flush_began, self.answered) = (Some(now), None);
     }
@@ -93,7 +81,7 @@ impl GroupCommitDelay {
                 mean => (3 * mean + took.min(2 * mean)).div_ceil(4),
             });
         }
-        let until = now.plus(self.delay_max());
+        let until = now.plus(Micros(self.flush_time.0 / DELAY_DIVISOR));
         let (back_at, unsent_since) = (self.appends + acks, Some(now));
         self.answered =
             Some(AckedProducers { acks, back_at, unsent_since, until, was_delayed: false });

@@ -5,7 +5,6 @@
 
 pub mod ack;
 pub mod admit;
-pub(crate) mod burst_delay;
 pub mod compaction;
 pub mod flush;
 pub mod group;

@@ -91,24 +91,6 @@ fn a_rare_append_is_in_its_segment_before_its_ack() {
 }
 
 #[test]
-fn appends_that_come_in_bursts_share_one_commit() {
-    let (mut server, mut wire) = journaling();
-    server.world.faults(|faults| (faults.write_us, faults.fdatasync_us) = (2000, 2000));
-    let [learned, end] = [40, 25].map(|bursts| {
-        for _ in 0..bursts {
-            for handle in server.handles.clone() {
-                wire.produce(handle, AckLevel::Policy, &batch(&[b"burst"]));
-                server.run_us(100);
-            }
-            assert!((0..PARTITIONS).all(|_| server.response(&mut wire).header.is_ok()));
-            server.run_us(8000);
-        }
-        server.counters().journal_commits
-    });
-    assert_eq!(end - learned, 25);
-}
-
-#[test]
 fn a_disk_that_fills_up_during_a_pause_refuses_the_next_append() {
     let (mut server, mut wire) = journaling();
     server.run_us(200_000);

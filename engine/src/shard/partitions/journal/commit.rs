@@ -12,7 +12,6 @@ use crate::format::journal::{BLOCK_BYTES, COMMIT_HEAD_BYTES, ENTRY_HEAD_BYTES};
 use crate::format::journal::{COMMIT_BYTES_MAX, CommitEnd, EntryHead, seal_commit};
 use crate::io::buffers::{BufList, Pool, Window};
 use crate::io::{Completion, Errno, Op, WriteHow};
-use crate::policy::burst_delay::BurstDelay;
 use crate::policy::group_commit::GroupCommitDelay;
 use crate::policy::write_behind::PAUSE;
 use crate::shard::partitions::prefetch::prefetch_next;
@@ -62,7 +61,6 @@ pub(super) struct Committer {
     /// The entries of the last commit, and of the earlier ones since a pause.
     recent_entries: usize,
     delay: GroupCommitDelay,
-    burst_delay: BurstDelay,
     delayed_until: Option<Micros>,
     spare: BufList,
     /// The checksums of the large batches in the commit that is being built.
@@ -115,11 +113,7 @@ impl Committer {
 
     /// Counts a log's new appends, before it is pushed.
     #[inline]
-    pub fn count_appends(&mut self, appends: usize, now: Micros) {
-        if self.is_idle() && now.since(self.last.at) > self.delay.delay_max() {
-            self.burst_delay.begin(self.delay.flush_time(), now);
-        }
-        self.burst_delay.appended(appends as u64, now);
+    pub fn count_appends(&mut self, appends: usize) {
         (0..appends).for_each(|_| self.delay.appended());
     }
 
@@ -136,7 +130,7 @@ impl Committer {
             return Planned::Nothing;
         }
         self.delayed_until = if self.last.bytes < DELAYED_BYTES_MAX {
-            self.delay.wait_until(true, now).or_else(|| self.burst_delay.wait_until(now))
+            self.delay.wait_until(true, now)
         } else {
             None
         };

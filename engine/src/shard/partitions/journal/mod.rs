@@ -231,7 +231,7 @@ impl Journals {
         let journal = &mut self.journals[link.journal];
         if let Some(offer) = log.journal_offer(now) {
             let counted = std::mem::replace(&mut link.appends_counted, offer.appends);
-            journal.committer.count_appends(offer.appends.saturating_sub(counted), now);
+            journal.committer.count_appends(offer.appends.saturating_sub(counted));
             if !std::mem::replace(&mut link.is_waiting, true) {
                 journal.committer.push(slot);
             }
