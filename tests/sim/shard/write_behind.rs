@@ -17,8 +17,12 @@ const FIRST: i64 = 20;
 
 /// A shard whose journal has its files, and a connection to it.
 fn journaling() -> (SimShard, Wire) {
+    journaling_under("group")
+}
+
+fn journaling_under(policy: &str) -> (SimShard, Wire) {
     let journal = Some(JournalConfig { file_bytes: 64 << 20, ..Default::default() });
-    let setup = Setup { journal, partitions: PARTITIONS as u32, ..Setup::default() };
+    let setup = Setup { journal, partitions: PARTITIONS as u32, ..Setup::default() }.flush(policy);
     let mut server = SimShard::create(SEED, &setup);
     let mut wire = server.connect();
     for handle in server.handles.repeat(FIRST as usize) {
@@ -88,6 +92,21 @@ fn a_rare_append_is_in_its_segment_before_its_ack() {
         assert_eq!(after.journal_commits, before.journal_commits + 1);
         server.run_us(20_000);
     }
+}
+
+#[test]
+fn a_linger_gathers_the_appends_of_all_partitions_into_one_commit() {
+    let (mut server, mut wire) = journaling_under("group:20ms");
+    let before = server.counters().journal_commits;
+    for handle in server.handles.clone() {
+        wire.produce(handle, AckLevel::Policy, &batch(&[b"lingers"]));
+        server.run_us(4900);
+    }
+    assert_eq!(server.counters().journal_commits, before, "the linger has not ended");
+    server.run_us(600);
+    assert_eq!(server.counters().journal_commits, before + 1);
+    assert!((0..PARTITIONS).all(|_| server.response(&mut wire).header.is_ok()));
+    assert_eq!(server.counters().journal_commits, before + 1);
 }
 
 #[test]

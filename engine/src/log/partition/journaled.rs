@@ -59,12 +59,11 @@ impl Partition {
         route(policy, self.common.config.flush_method, load).is_journaled()
     }
 
+    /// The time until which the policy lets the waiting appends wait for others, if it has a linger.
     #[inline]
-    fn linger(&self) -> Micros {
-        match self.common.config.flush {
-            FlushPolicy::Group { linger } => linger,
-            _ => Micros(0),
-        }
+    pub(crate) fn linger_end(&self) -> Option<Micros> {
+        let FlushPolicy::Group { linger } = self.common.config.flush else { return None };
+        (linger > Micros(0)).then(|| self.tail.waiting_since().plus(linger))
     }
 
     /// Sends a staged append through the journal, or to the writer for a flush in place.
@@ -109,7 +108,6 @@ impl Partition {
     pub(crate) fn skip_plan(&mut self, now: Micros) -> bool {
         let (config, active) = (&self.common.config, self.segments.active());
         self.is_gathering()
-            && self.linger() == Micros(0)
             && !config.tiering.has_store
             && self.write.is_idle()
             && !self.durable.awaits_flush_in_place()
@@ -139,7 +137,7 @@ impl Partition {
     }
 
     /// Hands the writer the buffered appends whose write is due.
-    pub(super) fn plan_tail(&mut self, now: Micros) {
+    pub(super) fn plan_tail(&mut self) {
         if !self.tail.has_waiting() && !self.tail.has_deferred() || self.health.is_poisoned() {
             return;
         }
@@ -153,23 +151,18 @@ impl Partition {
         {
             self.tail.release(&mut self.write);
         }
-        let due = self.tail.waiting_since().plus(self.linger());
-        if self.tail.has_waiting() && now < due {
-            self.common.wake.at(due);
-        }
     }
 
     /// The appends that the next commit should take.
     #[inline]
-    pub(crate) fn journal_offer(&self, now: Micros) -> Option<JournalOffer> {
+    pub(crate) fn journal_offer(&self) -> Option<JournalOffer> {
         if !self.tail.has_waiting() {
             return None;
         }
         let (route, active) = (self.route(), self.segments.active());
         let is_ready = route.is_journaled()
             && !self.durable.awaits_flush_in_place()
-            && active.open_file().is_some()
-            && now >= self.tail.waiting_since().plus(self.linger());
+            && active.open_file().is_some();
         self.tail.offer(active.base(), active.progress().written().pos, route).filter(|_| is_ready)
     }
 

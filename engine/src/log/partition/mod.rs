@@ -171,7 +171,7 @@ impl Partition {
         if self.health.is_writable() && self.health.is_draining() && self.has_drained() {
             self.roll_back(now);
         }
-        self.plan_tail(now);
+        self.plan_tail();
         let (policy, is_idle) = (self.policy(), self.write.is_idle() && !self.tail.has_deferred());
         let method = self.prealloc_method(policy);
         let cx = &mut self.common.context(now, policy, method, is_idle, out);

@@ -61,6 +61,10 @@ pub(super) struct Committer {
     /// The entries of the last commit, and of the earlier ones since a pause.
     recent_entries: usize,
     delay: GroupCommitDelay,
+    /// The earliest end of a waiting log's linger.
+    linger_end: Option<Micros>,
+    /// The policy of each waiting log has a linger.
+    all_linger: bool,
     delayed_until: Option<Micros>,
     spare: BufList,
     /// The checksums of the large batches in the commit that is being built.
@@ -111,10 +115,28 @@ impl Committer {
         self.waiting.pop_front()
     }
 
-    /// Counts a log's new appends, before it is pushed.
+    /// Takes the number of a log's new appends and the end of their linger, before it is pushed.
     #[inline]
-    pub fn count_appends(&mut self, appends: usize) {
+    pub fn note_offer(&mut self, appends: usize, linger_end: Option<Micros>) {
+        if self.waiting.is_empty() {
+            (self.linger_end, self.all_linger) = (None, true);
+        }
+        match linger_end {
+            Some(end) => self.linger_end = Some(self.linger_end.map_or(end, |old| old.min(end))),
+            None => self.all_linger = false,
+        }
         (0..appends).for_each(|_| self.delay.appended());
+    }
+
+    /// The time until which the next commit waits for more appends. A linger replaces the group
+    /// commit delay, and the log that may wait least decides for all.
+    fn wait_until(&mut self, now: Micros) -> Option<Micros> {
+        let mut until = self.linger_end.unwrap_or(Micros::NEVER);
+        if !self.all_linger {
+            let is_small = self.last.bytes < DELAYED_BYTES_MAX;
+            until = until.min(is_small.then(|| self.delay.wait_until(true, now)).flatten()?);
+        }
+        (now < until).then_some(until)
     }
 
     pub fn plan(
@@ -129,11 +151,7 @@ impl Committer {
         if self.is_committing() || self.waiting.is_empty() {
             return Planned::Nothing;
         }
-        self.delayed_until = if self.last.bytes < DELAYED_BYTES_MAX {
-            self.delay.wait_until(true, now)
-        } else {
-            None
-        };
+        self.delayed_until = self.wait_until(now);
         if self.delayed_until.is_some() {
             return Planned::Nothing;
         }
@@ -183,7 +201,7 @@ impl Committer {
             if let Some((log, link)) = linked(slots, slot, self.journal)
                 && link.is_waiting
             {
-                if let Some(offer) = log.journal_offer(now) {
+                if let Some(offer) = log.journal_offer() {
                     let longer = len + ENTRY_HEAD_BYTES as u64 + offer.len;
                     match len_max {
                         None => len_max = Some(files.reserve(longer, now)?.min(bytes_max)),
@@ -213,7 +231,7 @@ impl Committer {
         for (at, &slot) in self.in_flight.iter().enumerate() {
             prefetch_next(slots, self.in_flight[at + 1..].iter());
             let (log, link) = linked(slots, slot, self.journal).expect("it was chosen");
-            let offer = log.journal_offer(now).expect("it was chosen");
+            let offer = log.journal_offer().expect("it was chosen");
             let head = EntryHead {
                 partition: link.key.expect("a log waits only with a key"),
                 segment: offer.segment.get(),

@@ -229,9 +229,9 @@ impl Journals {
     pub fn after_plan(&mut self, partition: &mut OpenPartition, slot: u32, now: Micros) {
         let Some((log, link)) = partition.journaled() else { return };
         let journal = &mut self.journals[link.journal];
-        if let Some(offer) = log.journal_offer(now) {
+        if let Some(offer) = log.journal_offer() {
             let counted = std::mem::replace(&mut link.appends_counted, offer.appends);
-            journal.committer.count_appends(offer.appends.saturating_sub(counted));
+            journal.committer.note_offer(offer.appends.saturating_sub(counted), log.linger_end());
             if !std::mem::replace(&mut link.is_waiting, true) {
                 journal.committer.push(slot);
             }
