@@ -3,6 +3,7 @@
 
 mod compaction;
 mod data_dirs;
+mod flush_policies;
 mod log;
 mod recovery;
 mod shard;

@@ -130,6 +130,10 @@ impl JournalTail {
         self.waiting_since
     }
 
+    pub fn waiting_appends(&self) -> u64 {
+        self.next_ordinal - self.ordinal(self.journaled)
+    }
+
     pub fn waiting_bytes(&self) -> u64 {
         self.bytes_from(self.journaled)
     }

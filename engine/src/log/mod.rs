@@ -76,6 +76,7 @@ pub use lookup::committed::CommittedLookup;
 pub use lookup::isolation::View;
 pub use lookup::reader::LookupStep;
 pub use op_sink::{LocalTag, OpSink};
+pub(crate) use partition::RouteCounts;
 pub use partition::{ClosedSegments, LogCounters, Partition, Staged};
 pub use partition::{CopiedEnd, SegmentPrefix, TAKEOVER_EPOCHS};
 #[doc(hidden)]

@@ -324,4 +324,20 @@ counters! {
     @added
     /// Partitions that the shard serves.
     partitions_open: Now,
+    /// Appends written to their segment, for a flush of that file.
+    appends_in_place: Total,
+    /// Appends written to their segment under the policy or the method dsync.
+    appends_dsync: Total,
+    /// Appends written to their segment, and then committed by the journal.
+    appends_write_through: Total,
+    /// Appends committed by the journal before their segment had them.
+    appends_write_behind: Total,
+    /// Calls of fdatasync(2) for segments, indexes and the journal.
+    syncs_fdatasync: Total,
+    /// Writes with RWF_DSYNC to segments and the journal.
+    syncs_rwf_dsync: Total,
+    /// Calls of syncfs(2), each with one fdatasync(2) that is not counted apart.
+    syncs_syncfs: Total,
+    /// Calls of fsync(2) for directories.
+    syncs_fsync: Total,
 }

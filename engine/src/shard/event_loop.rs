@@ -5,11 +5,21 @@
 
 use std::collections::VecDeque;
 
+use super::counters::ShardCounters;
 use super::label::Label;
 use crate::io::blocking::BlockingFs;
 use crate::io::buffers::{Pool, Window};
-use crate::io::{Completion, Errno, FileId, Io, Op, Tag, Wait};
+use crate::io::{Completion, Errno, FileId, Io, Op, Tag, Wait, WriteHow};
 use crate::types::{Micros, WallMs};
+
+/// The syncs that were submitted, by system call. Those of [`EventLoop::run_blocking`] are missing.
+#[derive(Default)]
+struct SubmittedSyncs {
+    fdatasync: u64,
+    rwf_dsync: u64,
+    syncfs: u64,
+    fsync: u64,
+}
 
 pub(super) struct EventLoop<I: Io> {
     io: I,
@@ -22,6 +32,7 @@ pub(super) struct EventLoop<I: Io> {
     has_work: bool,
     /// A buffer allocation failed in this iteration.
     pool_exhausted: bool,
+    syncs: SubmittedSyncs,
 }
 
 impl<I: Io> EventLoop<I> {
@@ -34,6 +45,7 @@ impl<I: Io> EventLoop<I> {
             done: Vec::new(),
             has_work: false,
             pool_exhausted: false,
+            syncs: SubmittedSyncs::default(),
         }
     }
 
@@ -56,6 +68,13 @@ impl<I: Io> EventLoop<I> {
 
     /// Submits an operation, or keeps it for the next iteration if the submission queue is full.
     pub fn submit(&mut self, op: Op, label: Label) {
+        match op {
+            Op::Fdatasync { .. } => self.syncs.fdatasync += 1,
+            Op::Write { how: WriteHow::Durable, .. } => self.syncs.rwf_dsync += 1,
+            Op::SyncFs { .. } => self.syncs.syncfs += 1,
+            Op::SyncDir { .. } => self.syncs.fsync += 1,
+            _ => {}
+        }
         let tag = label.to_tag();
         if !self.backlog.is_empty() {
             self.backlog.push_back((op, tag));
@@ -64,6 +83,23 @@ impl<I: Io> EventLoop<I> {
         if let Err(refused) = self.io.submit(op, tag) {
             self.backlog.push_back((refused.op, tag));
         }
+    }
+
+    /// Fills in the counters of syncs, and those of the engine.
+    pub fn report(&self, counters: &mut ShardCounters) {
+        counters.syncs_fdatasync = self.syncs.fdatasync;
+        counters.syncs_rwf_dsync = self.syncs.rwf_dsync;
+        counters.syncs_syncfs = self.syncs.syncfs;
+        counters.syncs_fsync = self.syncs.fsync;
+        counters.sleeps = self.io.sleeps();
+        let io = self.io.counters();
+        counters.io_submitted = io.submitted;
+        counters.io_enters = io.enters;
+        counters.io_calls = io.calls;
+        counters.io_punted = io.punted;
+        counters.io_by_reference = io.by_reference;
+        counters.io_cq_overflows = io.cq_overflows;
+        counters.io_refused = io.refused;
     }
 
     fn submit_backlog(&mut self) {

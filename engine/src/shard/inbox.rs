@@ -213,15 +213,7 @@ impl<I: Io> Shard<I> {
         counters.recovery_read_bytes = recovered.scanned_bytes;
         counters.recovery_cuts = recovered.cuts;
         counters.recovery_cut_bytes = recovered.cut_bytes;
-        counters.sleeps = self.events.io().sleeps();
-        let io = self.events.io().counters();
-        counters.io_submitted = io.submitted;
-        counters.io_enters = io.enters;
-        counters.io_calls = io.calls;
-        counters.io_punted = io.punted;
-        counters.io_by_reference = io.by_reference;
-        counters.io_cq_overflows = io.cq_overflows;
-        counters.io_refused = io.refused;
+        self.events.report(&mut counters);
         self.control.send(ControlRequest::Counters(self.config.id, Box::new(counters)).into());
         self.control.send(FromShard::Snapshot {
             shard: self.config.id,

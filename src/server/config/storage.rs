@@ -105,7 +105,8 @@ impl Storage {
         self
     }
 
-    pub(crate) fn journal(&self) -> Option<JournalConfig> {
+    #[doc(hidden)]
+    pub fn journal(&self) -> Option<JournalConfig> {
         self.journal
     }
 

@@ -21,7 +21,9 @@ use crate::shard::mailbox::{LagReport, MetricsSnapshot, Scrape};
 
 /// Families of counters whose names differ in their last words, each as one metric with a label:
 /// the prefix of the names, the metric, its label, and its help text.
-const LABELLED: [(&str, &str, &str, &str); 4] = [
+const LABELLED: [(&str, &str, &str, &str); 6] = [
+    ("appends_", "appends", "route", "Appends, by their route to the disk."),
+    ("syncs_", "syncs", "call", "Syncs of the shard, by system call."),
     ("produce_refused_", "produce_errors", "reason", "Produce requests refused, by reason."),
     ("fetch_bytes_", "fetch_sent_bytes", "path", "Fetched bytes, by fetch path."),
     ("trial_bytes_", "fetch_trial_bytes", "path", "Bytes of the trials of a fetch path."),

@@ -109,6 +109,12 @@ impl World {
         self.0.borrow().steps
     }
 
+    /// Has `observe` see each operation that an engine accepts from now on.
+    #[doc(hidden)]
+    pub fn observe_ops(&self, observe: impl FnMut(&Op) + 'static) {
+        self.0.borrow_mut().observer = Box::new(observe);
+    }
+
     /// Freezes the process after `n` more steps, until `kill` or `power_cut`. A frozen `reap` only
     /// advances the clock, and fails with ECANCELED if it would sleep forever.
     pub fn cut_after(&self, n: u64) {

@@ -13,7 +13,27 @@ use crate::policy::FlushPolicy;
 use crate::policy::route::{JournalLoad, Route, route};
 use crate::types::{Micros, Offset};
 
+/// A log's appends since it was opened, by the route that they took. All others went in place.
+#[derive(Copy, Clone, Debug, Default)]
+pub(crate) struct RouteCounts {
+    pub dsync: u64,
+    pub write_through: u64,
+    pub write_behind: u64,
+    /// The appends that wait for a commit now. They may still end up in place.
+    pub undecided: u64,
+}
+
+impl RouteCounts {
+    pub fn in_place(&self, appends: u64) -> u64 {
+        appends - self.dsync - self.write_through - self.write_behind - self.undecided
+    }
+}
+
 impl Partition {
+    pub(crate) fn route_counts(&self) -> RouteCounts {
+        RouteCounts { undecided: self.tail.waiting_appends(), ..self.routes }
+    }
+
     /// Offers the shard's journal to this log, or withdraws it.
     #[inline]
     pub(crate) fn set_journal(&mut self, mode: Option<JournalMode>) {
@@ -75,6 +95,7 @@ impl Partition {
             self.tail.push(append, pool, now);
             self.common.wake.for_tail();
         } else {
+            self.routes.dsync += u64::from(route == Route::Dsync);
             self.flush_in_place();
             self.write.stage(append);
             self.common.wake.soon();
@@ -180,6 +201,11 @@ impl Partition {
         now: Micros,
         copy: impl FnMut(&[u8]),
     ) {
+        if offer.end <= self.durable.written() {
+            self.routes.write_through += offer.appends as u64;
+        } else {
+            self.routes.write_behind += offer.appends as u64;
+        }
         self.durable.begin_commit(&mut self.segments, self.tail.accept(offer, copy));
         self.producers.written(offer.end);
         self.acks.submitted(offer.end, now);

@@ -17,6 +17,7 @@ mod transactions;
 pub use accessors::LogCounters;
 pub use append::Staged;
 pub use compacted::ClosedSegments;
+pub(crate) use journaled::RouteCounts;
 pub use tiered::{CopiedEnd, SegmentPrefix, TAKEOVER_EPOCHS};
 pub use tiered::{CopyState, LocalSegment};
 
@@ -100,6 +101,7 @@ pub struct Partition {
     health: Health,
     /// The counters of appends. The parts keep all others.
     counters: LogCounters,
+    routes: RouteCounts,
     /// The number of operations in flight.
     in_flight: usize,
     swap_gate: SwapGate,
@@ -152,6 +154,7 @@ impl Partition {
             lookup: Lookup::new(&segments, config.tail_batches_max),
             health: Health::new(found.read_only),
             counters: LogCounters::default(),
+            routes: RouteCounts::default(),
             in_flight: 0,
             swap_gate: SwapGate::default(),
             segments,

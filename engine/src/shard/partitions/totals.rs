@@ -5,7 +5,7 @@
 use std::collections::VecDeque;
 
 use super::Slots;
-use crate::log::{LogCounters, Partition};
+use crate::log::{LogCounters, Partition, RouteCounts};
 use crate::shard::counters::ShardCounters;
 
 /// The most partitions that one step of a refresh visits. Each costs several cache misses.
@@ -23,6 +23,7 @@ pub(crate) struct TotalsRefresh {
 #[derive(Copy, Clone, Debug, Default)]
 struct PartitionTotals {
     log: LogCounters,
+    routes: RouteCounts,
     now: Gauges,
 }
 
@@ -66,12 +67,16 @@ impl PartitionTotals {
             producers_known: partition.producers_known() as u64,
             index_bytes: partition.index_bytes(),
         };
-        PartitionTotals { log: partition.counters(), now }
+        PartitionTotals { log: partition.counters(), routes: partition.route_counts(), now }
     }
 
     fn counters(&self) -> ShardCounters {
-        let PartitionTotals { log, now } = self;
+        let PartitionTotals { log, routes, now } = self;
         ShardCounters {
+            appends_in_place: routes.in_place(log.appends),
+            appends_dsync: routes.dsync,
+            appends_write_through: routes.write_through,
+            appends_write_behind: routes.write_behind,
             batches: log.batches,
             writes: log.writes,
             flushes: log.flushes,
@@ -136,7 +141,14 @@ impl Totals {
     /// Removes a closed log's gauges from the totals, and keeps its counters.
     pub fn retire(&mut self, slot: u32, log: &Partition) {
         let old = std::mem::take(&mut self.slots[slot as usize]).share;
-        self.replace(&old, &PartitionTotals { log: log.counters(), now: Gauges::default() });
+        self.replace(
+            &old,
+            &PartitionTotals {
+                log: log.counters(),
+                routes: log.route_counts(),
+                now: Gauges::default(),
+            },
+        );
         self.changed.retain(|one| *one != slot);
     }
 

@@ -69,6 +69,7 @@ pub(super) struct Machine {
     pub tree: Tree,
     pub mount_points: Vec<std::path::PathBuf>,
     pub foreign_dirty_bytes: u64,
+    pub observer: Box<dyn FnMut(&Op)>,
     pub net: Net,
     pub(super) write_errors: WriteErrors,
     pub steps: u64,
@@ -92,6 +93,7 @@ impl Machine {
             tree: Tree::new(),
             mount_points: Vec::new(),
             foreign_dirty_bytes: 0,
+            observer: Box::new(|_| ()),
             net: Net::default(),
             write_errors: WriteErrors::default(),
             steps: 0,
@@ -228,6 +230,7 @@ impl Machine {
             self.engines[engine].counters.refused += 1;
             return Err(QueueFull { op });
         }
+        (self.observer)(&op);
         let token = self.next_token;
         self.next_token += 1;
         self.engines[engine].in_flight += 1;
