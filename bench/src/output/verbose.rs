@@ -53,6 +53,11 @@ pub fn render(summary: &RunSummary, trials: &[Trial]) -> String {
         push_wrapped(&mut out, &format!("! {name}, block {block}: {}", invalid.join(", ")), "    ");
     }
     chosen(trials).iter().for_each(|text| push_wrapped(&mut out, text, "    "));
+    for case in cases(trials) {
+        if let Some(counts) = TrialSet(trials).write_path(case) {
+            push_wrapped(&mut out, &format!("{}: {}", case.name, counts.text(thousands)), "    ");
+        }
+    }
     let disturbed =
         trials.iter().filter(|trial| !disturbed_by(&trial.row, trials).is_empty()).count();
     push_wrapped(&mut out, &format!("Disturbed trials: {disturbed} of {}.", trials.len()), "  ");
@@ -62,8 +67,7 @@ pub fn render(summary: &RunSummary, trials: &[Trial]) -> String {
     out
 }
 
-/// The distinct self-descriptions of the servers. A case can have several, because `auto`
-/// calibrates at each start.
+/// The distinct self-descriptions of the servers.
 fn chosen(trials: &[Trial]) -> Vec<String> {
     let described = trials.iter().filter(|trial| !trial.row.server.is_empty());
     let mut all: Vec<String> =

@@ -10,6 +10,7 @@ use super::metric::Metric;
 use crate::harness::workload::Case;
 use crate::metrics::histogram::Latencies;
 use crate::metrics::row::TrialRow;
+use crate::metrics::write_path::WritePathCounts;
 use crate::stats::median;
 use crate::stats::ratio::{BlockComparison, compare};
 use crate::stats::tail::{LimitCheck, compare_p99, within};
@@ -31,6 +32,11 @@ impl<'t> TrialSet<'t> {
     /// The pooled latencies of all trials, without host stalls. Percentiles are never averaged.
     pub fn latencies(self, case: &Case) -> Latencies {
         merged(self.valid(case).iter().filter_map(|trial| trial.row.without_stalls()))
+    }
+
+    /// The routes and syncs that the server has counted in all valid trials of a case.
+    pub fn write_path(self, case: &Case) -> Option<WritePathCounts> {
+        WritePathCounts::sum(self.valid(case).iter().filter_map(|it| it.row.served?.write_path))
     }
 
     /// The pooled latencies, including host stalls.

@@ -45,6 +45,10 @@ fn a_limit_that_no_policy_meets_is_said_and_fails_the_check() {
         assert!(candidate["sync_wait_p99_ms"].as_f64().unwrap() > 0.0, "{candidate}");
         assert!(candidate["max_rate"].is_null(), "{candidate}");
     }
+    let counts = |name| &candidates.iter().find(|it| it["arm"] == name).unwrap()["write_path"];
+    let (each, dsync) = (counts("each"), counts("dsync"));
+    assert!(each["syncs_fdatasync"].as_u64() >= each["appends_in_place"].as_u64(), "{each}");
+    assert!(dsync["appends_dsync"].as_u64() > Some(0) && each["appends_dsync"] == 0, "{dsync}");
     for trial in report["rows"].as_array().unwrap() {
         let row = &trial["row"];
         if row["open"].is_object() && row["served"]["journal_commits"].as_u64() > Some(0) {

@@ -6,3 +6,4 @@ pub mod row;
 pub mod series;
 pub mod slices;
 pub mod timeline;
+pub mod write_path;

@@ -10,6 +10,7 @@ use super::histogram::{Latencies, LatencyPercentiles};
 use super::series::LatencySeries;
 use super::slices::{CounterSample, TimeSlice, by_rolls, slices};
 use super::timeline::Timeline;
+use super::write_path::WritePathCounts;
 use crate::machine::meter::{IdleBaseline, MachineSnapshot, MachineUsage};
 use crate::machine::placement::{Placement, distinct};
 use crate::machine::stalls::Stalls;
@@ -105,8 +106,10 @@ pub struct CeilingShare {
 pub struct ServerCounters {
     pub records: u64,
     pub writes: u64,
-    /// Calls of `fdatasync` and journal commits. Writes with `RWF_DSYNC` count as `writes` only.
+    /// Flushes of logs, even if they shared a `syncfs`, and journal commits.
     pub flushes: u64,
+    #[serde(default)]
+    pub write_path: Option<WritePathCounts>,
     #[serde(default)]
     pub journal_commits: u64,
     pub segments_rolled: u64,

@@ -25,6 +25,7 @@ use crate::machine::device::TestDevice;
 use crate::metrics::histogram::Latencies;
 use crate::metrics::row::{ServerCounters, SyscallCounts};
 use crate::metrics::slices::CounterSample;
+use crate::metrics::write_path::WritePathCounts;
 
 /// The request timeout. It is enough to create a thousand partitions.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
@@ -128,6 +129,7 @@ pub struct CounterSnapshot {
     records: u64,
     writes: u64,
     flushes: u64,
+    write_path: Option<WritePathCounts>,
     journal_commits: u64,
     segments_rolled: u64,
     calls: SyscallCounts,
@@ -144,6 +146,7 @@ impl CounterSnapshot {
             records: self.records.saturating_sub(earlier.records),
             writes: self.writes.saturating_sub(earlier.writes),
             flushes: self.flushes.saturating_sub(earlier.flushes),
+            write_path: self.write_path.zip(earlier.write_path).map(|(now, then)| now.since(then)),
             journal_commits: self.journal_commits.saturating_sub(earlier.journal_commits),
             segments_rolled: self.segments_rolled.saturating_sub(earlier.segments_rolled),
             writes_in_flight: writes.sum_s() / seconds.max(1e-9),
@@ -182,6 +185,7 @@ pub fn counts(addr: ServerAddr) -> io::Result<CounterSnapshot> {
             records: of("records"),
             writes: of("writes"),
             flushes: of("flushes"),
+            write_path: WritePathCounts::read(|name| counter_if_known(&stats, name)),
             journal_commits: of("journal_commits"),
             segments_rolled: of("segments_rolled"),
             calls: SyscallCounts {
@@ -208,7 +212,11 @@ fn stats<T>(
 }
 
 fn find_counter(stats: &StatsResponse<'_>, name: &str) -> u64 {
-    stats.counters.iter().find(|one| one.name == name).map_or(0, |one| one.value)
+    counter_if_known(stats, name).unwrap_or(0)
+}
+
+fn counter_if_known(stats: &StatsResponse<'_>, name: &str) -> Option<u64> {
+    stats.counters.iter().find(|one| one.name == name).map(|one| one.value)
 }
 
 /// The handle of a topic's first partition. It changes when the server restarts.

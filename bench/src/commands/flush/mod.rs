@@ -160,6 +160,7 @@ fn build(flags: &FlushArgs, results: &FlushResults, advice: Advice<'_>) -> RunRe
         asked: format!("{} {}", sentences::question(flags), table::legend(results)),
         sentences: sentences::all(flags, results, advice),
         table: table::table(results, advice),
+        notes: sentences::write_paths(results),
         next: sentences::command(advice).into_iter().collect(),
         charts: charts::all(flags, results, advice),
         method: sentences::method(flags),

@@ -81,12 +81,6 @@ impl Policy {
             && self.loss() == Loss::None
             && self.method.is_none_or(|method| method.is_default)
     }
-
-    /// Returns true if every write has `RWF_DSYNC`, and so is a sync itself.
-    pub fn syncs_by_writing(&self) -> bool {
-        let is_dsync_method = flag_value(&self.flags, "--flush-method") == Some("dsync");
-        self.setting() == "dsync" || is_dsync_method && matches!(self.setting(), "group" | "each")
-    }
 }
 
 impl FromStr for Policy {

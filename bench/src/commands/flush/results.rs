@@ -8,6 +8,7 @@ use super::search::{Cutoff, RateSearch};
 use super::{FlushArgs, cases};
 use crate::metrics::histogram::Latencies;
 use crate::metrics::row::TrialRow;
+use crate::metrics::write_path::WritePathCounts;
 use crate::stats::ratio::Certainty;
 use crate::stats::tail::{LimitCheck, within};
 use crate::trials::Trial;
@@ -50,6 +51,8 @@ pub struct PolicyResult {
     /// The closed-loop throughput in records per second, at any latency.
     pub peak_rate: Option<f64>,
     pub syncs_per_s: Option<f64>,
+    /// The sums over all trials.
+    pub write_path: Option<WritePathCounts>,
     pub sync_wait_p99_ms: Option<f64>,
     pub write_amplification: Option<f64>,
     /// The most records that were seen written and not yet durable, where acks don't wait for that.
@@ -164,11 +167,8 @@ fn candidate(
         None => (1.0 / NEAR_LIMIT..NEAR_LIMIT).contains(&(p99.measured_ms / flags.p99)),
     };
     let by_rate = by_rate(flags, trial_set, &policy, search);
-    let syncs_per_s = trial_set.median(&case, |row| {
-        let served = row.served?;
-        let syncs = served.flushes + if policy.syncs_by_writing() { served.writes } else { 0 };
-        Some(syncs as f64 / row.seconds)
-    });
+    let syncs_per_s =
+        trial_set.median(&case, |row| Some(row.served?.write_path?.syncs() as f64 / row.seconds));
     let mut waits = Latencies::default();
     rows().filter_map(|row| row.sync_wait.as_ref()).for_each(|wait| waits.merge(wait));
     let has_waits = waits.summary().n > 0 && policy.setting() != "os";
@@ -184,6 +184,7 @@ fn candidate(
         max_rate: MaxRate::new(flags, &by_rate, search),
         peak_rate: trial_set.median(&closed_loop, |row| Some(row.accepted.records_per_s)),
         syncs_per_s,
+        write_path: trial_set.write_path(&case),
         sync_wait_p99_ms: has_waits.then(|| waits.percentile_ms(0.99)),
         write_amplification: trial_set
             .median(&case, |row| row.write_amplification.filter(|_| !row.has_other_writers())),
@@ -272,6 +273,7 @@ impl PolicyResult {
             "max_rate": self.max_rate.rate,
             "max_rate_cutoff": self.max_rate.cutoff,
             "syncs_per_s": self.syncs_per_s,
+            "write_path": self.write_path,
             "sync_wait_p99_ms": self.sync_wait_p99_ms,
             "exposed_records": self.exposure.map(|exposure| exposure.records),
             "is_fast": self.is_fast(),

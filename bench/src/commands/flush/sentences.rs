@@ -30,6 +30,15 @@ pub fn all(flags: &FlushArgs, results: &FlushResults, advice: Advice<'_>) -> Vec
     sentences
 }
 
+/// What the server did under each policy, in all trials at the user's rate.
+pub fn write_paths(results: &FlushResults) -> Vec<Sentence> {
+    let sentence = |it: &PolicyResult| {
+        let counts = it.write_path?.text(thousands);
+        Some(Sentence::new(format!("'{}'", it.policy.label()), format!("{counts}.")))
+    };
+    results.candidates.iter().filter_map(sentence).collect()
+}
+
 fn limit(flags: &FlushArgs) -> String {
     format!("{} ms", flags.p99)
 }
@@ -204,10 +213,10 @@ pub fn method(flags: &FlushArgs) -> Vec<String> {
              dropped for noise.",
             flags.shape.connections, flags.records.batch
         ),
-        "Syncs are calls of fdatasync, journal commits and writes with RWF_DSYNC. The sync wait is \
-         timed by the server for each append, and may include the rest of an earlier sync. The \
-         loss is sampled ten times a second, and includes written records whose acks were held \
-         back."
+        "Syncs are the system calls that the server has counted: fdatasync, fsync, syncfs and \
+         writes with RWF_DSYNC. The sync wait is timed by the server for each append, and may \
+         include the rest of an earlier sync. The loss is sampled ten times a second, and includes \
+         written records whose acks were held back."
             .to_string(),
     ];
     if flags.rates.is_empty() {

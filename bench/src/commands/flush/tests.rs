@@ -11,6 +11,7 @@ use crate::metrics::histogram::Latencies;
 use crate::metrics::row::{
     OpenLoopMetrics, RawMetrics, RowKind, RowLabel, ServerCounters, TrialRow,
 };
+use crate::metrics::write_path::WritePathCounts;
 use crate::output::terminal;
 use crate::report::Chart;
 use crate::trials::Trial;
@@ -260,13 +261,23 @@ fn the_loss_is_the_measured_one_and_not_the_setting() {
 }
 
 #[test]
-fn a_full_table_counts_durable_writes_as_syncs_and_fits_100_columns() {
+fn a_full_table_has_the_syncs_that_the_server_counted_and_fits_100_columns() {
     let mut run = Run::new(&[]);
     for policy in JOURNAL..=OS {
         run.stalled_trial(policy, 0.25, 4.0);
         let row = &mut run.trials.last_mut().unwrap().row;
-        let flushes = if policy == DSYNC { 0 } else { 4100 };
-        row.served = Some(ServerCounters { writes: 9800, flushes, ..ServerCounters::default() });
+        let mut counts = WritePathCounts::default();
+        if policy == DSYNC {
+            (counts.appends_dsync, counts.syncs_rwf_dsync) = (10_000, 9800);
+        } else {
+            (counts.appends_in_place, counts.syncs_fdatasync, counts.syncs_syncfs) =
+                (10_000, 4000, 100);
+        }
+        row.served = Some(ServerCounters {
+            flushes: 9000,
+            write_path: Some(counts),
+            ..ServerCounters::default()
+        });
         (row.sync_wait, row.write_amplification) = (Some(latencies(10, 0.19)), Some(2.3));
         run.trial(policy, 180_000.0, 5.0);
         run.searched(policy, &[180_000.0]).cutoff = Some(Cutoff::Time);
@@ -274,6 +285,7 @@ fn a_full_table_counts_durable_writes_as_syncs_and_fits_100_columns() {
     run.assert_says(&[
         "group (journal) 0.25 4.0 (0.25) 180,000+ 4,100 0.19 ms 2.3x none <- use this",
         "dsync 0.25 4.0 (0.25) 180,000+ 9,800 0.19 ms",
+        "'interval:10ms': appends 10,000 in place; syncs 4,000 fdatasync, 100 syncfs.",
     ]);
     let screen = terminal::render(&run.build());
     assert!(screen.lines().all(|line| line.chars().count() <= 100), "{screen}");
