@@ -13,9 +13,19 @@ pub mod server {
     pub mod measured {
         pub use crate::io::probe::ProbeResults as Figures;
         pub use crate::server::tuning::calibration::FILE_NAME;
-        pub use crate::server::tuning::calibration::{
-            Calibration as Trials, CalibrationThread as Measuring,
-        };
+
+        /// [`known`] never returns one, because nothing is left to measure in the background.
+        pub struct Trials(Measuring);
+        pub struct Measuring(());
+
+        impl Trials {
+            pub fn start(
+                self,
+                _: std::sync::mpsc::SyncSender<crate::shard::mailbox::FromShard>,
+            ) -> Measuring {
+                self.0
+            }
+        }
 
         pub fn known<I: crate::io::Io>(
             b: &mut crate::io::blocking::Blocking<'_, I>,
@@ -23,7 +33,7 @@ pub mod server {
             engine: crate::io::engine::EngineKind,
             dir: (&std::path::Path, Option<&crate::io::probe::DirFacts>),
         ) -> (Figures, Option<Trials>) {
-            crate::server::tuning::calibration::load(b, config, engine, dir.0, dir.1)
+            (crate::server::tuning::calibration::load(b, config, engine, dir.0, dir.1), None)
         }
     }
 

@@ -126,8 +126,6 @@ measure_change() { # MEMBERS MOVES COMMAND...
 test_ten_times_the_members_cost_at_most_twelve_times_the_cpu() {
   local count before
   start_group 1000 0
-  # A new server calibrates itself first.
-  sleep 20
   for count in 10 100 1000 10 100 1000 10 100 1000; do
     before=$(cpu_ms)
     start_crowd "$count"

@@ -84,7 +84,7 @@ const DERIVED: [(&str, &str, &str); 9] = [
     ("partitions a journal commit", "journal_entries", "journal_commits"),
     ("enters a request", "io_enters", "requests"),
     ("sleeps a request", "sleeps", "requests"),
-    // `--fetch-path auto` chooses by these four.
+    // Only servers up to 0.5.0 have these trials.
     ("fetch by send, MB a second of its thread", "trial_bytes_send", "trial_us_send"),
     ("fetch by send-zc, MB a second of its thread", "trial_bytes_send_zc", "trial_us_send_zc"),
     ("fetch by sendfile, MB a second of its thread", "trial_bytes_sendfile", "trial_us_sendfile"),

@@ -240,14 +240,13 @@ fn serve(
     log_guarantee(&config, &dirs);
     let store_counters = remote.as_ref().map(|it| Arc::clone(it.counters())).unwrap_or_default();
     let downloader = Downloader::start(&config, data_dirs.first(), &store_counters)?;
-    let (results, mut calibration) =
+    let results =
         calibration::load(&mut blocking, &config, chosen.kind, data_dirs.first(), dirs.first());
     config.storage = Storage::choose(&config, &dirs, kernel::running(), &results);
     let tuning = ShardTuning {
         write_path: write_path::choose(config.write_path, chosen.kind, &dirs),
         polls_busily,
         descriptors,
-        rates: results.fetch,
         cold_reads: cold_reads::choose(config.cold_reads, config.storage.is_direct(), &dirs),
         io_locks: data_dirs.io_locks(),
         online_dirs: dirs.iter().map(|dir| dir.path.clone()).collect(),
@@ -264,7 +263,7 @@ fn serve(
     control.load_access(rules.clone())?;
     let uploader = start_uploader(&mut control, remote, &sender, &mailboxes)?;
     let (_dispatcher, work) = start_dispatcher(&mut control, &sender, messages)?;
-    let (mut calibrating, mut cleaner) = (None, None);
+    let mut cleaner = None;
     let mut next_checkpoint = Instant::now() + control.config().checkpoint_interval;
     control.open_all();
     while control.phase() != Phase::Ended {
@@ -273,13 +272,12 @@ fn serve(
         if control.phase() == Phase::Serving && cleaner.is_none() {
             watch_signals()?;
             let _ = ready.send(announce(&threads));
-            calibrating = calibration.take().map(|it| it.start(sender.clone()));
             cleaner = Some(Cleaner::start(control.config(), sender.clone(), mailboxes.clone()));
         }
         let is_stopping = matches!(control.phase(), Phase::Stopping { .. });
         cleaner.iter().filter(|_| is_stopping).for_each(Cleaner::stop);
     }
-    drop((calibrating, cleaner, threads, downloader));
+    drop((cleaner, threads, downloader));
     finish(&control, uploader)
 }
 

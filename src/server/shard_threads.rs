@@ -21,7 +21,6 @@ use crate::io::engine::{EngineChoice, EngineKind};
 use crate::io::host::kernel;
 use crate::io::op::Waker;
 use crate::io::process::affinity;
-use crate::io::send_path::SendRates;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::io::uring::{UringIo, UringOptions, WritePath};
 use crate::io::{Errno, FileId, Io};
@@ -44,7 +43,6 @@ pub(super) struct ShardTuning {
     pub write_path: WritePath,
     pub polls_busily: bool,
     pub descriptors: DescriptorBudget,
-    pub rates: Option<SendRates>,
     pub cold_reads: ColdReads,
     /// The I/O locks of the data directories.
     pub io_locks: Vec<Arc<File>>,
@@ -262,8 +260,7 @@ impl ShardThread {
             fetch: FetchConfig {
                 forced_path: config.fetch_path.forced(),
                 cold_reads: self.tuning.cold_reads,
-                rates: self.tuning.rates,
-                has_send_zc: self.kind != EngineKind::Syscall,
+                ..FetchConfig::default()
             },
             depth: match config.validate {
                 ValidateFlag::Deep => Depth::Deep,
@@ -321,7 +318,6 @@ impl ShardThread {
             journal: storage.journal(),
             flushes_commits: storage.flushes_commits(),
             stop_syncfs_dirs: if storage.shares_syncs() { self.tuning.online_dirs } else { vec![] },
-            tunes_send_path: self.config.autotune.is_on(),
             spare_cores: self.config.layout.spare_cores(),
         };
         run(setup, io).map_err(|errno| format!("its engine: {errno}"))

@@ -160,10 +160,9 @@ fn every_path_gives_the_files_bytes_hot_and_cold_on_every_engine() {
             }
             read_slowly(raw_fetch(&server, handle), &files, &what);
             let used = match path {
-                FetchPathFlag::Auto => "fetch_bytes",
                 FetchPathFlag::Send => "fetch_bytes_send",
                 FetchPathFlag::SendZc => "fetch_bytes_send_zc",
-                FetchPathFlag::Sendfile => "fetch_bytes_sendfile",
+                FetchPathFlag::Auto | FetchPathFlag::Sendfile => "fetch_bytes_sendfile",
                 FetchPathFlag::Splice => "fetch_bytes_splice",
             };
             assert!(counter(&mut client, used) > 1 << 20, "{what}");

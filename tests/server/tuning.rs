@@ -1,87 +1,50 @@
-//! The calibration of `--fetch-path auto`, and the file that caches its results.
-//!
-//! The calibration has the lowest priority and starves beside other tests. Tests start in the order
-//! of their names, so this module's name must stay near the end.
+//! The timing of the journal's commits at a start, and the files that it leaves.
 
 use std::path::Path;
-use std::time::Duration;
 
-use crate::support::one_shard::{client, flags_for};
-use ringlog::client::{Producer, ProducerOptions};
-use ringlog::server::config::{AutotuneFlag, EngineFlag, FetchPathFlag, Flags};
-use ringlog::server::start;
+use crate::support::one_shard::flags_for;
+use ringlog::io::blocking::BlockingFs;
+use ringlog::io::buffers::Pool;
+use ringlog::io::engine::EngineKind;
+use ringlog::io::probe::DirFacts;
+use ringlog::io::probe::dir::BlockDevice;
+use ringlog::io::syscall::{SyscallIo, SyscallOptions};
+use ringlog::server::config::{AutotuneFlag, EngineFlag, FetchPathFlag, Flags, ServerConfig};
+use ringlog::server::{measured, start};
 use ringlog::tools::findings::{Finding, Reporter};
 
-/// The server's calibration file.
-const MEASURED: &str = "data/ringlog-measured.toml";
-
-/// Waits until the server has persisted new measurements, which differ from `before`. They take
-/// seconds of CPU time at a low priority, which is minutes on a busy machine.
-fn measured(dir: &Path, before: &str) -> String {
-    for _ in 0..120_000 {
-        let text = std::fs::read_to_string(dir.join(MEASURED)).unwrap_or_default();
-        if !text.is_empty() && text != before {
-            return text;
-        }
-        std::thread::sleep(Duration::from_millis(10));
-    }
-    panic!("nothing was measured within 20 minutes; the file still says {before:?}");
-}
-
-/// The first start answers clients before it has measured the machine, and durable acks continue
-/// meanwhile.
-#[test]
-fn a_first_start_serves_while_it_measures() {
-    let dir = tempfile::tempdir().unwrap();
-    let server = start(flags_for(dir.path(), EngineFlag::Syscall, FetchPathFlag::Auto)).unwrap();
-    let mut client = client(&server);
-    client.create_topic("t", 1, &[("flush.policy", "group")]).unwrap();
-    assert!(!dir.path().join(MEASURED).exists(), "it was measured before the first answer");
-    let mut producer = Producer::new(&mut client, "t", 0, ProducerOptions::default()).unwrap();
-    while !dir.path().join(MEASURED).exists() {
-        producer.send(None, Some(b"durable"), &[], 1_700_000_000_000).unwrap();
-        producer.finish().unwrap();
-    }
-    let text = measured(dir.path(), "");
-    assert!(text.contains("sendfile = "), "{text}");
-    server.stop().unwrap();
-}
-
-/// Nothing shows that a calibration will not happen. So the servers that must not calibrate run
-/// for as long as another one needs to do so three times.
 #[test]
 fn a_start_measures_only_with_autotune_and_without_results_for_this_machine() {
-    let [dir, remembering, untuned] = [(); 3].map(|()| tempfile::tempdir().unwrap());
-    let file = dir.path().join(MEASURED);
-    let flags = |dir: &Path| flags_for(dir, EngineFlag::Syscall, FetchPathFlag::Auto);
-    let anew = |recalibrate, before: &str| {
-        let server = start(Flags { recalibrate: Some(recalibrate), ..flags(dir.path()) }).unwrap();
-        let text = measured(dir.path(), before);
-        server.stop().unwrap();
-        text
+    let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    let (file, mut facts) =
+        (dir.path().join(measured::FILE_NAME), DirFacts::probe(dir.path()).unwrap());
+    let (write_cache, fua) = (Some("write back".into()), Some(true));
+    facts.device = Some(BlockDevice { write_cache, fua, ..BlockDevice::default() });
+    let dsync_us = |flags: Flags| {
+        let flags = Flags { data_dir: Some(vec![dir.path().into()]), ..flags };
+        let config = ServerConfig::resolve(flags, &[0]).unwrap();
+        let mut io = SyscallIo::new(SyscallOptions::inline()).unwrap();
+        let (b, dir) =
+            (&mut BlockingFs::new(&mut io, Pool::new(1 << 20)), (dir.path(), Some(&facts)));
+        measured::known(b, &config, EngineKind::Syscall, dir).0.flush.map(|costs| costs.dsync_us)
     };
-    // The `again` line lists disturbed measurements, which the next start would repeat. Remove it.
-    let first = with_lines(&anew(false, ""), "again = ", "");
-    // No measurement gives this value, so it survives only if the server does not recalibrate.
-    let planted = with_lines(&first, "splice = ", "splice = 1");
-    let remembered = remembering.path().join(MEASURED);
-    std::fs::create_dir(remembered.parent().unwrap()).unwrap();
-    std::fs::write(&remembered, &planted).unwrap();
-    let off = Flags { autotune: Some(AutotuneFlag::Off), ..flags(untuned.path()) };
-    let idle = [flags(remembering.path()), off].map(|flags| start(flags).unwrap());
-    std::fs::write(&file, &planted).unwrap();
-    anew(true, &planted);
-    for outdated in [planted.replace("kernel = \"", "kernel = \"another "), "nonsense".to_string()]
-    {
-        std::fs::write(&file, &outdated).unwrap();
-        let after = anew(false, &outdated);
-        assert!(after.contains("sendfile = ") && !after.contains("another "), "{after}");
+    assert_eq!(dsync_us(Flags { autotune: Some(AutotuneFlag::Off), ..Flags::default() }), None);
+    assert!(!file.exists() && dsync_us(Flags::default()).is_some());
+    // No measurement gives this value. Version 0.5.0 could write the line `again`.
+    let planted =
+        with_lines(&std::fs::read_to_string(&file).unwrap(), "dsync_us", "dsync_us = 987654");
+    let planted = format!("again = [\"fetch\"]\n{planted}");
+    for (text, recalibrate, is_kept) in [
+        (&*planted, false, true),
+        (&planted, true, false),
+        (&planted.replace("kernel = \"", "kernel = \"another "), false, false),
+        ("nonsense", false, false),
+    ] {
+        std::fs::write(&file, text).unwrap();
+        let found = dsync_us(Flags { recalibrate: Some(recalibrate), ..Flags::default() }).unwrap();
+        assert_eq!(found == 987_654, is_kept, "{text}");
+        assert_eq!(std::fs::read_to_string(&file).unwrap() == text, is_kept, "{text}");
     }
-    for server in idle {
-        server.stop().unwrap();
-    }
-    assert_eq!(std::fs::read_to_string(remembered).unwrap(), planted, "it was measured again");
-    assert!(!untuned.path().join(MEASURED).exists(), "it was measured with --autotune off");
 }
 
 /// A server killed during the disk probe leaves a file. `verify` explains it, and the next start

@@ -3,17 +3,15 @@
 use std::path::Path;
 
 use ringlog::client::{Backoff, Client, Options};
-use ringlog::server::config::{AutotuneFlag, EngineFlag, FetchPathFlag, Flags};
+use ringlog::server::config::{EngineFlag, FetchPathFlag, Flags};
 use ringlog::server::{Running, start};
 
-/// Serves a data directory on a free port. The server does not calibrate, which would load the
-/// machine beyond the end of its test.
+/// Serves a data directory on a free port.
 pub fn serve(dir: &Path) -> Running {
     let flags = Flags {
         data_dir: Some(vec![dir.into()]),
         listen: Some("127.0.0.1:0".parse().unwrap()),
         shards: Some(1),
-        autotune: Some(AutotuneFlag::Off),
         ..Flags::default()
     };
     start(flags).unwrap()

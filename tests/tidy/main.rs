@@ -227,7 +227,6 @@ const CLOSED_STRUCTS: &[(&str, &str)] = &[
     ("engine/src/shard/produce/mod.rs", "Produce"),
     ("engine/src/shard/fetch/mod.rs", "Fetches"),
     ("engine/src/shard/read_ahead.rs", "ReadAheadState"),
-    ("engine/src/shard/fetch/send_path.rs", "SendPathChooser"),
 ];
 
 /// A layer, the struct that holds its parts, and the only files there that may give it methods: a

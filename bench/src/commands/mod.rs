@@ -240,11 +240,6 @@ fn open(
     if common.engine != EngineArg::Auto {
         flags.push(("--engine", common.engine.name()));
     }
-    if !cases.iter().any(|planned| planned.case.workload.reads()) {
-        // Nothing is fetched, so the server can skip the calibration of its send paths and start
-        // sooner.
-        flags.push(("--fetch-path", "send"));
-    }
     // A baseline has one thread, so ringlog gets no more beside it unless the user asks.
     let has_baseline = cases.iter().any(|planned| planned.case.workload.target().is_none());
     let shards = common.threads.shards.or(has_baseline.then_some(1));
@@ -255,7 +250,6 @@ fn open(
         shared_dirs: common.dir.len().max(1),
         threads: ThreadArgs { shards, ..common.threads },
         limits,
-        is_smoke: common.smoke,
     };
     let mut testbed = Testbed::open(dirs, settings)?;
     testbed.observe_idle(Duration::from_millis(if common.smoke { 50 } else { 300 }));

@@ -65,7 +65,6 @@ pub struct TestbedConfig {
     pub shared_dirs: usize,
     pub threads: ThreadArgs,
     pub limits: RunLimits,
-    pub is_smoke: bool,
 }
 
 /// A trial can be disturbed by other programs' CPU use and writes, and by host stalls.
@@ -111,13 +110,7 @@ impl Testbed {
         let cores = Cores::choose(&watched);
         let ring = sys::ring_available().map_err(|error| error.to_string());
         let env = Env::collect(&device, cores, ring);
-        let servers = Servers::new(
-            device.dirs.clone(),
-            shared_dirs,
-            cores.server,
-            server_flags,
-            !settings.is_smoke,
-        );
+        let servers = Servers::new(device.dirs.clone(), shared_dirs, cores.server, server_flags);
         let pool = FixturePool::new(servers);
         Ok(Self {
             write_limit: WriteLimit::new(settings.limits.writes, &device),

@@ -1,6 +1,6 @@
 //! The send paths from a file to a socket, and their throughput on this machine.
 //!
-//! `probe::sending` measures the throughput, and each shard chooses a path.
+//! `probe::sending` measures the throughput for `ringlog probe`. A shard follows a fixed rule.
 
 use std::fmt;
 
@@ -69,7 +69,7 @@ pub struct SendRate {
 }
 
 impl SendRate {
-    /// The initial send path. Small responses are copied unless that is clearly slower, large ones
+    /// The fastest send path. Small responses are copied unless that is clearly slower, large ones
     /// only if it is clearly faster: the benchmark's file stays in the CPU cache, a log does not.
     pub fn best(&self) -> SendPath {
         let leads = |one, other| u64::from(one) * 100 > u64::from(other) * u64::from(100 + LEAD);
@@ -96,7 +96,7 @@ impl fmt::Display for SendRates {
         for (at, rate) in self.0.iter().enumerate() {
             let SendRate { bytes, send, sendfile, splice } = rate;
             let (lead, size, best) = (if at > 0 { "; " } else { "" }, bytes >> 10, rate.best());
-            write!(f, "{lead}{size} KiB by {} (", best.name())?;
+            write!(f, "{lead}{size} KiB fastest by {} (", best.name())?;
             write!(f, "send {send}, sendfile {sendfile}, splice {splice})")?;
         }
         write!(f, "; all in MB per CPU second")

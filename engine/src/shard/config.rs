@@ -25,9 +25,9 @@ pub struct FetchConfig {
     /// The send path for all responses (`--fetch-path`). `None` chooses one for each response.
     pub forced_path: Option<SendPath>,
     pub cold_reads: ColdReads,
-    /// The calibrated throughput of each send path, if it was measured.
+    /// This has no effect. Versions up to 0.5.0 chose the send path by it.
     pub rates: Option<SendRates>,
-    /// The engine supports zero-copy sends (`IORING_OP_SEND_ZC`).
+    /// This has no effect either.
     pub has_send_zc: bool,
 }
 

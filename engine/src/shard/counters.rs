@@ -216,21 +216,21 @@ counters! {
     fetch_bytes_sendfile: Total,
     /// Fetched bytes sent by splice.
     fetch_bytes_splice: Total,
-    /// Bytes of the trials of send (--fetch-path auto).
+    /// Always 0, because the send paths have no trials.
     trial_bytes_send: Total,
-    /// CPU time of the trials of send.
+    /// Always 0, because the send paths have no trials.
     trial_us_send: Total,
-    /// Bytes of the trials of send-zc.
+    /// Always 0, because the send paths have no trials.
     trial_bytes_send_zc: Total,
-    /// CPU time of the trials of send-zc.
+    /// Always 0, because the send paths have no trials.
     trial_us_send_zc: Total,
-    /// Bytes of the trials of sendfile.
+    /// Always 0, because the send paths have no trials.
     trial_bytes_sendfile: Total,
-    /// CPU time of the trials of sendfile.
+    /// Always 0, because the send paths have no trials.
     trial_us_sendfile: Total,
-    /// Bytes of the trials of splice.
+    /// Always 0, because the send paths have no trials.
     trial_bytes_splice: Total,
-    /// CPU time of the trials of splice.
+    /// Always 0, because the send paths have no trials.
     trial_us_splice: Total,
     /// Times that a request had to wait for memory or for a flush (backpressure).
     backpressure: Total,

@@ -11,7 +11,7 @@ use super::error::RequestError;
 use super::ids::RequestId;
 use super::internal::{InternalCall, InternalError, InternalReply, InternalRequest};
 use super::internal_requests::{InternalRead, epoch_ends};
-use super::mailbox::{CalibrationUpdate, ControlRequest, FromShard, ToShard};
+use super::mailbox::{ControlRequest, FromShard, ToShard};
 use super::remote_acks::HeldResponse;
 use super::response::Response;
 use super::transactions::{markers, native, verify};
@@ -89,7 +89,7 @@ impl<I: Io> Shard<I> {
             ToShard::Drop(handle) => partitions.delete(cx, handle, parts.log_events),
             ToShard::Offline { handle, why } => partitions.take_offline(handle, why, now),
             ToShard::Alter(handle, settings) => partitions.alter(handle, *settings, now),
-            ToShard::Learnt(update) => self.recalibrate(*update),
+            ToShard::Learnt(update) => self.config.hello.server = update.server,
             ToShard::StartSaved(handle, saved) => partitions.start_saved(handle, saved, now),
             ToShard::Compact(handle, order) => partitions.compact(cx, handle, *order),
             ToShard::Upload(call) => partitions.upload(call.0, now, cx.events.wall()),
@@ -220,16 +220,5 @@ impl<I: Io> Shard<I> {
             stages: self.metrics.swap_stages(),
             counters: Box::new(counters.released()),
         });
-    }
-
-    /// Applies a calibration that finished after the start.
-    fn recalibrate(&mut self, update: CalibrationUpdate) {
-        let CalibrationUpdate { rates, server, .. } = update;
-        let fetch = &mut self.config.fetch;
-        if rates != fetch.rates {
-            fetch.rates = rates;
-            self.fetches.recalibrate(fetch, self.config.id);
-        }
-        self.config.hello.server = server;
     }
 }

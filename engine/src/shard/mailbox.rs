@@ -313,7 +313,7 @@ pub struct ToCompact {
     pub clean_to: Option<i64>,
 }
 
-/// The results of a calibration that finished while the shard was already serving.
+/// The results of a calibration, which versions up to 0.5.0 sent. Only `server` has an effect.
 #[derive(Clone, Debug)]
 pub struct CalibrationUpdate {
     pub rates: Option<SendRates>,
@@ -429,7 +429,7 @@ pub enum FromShard {
         handle: Handle,
         clean_to: i64,
     },
-    /// Results from the calibration thread.
+    /// This has no effect. Versions up to 0.5.0 had a calibration thread.
     Measured(Box<crate::io::probe::ProbeResults>),
     /// The signal thread asks for a shutdown.
     StopAsked,

@@ -33,11 +33,6 @@ impl ShardMetrics {
         self.stages.record_n(stage, took, requests);
     }
 
-    /// Bytes of record batches appended and fetched.
-    pub fn bytes_moved(&self) -> u64 {
-        self.counters.bytes_in + self.counters.fetch_bytes
-    }
-
     pub fn counters(&self) -> ShardCounters {
         self.counters
     }

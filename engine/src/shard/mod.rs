@@ -218,7 +218,7 @@ impl<I: Io> Shard<I> {
             guard: Guard::default(),
             produce: Produce::new(),
             splitter: kafka::ProduceSplitter::default(),
-            fetches: Fetches::new(&config.fetch, config.id),
+            fetches: Fetches::default(),
             forwarder: Forwarder::default(),
             internal: InternalRequests::default(),
             markers: PendingMarkers::default(),
@@ -326,11 +326,6 @@ impl<I: Io> Shard<I> {
     #[doc(hidden)]
     pub fn flushes_by_syncfs(&self) -> u64 {
         self.metrics.counters().flushes_together
-    }
-
-    /// Chooses the send path by a fixed rule, without trials.
-    pub(crate) fn fix_send_path(&mut self) {
-        self.fetches.fix_send_path();
     }
 
     /// Lets the start recover several partitions at once. Only for an engine on the real kernel.

@@ -37,8 +37,6 @@ pub struct ShardSetup {
     pub flushes_commits: bool,
     /// The data directories in which a shutdown may replace flushes by a `syncfs`.
     pub stop_syncfs_dirs: Vec<PathBuf>,
-    /// False if a fixed rule chooses the send path.
-    pub tunes_send_path: bool,
     /// The cores that the machine has left for more shards.
     pub spare_cores: usize,
 }
@@ -79,9 +77,6 @@ impl ShardSetup {
         }
         if let Some(link) = self.downloads {
             shard.use_downloads(link);
-        }
-        if !self.tunes_send_path {
-            shard.fix_send_path();
         }
         shard.recover_in_parallel();
         let taken = shard.connections_max();

@@ -426,9 +426,9 @@ fn launch(
     }
 }
 
-/// Copies an earlier server's calibration to the next one's data directory, so that it does not
-/// calibrate during a trial. The line `again`, which requests a repeat after a disturbed
-/// calibration, is omitted.
+/// Copies an earlier server's calibration to the next one's data directory, so that both commit
+/// their journals in the same way. The line `again`, which makes a version before 0.6.0 repeat a
+/// disturbed calibration, is omitted.
 pub fn copy_calibration(from: &Path, to: &Path) {
     let Ok(text) = std::fs::read_to_string(from.join(CALIBRATION_FILE)) else { return };
     let lines = text.lines().filter(|line| !line.starts_with("again = "));
@@ -438,11 +438,13 @@ pub fn copy_calibration(from: &Path, to: &Path) {
         std::fs::create_dir_all(to).and_then(|()| std::fs::write(to.join(CALIBRATION_FILE), text));
 }
 
-/// Waits for a new server's background calibration. If its file does not appear within
+/// Waits for an older version's calibration of its send paths. If the results do not appear within
 /// `CALIBRATION_TIMEOUT`, there was nothing to calibrate.
 pub fn await_calibration(dir: &Path) {
     let deadline = Instant::now() + CALIBRATION_TIMEOUT;
-    while !dir.join(CALIBRATION_FILE).exists() && Instant::now() < deadline && !sys::stopped() {
+    let file = dir.join(CALIBRATION_FILE);
+    let has_ended = || std::fs::read_to_string(&file).is_ok_and(|text| text.contains("sendfile"));
+    while !has_ended() && Instant::now() < deadline && !sys::stopped() {
         std::thread::sleep(Duration::from_millis(20));
     }
 }

@@ -16,6 +16,14 @@ use crate::sys;
 use instance::{ServerUnderTest, await_calibration, copy_calibration};
 use target::{Loss, ServerSpec, SplitFlags, flag_value};
 
+/// Returns true for a version before 0.6.0 that measures its send paths while it serves. `compare`
+/// would be unfair to it if trials began meanwhile.
+fn calibrates_send_paths(target: &ServerSpec, greeting: &str) -> bool {
+    (1..=5).any(|minor| greeting.starts_with(&format!("ringlog 0.{minor}.")))
+        && flag_value(&target.flags, "--fetch-path").is_none_or(|path| path == "auto")
+        && flag_value(&target.flags, "--autotune") != Some("off")
+}
+
 /// The servers of a run. Targets with the same server flags share one.
 pub struct Servers {
     dirs: Vec<PathBuf>,
@@ -29,9 +37,6 @@ pub struct Servers {
     unsupported: Vec<(ServerSpec, String)>,
     /// Number of servers started so far. Each has its own data directory.
     started: usize,
-    /// False lets trials begin while a new server calibrates, for a run whose results mean nothing.
-    /// The calibration has the lowest priority, so it takes long on a busy machine.
-    awaits_calibration: bool,
 }
 
 impl Servers {
@@ -41,10 +46,9 @@ impl Servers {
         shared_dirs: usize,
         cpu: Option<usize>,
         flags: Vec<(&'static str, &'static str)>,
-        awaits_calibration: bool,
     ) -> Self {
         let (running, unsupported) = Default::default();
-        Self { dirs, shared_dirs, cpu, flags, running, unsupported, started: 0, awaits_calibration }
+        Self { dirs, shared_dirs, cpu, flags, running, unsupported, started: 0 }
     }
 
     /// The server for a target. It is started if it does not run yet.
@@ -66,9 +70,7 @@ impl Servers {
             self.unsupported.push((key, why.clone()));
             return Err(io::Error::new(io::ErrorKind::Unsupported, why));
         }
-        let measures = flag_value(&target.flags, "--fetch-path").is_none_or(|path| path == "auto")
-            && flag_value(&target.flags, "--autotune") != Some("off");
-        if target.is_managed() && !target.tokio_uring && measures && self.awaits_calibration {
+        if target.is_managed() && calibrates_send_paths(&target, &server.identity.server) {
             await_calibration(&data_dirs[0]);
         }
         // A first start probes the store, and remote acks would wait for that.
@@ -85,7 +87,9 @@ impl Servers {
         self.started += 1;
         let parents = self.parents(target);
         if target.is_managed() && !target.tokio_uring {
-            copy_calibration(&parents[0].join("server-0"), &parents[0].join(&name));
+            for dir in &parents {
+                copy_calibration(&dir.join("server-0"), &dir.join(&name));
+            }
         }
         parents.iter().map(|dir| dir.join(&name)).collect()
     }

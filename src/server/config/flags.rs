@@ -46,15 +46,14 @@ pub enum ValidateFlag {
     Records,
 }
 
-/// The switch for all choices based on run-time measurements.
+/// The switch for the I/O methods that are chosen by measurements.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum AutotuneFlag {
-    /// Measure the send paths, syncfs against fdatasync, and FUA against a cache flush, and use the
-    /// faster
+    /// Measure syncfs against fdatasync, and FUA against a cache flush, and use the faster
     On,
-    /// Fixed rules, for repeatable benchmarks: sendfile for responses from 64 KiB, no syncfs for
-    /// appends, and RWF_DSYNC for journal commits
+    /// No syncfs for appends, and RWF_DSYNC for journal commits. The group commit delay still
+    /// follows the flush latency
     Off,
 }
 
@@ -299,7 +298,7 @@ flags! {
     cold_reads: ColdReadsFlag, "RINGLOG_COLD_READS" [];
     /// Choose I/O methods by measuring them at run time [default: on]
     autotune: AutotuneFlag, "RINGLOG_AUTOTUNE" [];
-    /// Measure the send paths and the journal's commits again, ignoring cached results
+    /// Measure the journal's commits again, ignoring cached results
     recalibrate: bool, "RINGLOG_RECALIBRATE"
         [num_args = 0..=1, default_missing_value = "true", value_name = "BOOL"];
 

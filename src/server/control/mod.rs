@@ -30,10 +30,9 @@ use super::topics::{TopicFile, Topics};
 use super::tuning::descriptors::{DescriptorBudget, DescriptorWarnings};
 use crate::access::SharedRules;
 use crate::io::Io;
-use crate::io::probe::ProbeResults;
 use crate::io::sim::World;
 use crate::shard::internal::InternalError;
-use crate::shard::mailbox::{CalibrationUpdate, Closed, ControlRequest, FromShard, Recovered};
+use crate::shard::mailbox::{Closed, ControlRequest, FromShard, Recovered};
 use crate::shard::mailbox::{MAILBOX_MESSAGES_MAX, ShardBox, ToShard};
 use crate::shard::upload::Inventory;
 use crate::types::{Handle, ShardId};
@@ -248,7 +247,7 @@ impl<I: Io> Control<I> {
             // The send fails only if the cleaner has stopped waiting.
             FromShard::CompactionAsked(to) => drop(to.try_send(topics.compacted_logs(&cx.dirs))),
             FromShard::Compacted { handle, clean_to } => self.on_compacted(handle, clean_to),
-            FromShard::Measured(results) => self.on_calibrated(&results),
+            FromShard::Measured(_) => {}
             FromShard::OpenedAll { recovered, .. } => self.on_shard_recovered(&recovered),
             FromShard::StopAsked => self.stop(),
             FromShard::Stopped { closed, .. } => self.on_shard_stopped(&closed),
@@ -276,13 +275,6 @@ impl<I: Io> Control<I> {
             ControlRequest::CompactionRoundEnded => self.checkpoint_compacted(),
             request => unreachable!("the dispatcher handles {request:?}"),
         }
-    }
-
-    fn on_calibrated(&self, results: &ProbeResults) {
-        let (storage, rates) = (self.cx.config.storage, results.fetch);
-        let update =
-            || CalibrationUpdate { rates, server: storage.greeting(), storage: storage.for_logs() };
-        self.cx.broadcast(|| ToShard::Learnt(Box::new(update())));
     }
 
     fn on_shard_recovered(&mut self, recovered: &Recovered) {

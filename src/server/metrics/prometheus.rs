@@ -26,8 +26,8 @@ const LABELLED: [(&str, &str, &str, &str); 6] = [
     ("syncs_", "syncs", "call", "Syncs of the shard, by system call."),
     ("produce_refused_", "produce_errors", "reason", "Produce requests refused, by reason."),
     ("fetch_bytes_", "fetch_sent_bytes", "path", "Fetched bytes, by fetch path."),
-    ("trial_bytes_", "fetch_trial_bytes", "path", "Bytes of the trials of a fetch path."),
-    ("trial_us_", "fetch_trial_seconds", "path", "CPU time of the trials of a fetch path."),
+    ("trial_bytes_", "fetch_trial_bytes", "path", "Always 0: fetch paths have no trials."),
+    ("trial_us_", "fetch_trial_seconds", "path", "Always 0: fetch paths have no trials."),
 ];
 
 /// Reads `/proc` and calls `statvfs`, so it may block.

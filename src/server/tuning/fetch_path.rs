@@ -1,5 +1,5 @@
 //! `--fetch-path`: how fetched records reach the socket. The rule for `auto` is in
-//! `shard::fetch::send_path`, because it adapts to the measured cost of responses.
+//! `shard::fetch::send_path`.
 
 use clap::ValueEnum;
 use serde::Serialize;
@@ -10,7 +10,7 @@ use crate::io::send_path::SendPath;
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum FetchPathFlag {
-    /// The fastest method on this machine: calibrated once, then adjusted at run time
+    /// sendfile for responses of 64 KiB or more, and send for smaller ones
     Auto,
     /// Copy the records into a buffer and send it with the response header
     Send,

@@ -56,7 +56,7 @@ fn every_path_gives_the_same_replies_hot_and_cold() {
             let counters = server.counters();
             assert_eq!(counters.fetch_bytes_cold > 0, !is_resident, "{path:?}");
             let by_page = counters.fetch_bytes_sendfile + counters.fetch_bytes_splice;
-            let wants_pages = path.is_some_and(SendPath::uses_page_cache);
+            let wants_pages = path.is_none_or(SendPath::uses_page_cache);
             assert_eq!(by_page > 0, wants_pages && is_resident, "{path:?}: only what is resident");
             let expected = expected.get_or_insert_with(|| bodies.clone());
             assert!(*expected == bodies, "{path:?}, resident: {is_resident}, {cold_reads:?}");

@@ -394,12 +394,6 @@ impl Workload {
         }
     }
 
-    /// True if the server sends records back to a client.
-    pub fn reads(&self) -> bool {
-        matches!(self, Self::Fetch(_) | Self::Endtoend(_) | Self::Remote(_))
-            || self.mixed().is_some()
-    }
-
     pub fn target(&self) -> Option<&ServerSpec> {
         match self {
             Self::Produce(ProduceWorkload { target, .. })

@@ -67,7 +67,7 @@ impl ProbeReport {
 /// measurable.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProbeResults {
-    /// Throughput of the send paths, for `--fetch-path auto`.
+    /// Throughput of the send paths. The server does not measure this.
     pub fetch: Option<SendRates>,
     /// Latency of one durable write by either flush method, if the device has FUA and a cache.
     pub flush: Option<FlushCosts>,

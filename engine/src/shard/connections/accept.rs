@@ -62,9 +62,9 @@ impl Connections {
     ) {
         let now = cx.events.now();
         match result {
-            Ok(Outcome::Accepted { socket, peer, is_near }) => {
+            Ok(Outcome::Accepted { socket, peer, .. }) => {
                 let peer = peer.map_or("unknown".to_string(), |peer| peer.to_string());
-                let mut transport = Transport::new(socket, is_near, now);
+                let mut transport = Transport::new(socket, now);
                 if self.handshakes.as_ref().is_some_and(|handshakes| handshakes.are_on(kind)) {
                     transport.expect_tls();
                 }

@@ -376,7 +376,7 @@ mod tests {
         let (pool, now) = (Pool::new(1 << 20), Micros(0));
         let socket = FileId { slot: 1, generation: 1 };
         let (transport, protocol) =
-            (Transport::new(socket, true, now), Protocol::Native { frame_bytes_max: 100 });
+            (Transport::new(socket, now), Protocol::Native { frame_bytes_max: 100 });
         let mut conn = Connection::new(ConnId::new(3, 5), "peer".into(), transport, protocol);
         let bytes = Piece::Bytes(pool.copied(b"abcd").unwrap().into());
         let file = Piece::File { file: SharedFile::new(socket), pos: 10, len: 6, by_splice: false };

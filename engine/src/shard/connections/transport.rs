@@ -37,7 +37,6 @@ pub(super) enum Intake {
 #[derive(Debug)]
 pub(in crate::shard) struct Transport {
     socket: FileId,
-    is_local: bool,
     tls: Option<Box<TlsSession>>,
     /// The time of the last transfer in either direction, or of the start of a wait for the peer.
     active_at: Micros,
@@ -58,10 +57,9 @@ pub(in crate::shard) struct Transport {
 }
 
 impl Transport {
-    pub(super) fn new(socket: FileId, is_local: bool, now: Micros) -> Transport {
+    pub(super) fn new(socket: FileId, now: Micros) -> Transport {
         Transport {
             socket,
-            is_local,
             tls: None,
             active_at: now,
             input: ReceiveBuffer::default(),
@@ -100,11 +98,6 @@ impl Transport {
     /// send. That holds for plain TCP, which sends them unchanged.
     pub fn allows_zero_copy(&self) -> bool {
         self.tls.is_none()
-    }
-
-    /// Returns true if the peer is on this machine.
-    pub fn is_local(&self) -> bool {
-        self.is_local
     }
 
     pub(super) fn socket(&self) -> FileId {

@@ -39,6 +39,7 @@ mod wait;
 use std::rc::Rc;
 use std::task::Poll;
 
+use super::ShardRefs;
 use super::connections::Connections;
 use super::connections::queue::RequestState;
 use super::downloads::DownloadLink;
@@ -47,27 +48,25 @@ use super::ids::{ConnId, RequestId};
 use super::label::Label;
 use super::queued_fetch::QueuedFetch;
 use super::response::Response;
-use super::{FetchConfig, ShardRefs};
 use crate::io::{Completion, Errno, FileId, Io, Op, Outcome};
 use crate::protocol::api::RequestHeader;
-use crate::types::{Handle, Micros, ShardId};
+use crate::types::{Handle, Micros};
 use disk_reads::DiskReads;
 use kafka::session_cache::SessionCache;
 use remote::cache::ChunkCache;
 use request::{Fetch, Phase};
 use search::Search;
-use send_path::SendPathChooser;
 use tasks::{Task, Tasks};
 
 /// With this many tasks running, further partitions of a ListOffsets request get a retriable error.
 const TASKS_MAX: usize = 1 << 17;
 
+#[derive(Default)]
 pub(super) struct Fetches {
     tasks: Tasks,
     sessions: SessionCache,
     /// The fetches that one batch of notifications resumes. The allocation is reused.
     resumed: Vec<u32>,
-    send_path: SendPathChooser,
     disk_reads: DiskReads,
     /// Each read-ahead stream holds a clone of this.
     stream_permits: Rc<()>,
@@ -78,34 +77,12 @@ pub(super) struct Fetches {
 }
 
 impl Fetches {
-    pub fn new(config: &FetchConfig, shard: ShardId) -> Fetches {
-        Fetches {
-            tasks: Tasks::default(),
-            sessions: SessionCache::default(),
-            resumed: Vec::new(),
-            send_path: SendPathChooser::new(config, shard),
-            disk_reads: DiskReads::default(),
-            stream_permits: Rc::default(),
-            search_permits: Rc::default(),
-            chunks: None,
-        }
-    }
-
     pub fn use_downloads(&mut self, link: DownloadLink, files_max: usize) {
         self.chunks = Some(Box::new(ChunkCache::new(link, files_max)));
     }
 
     pub fn reads_remote(&self) -> bool {
         self.chunks.is_some()
-    }
-
-    pub fn fix_send_path(&mut self) {
-        self.send_path.fix();
-    }
-
-    /// Chooses the send paths again, after a calibration.
-    pub fn recalibrate(&mut self, config: &FetchConfig, shard: ShardId) {
-        self.send_path = SendPathChooser::new(config, shard);
     }
 
     /// Queues a fetch on its connection. It starts once all earlier requests there are finished.

@@ -43,7 +43,11 @@ impl Fetches {
         let (conn, now) = (fetch.request.conn, refs.cx.events.now());
         let is_lagging = refs.connections.read_ahead(conn).is_some_and(|one| one.is_behind());
         let path = refs.connections.transport(conn).map_or(SendPath::Send, |transport| {
-            self.send_path.choose_for(&mut refs.cx, transport, fetch.total_bytes())
+            super::send_path::choose(
+                refs.cx.config.fetch.forced_path,
+                transport,
+                fetch.total_bytes(),
+            )
         });
         fetch.draft.path = Some(path);
         let last = fetch.results.iter().rposition(|result| result.records().is_some());
