@@ -275,8 +275,7 @@ impl ShardThread {
                 config.stop_timeout.min(Duration::from_secs(3600)).as_micros() as u64
             ),
             retention_interval: Micros(config.retention_check_interval.as_micros() as u64),
-            syncfs_by: (config.storage.flushes_together() && config.autotune.is_on())
-                .then(|| config.data_dirs[0].join(META)),
+            syncfs_by: config.storage.tries_syncfs().then(|| config.data_dirs[0].join(META)),
             files_max: descriptors.files_per_shard - 2 * descriptors.pipes_per_shard(),
             hello,
         }

@@ -129,3 +129,23 @@ fn a_cold_read_mode_that_is_not_in_effect_is_said() {
         assert_eq!(probe.contains("dontcache reads   works"), works, "{probe}");
     }
 }
+
+#[test]
+fn the_greeting_names_the_sync_of_the_policy_and_a_method_that_is_not_in_effect() {
+    for (policy, method, sync, is_in_effect) in [
+        ("group", "dsync", "RWF_DSYNC,", true),
+        ("group:50us", "dsync", "fdatasync,", false),
+        ("group:50us", "journal", "the journal", true),
+        ("each", "auto", "fdatasync,", true),
+        ("each", "journal", "fdatasync,", false),
+        ("dsync", "fdatasync", "RWF_DSYNC,", false),
+    ] {
+        let (dir, args) =
+            (tempfile::tempdir().unwrap(), ["--flush", policy, "--flush-method", method]);
+        let server = Server::start(&dir.path().join("data"), 1, &args, |_| ());
+        let text = greeting(&server);
+        assert!(text.contains(&format!("made durable by {sync}")), "{args:?}: {text}");
+        assert_eq!(text.contains("not in effect: --flush-method"), !is_in_effect, "{args:?}");
+        assert_eq!(server.lines("--flush-method has no effect").is_empty(), is_in_effect);
+    }
+}

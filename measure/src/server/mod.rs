@@ -67,8 +67,12 @@ impl Servers {
             && target.is_managed()
         {
             let why = format!("the server's {flags} has no effect here; `ringlog serve` says why");
-            self.unsupported.push((key, why.clone()));
-            return Err(io::Error::new(io::ErrorKind::Unsupported, why));
+            // One method is often given for several policies, and each row has its counted syncs.
+            if flags != "--flush-method" {
+                self.unsupported.push((key, why.clone()));
+                return Err(io::Error::new(io::ErrorKind::Unsupported, why));
+            }
+            crate::note!("warning: with '{}', {why}", key.flags);
         }
         if target.is_managed() && calibrates_send_paths(&target, &server.identity.server) {
             await_calibration(&data_dirs[0]);

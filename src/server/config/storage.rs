@@ -8,8 +8,9 @@ use crate::io::probe::DirFacts;
 use crate::io::probe::ProbeResults;
 use crate::io::send_path::SendPath;
 use crate::log::LogConfig;
-use crate::policy::flush::FlushMethod;
+use crate::policy::flush::{FlushMethod, FlushPolicy};
 use crate::policy::prealloc::Prealloc;
+use crate::policy::route::{JournalLoad, Route, route};
 use crate::server::tuning::{direct_io, flush_method, prealloc};
 use crate::shard::{ColdReads, JournalConfig};
 
@@ -24,15 +25,18 @@ const WRITE_BEHIND_POOL_BYTES: usize = 32 << 20;
 pub struct Storage {
     direct: bool,
     prealloc: Prealloc,
+    /// The policy of the topics that have none of their own.
+    policy: FlushPolicy,
     method: FlushMethod,
     journal: Option<JournalConfig>,
     /// The journal's commits are a write and an `fdatasync`.
     flushes_commits: bool,
     grows_durably: bool,
     flushes_together: bool,
+    tries_syncfs: bool,
     shares_syncs: bool,
     /// The flags that ask for a method which this machine or another setting rules out.
-    ineffective: [Option<&'static str>; 5],
+    ineffective: [Option<&'static str>; 6],
 }
 
 impl Storage {
@@ -49,15 +53,18 @@ impl Storage {
         }
         let uses_journal = flush_method::uses_journal(config.flush_method, dirs);
         let commits = dirs.first().filter(|_| uses_journal);
+        let flushes_together = flush_method::may_flush_together(config.flush_method, dirs, kernel);
         Storage {
             direct,
             prealloc: prealloc::choose(config.prealloc, dirs, direct),
+            policy: config.flush,
             method: flush_method::in_place(config.flush_method),
             journal: uses_journal.then(|| journal_config(config, dirs, direct)),
             flushes_commits: commits
                 .is_some_and(|dir| flush_method::flushes_commits(dir, measured)),
             grows_durably: dirs.iter().all(|dir| flush_method::grows_durably(dir, kernel)),
-            flushes_together: flush_method::may_flush_together(config.flush_method, dirs, kernel),
+            flushes_together,
+            tries_syncfs: flushes_together && config.autotune.is_on(),
             shares_syncs: flush_method::may_syncfs(config.flush_method, dirs, kernel),
             ineffective: Default::default(),
         }
@@ -80,12 +87,22 @@ impl Storage {
         }
         let lacks_cache = self.direct && fetch_path.is_some_and(SendPath::uses_page_cache);
         let is_cached = cold_reads == ColdReads::Cached;
+        let uses_method = config.flush_method.is_met_by(self.usual_route());
+        if !uses_method {
+            tracing::warn!(
+                "--flush-method has no effect under --flush {}: those appends are made durable by \
+                 {}. The flag applies only to topics with another flush.policy",
+                self.policy,
+                self.route_text()
+            );
+        }
         let flags = [
             ("--io", config.io == IoFlag::Direct && !self.direct),
             ("--prealloc", !config.prealloc.is_met_by(self.prealloc)),
             ("--write-path", lacks_ring && is_ring),
             ("--fetch-path", lacks_cache || lacks_ring && is_send_zc),
             ("--cold-reads", config.cold_reads == ColdReadsFlag::Dontcache && is_cached),
+            ("--flush-method", !uses_method),
         ];
         Storage { ineffective: flags.map(|(flag, is_ignored)| is_ignored.then_some(flag)), ..self }
     }
@@ -121,15 +138,28 @@ impl Storage {
         format!("ringlog {}; {}{lead}{}", env!("CARGO_PKG_VERSION"), self.text(), flags.join(", "))
     }
 
-    fn text(&self) -> String {
-        let io = if self.direct { "direct" } else { "buffered" };
-        let flush = match self.journal {
+    /// The route of small appends to several partitions, under the server's policy.
+    fn usual_route(&self) -> Route {
+        route(self.policy, self.method, self.journal.map(|_| JournalLoad::default()))
+    }
+
+    fn route_text(&self) -> &'static str {
+        let route = self.usual_route();
+        match self.journal.filter(|_| route.is_journaled()) {
             Some(JournalConfig { sole_writer_after: None, .. }) => {
                 "the journal (large appends: fdatasync)"
             }
             Some(_) => "the journal (large appends or one partition: fdatasync)",
-            None => self.method.text(),
-        };
+            None if route == Route::Dsync => "RWF_DSYNC",
+            None if route.shares_flushes() && self.tries_syncfs => {
+                "fdatasync (many partitions: syncfs)"
+            }
+            None => "fdatasync",
+        }
+    }
+
+    fn text(&self) -> String {
+        let (io, flush) = (if self.direct { "direct" } else { "buffered" }, self.route_text());
         let ahead = prealloc::text(self.prealloc, self.direct);
         let commit = match (self.journal, self.flushes_commits) {
             (None, _) => "",
@@ -142,6 +172,11 @@ impl Storage {
     /// Returns true if one `syncfs` may flush many logs.
     pub fn flushes_together(&self) -> bool {
         self.flushes_together
+    }
+
+    /// Returns true if the shards measure `syncfs` against `fdatasync`, and use the faster.
+    pub(crate) fn tries_syncfs(&self) -> bool {
+        self.tries_syncfs
     }
 
     /// Returns true if a `syncfs` of each data directory may replace the many syncs of new

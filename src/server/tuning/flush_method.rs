@@ -8,6 +8,7 @@ use crate::io::host::kernel::Version;
 use crate::io::probe::commit::CommitMethod;
 use crate::io::probe::{DirFacts, ProbeResults, ext4};
 use crate::policy::flush::FlushMethod;
+use crate::policy::route::Route;
 
 /// The method that makes writes durable when the flush policy asks for it.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum, Serialize)]
@@ -18,11 +19,24 @@ pub enum FlushMethodFlag {
     Auto,
     /// One fdatasync per partition with pending appends
     Fdatasync,
-    /// Concurrent writes with RWF_DSYNC, each durable on completion
+    /// Under --flush each, and group without a linger, writes with RWF_DSYNC, which are concurrent
+    /// with --io direct; otherwise fdatasync
     Dsync,
     /// Under --flush group, one write to the shard's write-ahead journal commits the small appends
     /// of all partitions; otherwise fdatasync
     Journal,
+}
+
+impl FlushMethodFlag {
+    /// Returns true if appends on this route use the method that the flag names.
+    pub(crate) fn is_met_by(self, route: Route) -> bool {
+        match self {
+            FlushMethodFlag::Auto => true,
+            FlushMethodFlag::Fdatasync => route != Route::Dsync,
+            FlushMethodFlag::Dsync => route == Route::Dsync,
+            FlushMethodFlag::Journal => route.is_journaled(),
+        }
+    }
 }
 
 /// The first kernel whose ext4 syncs the file size after an extending `O_DIRECT | O_DSYNC` write
