@@ -240,15 +240,20 @@ fn serve(
     log_guarantee(&config, &dirs);
     let store_counters = remote.as_ref().map(|it| Arc::clone(it.counters())).unwrap_or_default();
     let downloader = Downloader::start(&config, data_dirs.first(), &store_counters)?;
-    let results =
-        calibration::load(&mut blocking, &config, chosen.kind, data_dirs.first(), dirs.first());
-    config.storage = Storage::choose(&config, &dirs, kernel::running(), &results);
+    let mut measure = |dir: &DirFacts| {
+        calibration::load(&mut blocking, &config, chosen.kind, &dir.path, Some(dir))
+    };
+    let first = dirs.first().map(&mut measure).unwrap_or_default();
+    let mut storage = Storage::choose(&config, &dirs, kernel::running(), &first);
+    let flushed_commit_dirs = storage.choose_commits(&dirs, measure);
+    config.storage = storage;
     let tuning = ShardTuning {
         write_path: write_path::choose(config.write_path, chosen.kind, &dirs),
         polls_busily,
         descriptors,
         cold_reads: cold_reads::choose(config.cold_reads, config.storage.is_direct(), &dirs),
         io_locks: data_dirs.io_locks(),
+        flushed_commit_dirs,
         online_dirs: dirs.iter().map(|dir| dir.path.clone()).collect(),
     };
     drop(reserved_ports);

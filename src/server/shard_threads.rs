@@ -46,6 +46,7 @@ pub(super) struct ShardTuning {
     pub cold_reads: ColdReads,
     /// The I/O locks of the data directories.
     pub io_locks: Vec<Arc<File>>,
+    pub flushed_commit_dirs: Vec<PathBuf>,
     pub online_dirs: Vec<PathBuf>,
 }
 
@@ -315,7 +316,7 @@ impl ShardThread {
             control: ControlBox::new(self.control),
             downloads,
             journal: storage.journal(),
-            flushes_commits: storage.flushes_commits(),
+            flushed_commit_dirs: self.tuning.flushed_commit_dirs,
             stop_syncfs_dirs: if storage.shares_syncs() { self.tuning.online_dirs } else { vec![] },
             spare_cores: self.config.layout.spare_cores(),
         };

@@ -33,8 +33,8 @@ pub struct ShardSetup {
     pub control: ControlBox,
     pub downloads: Option<DownloadLink>,
     pub journal: Option<JournalConfig>,
-    /// True if the journal commits by a write and an `fdatasync`, and not by `RWF_DSYNC`.
-    pub flushes_commits: bool,
+    /// The data directories whose journals commit by a write and an `fdatasync`, not `RWF_DSYNC`.
+    pub flushed_commit_dirs: Vec<PathBuf>,
     /// The data directories in which a shutdown may replace flushes by a `syncfs`.
     pub stop_syncfs_dirs: Vec<PathBuf>,
     /// The cores that the machine has left for more shards.
@@ -73,7 +73,7 @@ impl ShardSetup {
         }
         if let Some(journal) = self.journal {
             shard.use_journal(journal);
-            shard.flush_commits(self.flushes_commits);
+            shard.partitions.flush_commits_in(self.flushed_commit_dirs);
         }
         if let Some(link) = self.downloads {
             shard.use_downloads(link);

@@ -1,6 +1,8 @@
 //! Chooses the write method from the settings and the probed file systems: buffered I/O or
 //! `O_DIRECT`, preallocation, and flush method.
 
+use std::path::PathBuf;
+
 use super::{ColdReadsFlag, FlushMethodFlag, IoFlag, ServerConfig, WritePathFlag};
 use crate::io::engine::EngineKind;
 use crate::io::host::kernel::{self, Version};
@@ -29,8 +31,10 @@ pub struct Storage {
     policy: FlushPolicy,
     method: FlushMethod,
     journal: Option<JournalConfig>,
-    /// The journal's commits are a write and an `fdatasync`.
+    /// The first directory's journal commits are a write and an `fdatasync`.
     flushes_commits: bool,
+    /// Another data directory commits in the other way than the first.
+    has_mixed_commits: bool,
     grows_durably: bool,
     flushes_together: bool,
     tries_syncfs: bool,
@@ -62,6 +66,7 @@ impl Storage {
             journal: uses_journal.then(|| journal_config(config, dirs, direct)),
             flushes_commits: commits
                 .is_some_and(|dir| flush_method::flushes_commits(dir, measured)),
+            has_mixed_commits: false,
             grows_durably: dirs.iter().all(|dir| flush_method::grows_durably(dir, kernel)),
             flushes_together,
             tries_syncfs: flushes_together && config.autotune.is_on(),
@@ -127,8 +132,21 @@ impl Storage {
         self.journal
     }
 
-    pub(crate) fn flushes_commits(&self) -> bool {
-        self.flushes_commits
+    /// Returns the data directories whose journal commits are a write and an `fdatasync`. Drives
+    /// differ in that, so `measure` calibrates each directory after the first.
+    pub(crate) fn choose_commits(
+        &mut self,
+        dirs: &[DirFacts],
+        mut measure: impl FnMut(&DirFacts) -> ProbeResults,
+    ) -> Vec<PathBuf> {
+        let Some((first, others)) = dirs.split_first().filter(|_| self.journal.is_some()) else {
+            return Vec::new();
+        };
+        let others = others.iter().filter(|dir| flush_method::flushes_commits(dir, &measure(dir)));
+        let flushing = self.flushes_commits.then_some(first).into_iter().chain(others);
+        let flushing: Vec<_> = flushing.map(|dir| dir.path.clone()).collect();
+        self.has_mixed_commits = (1..dirs.len()).contains(&flushing.len());
+        flushing
     }
 
     /// The server's description in the Hello response.
@@ -163,6 +181,7 @@ impl Storage {
         let ahead = prealloc::text(self.prealloc, self.direct);
         let commit = match (self.journal, self.flushes_commits) {
             (None, _) => "",
+            _ if self.has_mixed_commits => ", journal commit: RWF_DSYNC or fdatasync by drive",
             (Some(_), false) => ", journal commit: RWF_DSYNC",
             (Some(_), true) => ", journal commit: write and fdatasync",
         };
@@ -223,5 +242,32 @@ fn journal_config(config: &ServerConfig, dirs: &[DirFacts], is_direct: bool) -> 
             .sole_writer_after
             .filter(|_| config.flush_method == FlushMethodFlag::Auto),
         ..usual
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::io::probe::dir::BlockDevice;
+    use crate::io::probe::flush::FlushCosts;
+
+    #[test]
+    fn each_drive_commits_in_the_way_that_is_faster_on_it() {
+        let mut facts = DirFacts::probe(&std::env::temp_dir()).unwrap();
+        let (write_cache, fua) = (Some("write back".into()), Some(true));
+        facts.device = Some(BlockDevice { write_cache, fua, ..BlockDevice::default() });
+        facts.direct.works = true;
+        let dirs = ["/first", "/slow-fua", "/last"]
+            .map(|path| DirFacts { path: path.into(), ..facts.clone() });
+        let mut storage = Storage { journal: Some(JournalConfig::default()), ..Storage::default() };
+        let flushing = storage.choose_commits(&dirs, |dir| {
+            let dsync_us = if dir.path.ends_with("slow-fua") { 900 } else { 100 };
+            ProbeResults {
+                flush: Some(FlushCosts { dsync_us, fdatasync_us: 100 }),
+                ..Default::default()
+            }
+        });
+        assert_eq!(flushing, [PathBuf::from("/slow-fua")]);
+        assert!(storage.greeting().contains("by drive"));
     }
 }

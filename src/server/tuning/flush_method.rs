@@ -70,7 +70,7 @@ pub(crate) fn uses_journal(flag: FlushMethodFlag, dirs: &[DirFacts]) -> bool {
 pub(crate) fn flushes_commits(dir: &DirFacts, measured: &ProbeResults) -> bool {
     let method = CommitMethod::of(dir, || measured.flush);
     let call = if method.uses_fdatasync() { "write and fdatasync" } else { "RWF_DSYNC" };
-    log("journal commit", call, &method.to_string());
+    log("journal commit", call, &format!("in {}, {method}", dir.path.display()));
     method.uses_fdatasync()
 }
 

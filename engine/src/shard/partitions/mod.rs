@@ -27,6 +27,7 @@ mod totals;
 mod upload;
 
 use std::collections::HashMap;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use super::ShardLimits;
@@ -355,6 +356,10 @@ impl Partitions {
 
     pub fn flush_commits(&mut self, uses_fdatasync: bool) {
         self.journals.flush_commits(uses_fdatasync);
+    }
+
+    pub fn flush_commits_in(&mut self, dirs: Vec<PathBuf>) {
+        self.journals.flush_commits_in(dirs);
     }
 
     /// Reports the checkpoint of a log start offset to its log; `None` if it failed.

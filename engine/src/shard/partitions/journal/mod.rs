@@ -17,6 +17,7 @@ mod files;
 mod link;
 
 use std::collections::VecDeque;
+use std::path::PathBuf;
 
 use super::Slots;
 use super::free_space::FreeSpace;
@@ -129,7 +130,9 @@ struct Journal {
 pub(super) struct Journals {
     /// `None` if the flush method is not the journal.
     config: Option<JournalConfig>,
+    /// Commits are a write and an `fdatasync`: in all data directories, or else in those listed.
     flushes_commits: bool,
+    flushed_commit_dirs: Vec<PathBuf>,
     journals: Vec<Journal>,
     /// The number of partitions that were ever linked.
     links: usize,
@@ -147,6 +150,10 @@ impl Journals {
         self.flushes_commits = uses_fdatasync;
     }
 
+    pub fn flush_commits_in(&mut self, dirs: Vec<PathBuf>) {
+        self.flushed_commit_dirs = dirs;
+    }
+
     /// Connects a partition to the journal of its data directory.
     pub fn link<I: Io>(
         &mut self,
@@ -158,9 +165,10 @@ impl Journals {
         let known = self.journals.iter().position(|one| one.files.data_dir() == data_dir);
         let index = known.unwrap_or(self.journals.len());
         if known.is_none() {
+            let is_listed = self.flushed_commit_dirs.iter().any(|dir| dir == data_dir);
             self.journals.push(Journal {
                 index,
-                committer: Committer::new(index, self.flushes_commits),
+                committer: Committer::new(index, self.flushes_commits || is_listed),
                 files: JournalFiles::new(data_dir, cx.config.id.0, config),
                 pacer: CheckpointPacer::new(&config, spec.settings.log.direct),
                 flushing: Vec::new(),
