@@ -679,7 +679,7 @@ fn every_part_is_on_the_map_and_every_cargo_call_names_its_workspace() {
 /// The files of a crate, without its aliases and its test modules.
 fn product_files(crate_dir: &str) -> Vec<Source> {
     let mut sources = files(&[crate_dir], "rs");
-    let skipped = ["/compat.rs", "/tests.rs"];
+    let skipped = ["/compat.rs", "/compat/mod.rs", "/tests.rs"];
     sources.retain(|s| s.path != "src/main.rs" && !skipped.iter().any(|end| s.path.ends_with(end)));
     sources
 }

@@ -15,12 +15,11 @@ pub mod retention;
 pub mod roll;
 pub mod route;
 pub mod tiering;
-// Nothing uses this module. It stays because version 0.2.0 exported it.
-#[doc(hidden)]
-pub mod trials;
 pub mod units;
 pub(crate) mod write_behind;
 
 #[doc(hidden)]
 pub use crate::compat::policy::{ahead, company};
+#[doc(hidden)]
+pub use crate::compat::trials;
 pub use flush::FlushPolicy;

@@ -204,7 +204,7 @@ fn pid_of(name: &str) -> Option<u32> {
 }
 
 /// Creates an unlinked temporary file in `dir`.
-pub(super) fn trial_file(dir: &Path, flags: i32) -> Result<File, Errno> {
+pub(crate) fn trial_file(dir: &Path, flags: i32) -> Result<File, Errno> {
     let path = trial_path(dir);
     let opened =
         OpenOptions::new().read(true).write(true).create_new(true).custom_flags(flags).open(&path);

@@ -9,9 +9,6 @@ pub mod dir;
 pub mod ext4;
 #[doc(hidden)]
 pub mod flush;
-// The server does not use this benchmark. It stays because version 0.2.0 exported it.
-#[doc(hidden)]
-pub mod growing;
 pub mod paths;
 pub mod render;
 mod requirements;
@@ -29,6 +26,8 @@ use flush::FlushCosts;
 use growing::GrowthCosts;
 
 pub use super::engine::features::{Features, UringFacts};
+#[doc(hidden)]
+pub use crate::compat::growing;
 #[doc(hidden)]
 pub use crate::compat::io::{Figures, Report, figures, journal};
 pub use dir::DirFacts;

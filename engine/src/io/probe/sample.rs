@@ -37,7 +37,7 @@ fn spread(sorted: &[u64]) -> (u64, bool) {
     (sorted[sorted.len() / 2], high.saturating_mul(2) <= low.saturating_mul(3))
 }
 
-pub(super) fn median(all: &mut [u64]) -> u64 {
+pub(crate) fn median(all: &mut [u64]) -> u64 {
     all.sort_unstable();
     all[all.len() / 2]
 }

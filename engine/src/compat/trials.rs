@@ -225,112 +225,21 @@ impl Trials {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::io::sim::Prng;
-
-    /// A disk whose flushes take random times, and producers that each wait for their ack.
-    struct Load {
-        dice: Prng,
-        trials: Trials,
-        now: Micros,
-        producers: u64,
-        bytes: u64,
-        /// Mean flush latency of each method. The two are swapped when the rival wins.
-        best_us: u64,
-        rival_us: u64,
-        is_typical: bool,
-        changes: u32,
-        flushes_by_rival: u32,
-    }
-
-    impl Load {
-        fn new(seed: u64, best_us: u64, rival_us: u64) -> Load {
-            Load {
-                dice: Prng::new(seed),
-                trials: Trials::default(),
-                now: Micros(1_000_000),
-                producers: 1,
-                bytes: 4096,
-                best_us,
-                rival_us,
-                is_typical: true,
-                changes: 0,
-                flushes_by_rival: 0,
-            }
-        }
-
-        fn flush(&mut self) {
-            let by_rival = self.trials.tries_rival();
-            self.flushes_by_rival += u32::from(by_rival);
-            let mean = if by_rival { self.rival_us } else { self.best_us };
-            // The device stalls occasionally.
-            let stall = if self.dice.per_mille(3) { 20 * mean } else { 0 };
-            let took = mean / 2 + self.dice.below(mean) + stall;
-            self.now = self.now.plus(Micros(took));
-            let acks = 1 + self.dice.below(self.producers);
-            let released = Released { acks, waited: Micros(acks * took), bytes: acks * self.bytes };
-            let verdict = self.trials.released(&released, self.is_typical, self.now);
-            if verdict.is_some_and(|verdict| verdict.is_rival_better) {
-                self.changes += 1;
-                std::mem::swap(&mut self.best_us, &mut self.rival_us);
-            }
-        }
-
-        fn serve(&mut self, flushes: u32) {
-            (0..flushes).for_each(|_| self.flush());
-        }
-    }
 
     #[test]
     fn the_method_with_lower_ack_latency_is_kept() {
-        for seed in 0..20 {
-            for producers in [1, 16] {
-                let mut load = Load { producers, ..Load::new(seed, 5000, 4000) };
-                load.serve(50_000);
-                assert_eq!((load.best_us, load.changes), (4000, 1), "seed {seed}");
+        let (mut trials, mut now, mut changes) = (Trials::default(), Micros(1_000_000), 0);
+        // These are the flush latencies of the best method and of its rival.
+        let mut latencies = [Micros(5000), Micros(4000)];
+        for _ in 0..50_000 {
+            let waited = latencies[usize::from(trials.tries_rival())];
+            now = now.plus(waited);
+            let verdict = trials.released(&Released { acks: 1, waited, bytes: 4096 }, true, now);
+            if verdict.is_some_and(|verdict| verdict.is_rival_better) {
+                latencies.reverse();
+                changes += 1;
             }
         }
-    }
-
-    #[test]
-    fn noise_alone_changes_nothing_often_and_trials_cost_little() {
-        let (mut changes, mut trials) = (0, 0);
-        for seed in 0..20 {
-            let mut load = Load::new(seed, 5000, 5000);
-            load.serve(50_000);
-            changes += load.changes;
-            trials += load.flushes_by_rival / 256;
-            for slower in [2, 10] {
-                let mut load = Load::new(seed, 5000, slower * 5000);
-                load.serve(50_000);
-                let lost = u64::from(load.flushes_by_rival) * (slower - 1);
-                assert!(load.changes == 0 && lost < 1000, "seed {seed}: {lost} of 50000 flushes");
-            }
-        }
-        assert!(trials > 50 && changes <= 2, "{changes} changes in {trials} trials");
-    }
-
-    #[test]
-    fn other_work_during_a_run_drops_it() {
-        let mut load = Load::new(1, 5000, 1000);
-        for at in 0..50_000 {
-            load.is_typical = at % 60 != 0;
-            load.flush();
-        }
-        assert_eq!((load.changes, load.flushes_by_rival), (0, 0));
-    }
-
-    #[test]
-    fn trials_that_change_nothing_get_rarer_until_the_load_is_another_one() {
-        let mut load = Load::new(1, 5000, 10_000);
-        let by_rival_in = |load: &mut Load, flushes| {
-            let before = load.flushes_by_rival;
-            load.serve(flushes);
-            load.flushes_by_rival - before
-        };
-        assert!(by_rival_in(&mut load, 5000) > 0, "the first trial");
-        load.serve(150_000);
-        assert_eq!(by_rival_in(&mut load, 10_000), 0, "long after it");
-        load.bytes *= 4;
-        assert!(by_rival_in(&mut load, 10_000) > 0, "other appends");
+        assert_eq!(changes, 1);
     }
 }

@@ -6,18 +6,17 @@
 
 use std::fmt;
 use std::fs::File;
-use std::os::fd::AsRawFd;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
+use std::time::{Duration, Instant};
 
+use rustix::fs::{FallocateFlags, fallocate};
 use serde::{Deserialize, Serialize};
 
-use super::dir::trial_file;
-use super::sample::{ProbeSample, median};
 use crate::io::buffers::DIRECT_BLOCK;
 use crate::io::op::Errno;
-use crate::io::sys;
-use crate::types::Micros;
+use crate::io::probe::dir::trial_file;
+use crate::io::probe::sample::{ProbeSample, median};
 
 const APPEND_BYTES: usize = 16 << 10;
 const ZEROS_BYTES: usize = 1 << 20;
@@ -26,7 +25,7 @@ const QUEUE_DEPTH: usize = 8;
 /// Maximum number of rounds. Each measures all three costs.
 const ROUNDS: u64 = 8;
 /// No new round begins after this time.
-const TIME_MAX: Micros = Micros(30_000);
+const TIME_MAX: Duration = Duration::from_micros(30_000);
 /// Minimum plausible time for 1 MiB: 50 GB/s.
 const ZEROS_US_MIN: u64 = 20;
 
@@ -91,22 +90,22 @@ pub fn measure(dir: &Path, direct: bool) -> Result<GrowthCosts, Errno> {
             let pos = pos + (at * len) as u64;
             file.write_all_at(&bytes[..len], pos).and_then(|()| file.sync_data())
         };
-        let began = sys::now();
+        let began = Instant::now();
         let written = std::thread::scope(|scope| {
             let others: Vec<_> = (1..times).map(|at| scope.spawn(move || one(at))).collect();
             let first = one(0);
             others.into_iter().fold(first, |all, other| all.and(other.join().expect("no panics")))
         });
-        written.map_err(sys::errno_of)?;
-        Ok(sys::now().since(began).0 / times as u64)
+        written.map_err(|error| error.raw_os_error().map_or(Errno::EIO, Errno))?;
+        Ok(began.elapsed().as_micros() as u64 / times as u64)
     };
     timed(&ready, 0, ZEROS_BYTES, 1)?;
     let (mut grows, mut within, mut zeros) = (Vec::new(), Vec::new(), Vec::new());
-    let (mut end, began) = (0, sys::now());
+    let (mut end, began) = (0, Instant::now());
     if direct {
         // Without fallocate support, direct appends extend the file, as in the server.
         let len = ROUNDS * (round_bytes + ZEROS_BYTES as u64);
-        let _ = sys::allocate(growing.as_raw_fd(), 0, len);
+        let _ = fallocate(&growing, FallocateFlags::empty(), 0, len);
         timed(&growing, 0, DIRECT_BLOCK, 1)?;
         end = DIRECT_BLOCK as u64;
     }
@@ -118,7 +117,7 @@ pub fn measure(dir: &Path, direct: bool) -> Result<GrowthCosts, Errno> {
         end += round_bytes;
         zeros.push(timed(&growing, end, ZEROS_BYTES, 1)?);
         end += ZEROS_BYTES as u64;
-        if sys::now().since(began) >= TIME_MAX {
+        if began.elapsed() >= TIME_MAX {
             break;
         }
     }

@@ -2,6 +2,11 @@
 //!
 //! A module with renamed or moved items re-exports its section of this file:
 //! `#[doc(hidden)] pub use crate::compat::io::*;`. Nothing else imports from here.
+//!
+//! The files beside this one are tuners that 0.2.0 exported. The server does not use them.
+
+pub mod growing;
+pub mod trials;
 
 pub mod io {
     use crate::io::Errno;
