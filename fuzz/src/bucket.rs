@@ -128,15 +128,16 @@ impl TieredShard {
         }
         let setup =
             Setup::default().log(|log| (log.retention_ms, log.tiering.has_store) = (-1, true));
-        let mut server = SimShard::serve_from(world, &setup, false, manifest.end());
         let (sender, orders) = unbounded_channel();
-        server.shard.use_downloads(DownloadLink {
+        let downloads = Some(DownloadLink {
             orders: sender,
             dir: CACHE_DIR.into(),
             disk_bytes_max: 1 << 40,
             memory_bytes_max: 1 << 30,
             prefetches_max: 32,
         });
+        let mut server =
+            SimShard::serve_from(world, &Setup { downloads, ..setup }, false, manifest.end());
         let rows = || manifest.segments.iter();
         let tables = rows().map(|row| prefix().chunks(row.upload)).zip(tables).collect();
         let segments = rows().map(|row| row.key(&prefix(), FileKind::Log)).zip(objects(SEGMENT));

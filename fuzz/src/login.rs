@@ -168,8 +168,10 @@ fn valid(is_kafka: bool) -> Vec<(u8, Vec<u8>)> {
 pub fn logs_in(input: &[u8]) -> bool {
     let Some((&bits, parts)) = input.split_first() else { return false };
     let is_kafka = bits & KAFKA != 0;
-    let mut server = SimShard::create(0, &Setup { kafka: is_kafka, ..Setup::default() });
-    let login_thread = SimulatedLoginThread::start(&mut server.shard, &server.mail, USER, PASSWORD);
+    let (login_thread, security, users) = SimulatedLoginThread::start(USER, PASSWORD);
+    let setup = Setup { kafka: is_kafka, security: Some(security), ..Setup::default() };
+    let mut server = SimShard::create(0, &setup);
+    server.mail.send(users);
     let mut connect = |parts: &[u8], chunk| {
         let (logins, wire) = (server.counters().logins, server.connect());
         let (sent, received, has_sent_proof) = Default::default();

@@ -9,37 +9,32 @@ use std::sync::mpsc::{Receiver, sync_channel};
 use ringlog::format::identity::render_partition_metadata;
 use ringlog::format::name::{FileKind, file_name};
 use ringlog::internals::simulation::seed_ids;
-use ringlog::io::Io;
 use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
-use ringlog::io::op::Waker;
 use ringlog::io::sim::{SimIo, World};
 use ringlog::log::METADATA_NAME;
 use ringlog::server::config::{Flags, ServerConfig};
 use ringlog::server::control::{Control, ControlError, SimulatedCoordinator};
 use ringlog::server::dirs::DataDirs;
-use ringlog::shard::kafka::cluster::Cluster;
-use ringlog::shard::mailbox::{ControlBox, FromShard, ShardBox};
-use ringlog::shard::{Shard, ShardConfig};
+use ringlog::shard::mailbox::FromShard;
+use ringlog::shard::simulated::{ShardBuilder, SimulatedShard};
 use ringlog::types::Micros;
 use ringlog_kafka::ApiRequest;
 use uuid::Uuid;
 
 use super::kafka_frames::{frame, response};
-use super::shard::{DATA_DIR, Setup, Wire};
+use super::shard::{DATA_DIR, Wire};
 
 /// The control thread and one shard.
 struct Threads {
     world: World,
     control: Control<SimIo>,
     for_control: Receiver<FromShard>,
-    shard: Shard<SimIo>,
-    waker: Waker,
+    shard: SimulatedShard,
 }
 
 impl Threads {
     fn step(&mut self) {
-        self.waker.wake();
         self.shard.tick().expect("the simulated engine works");
         if let Ok(first) = self.for_control.try_recv() {
             self.control.handle_all(first, self.for_control.try_iter());
@@ -58,24 +53,17 @@ impl Server {
     /// Starts a process on the files of a simulated machine.
     pub fn start(world: &World) -> Result<Server, ControlError> {
         seed_ids(world.ops());
-        let (mut io, mut shard_io) = (world.engine(), world.engine());
+        let mut io = world.engine();
         let mut files = BlockingFs::new(&mut io, Pool::new(16 << 20));
         let (dirs, topics) = DataDirs::open(&mut files, &[DATA_DIR.into()], &mut |_| Ok(None))?;
-        let any = "127.0.0.1:0".parse().expect("a literal");
-        let [(native, _), (kafka, address)] =
-            [(); 2].map(|()| shard_io.listen(any).expect("the simulator listens"));
-        let (waker, (to_control, for_control)) = (shard_io.waker(), sync_channel(1024));
-        let (mailbox, inbox) = ShardBox::new(waker.clone());
-        let config = ShardConfig { syncfs_by: None, ..Setup::default().shard_config() };
-        let (pool, outbox) = (Pool::new(64 << 20), ControlBox::new(to_control.clone()));
-        let mut shard = Shard::new(shard_io, pool, config, native, inbox, outbox);
-        let (id, host, ports) = ("test".into(), "localhost".into(), vec![address.port()]);
-        let cluster = Cluster { id, first_node: 1, host, ports, creates_topics: false };
-        shard.listen_for_kafka(kafka, cluster);
+        let (to_control, for_control) = sync_channel(1024);
+        let mut builder = ShardBuilder::new(world, ShardBuilder::config(), to_control.clone());
+        let address = builder.listen_for_kafka(1);
+        let (mailbox, shard) = (builder.mailbox.clone(), builder.build());
         let flags = Flags { data_dir: Some(vec![DATA_DIR.into()]), ..Flags::default() };
         let config = ServerConfig::resolve(flags, &[0]).expect("the defaults");
         let control = Control::new(io, config, dirs, topics, vec![mailbox])?;
-        let threads = Threads { world: world.clone(), control, for_control, shard, waker };
+        let threads = Threads { world: world.clone(), control, for_control, shard };
         let threads = Rc::new(RefCell::new(threads));
         let others = Rc::clone(&threads);
         let run_others = Box::new(move || {

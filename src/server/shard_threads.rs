@@ -30,7 +30,7 @@ use crate::shard::kafka::cluster::Cluster;
 use crate::shard::mailbox::{ControlBox, FromShard, ShardBox, ToShard};
 use crate::shard::mailbox_wait::WaitFlag;
 use crate::shard::security::ShardSecurity;
-use crate::shard::thread::ShardSetup;
+use crate::shard::thread::{STOP_SYNCFS_FLUSHES_MIN, ShardSetup};
 use crate::shard::{ColdReads, FetchConfig, Hello, ShardConfig, ShardLimits};
 use crate::types::{Micros, ShardId};
 
@@ -318,6 +318,7 @@ impl ShardThread {
             journal: storage.journal(),
             flushed_commit_dirs: self.tuning.flushed_commit_dirs,
             stop_syncfs_dirs: if storage.shares_syncs() { self.tuning.online_dirs } else { vec![] },
+            stop_syncfs_flushes_min: STOP_SYNCFS_FLUSHES_MIN,
             spare_cores: self.config.layout.spare_cores(),
         };
         run(setup, io).map_err(|errno| format!("its engine: {errno}"))

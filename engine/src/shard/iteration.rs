@@ -53,19 +53,25 @@ impl<I: Io> Shard<I> {
         Ok(())
     }
 
-    /// Submits the last iteration's operations, and sleeps if there is nothing else to do.
-    fn reap(&mut self) -> Result<(), Errno> {
+    /// Says how long the next iteration may sleep, unless a completion or a wake-up comes.
+    #[inline(always)]
+    pub(super) fn next_wait(&mut self) -> Wait {
         let is_busy =
             self.events.has_work() || self.connections.has_work() || self.partitions.has_work();
         let has_backpressure = self.connections.has_blocked() || self.internal.has_queued_appends();
-        let wait = match self.next_deadline() {
+        match self.next_deadline() {
             _ if is_busy => Wait::No,
             deadline if has_backpressure => {
                 Wait::Until(deadline.min(self.events.now().plus(RETRY_AFTER)))
             }
             Micros::NEVER => Wait::Forever,
             deadline => Wait::Until(deadline),
-        };
+        }
+    }
+
+    /// Submits the last iteration's operations, and sleeps if there is nothing else to do.
+    fn reap(&mut self) -> Result<(), Errno> {
+        let wait = self.next_wait();
         let idle = self.events.reap(wait)?;
         self.metrics.count(|sum| sum.idle_us += idle.0);
         self.connections.retry_blocked();

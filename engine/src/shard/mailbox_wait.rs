@@ -18,7 +18,7 @@ impl WaitFlag {
 
 #[derive(Default)]
 pub(super) struct MailboxWait {
-    /// Without one nobody wakes the shard, as in the simulator, so it tries in each iteration.
+    /// A shard from `Shard::new` alone has none. Nobody wakes it, so it tries in each iteration.
     flag: Option<WaitFlag>,
     was_just_raised: bool,
 }

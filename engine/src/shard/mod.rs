@@ -29,6 +29,7 @@
 //! | responses that wait for the bucket                 | `remote_acks.rs`          |
 //! | responses that wait for the lease                  | `lease.rs`                |
 //! | what a shard is given at its start                 | `thread.rs`               |
+//! | a shard for simulators and fuzzers                 | `simulated.rs`            |
 //! | counters and latencies                             | `histograms.rs`           |
 //!
 //! Each folder is a part with private fields. [`Shard`] owns the parts and runs them in order.
@@ -46,6 +47,8 @@ pub mod internal;
 pub mod lease;
 pub mod mailbox_wait;
 pub mod security;
+#[cfg(feature = "unstable-internals")]
+pub mod simulated;
 pub mod thread;
 pub mod upload;
 
@@ -237,26 +240,25 @@ impl<I: Io> Shard<I> {
     }
 
     /// Bounds the memory outside the buffer pool, before the shard serves.
-    pub(crate) fn set_limits(&mut self, limits: ShardLimits) {
+    fn set_limits(&mut self, limits: ShardLimits) {
         self.connections.set_limits(limits);
         self.partitions.set_limits(&limits);
     }
 
     /// Lets the shard sleep while a mailbox is full. `flag` is that of its own
     /// [`mailbox::ShardBox`].
-    pub(crate) fn await_mailboxes_with(&mut self, flag: WaitFlag) {
+    fn await_mailboxes_with(&mut self, flag: WaitFlag) {
         self.mailbox_wait = MailboxWait::new(flag);
     }
 
     /// Has the shard log when it is saturated, if the machine has cores for more shards.
-    pub(crate) fn report_saturation(&mut self, spare_cores: usize) {
+    fn report_saturation(&mut self, spare_cores: usize) {
         self.saturation = SaturationWatch::new(spare_cores, self.events.now());
     }
 
     /// Lets a shutdown replace `flushes_min` or more flushes in these data directories by a
     /// syncfs(2). Call this before any partition is opened.
-    #[doc(hidden)]
-    pub fn share_stop_flushes(&mut self, dirs: &[PathBuf], flushes_min: usize) {
+    fn share_stop_flushes(&mut self, dirs: &[PathBuf], flushes_min: usize) {
         // Each directory takes a descriptor from the share of the logs.
         for dir in dirs.iter().take(self.config.files_max / FILES_PER_WITNESS) {
             let path = dir.join(META);
@@ -314,22 +316,8 @@ impl<I: Io> Shard<I> {
         self.partitions.with(handle, |partition| work(partition.log_mut()))
     }
 
-    /// Lets this many concurrent flushes share a syncfs(2), so that a simulation needs few logs.
-    #[cfg(feature = "unstable-internals")]
-    #[doc(hidden)]
-    pub fn lower_syncfs_min(&mut self, flushes: usize) {
-        self.partitions.lower_syncfs_min(flushes);
-    }
-
-    /// The number of flushes that were submitted as a part of a syncfs(2).
-    #[cfg(feature = "unstable-internals")]
-    #[doc(hidden)]
-    pub fn flushes_by_syncfs(&self) -> u64 {
-        self.metrics.counters().flushes_together
-    }
-
     /// Lets the start recover several partitions at once. Only for an engine on the real kernel.
-    pub(crate) fn recover_in_parallel(&mut self) {
+    fn recover_in_parallel(&mut self) {
         self.partitions.recover_in_parallel(self.pool.bytes_max(), self.config.files_max);
     }
 

@@ -18,7 +18,7 @@ use crate::io::uring::UringIo;
 use crate::io::{Errno, FileId, Io};
 
 /// At a shutdown, a `syncfs` replaces this many flushes or more.
-const STOP_SYNCFS_FLUSHES_MIN: usize = 8;
+pub const STOP_SYNCFS_FLUSHES_MIN: usize = 8;
 
 /// All that a shard needs beside its engine, to which the listeners belong.
 pub struct ShardSetup {
@@ -37,6 +37,7 @@ pub struct ShardSetup {
     pub flushed_commit_dirs: Vec<PathBuf>,
     /// The data directories in which a shutdown may replace flushes by a `syncfs`.
     pub stop_syncfs_dirs: Vec<PathBuf>,
+    pub stop_syncfs_flushes_min: usize,
     /// The cores that the machine has left for more shards.
     pub spare_cores: usize,
 }
@@ -50,21 +51,14 @@ impl ShardSetup {
         self.run(io)
     }
 
-    /// Because this names the simulator, the tests find its event loop compiled and optimised here.
-    /// Each of their binaries would otherwise compile a slow copy.
-    #[cfg(feature = "unstable-internals")]
-    pub fn run_on_simulator(self, io: crate::io::sim::SimIo) -> Result<(), Errno> {
-        self.run(io)
-    }
-
-    fn run<I: Io>(self, io: I) -> Result<(), Errno> {
+    /// The server, the simulators and the fuzzers all get their shards from here.
+    pub(super) fn build<I: Io>(self, io: I) -> Shard<I> {
         let Self { config, pool, listener, inbox, control, .. } = self;
-        let (id, wanted) = (config.id, config.connections_max);
         let mut shard = Shard::new(io, pool, config, listener, inbox, control);
         shard.set_limits(self.limits);
         shard.await_mailboxes_with(self.wait_flag);
         shard.report_saturation(self.spare_cores);
-        shard.share_stop_flushes(&self.stop_syncfs_dirs, STOP_SYNCFS_FLUSHES_MIN);
+        shard.share_stop_flushes(&self.stop_syncfs_dirs, self.stop_syncfs_flushes_min);
         if let Some((listener, cluster)) = self.kafka {
             shard.listen_for_kafka(listener, cluster);
         }
@@ -78,6 +72,12 @@ impl ShardSetup {
         if let Some(link) = self.downloads {
             shard.use_downloads(link);
         }
+        shard
+    }
+
+    fn run<I: Io>(self, io: I) -> Result<(), Errno> {
+        let (id, wanted) = (self.config.id, self.config.connections_max);
+        let mut shard = self.build(io);
         shard.recover_in_parallel();
         let taken = shard.connections_max();
         // A ring's size is a power of two, so a few are often missing.

@@ -118,7 +118,6 @@ impl Worker {
     pub(super) fn run(mut self) {
         loop {
             let wait_ms = self.step();
-            self.link.shards().iter().for_each(ShardBox::wake_if_waiting);
             if self.next.is_none() {
                 match self.inbox.recv_timeout(Duration::from_millis(wait_ms as u64)) {
                     Err(RecvTimeoutError::Disconnected) => return,
@@ -141,6 +140,7 @@ impl Worker {
         }
         self.run_round();
         self.report_lag();
+        self.link.shards().iter().for_each(ShardBox::wake_if_waiting);
         let updates = self.updates.lock();
         if self.next.is_some() || !updates.deleted.is_empty() || !updates.lag_requests.is_empty() {
             return 0;

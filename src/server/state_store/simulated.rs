@@ -8,19 +8,16 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, TryRecvError, sync_channel};
 
 use super::StoreTransport;
-use crate::format::validate::Depth;
-use crate::io::Io;
 use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
-use crate::io::op::Waker;
-use crate::io::sim::{SimIo, World};
+use crate::io::sim::World;
 use crate::log::{LogConfig, Partition, Visibility};
 use crate::shard::catalogue::{self, Catalogue, PartitionEntry, TopicEntry};
 use crate::shard::internal::{InternalCall, InternalError, InternalRequest, InternalResult};
-use crate::shard::mailbox::{ControlBox, FromShard, InternalTopic, PartitionSpec, TopicSettings};
+use crate::shard::mailbox::{FromShard, InternalTopic, PartitionSpec, TopicSettings};
 use crate::shard::mailbox::{ShardBox, ToShard};
-use crate::shard::{FetchConfig, Hello, Shard, ShardConfig};
-use crate::types::{AckLevel, Micros, ShardId};
+use crate::shard::simulated::{ShardBuilder, SimulatedShard};
+use crate::types::{Micros, ShardId};
 
 /// Topics by name and number of partitions.
 type Topics<'a> = &'a [(&'a str, u32)];
@@ -28,9 +25,8 @@ type Topics<'a> = &'a [(&'a str, u32)];
 pub(crate) struct SimulatedServer {
     pub catalogue: Arc<Catalogue>,
     world: World,
-    shard: RefCell<Shard<SimIo>>,
+    shard: RefCell<SimulatedShard>,
     mailbox: ShardBox,
-    waker: Waker,
     from_shard: Receiver<FromShard>,
 }
 
@@ -57,13 +53,9 @@ impl SimulatedServer {
 
     /// Starts as after a crash.
     pub fn start(world: &World, topics: Topics<'_>, log: &LogConfig) -> Rc<SimulatedServer> {
-        let mut io = world.engine();
-        let (listener, _) = io.listen("127.0.0.1:0".parse().unwrap()).unwrap();
-        let waker = io.waker();
-        let (mailbox, inbox) = ShardBox::new(waker.clone());
         let (to_control, from_shard) = sync_channel(1024);
-        let (pool, control) = (Pool::new(64 << 20), ControlBox::new(to_control));
-        let shard = RefCell::new(Shard::new(io, pool, shard_config(), listener, inbox, control));
+        let builder = ShardBuilder::new(world, ShardBuilder::config(), to_control);
+        let (mailbox, shard) = (builder.mailbox.clone(), RefCell::new(builder.build()));
         let settings = TopicSettings { log: log.clone(), ..TopicSettings::default() };
         let mut handles = (0..).map(|at| catalogue::handle(at, 1));
         let entries = (1..).zip(topics).map(|(id, (name, partitions))| {
@@ -91,7 +83,7 @@ impl SimulatedServer {
         mailbox.send(ToShard::Catalogue(Arc::clone(&catalogue)));
         mailbox.send(ToShard::Serve);
         let world = world.clone();
-        let server = SimulatedServer { catalogue, world, shard, mailbox, waker, from_shard };
+        let server = SimulatedServer { catalogue, world, shard, mailbox, from_shard };
         server.exchange(vec![(ShardId(0), InternalRequest::EpochEnds(Vec::new()))]);
         Rc::new(server)
     }
@@ -130,7 +122,6 @@ impl SimulatedServer {
     }
 
     pub fn tick(&self) {
-        self.waker.wake();
         let ticked = self.shard.borrow_mut().tick();
         assert!(ticked.is_ok() || self.world.stopped(), "{ticked:?}");
         self.from_shard.try_iter().for_each(drop);
@@ -161,33 +152,5 @@ impl StoreTransport for SimulatedServer {
 
     fn prepare(&self, topic: InternalTopic) -> Result<Arc<TopicEntry>, InternalError> {
         Ok(Arc::clone(self.catalogue.topic(topic.name).unwrap()))
-    }
-}
-
-fn shard_config() -> ShardConfig {
-    let hello = Hello {
-        server: String::new(),
-        cluster_id: String::new(),
-        node_id: 1,
-        engine: String::new(),
-        flush_policy: String::new(),
-        policy_level: AckLevel::Durable,
-        promise: String::new(),
-        shards: Vec::new(),
-    };
-    ShardConfig {
-        id: ShardId(0),
-        fetch: FetchConfig::default(),
-        depth: Depth::Deep,
-        decompressed_bytes_max: 64 << 20,
-        frame_bytes_max: 8 << 20,
-        fetch_bytes_max: 8 << 20,
-        in_flight_max: 256,
-        connections_max: 1,
-        stop_timeout: Micros::from_ms(10_000),
-        retention_interval: Micros::from_ms(300_000),
-        syncfs_by: None,
-        files_max: 1000,
-        hello,
     }
 }

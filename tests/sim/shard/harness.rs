@@ -7,24 +7,22 @@ use std::sync::mpsc::{Receiver, sync_channel};
 
 use ringlog::format::batch::Codec;
 use ringlog::format::builder::BatchBuilder;
-use ringlog::format::validate::Depth;
-use ringlog::io::Io;
 use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
-use ringlog::io::op::Waker;
 use ringlog::io::send_path::SendPath;
-use ringlog::io::sim::{SimIo, SimSocket, World};
+use ringlog::io::sim::{SimSocket, World};
+use ringlog::log::datadir::META;
 use ringlog::log::{LogConfig, Visibility};
 use ringlog::protocol::api::{Message, Request, ResponseHeader, encode_request};
 use ringlog::protocol::frame::{Frame, PREFIX};
 use ringlog::protocol::produce::{ProduceResponse, request_head};
 use ringlog::shard::catalogue::{self, Catalogue, PartitionEntry, TopicEntry};
+use ringlog::shard::downloads::DownloadLink;
 use ringlog::shard::histograms::{Counters, Stages};
-use ringlog::shard::kafka::cluster::Cluster;
-use ringlog::shard::mailbox::{
-    ControlBox, FromShard, PartitionSpec, ShardBox, ToShard, TopicSettings,
-};
-use ringlog::shard::{ColdReads, FetchConfig, Hello, JournalConfig, Shard, ShardConfig};
+use ringlog::shard::mailbox::{FromShard, PartitionSpec, ShardBox, ToShard, TopicSettings};
+use ringlog::shard::security::ShardSecurity;
+use ringlog::shard::simulated::{ShardBuilder, SimulatedShard};
+use ringlog::shard::{ColdReads, FetchConfig, JournalConfig, ShardConfig};
 use ringlog::types::{AckLevel, Handle, Micros, Offset, ShardId};
 
 pub const DATA_DIR: &str = "/data";
@@ -35,9 +33,8 @@ pub const ID: uuid::Uuid = uuid::Uuid::from_bytes([7; 16]);
 pub struct SimShard {
     pub pool: Pool,
     pub world: World,
-    pub shard: Shard<SimIo>,
+    pub shard: SimulatedShard,
     pub mail: ShardBox,
-    waker: Waker,
     pub from: Receiver<FromShard>,
     pub address: SocketAddr,
     pub handles: Vec<Handle>,
@@ -58,6 +55,10 @@ pub struct Setup {
     pub in_flight_max: usize,
     /// The test's connections go to the Kafka listener.
     pub kafka: bool,
+    pub security: Option<ShardSecurity>,
+    pub downloads: Option<DownloadLink>,
+    /// A stop may replace flushes by a `syncfs`.
+    pub shares_stop_flushes: bool,
 }
 
 impl Default for Setup {
@@ -72,6 +73,9 @@ impl Default for Setup {
             memory_bytes: 64 << 20,
             in_flight_max: 256,
             kafka: false,
+            security: None,
+            downloads: None,
+            shares_stop_flushes: false,
         }
     }
 }
@@ -82,44 +86,23 @@ impl Setup {
         self
     }
 
-    pub fn shard_config(&self) -> ShardConfig {
+    fn shard_config(&self) -> ShardConfig {
         ShardConfig {
-            id: ShardId(0),
             fetch: FetchConfig {
                 forced_path: self.fetch_path,
                 cold_reads: self.cold_reads,
                 ..FetchConfig::default()
             },
-            depth: Depth::Deep,
-            decompressed_bytes_max: 64 << 20,
             frame_bytes_max: self.frame_bytes_max,
-            fetch_bytes_max: 8 << 20,
             in_flight_max: self.in_flight_max,
-            connections_max: 64,
-            stop_timeout: Micros::from_ms(10_000),
-            retention_interval: Micros::from_ms(300_000),
             syncfs_by: Some(partition_dir(0).join(ringlog::log::METADATA_NAME)),
-            files_max: 1000,
-            hello: hello(),
+            ..ShardBuilder::config()
         }
     }
 
     pub fn log(mut self, change: impl FnOnce(&mut LogConfig)) -> Setup {
         change(&mut self.settings.log);
         self
-    }
-}
-
-fn hello() -> Hello {
-    Hello {
-        server: "test".into(),
-        cluster_id: "test".into(),
-        node_id: 1,
-        engine: "sim".into(),
-        flush_policy: "group".into(),
-        policy_level: AckLevel::Durable,
-        promise: "nothing".into(),
-        shards: vec![(String::new(), 7440)],
     }
 }
 
@@ -150,29 +133,23 @@ impl SimShard {
 
     /// As `serve`, with `point` as the recovery point that was last written to disk.
     pub fn serve_from(world: World, setup: &Setup, clean: bool, point: i64) -> SimShard {
-        let mut io = world.engine();
-        let any: SocketAddr = "127.0.0.1:0".parse().expect("a literal");
-        let (listener, mut address) = io.listen(any).expect("the simulator listens");
-        let kafka = setup.kafka.then(|| io.listen(any).expect("the simulator listens"));
-        let waker = io.waker();
-        let (mail, inbox) = ShardBox::new(waker.clone());
         let (to_control, from) = sync_channel(1024);
-        let (pool, control) = (Pool::new(setup.memory_bytes), ControlBox::new(to_control));
-        let mut shard =
-            Shard::new(io, pool.clone(), setup.shard_config(), listener, inbox, control);
-        setup.journal.into_iter().for_each(|journal| shard.use_journal(journal));
-        if let Some((listener, at)) = kafka {
-            let (id, host, ports) = ("test".into(), at.ip().to_string(), vec![at.port()]);
-            let cluster = Cluster { id, first_node: 1, host, ports, creates_topics: false };
-            shard.listen_for_kafka(listener, cluster);
-            address = at;
+        let mut builder = ShardBuilder::new(&world, setup.shard_config(), to_control);
+        let pool = Pool::new(setup.memory_bytes);
+        (builder.setup.pool, builder.setup.journal) = (pool.clone(), setup.journal);
+        builder.setup.downloads = setup.downloads.clone();
+        builder.setup.security = setup.security.clone();
+        if setup.shares_stop_flushes {
+            world.write_file_durably(Path::new(DATA_DIR).join(META), "");
+            builder.setup.stop_syncfs_dirs.push(DATA_DIR.into());
         }
+        let address = if setup.kafka { builder.listen_for_kafka(1) } else { builder.address };
+        let (mail, shard) = (builder.mailbox.clone(), builder.build());
         let mut served = SimShard {
             pool,
             world,
             shard,
             mail,
-            waker,
             from,
             address,
             handles: Vec::new(),
@@ -233,8 +210,6 @@ impl SimShard {
             if self.world.stopped() {
                 return;
             }
-            // A wake-up makes the shard's next wait return at once.
-            self.waker.wake();
             self.shard.tick().expect("the simulated engine works");
             self.heard.extend(self.from.try_iter());
         }
@@ -253,7 +228,6 @@ impl SimShard {
     pub fn counters(&mut self) -> Counters {
         self.mail.send(ToShard::Snapshot(Stages::default()));
         loop {
-            self.waker.wake();
             self.shard.tick().expect("the simulated engine works");
             while let Ok(message) = self.from.try_recv() {
                 if let FromShard::Snapshot { counters, .. } = message {

@@ -6,7 +6,6 @@ use ringlog::io::Errno;
 use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
 use ringlog::io::sim::{FaultEffect, On};
-use ringlog::log::datadir::META;
 use ringlog::shard::catalogue;
 use ringlog::shard::mailbox::{FromShard, ToShard};
 use ringlog::types::Micros;
@@ -17,7 +16,11 @@ use crate::support::simulated::files;
 
 /// More partitions than a stop closes at once, each with a record that is not flushed.
 fn with_dirty_logs() -> (SimShard, Setup) {
-    let setup = Setup { partitions: 70, ..Setup::default() }.flush("os");
+    with_dirty_logs_of(Setup::default())
+}
+
+fn with_dirty_logs_of(setup: Setup) -> (SimShard, Setup) {
+    let setup = Setup { partitions: 70, ..setup }.flush("os");
     let mut server = SimShard::create(SEED, &setup);
     let mut wire = server.connect();
     for handle in server.handles.clone() {
@@ -41,9 +44,7 @@ fn await_stop(server: &mut SimShard) -> (usize, usize) {
 
 /// Like [`with_dirty_logs`], for a shard whose stop shares its flushes. Returns the files too.
 fn sharing_flushes() -> (SimShard, impl Iterator<Item = PathBuf>) {
-    let (mut server, _) = with_dirty_logs();
-    server.world.write_file_durably(Path::new(DATA_DIR).join(META), "");
-    server.shard.share_stop_flushes(&[DATA_DIR.into()], 8);
+    let (server, _) = with_dirty_logs_of(Setup { shares_stop_flushes: true, ..Setup::default() });
     (server, (0..70).map(|index| partition_dir(index).join("00000000000000000000.log")))
 }
 

@@ -9,24 +9,23 @@ use std::rc::Rc;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::sync::{Arc, Once};
 
-use ringlog::format::validate::Depth;
 use ringlog::internals::simulation::SimulatedTiering;
 use ringlog::io::Io;
 use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
-use ringlog::io::op::Waker;
 use ringlog::io::sim::{Prng, SimIo, World};
 use ringlog::log::Partition;
 use ringlog::protocol::api::Request;
 use ringlog::server::control::{Control, Phase};
 use ringlog::server::dirs::DataDirs;
+use ringlog::shard::ShardConfig;
 use ringlog::shard::catalogue::{Catalogue, PartitionEntry};
-use ringlog::shard::kafka::cluster::Cluster;
+use ringlog::shard::counters::ShardCounters;
 use ringlog::shard::mailbox::{
-    CompactionOrder, ControlBox, FromShard, PartitionSpec, ShardBox, ToShard, Waiter,
+    CompactionOrder, FromShard, PartitionSpec, ShardBox, ToShard, Waiter,
 };
-use ringlog::shard::{FetchConfig, Hello, Shard, ShardConfig};
-use ringlog::types::{AckLevel, Micros, ShardId};
+use ringlog::shard::simulated::{ShardBuilder, SimulatedShard};
+use ringlog::types::{Micros, ShardId};
 
 use super::{Options, Response};
 
@@ -42,13 +41,12 @@ pub struct Listeners {
 
 struct ShardThread {
     /// `None` once it has ended or crashed, so that nobody waits for its answers.
-    shard: Option<Shard<SimIo>>,
-    waker: Waker,
+    shard: Option<SimulatedShard>,
     sent: Receiver<ToShard>,
     mailbox: ShardBox,
     stalled_steps: u64,
-    /// The shard's counter, which outlives it here.
-    flushes_by_syncfs: u64,
+    /// The shard's counters, which outlive it here.
+    counters: ShardCounters,
 }
 
 pub struct Threads {
@@ -79,27 +77,13 @@ pub struct Threads {
 fn shard_config(id: u16, options: &Options) -> ShardConfig {
     ShardConfig {
         id: ShardId(id),
-        fetch: FetchConfig::default(),
-        depth: Depth::Deep,
         decompressed_bytes_max: 1 << 20,
         frame_bytes_max: 1 << 20,
         fetch_bytes_max: 1 << 20,
-        in_flight_max: 256,
         connections_max: 256,
-        stop_timeout: Micros::from_ms(10_000),
         retention_interval: Micros::from_ms(100),
         syncfs_by: options.syncfs_by.clone(),
-        files_max: 1000,
-        hello: Hello {
-            server: "test".into(),
-            cluster_id: "test".into(),
-            node_id: 1,
-            engine: "sim".into(),
-            flush_policy: "group".into(),
-            policy_level: AckLevel::Durable,
-            promise: "nothing".into(),
-            shards: vec![(String::new(), 7440)],
-        },
+        ..ShardBuilder::config()
     }
 }
 
@@ -120,44 +104,46 @@ fn panics(work: impl FnOnce()) -> bool {
 }
 
 impl ShardThread {
-    fn spawn(
+    /// Returns a thread whose shard has yet to be built, and the mailbox for the other threads.
+    fn prepare(
         world: &World,
         id: u16,
         options: &Options,
-        control: ControlBox,
-    ) -> (ShardThread, ShardBox, Listeners) {
-        let mut io = world.engine();
-        let mut listen = || io.listen("127.0.0.1:0".parse().unwrap()).unwrap();
-        let (native, kafka) = (listen(), options.clients.is_some().then(listen));
-        let waker = io.waker();
-        let (intercepted, sent) = ShardBox::new(waker.clone());
-        let (mailbox, inbox) = ShardBox::new(waker.clone());
-        let (pool, config) = (Pool::new(options.pool_bytes), shard_config(id, options));
-        let mut shard = Shard::new(io, pool, config, native.0, inbox, control);
-        if let Some((listener, _)) = kafka {
-            let (id, host) = ("test".into(), "localhost".into());
-            let ports = vec![9092; options.shards.into()];
-            let cluster = Cluster { id, first_node: 1, host, ports, creates_topics: false };
-            shard.listen_for_kafka(listener, cluster);
+        control: SyncSender<FromShard>,
+    ) -> (ShardThread, ShardBuilder, ShardBox, Listeners) {
+        let mut builder = ShardBuilder::new(world, shard_config(id, options), control);
+        let kafka =
+            options.clients.is_some().then(|| builder.listen_for_kafka(options.shards.into()));
+        let (intercepted, sent) = ShardBox::new(builder.io().waker());
+        let setup = &mut builder.setup;
+        (setup.wait_flag, setup.journal) = (intercepted.wait_flag(), options.journal);
+        setup.pool = Pool::new(options.pool_bytes);
+        if options.flushes_commits {
+            setup.flushed_commit_dirs = options.dirs.clone();
         }
-        options.journal.into_iter().for_each(|journal| shard.use_journal(journal));
-        shard.flush_commits(options.flushes_commits);
-        options.syncfs_min.into_iter().for_each(|flushes| shard.lower_syncfs_min(flushes));
         if let Some(flushes) = options.stop_syncfs_min {
-            shard.share_stop_flushes(&options.dirs, flushes);
+            (setup.stop_syncfs_dirs, setup.stop_syncfs_flushes_min) =
+                (options.dirs.clone(), flushes);
         }
-        let (shard, stalled_steps, flushes_by_syncfs) = (Some(shard), 0, 0);
-        let thread = ShardThread { shard, waker, sent, mailbox, stalled_steps, flushes_by_syncfs };
-        (thread, intercepted, Listeners { native: native.1, kafka: kafka.map(|kafka| kafka.1) })
+        let (mailbox, counters) = (builder.mailbox.clone(), ShardCounters::default());
+        let listeners = Listeners { native: builder.address, kafka };
+        (
+            ShardThread { shard: None, sent, mailbox, stalled_steps: 0, counters },
+            builder,
+            intercepted,
+            listeners,
+        )
     }
 
     /// Returns false if the engine has failed.
     fn tick(&mut self) -> bool {
-        self.waker.wake();
         self.shard.take_if(|shard| shard.is_ended());
         let Some(shard) = &mut self.shard else { return true };
+        if shard.is_asleep() {
+            return true;
+        }
         let ticked = shard.tick();
-        self.flushes_by_syncfs = shard.flushes_by_syncfs();
+        self.counters = shard.counters();
         ticked.is_ok()
     }
 }
@@ -172,16 +158,19 @@ impl Threads {
         let (dirs, topics) = DataDirs::open(&mut b, &options.dirs, &mut |_| Ok(None))
             .map_err(|error| error.to_string())?;
         let (to_control, for_control) = sync_channel(1024);
-        let (mut shards, mailboxes, listeners): (Vec<_>, Vec<_>, _) = (0..options.shards)
-            .map(|id| ShardThread::spawn(world, id, options, ControlBox::new(to_control.clone())))
+        let (mut shards, builders, mailboxes, listeners): (Vec<_>, Vec<_>, Vec<_>, _) = (0
+            ..options.shards)
+            .map(|id| ShardThread::prepare(world, id, options, to_control.clone()))
             .collect();
         let mut control = Control::new(io, options.config(), dirs, topics, mailboxes.clone())
             .map_err(|error| error.to_string())?;
         let start =
             |it| SimulatedTiering::start(world, it, &mut control, to_control.clone(), mailboxes);
         let tiering = options.bucket.as_ref().map(start).transpose()?;
-        for shard in shards.iter_mut().flat_map(|thread| &mut thread.shard) {
-            tiering.iter().for_each(|tiering| shard.use_downloads(tiering.downloads()));
+        for (thread, mut builder) in shards.iter_mut().zip(builders) {
+            builder.setup.downloads = tiering.as_ref().map(SimulatedTiering::downloads);
+            let shard = thread.shard.insert(builder.build());
+            options.syncfs_min.into_iter().for_each(|flushes| shard.lower_syncfs_min(flushes));
         }
         let mut prng = Prng::new(world.now().0);
         if options.stalls_per_mille > 0 {
@@ -224,7 +213,7 @@ impl Threads {
         self.shards[usize::from(shard.0)].mailbox.send(message);
     }
 
-    pub fn shard(&mut self, shard: usize) -> Option<&mut Shard<SimIo>> {
+    pub fn shard(&mut self, shard: usize) -> Option<&mut SimulatedShard> {
         self.shards[shard].shard.as_mut()
     }
 
@@ -297,7 +286,7 @@ impl Threads {
     }
 
     pub fn flushes_by_syncfs(&self) -> u64 {
-        self.shards.iter().map(|thread| thread.flushes_by_syncfs).sum()
+        self.shards.iter().map(|thread| thread.counters.flushes_together).sum()
     }
 
     pub(super) fn begin_round(&mut self) -> bool {

@@ -254,6 +254,14 @@ pub struct SimIo {
     engine: usize,
 }
 
+impl SimIo {
+    /// Returns true if a completion or a wake-up would end a wait at once.
+    #[doc(hidden)]
+    pub fn has_news(&self) -> bool {
+        self.machine.borrow_mut().has_news(self.engine)
+    }
+}
+
 impl Drop for SimIo {
     fn drop(&mut self) {
         // The machine is still borrowed if it has panicked.

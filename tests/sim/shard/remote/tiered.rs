@@ -147,15 +147,15 @@ impl Tiered {
         world.kill();
         let objects = evict(&world, layout, &bases);
         world.make_dir_durably(CACHE_DIR);
-        let mut server = SimShard::serve(world, &setup, false);
         let (sender, orders) = unbounded_channel();
-        server.shard.use_downloads(DownloadLink {
+        let downloads = Some(DownloadLink {
             orders: sender,
             dir: CACHE_DIR.into(),
             disk_bytes_max: layout.cache_bytes,
             memory_bytes_max: 1 << 20,
             prefetches_max: 32,
         });
+        let mut server = SimShard::serve(world, &Setup { downloads, ..setup }, false);
         let (wire, [tiered, twin, live]) =
             (server.connect(), server.handles[..].try_into().unwrap());
         let in_flight = Vec::new();

@@ -139,6 +139,12 @@ impl Machine {
         self.engines[engine].counters
     }
 
+    pub fn has_news(&mut self, engine: usize) -> bool {
+        self.run_due();
+        let engine = &self.engines[engine];
+        !engine.ready.is_empty() || engine.wake.load(Ordering::Acquire)
+    }
+
     pub fn wake_flag(&self, engine: usize) -> Arc<AtomicBool> {
         self.engines[engine].wake.clone()
     }

@@ -1,0 +1,167 @@
+//! A shard on the simulated machine, for tests and fuzzers. It is built from a [`ShardSetup`] as
+//! the server's shards are, except that it recovers its logs without other threads.
+//!
+//! Because this file names the simulator, its event loop is compiled and optimised here. Each test
+//! binary would otherwise compile a slow copy.
+
+use std::net::SocketAddr;
+use std::sync::mpsc::SyncSender;
+
+use super::brokers::cluster::Cluster;
+use super::counters::ShardCounters;
+use super::mailbox::{ControlBox, FromShard, ShardBox};
+use super::thread::{STOP_SYNCFS_FLUSHES_MIN, ShardSetup};
+use super::{FetchConfig, Hello, Shard, ShardConfig, ShardLimits};
+use crate::format::validate::Depth;
+use crate::io::buffers::Pool;
+use crate::io::sim::{SimIo, World};
+use crate::io::{Errno, FileId, Io, Wait};
+use crate::log::Partition;
+use crate::types::{AckLevel, Handle, Micros, ShardId};
+
+/// A shard's engine and listeners, with a setup that a test may change before it builds the shard.
+pub struct ShardBuilder {
+    pub setup: ShardSetup,
+    pub mailbox: ShardBox,
+    pub address: SocketAddr,
+    io: SimIo,
+}
+
+fn listen(io: &mut SimIo) -> (FileId, SocketAddr) {
+    io.listen(([127, 0, 0, 1], 0).into()).expect("the simulator listens")
+}
+
+impl ShardBuilder {
+    /// Settings with ample limits.
+    pub fn config() -> ShardConfig {
+        ShardConfig {
+            id: ShardId(0),
+            fetch: FetchConfig::default(),
+            depth: Depth::Deep,
+            decompressed_bytes_max: 64 << 20,
+            frame_bytes_max: 8 << 20,
+            fetch_bytes_max: 8 << 20,
+            in_flight_max: 256,
+            connections_max: 64,
+            stop_timeout: Micros::from_ms(10_000),
+            retention_interval: Micros::from_ms(300_000),
+            syncfs_by: None,
+            files_max: 1000,
+            hello: Hello {
+                server: "test".into(),
+                cluster_id: "test".into(),
+                node_id: 1,
+                engine: "sim".into(),
+                flush_policy: "group".into(),
+                policy_level: AckLevel::Durable,
+                promise: "nothing".into(),
+                shards: vec![(String::new(), 7440)],
+            },
+        }
+    }
+
+    pub fn new(world: &World, config: ShardConfig, control: SyncSender<FromShard>) -> ShardBuilder {
+        let mut io = world.engine();
+        let ((listener, address), (mailbox, inbox)) = (listen(&mut io), ShardBox::new(io.waker()));
+        let setup = ShardSetup {
+            limits: ShardLimits::unbounded(config.frame_bytes_max),
+            config,
+            pool: Pool::new(64 << 20),
+            listener,
+            kafka: None,
+            security: None,
+            inbox,
+            wait_flag: mailbox.wait_flag(),
+            control: ControlBox::new(control),
+            downloads: None,
+            journal: None,
+            flushed_commit_dirs: Vec::new(),
+            stop_syncfs_dirs: Vec::new(),
+            stop_syncfs_flushes_min: STOP_SYNCFS_FLUSHES_MIN,
+            spare_cores: 0,
+        };
+        ShardBuilder { setup, mailbox, address, io }
+    }
+
+    pub fn io(&self) -> &SimIo {
+        &self.io
+    }
+
+    /// Adds a Kafka listener, which advertises its own address for each of the `shards`.
+    pub fn listen_for_kafka(&mut self, shards: usize) -> SocketAddr {
+        let (listener, at) = listen(&mut self.io);
+        let (id, host, ports) = ("test".into(), at.ip().to_string(), vec![at.port(); shards]);
+        let cluster = Cluster { id, first_node: 1, host, ports, creates_topics: false };
+        self.setup.kafka = Some((listener, cluster));
+        at
+    }
+
+    pub fn build(self) -> SimulatedShard {
+        SimulatedShard { shard: self.setup.build(self.io), mailbox: self.mailbox }
+    }
+}
+
+pub struct SimulatedShard {
+    shard: Shard<SimIo>,
+    mailbox: ShardBox,
+}
+
+impl SimulatedShard {
+    /// Wakes the shard for one iteration, so the clock stands still.
+    pub fn tick(&mut self) -> Result<(), Errno> {
+        self.mailbox.wake();
+        self.shard.tick()
+    }
+
+    /// Returns true if a real shard would still sleep in the kernel. A simulation that respects
+    /// this finds lost wake-ups.
+    pub fn is_asleep(&mut self) -> bool {
+        let (wait, events) = (self.shard.next_wait(), &self.shard.events);
+        let is_due = match wait {
+            Wait::No => true,
+            Wait::Until(time) => time <= events.io().now(),
+            Wait::Forever => false,
+        };
+        !is_due && events.has_no_backlog() && !events.io().has_news()
+    }
+
+    pub fn is_ended(&self) -> bool {
+        self.shard.is_ended()
+    }
+
+    /// Runs `work` on an open log.
+    pub fn simulate_on_log<R>(
+        &mut self,
+        handle: Handle,
+        work: impl FnOnce(&mut Partition) -> R,
+    ) -> Option<R> {
+        self.shard.simulate_on_log(handle, work)
+    }
+
+    /// Lets this many concurrent flushes share a syncfs(2), so that a simulation needs few logs.
+    pub fn lower_syncfs_min(&mut self, flushes: usize) {
+        self.shard.partitions.lower_syncfs_min(flushes);
+    }
+
+    /// The shard's own counters, without those of its logs and its engine.
+    pub fn counters(&self) -> ShardCounters {
+        self.shard.metrics.counters()
+    }
+
+    pub fn pool(&self) -> &Pool {
+        &self.shard.pool
+    }
+
+    pub fn awaits_control_mailbox(&self) -> bool {
+        !self.shard.control.has_room()
+    }
+
+    /// Returns true if a client's request waits for room in another thread's mailbox.
+    pub fn awaits_forwarding(&self) -> bool {
+        self.shard.connections.awaits_mailbox()
+    }
+
+    pub fn lacks_descriptors(&self) -> bool {
+        self.shard.partitions.has_too_many_files(self.shard.config.files_max)
+    }
+}
