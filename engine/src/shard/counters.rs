@@ -340,4 +340,8 @@ counters! {
     syncs_syncfs: Total,
     /// Calls of fsync(2) for directories.
     syncs_fsync: Total,
+    /// Segments rolled early, because the indexes had used up their memory.
+    segments_rolled_for_memory: Total,
+    /// Idempotent producers whose state expired early, because the table of producers was full.
+    producers_forgotten: Total,
 }

@@ -10,6 +10,7 @@ use crate::format::batch::scan;
 use crate::log::{FirstBatch, Partition};
 use crate::shard::ShardLimits;
 use crate::shard::error::RequestError;
+use crate::shard::metrics::ShardMetrics;
 use crate::types::{Micros, WallMs};
 
 /// The totals are checked as often as indexes that grow this fast would reach their bound.
@@ -90,6 +91,7 @@ impl LogMemory {
         slots: &mut Slots,
         totals: &mut Totals,
         scheduler: &mut Scheduler,
+        metrics: &mut ShardMetrics,
         now: Micros,
         wall: WallMs,
     ) {
@@ -108,9 +110,11 @@ impl LogMemory {
         if self.is_full_of_producers && now >= self.sweep_at {
             self.sweep_at = now.plus(SWEEP_INTERVAL);
             self.forget_silent_producers(slots, totals, now);
+            let forgotten = (producers as u64).saturating_sub(totals.counters().producers_known);
+            metrics.count(|sum| sum.producers_forgotten += forgotten);
         }
         if totals.index_bytes() > self.index_bytes_max {
-            self.shrink_indexes(slots, totals, scheduler, wall);
+            self.shrink_indexes(slots, totals, scheduler, metrics, wall);
         }
     }
 
@@ -134,6 +138,7 @@ impl LogMemory {
         slots: &mut Slots,
         totals: &mut Totals,
         scheduler: &mut Scheduler,
+        metrics: &mut ShardMetrics,
         wall: WallMs,
     ) {
         let mut active = Vec::new();
@@ -153,7 +158,12 @@ impl LogMemory {
                 break;
             }
             total -= bytes;
-            if slots[slot as usize].as_mut().is_some_and(|one| one.log_mut().roll(wall).is_ok()) {
+            let Some(log) = slots[slot as usize].as_mut().map(|one| one.log_mut()) else {
+                continue;
+            };
+            let rolls = log.counters().rolls;
+            if log.roll(wall).is_ok() {
+                metrics.count(|sum| sum.segments_rolled_for_memory += log.counters().rolls - rolls);
                 scheduler.schedule(slot);
             }
         }

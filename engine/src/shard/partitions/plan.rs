@@ -97,7 +97,14 @@ impl Partitions {
     pub fn plan<I: Io>(&mut self, cx: &mut Context<'_, I>, log_events: &mut LogEvents) {
         self.bound_open_files(cx.config.files_max);
         let (now, wall) = (cx.events.now(), cx.events.wall());
-        self.memory.check(&mut self.slots, &mut self.totals, &mut self.scheduler, now, wall);
+        self.memory.check(
+            &mut self.slots,
+            &mut self.totals,
+            &mut self.scheduler,
+            cx.metrics,
+            now,
+            wall,
+        );
         let lacks_descriptors = self.has_too_many_files(cx.config.files_max);
         self.free_space.check_if_due(cx.events.io(), now, self.scheduler.scheduled() > 0);
         // Those that are scheduled meanwhile wait for the next iteration, which does not sleep.
