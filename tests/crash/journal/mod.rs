@@ -21,7 +21,7 @@ use ringlog::types::{AckLevel, Micros};
 
 use crate::support::log_capture::warnings;
 use crate::support::seeds::{env_number, seeds};
-use crate::support::simulated::{Crashed, Options, on_ext4};
+use crate::support::simulated::{Crashed, Limits, Options, on_ext4};
 use server::{Answer, JOURNAL_DIR, Server, tiny_journal};
 
 /// Processes that one seed starts.
@@ -95,7 +95,7 @@ impl Simulation<'_> {
             flushes_commits: self.below(3) == 0,
             storage: on_ext4(Flags { io: is_direct.then_some(IoFlag::Direct), ..Flags::default() }),
             // The small pool evicts from the block cache, and ends write-behind early.
-            pool_bytes: [64 << 20, 3 << 19][self.below(2)],
+            limits: Limits { pool_bytes: [64 << 20, 3 << 19][self.below(2)], ..Limits::default() },
             ..Options::default()
         };
         match Server::with(&self.world, &options) {

@@ -12,8 +12,8 @@ use tracing::info;
 use super::audit::audit;
 use super::writer::{Habits, run_writer};
 use super::{
-    COMPACT_EAGERLY, KEPT, KEYS, LOGS, PLAIN, Scene, Simulation, disk, remote_acks, standbys,
-    topic_batches,
+    COMPACT_EAGERLY, KEPT, KEYS, LOGS, PLAIN, Scene, Simulation, disk, pressure, remote_acks,
+    standbys, topic_batches,
 };
 use crate::settings::values::{Change, TIERED, random_changes, random_tiering_changes};
 use crate::support::kafka::frame;
@@ -45,6 +45,7 @@ const ACTIONS: &[(u64, Action)] = &[
     (2, plan_fault),
     (2, fill_disk),
     (1, |it, _| it.spawn_alone(Role::SlowDisk, disk::slow_down)),
+    (4, pressure::hold_buffers),
     (1, disturb_store),
     (2, disturb_standby),
     (1, |it, _| standbys::run_alone(&it.scene, it.prng.below(200))),

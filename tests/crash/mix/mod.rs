@@ -3,7 +3,7 @@
 //! and the uploader copies. Disks fail, fill up, slow down and rot. The server is stopped, killed
 //! or loses the power, also while it starts. With `standbys`, the topics have `remote.acks`, and
 //! the same promises must outlast the machine. Odd seeds create `plain` without that setting, and
-//! `remote_acks` switches it.
+//! `remote_acks` switches it. `pressure` gives most processes tiny limits.
 //!
 //! | Topic   | Has                                                                              |
 //! |---------|----------------------------------------------------------------------------------|
@@ -22,6 +22,7 @@ mod consumers;
 mod disk;
 mod ledger;
 mod member;
+mod pressure;
 mod remote_acks;
 mod standbys;
 mod topic_batches;
@@ -80,12 +81,20 @@ const SITUATIONS: &[&str] = &[
     "fenced producers",
     "flushes by syncfs",
     "forgotten duplicates",
+    "forgotten producers",
     "full disks",
+    "journals with a short pool",
+    "journals without descriptors",
     "log starts in a transaction",
     "markers read from the bucket",
     "offset commits",
     "passes of internal topics",
     "power cuts after a syncfs",
+    "processes with a full control mailbox",
+    "processes with a full coordinator mailbox",
+    "processes with a full pool",
+    "refused producers",
+    "rolls for index memory",
     "re-created topics",
     "reads of moved partitions",
     "reads around damage",
@@ -111,6 +120,9 @@ const FAILOVER_SITUATIONS: &[&str] = &[
     "flushes by syncfs",
     "offset commits",
     "owners that return as standbys",
+    "processes with a full control mailbox",
+    "processes with a full pool",
+    "rolls for index memory",
     "quiet intervals that must copy acks",
     "revocations",
     "stops that must copy acks",
@@ -145,6 +157,7 @@ struct Scene {
     ledger: RefCell<Ledger>,
     leases: RefCell<consumers::Leases>,
     topic_batches: topic_batches::Expectations,
+    writer_gate: pressure::WriterGate,
     coverage: RefCell<Coverage>,
     /// A failed flush is planned in this process.
     may_fail_a_flush: Cell<bool>,
@@ -181,12 +194,15 @@ struct Simulation {
     world: World,
     tasks: Tasks,
     prng: Prng,
-    /// The seed chooses these five, so that no kind of trouble is in every run.
+    /// The seed chooses these six, so that no kind of trouble is in every run.
     dirs: usize,
     bucket: Option<SimulatedBucket>,
     has_io_errors: bool,
     has_full_disks: bool,
+    has_limits: bool,
     crowds_left: u64,
+    /// The running process has a small table of producers.
+    limits_producers: bool,
     /// New producers take one of a few transactional ids, from this one on.
     first_id: usize,
     /// The last process has used `syncfs`.
@@ -210,6 +226,7 @@ impl Simulation {
                 ledger,
                 leases: RefCell::default(),
                 topic_batches: Default::default(),
+                writer_gate: Default::default(),
                 coverage,
                 may_fail_a_flush,
                 has_remote_acks,
@@ -223,6 +240,8 @@ impl Simulation {
             has_io_errors: prng.coin(),
             has_full_disks: seed % 4 < 3,
             crowds_left: u64::from(seed.is_multiple_of(2)),
+            has_limits: seed % 6 > 0,
+            limits_producers: false,
             first_id: 0,
             has_used_syncfs: false,
             may_lease: false,
@@ -291,16 +310,18 @@ impl Simulation {
             stop_syncfs_min: self.pick(&[None, Some(1), Some(1), Some(3)]),
             flushes_commits: self.prng.below(3) == 0,
             storage,
+            limits: pressure::draw_limits(self),
             standby_after: (self.may_lease && self.prng.coin()).then_some("400ms"),
             checkpoint_interval: Some(checkpoint_interval),
             stalls_per_mille: self.prng.below(30) as u32,
             ..self.options()
         };
         info!(
-            "a start at {:?}, with syncfs from {:?}, {:?} and {journal:?}",
+            "a start at {:?}, with syncfs from {:?}, {:?}, {:?} and {journal:?}",
             self.world.now(),
             options.syncfs_min,
-            options.storage.for_logs()
+            options.storage.for_logs(),
+            options.limits
         );
         let mut server = Server::spawn_or_crash(&self.world, &options)?;
         let recovered = server.recover();
@@ -310,8 +331,9 @@ impl Simulation {
 
     /// Takes what only the server knows of its process.
     fn note_end(&mut self, server: &Server) {
-        self.has_used_syncfs = server.flushes_by_syncfs() > 0;
-        self.scene.add("flushes by syncfs", server.flushes_by_syncfs());
+        self.has_used_syncfs = server.counters().flushes_together > 0;
+        self.scene.add("flushes by syncfs", server.counters().flushes_together);
+        pressure::count(&self.scene, server);
         if !server.offline.is_empty() {
             self.scene.ledger().plain_may_be_offline();
         }
@@ -405,7 +427,7 @@ impl Simulation {
                 if self.scene.is_plain_asynchronous && self.prng.coin() {
                     return remote_acks::end_after_appends(self, server);
                 }
-                if server.flushes_by_syncfs() > 0 && self.prng.below(3) > 0 {
+                if server.counters().flushes_together > 0 && self.prng.below(3) > 0 {
                     actions::crash_after_syncfs(self);
                 } else {
                     self.spawn(Role::PowerCut, plan_crash);
@@ -422,6 +444,9 @@ impl Simulation {
             }
             if self.prng.below(10) == 0 {
                 self.run_cleaner(server)?;
+            }
+            if self.limits_producers && self.prng.below(15) == 0 {
+                pressure::keep_silent(self, server);
             }
             actions::act(self, server);
             (0..self.prng.below(24)).try_for_each(|_| server.step())?;

@@ -22,7 +22,7 @@ use super::{KEYS, LOGS, PLAIN, Scene};
 use crate::settings::process::REFUSALS;
 use crate::support::kafka::{frame, produced};
 use crate::support::simulated::Response;
-use crate::transactions::client::{Client, is_retriable};
+use crate::transactions::client::{Client, is_retriable, until};
 
 const PRODUCE_VERSION: i16 = 11;
 /// The number of batches that Kafka's clients keep in flight.
@@ -117,11 +117,16 @@ pub async fn run_writer(scene: Rc<Scene>, mut prng: Prng, mut habits: Habits) {
         handle: None,
         is_confirmed: false,
     };
+    let (gate, mut pass) = (&scene.writer_gate, None);
     while writer.habits.batches > 0 || !writer.unacked.is_empty() {
+        if pass.is_none() {
+            pass = Some(until(|| (!gate.is_closed.get()).then(|| Rc::clone(&gate.unacked))).await);
+        }
         if writer.round().await.is_none() {
             writer.disconnect();
             scene.network.back_off().await;
         }
+        pass.take_if(|_| writer.unacked.is_empty());
         scene.network.sleep(Micros(prng.below(habits.pause_us_max))).await;
     }
 }
@@ -243,6 +248,12 @@ impl Writer {
             }
             Some(ErrorCode::OutOfOrderSequenceNumber) => Answer::OutOfOrder(next),
             Some(code) if REFUSALS.contains(&code) && LOGS[self.habits.log].0 == "t" => {
+                Answer::Refused
+            }
+            Some(ErrorCode::PolicyViolation)
+                if self.scene.network.history.borrow().may_refuse_producers =>
+            {
+                self.scene.count("refused producers");
                 Answer::Refused
             }
             Some(code) if NATIVE_RETRIABLE.contains(&code) => Answer::Failed,

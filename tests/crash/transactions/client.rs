@@ -143,6 +143,8 @@ pub enum Role {
     /// These two end a state of the disk after a while.
     FullDisk,
     SlowDisk,
+    /// It holds buffers of a shard for a while.
+    SlowReader,
     /// It waits for the moment of a crash.
     PowerCut,
     Standbys,

@@ -53,6 +53,8 @@ pub struct History {
     pub inits: BTreeMap<usize, Inits>,
     /// Compaction and retention may remove records of the topic "t".
     pub may_remove: bool,
+    /// The server has a table of producers that can be full.
+    pub may_refuse_producers: bool,
     /// How often a reader found a committed record compacted away.
     pub compacted: u64,
     pub fenced: u64,

@@ -18,7 +18,7 @@ mod sweep;
 
 /// The partitions that transactions write to. Those of "t" are on different shards.
 pub const PARTITIONS: [(&str, i32); 3] = [("t", 0), ("t", 1), ("kept", 0)];
-const SHARDS: usize = 2;
+pub const SHARDS: usize = 2;
 
 /// The shard that a group or a transactional id connects to.
 pub fn coordinator_of(name: &str) -> usize {

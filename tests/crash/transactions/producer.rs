@@ -1,7 +1,7 @@
 //! A transactional producer that behaves as Kafka's: it pipelines its batches, and repeats a
 //! request after a lost connection or a retriable error. Any other error fails the test, unless the
 //! producer was fenced, its transaction has timed out, a failover or a switch of `remote.acks` has
-//! aborted it, or a topic's settings refuse its batch.
+//! aborted it, or a topic's settings or a full table of producers refuse its batch.
 
 use std::cell::RefMut;
 use std::rc::Rc;
@@ -167,7 +167,9 @@ impl Producer {
             self.history().timeouts += 1;
         } else if !OUTDATED.contains(&code) || self.history().failovers == self.failovers {
             let (number, history) = (self.transaction, self.history());
-            let is_justified = is_refusal && history.may_remove;
+            let is_table_full =
+                code.0 == ErrorCode::PolicyViolation.code() && history.may_refuse_producers;
+            let is_justified = is_refusal && history.may_remove || is_table_full;
             assert!(is_justified, "{request} of transaction {number}: {code}; {history:?}");
         }
         code

@@ -5,9 +5,11 @@
 //! |-----------------|-----------------------------------------------------------------|
 //! | `mod.rs`        | the options, and what a test does with a [`Server`]             |
 //! | `threads.rs`    | one step of the threads and the clients                         |
+//! | `limits.rs`     | the shards' memory, descriptors and mailboxes                   |
 //! | `connection.rs` | a client's socket, which receives whole frames                  |
 
 mod connection;
+mod limits;
 mod threads;
 
 use std::cell::Cell;
@@ -30,6 +32,7 @@ use ringlog::shard::mailbox::FromShard;
 use ringlog::types::Micros;
 
 pub use connection::{Connection, Response};
+pub use limits::{Limits, Pressure};
 pub use threads::{Clients, Listeners, Threads};
 
 pub const DATA_DIR: &str = "/data";
@@ -55,13 +58,14 @@ pub struct Options {
     /// From this many on, the flushes of a shard's stop share a syncfs.
     pub stop_syncfs_min: Option<usize>,
     pub storage: Storage,
-    pub pool_bytes: usize,
+    pub limits: Limits,
     /// With it, the server has tiered storage.
     pub bucket: Option<SimulatedBucket>,
     pub standby_after: Option<&'static str>,
     /// Without it, the control thread has no timers: the test checkpoints and removes files.
     pub checkpoint_interval: Option<Micros>,
-    /// The probability that a shard is descheduled for a few flushes' time, in each step.
+    /// The probability that a shard is descheduled for a few flushes' time, in each step. The same
+    /// holds for a control thread with a small mailbox.
     pub stalls_per_mille: u32,
     /// The simulated time of one step.
     pub step: Micros,
@@ -80,7 +84,7 @@ impl Default for Options {
             syncfs_min: None,
             stop_syncfs_min: None,
             storage: Storage::default(),
-            pool_bytes: 64 << 20,
+            limits: Limits::default(),
             bucket: None,
             standby_after: None,
             checkpoint_interval: None,

@@ -27,7 +27,7 @@ use ringlog::shard::mailbox::{
 use ringlog::shard::simulated::{ShardBuilder, SimulatedShard};
 use ringlog::types::{Micros, ShardId};
 
-use super::{Options, Response};
+use super::{Options, Pressure, Response};
 
 /// Runs the clients once. They get the listeners of each shard, or none while the server stops, and
 /// the catalogue in place of a Metadata request.
@@ -63,11 +63,15 @@ pub struct Threads {
     /// The control thread's last response to the test.
     pub reply: Option<Response>,
     pub checkpoints_in_recovery: u64,
+    pub pressure: Pressure,
     options: Options,
     shards: Vec<ShardThread>,
     tiering: Option<SimulatedTiering>,
     to_control: SyncSender<FromShard>,
     for_control: Receiver<FromShard>,
+    /// The shards send here instead, if the control thread has a small mailbox.
+    from_shards: Option<Receiver<FromShard>>,
+    control_stalled_steps: u64,
     next_checkpoint: Micros,
     prng: Prng,
     /// Steps since the coordinator's last round began.
@@ -78,8 +82,10 @@ fn shard_config(id: u16, options: &Options) -> ShardConfig {
     ShardConfig {
         id: ShardId(id),
         decompressed_bytes_max: 1 << 20,
-        frame_bytes_max: 1 << 20,
-        fetch_bytes_max: 1 << 20,
+        frame_bytes_max: options.limits.frame_bytes_max,
+        fetch_bytes_max: options.limits.frame_bytes_max as usize,
+        in_flight_max: options.limits.in_flight_max,
+        files_max: options.limits.files_max,
         connections_max: 256,
         retention_interval: Micros::from_ms(100),
         syncfs_by: options.syncfs_by.clone(),
@@ -117,7 +123,7 @@ impl ShardThread {
         let (intercepted, sent) = ShardBox::new(builder.io().waker());
         let setup = &mut builder.setup;
         (setup.wait_flag, setup.journal) = (intercepted.wait_flag(), options.journal);
-        setup.pool = Pool::new(options.pool_bytes);
+        (setup.pool, setup.limits) = (Pool::new(options.limits.pool_bytes), options.limits.shard);
         if options.flushes_commits {
             setup.flushed_commit_dirs = options.dirs.clone();
         }
@@ -136,10 +142,12 @@ impl ShardThread {
     }
 
     /// Returns false if the engine has failed.
-    fn tick(&mut self) -> bool {
+    fn tick(&mut self, pressure: &mut Pressure) -> bool {
         self.shard.take_if(|shard| shard.is_ended());
         let Some(shard) = &mut self.shard else { return true };
-        if shard.is_asleep() {
+        let is_asleep = shard.is_asleep();
+        pressure.note(shard, is_asleep, self.counters.journal_commits > 0);
+        if is_asleep {
             return true;
         }
         let ticked = shard.tick();
@@ -158,9 +166,11 @@ impl Threads {
         let (dirs, topics) = DataDirs::open(&mut b, &options.dirs, &mut |_| Ok(None))
             .map_err(|error| error.to_string())?;
         let (to_control, for_control) = sync_channel(1024);
+        let (small, from_shards) = options.limits.control_messages_max.map(sync_channel).unzip();
+        let of_shards = small.unwrap_or_else(|| to_control.clone());
         let (mut shards, builders, mailboxes, listeners): (Vec<_>, Vec<_>, Vec<_>, _) = (0
             ..options.shards)
-            .map(|id| ShardThread::prepare(world, id, options, to_control.clone()))
+            .map(|id| ShardThread::prepare(world, id, options, of_shards.clone()))
             .collect();
         let mut control = Control::new(io, options.config(), dirs, topics, mailboxes.clone())
             .map_err(|error| error.to_string())?;
@@ -192,6 +202,9 @@ impl Threads {
             tiering,
             to_control,
             for_control,
+            from_shards,
+            control_stalled_steps: 0,
+            pressure: Pressure::default(),
             next_checkpoint: interval.map_or(Micros::NEVER, |pause| world.now().plus(pause)),
             prng,
             round_steps: 0,
@@ -241,7 +254,10 @@ impl Threads {
     pub fn deliver(&mut self) -> bool {
         let mut has_moved = false;
         for at in 0..self.shards.len() {
-            while let Ok(message) = self.shards[at].sent.try_recv() {
+            while let Ok(mut message) = self.shards[at].sent.try_recv() {
+                if let ToShard::Groups(mailbox) = &mut message {
+                    mailbox.lower_bytes_max(self.options.limits.coordinator_bytes_max);
+                }
                 has_moved = true;
                 self.note(&message);
                 if !matches!(message, ToShard::Reply { to: Threads::TEST, .. }) {
@@ -285,8 +301,11 @@ impl Threads {
         uploads.is_ok() && self.control.failure().is_none()
     }
 
-    pub fn flushes_by_syncfs(&self) -> u64 {
-        self.shards.iter().map(|thread| thread.counters.flushes_together).sum()
+    /// The sum of [`SimulatedShard::counters`].
+    pub fn counters(&self) -> ShardCounters {
+        let mut sum = ShardCounters::default();
+        self.shards.iter().for_each(|thread| sum.add(&thread.counters));
+        sum
     }
 
     pub(super) fn begin_round(&mut self) -> bool {
@@ -306,10 +325,15 @@ impl Threads {
             if thread.stalled_steps > 0 {
                 thread.stalled_steps -= 1;
             } else if !self.world.stopped() {
-                assert!(thread.tick() || self.world.stopped());
+                assert!(thread.tick(&mut self.pressure) || self.world.stopped());
             }
         }
-        if !self.world.stopped() {
+        if self.from_shards.is_some() && self.prng.per_mille(self.options.stalls_per_mille) {
+            self.control_stalled_steps = self.prng.below(20);
+        }
+        if self.control_stalled_steps > 0 {
+            self.control_stalled_steps -= 1;
+        } else if !self.world.stopped() {
             self.step_control();
         }
         if let Some(tiering) = self.tiering.as_mut().filter(|_| !self.world.stopped()) {
@@ -334,11 +358,15 @@ impl Threads {
     /// Handles the waiting messages or else a timer, as the control thread's loop does.
     fn step_control(&mut self) {
         let Threads { control, offline, world, .. } = self;
-        let mut messages = self.for_control.try_iter().inspect(|message| {
-            if let FromShard::Opened { handle, result: Err(why), .. } = message {
-                offline.insert(handle.0, why.clone());
-            }
-        });
+        let mut messages = self
+            .for_control
+            .try_iter()
+            .chain(self.from_shards.iter().flat_map(Receiver::try_iter))
+            .inspect(|message| {
+                if let FromShard::Opened { handle, result: Err(why), .. } = message {
+                    offline.insert(handle.0, why.clone());
+                }
+            });
         if let Some(first) = messages.next() {
             return control.handle_all(first, messages);
         }

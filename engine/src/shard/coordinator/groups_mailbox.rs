@@ -85,6 +85,12 @@ impl GroupsMailbox {
         })
     }
 
+    /// Makes the mailbox smaller for this sender, so that a simulation fills it.
+    #[cfg(feature = "unstable-internals")]
+    pub fn lower_bytes_max(&mut self, bytes: usize) {
+        self.bytes_max = self.bytes_max.min(bytes);
+    }
+
     pub fn wake(&self) {
         // If the mailbox is full, the thread is awake anyway.
         let _ = self.sender.try_send(None);
