@@ -208,9 +208,16 @@ impl JournalTail {
     }
 
     /// Passes the bytes of an offer to `copy`, and returns its last append.
-    pub fn accept(&mut self, offer: &JournalOffer, mut copy: impl FnMut(&[u8])) -> &StagedAppend {
+    pub fn accept(
+        &mut self,
+        offer: &JournalOffer,
+        now: Micros,
+        mut copy: impl FnMut(&[u8]),
+    ) -> &StagedAppend {
         let first = self.journaled;
         self.journaled += offer.spans;
+        // The appends that are left have only just arrived, and begin a new linger.
+        self.waiting_since = now;
         self.spans.range(first..self.journaled).for_each(|span| copy(&span.append.bytes));
         // The earlier appends are in the journal too now, so neither state would split the span.
         if first > self.released {

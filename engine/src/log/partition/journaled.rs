@@ -79,7 +79,7 @@ impl Partition {
         route(policy, self.common.config.flush_method, load).is_journaled()
     }
 
-    /// The time until which the policy lets the waiting appends wait for others, if it has a linger.
+    /// The time until which the appends may wait for others, if the policy has a linger.
     #[inline]
     pub(crate) fn linger_end(&self) -> Option<Micros> {
         let FlushPolicy::Group { linger } = self.common.config.flush else { return None };
@@ -206,7 +206,7 @@ impl Partition {
         } else {
             self.routes.write_behind += offer.appends as u64;
         }
-        self.durable.begin_commit(&mut self.segments, self.tail.accept(offer, copy));
+        self.durable.begin_commit(&mut self.segments, self.tail.accept(offer, now, copy));
         self.producers.written(offer.end);
         self.acks.submitted(offer.end, now);
         self.prealloc.rate().note_flush(offer.len);
