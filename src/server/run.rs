@@ -445,7 +445,8 @@ fn probe(data_dirs: &DataDirs) -> Vec<DirFacts> {
                 let (path, held) = (dir.path.display(), dir.partitions());
                 places.push(format!("{path} ({} on {device}, partitions: {held})", facts.fs));
                 tracing::debug!("data directory {path}: O_DIRECT: {}", facts.direct.why);
-                all.push(facts);
+                // The shards know a directory by this spelling, and not by its canonical path.
+                all.push(DirFacts { path: dir.path.clone(), ..facts });
             }
             // A full disk, for example. Existing records can still be served.
             Err(errno) => tracing::warn!("data directory {}: {errno}", dir.path.display()),
@@ -499,5 +500,21 @@ fn hello(
         },
         promise: config.flush.promise(),
         shards: (0..).zip(at).map(advertised).collect(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn choices_for_a_data_directory_reach_it_through_a_symbolic_link() {
+        let [home, drive] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        let link = [home.path().join("data")];
+        std::os::unix::fs::symlink(&drive, &link[0]).unwrap();
+        let mut io = control_engine().unwrap();
+        let mut blocking = BlockingFs::new(&mut io, Pool::new(16 << 20));
+        let (dirs, _) = DataDirs::open(&mut blocking, &link, &mut |_| Ok(None)).unwrap();
+        assert_eq!(probe(&dirs)[0].path, link[0]);
     }
 }
