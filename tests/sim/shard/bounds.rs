@@ -1,6 +1,9 @@
 //! A shard's buffer memory stays within its bound, and clients that hold some without using it
 //! cannot keep it from others for long.
 
+use ringlog::errors::ErrorCode;
+use ringlog::format::batch::Codec;
+use ringlog::format::builder::BatchBuilder;
 use ringlog::io::sim::{FaultEffect, On};
 use ringlog::protocol::api::encode_request;
 use ringlog::protocol::metadata::MetadataRequest;
@@ -205,4 +208,31 @@ fn producers_that_wait_for_a_stalled_disk_are_not_closed_as_stalled() {
     for wire in &mut producers {
         assert!(server.response(wire).header.is_ok());
     }
+}
+
+#[test]
+fn a_full_table_takes_a_new_producer_as_soon_as_an_old_one_has_been_silent_for_ten_minutes() {
+    let mut server = SimShard::create(SEED, &Setup { producers_max: 2, ..Setup::default() });
+    let mut wire = server.connect();
+    let mut append_after = |seconds: u64, producer_id| {
+        for _ in 0..seconds {
+            server.world.advance(Micros::from_ms(1000));
+            while !server.shard.is_asleep() {
+                server.turns(1);
+            }
+        }
+        let mut builder = BatchBuilder::new();
+        builder.producer(producer_id, 0, 0);
+        builder.append(None, Some(b"value"), &[], 1000);
+        wire.produce(
+            server.handles[0],
+            AckLevel::Policy,
+            builder.finish(Codec::None, None).unwrap(),
+        );
+        server.world.advance(Micros(1000));
+        ErrorCode::from_code(server.response(&mut wire).header.error).unwrap()
+    };
+    assert_eq!([append_after(60, 1), append_after(60, 2)], [ErrorCode::None; 2]);
+    assert_eq!([append_after(60, 3), append_after(420, 4)], [ErrorCode::PolicyViolation; 2]);
+    assert_eq!([append_after(80, 5), append_after(60, 6)], [ErrorCode::None; 2]);
 }

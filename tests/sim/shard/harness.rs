@@ -53,6 +53,7 @@ pub struct Setup {
     pub frame_bytes_max: u32,
     pub memory_bytes: usize,
     pub in_flight_max: usize,
+    pub producers_max: usize,
     /// The test's connections go to the Kafka listener.
     pub kafka: bool,
     pub security: Option<ShardSecurity>,
@@ -72,6 +73,7 @@ impl Default for Setup {
             frame_bytes_max: 8 << 20,
             memory_bytes: 64 << 20,
             in_flight_max: 256,
+            producers_max: usize::MAX,
             kafka: false,
             security: None,
             downloads: None,
@@ -137,6 +139,7 @@ impl SimShard {
         let mut builder = ShardBuilder::new(&world, setup.shard_config(), to_control);
         let pool = Pool::new(setup.memory_bytes);
         (builder.setup.pool, builder.setup.journal) = (pool.clone(), setup.journal);
+        builder.setup.limits.producers_max = setup.producers_max;
         builder.setup.downloads = setup.downloads.clone();
         builder.setup.security = setup.security.clone();
         if setup.shares_stop_flushes {

@@ -80,6 +80,12 @@ impl LogMemory {
         self.is_full_of_producers
     }
 
+    /// A full table is swept even on an idle shard, or the next new producer would be refused for
+    /// those that have long been silent.
+    pub fn next_deadline(&self) -> Micros {
+        if self.is_full_of_producers { self.sweep_at.max(self.check_at) } else { Micros::NEVER }
+    }
+
     /// True while a check needs more iterations.
     pub fn is_checking(&self) -> bool {
         self.refresh.is_some()

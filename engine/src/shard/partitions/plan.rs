@@ -81,9 +81,12 @@ impl Partitions {
         self.scheduler.scheduled() > 0 || self.memory.is_checking()
     }
 
-    /// The earliest deadline of any log or journal.
+    /// The earliest deadline of any log or journal, or of the bounds on their memory.
     pub fn next_deadline(&self) -> Micros {
-        self.scheduler.next_deadline().min(self.journals.next_deadline())
+        self.scheduler
+            .next_deadline()
+            .min(self.journals.next_deadline())
+            .min(self.memory.next_deadline())
     }
 
     /// Schedules the partitions whose deadline has passed.
