@@ -77,6 +77,13 @@ impl ShardSetup {
 
     fn run<I: Io>(self, io: I) -> Result<(), Errno> {
         let (id, wanted) = (self.config.id, self.config.connections_max);
+        // All shards have the same setting, so only one logs it.
+        if let (0, Some(path)) = (id.0, self.config.fetch.forced_path) {
+            let name = path.name();
+            tracing::debug!(
+                "fetch path: {name} for every response from the page cache (--fetch-path)"
+            );
+        }
         let mut shard = self.build(io);
         shard.recover_in_parallel();
         let taken = shard.connections_max();
