@@ -180,8 +180,8 @@ pub struct FetchWorkload {
     #[arg(long, hide = true)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub timed: bool,
-    // No flag: only the question 'shapes' sets it.
-    #[arg(skip)]
+    // The question 'shapes' sets it. The flag serves to find the size from which sendfile pays.
+    #[arg(long, hide = true, value_parser = BatchFetches::parse)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replies: Option<BatchFetches>,
     // No flag: only `hotcold --remote` sets it, to measure the time to the first record.
@@ -200,6 +200,16 @@ pub struct BatchFetches {
     /// The records of each batch in the log.
     pub batch: RecordSpec,
     pub window: u32,
+}
+
+impl BatchFetches {
+    fn parse(text: &str) -> Result<Self, String> {
+        let number = |text: &str| text.parse().ok().filter(|it| (1..=1000).contains(it));
+        let (records, window) = (text.split_once('x'))
+            .and_then(|(records, window)| number(records).zip(number(window)))
+            .ok_or("give the KiB of a reply and the fetches in flight, up to 1000 each: 16x4")?;
+        Ok(Self { batch: RecordSpec::plain(1024, records), window })
+    }
 }
 
 #[derive(Args, Clone, Debug, PartialEq, Serialize, Deserialize)]
