@@ -17,6 +17,8 @@ mod data_dirs;
 mod features;
 mod fields;
 mod frames;
+#[path = "../support/needs.rs"]
+mod needs;
 mod outputs;
 mod pair;
 #[path = "../support/ports.rs"]

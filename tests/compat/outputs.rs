@@ -44,7 +44,7 @@ fn json_has_the_fields_of(version: &str) {
         let args: Vec<&str> = line.split(' ').collect();
         let output = String::from_utf8(server.run(&args).stdout).expect("text");
         // If the kernel forbids io_uring, the lists of its features are empty.
-        let is_refused = output.contains("\"io_uring\":{\"refused\":\"");
+        let is_refused = wanted.contains(".io_uring.") && !crate::needs::has_io_uring();
         let wanted = wanted.lines().filter(|field| {
             !(is_refused && field.starts_with(".features.io_uring.") && field.contains("[]"))
         });
