@@ -34,10 +34,13 @@ impl Partition {
         RouteCounts { undecided: self.tail.waiting_appends(), ..self.routes }
     }
 
-    /// Offers the shard's journal to this log, or withdraws it.
+    /// Offers the shard's journal to this log, or withdraws it. The route of small appends holds
+    /// until the next plan, so it is decided here, and not again for each of them.
     #[inline]
     pub(crate) fn set_journal(&mut self, mode: Option<JournalMode>) {
-        self.journal = mode;
+        let load = mode.map(|mode| JournalLoad { shard: mode.load, is_large: false });
+        self.small_route = route(self.common.config.flush, self.common.config.flush_method, load);
+        self.journal = mode.filter(|_| self.small_route.is_journaled());
     }
 
     /// The journal's mode, if it is safe for appends to go through the journal now.
@@ -57,26 +60,23 @@ impl Partition {
 
     /// The route of appends that would make a journal entry of this size.
     #[inline(always)]
-    fn route_for(&self, entry_bytes: u64) -> Route {
-        let load = self.usable_journal().map(|mode| JournalLoad {
-            shard: mode.load,
-            is_large: self.prealloc.flush_bytes() >= mode.in_place_bytes
-                || entry_bytes > mode.entry_bytes_max(),
-        });
+    fn route_for(&self, entry_bytes: impl FnOnce() -> u64) -> Route {
+        let load = match self.usable_journal() {
+            Some(mode)
+                if self.prealloc.flush_bytes() < mode.in_place_bytes
+                    && entry_bytes() <= mode.entry_bytes_max() =>
+            {
+                return self.small_route;
+            }
+            mode => mode.map(|mode| JournalLoad { shard: mode.load, is_large: true }),
+        };
         route(self.policy(), self.common.config.flush_method, load)
     }
 
     /// The route of the appends that are staged already.
     #[inline(always)]
     pub(crate) fn route(&self) -> Route {
-        self.route_for(0)
-    }
-
-    /// Returns true if small appends go through the journal whenever that is safe.
-    #[inline]
-    pub(super) fn prefers_journal(&self, policy: FlushPolicy) -> bool {
-        let load = self.journal.map(|mode| JournalLoad { shard: mode.load, is_large: false });
-        route(policy, self.common.config.flush_method, load).is_journaled()
+        self.route_for(|| 0)
     }
 
     /// The time until which the appends may wait for others, if the policy has a linger.
@@ -89,7 +89,7 @@ impl Partition {
     /// Sends a staged append through the journal, or to the writer for a flush in place.
     #[inline(always)]
     pub(super) fn dispatch(&mut self, append: StagedAppend, now: Micros) {
-        let route = self.route_for(self.tail.waiting_bytes() + append.bytes.len() as u64);
+        let route = self.route_for(|| self.tail.waiting_bytes() + append.bytes.len() as u64);
         if route.is_journaled() {
             let pool = (route == Route::WriteBehind).then_some(&self.common.pool);
             self.tail.push(append, pool, now);

@@ -46,6 +46,7 @@ use crate::io::buffers::Pool;
 use crate::io::{Errno, Op, Outcome, WriteHow};
 use crate::policy::FlushPolicy;
 use crate::policy::prealloc::Prealloc;
+use crate::policy::route::Route;
 use crate::types::{Micros, Offset};
 
 /// Write-back starts for about this many bytes at a time. A checkpoint that found many dirty
@@ -85,8 +86,9 @@ pub struct Partition {
     recovery_point_min: Offset,
     segments: Segments,
     producers: Producers,
-    /// `None` if the shard has no journal for this log.
+    /// `None` unless `small_route` leads through the shard's journal.
     journal: Option<JournalMode>,
+    small_route: Route,
     tail: JournalTail,
     write: Writer,
     durable: Durable,
@@ -141,6 +143,7 @@ impl Partition {
             leader_epoch: found.leader_epoch,
             active_at_open: active.base(),
             journal: None,
+            small_route: Route::InPlace,
             tail: JournalTail::new(end.end),
             write: if config.direct { Writer::direct() } else { Writer::buffered() },
             durable: Durable::new(end),
@@ -235,7 +238,7 @@ impl Partition {
     /// those.
     fn prealloc_method(&self, policy: FlushPolicy) -> Prealloc {
         let config = &self.common.config;
-        let is_journaled = self.prefers_journal(policy);
+        let is_journaled = self.journal.is_some();
         let flush_bytes = if is_journaled { u64::MAX } else { self.prealloc.flush_bytes() };
         config.prealloc.under(policy, config.direct, flush_bytes)
     }

@@ -33,6 +33,7 @@ impl Partition {
         if policy != self.common.config.flush {
             self.durable.replace_policy(self.policy());
             self.common.config.flush = policy;
+            self.set_journal(self.journal);
         }
         self.flush(waiter, now);
     }
