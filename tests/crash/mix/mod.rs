@@ -172,6 +172,13 @@ impl Scene {
         self.ledger.borrow_mut()
     }
 
+    /// Stops the machine after these steps. A second plan must not revive one that has stopped.
+    fn plan_cut(&self, steps: u64) {
+        if !self.network.world.stopped() {
+            self.network.world.cut_after(steps);
+        }
+    }
+
     fn acks_remotely(&self, topic: &str) -> bool {
         self.has_remote_acks && !(topic == "plain" && self.is_plain_asynchronous)
     }
@@ -561,10 +568,10 @@ impl Simulation {
 
 /// Stops the machine soon: after some steps of the disk, or in the next commit.
 async fn plan_crash(scene: Rc<Scene>, mut prng: Prng) {
-    let Network { world, history, .. } = &*scene.network;
+    let history = &scene.network.history;
     let is_in_commit = prng.below(3) == 0;
     until(|| (!is_in_commit || history.borrow().count(Outcome::InDoubt) > 0).then_some(())).await;
-    world.cut_after(prng.below(if is_in_commit { 8 } else { 80 }));
+    scene.plan_cut(prng.below(if is_in_commit { 8 } else { 80 }));
 }
 
 fn simulate(seed: u64, processes: usize, has_standbys: bool) -> Simulation {

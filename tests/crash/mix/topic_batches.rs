@@ -66,7 +66,7 @@ pub fn start(it: &mut Simulation, _: &mut Server) {
     if it.prng.below(10) == 0 {
         it.spawn(Role::PowerCut, async |scene: Rc<Scene>, mut prng| {
             until(|| scene.topic_batches.is_changing().then_some(())).await;
-            scene.network.world.cut_after(prng.below(25 * NAMES));
+            scene.plan_cut(prng.below(25 * NAMES));
         });
     }
 }
