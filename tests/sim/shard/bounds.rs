@@ -236,3 +236,20 @@ fn a_full_table_takes_a_new_producer_as_soon_as_an_old_one_has_been_silent_for_t
     assert_eq!([append_after(60, 3), append_after(420, 4)], [ErrorCode::PolicyViolation; 2]);
     assert_eq!([append_after(80, 5), append_after(60, 6)], [ErrorCode::None; 2]);
 }
+
+#[test]
+fn a_fetch_ends_although_the_shard_keeps_closing_files_and_dropping_indexes() {
+    let setup = Setup { files_max: 0, index_bytes_max: 0, ..Setup::default() };
+    let setup = setup.log(|log| (log.index_interval_bytes, log.retention_ms) = (0, -1));
+    let mut server = SimShard::create(SEED, &setup);
+    let (mut wire, handle) = (server.connect(), server.handles[0]);
+    (0..8).for_each(|_| _ = server.produce(&mut wire, handle, &batch(&[b"value"])));
+    server.run_us(20_000);
+    // After a restart, the log does not remember where its batches are.
+    server.world.kill();
+    let mut server = SimShard::serve_from(server.world.clone(), &setup, false, 8);
+    let mut wire = server.connect();
+    server.run_us(20_000);
+    let fetched = server.call(&mut wire, &ask(&[part(handle, 0, 1 << 20)], 1 << 20, 1, 0));
+    assert!(fetched.body.ends_with(b"value\0"));
+}

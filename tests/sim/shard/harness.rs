@@ -54,6 +54,8 @@ pub struct Setup {
     pub memory_bytes: usize,
     pub in_flight_max: usize,
     pub producers_max: usize,
+    pub index_bytes_max: usize,
+    pub files_max: usize,
     /// The test's connections go to the Kafka listener.
     pub kafka: bool,
     pub security: Option<ShardSecurity>,
@@ -74,6 +76,8 @@ impl Default for Setup {
             memory_bytes: 64 << 20,
             in_flight_max: 256,
             producers_max: usize::MAX,
+            index_bytes_max: usize::MAX,
+            files_max: 1000,
             kafka: false,
             security: None,
             downloads: None,
@@ -97,6 +101,7 @@ impl Setup {
             },
             frame_bytes_max: self.frame_bytes_max,
             in_flight_max: self.in_flight_max,
+            files_max: self.files_max,
             syncfs_by: Some(partition_dir(0).join(ringlog::log::METADATA_NAME)),
             ..ShardBuilder::config()
         }
@@ -140,6 +145,7 @@ impl SimShard {
         let pool = Pool::new(setup.memory_bytes);
         (builder.setup.pool, builder.setup.journal) = (pool.clone(), setup.journal);
         builder.setup.limits.producers_max = setup.producers_max;
+        builder.setup.limits.index_bytes_max = setup.index_bytes_max;
         builder.setup.downloads = setup.downloads.clone();
         builder.setup.security = setup.security.clone();
         if setup.shares_stop_flushes {

@@ -65,6 +65,9 @@ pub(super) struct Reader {
     loading: Loading,
     offset: Vec<u8>,
     time: Vec<u8>,
+    /// Both index files are read. They are kept here until the segment's file is open: a shard that
+    /// lacks memory and descriptors could otherwise take each away while the other is loaded.
+    has_indexes: bool,
     failed: Option<Errno>,
     /// The segment's file, kept open during the scan.
     held: Option<SharedFile>,
@@ -132,7 +135,7 @@ impl Reader {
     ) {
         if !log.segments.still_has(number, generation) {
             // The file may belong to another segment by now, so the lookup restarts.
-            self.loading = Loading::Nothing;
+            *self = Reader::default();
             return drop(result.map(|file| log.files.adopt_temporary(file, log.wake)));
         }
         match (std::mem::take(&mut self.loading), result) {
@@ -144,7 +147,7 @@ impl Reader {
                 self.loading = Loading::Reading(kind, log.files.adopt_temporary(file, log.wake));
             }
             // Without its index a segment is scanned from its start.
-            (Loading::Opening(kind), Err(Errno::ENOENT)) => self.next(log, number, kind),
+            (Loading::Opening(kind), Err(Errno::ENOENT)) => self.next(kind),
             (_, Err(errno)) => self.failed = Some(errno),
             (loading, Ok(_)) => unreachable!("nothing was to be opened: {loading:?}"),
         }
@@ -163,9 +166,17 @@ impl Reader {
                 if kind == FileKind::OffsetIndex { &mut self.offset } else { &mut self.time };
             into.extend_from_slice(bytes);
             if bytes.is_empty() || into.len() > log.config.segment_index_bytes {
-                self.next(log, number, kind);
+                self.next(kind);
                 log.wake.soon();
             }
+        }
+        if self.has_indexes && log.segment(number).open_file().is_some() {
+            self.has_indexes = false;
+            log.keep_index(
+                number,
+                std::mem::take(&mut self.offset),
+                std::mem::take(&mut self.time),
+            );
         }
         let segment = log.segment(number);
         let path = |kind| log.dir.join(file_name(segment.base().get(), kind));
@@ -200,15 +211,11 @@ impl Reader {
         }
     }
 
-    /// Finishes one index file: continues with the time index, or installs both.
-    fn next(&mut self, log: &mut LogRef<'_>, number: u32, kind: FileKind) {
-        if kind == FileKind::OffsetIndex {
-            self.loading = Loading::Opening(FileKind::TimeIndex);
-            return;
-        }
-        self.loading = Loading::Nothing;
-        let (offset, time) = (std::mem::take(&mut self.offset), std::mem::take(&mut self.time));
-        log.keep_index(number, offset, time);
+    /// Finishes one index file. The time index follows the offset index.
+    fn next(&mut self, kind: FileKind) {
+        self.has_indexes = kind == FileKind::TimeIndex;
+        self.loading =
+            if self.has_indexes { Loading::Nothing } else { Loading::Opening(FileKind::TimeIndex) };
     }
 }
 
