@@ -180,7 +180,12 @@ impl JournalTail {
     }
 
     /// Like [`JournalTail::release`], but the waiting appends will never go to the journal.
+    #[inline]
     pub fn bypass(&mut self, writer: &mut Writer) {
+        // A log that flushes in place comes here for each append.
+        if self.spans.is_empty() {
+            return self.packer.end_gathering(0, 0);
+        }
         self.release(writer);
         self.drop_waiting();
         self.released = self.journaled;
