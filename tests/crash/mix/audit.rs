@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use ringlog::errors::ErrorCode;
 use ringlog::format::batch::scan;
 use ringlog::format::unpack::Unpacker;
 use ringlog_kafka::Code;
@@ -51,6 +52,12 @@ async fn try_audit(scene: &Scene, client: &mut Client, log: usize) -> Option<()>
         }
         if is_retriable(head.error_code) {
             scene.network.back_off().await;
+            continue;
+        }
+        if head.error_code.0 == ErrorCode::CorruptMessage.code()
+            && let Some(end) = scene.ledger().end_of_torn(log, position)
+        {
+            position = end;
             continue;
         }
         assert_eq!(head.error_code, Code::NONE, "offset {position} of {name:?}; {damaged:?}");

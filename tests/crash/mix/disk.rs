@@ -96,6 +96,13 @@ pub fn damage_a_byte(scene: &Scene, prng: &mut Prng) -> Option<()> {
     let (mut bytes, at) = (world.read_file(path)?, prng.below(range.len() as u64) as usize);
     bytes[range.start + at] ^= 1 + prng.below(255) as u8;
     info!("damage at byte {at} of offsets {offsets:?} in {}", path.display());
+    let intact_at = |pos| scan(&bytes[pos..]).next().filter(|batch| batch.crc_ok());
+    if let Some(next) = (range.end..bytes.len()).find_map(intact_at).map(|it| it.header.base_offset)
+        && intact_at(range.end).is_none()
+        && next > offsets.end
+    {
+        ledger.torn_after_damage(log, offsets.end..next);
+    }
     world.write_file_durably(path, bytes);
     ledger.damage(log, *batch, offsets.clone());
     scene.count("damaged bytes");

@@ -75,6 +75,8 @@ struct Log {
     start_min: i64,
     start_max: i64,
     damaged: Vec<Range<i64>>,
+    /// Offsets whose bytes a power cut had destroyed, between a damaged batch and an intact one.
+    torn: Vec<Range<i64>>,
     /// The topic has had `remote.acks` since before the batch with this number was first sent.
     remote_from: Option<usize>,
     /// Every tick includes the log. Otherwise it may be uncopied, or be catching up.
@@ -340,6 +342,16 @@ impl Ledger {
     pub fn damage(&mut self, log: usize, batch: usize, offsets: Range<i64>) {
         self.batches[batch].is_damaged = true;
         self.logs[log].damaged.push(offsets);
+    }
+
+    /// Recovery cannot tell these offsets from the damage before them. None of them is excused, so
+    /// an acked record among them still counts as lost.
+    pub fn torn_after_damage(&mut self, log: usize, offsets: Range<i64>) {
+        self.logs[log].torn.push(offsets);
+    }
+
+    pub fn end_of_torn(&self, log: usize, start: i64) -> Option<i64> {
+        self.logs[log].torn.iter().find(|torn| torn.start == start).map(|torn| torn.end)
     }
 
     pub fn damaged(&self, log: usize) -> &[Range<i64>] {
