@@ -86,6 +86,7 @@ pub fn end_after_appends(it: &mut Simulation, server: &mut Server) -> Result<(),
     info!("all clients but one are paused");
     disk::repair(&it.world);
     repair_store(it);
+    it.tasks.kill(Role::SlowReader);
     it.tasks.spawn(Role::Soloist, pending());
     if it.tasks.count(Role::Janitor) == 0
         && (it.scene.ledger().has_remote_acks(PLAIN[0]) || it.prng.below(3) == 0)
@@ -103,7 +104,7 @@ pub fn end_after_appends(it: &mut Simulation, server: &mut Server) -> Result<(),
     if does_store_keep_up && is_asynchronous && append(it, server)? {
         wait_two_intervals(it, server)?;
     }
-    if does_store_keep_up && append(it, server)? && is_asynchronous && it.prng.coin() {
+    if does_store_keep_up && append(it, server)? && is_asynchronous && it.prng.below(4) > 0 {
         return server.stop();
     }
     it.world.cut_after(0);
