@@ -7,6 +7,8 @@ use ringlog::format::builder::BatchBuilder;
 use ringlog::io::sim::{FaultEffect, On};
 use ringlog::protocol::api::encode_request;
 use ringlog::protocol::metadata::MetadataRequest;
+use ringlog::shard::internal::{InternalCall, InternalRequest, PartitionMarker};
+use ringlog::shard::mailbox::ToShard;
 use ringlog::types::{AckLevel, Micros};
 
 use super::fetching::PATHS;
@@ -210,27 +212,48 @@ fn producers_that_wait_for_a_stalled_disk_are_not_closed_as_stalled() {
     }
 }
 
+/// Lets time pass, in which the shard runs only when it would wake by itself.
+fn idle(server: &mut SimShard, seconds: u64) {
+    for _ in 0..seconds {
+        server.world.advance(Micros::from_ms(1000));
+        while !server.shard.is_asleep() {
+            server.turns(1);
+        }
+    }
+}
+
+fn append_as(server: &mut SimShard, wire: &mut Wire, producer_id: i64, sequence: i32) -> ErrorCode {
+    let mut builder = BatchBuilder::new();
+    builder.producer(producer_id, 0, sequence);
+    builder.append(None, Some(b"value"), &[], 1000);
+    wire.produce(server.handles[0], AckLevel::Policy, builder.finish(Codec::None, None).unwrap());
+    // The request is the first thing that the shard sees.
+    server.world.advance(Micros(1000));
+    ErrorCode::from_code(server.response(wire).header.error).unwrap()
+}
+
+#[test]
+fn a_forgotten_producer_continues_its_sequence_after_a_marker() {
+    let server = &mut SimShard::create(SEED, &Setup { producers_max: 1, ..Setup::default() });
+    let wire = &mut server.connect();
+    assert_eq!(append_as(server, wire, 1, 0), ErrorCode::None);
+    idle(server, 700);
+    let marker =
+        PartitionMarker { handle: server.handles[0], producer_id: 1, epoch: 0, commit: true };
+    let (call, reply) = InternalCall::new(InternalRequest::Markers(vec![marker]));
+    server.mail.send(ToShard::Internal(call));
+    idle(server, 5);
+    assert!(reply.try_recv().unwrap().is_ok());
+    assert_eq!(append_as(server, wire, 1, 1), ErrorCode::None);
+}
+
 #[test]
 fn a_full_table_takes_a_new_producer_as_soon_as_an_old_one_has_been_silent_for_ten_minutes() {
     let mut server = SimShard::create(SEED, &Setup { producers_max: 2, ..Setup::default() });
     let mut wire = server.connect();
-    let mut append_after = |seconds: u64, producer_id| {
-        for _ in 0..seconds {
-            server.world.advance(Micros::from_ms(1000));
-            while !server.shard.is_asleep() {
-                server.turns(1);
-            }
-        }
-        let mut builder = BatchBuilder::new();
-        builder.producer(producer_id, 0, 0);
-        builder.append(None, Some(b"value"), &[], 1000);
-        wire.produce(
-            server.handles[0],
-            AckLevel::Policy,
-            builder.finish(Codec::None, None).unwrap(),
-        );
-        server.world.advance(Micros(1000));
-        ErrorCode::from_code(server.response(&mut wire).header.error).unwrap()
+    let mut append_after = |seconds, producer_id| {
+        idle(&mut server, seconds);
+        append_as(&mut server, &mut wire, producer_id, 0)
     };
     assert_eq!([append_after(60, 1), append_after(60, 2)], [ErrorCode::None; 2]);
     assert_eq!([append_after(60, 3), append_after(420, 4)], [ErrorCode::PolicyViolation; 2]);

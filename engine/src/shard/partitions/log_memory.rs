@@ -28,6 +28,7 @@ pub(super) struct LogMemory {
     index_bytes_max: usize,
     producers_max: usize,
     is_full_of_producers: bool,
+    has_been_full: bool,
     check_at: Micros,
     /// The refresh that a due check is waiting for.
     refresh: Option<TotalsRefresh>,
@@ -40,6 +41,7 @@ impl Default for LogMemory {
             index_bytes_max: usize::MAX,
             producers_max: usize::MAX,
             is_full_of_producers: false,
+            has_been_full: false,
             check_at: Micros::NEVER,
             refresh: None,
             sweep_at: Micros(0),
@@ -80,6 +82,10 @@ impl LogMemory {
         self.is_full_of_producers
     }
 
+    pub fn has_been_full(&self) -> bool {
+        self.has_been_full
+    }
+
     /// A full table is swept even on an idle shard, or the next new producer would be refused for
     /// those that have long been silent.
     pub fn next_deadline(&self) -> Micros {
@@ -113,6 +119,7 @@ impl LogMemory {
         self.check_at = now.plus(interval.min(CHECK_INTERVAL_MAX));
         let producers = totals.counters().producers_known as usize;
         self.is_full_of_producers = producers >= self.producers_max;
+        self.has_been_full |= self.is_full_of_producers;
         if self.is_full_of_producers && now >= self.sweep_at {
             self.sweep_at = now.plus(SWEEP_INTERVAL);
             self.forget_silent_producers(slots, totals, now);

@@ -310,15 +310,16 @@ impl Partitions {
         self.memory.set_limits(limits);
     }
 
-    /// Returns true if the producer table is full, so that no marker may add to it.
-    pub fn is_full_of_producers(&self) -> bool {
-        self.memory.is_full_of_producers()
+    /// Returns true once the producer table has been full. No marker may add to it from then on: a
+    /// forgotten producer would come back without its sequence, and its next batch be refused.
+    pub fn skips_needless_markers(&self) -> bool {
+        self.memory.has_been_full()
     }
 
     /// Refuses the batches of unknown producers while the producer table is full.
     #[inline]
     pub fn admit_producers(&mut self, handle: Handle, batches: &[u8]) -> Result<(), RequestError> {
-        if self.is_full_of_producers()
+        if self.memory.is_full_of_producers()
             && let Some(slot) = self.find(handle)
             && let Some(partition) = &mut self.slots[slot as usize]
         {

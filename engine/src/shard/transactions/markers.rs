@@ -92,7 +92,7 @@ fn stage<I: Io>(
 ) -> Result<bool, RequestError> {
     let (marker, events) = (Marker { producer_id, epoch, commit }, &refs.cx.events);
     let (now, wall) = (events.now(), events.wall());
-    if refs.partitions.is_full_of_producers()
+    if refs.partitions.skips_needless_markers()
         && refs.partitions.with(handle, |open| open.log_mut().skip_marker(marker)) == Some(true)
     {
         return Ok(false);
