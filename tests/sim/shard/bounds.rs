@@ -257,7 +257,10 @@ fn a_full_table_takes_a_new_producer_as_soon_as_an_old_one_has_been_silent_for_t
     };
     assert_eq!([append_after(60, 1), append_after(60, 2)], [ErrorCode::None; 2]);
     assert_eq!([append_after(60, 3), append_after(420, 4)], [ErrorCode::PolicyViolation; 2]);
-    assert_eq!([append_after(80, 5), append_after(60, 6)], [ErrorCode::None; 2]);
+    assert_eq!([append_after(80, 5), append_after(2, 5)], [ErrorCode::None; 2]);
+    assert_eq!(append_after(2, 6), ErrorCode::PolicyViolation);
+    // No timer of the log falls between the end of the second producer's ten minutes and this.
+    assert_eq!(append_after(50, 7), ErrorCode::None);
 }
 
 #[test]
