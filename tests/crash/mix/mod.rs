@@ -247,7 +247,7 @@ impl Simulation {
             has_io_errors: prng.coin(),
             has_full_disks: seed % 4 < 3,
             crowds_left: u64::from(seed.is_multiple_of(2)),
-            has_limits: seed % 6 > 0,
+            has_limits: !seed.is_multiple_of(6),
             limits_producers: false,
             first_id: 0,
             has_used_syncfs: false,
