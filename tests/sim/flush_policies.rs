@@ -36,7 +36,7 @@ const ROUTES: [&str; 4] = ["in_place", "dsync", "write_through", "write_behind"]
 /// The appends to each topic, which go to its partitions in turn.
 const APPENDS: u64 = 400;
 
-/// What the server has counted during a load.
+/// The server's counts for one load.
 #[derive(Debug)]
 struct Counted {
     /// In the order of [`CALLS`].

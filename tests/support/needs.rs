@@ -1,4 +1,4 @@
-//! What tests need of the machine, and the one way to skip a test where that is missing.
+//! Checks for the machine's features that tests need, and the one way to skip a test.
 //!
 //! Each `has_*` function calls [`skip`] before it returns false. They ask the kernel and never
 //! ringlog, so that a bug cannot turn off its own test. Other crates include this file by its path.

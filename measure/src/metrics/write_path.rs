@@ -1,4 +1,4 @@
-//! What a server has counted of its write path: appends by route, and syncs by system call.
+//! The counters of a server's write path: appends by route, and syncs by system call.
 
 use serde::{Deserialize, Serialize};
 

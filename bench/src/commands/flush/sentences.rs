@@ -30,7 +30,7 @@ pub fn all(flags: &FlushArgs, results: &FlushResults, advice: Advice<'_>) -> Vec
     sentences
 }
 
-/// What the server did under each policy, in all trials at the user's rate.
+/// Describes each policy's routes and syncs, over all trials at the user's rate.
 pub fn write_paths(results: &FlushResults) -> Vec<Sentence> {
     let sentence = |it: &PolicyResult| {
         let counts = it.write_path?.text(thousands);
