@@ -47,6 +47,10 @@ fn a_path_that_no_shell_has_expanded_is_reported_wherever_it_is_given() {
     ] {
         reported(line, &[]);
     }
+    for released in ["user add alice --data-dir=~/d", "serve --check --data-dir=$HOME/d"] {
+        let (code, _, notes) = run_in(dir.path(), released, &[]);
+        assert!(code == 0 && notes.contains("is taken literally"), "{released}: {notes}");
+    }
 }
 
 #[test]

@@ -14,7 +14,7 @@ use ringlog::server::{measured, start};
 use ringlog::tools::findings::{Finding, Reporter};
 
 #[test]
-fn a_start_measures_only_with_autotune_and_without_results_for_this_machine() {
+fn commits_are_measured_only_with_autotune_and_without_results_for_this_machine() {
     let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
     let (file, mut facts) =
         (dir.path().join(measured::FILE_NAME), DirFacts::probe(dir.path()).unwrap());

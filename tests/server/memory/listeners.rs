@@ -25,7 +25,11 @@ fn an_idle_connection_is_probed_within_minutes() {
         let served = Served::new(&[engine]);
         for address in [served.address(0), served.server.addresses[0].clone()] {
             let client = TcpStream::connect(address).unwrap();
-            wait_until("a probe is due", || keepalive_seconds(&client).is_some_and(|s| s <= 60));
+            // The timer counts down, so a long wait would let a long idle time pass.
+            let began = std::time::Instant::now();
+            wait_until("a probe is due", || {
+                keepalive_seconds(&client).is_some_and(|s| s + began.elapsed().as_secs() <= 120)
+            });
         }
     }
 }
