@@ -128,7 +128,7 @@ run_suite() {
   trap finish_suite EXIT
   if [ -n "$only_ringlog" ] && [ "$SERVER" != ringlog ]; then
     echo "SKIP $suite: it sets the server up with ringlog's commands"
-    exit "$SKIPPED"
+    return
   fi
   if ! limited 900 install_all >"$work/install.log" 2>&1; then
     echo "SKIP $suite: NOTHING WAS TESTED, because its tools could not be installed:"
