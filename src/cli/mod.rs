@@ -184,7 +184,7 @@ fn log_to_stderr() {
     let ansi = !wants_none && std::io::IsTerminal::is_terminal(&std::io::stderr());
     tracing_subscriber::fmt()
         .with_env_filter(filter)
-        .with_writer(std::io::stderr)
+        .with_writer(crate::server::log_queue::install())
         .with_ansi(ansi)
         .with_target(false)
         .log_internal_errors(false) // printing them panics when standard error is closed

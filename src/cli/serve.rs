@@ -96,7 +96,9 @@ impl ServeArgs {
                 Err(error) => refuse(&sources.explain(&error)),
             };
         }
-        match sources.all.clone().run() {
+        let ended = sources.all.clone().run();
+        crate::server::log_queue::drain();
+        match ended {
             Err(RunError::Config(error)) => refuse(&sources.explain(&error)),
             done => Ok(done?),
         }

@@ -35,6 +35,7 @@ mod dispatcher;
 pub(crate) mod error;
 mod groups;
 mod kafka;
+pub(crate) mod log_queue;
 mod login;
 mod metrics;
 mod notify;

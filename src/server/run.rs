@@ -233,6 +233,7 @@ fn serve(
     // This counts the thread's CPUs, so it comes before those are narrowed.
     let polls_busily = busy_poll::choose(config.busy_poll, chosen.kind);
     affinity::confine(config.layout.others());
+    super::log_queue::start();
     let mut io = control_engine()?;
     let mut blocking = BlockingFs::new(&mut io, Pool::new(64 << 20));
     let (data_dirs, topics) = DataDirs::open_locked(&mut blocking, &config)?;

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use super::config::{ServerConfig, ValidateFlag};
 use super::error::RunError;
+use super::log_queue::SHARD_THREAD_PREFIX;
 use super::login::{Certificates, LoginThreads};
 use super::ports::PortRange;
 use super::tuning::descriptors::DescriptorBudget;
@@ -104,7 +105,7 @@ impl ShardThreads {
                 start_signal,
             };
             let handle = std::thread::Builder::new()
-                .name(format!("shard-{shard}"))
+                .name(format!("{SHARD_THREAD_PREFIX}{shard}"))
                 .spawn(move || thread.run())
                 .map_err(|e| RunError::Failed(format!("starting shard {shard}: {e}")))?;
             let ShardReady { waker, address, kafka } = is_ready

@@ -10,6 +10,7 @@ use super::produce::acked;
 use super::remote_acks::HeldResponse;
 use super::{Lifecycle, Parts, Shard};
 use crate::io::{Completion, Errno, Io, Wait};
+use crate::throttle::log_seldom;
 use crate::types::Micros;
 
 /// A request under backpressure is retried this soon, even without a completion.
@@ -149,7 +150,7 @@ impl<I: Io> Shard<I> {
                 let why = refs.partitions.file_ended(cut.file, cut.pos);
                 let why = why
                     .unwrap_or_else(|| format!("a sealed segment's file ends at byte {}", cut.pos));
-                tracing::error!("fetch: the response to {} is truncated: {why}", cut.peer);
+                log_seldom!(error, "fetch: the response to {} is truncated: {why}", cut.peer);
             }
             Label::Log { slot, local } => refs.partitions.done(slot, local, done, cx.events.now()),
             Label::SyncFs => refs.partitions.synced(cx, done.result),

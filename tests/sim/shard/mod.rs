@@ -191,10 +191,9 @@ fn fetches_outside_the_log_are_told_the_valid_range() {
         assert_eq!((head.start, head.high_watermark), (100, 200));
         let body = ErrorBody::parse(head.error, parsed.parts[0].bytes).unwrap();
         assert_eq!(body.detail, Detail::Range { start: 100, high_watermark: 200 });
-        assert_eq!(
-            log_capture::with(&told, &format!("offset {offset} is outside 100..=200")).len(),
-            1
-        );
+        let lines = log_capture::with(&told, &format!("offset {offset} is outside 100..=200"));
+        assert_eq!(lines.len(), usize::from(offset == 99), "a client must not flood the log");
+        assert!(lines.iter().all(|line| line.contains("fetch of t-0 by ")), "{lines:?}");
     }
     let began = server.world.now();
     let response = server.call(&mut wire, &ask(&[part(handle, 200, 100)], 100, 1, 70));

@@ -18,6 +18,7 @@ use crate::log::lookup::isolation::View;
 use crate::log::lookup::reader::{LookupStep, Reader};
 use crate::log::partition::Partition;
 use crate::log::segments::segment::Segment;
+use crate::throttle::log_seldom;
 use crate::types::{Offset, WallMs};
 
 /// The limit on a batch's decompressed size. Only a window of it is in memory at a time.
@@ -338,7 +339,7 @@ impl TimeLookup {
             }
             Err(error) => {
                 let (dir, target) = (log.dir.display(), self.target);
-                tracing::warn!(%dir, pos, target, %error, "skipping an unreadable batch");
+                log_seldom!(warn, %dir, pos, target, %error, "skipping an unreadable batch");
                 if matches!(error, Unreadable::Batch(_)) {
                     self.note_damage(log, number, pos);
                 }

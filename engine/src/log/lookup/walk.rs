@@ -8,6 +8,7 @@ use crate::format::stored;
 use crate::io::{Errno, FileId};
 use crate::log::damage::Damage;
 use crate::log::segments::segment::Segment;
+use crate::throttle::log_seldom;
 use crate::types::Offset;
 
 /// The size of one read of a header scan, which covers an index interval.
@@ -250,7 +251,7 @@ impl LogRef<'_> {
             None => Err(Some(LookupStep::Read { file, pos, max })),
             Some([]) => {
                 let (path, why) = (self.log_path(base), self.file_ended(base, pos));
-                tracing::error!("lookup: {why}");
+                log_seldom!(error, "lookup: {why}");
                 Err(Some(LookupStep::Failed { path, errno: Errno::EIO }))
             }
             // The last message may be a legacy one, which is shorter than a batch header.

@@ -24,6 +24,7 @@ use crate::shard::histograms::Stage;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::watchers::LogOffsets;
 use crate::shard::response::Response;
+use crate::throttle::log_seldom;
 use crate::types::{Micros, Offset};
 
 const CONFIRMATION_TIMEOUT: Micros = Micros(10_000_000);
@@ -144,10 +145,34 @@ pub(super) fn poll_part<I: Io>(
         };
         Poll::Ready(part_result(located, next.part, LogOffsets::of(open.log())))
     });
+    if let Some(Poll::Ready(PartResult::Error { error, .. })) = &polled {
+        log_wrong_position(refs, fetch, next.part, error);
+    }
     polled.unwrap_or_else(|| {
-        let error = refs.partitions.not_open_error(cx, handle);
+        let error = refs.partitions.not_open_error(&refs.cx, handle);
         Poll::Ready(PartResult::error(error, LogOffsets::UNKNOWN))
     })
+}
+
+/// Logs a consumer whose position is not in the log, because it is about to skip or repeat records.
+#[cold]
+fn log_wrong_position<I: Io>(
+    refs: &mut ShardRefs<'_, I>,
+    fetch: &Fetch,
+    part: FetchPart,
+    error: &RequestError,
+) {
+    let Some((topic, index)) = refs.partitions.topic_and_index(part.handle) else { return };
+    let mut line = || {
+        let peer = refs.connections.peer(fetch.request.conn);
+        format!("fetch of {topic}-{index} by {peer}: {}", error.message)
+    };
+    // Each call has a rate limit of its own, so the common case does not hide the rare one.
+    match error.detail {
+        Detail::Range { .. } => log_seldom!(info, "{}", line()),
+        Detail::Diverged { .. } => log_seldom!(info, "{}", line()),
+        _ => {}
+    }
 }
 
 /// The fast path for a part that gets neither records nor an error, without a lookup.
@@ -312,7 +337,6 @@ fn part_result(
 fn out_of_range(part: FetchPart, offsets: LogOffsets) -> RequestError {
     let LogOffsets { start, high_watermark, .. } = offsets;
     let message = format!("offset {} is outside {start}..={high_watermark}", part.offset);
-    tracing::info!("fetch: {message}");
     let detail = Detail::Range { start, high_watermark };
     RequestError::new(ErrorCode::OffsetOutOfRange, message).with_detail(detail)
 }
@@ -330,6 +354,5 @@ fn diverged_error(part: FetchPart, diverged: &DivergingEpoch) -> RequestError {
          from offset {end} on are lost",
         part.offset, part.last_epoch
     );
-    tracing::info!("fetch of handle {:#x}: {message}", part.handle.0);
     RequestError::new(code, message).with_detail(Detail::Diverged { epoch, end: end.get() })
 }

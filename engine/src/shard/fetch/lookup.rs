@@ -13,6 +13,7 @@ use crate::shard::ColdReads;
 use crate::shard::context::Context;
 use crate::shard::error::RequestError;
 use crate::shard::label::Label;
+use crate::throttle::log_seldom;
 
 /// Most synchronous reads from the page cache in one poll. Each costs less than an iteration.
 const CACHED_READS_MAX: usize = 8;
@@ -115,6 +116,6 @@ pub(super) fn lost_index_error(lost: LostIndex) -> RequestError {
          server and run `ringlog index-rebuild --all {dir}`",
         lost.path.display()
     );
-    tracing::error!("{why}");
+    log_seldom!(error, "{why}");
     RequestError::storage(why)
 }

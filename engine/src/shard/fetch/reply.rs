@@ -16,6 +16,7 @@ use crate::shard::histograms::Stage;
 use crate::shard::label::Label;
 use crate::shard::response::{Piece, Response};
 use crate::shard::{ColdReads, ShardRefs};
+use crate::throttle::log_seldom;
 use crate::types::Micros;
 
 /// A short piece of the block cache is copied, or a slow consumer would pin its whole chunk.
@@ -262,6 +263,6 @@ fn read_failed(fetch: &Fetch, at: usize, pos: u64, why: &str) -> Response {
     let handle = fetch.spec.parts[at].handle;
     let offset = fetch.spec.parts[at].offset;
     let message = format!("reading offset {offset} of handle {:#x} at byte {pos}: {why}", handle.0);
-    tracing::error!("fetch: {message}");
+    log_seldom!(error, "fetch: {message}");
     fetch.failed(handle, &message)
 }
