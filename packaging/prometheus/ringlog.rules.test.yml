@@ -195,6 +195,25 @@ tests:
             exp_annotations:
               summary: "Produce requests are refused: poisoned."
 
+  - name: repeated stalls alert, and a single one does not
+    interval: 1m
+    input_series:
+      - series: ringlog_iteration_duration_seconds_count{shard="0"}
+        values: 0+100000x20
+      - series: ringlog_iteration_duration_seconds_bucket{shard="0",le="0.1"}
+        values: 0+99999x20
+      - series: ringlog_iteration_duration_seconds_count{shard="1"}
+        values: 0+100x9 1001+100x10
+      - series: ringlog_iteration_duration_seconds_bucket{shard="1",le="0.1"}
+        values: 0+100x20
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: RinglogShardStalls
+        exp_alerts:
+          - exp_labels: {severity: warning, shard: "0"}
+            exp_annotations:
+              summary: "Shard 0 keeps stalling for over 100 ms. The log names the cause."
+
   - name: an overloaded server alerts
     interval: 1m
     input_series:

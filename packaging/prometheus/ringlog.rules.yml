@@ -60,6 +60,15 @@ groups:
         annotations:
           summary: The p99 of produce requests is above 1 s. See the stages in ringlog top.
 
+      # A stall is one iteration among millions, so no percentile would show it.
+      - alert: RinglogShardStalls
+        expr: >-
+          increase(ringlog_iteration_duration_seconds_count[10m]) - ignoring (le)
+          increase(ringlog_iteration_duration_seconds_bucket{le="0.1"}[10m]) > 5
+        labels: {severity: warning}
+        annotations:
+          summary: "Shard {{ $labels.shard }} keeps stalling for over 100 ms. The log names the cause."
+
       - alert: RinglogShardSaturated
         expr: >-
           rate(ringlog_idle_seconds_total[2m]) < 0.1 and ringlog_partitions_open > 1

@@ -29,6 +29,7 @@ pub mod send_path;
 pub mod sim;
 mod sys;
 pub mod syscall;
+pub(crate) mod tcp_info;
 pub mod uring;
 
 use std::net::SocketAddr;

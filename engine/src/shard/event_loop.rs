@@ -7,10 +7,21 @@ use std::collections::VecDeque;
 
 use super::counters::ShardCounters;
 use super::label::Label;
+use super::stalls::{Activity, StallDetector};
 use crate::io::blocking::BlockingFs;
 use crate::io::buffers::{Pool, Window};
-use crate::io::{Completion, Errno, FileId, Io, Op, Tag, Wait, WriteHow};
+use crate::io::{Completion, Errno, FileId, Io, Op, Tag, Wait, WriteHow, tcp_info};
 use crate::types::{Micros, WallMs};
+
+/// After an iteration of this length, the kernel is asked how long each request has waited.
+const LONG_ITERATION: Micros = Micros(10_000);
+
+/// The two parts of the time from the start of one iteration to that of the next.
+#[derive(Copy, Clone)]
+pub(super) struct IterationTimes {
+    pub busy: Micros,
+    pub idle: Micros,
+}
 
 /// The syncs that were submitted, by system call. Those of [`EventLoop::run_blocking`] are missing.
 #[derive(Default)]
@@ -33,6 +44,9 @@ pub(super) struct EventLoop<I: Io> {
     /// A buffer allocation failed in this iteration.
     pool_exhausted: bool,
     syncs: SubmittedSyncs,
+    stalls: StallDetector,
+    /// The start and the end of the last run of long iterations.
+    last_stall: Option<(Micros, Micros)>,
 }
 
 impl<I: Io> EventLoop<I> {
@@ -46,6 +60,8 @@ impl<I: Io> EventLoop<I> {
             has_work: false,
             pool_exhausted: false,
             syncs: SubmittedSyncs::default(),
+            stalls: StallDetector::default(),
+            last_stall: None,
         }
     }
 
@@ -112,17 +128,45 @@ impl<I: Io> EventLoop<I> {
     }
 
     /// Begins an iteration: submits what is queued, waits for a completion or the end of `wait`,
-    /// and reads the clock. Returns the time asleep.
-    pub fn reap(&mut self, wait: Wait) -> Result<Micros, Errno> {
+    /// and reads the clock. Returns the times of the last iteration.
+    pub fn reap(&mut self, wait: Wait) -> Result<IterationTimes, Errno> {
         self.submit_backlog();
         self.io.do_postponed()?;
         self.has_work = false;
         // A busy iteration reads the clock once; one that sleeps can afford a second read.
         let asleep_since = (!matches!(wait, Wait::No)).then(|| self.io.now());
         self.io.reap(wait, &mut self.done)?;
-        self.now = self.io.now();
+        let began = std::mem::replace(&mut self.now, self.io.now());
         self.wall = self.io.wall_ms();
-        Ok(asleep_since.map_or(Micros(0), |since| self.now.since(since)))
+        let ended = asleep_since.unwrap_or(self.now);
+        let busy = ended.since(began);
+        if busy >= LONG_ITERATION {
+            let earlier = self.last_stall.filter(|(_, end)| began.since(*end) < LONG_ITERATION);
+            self.last_stall = Some((earlier.map_or(began, |(start, _)| start), ended));
+        }
+        Ok(IterationTimes { busy, idle: self.now.since(ended) })
+    }
+
+    /// The time at which the bytes of a receive that has just completed reached their socket.
+    #[inline]
+    pub fn arrival(&self, socket: FileId) -> Micros {
+        match self.last_stall {
+            Some((start, end)) if self.now.since(end) < LONG_ITERATION => {
+                let silence = self.io.socket_fd(socket).and_then(tcp_info::silence);
+                silence.map_or(self.now, |silence| self.now.since(silence.received).max(start))
+            }
+            _ => self.now,
+        }
+    }
+
+    /// Times a step that has just ended, for the stall detector.
+    #[inline(never)]
+    pub fn end_step(&mut self, activity: Activity) {
+        self.stalls.end_step(activity, self.now, self.io.now());
+    }
+
+    pub fn stalls(&mut self) -> &mut StallDetector {
+        &mut self.stalls
     }
 
     /// Takes the reaped completions. Return the vector with [`EventLoop::reuse`].

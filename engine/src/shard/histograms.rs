@@ -1,4 +1,4 @@
-//! The latency histograms of a shard, one for each stage of a request.
+//! The latency histograms of a shard, one for each stage of a request and one for iterations.
 //!
 //! Each shard has its own set, so recording takes no lock. The control thread merges the sets.
 
@@ -56,6 +56,9 @@ pub const STAGES: [(Stage, &str); 10] = [
     (Stage::Send, "fetch.send"),
     (Stage::Fetch, "fetch.total"),
 ];
+
+/// The name of the histogram of the iterations' busy time, which follows those of [`STAGES`].
+const ITERATION: &str = "shard.iteration";
 
 /// Upper bounds of the buckets that summarize a histogram, in microseconds.
 pub const BUCKETS_US: [u64; 19] = [
@@ -148,7 +151,7 @@ pub struct Stages(Vec<StageHistogram>);
 
 impl Default for Stages {
     fn default() -> Self {
-        Stages(STAGES.iter().map(|_| StageHistogram::new()).collect())
+        Stages((0..=STAGES.len()).map(|_| StageHistogram::new()).collect())
     }
 }
 
@@ -159,6 +162,15 @@ impl Stages {
 
     pub fn record_n(&mut self, stage: Stage, took: Micros, count: u64) {
         self.0[stage as usize].record(took, count);
+    }
+
+    pub(super) fn record_iteration(&mut self, busy: Micros) {
+        self.0[STAGES.len()].record(busy, 1);
+    }
+
+    #[doc(hidden)]
+    pub fn iteration_buckets(&self) -> Buckets {
+        Buckets::of(&self.0[STAGES.len()].whole())
     }
 
     pub fn merge(&mut self, other: &Stages) {
@@ -175,16 +187,24 @@ impl Stages {
 
     /// Summarizes each stage, in the order of [`STAGES`].
     pub fn buckets(&self) -> Vec<Buckets> {
-        self.0.iter().map(|timed| Buckets::of(&timed.whole())).collect()
+        self.0[..STAGES.len()].iter().map(|timed| Buckets::of(&timed.whole())).collect()
     }
 
     /// Each stage's name and its histogram as HdrHistogram V2, compressed.
     pub fn export(&self) -> Vec<(&'static str, Vec<u8>)> {
+        let mut stages = self.export_all();
+        stages.truncate(STAGES.len());
+        stages
+    }
+
+    /// Like [`Stages::export`], with the iterations.
+    #[doc(hidden)]
+    pub fn export_all(&self) -> Vec<(&'static str, Vec<u8>)> {
         let mut serializer = V2DeflateSerializer::new();
         self.0
             .iter()
-            .zip(STAGES)
-            .map(|(timed, (_, name))| {
+            .zip(STAGES.iter().map(|(_, name)| *name).chain([ITERATION]))
+            .map(|(timed, name)| {
                 let mut bytes = Vec::new();
                 serializer
                     .serialize(&*timed.whole(), &mut bytes)

@@ -14,6 +14,7 @@ use super::internal_requests::{InternalRead, epoch_ends};
 use super::mailbox::{ControlRequest, FromShard, ToShard};
 use super::remote_acks::HeldResponse;
 use super::response::Response;
+use super::stalls::Activity;
 use super::transactions::{markers, native, verify};
 use super::{Lifecycle, Shard, ShardRefs};
 use crate::errors::ErrorCode;
@@ -47,6 +48,7 @@ impl<I: Io> Shard<I> {
             let Ok(message) = self.inbox.try_recv() else { return };
             let opens = matches!(message, ToShard::Open(_));
             self.handle_message(message);
+            self.events.end_step(Activity::Message);
             // Opening blocks, so only one partition is opened per iteration while clients are
             // served or while too many files are open.
             let has_too_many_files = self.partitions.has_too_many_files(self.config.files_max);
@@ -84,7 +86,7 @@ impl<I: Io> Shard<I> {
                 connections.serve(cx);
                 // The next iteration answers the first roll call of the lease.
                 cx.events.stay_awake();
-                self.lifecycle = Lifecycle::Serving;
+                (self.lifecycle, self.serves_since) = (Lifecycle::Serving, now);
             }
             ToShard::Drop(handle) => partitions.delete(cx, handle, parts.log_events),
             ToShard::Offline { handle, why } => partitions.take_offline(handle, why, now),

@@ -3,11 +3,13 @@
 //! resulting operations to the kernel in one batch.
 
 use super::connections::Need;
+use super::event_loop::IterationTimes;
 use super::ids::{RequestId, is_internal};
 use super::label::Label;
 use super::partitions::UncopiedAck;
 use super::produce::acked;
 use super::remote_acks::HeldResponse;
+use super::stalls::LOGGED_STALL_MIN;
 use super::{Lifecycle, Parts, Shard};
 use crate::io::{Completion, Errno, Io, Wait};
 use crate::throttle::log_seldom;
@@ -72,8 +74,16 @@ impl<I: Io> Shard<I> {
 
     /// Submits the last iteration's operations, and sleeps if there is nothing else to do.
     fn reap(&mut self) -> Result<(), Errno> {
-        let wait = self.next_wait();
-        let idle = self.events.reap(wait)?;
+        let (wait, began) = (self.next_wait(), self.events.now());
+        let IterationTimes { busy, idle } = self.events.reap(wait)?;
+        // Recovery has long iterations, the last of which ends with the order to serve.
+        if matches!(self.lifecycle, Lifecycle::Serving) && began > self.serves_since {
+            self.metrics.record_iteration(busy);
+            if busy >= LOGGED_STALL_MIN {
+                let peer = |conn| self.connections.peer(conn);
+                self.events.stalls().report(self.config.id, began, busy, peer);
+            }
+        }
         self.metrics.count(|sum| sum.idle_us += idle.0);
         self.connections.retry_blocked();
         if self.connections.awaits_mailbox() && self.mailbox_wait.is_over() {

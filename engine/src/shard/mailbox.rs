@@ -192,6 +192,8 @@ pub struct Scrape {
     pub snapshot: MetricsSnapshot,
     /// All counters, by shard.
     pub counters: Vec<ShardCounters>,
+    /// The busy time of the event loop's iterations, by shard.
+    pub iterations: Vec<Buckets>,
     /// The number of further shards that the machine has cores for.
     pub spare_cores: usize,
 }

@@ -33,6 +33,11 @@ impl ShardMetrics {
         self.stages.record_n(stage, took, requests);
     }
 
+    #[inline]
+    pub fn record_iteration(&mut self, busy: Micros) {
+        self.stages.record_iteration(busy);
+    }
+
     pub fn counters(&self) -> ShardCounters {
         self.counters
     }

@@ -75,6 +75,7 @@ mod remote_acks;
 mod requests;
 mod response;
 mod saturation;
+mod stalls;
 mod stop;
 mod transactions;
 
@@ -162,6 +163,7 @@ pub struct Shard<I: Io> {
     mailbox_wait: MailboxWait,
     saturation: SaturationWatch,
     lifecycle: Lifecycle,
+    serves_since: Micros,
 }
 
 /// The [`Context`] together with the parts that request handlers work with.
@@ -236,6 +238,7 @@ impl<I: Io> Shard<I> {
             mailbox_wait: MailboxWait::default(),
             saturation: SaturationWatch::OFF,
             lifecycle: Lifecycle::Opening,
+            serves_since: Micros::NEVER,
         }
     }
 

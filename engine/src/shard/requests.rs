@@ -19,6 +19,7 @@ use super::produce::count_refused;
 use super::produce::request::append_native;
 use super::queued_fetch::QueuedFetch;
 use super::response::Response;
+use super::stalls::Activity;
 use super::transactions::native;
 use super::{Shard, kafka};
 use crate::access::Operation::Describe;
@@ -109,6 +110,7 @@ impl<I: Io> Shard<I> {
                 if let Err(error) = self.handle_api(id, header, api, &frame[BODY_AT..], rights) {
                     self.respond(id, header, error.into());
                 }
+                self.events.end_step(Activity::Native(id, api));
             }
             Err(refusal) => {
                 let error = RequestError::new(refusal.code, &refusal.message);
@@ -282,7 +284,7 @@ impl<I: Io> Shard<I> {
     }
 
     fn push(&mut self, id: ConnId, header: RequestHeader, state: RequestState) -> RequestId {
-        self.connections.push(id, Some(header), self.events.now(), state)
+        self.connections.push(id, Some(header), state)
     }
 }
 

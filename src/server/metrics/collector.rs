@@ -118,6 +118,7 @@ impl StatsCollector {
                 Recipient::Prometheus(reply) => reply(Scrape {
                     snapshot: self.server_metrics(),
                     spare_cores: self.spare_cores,
+                    iterations: self.totals.iter().map(|(it, _)| it.iteration_buckets()).collect(),
                     counters: self.totals.iter().map(|(_, counters)| *counters).collect(),
                 }),
             }
@@ -143,7 +144,7 @@ impl StatsCollector {
         if request.flags & flags::HISTOGRAMS != 0 {
             let mut sum = Stages::default();
             totals().for_each(|(stages, _)| sum.merge(stages));
-            histograms = sum.export();
+            histograms = sum.export_all();
         }
         let histograms = histograms.iter().map(|(name, data)| Histogram { name, unit: "us", data });
         let partitions_max = request.partitions_max.map(|max| max.min(PARTITIONS_MAX));

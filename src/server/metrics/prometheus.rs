@@ -3,7 +3,7 @@
 use std::time::{Duration, SystemTime};
 
 use prometheus_client::collector::Collector;
-use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric, NoLabelSet};
+use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric, MetricEncoder, NoLabelSet};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
@@ -32,14 +32,17 @@ const LABELLED: [(&str, &str, &str, &str); 6] = [
 
 /// Reads `/proc` and calls `statvfs`, so it may block.
 pub(super) fn text(
-    Scrape { snapshot: metrics, counters, spare_cores }: Scrape,
+    Scrape { snapshot: metrics, counters, iterations, spare_cores }: Scrape,
     lag: Option<LagReport>,
     stall: Duration,
     remote: Option<RemoteMonitor>,
     tls_expiry: Option<i64>,
     started: SystemTime,
 ) -> String {
-    with_process(Page { metrics, counters, spare_cores, lag, stall, remote, tls_expiry }, started)
+    with_process(
+        Page { metrics, counters, iterations, spare_cores, lag, stall, remote, tls_expiry },
+        started,
+    )
 }
 
 pub(super) fn with_process(page: impl Collector, started: SystemTime) -> String {
@@ -57,6 +60,7 @@ pub(super) fn with_process(page: impl Collector, started: SystemTime) -> String 
 struct Page {
     metrics: MetricsSnapshot,
     counters: Vec<ShardCounters>,
+    iterations: Vec<Buckets>,
     spare_cores: usize,
     lag: Option<LagReport>,
     /// The longest stall of a last stable offset.
@@ -177,18 +181,26 @@ impl Page {
         let mut family = encoder.encode_descriptor(name, help, None, histogram)?;
         for (shard, (_, stages)) in self.metrics.shards.iter().enumerate() {
             let shard = shard.to_string();
-            for (Buckets { count, sum_us, counts }, (_, stage)) in stages.iter().zip(STAGES) {
+            for (buckets, (_, stage)) in stages.iter().zip(STAGES) {
                 let labels = [("shard", shard.as_str()), ("stage", stage)];
-                let bounds = BUCKETS_US.iter().map(|us| *us as f64 / 1e6);
-                let buckets: Vec<_> = bounds.zip(counts.iter().copied()).collect();
-                let sum = *sum_us as f64 / 1e6;
-                family
-                    .encode_family(&labels)?
-                    .encode_histogram::<NoLabelSet>(sum, *count, &buckets, None)?;
+                encode_buckets(family.encode_family(&labels)?, buckets)?;
             }
+        }
+        let help = "Busy time of each iteration of the event loop, during which requests wait.";
+        let mut family =
+            encoder.encode_descriptor("iteration_duration_seconds", help, None, histogram)?;
+        for (shard, buckets) in (0u64..).zip(&self.iterations) {
+            encode_buckets(family.encode_family(&[("shard", shard)])?, buckets)?;
         }
         Ok(())
     }
+}
+
+fn encode_buckets(mut encoder: MetricEncoder<'_>, buckets: &Buckets) -> std::fmt::Result {
+    let bounds = BUCKETS_US.iter().map(|us| *us as f64 / 1e6);
+    let counts: Vec<_> = bounds.zip(buckets.counts).collect();
+    let sum = buckets.sum_us as f64 / 1e6;
+    encoder.encode_histogram::<NoLabelSet>(sum, buckets.count, &counts, None)
 }
 
 /// Renames a microsecond counter to seconds, Prometheus's base unit. The flag is true if it did.

@@ -99,7 +99,8 @@ mod tests {
         };
         let catalogue = Arc::new(Catalogue::new((0..1007).map(topic).collect()));
         let snapshot = MetricsSnapshot { catalogue, ..MetricsSnapshot::default() };
-        let metrics = Scrape { snapshot, counters: Vec::new(), spare_cores: 0 };
+        let metrics =
+            Scrape { snapshot, counters: Vec::new(), iterations: Vec::new(), spare_cores: 0 };
         let page = prometheus::text(metrics, None, Duration::ZERO, None, None, SystemTime::now());
         assert_eq!(page.matches("{topic=").count(), 7000);
         assert!(page.contains("\nringlog_topics_omitted 7\n"));

@@ -148,6 +148,7 @@ pub struct UringIo {
     receives_postponed: bool,
     /// True if the SQE of a write awaits its submission.
     has_queued_writes: bool,
+    has_queued_direct_write: bool,
     busy_poll: BusyPoll,
     timers: Timers,
     wake: Arc<Wake>,
@@ -200,6 +201,7 @@ impl UringIo {
             writes: VecDeque::with_capacity(options.entries as usize),
             receives_postponed: false,
             has_queued_writes: false,
+            has_queued_direct_write: false,
             busy_poll: BusyPoll::off(),
             timers: Timers::default(),
             wake,
@@ -371,7 +373,10 @@ impl UringIo {
 
     fn insert_and_push(&mut self, op: Op, tag: Tag, state: OpState, entry: squeue::Entry) -> Token {
         match op {
-            Op::Write { .. } => self.has_queued_writes = true,
+            Op::Write { file, .. } => {
+                self.has_queued_writes = true;
+                self.has_queued_direct_write |= self.files.kind(file) == Ok(FdKind::DirectFile);
+            }
             Op::Send { .. } | Op::SendZc { .. } => self.submit_writes(),
             _ => {}
         }
@@ -491,7 +496,8 @@ impl Io for UringIo {
     }
 
     fn do_postponed(&mut self) -> Result<(), Errno> {
-        if !self.writes.is_empty() {
+        // A direct write may wait for the file system, which must not pass for idle time.
+        if !self.writes.is_empty() || self.has_queued_direct_write {
             self.submit_without_receiving()?;
             self.do_writes();
         }

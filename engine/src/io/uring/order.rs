@@ -64,7 +64,7 @@ impl UringIo {
 
     /// Submits the queued SQEs, but not the postponed receives, and fetches no CQEs.
     pub(super) fn submit_without_receiving(&mut self) -> Result<(), Errno> {
-        self.has_queued_writes = false;
+        (self.has_queued_writes, self.has_queued_direct_write) = (false, false);
         self.flush_deferred();
         if !self.ring.has_entries() {
             return Ok(());

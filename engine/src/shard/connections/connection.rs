@@ -14,6 +14,7 @@ use crate::access::Identity;
 use crate::deque::pop_front_if;
 use crate::io::buffers::{Pool, Slice};
 use crate::io::prefetch::{prefetch, prefetch_front};
+use crate::protocol::api::RequestHeader;
 use crate::shard::ShardLimits;
 use crate::shard::histograms::Stage;
 use crate::shard::ids::ConnId;
@@ -63,6 +64,9 @@ pub(super) struct Connection {
     protocol: Protocol,
     login: LoginState,
     requests: RequestQueue,
+    /// The arrival of the last bytes. No receive begins while a whole request is buffered, so this
+    /// is also the arrival of the request that is being handled.
+    received_at: Micros,
     timed: VecDeque<TimedResponse>,
     read_ahead: ReadAheadState,
     /// A request under backpressure, which is retried before the next one is read.
@@ -87,6 +91,7 @@ impl Connection {
             protocol,
             login: LoginState::Admitted(Identity::UNRESTRICTED),
             requests: RequestQueue::default(),
+            received_at: Micros(0),
             timed: VecDeque::new(),
             read_ahead: ReadAheadState::default(),
             blocked_frame: None,
@@ -164,6 +169,20 @@ impl Connection {
 
     pub fn requests(&mut self) -> &mut RequestQueue {
         &mut self.requests
+    }
+
+    pub fn note_arrival(&mut self, at: Micros) {
+        self.received_at = at;
+    }
+
+    /// Adds an entry for the request that is being handled, and returns its sequence number.
+    #[inline]
+    pub fn push(&mut self, header: Option<RequestHeader>, state: RequestState) -> u32 {
+        self.requests.push(PendingRequest { header, received: self.received_at, state })
+    }
+
+    pub fn received_at(&self) -> Micros {
+        self.received_at
     }
 
     pub fn read_ahead(&mut self) -> &mut ReadAheadState {

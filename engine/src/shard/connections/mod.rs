@@ -56,7 +56,7 @@ use handshake::Handshakes;
 use kafka::KafkaProtocol;
 use login::PendingLogins;
 use protocol::Protocol;
-use queue::{PendingRequest, RequestState};
+use queue::RequestState;
 use stalled::Shortage;
 use transport::Transport;
 
@@ -190,11 +190,14 @@ impl Connections {
         &mut self,
         conn: ConnId,
         header: Option<RequestHeader>,
-        received: Micros,
         state: RequestState,
     ) -> RequestId {
-        let request = PendingRequest { header, received, state };
-        RequestId { conn, sequence: self.get(conn).map_or(0, |one| one.requests().push(request)) }
+        RequestId { conn, sequence: self.get(conn).map_or(0, |one| one.push(header, state)) }
+    }
+
+    /// The arrival of the request that is being handled.
+    pub fn received_at(&mut self, conn: ConnId) -> Option<Micros> {
+        self.get(conn).map(|one| one.received_at())
     }
 
     /// The waiter for the entry that is pushed next.

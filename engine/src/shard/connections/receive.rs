@@ -21,9 +21,12 @@ const OVERDRAFT_PART: usize = 8;
 
 impl Connections {
     pub fn received<I: Io>(&mut self, cx: &mut Context<'_, I>, id: ConnId, done: Completion) {
-        let Op::Recv { into, .. } = done.op else { unreachable!("only receives have this label") };
+        let Op::Recv { into, socket } = done.op else {
+            unreachable!("only receives have this label")
+        };
         into.prefetch_chunk();
         let Some(connection) = self.get(id) else { return };
+        connection.note_arrival(cx.events.arrival(socket));
         if connection.transport_mut().received(into, done.result, cx.events.now()) {
             self.to_read.push_back(id);
         } else {

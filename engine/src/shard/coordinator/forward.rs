@@ -183,7 +183,7 @@ impl Forwarder {
             refs.connections.pause_for_mailbox(&mut refs.cx, conn, frame);
             return false;
         }
-        refs.connections.push(conn, header, refs.cx.events.now(), RequestState::Deferred);
+        refs.connections.push(conn, header, RequestState::Deferred);
         // Clients rely on a request taking effect before their next one starts. Offset commits keep
         // their order in the coordinator's mailbox, so several of them may share a flush.
         if is_heavy || !is_commit || self.groups.is_none() {

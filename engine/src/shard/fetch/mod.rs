@@ -95,15 +95,31 @@ impl Fetches {
     ) {
         refs.cx.metrics.count(|sum| sum.fetch_requests += 1);
         let state = RequestState::FetchQueued(queued);
-        refs.connections.push(conn, header, refs.cx.events.now(), state);
-        self.start_next(refs, conn);
+        refs.connections.push(conn, header, state);
+        let received_at = refs.connections.received_at(conn);
+        self.start_front(refs, conn, received_at);
     }
 
     /// Starts the fetch at the front of a connection's queue, if there is one.
     pub fn start_next<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, conn: ConnId) {
+        self.start_front(refs, conn, None);
+    }
+
+    /// A fetch's latency counts from `received_at`, unless it has waited for an earlier request.
+    #[inline]
+    fn start_front<I: Io>(
+        &mut self,
+        refs: &mut ShardRefs<'_, I>,
+        conn: ConnId,
+        received_at: Option<Micros>,
+    ) {
         let Some((request, queued)) = refs.connections.take_queued_fetch(conn) else { return };
         let now = refs.cx.events.now();
-        let id = self.tasks.add(|id| Task::Fetch(Box::new(Fetch::new(id, request, *queued, now))));
+        let id = self.tasks.add(|id| {
+            let mut fetch = Box::new(Fetch::new(id, request, *queued, now));
+            fetch.began = received_at.unwrap_or(now);
+            Task::Fetch(fetch)
+        });
         self.start(refs, request, id);
     }
 

@@ -29,6 +29,7 @@ use super::guard::{self, Rights};
 use super::ids::{ConnId, RequestId};
 use super::queued_fetch::{KafkaFetch, QueuedFetch};
 use super::response::Response;
+use super::stalls::Activity;
 use super::{Parts, ShardRefs};
 use crate::io::Io;
 use crate::io::buffers::Slice;
@@ -120,6 +121,7 @@ fn handle_parsed<I: Io>(
             None => return parts.forwarder.forward(refs, conn, None, received, frame),
         },
     }
+    refs.cx.events.end_step(Activity::Kafka(conn, origin.head.api));
     if is_heavy {
         refs.connections.pause_until_drained(conn);
     }
@@ -189,7 +191,7 @@ fn close<I: Io>(refs: &mut ShardRefs<'_, I>, conn: ConnId, why: &str) -> bool {
 
 /// Adds an entry to the connection's request queue.
 fn push<I: Io>(refs: &mut ShardRefs<'_, I>, conn: ConnId, state: RequestState) -> RequestId {
-    refs.connections.push(conn, None, refs.cx.events.now(), state)
+    refs.connections.push(conn, None, state)
 }
 
 /// Adds an entry that has its response already.

@@ -39,8 +39,7 @@ pub(in crate::shard) fn handle<I: Io>(
         Ok(received) => invalid(format!("groups: {:?} is not about a group", received.head.api)),
         Err(unserved) => invalid(format!("groups: {unserved}")),
     };
-    let now = refs.cx.events.now();
-    let request = refs.connections.push(conn, Some(header), now, RequestState::Deferred);
+    let request = refs.connections.push(conn, Some(header), RequestState::Deferred);
     refs.connections.respond(request, response);
     true
 }

@@ -96,16 +96,15 @@ fn queue<I: Io>(
     header: Option<RequestHeader>,
     outcome: ProduceOutcome,
 ) -> bool {
-    let now = refs.cx.events.now();
     match outcome {
         ProduceOutcome::Staged { append_time } => {
-            refs.connections.push(conn, header, now, RequestState::Produce { append_time });
+            refs.connections.push(conn, header, RequestState::Produce { append_time });
         }
         ProduceOutcome::ForgottenDuplicate => {
-            refs.connections.push(conn, header, now, RequestState::ForgottenDuplicate);
+            refs.connections.push(conn, header, RequestState::ForgottenDuplicate);
         }
         ProduceOutcome::Finished(response) => {
-            let request = refs.connections.push(conn, header, now, RequestState::Deferred);
+            let request = refs.connections.push(conn, header, RequestState::Deferred);
             refs.connections.respond(request, response);
         }
         ProduceOutcome::Backpressure(frame) => {

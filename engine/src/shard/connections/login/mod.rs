@@ -140,7 +140,7 @@ impl Connections {
                 return Some(frame);
             }
             LoginAction::Continue(response) => {
-                self.respond_now(cx, id, None, Response::Bytes(response));
+                self.respond_now(id, None, Response::Bytes(response));
                 self.to_read.push_back(id);
             }
             LoginAction::Check { user, password, reply } => {
@@ -181,7 +181,7 @@ impl Connections {
         if matches!(reply, LoginReply::Hello { .. }) {
             connection.block_on(cx.pool.copied_past_bound(&reply.frame(token)));
         } else {
-            self.respond_now(cx, id, None, Response::Bytes(reply.frame(token)));
+            self.respond_now(id, None, Response::Bytes(reply.frame(token)));
         }
         cx.metrics.count(|sum| sum.logins += 1);
         self.pass_gate(id, LoginState::LoggedIn(identity));
@@ -201,14 +201,8 @@ impl Connections {
         self.close(cx, id);
     }
 
-    fn respond_now<I: Io>(
-        &mut self,
-        cx: &mut Context<'_, I>,
-        id: ConnId,
-        header: Option<RequestHeader>,
-        response: Response,
-    ) {
-        let request = self.push(id, header, cx.events.now(), RequestState::Deferred);
+    fn respond_now(&mut self, id: ConnId, header: Option<RequestHeader>, response: Response) {
+        let request = self.push(id, header, RequestState::Deferred);
         self.respond(request, response);
     }
 
@@ -234,7 +228,7 @@ impl Connections {
                 return;
             } else if let Some((conn, refusal)) = logins.next_refusal(now) {
                 match refusal.response {
-                    Some((header, response)) => self.respond_now(cx, conn, header, response),
+                    Some((header, response)) => self.respond_now(conn, header, response),
                     None => self.close(cx, conn),
                 }
             } else if let Some(conn) = logins.oldest().map(|oldest| oldest.conn) {
