@@ -307,6 +307,7 @@ impl ShardThread {
         let storage = &self.config.storage;
         let setup = ShardSetup {
             config: self.shard_config(hello),
+            worker_cpus: self.worker_cpus(),
             limits: self.config.memory.shard,
             pool: Pool::new(self.config.shard_memory_bytes),
             listener,

@@ -225,6 +225,12 @@ impl Catalogue {
         self.partitions
     }
 
+    /// The number of partitions of these topics, at most that of all.
+    pub(super) fn partitions_of<'a>(&self, names: impl Iterator<Item = &'a str>) -> usize {
+        let known = names.filter_map(|name| self.topic(name));
+        known.map(|topic| topic.partitions.len()).sum::<usize>().min(self.partitions)
+    }
+
     pub fn topic(&self, name: &str) -> Option<&Arc<TopicEntry>> {
         self.position(name).map(|at| &self.topics[at])
     }

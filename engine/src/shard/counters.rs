@@ -344,4 +344,8 @@ counters! {
     segments_rolled_for_memory: Total,
     /// Idempotent producers whose state expired early, because the table of producers was full.
     producers_forgotten: Total,
+    /// Turns of work that had waited for a later iteration, because it exceeded the budget.
+    backlog_turns: Total,
+    /// Steps that ran on the shard's offload thread, such as the decompression of a large batch.
+    offloaded_jobs: Total,
 }

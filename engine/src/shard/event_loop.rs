@@ -169,6 +169,10 @@ impl<I: Io> EventLoop<I> {
         &mut self.stalls
     }
 
+    pub fn has_completions(&self) -> bool {
+        !self.done.is_empty()
+    }
+
     /// Takes the reaped completions. Return the vector with [`EventLoop::reuse`].
     pub fn take_done(&mut self) -> Vec<Completion> {
         std::mem::take(&mut self.done)

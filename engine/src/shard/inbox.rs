@@ -215,6 +215,7 @@ impl<I: Io> Shard<I> {
         counters.recovery_read_bytes = recovered.scanned_bytes;
         counters.recovery_cuts = recovered.cuts;
         counters.recovery_cut_bytes = recovered.cut_bytes;
+        counters.offloaded_jobs = self.offload.jobs();
         self.events.report(&mut counters);
         self.control.send(ControlRequest::Counters(self.config.id, Box::new(counters)).into());
         self.control.send(FromShard::Snapshot {

@@ -66,11 +66,11 @@ impl InternalRequests {
             let waiter = self.free_waiter();
             let append =
                 Append { handle, level: AckLevel::Durable, waiter, batches_at: 0, is_kafka: false };
-            match produce.append(&mut refs.cx, refs.partitions, append, batch) {
+            match produce.append(&mut refs.cx, refs.partitions, append, None, batch) {
                 ProduceOutcome::Staged { .. } | ProduceOutcome::ForgottenDuplicate => {
                     drop(self.staged.insert(waiter, reply))
                 }
-                ProduceOutcome::Backpressure(batch) => {
+                ProduceOutcome::Backpressure(batch) | ProduceOutcome::Suspended(batch) => {
                     self.queued.push_back(QueuedAppend { handle, batch, reply })
                 }
                 ProduceOutcome::Finished(Response::Error(error)) => {

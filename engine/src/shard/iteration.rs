@@ -59,8 +59,11 @@ impl<I: Io> Shard<I> {
     /// Says how long the next iteration may sleep, unless a completion or a wake-up comes.
     #[inline(always)]
     pub(super) fn next_wait(&mut self) -> Wait {
-        let is_busy =
-            self.events.has_work() || self.connections.has_work() || self.partitions.has_work();
+        let is_busy = self.work.is_busy()
+            || self.offload.has_own_jobs()
+            || self.events.has_work()
+            || self.connections.has_work()
+            || self.partitions.has_work();
         let has_backpressure = self.connections.has_blocked() || self.internal.has_queued_appends();
         match self.next_deadline() {
             _ if is_busy => Wait::No,
@@ -85,6 +88,7 @@ impl<I: Io> Shard<I> {
             }
         }
         self.metrics.count(|sum| sum.idle_us += idle.0);
+        self.work.begin_iteration(self.events.has_completions());
         self.connections.retry_blocked();
         if self.connections.awaits_mailbox() && self.mailbox_wait.is_over() {
             self.connections.retry_forwarding();
@@ -181,7 +185,7 @@ impl<I: Io> Shard<I> {
         parts.fetches.receive_downloads(refs);
         parts.fetches.wake_due(refs);
         refs.connections.advance_logins(&mut refs.cx);
-        self.partitions.schedule_due(self.events.now());
+        self.partitions.schedule_due(self.events.now(), &mut self.work);
     }
 
     /// Internal appends precede the clients' requests, so that producers cannot starve them.
@@ -216,6 +220,7 @@ impl<I: Io> Shard<I> {
             fetches.fail_lookups(refs.connections, handle, &why);
             internal.log_replaced(handle, &why);
         }
+        refs.cx.work.begin_turn();
         fetches.notify(refs, &mut log_events.woken);
     }
 
@@ -251,6 +256,7 @@ impl<I: Io> Shard<I> {
         for _ in 0..self.connections.to_send() {
             let Some(id) = self.connections.next_to_send() else { break };
             let (refs, parts) = &mut self.split();
+            refs.cx.work.begin_turn();
             // A send costs more than a small fetch, so pipelined fetches share one.
             for _ in 1..FETCHES_PER_SEND_MAX {
                 if !refs.connections.has_fetch_behind_response(id) {

@@ -14,6 +14,7 @@
 //! |----------------------------------------------------|---------------------------|
 //! | sockets, framing, encoding, backpressure           | `connections/`            |
 //! | the validation of an append, and its response      | `produce/`                |
+//! | the budget of an iteration, and the offload thread | `work/`                   |
 //! | the typed responses that connections encode        | `response/`               |
 //! | send, sendfile or splice for fetches               | `fetch/send_path.rs`      |
 //! | when logs are planned, flushed, opened, closed     | `partitions/`             |
@@ -78,6 +79,7 @@ mod saturation;
 mod stalls;
 mod stop;
 mod transactions;
+mod work;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -109,6 +111,7 @@ use produce::Produce;
 use remote_acks::RemoteAcks;
 use saturation::SaturationWatch;
 use transactions::markers::PendingMarkers;
+use work::{Offload, QUOTA_NS, WorkBudget};
 
 pub use config::ShardLimits;
 pub use config::{ColdReads, FetchConfig, Hello, ShardConfig};
@@ -141,6 +144,8 @@ enum Lifecycle {
 /// A shard. Create it on the thread that runs it: its engine belongs to that thread.
 pub struct Shard<I: Io> {
     events: EventLoop<I>,
+    work: WorkBudget,
+    offload: Offload,
     metrics: ShardMetrics,
     connections: Connections,
     guard: Guard,
@@ -217,11 +222,13 @@ impl<I: Io> Shard<I> {
         events.stay_awake();
         Shard {
             events,
+            work: WorkBudget::new(QUOTA_NS),
+            offload: Offload::default(),
             metrics: ShardMetrics::default(),
             connections: Connections::new(listener, config.connections_max, config.frame_bytes_max),
             partitions: Partitions::new(syncfs_file),
             guard: Guard::default(),
-            produce: Produce::new(),
+            produce: Produce::new(config.frame_bytes_max as usize),
             splitter: kafka::ProduceSplitter::default(),
             fetches: Fetches::default(),
             forwarder: Forwarder::default(),
@@ -246,6 +253,7 @@ impl<I: Io> Shard<I> {
     fn set_limits(&mut self, limits: ShardLimits) {
         self.connections.set_limits(limits);
         self.partitions.set_limits(&limits);
+        self.produce = Produce::new(limits.kafka_buffered_bytes_max);
     }
 
     /// Lets the shard sleep while a mailbox is full. `flag` is that of its own
@@ -329,6 +337,8 @@ impl<I: Io> Shard<I> {
     fn split(&mut self) -> (ShardRefs<'_, I>, Parts<'_>) {
         let cx = Context {
             events: &mut self.events,
+            work: &mut self.work,
+            offload: &mut self.offload,
             metrics: &mut self.metrics,
             control: &mut self.control,
             config: &self.config,

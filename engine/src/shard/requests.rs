@@ -21,6 +21,7 @@ use super::queued_fetch::QueuedFetch;
 use super::response::Response;
 use super::stalls::Activity;
 use super::transactions::native;
+use super::work::{Continuation, cost};
 use super::{Shard, kafka};
 use crate::access::Operation::Describe;
 use crate::errors::ErrorCode;
@@ -44,23 +45,59 @@ static RUN_ID: LazyLock<u64> =
     LazyLock::new(|| RandomState::new().hash_one(0u8) & features::RUN_ID);
 
 impl<I: Io> Shard<I> {
-    /// Handles a bounded number of requests from each connection that has some.
+    /// Gives each connection with requests a light turn, and then resumes suspended work.
     pub(super) fn handle_requests(&mut self) {
-        for _ in 0..self.connections.to_read() {
+        for turn in 0..self.connections.to_read() {
+            if !self.work.begin_turn() && turn > 0 {
+                break;
+            }
             let Some(id) = self.connections.next_to_read() else { break };
             self.handle_requests_of(id);
+        }
+        if self.offload.has_jobs() {
+            self.resume_offloaded();
+        }
+        if let Some(end) = self.work.open_backlog() {
+            while let Some(next) = self.work.next_of_backlog(end) {
+                self.metrics.count(|sum| sum.backlog_turns += 1);
+                self.resume(next);
+            }
         }
         let (refs, parts) = &mut self.split();
         parts.produce.time_staged(&mut refs.cx);
     }
 
+    #[inline(never)]
+    fn resume_offloaded(&mut self) {
+        let Some(finished) = self.offload.next_finished(self.produce.codecs()) else { return };
+        // The next job may have finished too, with the same wake-up.
+        self.events.stay_awake();
+        while let Some(next) = self.offload.next_waiting() {
+            self.resume(next);
+        }
+        self.resume(finished);
+    }
+
+    #[inline(never)]
+    fn resume(&mut self, suspended: Continuation) {
+        let (refs, parts) = &mut self.split();
+        match suspended {
+            Continuation::Requests(id) => {
+                refs.connections.resume_requests(id);
+                return self.handle_requests_of(id);
+            }
+            Continuation::Send(id) => refs.connections.resume_send(&mut refs.cx, id),
+            Continuation::Task(_, id) => parts.fetches.resume(refs, id),
+        }
+        self.events.end_step(Activity::Reads(suspended.conn()));
+    }
+
+    #[inline(always)]
     fn handle_requests_of(&mut self, id: ConnId) {
         let is_kafka = self.connections.kafka(id).is_some();
-        for taken in 0.. {
+        loop {
             let (refs, _) = &mut self.split();
-            let Some(frame) = refs.connections.next_request(&mut refs.cx, id, taken) else {
-                return;
-            };
+            let Some(frame) = refs.connections.next_request(&mut refs.cx, id) else { break };
             let may_continue = if is_kafka {
                 let (refs, parts) = &mut self.split();
                 kafka::handle(refs, parts, id, frame)
@@ -68,8 +105,12 @@ impl<I: Io> Shard<I> {
                 self.handle_native(id, frame)
             };
             if !may_continue {
-                return;
+                break;
             }
+        }
+        // The other requests have timed themselves.
+        if self.work.has_exceeded_turn() {
+            self.events.end_step(Activity::Appends(id));
         }
     }
 
@@ -106,6 +147,7 @@ impl<I: Io> Shard<I> {
             Ok(api @ (Api::InitProducer | Api::EndTransaction)) => {
                 return self.handle_producer(id, header, api, frame, rights);
             }
+            Ok(Api::Metadata) => return self.handle_metadata(id, header, frame, &rights),
             Ok(api) => {
                 if let Err(error) = self.handle_api(id, header, api, &frame[BODY_AT..], rights) {
                     self.respond(id, header, error.into());
@@ -170,7 +212,6 @@ impl<I: Io> Shard<I> {
                 }
                 self.respond(id, header, self.hello());
             }
-            Api::Metadata => self.respond(id, header, self.metadata(&parse(api, body)?, &rights)),
             Api::Fetch => {
                 let request: DeferrableFetch<'_> = parse(api, body)?;
                 let bytes_max = self.config.fetch_bytes_max;
@@ -245,6 +286,41 @@ impl<I: Io> Shard<I> {
             shard: self.config.id,
             shards: shards.collect(),
         })
+    }
+
+    /// Returns false if the response has to wait for memory or for the budget.
+    #[inline(never)]
+    fn handle_metadata(
+        &mut self,
+        id: ConnId,
+        header: RequestHeader,
+        frame: Slice,
+        rights: &Rights,
+    ) -> bool {
+        let request = parse(Api::Metadata, &frame[BODY_AT..]);
+        let rows = match &request {
+            Ok(MetadataRequest::All) => self.catalogue.partitions(),
+            Ok(MetadataRequest::Names(names)) => {
+                self.catalogue.partitions_of(names.iter().copied())
+            }
+            Err(_) => 0,
+        };
+        let (refs, _) = &mut self.split();
+        if refs.connections.lacks_memory_for(&mut refs.cx, rows, &frame) {
+            refs.connections.pause_reading(&mut refs.cx, id, frame);
+            return false;
+        }
+        if !self.work.spend(rows as u64 * cost::NATIVE_METADATA_ROW, Continuation::Requests(id)) {
+            self.connections.suspend_frame(id, frame);
+            return false;
+        }
+        self.respond(
+            id,
+            header,
+            request.map_or_else(Response::from, |it| self.metadata(&it, rights)),
+        );
+        self.events.end_step(Activity::Native(id, Api::Metadata));
+        true
     }
 
     fn metadata(&self, request: &MetadataRequest<'_>, rights: &Rights) -> Response {

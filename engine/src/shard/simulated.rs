@@ -1,5 +1,5 @@
 //! A shard on the simulated machine, for tests and fuzzers. It is built from a [`ShardSetup`] as
-//! the server's shards are, except that it recovers its logs without other threads.
+//! the server's shards are, except that it has no threads for recovery and offloaded jobs.
 //!
 //! Because this file names the simulator, its event loop is compiled and optimised here. Each test
 //! binary would otherwise compile a slow copy.
@@ -11,6 +11,7 @@ use super::brokers::cluster::Cluster;
 use super::counters::ShardCounters;
 use super::mailbox::{ControlBox, FromShard, ShardBox};
 use super::thread::{STOP_SYNCFS_FLUSHES_MIN, ShardSetup};
+use super::work::WorkBudget;
 use super::{FetchConfig, Hello, Shard, ShardConfig, ShardLimits};
 use crate::format::validate::Depth;
 use crate::io::buffers::Pool;
@@ -79,6 +80,7 @@ impl ShardBuilder {
             stop_syncfs_dirs: Vec::new(),
             stop_syncfs_flushes_min: STOP_SYNCFS_FLUSHES_MIN,
             spare_cores: 0,
+            worker_cpus: Vec::new(),
         };
         ShardBuilder { setup, mailbox, address, io }
     }
@@ -143,9 +145,23 @@ impl SimulatedShard {
         self.shard.partitions.lower_syncfs_min(flushes);
     }
 
+    /// Sets the quota of an iteration, before the shard serves. A tiny one suspends nearly all work.
+    pub fn set_work_quota_ns(&mut self, quota: u64) {
+        self.shard.work = WorkBudget::new(quota);
+    }
+
+    /// The estimated CPU time of the last iteration.
+    pub fn last_work_ns(&self) -> u64 {
+        self.shard.work.spent()
+    }
+
+    pub fn has_suspended_work(&self) -> bool {
+        self.shard.work.is_busy() || self.shard.offload.has_jobs()
+    }
+
     /// The shard's own counters, without those of its logs and its engine.
     pub fn counters(&self) -> ShardCounters {
-        self.shard.metrics.counters()
+        ShardCounters { offloaded_jobs: self.shard.offload.jobs(), ..self.shard.metrics.counters() }
     }
 
     pub fn pool(&self) -> &Pool {

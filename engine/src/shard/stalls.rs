@@ -18,6 +18,9 @@ pub(super) const LOGGED_STALL_MIN: Micros = Micros(100_000);
 pub(super) enum Activity {
     Native(ConnId, Api),
     Kafka(ConnId, ApiKey),
+    Appends(ConnId),
+    /// A fetch, a lookup by time, or a send.
+    Reads(ConnId),
     /// A message of another thread, such as the order to open a partition.
     Message,
 }
@@ -59,6 +62,8 @@ impl StallDetector {
             Some(Activity::Kafka(conn, api)) => {
                 format!("in the request {api:?} of {}", peer(conn))
             }
+            Some(Activity::Appends(conn)) => format!("in the appends of {}", peer(conn)),
+            Some(Activity::Reads(conn)) => format!("in a fetch or lookup of {}", peer(conn)),
             Some(Activity::Message) => "in work for another thread, such as opening a log".into(),
             None => "outside any long request, so it probably waited for a drive or a CPU".into(),
         };

@@ -40,6 +40,8 @@ pub struct ShardSetup {
     pub stop_syncfs_flushes_min: usize,
     /// The cores that the machine has left for more shards.
     pub spare_cores: usize,
+    /// The CPUs of the offload thread.
+    pub worker_cpus: Vec<usize>,
 }
 
 impl ShardSetup {
@@ -84,7 +86,9 @@ impl ShardSetup {
                 "fetch path: {name} for every response from the page cache (--fetch-path)"
             );
         }
+        let (cpus, waker) = (self.worker_cpus.clone(), io.waker());
         let mut shard = self.build(io);
+        shard.offload.use_thread(format!("offload-{id}"), cpus, waker);
         shard.recover_in_parallel();
         let taken = shard.connections_max();
         // A ring's size is a power of two, so a few are often missing.

@@ -225,7 +225,7 @@ fn shard_peak_bytes(shard: &ShardLimits, pool_bytes: u64, decompressed_bytes: u6
     // One connection at a time may exceed the pool, by a frame and the buffer it outgrew.
     let overdraft = pool_bytes / 8 + shard.kafka_buffered_bytes_max as u64 * 3 / 2;
     let fetch_sessions = pool_bytes / 16;
-    // A shard either decodes one request or recompresses one batch, never both at once.
+    // The largest request and the largest recompression seldom coincide, so only one counts.
     let decoding = (shard.kafka_items_max * ShardLimits::ITEM_BYTES) as u64;
     let transient = decompressed_bytes + decoding.max(pool_bytes / 4 * 3);
     let waiting = 2 * shard.decoded_bytes_max + shard.socket_bytes.unwrap_or(0);

@@ -82,6 +82,7 @@ const SITUATIONS: &[&str] = &[
     "flushes by syncfs",
     "forgotten duplicates",
     "forgotten producers",
+    "turns of the backlog",
     "full disks",
     "journals with a short pool",
     "journals without descriptors",

@@ -41,6 +41,8 @@ pub fn draw_limits(it: &mut Simulation) -> Limits {
             producers_max: it.pick(&[4, 16, usize::MAX, usize::MAX]),
             ..ShardLimits::unbounded(frame_bytes_max)
         },
+        // With these, an append waits for the backlog, and each codec runs as an offloaded job.
+        work_quota_ns: it.pick(&[Some(4_000), Some(12_000), None]),
         control_messages_max: it.pick(&[Some(1), Some(2), None]),
         coordinator_bytes_max: it.pick(&[0, 2 << 10, usize::MAX]),
     };
@@ -56,6 +58,8 @@ pub fn count(scene: &Scene, server: &Server) {
     let (counters, steps) = (server.counters(), server.pressure);
     scene.add("rolls for index memory", counters.segments_rolled_for_memory);
     scene.add("forgotten producers", counters.producers_forgotten);
+    scene.add("turns of the backlog", counters.backlog_turns);
+    scene.add("offloaded jobs", counters.offloaded_jobs);
     for (has_happened, situation) in [
         (steps.short_pool > 0, "journals with a short pool"),
         (steps.few_descriptors > 0, "journals without descriptors"),

@@ -12,6 +12,8 @@ pub struct Limits {
     pub in_flight_max: usize,
     pub files_max: usize,
     pub shard: ShardLimits,
+    /// The quota of an iteration, if it is not the server's.
+    pub work_quota_ns: Option<u64>,
     /// The shards' messages that fit the control thread's mailbox. Other senders would block, which
     /// a simulated thread cannot, so they keep a large one. The shards' own stay large too.
     pub control_messages_max: Option<usize>,
@@ -27,6 +29,7 @@ impl Default for Limits {
             in_flight_max: 256,
             files_max: 1000,
             shard: ShardLimits::unbounded(1 << 20),
+            work_quota_ns: None,
             control_messages_max: None,
             coordinator_bytes_max: usize::MAX,
         }

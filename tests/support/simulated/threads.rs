@@ -180,6 +180,7 @@ impl Threads {
         for (thread, mut builder) in shards.iter_mut().zip(builders) {
             builder.setup.downloads = tiering.as_ref().map(SimulatedTiering::downloads);
             let shard = thread.shard.insert(builder.build());
+            options.limits.work_quota_ns.into_iter().for_each(|ns| shard.set_work_quota_ns(ns));
             options.syncfs_min.into_iter().for_each(|flushes| shard.lower_syncfs_min(flushes));
         }
         let mut prng = Prng::new(world.now().0);

@@ -48,6 +48,7 @@ pub struct BatchLimits {
 pub struct Scratch {
     window: Box<[u8]>,
     pub(super) workspace: Workspace,
+    decompressed_bytes: u64,
 }
 
 /// Size of the decompression window, in bytes.
@@ -56,7 +57,17 @@ const WINDOW_LEN: usize = 64 * 1024;
 impl Scratch {
     #[inline]
     pub fn new() -> Scratch {
-        Scratch { window: vec![0; WINDOW_LEN].into_boxed_slice(), workspace: Workspace::new() }
+        Scratch {
+            window: vec![0; WINDOW_LEN].into_boxed_slice(),
+            workspace: Workspace::new(),
+            decompressed_bytes: 0,
+        }
+    }
+
+    /// Returns the size of the records that checks have decompressed since the last call.
+    #[doc(hidden)]
+    pub fn take_decompressed_bytes(&mut self) -> u64 {
+        std::mem::take(&mut self.decompressed_bytes)
     }
 }
 
@@ -292,6 +303,7 @@ fn walk_compressed(
         taken: 0,
     };
     let walked = record::walk_source(&mut source, header.records_count, header.base_timestamp);
+    scratch.decompressed_bytes += source.taken;
     walked.map_err(|RecordError { index, fault }| match fault {
         StreamFault::Record(fault) => InvalidBatch::Record(RecordError { index, fault }),
         StreamFault::Codec(error) => InvalidBatch::Codec(error),

@@ -1,17 +1,19 @@
 //! Finds the first record, in offset order, whose timestamp is at or after a target.
 //!
 //! The segments' maximum timestamps select a segment, and its time index a position. From there the
-//! lookup scans headers, and finally decodes one batch, up to a size limit. It skips damage.
+//! lookup scans headers, and finally has `record_search.rs` decode one batch. It skips damage.
 //!
 //! If the first segment's newest record is before the log start offset, nothing in memory tells
 //! which remaining record is the newest. A search for the maximum then scans that segment first.
 
 use super::LogRef;
+use super::record_search::{
+    DECODED_BYTES_MIN, RecordSearch, SearchResult, TimeMatch, UnreadableBatch,
+};
 use super::walk::{BatchWalk, HeaderScan, Resync, SegmentBounds, scan_headers};
-use crate::format::batch::{BatchError, BatchHeader};
+use crate::format::batch::BatchHeader;
 use crate::format::cut_name::CutReason;
 use crate::format::stored;
-use crate::format::unpack::{UnpackError, Unpacker};
 use crate::io::{Errno, FileId};
 use crate::log::damage::Damage;
 use crate::log::lookup::isolation::View;
@@ -20,9 +22,6 @@ use crate::log::partition::Partition;
 use crate::log::segments::segment::Segment;
 use crate::throttle::log_seldom;
 use crate::types::{Offset, WallMs};
-
-/// The limit on a batch's decompressed size. Only a window of it is in memory at a time.
-const DECODED_BYTES_MAX: u64 = 64 << 20;
 
 /// The target of a lookup by time.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -33,16 +32,13 @@ pub enum TimeQuery {
     Max,
 }
 
-/// The record that a lookup by time has found.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct TimeMatch {
-    pub offset: Offset,
-    pub timestamp: WallMs,
-    /// The leader epoch of its batch, or -1.
-    pub leader_epoch: i32,
+pub(crate) enum TimeProgress {
+    Finished(Option<TimeMatch>),
+    /// The caller runs this, and passes the result to [`TimeLookup::searched`].
+    Search(RecordSearch),
 }
 
-type TimeStep = LookupStep<Option<TimeMatch>>;
+type TimeStep = LookupStep<TimeProgress>;
 
 /// Right after a roll, a segment has no visible records and may not even have a file.
 fn has_visible_records(segment: &Segment) -> bool {
@@ -90,7 +86,9 @@ pub struct TimeLookup {
     listed: Option<(WallMs, Offset)>,
     is_misled: bool,
     batch: Vec<u8>,
-    unpacker: Unpacker,
+    /// The header of the batch that is being searched, and the result.
+    header: Option<BatchHeader>,
+    searched: Option<SearchResult>,
 }
 
 impl TimeLookup {
@@ -109,7 +107,8 @@ impl TimeLookup {
             listed: None,
             is_misled: false,
             batch: Vec::new(),
-            unpacker: Unpacker::new(DECODED_BYTES_MAX),
+            header: None,
+            searched: None,
         }
     }
 
@@ -120,7 +119,30 @@ impl TimeLookup {
     }
 
     /// Advances the lookup. `bytes` is the result of the read that the last step requested.
-    pub fn step(&mut self, partition: &mut Partition, bytes: Option<&[u8]>) -> TimeStep {
+    pub fn step(
+        &mut self,
+        partition: &mut Partition,
+        mut bytes: Option<&[u8]>,
+    ) -> LookupStep<Option<TimeMatch>> {
+        loop {
+            match self.step_to_batch(partition, bytes.take()).ready() {
+                Ok(TimeProgress::Search(search)) => self.searched(search.run(DECODED_BYTES_MIN)),
+                Ok(TimeProgress::Finished(found)) => return LookupStep::Ready(found),
+                Err(step) => return step,
+            }
+        }
+    }
+
+    pub(crate) fn searched(&mut self, result: SearchResult) {
+        self.searched = Some(result);
+    }
+
+    /// Like [`TimeLookup::step`], but leaves the decoding of a batch to the caller.
+    pub(crate) fn step_to_batch(
+        &mut self,
+        partition: &mut Partition,
+        bytes: Option<&[u8]>,
+    ) -> TimeStep {
         let bytes = self.reader.trim_read(bytes);
         let log = &mut partition.log_ref();
         let mut step = self.advance(log, bytes);
@@ -138,10 +160,12 @@ impl TimeLookup {
                 {
                     // Retention or compaction has removed the segment meanwhile.
                     (self.state, self.reader, bytes) = (State::Start, Reader::default(), None);
-                    self.batch.clear();
+                    (self.batch, self.searched) = (Vec::new(), None);
                 }
                 State::Start => {
-                    let Some(first) = self.choose(log) else { return LookupStep::Ready(None) };
+                    let Some(first) = self.choose(log) else {
+                        return LookupStep::Ready(TimeProgress::Finished(None));
+                    };
                     self.generation = log.segments.generation();
                     self.state = State::Segment(first);
                 }
@@ -158,6 +182,12 @@ impl TimeLookup {
                         return step;
                     }
                 }
+                State::Batch(number, file, pos, len) if let Some(result) = self.searched.take() => {
+                    if let Some(found) = self.judge(log, number, pos, result) {
+                        return LookupStep::Ready(TimeProgress::Finished(found));
+                    }
+                    self.state = State::Scan(number, file, pos + len as u64);
+                }
                 State::Batch(number, file, pos, len) => {
                     let path = || log.log_path(log.segment(number).base());
                     match bytes.take() {
@@ -171,11 +201,14 @@ impl TimeLookup {
                         return LookupStep::Read { file, pos: at, max };
                     }
                     self.batch.truncate(len);
-                    if let Some(found) = self.search(log, number, pos) {
-                        return LookupStep::Ready(found);
-                    }
-                    self.batch.clear();
-                    self.state = State::Scan(number, file, pos + len as u64);
+                    self.header = stored::parse_header(&self.batch).ok();
+                    return LookupStep::Ready(TimeProgress::Search(RecordSearch {
+                        bytes: std::mem::take(&mut self.batch),
+                        is_span: false,
+                        start: self.start,
+                        target: self.target,
+                        wants_max: matches!(self.newest, Newest::Reading { .. }),
+                    }));
                 }
             }
         }
@@ -273,7 +306,7 @@ impl TimeLookup {
         if pos >= end {
             match self.next_segment(log, number) {
                 Some(next) => self.state = State::Segment(next),
-                None => return Some(LookupStep::Ready(None)),
+                None => return Some(LookupStep::Ready(TimeProgress::Finished(None))),
             }
             return None;
         }
@@ -329,18 +362,28 @@ impl TimeLookup {
         })
     }
 
-    /// Searches the batch that was read at `pos`. Returns `None` to continue, and `Some(None)` if
+    /// Takes the result for the batch at `pos`. Returns `None` to continue, and `Some(None)` if
     /// the match is not visible to the reader.
-    fn search(&mut self, log: &mut LogRef<'_>, number: u32, pos: u64) -> Option<Option<TimeMatch>> {
-        match self.first_of_batch() {
+    fn judge(
+        &mut self,
+        log: &mut LogRef<'_>,
+        number: u32,
+        pos: u64,
+        result: SearchResult,
+    ) -> Option<Option<TimeMatch>> {
+        match result {
             Ok(found) => {
                 let found = found?;
+                if let Newest::Reading { so_far, .. } = &mut self.newest {
+                    *so_far = found.timestamp.max(*so_far);
+                    return None;
+                }
                 Some((found.offset < log.end_for(self.view)).then_some(found))
             }
             Err(error) => {
                 let (dir, target) = (log.dir.display(), self.target);
                 log_seldom!(warn, %dir, pos, target, %error, "skipping an unreadable batch");
-                if matches!(error, Unreadable::Batch(_)) {
+                if matches!(error, UnreadableBatch::Damaged(_)) {
                     self.note_damage(log, number, pos);
                 }
                 None
@@ -350,34 +393,12 @@ impl TimeLookup {
 
     /// Records the batch that was read at `pos` as damaged.
     fn note_damage(&self, log: &mut LogRef<'_>, number: u32, pos: u64) {
-        let Ok(header) = stored::parse_header(&self.batch) else { return };
+        let Some(header) = self.header else { return };
         let (first, next) = (Offset::new(header.base_offset), Offset::new(header.next_offset()));
         if let (Some(first), Some(next)) = (first, next) {
-            let (end_pos, reason) = (pos + self.batch.len() as u64, CutReason::Checksum);
+            let (end_pos, reason) = (pos + header.total_len() as u64, CutReason::Checksum);
             log.record_damage(number, Damage { pos, end_pos, first, next, reason });
         }
-    }
-
-    /// The batch's first undeleted record at or after the target. During a scan for the maximum,
-    /// this only updates the maximum.
-    fn first_of_batch(&mut self) -> Result<Option<TimeMatch>, Unreadable> {
-        let header = stored::verify(&self.batch).map_err(Unreadable::Batch)?;
-        let opened = self.unpacker.open_bytes(&self.batch, &header);
-        let mut records = opened.map_err(Unreadable::Records)?;
-        while let Some(unpacked) = records.next() {
-            let record = unpacked.map_err(Unreadable::Records)?.record;
-            if record.offset < self.start.get() || record.timestamp < self.target {
-                continue;
-            }
-            if let Newest::Reading { so_far, .. } = &mut self.newest {
-                *so_far = record.timestamp.max(*so_far);
-                continue;
-            }
-            let (timestamp, leader_epoch) = (record.timestamp, header.leader_epoch);
-            let offset = Offset::new(record.offset);
-            return Ok(offset.map(|offset| TimeMatch { offset, timestamp, leader_epoch }));
-        }
-        Ok(None)
     }
 }
 
@@ -386,14 +407,4 @@ fn contradicts(listed: &mut Option<(WallMs, Offset)>, header: &BatchHeader) -> b
     let is_met = |(_, offset): &mut (WallMs, Offset)| offset.get() <= header.last_offset();
     let Some((timestamp, offset)) = listed.take_if(is_met) else { return false };
     !header.is_legacy() && (header.base_offset > offset.get() || header.max_timestamp != timestamp)
-}
-
-#[derive(Debug, thiserror::Error)]
-enum Unreadable {
-    /// The batch is damaged.
-    #[error("{0}")]
-    Batch(BatchError),
-    /// The checksum is valid, but the records cannot be decoded.
-    #[error("{0}")]
-    Records(UnpackError),
 }

@@ -11,6 +11,7 @@ pub(super) mod damage;
 pub(super) mod isolation;
 pub(super) mod reader;
 pub(super) mod recent;
+pub(super) mod record_search;
 mod walk;
 
 use std::path::{Path, PathBuf};

@@ -28,7 +28,7 @@ const FEATURES: [(&str, RangeInclusive<i16>); 3] = [
 ];
 
 /// Most partitions in one DescribeTopicPartitions response, as in a Kafka broker.
-const PAGE_PARTITIONS: i32 = 2000;
+pub(in crate::shard) const PAGE_PARTITIONS: i32 = 2000;
 
 /// All operations on a group, one bit each.
 pub const GROUP_OPERATIONS: i32 = 0b1101_0100_1000;

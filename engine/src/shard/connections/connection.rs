@@ -1,5 +1,6 @@
 //! One connection: its transport, its protocol, and the queue of requests between them.
 
+use std::any::Any;
 use std::collections::VecDeque;
 
 use super::Need;
@@ -56,6 +57,10 @@ pub(super) enum LoginState {
     Removed,
 }
 
+/// The state that a handler keeps for a blocked frame, such as its offloaded job. It is dropped when
+/// the frame gets its entry in the queue, so it never applies to another frame.
+pub(in crate::shard) type FrameProgress = Option<Box<dyn Any>>;
+
 #[derive(Debug)]
 pub(super) struct Connection {
     id: ConnId,
@@ -71,6 +76,9 @@ pub(super) struct Connection {
     read_ahead: ReadAheadState,
     /// A request under backpressure, which is retried before the next one is read.
     blocked_frame: Option<Slice>,
+    progress: FrameProgress,
+    /// No request is handled until the backlog or the offload thread resumes the connection.
+    is_suspended: bool,
     /// The verification of the blocked frame's transaction.
     verification: Option<Box<VerificationState>>,
     /// No request is read until the queue is empty.
@@ -95,6 +103,8 @@ impl Connection {
             timed: VecDeque::new(),
             read_ahead: ReadAheadState::default(),
             blocked_frame: None,
+            progress: None,
+            is_suspended: false,
             verification: None,
             is_draining: false,
             is_closing: false,
@@ -178,6 +188,7 @@ impl Connection {
     /// Adds an entry for the request that is being handled, and returns its sequence number.
     #[inline]
     pub fn push(&mut self, header: Option<RequestHeader>, state: RequestState) -> u32 {
+        self.progress = None;
         self.requests.push(PendingRequest { header, received: self.received_at, state })
     }
 
@@ -232,6 +243,30 @@ impl Connection {
 
     pub fn block_on(&mut self, frame: Slice) {
         self.blocked_frame = Some(frame);
+    }
+
+    pub fn progress(&mut self) -> &mut FrameProgress {
+        &mut self.progress
+    }
+
+    pub fn is_suspended(&self) -> bool {
+        self.is_suspended
+    }
+
+    pub fn set_suspended(&mut self, is_suspended: bool) {
+        self.is_suspended = is_suspended;
+    }
+
+    /// Drops the batches of a partly staged Kafka request, and returns their number.
+    pub fn abandon_staging(&mut self) -> usize {
+        // The coordinator's answer is addressed to the next entry.
+        if self.awaits_verification() {
+            return 0;
+        }
+        let Protocol::Kafka(kafka) = &mut self.protocol else { return 0 };
+        let Some(staging) = kafka.take_suspended() else { return 0 };
+        self.blocked_frame = None;
+        staging.left.len()
     }
 
     pub fn is_blocked(&self) -> bool {

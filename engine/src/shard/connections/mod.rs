@@ -32,7 +32,6 @@ mod tls;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use super::ShardLimits;
 use super::brokers::cluster::Cluster;
 use super::context::Context;
 use super::error::RequestError;
@@ -42,14 +41,16 @@ use super::queued_fetch::QueuedFetch;
 use super::read_ahead::ReadAheadState;
 use super::response::Response;
 use super::response::produce::{ProduceReply, SpareReplies};
+use super::{ShardLimits, refusals};
 use crate::access::Identity;
 use crate::io::prefetch::prefetch;
 use crate::io::{FileId, Io, Op};
-use crate::log::Waiter;
+use crate::log::{AppendError, Waiter};
 use crate::protocol::api::RequestHeader;
 use crate::throttle::LogThrottle;
 use crate::types::Micros;
 use connection::Connection;
+pub(super) use connection::FrameProgress;
 use decoded::{Cost, DecodedBytes};
 use encoder::Encoder;
 use handshake::Handshakes;
@@ -206,6 +207,11 @@ impl Connections {
         RequestId { conn, sequence }.to_waiter()
     }
 
+    #[inline]
+    pub fn progress(&mut self, conn: ConnId) -> Option<&mut FrameProgress> {
+        self.get(conn).map(Connection::progress)
+    }
+
     pub fn state_mut(&mut self, request: RequestId) -> Option<&mut RequestState> {
         self.get(request.conn)?.requests().state_mut(request.sequence)
     }
@@ -324,9 +330,18 @@ impl Connections {
         self.free.push(slot);
     }
 
-    /// Stops accepting connections and reading requests.
+    /// Stops accepting connections and reading requests. The rest of a partly staged request is
+    /// refused, because without a response its producer would send the staged batches again.
     pub fn stop(&mut self) {
         self.is_serving = false;
+        for slot in 0..self.slots.len() {
+            let Some(connection) = &mut self.slots[slot] else { continue };
+            let id = connection.id();
+            for _ in 0..connection.abandon_staging() {
+                let request = self.push(id, None, RequestState::Deferred);
+                self.respond(request, refusals::error(&AppendError::Closing).into());
+            }
+        }
     }
 
     /// Closes the connections that have sent their responses, or all of them with `force`. Returns

@@ -1,6 +1,8 @@
 //! Turns received bytes into requests, and applies backpressure: a connection that is over a limit
 //! is not read, so TCP flow control slows its peer down.
 
+use std::ops::RangeInclusive;
+
 use super::decoded::Cost;
 use super::framing::NextFrame;
 use super::transport::Intake;
@@ -8,13 +10,15 @@ use super::verification::VerificationState;
 use super::{Connections, find};
 use crate::io::buffers::Slice;
 use crate::io::{Completion, Io, Op};
+use crate::shard::ShardLimits;
 use crate::shard::context::Context;
 use crate::shard::ids::{ConnId, RequestId};
 use crate::shard::label::Label;
+use crate::shard::work::{Continuation, cost};
 
-/// Most requests of one connection per iteration, for fairness.
-const REQUESTS_PER_ITERATION: usize = 64;
-
+/// A receive for the rest of a frame asks the budget from this many bytes on. It seldom gets more
+/// than the upper bound at once.
+const BUDGETED_RECEIVE_BYTES: RangeInclusive<usize> = 16 << 10..=256 << 10;
 /// A connection may begin to exceed the pool's limit while the pool exceeds it by at most one part
 /// in this many. Otherwise complete frames could pile up in front of a slow disk.
 const OVERDRAFT_PART: usize = 8;
@@ -43,14 +47,9 @@ impl Connections {
         self.to_read.pop_front()
     }
 
-    /// The next frame of a connection that has had `taken` in this iteration. If none is complete,
+    /// The next frame of a connection, if the budget admits it. If none is complete,
     /// submits a receive, limits permitting.
-    pub fn next_request<I: Io>(
-        &mut self,
-        cx: &mut Context<'_, I>,
-        id: ConnId,
-        taken: usize,
-    ) -> Option<Slice> {
+    pub fn next_request<I: Io>(&mut self, cx: &mut Context<'_, I>, id: ConnId) -> Option<Slice> {
         let connection = find(&mut self.slots, id)?;
         if connection.is_closing() {
             if connection.transport().is_idle() {
@@ -58,17 +57,13 @@ impl Connections {
             }
             return None;
         }
-        if !self.is_serving {
+        if !self.is_serving || connection.is_suspended() {
             return None;
         }
         if connection.is_blocked() {
             return connection.take_blocked_frame();
         }
         if connection.is_pipeline_full(cx.config.in_flight_max) || connection.has_send_backlog() {
-            return None;
-        }
-        if taken >= REQUESTS_PER_ITERATION {
-            self.to_read.push_back(id);
             return None;
         }
         if connection.is_paused() {
@@ -79,17 +74,46 @@ impl Connections {
         }
         match connection.next_frame(&self.limits) {
             Ok(NextFrame::Incomplete(missing)) => {
-                if self.receive(cx, id, missing) {
-                    return self.next_request(cx, id, taken + 1);
+                if missing >= *BUDGETED_RECEIVE_BYTES.start()
+                    && !connection.transport().is_receiving()
+                    && !cx.work.admit(receive_cost(missing), Continuation::Requests(id))
+                {
+                    connection.set_suspended(true);
+                } else if self.receive(cx, id, missing) {
+                    return self.next_request(cx, id);
                 }
             }
-            Ok(NextFrame::Complete { len, cost }) => return self.admit_frame(cx, id, len, cost),
+            Ok(NextFrame::Complete { len, cost }) => {
+                let work =
+                    if cost == Cost::APPEND { cost::PRODUCE_REQUEST } else { cost::request(len) };
+                if cx.work.admit(work, Continuation::Requests(id)) {
+                    return self.admit_frame(cx, id, len, cost).inspect(|_| cx.work.charge(work));
+                }
+                connection.set_suspended(true);
+            }
             Err(why) => {
                 cx.metrics.count(|sum| sum.frames_refused += 1);
                 self.close_because(cx, id, &why);
             }
         }
         None
+    }
+
+    /// Returns true if a long list must not be encoded now. Its request has passed this check, but
+    /// many such requests may have been suspended since.
+    pub fn lacks_memory_for<I: Io>(
+        &self,
+        cx: &mut Context<'_, I>,
+        rows: usize,
+        frame: &[u8],
+    ) -> bool {
+        // A large frame may itself be what takes the memory.
+        let lacks = rows > frame.len()
+            && cx.pool.in_use() + self.ready_bytes > responses_max(cx, &self.limits);
+        if lacks {
+            cx.events.note_pool_exhausted();
+        }
+        lacks
     }
 
     /// Cuts a complete frame off the receive buffer, unless it has to wait for memory.
@@ -106,8 +130,7 @@ impl Connections {
         let is_past_bound = self.past_bound == Some(id);
         // Responses may exceed the pool's limit, because they must be sent. So requests that may
         // have large ones wait when there are too many. Appends continue: they free their frames.
-        let responses_max = overdraft_max(cx) + 2 * self.limits.kafka_buffered_bytes_max;
-        let may_respond = cx.pool.in_use() + self.ready_bytes <= responses_max
+        let may_respond = cx.pool.in_use() + self.ready_bytes <= responses_max(cx, &self.limits)
             || cost == Cost::APPEND
             || is_past_bound;
         let is_only = connection.requests().is_empty();
@@ -154,6 +177,9 @@ impl Connections {
             // The bytes that needed the overdraft were fields of a streamed request.
             self.past_bound = None;
         }
+        if intake.is_some() {
+            cx.work.charge(receive_cost(missing));
+        }
         match intake {
             Some(Intake::Receive(op)) => cx.events.submit(op, Label::Receive(id)),
             Some(Intake::Decrypted) => return true,
@@ -181,6 +207,17 @@ impl Connections {
             cx.metrics.count(|sum| sum.backpressure += 1);
             self.blocked.push(id);
         }
+    }
+
+    /// Takes back a frame whose handler has queued a [`Continuation::Requests`].
+    pub fn suspend_frame(&mut self, id: ConnId, frame: Slice) {
+        let Some(connection) = self.get(id) else { return };
+        connection.block_on(frame);
+        connection.set_suspended(true);
+    }
+
+    pub fn resume_requests(&mut self, id: ConnId) {
+        self.get(id).into_iter().for_each(|connection| connection.set_suspended(false));
     }
 
     /// Like [`Connections::pause_reading`], until [`Connections::retry_forwarding`].
@@ -252,6 +289,14 @@ impl Connections {
             tracing::warn!(shard = %cx.config.id, "{peer} closed: {why}{others}");
         }
     }
+}
+
+fn receive_cost(missing: usize) -> u64 {
+    cost::copy(missing.min(*BUDGETED_RECEIVE_BYTES.end()))
+}
+
+fn responses_max<I: Io>(cx: &Context<'_, I>, limits: &ShardLimits) -> usize {
+    overdraft_max(cx) + 2 * limits.kafka_buffered_bytes_max
 }
 
 fn overdraft_max<I: Io>(cx: &Context<'_, I>) -> usize {

@@ -36,7 +36,16 @@ impl Connections {
         self.encode_ready(cx, id);
         let Some(connection) = self.get(id).filter(|one| !one.is_closing()) else { return };
         connection.unschedule();
-        if let Some(op) = connection.transport_mut().next_send(cx.pool) {
+        if let Some(op) = connection.transport_mut().next_send(cx, id) {
+            cx.events.submit(op, Label::Send(id));
+        }
+    }
+
+    /// Submits the send that the budget has held back.
+    pub fn resume_send<I: Io>(&mut self, cx: &mut Context<'_, I>, id: ConnId) {
+        let Some(connection) = self.get(id).filter(|one| !one.is_closing()) else { return };
+        connection.transport_mut().resume();
+        if let Some(op) = connection.transport_mut().next_send(cx, id) {
             cx.events.submit(op, Label::Send(id));
         }
     }
@@ -104,7 +113,7 @@ impl Connections {
                 cx.metrics.record_latency(stage, now.since(start));
             }
         }
-        if let Some(op) = rest.or_else(|| connection.transport_mut().next_send(cx.pool)) {
+        if let Some(op) = rest.or_else(|| connection.transport_mut().next_send(cx, id)) {
             cx.events.submit(op, Label::Send(id));
         } else if connection.is_closing() && connection.transport().is_idle() {
             self.close(cx, id);

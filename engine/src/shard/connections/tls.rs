@@ -24,7 +24,7 @@ const RECORD_OVERHEAD_BYTES: usize = 32;
 /// Most pieces that share a record.
 const RECORD_PIECES_MAX: usize = 16;
 /// Most ciphertext in one send. It may exceed the pool's limit, so it is less in a shortage.
-const SEND_BYTES_MAX: usize = CLASS_BYTES[3];
+pub(super) const SEND_BYTES_MAX: usize = CLASS_BYTES[3];
 const SCARCE_SEND_BYTES_MAX: usize = CLASS_BYTES[1];
 
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]

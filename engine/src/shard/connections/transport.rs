@@ -8,17 +8,24 @@
 use std::collections::VecDeque;
 
 use super::receive_buffer::ReceiveBuffer;
-use super::tls::{TlsPhase, TlsSession};
+use super::tls::{self, TlsPhase, TlsSession};
 use crate::deque::pop_front_if;
 use crate::io::buffers::{BufList, Pool, Window};
 use crate::io::prefetch::prefetch_front;
-use crate::io::{Errno, FileId, Op, Outcome};
+use crate::io::{Errno, FileId, Io, Op, Outcome};
 use crate::log::SharedFile;
+use crate::shard::context::Context;
+use crate::shard::ids::ConnId;
 use crate::shard::response::Piece;
 use crate::shard::security::CertificateName;
+use crate::shard::work::{Continuation, WorkBudget, cost};
 use crate::types::Micros;
 
 const SEND_SLICES_MAX: usize = 64;
+/// A send takes no further piece beyond this size, and no more of a file, so it is a short step.
+const SEND_BYTES_MAX: usize = 1 << 20;
+/// Output up to this size does not ask the budget, so an ack never waits for it.
+const UNBUDGETED_BYTES_MAX: u64 = 16 << 10;
 /// Shorter sends always copy: a zero-copy send has two completions, which cost more than the copy.
 const SEND_ZC_BYTES_MIN: usize = 16 << 10;
 
@@ -48,6 +55,8 @@ pub(in crate::shard) struct Transport {
     queued_bytes: u64,
     sent_bytes: u64,
     is_sending: bool,
+    /// The next send is in the backlog.
+    is_suspended: bool,
     /// The last fetch asked for zero-copy sends.
     uses_send_zc: bool,
     /// An empty list of slices, kept for its capacity.
@@ -69,6 +78,7 @@ impl Transport {
             queued_bytes: 0,
             sent_bytes: 0,
             is_sending: false,
+            is_suspended: false,
             uses_send_zc: false,
             spare: None,
             sending_from: None,
@@ -220,11 +230,42 @@ impl Transport {
         self.queued_bytes - self.sent_bytes
     }
 
-    /// The next send, unless one is in flight or nothing is queued.
-    pub(super) fn next_send(&mut self, pool: &Pool) -> Option<Op> {
+    pub(super) fn resume(&mut self) {
+        self.is_suspended = false;
+    }
+
+    /// The next send, unless one is in flight, nothing is queued, or the budget holds it back.
+    #[inline]
+    pub(super) fn next_send<I: Io>(&mut self, cx: &mut Context<'_, I>, id: ConnId) -> Option<Op> {
         if self.is_sending {
             return None;
         }
+        if self.unsent_bytes() > UNBUDGETED_BYTES_MAX && !self.admit_send(cx.work, id) {
+            return None;
+        }
+        self.take_send(cx.pool)
+    }
+
+    #[inline(never)]
+    fn admit_send(&mut self, work: &mut WorkBudget, id: ConnId) -> bool {
+        if self.is_suspended {
+            return false;
+        }
+        let unsent_bytes = self.unsent_bytes() as usize;
+        let cost = match (&self.tls, self.output.front(), self.output.get(1)) {
+            (Some(_), ..) => cost::encrypted_send(unsent_bytes.min(tls::SEND_BYTES_MAX)),
+            (_, Some(first @ Piece::File { .. }), _)
+            | (_, Some(first), Some(Piece::File { .. })) => {
+                cost::copy(first.len().min(SEND_BYTES_MAX))
+            }
+            _ => cost::copy(unsent_bytes.min(SEND_BYTES_MAX)),
+        };
+        work.begin_turn();
+        self.is_suspended = !work.spend(cost, Continuation::Send(id));
+        !self.is_suspended
+    }
+
+    fn take_send(&mut self, pool: &Pool) -> Option<Op> {
         if let Some(tls) = &mut self.tls {
             let unsent_bytes = (self.queued_bytes - self.sent_bytes) as usize;
             let ciphertext = tls.encrypt(&mut self.output, unsent_bytes, pool)?;
@@ -237,7 +278,12 @@ impl Transport {
         self.is_sending = true;
         let first = match first {
             Piece::Bytes(slice) => slice,
-            Piece::File { file, pos, len, by_splice } => {
+            Piece::File { file, pos, len: whole, by_splice } => {
+                let len = whole.min(SEND_BYTES_MAX as u32);
+                if len < whole {
+                    let (file, pos) = (file.clone(), pos + u64::from(len));
+                    self.output.push_front(Piece::File { file, pos, len: whole - len, by_splice });
+                }
                 let file = self.sending_from.insert(file).id();
                 return Some(if by_splice {
                     Op::Splice { socket, file, pos, len }
@@ -249,6 +295,7 @@ impl Transport {
         let mut bufs = self.spare.take().unwrap_or_default();
         bufs.push(first);
         while bufs.slices() < SEND_SLICES_MAX
+            && bufs.len() < SEND_BYTES_MAX
             && let Some(Piece::Bytes(slice)) =
                 self.output.pop_front_if(|piece| matches!(piece, Piece::Bytes(_)))
         {

@@ -24,6 +24,7 @@ use crate::shard::histograms::Stage;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::watchers::LogOffsets;
 use crate::shard::response::Response;
+use crate::shard::work::cost;
 use crate::throttle::log_seldom;
 use crate::types::{Micros, Offset};
 
@@ -55,9 +56,14 @@ impl Fetches {
             Phase::AwaitingMemory | Phase::AwaitingLoads => {
                 return self.begin_response(refs, fetch);
             }
-            Phase::Locating | Phase::Probing | Phase::LongPolling => {}
+            Phase::Locating | Phase::Probing | Phase::LongPolling => {
+                if done.is_none() && matches!(fetch.lookup, PartLookup::None) {
+                    ready!(fetch.spend(refs.cx.work, cost::FETCH_WAKE_UP));
+                }
+            }
         }
-        let now = refs.cx.events.now();
+        // The first lookup is paid for, so each poll makes progress.
+        let (now, mut is_paid) = (refs.cx.events.now(), true);
         loop {
             if fetch.phase != Phase::Locating {
                 ready!(self.poll_probes(refs, fetch, done.take()));
@@ -67,6 +73,9 @@ impl Fetches {
             {
                 if pass_idle_parts(refs, fetch) {
                     continue;
+                }
+                if !std::mem::take(&mut is_paid) && !fetch.is_full() {
+                    ready!(fetch.spend(refs.cx.work, cost::LOOKUP));
                 }
                 let (chunks, reads) = (self.chunks.as_deref_mut(), &mut self.disk_reads);
                 let result = ready!(poll_part(refs, chunks, reads, fetch, done.take()));
@@ -103,7 +112,9 @@ fn pass_idle_parts<I: Io>(refs: &mut ShardRefs<'_, I>, fetch: &mut Fetch) -> boo
         // `push` would build the result on the stack, and stall on reading it back.
         fetch.results.extend(once_with(|| PartResult::Empty { offsets, limited: false }));
     }
-    refs.cx.metrics.count(|sum| sum.fetch_lookups += (fetch.results.len() - first) as u64);
+    let passed = (fetch.results.len() - first) as u64;
+    refs.cx.metrics.count(|sum| sum.fetch_lookups += passed);
+    refs.cx.work.charge(passed * cost::IDLE_PART);
     fetch.results.len() == fetch.spec.parts.len()
 }
 

@@ -7,12 +7,13 @@ use std::task::Poll;
 use crate::io::{Completion, FileId, Io, Op};
 use crate::log::{
     AbortedList, AbortedLookup, CommittedLookup, Located, LookupStep, LostIndex, OffsetLookup,
-    Partition, TimeLookup, TimeMatch,
+    Partition, TimeLookup, TimeProgress,
 };
 use crate::shard::ColdReads;
 use crate::shard::context::Context;
 use crate::shard::error::RequestError;
 use crate::shard::label::Label;
+use crate::shard::work::cost;
 use crate::throttle::log_seldom;
 
 /// Most synchronous reads from the page cache in one poll. Each costs less than an iteration.
@@ -36,9 +37,16 @@ macro_rules! impl_lookup {
 }
 
 impl_lookup!(OffsetLookup, Located);
-impl_lookup!(TimeLookup, Option<TimeMatch>);
 impl_lookup!(CommittedLookup, Result<Located, LostIndex>);
 impl_lookup!(AbortedLookup, Result<AbortedList, LostIndex>);
+
+impl Lookup for TimeLookup {
+    type Output = TimeProgress;
+
+    fn step(&mut self, log: &mut Partition, bytes: Option<&[u8]>) -> LookupStep<TimeProgress> {
+        self.step_to_batch(log, bytes)
+    }
+}
 
 /// Continues a lookup with the completion of its last read. If it has to wait, its next operation
 /// is submitted for the task `id`.
@@ -87,6 +95,7 @@ pub(super) fn poll_lookup_unless<I: Io, L: Lookup>(
         if !cx.events.read_cached(file, pos, max, &mut into) {
             break;
         }
+        cx.work.charge(cost::copy(into.len()));
         step = lookup.step(log, Some(into.bytes()));
     }
     let op = match step {

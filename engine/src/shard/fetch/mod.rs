@@ -55,7 +55,7 @@ use disk_reads::DiskReads;
 use kafka::session_cache::SessionCache;
 use remote::cache::ChunkCache;
 use request::{Fetch, Phase};
-use search::Search;
+use search::{Search, SearchPermits};
 use tasks::{Task, Tasks};
 
 /// With this many tasks running, further partitions of a ListOffsets request get a retriable error.
@@ -70,8 +70,7 @@ pub(super) struct Fetches {
     disk_reads: DiskReads,
     /// Each read-ahead stream holds a clone of this.
     stream_permits: Rc<()>,
-    /// Each running search by time holds a clone of this.
-    search_permits: Rc<()>,
+    search_permits: SearchPermits,
     /// `None` without an object store.
     chunks: Option<Box<ChunkCache>>,
 }
@@ -140,9 +139,23 @@ impl Fetches {
         self.poll_task(refs, id, None);
     }
 
-    /// Drops a task without a response. Its later completions are ignored.
+    /// Drops a task whose connection gets no more responses. Its later completions are ignored.
     pub fn cancel(&mut self, id: u32) {
-        self.remove(id, false);
+        if let Some(request) = self.remove(id, false) {
+            self.search_permits.forget(request.conn);
+        }
+    }
+
+    /// Continues a task for the backlog or the offload thread.
+    pub fn resume<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, id: u32) {
+        let is_suspended = match self.tasks.get(id) {
+            Some(Task::Fetch(fetch)) => std::mem::take(&mut fetch.is_suspended),
+            Some(Task::Search(search)) => search.is_suspended(),
+            None => false,
+        };
+        if is_suspended {
+            self.poll_task(refs, id, None);
+        }
     }
 
     /// Cancels the long polls, for a shutdown.
@@ -153,22 +166,33 @@ impl Fetches {
     }
 
     pub fn next_deadline(&self) -> Micros {
+        if self.search_permits.has_next() {
+            return Micros(0);
+        }
         self.tasks
             .next_deadline()
             .min(self.chunks.as_ref().map_or(Micros::NEVER, |it| it.next_deadline()))
     }
 
-    /// Resumes the tasks whose timer has expired: the end of a long poll, or a retry.
+    /// Resumes the tasks whose timer has expired: the end of a long poll, or a retry. Then it
+    /// starts the lookups by time that have a permit now.
     pub fn wake_due<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>) {
         let now = refs.cx.events.now();
         while let Some(id) = self.tasks.pop_due(now) {
             match self.tasks.get(id) {
-                Some(Task::Search(search)) if search.needs_permit() => {}
+                Some(Task::Search(search)) if search.download_retry_at().is_some() => {}
                 Some(Task::Fetch(fetch)) if fetch.phase == Phase::AwaitingMemory => {}
                 Some(Task::Fetch(fetch)) if fetch.phase == Phase::LongPolling => fetch.restart(now),
                 _ => continue,
             }
             self.poll_task(refs, id, None);
+        }
+        while let Some((id, permit)) = self.search_permits.next() {
+            if let Some(Task::Search(search)) = self.tasks.get(id)
+                && search.grant(permit)
+            {
+                self.poll_task(refs, id, None);
+            }
         }
     }
 
@@ -233,14 +257,13 @@ impl Fetches {
         let polled = match &mut task {
             Task::Fetch(fetch) => self.poll_fetch(refs, fetch, done),
             Task::Search(search) => {
-                if search.may_run(&self.search_permits, refs.cx.pool.bytes_max()) {
+                if done.is_some() || search.may_run(&mut refs.cx, &mut self.search_permits, id) {
                     let polled = search.poll(refs, self.chunks.as_deref_mut(), id, done);
                     if let Some(retry_at) = search.download_retry_at() {
                         self.tasks.wake_at(retry_at, id);
                     }
                     polled
                 } else {
-                    self.tasks.wake_at(refs.cx.events.now().plus(Micros(1000)), id);
                     Poll::Pending
                 }
             }

@@ -15,6 +15,7 @@ use crate::io::{Completion, Errno, Io, Op, Outcome};
 use crate::shard::histograms::Stage;
 use crate::shard::label::Label;
 use crate::shard::response::{Piece, Response};
+use crate::shard::work::cost;
 use crate::shard::{ColdReads, ShardRefs};
 use crate::throttle::log_seldom;
 use crate::types::Micros;
@@ -78,6 +79,7 @@ impl Fetches {
             _ => pool.window(len),
         };
         let Some(mut window) = window else { return self.await_memory(refs, fetch) };
+        refs.cx.work.charge(cost::copy(len));
         (0..fetch.results.len()).for_each(|at| note_sent(refs, fetch, at));
         refs.cx.metrics.count(|sum| sum.fetch_bytes += fetch.total_bytes());
         fetch.envelope.write_start(&fetch.results, fetch.total_bytes(), &mut window);

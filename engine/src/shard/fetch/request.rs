@@ -25,6 +25,7 @@
 
 use std::collections::{HashMap, VecDeque};
 use std::rc::Rc;
+use std::task::Poll;
 
 use super::disk_reads::{Load, RangePart};
 use super::envelope::Envelope;
@@ -39,6 +40,7 @@ use crate::shard::guard::Rights;
 use crate::shard::ids::RequestId;
 use crate::shard::queued_fetch::{FetchSpec, QueuedFetch};
 use crate::shard::response::{Piece, Response};
+use crate::shard::work::{Continuation, WorkBudget};
 use crate::types::{Handle, Micros, Offset};
 
 /// A response counts as full after this many lookups whose first batch did not fit. Each of them
@@ -172,6 +174,8 @@ pub(super) struct Fetch {
     pub remote_wait: Option<RemoteWait>,
     /// The load whose end resumes the fetch. Nothing else does until then.
     pub awaited: Option<Rc<Load>>,
+    /// The backlog will resume the fetch.
+    pub is_suspended: bool,
     pub wait: LongPoll,
     pub draft: Draft,
 }
@@ -198,11 +202,19 @@ impl Fetch {
             after_gap: None,
             remote_wait: None,
             awaited: None,
+            is_suspended: false,
             wait: LongPoll::default(),
             draft: Draft::default(),
             envelope: Envelope::new(protocol, spec.view),
             spec,
         }
+    }
+
+    /// Charges the fetch's next step, or suspends the fetch.
+    #[inline]
+    pub fn spend(&mut self, work: &mut WorkBudget, cost: u64) -> Poll<()> {
+        self.is_suspended = !work.spend(cost, Continuation::Task(self.request.conn, self.id));
+        if self.is_suspended { Poll::Pending } else { Poll::Ready(()) }
     }
 
     /// The id of the fetch session that supplies the parts.

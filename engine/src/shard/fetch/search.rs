@@ -16,14 +16,41 @@ use crate::protocol::offsets::{ListOffsetsRequest, ListOffsetsResponse, special}
 use crate::shard::ShardRefs;
 use crate::shard::context::Context;
 use crate::shard::error::RequestError;
-use crate::shard::ids::RequestId;
+use crate::shard::ids::{ConnId, RequestId};
 use crate::shard::queued_fetch::view;
 use crate::shard::response::Response;
+use crate::shard::work::{Continuation, RoundRobin, cost};
 use crate::types::{Handle, Micros, Offset};
 
 /// A lookup by time holds a whole batch and an index, and one request may start one in every
 /// partition. So only one runs for each this many bytes of the buffer pool.
 const POOL_BYTES_PER_LOOKUP: usize = 4 << 20;
+
+/// The permits for lookups by time, and the tasks that wait for one.
+#[derive(Default)]
+pub(super) struct SearchPermits {
+    /// Each running lookup holds a clone of this.
+    running: Rc<()>,
+    running_max: usize,
+    waiting: RoundRobin<u32>,
+}
+
+impl SearchPermits {
+    /// Returns true if a waiting task can get a permit.
+    #[inline]
+    pub fn has_next(&self) -> bool {
+        !self.waiting.is_empty() && Rc::strong_count(&self.running) <= self.running_max
+    }
+
+    #[inline]
+    pub fn next(&mut self) -> Option<(u32, Rc<()>)> {
+        if self.has_next() { Some((self.waiting.pop()?, Rc::clone(&self.running))) } else { None }
+    }
+
+    pub fn forget(&mut self, conn: ConnId) {
+        self.waiting.remove(conn);
+    }
+}
 
 #[derive(Debug)]
 pub(in crate::shard) struct Search {
@@ -36,6 +63,7 @@ pub(in crate::shard) struct Search {
     since: Option<Micros>,
     /// The search is parked for a download, and looks again at this time. It has no permit then.
     retry_at: Option<Micros>,
+    is_in_backlog: bool,
 }
 
 #[derive(Debug)]
@@ -53,7 +81,15 @@ enum Query {
 
 impl Search {
     fn new(request: RequestId, handle: Handle, query: Query) -> Search {
-        Search { request, handle, query, permit: None, since: None, retry_at: None }
+        Search {
+            request,
+            handle,
+            query,
+            permit: None,
+            since: None,
+            retry_at: None,
+            is_in_backlog: false,
+        }
     }
 
     pub fn offset(request: RequestId, list: &ListOffsetsRequest) -> Search {
@@ -80,17 +116,38 @@ impl Search {
         self.retry_at
     }
 
-    pub fn needs_permit(&self) -> bool {
+    /// Returns true if the backlog or the offload thread will resume the search.
+    pub fn is_suspended(&self) -> bool {
+        self.is_in_backlog || matches!(&self.query, Query::Time(lookup) if lookup.is_offloaded())
+    }
+
+    fn needs_permit(&self) -> bool {
         self.permit.is_none() && matches!(self.query, Query::Time(_))
     }
 
-    /// Takes a permit if the search needs one. Returns false if it has to wait.
-    pub fn may_run(&mut self, permits: &Rc<()>, pool_bytes: usize) -> bool {
-        let permits_max = (pool_bytes / POOL_BYTES_PER_LOOKUP).max(1);
-        if self.needs_permit() && Rc::strong_count(permits) <= permits_max {
-            self.permit = Some(Rc::clone(permits));
+    /// Returns false if the search has no use for the permit.
+    pub fn grant(&mut self, permit: Rc<()>) -> bool {
+        self.needs_permit() && self.permit.replace(permit).is_none()
+    }
+
+    /// Returns false if the search has to wait for a permit or for the budget. It has no
+    /// operation in flight.
+    pub(super) fn may_run<I: Io>(
+        &mut self,
+        cx: &mut Context<'_, I>,
+        permits: &mut SearchPermits,
+        id: u32,
+    ) -> bool {
+        let conn = self.request.conn;
+        if self.needs_permit() {
+            self.retry_at = None;
+            permits.running_max = (cx.pool.bytes_max() / POOL_BYTES_PER_LOOKUP).max(1);
+            permits.waiting.push(conn, id);
+            return false;
         }
-        !self.needs_permit()
+        self.is_in_backlog = matches!(&self.query, Query::Time(lookup) if !lookup.is_offloaded())
+            && !cx.work.spend(cost::TIME_LOOKUP, Continuation::Task(conn, id));
+        !self.is_in_backlog
     }
 
     /// Passes the result of an open to the lookup that asked for it.
@@ -136,7 +193,8 @@ impl Search {
             Query::Time(lookup) => {
                 let since = *self.since.get_or_insert(cx.events.now());
                 let reader = ChunkReader { task: id, handle: self.handle, since };
-                match ready!(lookup.poll(cx, chunks, reader, log, done)) {
+                let later = Continuation::Task(self.request.conn, id);
+                match ready!(lookup.poll(cx, chunks, reader, later, log, done)) {
                     Ok(Some(at)) => Ok(listed(at.offset.get(), at.timestamp, at.leader_epoch)),
                     Ok(None) => Ok(listed(-1, -1, -1)),
                     Err(Unavailable::Failed(error)) => Err(error),

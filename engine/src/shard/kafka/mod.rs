@@ -5,6 +5,7 @@
 //! |---------------------|-----------------------------------------------------------|
 //! | `produce.rs`        | Produce                                                   |
 //! | `offsets.rs`        | ListOffsets, DeleteRecords and other small requests       |
+//! | `metadata.rs`       | the budget for responses that list partitions             |
 //! | `producers.rs`      | DescribeProducers                                         |
 //! | `wrapped.rs`        | Kafka's requests inside native ones                       |
 //!
@@ -13,6 +14,7 @@
 
 pub(super) mod wrapped;
 
+mod metadata;
 mod offsets;
 mod produce;
 mod producers;
@@ -34,6 +36,7 @@ use super::{Parts, ShardRefs};
 use crate::io::Io;
 use crate::io::buffers::Slice;
 use crate::throttle::log_seldom;
+use metadata::Admission;
 use produce::ProduceOrigin;
 
 pub(super) use produce::ProduceSplitter;
@@ -114,11 +117,25 @@ fn handle_parsed<I: Io>(
             let response = producers::describe(refs, rights, request);
             respond(refs, conn, origin.head, response.into());
         }
-        _ => match guard::kafka::refusal(rights, &received)
-            .or_else(|| cluster.answer(refs.cx.catalogue, refs.cx.config.id, &received, rights))
-        {
-            Some(response) => respond(refs, conn, received.head, response),
-            None => return parts.forwarder.forward(refs, conn, None, received, frame),
+        _ if let Some(refusal) = guard::kafka::refusal(rights, &received) => {
+            respond(refs, conn, received.head, refusal);
+        }
+        _ => match metadata::admit(refs, conn, &cluster, &received, &frame, rights) {
+            Admission::Backpressure => {
+                refs.connections.pause_reading(&mut refs.cx, conn, frame);
+                return false;
+            }
+            Admission::Suspended => {
+                refs.connections.suspend_frame(conn, frame);
+                return false;
+            }
+            Admission::Encoded(response) => push_ready(refs, conn, Response::Bytes(response)),
+            Admission::Admitted => {
+                match cluster.answer(refs.cx.catalogue, refs.cx.config.id, &received, rights) {
+                    Some(response) => respond(refs, conn, received.head, response),
+                    None => return parts.forwarder.forward(refs, conn, None, received, frame),
+                }
+            }
         },
     }
     refs.cx.events.end_step(Activity::Kafka(conn, origin.head.api));

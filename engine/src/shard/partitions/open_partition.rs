@@ -22,6 +22,9 @@ use crate::types::{Handle, Micros, Offset};
 /// Each partition warns at most this often of records older than `retention.ms`.
 const OLD_RECORDS_WARNED_EVERY: Micros = Micros(60_000_000);
 
+/// The expansion that a partition assumes at first.
+const TEXT_EXPANSION: u16 = 6;
+
 /// What the shard knows of a partition's copy in the bucket. It survives a reopen of the log.
 pub(super) struct RemoteCopy {
     /// The log's durable end at the last cut, or when it was opened.
@@ -51,6 +54,8 @@ pub(crate) struct OpenPartition {
     traffic: Traffic,
     /// Records appended. Unlike the log's own counter, this survives a reopen.
     records_in: u64,
+    /// The factor by which the last compressed append has expanded.
+    expansion: u16,
     reopen: Reopen,
     copy: RemoteCopy,
     /// The time of the next retention pass.
@@ -85,6 +90,7 @@ impl OpenPartition {
             link,
             traffic: Traffic::default(),
             records_in: 0,
+            expansion: TEXT_EXPANSION,
             reopen,
             copy: RemoteCopy {
                 cut: log.durable_prefix(),
@@ -162,6 +168,14 @@ impl OpenPartition {
     /// Topic and index, as messages name a partition.
     pub fn name(&self) -> String {
         format!("{}-{}", self.spec.topic, self.spec.index)
+    }
+
+    pub fn expansion(&self) -> u64 {
+        self.expansion.into()
+    }
+
+    pub fn set_expansion(&mut self, factor: u64) {
+        self.expansion = factor.try_into().unwrap_or(u16::MAX);
     }
 
     pub fn count_appended(&mut self, records: u64, bytes: u64, now: Micros) {

@@ -12,6 +12,7 @@ use crate::log::{LocalTag, PartitionState};
 use crate::shard::context::Context;
 use crate::shard::label::Label;
 use crate::shard::mailbox::FromShard;
+use crate::shard::work::{WorkBudget, cost};
 use crate::types::Micros;
 
 /// The control thread is told of a full disk at most this often.
@@ -89,10 +90,15 @@ impl Partitions {
             .min(self.memory.next_deadline())
     }
 
-    /// Schedules the partitions whose deadline has passed.
-    pub fn schedule_due(&mut self, now: Micros) {
+    /// Schedules the partitions whose deadline has passed, up to one quota of work.
+    pub fn schedule_due(&mut self, now: Micros, work: &mut WorkBudget) {
+        let before = work.spent();
         while let Some(slot) = self.scheduler.pop_due(now) {
             self.schedule(slot);
+            work.charge(cost::TIMER);
+            if work.spent() - before >= work.quota() {
+                break;
+            }
         }
     }
 

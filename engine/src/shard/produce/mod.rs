@@ -2,13 +2,14 @@
 //! The log acks them later, once they are written or durable: see [`acked`].
 //!
 //! The batches reach the log in their receive buffer, where only their offsets and epochs are
-//! patched, unless the topic stores another codec: see [`reencode`].
+//! patched, unless the topic stores another codec: see [`validation`].
 
 pub(super) mod acked;
 pub(super) mod request;
 
-mod reencode;
+mod codec_step;
 mod takeover;
+mod validation;
 
 use super::context::Context;
 use super::error::RequestError;
@@ -17,18 +18,17 @@ use super::ids::is_internal;
 use super::mailbox::TopicSettings;
 use super::partitions::{OpenPartition, Partitions};
 use super::response::Response;
+use super::work::{Codecs, cost};
 use super::{ShardConfig, refusals};
-use crate::errors::ErrorCode;
-use crate::format::batch::claimed_len;
-use crate::format::reencode::differs;
-use crate::format::validate::{self, BatchLimits, Checked, Scratch, check_produce};
+use crate::format::validate::BatchLimits;
 use crate::io::Io;
 use crate::io::buffers::Slice;
 use crate::log::{AppendBatches, BatchSummary, Summaries, Waiter};
 use crate::protocol::produce::ProduceResponse;
 use crate::types::{AckLevel, Handle, WallMs};
-use reencode::Reencoding;
+use codec_step::{Appender, CodecOutcome, CodecStep, ValidBatches, needs_codec};
 use takeover::is_forgotten_duplicate;
+use validation::check_all;
 
 pub(super) enum ProduceOutcome {
     /// The log will ack the batches. `append_time` is their LogAppendTime, or -1.
@@ -39,6 +39,8 @@ pub(super) enum ProduceOutcome {
     Finished(Response),
     /// The partition has too much unflushed data. The frame is unchanged, and must be retried.
     Backpressure(Slice),
+    /// The same for a frame that the backlog or the offload thread will resume.
+    Suspended(Slice),
 }
 
 /// The parameters of an append.
@@ -55,16 +57,18 @@ pub(super) struct Append {
 }
 
 pub(super) struct Produce {
-    /// The buffer into which batches are decompressed for validation.
-    scratch: Scratch,
-    reencoding: Reencoding,
+    codec_step: CodecStep,
     /// The number of requests staged in this iteration.
     staged: u64,
 }
 
 impl Produce {
-    pub fn new() -> Produce {
-        Produce { scratch: Scratch::new(), reencoding: Reencoding::default(), staged: 0 }
+    pub fn new(frame_bytes_max: usize) -> Produce {
+        Produce { codec_step: CodecStep::new(frame_bytes_max), staged: 0 }
+    }
+
+    pub fn codecs(&mut self) -> &mut Codecs {
+        self.codec_step.codecs()
     }
 
     #[inline]
@@ -73,6 +77,7 @@ impl Produce {
         cx: &mut Context<'_, I>,
         partitions: &mut Partitions,
         append: Append,
+        appender: Option<Appender<'_>>,
         frame: Slice,
     ) -> ProduceOutcome {
         let handle = append.handle;
@@ -87,7 +92,7 @@ impl Produce {
             let batch = is_copied
                 .then(|| takeover::preview(partition, &frame[append.batches_at..]))
                 .flatten();
-            let staged = self.stage(cx, partition, append, frame);
+            let staged = self.stage(cx, partition, append, appender, frame);
             if let (Some(batch), Err(_)) = (batch, &staged) {
                 partition.log_mut().note_refused(batch);
             }
@@ -104,37 +109,58 @@ impl Produce {
         &mut self,
         cx: &mut Context<'_, I>,
         partition: &mut OpenPartition,
-        Append { level, waiter, batches_at, is_kafka, .. }: Append,
+        append: Append,
+        appender: Option<Appender<'_>>,
         mut frame: Slice,
     ) -> Result<ProduceOutcome, RequestError> {
-        if !partition.log().can_accept(frame.len() - batches_at) {
-            return Ok(ProduceOutcome::Backpressure(frame));
-        }
-        let (now, wall, settings) = (cx.events.now(), cx.events.wall(), partition.settings());
-        let limits = limits_of(cx.config, settings, wall);
-        let append_time = if settings.log_append_time { wall } else { -1 };
-        let bytes = (frame.len() - batches_at) as u64;
-        let (frame, checked) = match settings.compression {
-            Some(target) if differs(&frame[batches_at..], target) => {
-                let (batches, scratch) = (&frame[batches_at..], &mut self.scratch);
-                match self.reencoding.run(cx, partition, batches, target, &limits, scratch)? {
-                    Some(stored) => stored,
-                    None => return Ok(ProduceOutcome::Backpressure(frame)),
+        let limits = limits_of(cx.config, partition.settings(), cx.events.wall());
+        let batches = &mut frame[append.batches_at..];
+        let (bytes, mut batches_at) = (batches.len(), append.batches_at);
+        let checked = if needs_codec(batches, partition.settings().compression, limits.depth) {
+            match self.codec_step.run(cx, partition, appender, batches, &limits)? {
+                CodecOutcome::Valid(ValidBatches { summaries, recompressed }) => {
+                    if let Some(recompressed) = recompressed {
+                        cx.metrics.count(|sum| sum.reencoded += 1);
+                        (frame, batches_at) = (recompressed, 0);
+                    }
+                    summaries
                 }
+                CodecOutcome::Backpressure => return Ok(ProduceOutcome::Backpressure(frame)),
+                CodecOutcome::Suspended => return Ok(ProduceOutcome::Suspended(frame)),
             }
-            _ => {
-                let checked = check_all(&mut frame[batches_at..], &limits, &mut self.scratch)?;
-                frame.skip(batches_at);
-                (frame, checked)
-            }
+        } else if !partition.log().can_accept(bytes) {
+            return Ok(ProduceOutcome::Backpressure(frame));
+        } else if appender.is_some_and(|it| !cx.work.spend(cost::append(bytes), it.later)) {
+            return Ok(ProduceOutcome::Suspended(frame));
+        } else {
+            check_all(batches, &limits, &mut self.codecs().scratch)?
         };
+        frame.skip(batches_at);
+        if !is_internal(append.waiter) {
+            check_client(partition, &frame, &checked, &limits)?;
+        }
+        Ok(self.stage_valid(cx, partition, append, frame, checked, bytes as u64))
+    }
+
+    /// Stages valid batches, which were received as `bytes`.
+    #[inline(always)]
+    fn stage_valid<I: Io>(
+        &mut self,
+        cx: &mut Context<'_, I>,
+        partition: &mut OpenPartition,
+        Append { level, waiter, is_kafka, .. }: Append,
+        frame: Slice,
+        checked: Summaries,
+        bytes: u64,
+    ) -> ProduceOutcome {
+        let (now, wall) = (cx.events.now(), cx.events.wall());
+        let append_time = if partition.settings().log_append_time { wall } else { -1 };
         let records: u64 = checked.iter().map(|batch| u64::from(batch.records)).sum();
         let old_records = older_than_retention(partition.settings(), &checked, wall);
         let staged = if is_internal(waiter) {
             let batches = AppendBatches::new(frame, checked);
             partition.log_mut().append_unverified(batches, waiter, now, wall)
         } else {
-            check_client(partition, &frame, &checked, &limits)?;
             let mut batches = AppendBatches::new(frame, checked);
             if is_kafka {
                 batches.set_first_new_producer(partition.first_new_producer());
@@ -145,9 +171,9 @@ impl Produce {
             Ok(staged) => staged,
             Err(why) if is_kafka && is_forgotten_duplicate(partition, &why, records) => {
                 partition.log_mut().flush(waiter, now);
-                return Ok(ProduceOutcome::ForgottenDuplicate);
+                return ProduceOutcome::ForgottenDuplicate;
             }
-            Err(why) => return Ok(refuse(cx, refusals::reason(&why), refusals::error(&why))),
+            Err(why) => return refuse(cx, refusals::reason(&why), refusals::error(&why)),
         };
         // A duplicate reports the append time of its original.
         let append_time = staged.repeats.filter(|_| append_time >= 0).unwrap_or(append_time);
@@ -164,11 +190,11 @@ impl Produce {
             warn_of_old_records(partition, old_records);
         }
         if level != AckLevel::None {
-            return Ok(ProduceOutcome::Staged { append_time });
+            return ProduceOutcome::Staged { append_time };
         }
         let (base, log_start) = (staged.base_offset, partition.log().log_start());
         let response = ProduceResponse { base, append_time, level_met: AckLevel::None, log_start };
-        Ok(ProduceOutcome::Finished(Response::Produced { response, acked_at: now }))
+        ProduceOutcome::Finished(Response::Produced { response, acked_at: now })
     }
 
     /// Records the parse latency of this iteration's requests, which share one clock read.
@@ -208,40 +234,6 @@ fn limits_of(config: &ShardConfig, topic: &TopicSettings, now_ms: WallMs) -> Bat
         timestamp_after_max_ms: topic.timestamp_after_max_ms,
         log_append_time: topic.log_append_time,
         key_required: topic.log.compacted,
-    }
-}
-
-/// The length of the batch at the start of `rest`. If that length is impossible, all of `rest`
-/// counts as the batch, and `check_produce` says what is wrong.
-fn batch_len(rest: &[u8]) -> usize {
-    claimed_len(rest).map_or(rest.len(), |len| len.min(rest.len()))
-}
-
-fn summary_of(
-    checked: Result<Checked, validate::InvalidBatch>,
-    batch: &[u8],
-    limits: &BatchLimits,
-) -> Result<BatchSummary, RequestError> {
-    let checked = checked.map_err(|error| refusals::invalid_batch(error, batch, limits))?;
-    BatchSummary::of(&checked.header)
-        .ok_or_else(|| RequestError::new(ErrorCode::InvalidRecord, "impossible counts"))
-}
-
-/// Validates in place all batches in `bytes`.
-fn check_all(
-    bytes: &mut [u8],
-    limits: &BatchLimits,
-    scratch: &mut Scratch,
-) -> Result<Summaries, RequestError> {
-    let mut summaries = Summaries::default();
-    let mut rest = bytes;
-    loop {
-        let (one, behind) = rest.split_at_mut(batch_len(rest));
-        summaries.push(summary_of(check_produce(one, limits, scratch), one, limits)?);
-        if behind.is_empty() {
-            return Ok(summaries);
-        }
-        rest = behind;
     }
 }
 

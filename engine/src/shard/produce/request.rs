@@ -1,6 +1,7 @@
 //! A client's append, in either protocol: verifies its transaction, stages its batches, and queues
 //! the result on its connection.
 
+use super::codec_step::Appender;
 use super::{Append, ProduceOutcome, refuse};
 use crate::errors::ErrorCode;
 use crate::format::batch::{ATTRIBUTES, Attributes};
@@ -14,6 +15,7 @@ use crate::shard::error::RequestError;
 use crate::shard::histograms::RefusedFor;
 use crate::shard::ids::ConnId;
 use crate::shard::transactions::verify::{PartitionBatches, Verification, verify};
+use crate::shard::work::Continuation;
 use crate::shard::{Parts, ShardRefs};
 use crate::types::{AckLevel, Handle};
 
@@ -81,7 +83,10 @@ pub(in crate::shard) fn append<'a, I: Io>(
     let outcome = match verification {
         Verification::Passed => {
             let append = Append { handle, level, waiter, batches_at, is_kafka };
-            parts.produce.append(&mut refs.cx, refs.partitions, append, frame)
+            let later = Continuation::Requests(conn);
+            let appender =
+                refs.connections.progress(conn).map(|progress| Appender { later, progress });
+            parts.produce.append(&mut refs.cx, refs.partitions, append, appender, frame)
         }
         Verification::Refused(error) => refuse(&mut refs.cx, RefusedFor::Invalid, error),
         Verification::Pending => ProduceOutcome::Backpressure(frame),
@@ -106,6 +111,10 @@ fn queue<I: Io>(
         ProduceOutcome::Finished(response) => {
             let request = refs.connections.push(conn, header, RequestState::Deferred);
             refs.connections.respond(request, response);
+        }
+        ProduceOutcome::Suspended(frame) => {
+            refs.connections.suspend_frame(conn, frame);
+            return false;
         }
         ProduceOutcome::Backpressure(frame) => {
             refs.connections.pause_reading(&mut refs.cx, conn, frame);

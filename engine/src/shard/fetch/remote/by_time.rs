@@ -7,18 +7,16 @@
 use std::task::{Poll, ready};
 
 use super::cache::{ChunkCache, ChunkReader, Unavailable};
-use super::cursor::{CursorItem, RemoteAccess, RemoteCursor, SpanRead};
-use crate::format::batch::BatchRef;
-use crate::format::stored;
-use crate::format::unpack::Unpacker;
+use super::cursor::{CursorItem, RemoteAccess, RemoteCursor};
 use crate::io::{Completion, Errno, FileId, Io};
-use crate::log::{Partition, TimeLookup, TimeMatch, TimeQuery, View};
+use crate::log::{
+    DECODED_BYTES_MIN, Partition, RecordSearch, SearchResult, TimeLookup, TimeMatch, TimeProgress,
+    TimeQuery, View,
+};
 use crate::shard::context::Context;
 use crate::shard::fetch::lookup::poll_lookup;
+use crate::shard::work::{Continuation, OffloadJob, cost};
 use crate::types::{Offset, WallMs};
-
-/// The limit on a batch's decompressed size, as in the log's own lookup.
-const DECODED_BYTES_MAX: u64 = 64 << 20;
 
 #[derive(Debug)]
 enum Stage {
@@ -43,12 +41,28 @@ pub(in crate::shard::fetch) struct TieredTimeLookup {
     starts: Option<(Offset, Offset)>,
     /// The first local record with the local maximum timestamp.
     local_max: Option<TimeMatch>,
+    /// The search that `stage` waits for, before and after it has started on the offload thread.
+    search: Option<RecordSearch>,
+    job: Option<OffloadJob<SearchResult>>,
 }
 
 impl TieredTimeLookup {
     pub fn new(query: TimeQuery, view: View) -> TieredTimeLookup {
         let stage = Stage::Local(TimeLookup::new(query, view));
-        TieredTimeLookup { query, view, stage, starts: None, local_max: None }
+        TieredTimeLookup {
+            query,
+            view,
+            stage,
+            starts: None,
+            local_max: None,
+            search: None,
+            job: None,
+        }
+    }
+
+    /// Returns true if the offload thread will resume the lookup.
+    pub fn is_offloaded(&self) -> bool {
+        self.search.is_some() || self.job.is_some()
     }
 
     /// Passes in the result of the open of a local file.
@@ -64,13 +78,19 @@ impl TieredTimeLookup {
         cx: &mut Context<'_, I>,
         mut cache: Option<&mut ChunkCache>,
         reader: ChunkReader,
+        later: Continuation,
         log: &mut Partition,
         mut done: Option<Completion>,
     ) -> Poll<Result<Option<TimeMatch>, Unavailable>> {
         if self.restart_if_moved(log, cache.is_some()) {
-            done = None;
+            (done, self.search, self.job) = (None, None, None);
         }
         loop {
+            if self.is_offloaded()
+                && let Some(found) = ready!(self.poll_search(cx, later))
+            {
+                return Poll::Ready(Ok((found.offset < log.end_for(self.view)).then_some(found)));
+            }
             let (Stage::Local(lookup) | Stage::LocalMax(lookup)) = &mut self.stage else {
                 let cache = cache.as_deref_mut().expect("remote stages have a cache");
                 let access = &mut RemoteAccess { cx, cache, reader };
@@ -81,7 +101,13 @@ impl TieredTimeLookup {
                 continue;
             };
             let found = ready!(poll_lookup(cx, reader.task, lookup, log, done.take()));
-            self.local_max = found.map_err(Unavailable::Failed)?;
+            match found.map_err(Unavailable::Failed)? {
+                TimeProgress::Finished(found) => self.local_max = found,
+                TimeProgress::Search(search) => {
+                    self.search = Some(search);
+                    continue;
+                }
+            }
             if matches!(self.stage, Stage::Local(_)) {
                 return Poll::Ready(Ok(self.local_max));
             }
@@ -90,6 +116,38 @@ impl TieredTimeLookup {
             let local = self.local_max.map_or(-1, |found| found.timestamp);
             self.stage = Stage::RowsMax(whole.map(|one| one.max_timestamp).fold(local, i64::max));
         }
+    }
+
+    /// Runs the search, and passes its result to the stage. Returns a match that ends the lookup.
+    fn poll_search<I: Io>(
+        &mut self,
+        cx: &mut Context<'_, I>,
+        later: Continuation,
+    ) -> Poll<Option<TimeMatch>> {
+        let bytes_max = cx.config.decompressed_bytes_max.max(DECODED_BYTES_MIN);
+        let cost = self.search.as_ref().map_or(0, |search| cost::append(search.bytes.len()));
+        let is_short =
+            |search: &mut RecordSearch| cost <= cx.work.quota() && !search.is_compressed();
+        let result = if let Some(search) = self.search.take_if(is_short) {
+            cx.work.charge(cost);
+            search.run(bytes_max)
+        } else if let Some(job) = &self.job {
+            let Some(result) = job.take() else { return Poll::Pending };
+            self.job = None;
+            result
+        } else {
+            self.job = cx.offload.start(later, || {
+                let search = self.search.take().expect("it has no job yet");
+                move |_: &mut _| search.run(bytes_max)
+            });
+            return Poll::Pending;
+        };
+        match (&mut self.stage, result) {
+            (Stage::Local(lookup) | Stage::LocalMax(lookup), result) => lookup.searched(result),
+            (Stage::RecordsMax(max, _), Ok(Some(found))) => *max = found.timestamp.max(*max),
+            (_, result) => return Poll::Ready(result.ok().flatten()),
+        }
+        Poll::Ready(None)
     }
 
     /// Starts over if eviction or retention has changed the remote segments since the last poll.
@@ -117,6 +175,9 @@ impl TieredTimeLookup {
         done: Option<Completion>,
     ) -> Poll<Result<Option<Option<TimeMatch>>, Unavailable>> {
         let start = log.log_start();
+        let search = |bytes, target, wants_max| {
+            Some(RecordSearch { bytes, is_span: true, start, target, wants_max })
+        };
         match &mut self.stage {
             Stage::Local(_) | Stage::LocalMax(_) => unreachable!("the caller polls these"),
             Stage::RowsMax(max) => {
@@ -132,16 +193,14 @@ impl TieredTimeLookup {
             Stage::RecordsMax(max, cursor) => {
                 let above = Some(max.saturating_add(1));
                 match ready!(cursor.poll_next(access, log, above, done))? {
-                    CursorItem::Span(span) => *max = max_timestamp(&span, start).max(*max),
+                    CursorItem::Span(span) => self.search = search(span.bytes, -1, true),
                     _ if *max < 0 => return Poll::Ready(Ok(Some(None))),
                     _ => self.stage = Stage::Remote(*max, RemoteCursor::new(start)),
                 }
             }
             Stage::Remote(target, cursor) => {
                 match ready!(cursor.poll_next(access, log, Some(*target), done))? {
-                    CursorItem::Span(span) => {
-                        return Poll::Ready(Ok(first_match(&span, start, *target).map(Some)));
-                    }
+                    CursorItem::Span(span) => self.search = search(span.bytes, *target, false),
                     _ if self.query == TimeQuery::Max => {
                         return Poll::Ready(Ok(Some(self.local_max)));
                     }
@@ -150,52 +209,5 @@ impl TieredTimeLookup {
             }
         }
         Poll::Ready(Ok(None))
-    }
-}
-
-/// The span's first record from the offset `start` on that reaches `target`.
-fn first_match(span: &SpanRead, start: Offset, target: WallMs) -> Option<TimeMatch> {
-    let mut batches = stored::scan(&span.bytes).filter(|one| one.header.max_timestamp >= target);
-    batches.find_map(|batch| find_record(&batch, start, |timestamp| timestamp >= target))
-}
-
-/// The maximum timestamp of the span's records from the offset `start` on.
-fn max_timestamp(span: &SpanRead, start: Offset) -> WallMs {
-    let mut max = -1;
-    for batch in stored::scan(&span.bytes) {
-        if batch.header.base_offset >= start.get() && !batch.header.is_legacy() {
-            max = batch.header.max_timestamp.max(max);
-            continue;
-        }
-        find_record(&batch, start, |timestamp| {
-            max = timestamp.max(max);
-            false
-        });
-    }
-    max
-}
-
-/// The batch's first record from the offset `start` on whose timestamp `is_wanted`. A batch that
-/// cannot be decoded is skipped, as in the log's own lookup.
-fn find_record(
-    batch: &BatchRef<'_>,
-    start: Offset,
-    mut is_wanted: impl FnMut(WallMs) -> bool,
-) -> Option<TimeMatch> {
-    if batch.header.last_offset() < start.get() {
-        return None;
-    }
-    let mut unpacker = Unpacker::new(DECODED_BYTES_MAX);
-    let mut records = unpacker.open_bytes(batch.bytes, &batch.header).ok()?;
-    loop {
-        let record = records.next()?.ok()?.record;
-        if record.offset >= start.get() && is_wanted(record.timestamp) {
-            let (timestamp, leader_epoch) = (record.timestamp, batch.header.leader_epoch);
-            return Some(TimeMatch {
-                offset: Offset::new(record.offset)?,
-                timestamp,
-                leader_epoch,
-            });
-        }
     }
 }
