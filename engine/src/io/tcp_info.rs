@@ -4,9 +4,10 @@ use std::os::fd::RawFd;
 
 use crate::types::Micros;
 
-/// The time since the kernel last received data, exact to a jiffy.
+/// The times since the kernel last received and sent data, exact to a jiffy.
 pub(crate) struct TcpSilence {
     pub received: Micros,
+    pub sent: Micros,
 }
 
 pub(crate) fn silence(socket: RawFd) -> Option<TcpSilence> {
@@ -18,5 +19,8 @@ pub(crate) fn silence(socket: RawFd) -> Option<TcpSilence> {
         let result = libc::getsockopt(socket, libc::IPPROTO_TCP, libc::TCP_INFO, into, &mut len);
         (result, info.assume_init())
     };
-    (result == 0).then(|| TcpSilence { received: Micros::from_ms(info.tcpi_last_data_recv.into()) })
+    (result == 0).then(|| TcpSilence {
+        received: Micros::from_ms(info.tcpi_last_data_recv.into()),
+        sent: Micros::from_ms(info.tcpi_last_data_sent.into()),
+    })
 }

@@ -81,6 +81,8 @@ pub(super) struct Connection {
     is_suspended: bool,
     /// The verification of the blocked frame's transaction.
     verification: Option<Box<VerificationState>>,
+    /// Set if the last fetch has overdrawn the memory for requests: when the next one may.
+    overdraft_pause: Option<Micros>,
     /// No request is read until the queue is empty.
     is_draining: bool,
     is_closing: bool,
@@ -106,6 +108,7 @@ impl Connection {
             progress: None,
             is_suspended: false,
             verification: None,
+            overdraft_pause: None,
             is_draining: false,
             is_closing: false,
             is_scheduled: false,
@@ -239,6 +242,10 @@ impl Connection {
     #[inline]
     pub fn share_of(&self, decoded_bytes_max: usize) -> usize {
         if self.has_remote_acks { decoded_bytes_max / 2 } else { decoded_bytes_max }
+    }
+
+    pub fn overdraft_pause(&mut self) -> &mut Option<Micros> {
+        &mut self.overdraft_pause
     }
 
     pub fn block_on(&mut self, frame: Slice) {

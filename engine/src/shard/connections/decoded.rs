@@ -2,9 +2,14 @@
 //! large as its frame, so the buffer pool's limit does not bound it.
 //!
 //! Reads and writes are counted apart: a fetch may wait for minutes, and must not block appends.
+//! Nor must it block a fetch whose records are there. So while long polls hold all the memory, a
+//! fetch may *overdraw* it, and is then answered at once, with or without records.
 
 use crate::shard::ShardLimits;
+use crate::types::Micros;
 
+/// An overdraft that has found no records is repeated no sooner, or idle consumers would spin.
+pub(super) const OVERDRAFT_PAUSE: Micros = Micros(100_000);
 /// Memory that one byte of a request with a list of partitions takes when it is decoded.
 const EXPANSION: usize = 16;
 
@@ -47,6 +52,10 @@ impl DecodedBytes {
             Cost::Write(_) => self.writes < bytes_max,
             Cost::None => true,
         }
+    }
+
+    pub fn admits_overdraft(&self, bytes_max: usize) -> bool {
+        self.reads < bytes_max.saturating_add(bytes_max / 2)
     }
 
     pub fn charge(&mut self, cost: Cost) {

@@ -12,6 +12,7 @@
 pub(super) mod kafka;
 pub(super) mod queue;
 pub(super) mod receive_buffer;
+pub(super) mod refill;
 pub(super) mod transport;
 pub(super) mod verification;
 
@@ -269,6 +270,16 @@ impl Connections {
             let cost = Cost::Write(batches * ShardLimits::ITEM_BYTES);
             connection.requests().charge(cost, &mut self.decoded);
         }
+    }
+
+    /// Returns true if the fetch that is being handled must not wait for records.
+    pub fn is_fetch_overdraft(&mut self, id: ConnId) -> bool {
+        self.get(id).is_some_and(|connection| connection.overdraft_pause().is_some())
+    }
+
+    /// Lets a connection whose fetch has got records overdraw again at once.
+    pub fn end_overdraft_pause(&mut self, id: ConnId) {
+        self.get(id).into_iter().for_each(|connection| *connection.overdraft_pause() = None);
     }
 
     /// Gives a connection the limits for acks that wait for the bucket.

@@ -3,7 +3,7 @@
 
 use std::ops::RangeInclusive;
 
-use super::decoded::Cost;
+use super::decoded::{Cost, OVERDRAFT_PAUSE};
 use super::framing::NextFrame;
 use super::transport::Intake;
 use super::verification::VerificationState;
@@ -135,7 +135,20 @@ impl Connections {
             || is_past_bound;
         let is_only = connection.requests().is_empty();
         let bytes_max = connection.share_of(self.limits.decoded_bytes_max);
-        if !may_respond || !self.decoded.admits(cost, is_only, bytes_max) {
+        let mut is_admitted = may_respond && self.decoded.admits(cost, is_only, bytes_max);
+        if let Cost::Read(_) = cost {
+            let (now, pause) = (cx.events.now(), connection.overdraft_pause());
+            pause.take_if(|end| is_admitted || now >= *end);
+            if !is_admitted
+                && may_respond
+                && is_only
+                && pause.is_none()
+                && self.decoded.admits_overdraft(bytes_max)
+            {
+                (is_admitted, *pause) = (true, Some(now.plus(OVERDRAFT_PAUSE)));
+            }
+        }
+        if !is_admitted {
             self.wait_for_memory(cx, id);
             return None;
         }

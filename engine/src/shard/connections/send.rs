@@ -1,7 +1,8 @@
 //! Sends the responses of each connection in request order, and records their latencies.
 
 use super::{Connections, find};
-use crate::io::{Completion, FileId, Io, Op, Outcome};
+use crate::io::buffers::Window;
+use crate::io::{Completion, Errno, FileId, Io, Op, Outcome};
 use crate::shard::context::Context;
 use crate::shard::ids::ConnId;
 use crate::shard::label::Label;
@@ -41,7 +42,7 @@ impl Connections {
         }
     }
 
-    /// Submits the send that the budget has held back.
+    /// Submits the send that the budget or a read has held back.
     pub fn resume_send<I: Io>(&mut self, cx: &mut Context<'_, I>, id: ConnId) {
         let Some(connection) = self.get(id).filter(|one| !one.is_closing()) else { return };
         connection.transport_mut().resume();
@@ -84,6 +85,34 @@ impl Connections {
         }
     }
 
+    /// Handles the completion of a read for a response that has begun. As with `sendfile`, an error
+    /// can only close the connection.
+    #[inline(never)]
+    fn refilled<I: Io>(
+        &mut self,
+        cx: &mut Context<'_, I>,
+        id: ConnId,
+        file: FileId,
+        read: Result<Window, Errno>,
+    ) -> Option<TruncatedSend> {
+        let connection = find(&mut self.slots, id)?;
+        connection.transport_mut().end_operation();
+        match read.map(|bytes| connection.transport_mut().finish_read(bytes, cx.events.now())) {
+            Ok(Err(pos)) => {
+                let peer = connection.peer().to_owned();
+                self.close(cx, id);
+                return Some(TruncatedSend { file, pos, peer });
+            }
+            _ if connection.is_closing() => self.close(cx, id),
+            Err(Errno::EBADF) => self.close_because(cx, id, "its partition closed during a fetch"),
+            Err(errno) if !errno.is_transient() => {
+                self.close_because(cx, id, &format!("reading the records of its fetch: {errno}"));
+            }
+            _ => self.resume_send(cx, id),
+        }
+        None
+    }
+
     /// Handles the completion of a send: resumes a short one, or submits the next.
     pub fn sent<I: Io>(
         &mut self,
@@ -91,12 +120,15 @@ impl Connections {
         id: ConnId,
         done: Completion,
     ) -> Option<TruncatedSend> {
+        if let Op::Read { file, into, .. } | Op::ReadOnce { file, into, .. } = done.op {
+            return self.refilled(cx, id, file, done.result.map(|_| into));
+        }
         let (connection, now) = (find(&mut self.slots, id)?, cx.events.now());
         let bytes = match done.result {
             Ok(Outcome::Bytes(bytes)) if bytes > 0 => bytes,
             Err(errno) if errno.is_transient() => 0,
             ended => {
-                connection.transport_mut().send_failed();
+                connection.transport_mut().end_operation();
                 let truncated = match (done.op, ended) {
                     (Op::Sendfile { file, pos, .. } | Op::Splice { file, pos, .. }, Ok(_)) => {
                         Some(TruncatedSend { file, pos, peer: connection.peer().to_owned() })

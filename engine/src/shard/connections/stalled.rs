@@ -5,7 +5,7 @@
 
 use super::Connections;
 use super::connection::Connection;
-use crate::io::Io;
+use crate::io::{Io, tcp_info};
 use crate::shard::context::Context;
 use crate::types::Micros;
 
@@ -38,7 +38,7 @@ impl Connections {
     pub fn close_stalled<I: Io>(&mut self, cx: &mut Context<'_, I>) {
         let now = cx.events.now();
         let shortage = &mut self.shortage;
-        // A blocked fetch retries on a timer, so one iteration without a failure proves nothing.
+        // A retry may wait for the budget, so one iteration without a failure proves nothing.
         if !cx.events.take_pool_exhausted() {
             if now.since(shortage.last) > PASSED_AFTER {
                 shortage.since = Micros::NEVER;
@@ -55,6 +55,13 @@ impl Connections {
         }
         let Some(connection) = self.stalled(Micros(now.0 - STALLED_AFTER.0)) else { return };
         let (id, peer, shard) = (connection.id(), connection.peer(), cx.config.id);
+        // Behind a large socket buffer, a slow peer reads for long before a send completes.
+        let silence =
+            cx.events.io().socket_fd(connection.transport().socket()).and_then(tcp_info::silence);
+        if let Some(silence) = silence.filter(|silence| silence.sent < STALLED_AFTER) {
+            let sent_at = now.since(silence.sent);
+            return self.get(id).into_iter().for_each(|it| it.transport_mut().begin_wait(sent_at));
+        }
         tracing::warn!(%shard, "{peer} closed: it has stalled and holds buffers that others need");
         cx.metrics.count(|sum| sum.stalled_closed += 1);
         self.shortage.since = now;

@@ -142,7 +142,7 @@ impl TlsSession {
                 window.grow(bytes);
             }
             let room = window.spare_len().saturating_sub(RECORD_OVERHEAD_BYTES);
-            if room == 0 || output.is_empty() {
+            if room == 0 || !matches!(output.front(), Some(Piece::Bytes(_))) {
                 return Some(window.take(window.len()));
             }
             self.encrypted_bytes += encrypt_record(state, output, room.min(RECORD_BYTES_MAX));
@@ -164,7 +164,7 @@ fn encrypt_record(
 ) -> u64 {
     let (mut parts, mut count, mut total) = ([IoSlice::new(&[]); RECORD_PIECES_MAX], 0, 0);
     for (part, piece) in parts.iter_mut().zip(&*output) {
-        let Piece::Bytes(bytes) = piece else { unreachable!("fetches over TLS are copied") };
+        let Piece::Bytes(bytes) = piece else { break };
         *part = IoSlice::new(&bytes[..bytes.len().min(bytes_max - total)]);
         (count, total) = (count + 1, total + part.len());
         if total == bytes_max {

@@ -8,6 +8,7 @@
 use std::collections::VecDeque;
 
 use super::receive_buffer::ReceiveBuffer;
+use super::refill::{REFILL_BYTES, finish_read, refill};
 use super::tls::{self, TlsPhase, TlsSession};
 use crate::deque::pop_front_if;
 use crate::io::buffers::{BufList, Pool, Window};
@@ -54,6 +55,8 @@ pub(in crate::shard) struct Transport {
     /// The bytes ever queued in `output`, and those of them that are sent.
     queued_bytes: u64,
     sent_bytes: u64,
+    /// The value of `queued_bytes` behind the last [`Piece::Unread`].
+    unread_end: u64,
     is_sending: bool,
     /// The next send is in the backlog.
     is_suspended: bool,
@@ -77,6 +80,7 @@ impl Transport {
             output: VecDeque::new(),
             queued_bytes: 0,
             sent_bytes: 0,
+            unread_end: 0,
             is_sending: false,
             is_suspended: false,
             uses_send_zc: false,
@@ -214,6 +218,9 @@ impl Transport {
     pub(super) fn queue(&mut self, piece: Piece) {
         if piece.len() > 0 {
             self.queued_bytes += piece.len() as u64;
+            if matches!(piece, Piece::Unread(_)) {
+                self.unread_end = self.queued_bytes;
+            }
             self.output.push_back(piece);
         }
     }
@@ -234,7 +241,8 @@ impl Transport {
         self.is_suspended = false;
     }
 
-    /// The next send, unless one is in flight, nothing is queued, or the budget holds it back.
+    /// The next send, unless one is in flight, nothing is queued, or the budget holds it back. It
+    /// is a read if the next bytes are only on the disk.
     #[inline]
     pub(super) fn next_send<I: Io>(&mut self, cx: &mut Context<'_, I>, id: ConnId) -> Option<Op> {
         if self.is_sending {
@@ -243,7 +251,19 @@ impl Transport {
         if self.unsent_bytes() > UNBUDGETED_BYTES_MAX && !self.admit_send(cx.work, id) {
             return None;
         }
+        if self.sent_bytes < self.unread_end
+            && let Some(read) = refill(cx, &mut self.output)
+        {
+            self.is_sending = true;
+            return Some(read);
+        }
         self.take_send(cx.pool)
+    }
+
+    /// Takes the bytes of a read that has stood in for a send. An error is the end of their file.
+    pub(super) fn finish_read(&mut self, bytes: Window, now: Micros) -> Result<(), u64> {
+        self.begin_wait(now);
+        finish_read(&mut self.output, bytes)
     }
 
     #[inline(never)]
@@ -254,6 +274,9 @@ impl Transport {
         let unsent_bytes = self.unsent_bytes() as usize;
         let cost = match (&self.tls, self.output.front(), self.output.get(1)) {
             (Some(_), ..) => cost::encrypted_send(unsent_bytes.min(tls::SEND_BYTES_MAX)),
+            _ if self.sent_bytes < self.unread_end => {
+                2 * cost::copy(unsent_bytes.min(REFILL_BYTES))
+            }
             (_, Some(first @ Piece::File { .. }), _)
             | (_, Some(first), Some(Piece::File { .. })) => {
                 cost::copy(first.len().min(SEND_BYTES_MAX))
@@ -278,6 +301,7 @@ impl Transport {
         self.is_sending = true;
         let first = match first {
             Piece::Bytes(slice) => slice,
+            Piece::Unread(_) => unreachable!("the output was refilled"),
             Piece::File { file, pos, len: whole, by_splice } => {
                 let len = whole.min(SEND_BYTES_MAX as u32);
                 if len < whole {
@@ -340,7 +364,7 @@ impl Transport {
         None
     }
 
-    pub(super) fn send_failed(&mut self) {
+    pub(super) fn end_operation(&mut self) {
         self.is_sending = false;
     }
 

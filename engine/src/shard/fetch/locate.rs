@@ -86,6 +86,9 @@ impl Fetches {
             }
             self.park(refs, fetch);
         }
+        if fetch.spec.max_wait == Micros(0) && fetch.total_bytes() > 0 {
+            refs.connections.end_overdraft_pause(fetch.request.conn);
+        }
         fetch.located = now;
         refs.cx.metrics.record_latency(Stage::Lookup, now.since(fetch.began));
         self.begin_response(refs, fetch)

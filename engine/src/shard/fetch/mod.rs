@@ -36,6 +36,7 @@ mod source;
 mod tasks;
 mod wait;
 
+use std::collections::VecDeque;
 use std::rc::Rc;
 use std::task::Poll;
 
@@ -67,6 +68,8 @@ pub(super) struct Fetches {
     sessions: SessionCache,
     /// The fetches that one batch of notifications resumes. The allocation is reused.
     resumed: Vec<u32>,
+    /// The fetches that lack a buffer for their response, oldest first. Some may be gone.
+    awaiting_memory: VecDeque<u32>,
     disk_reads: DiskReads,
     /// Each read-ahead stream holds a clone of this.
     stream_permits: Rc<()>,
@@ -90,8 +93,11 @@ impl Fetches {
         refs: &mut ShardRefs<'_, I>,
         conn: ConnId,
         header: Option<RequestHeader>,
-        queued: Box<QueuedFetch>,
+        mut queued: Box<QueuedFetch>,
     ) {
+        if refs.connections.is_fetch_overdraft(conn) {
+            queued.spec.max_wait = Micros(0);
+        }
         refs.cx.metrics.count(|sum| sum.fetch_requests += 1);
         let state = RequestState::FetchQueued(queued);
         refs.connections.push(conn, header, state);
@@ -181,7 +187,6 @@ impl Fetches {
         while let Some(id) = self.tasks.pop_due(now) {
             match self.tasks.get(id) {
                 Some(Task::Search(search)) if search.download_retry_at().is_some() => {}
-                Some(Task::Fetch(fetch)) if fetch.phase == Phase::AwaitingMemory => {}
                 Some(Task::Fetch(fetch)) if fetch.phase == Phase::LongPolling => fetch.restart(now),
                 _ => continue,
             }

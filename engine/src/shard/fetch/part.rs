@@ -43,6 +43,8 @@ pub(in crate::shard) enum Source {
     Cold,
     /// sendfile(2) or splice(2) from the page cache.
     ZeroCopy,
+    /// Copies from a cache or from the disk, bit by bit while the response is being sent.
+    Streamed,
     /// References to the block cache.
     Memory(Vec<SharedSlice>),
 }

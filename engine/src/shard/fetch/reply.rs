@@ -8,17 +8,17 @@ use super::Fetches;
 use super::disk_reads::{LoadError, STEP_BYTES};
 use super::part::Source;
 use super::request::{Fetch, Phase};
-use super::source::{NotLoaded, cache_or_disk, is_oversized, note_sent};
+use super::source::{NotLoaded, cache_or_disk, note_sent, stream_if_large};
+use super::tasks::Task;
 use crate::io::buffers::{SharedSlice, Window};
 use crate::io::send_path::SendPath;
 use crate::io::{Completion, Errno, Io, Op, Outcome};
 use crate::shard::histograms::Stage;
 use crate::shard::label::Label;
-use crate::shard::response::{Piece, Response};
+use crate::shard::response::{Piece, Response, UnreadRange};
 use crate::shard::work::cost;
 use crate::shard::{ColdReads, ShardRefs};
 use crate::throttle::log_seldom;
-use crate::types::Micros;
 
 /// A short piece of the block cache is copied, or a slow consumer would pin its whole chunk.
 fn is_copied(piece: &SharedSlice) -> bool {
@@ -37,10 +37,11 @@ impl Fetches {
             fetch.envelope.seal(&fetch.results);
             self.choose_sources(refs, fetch);
         }
+        stream_if_large(fetch, refs.cx.pool);
         let has_loaded = fetch.draft.has_cold_parts;
         if has_loaded {
             match ready!(self.poll_cold_parts(refs, fetch)) {
-                Ok(()) => {}
+                Ok(()) => stream_if_large(fetch, refs.cx.pool),
                 Err(NotLoaded::LacksMemory) => return self.await_memory(refs, fetch),
                 Err(NotLoaded::Failed { at, error }) => {
                     return Poll::Ready(load_failed(refs, fetch, at, &error));
@@ -48,30 +49,27 @@ impl Fetches {
             }
         }
         let mut copied: usize = fetch.draft.unwritten.iter().map(|(_, piece)| piece.len()).sum();
-        let (mut holds_memory, mut copies_oversized) = (false, false);
+        let mut holds_memory = false;
         for result in &fetch.results {
             let Some((range, source)) = result.records() else { continue };
             match source {
-                Source::ZeroCopy => {}
+                Source::ZeroCopy | Source::Streamed => {}
                 Source::Memory(held) => {
                     copied +=
                         held.iter().filter(|it| is_copied(it)).map(|it| it.len()).sum::<usize>();
                     holds_memory |= !held.is_empty();
                 }
-                _ => {
-                    copied += range.len as usize;
-                    copies_oversized |= is_oversized(refs, range);
-                }
+                _ => copied += range.len as usize,
             }
         }
         let (len, pool) = (fetch.envelope.len(&fetch.results) + copied, refs.cx.pool);
         let window = match copied {
             // A response that copies no records may exceed the pool's limit.
             0 => Some(pool.window_past_bound(len)),
-            // So may one response at a time that is too large and cannot use sendfile, as with TLS,
-            // or that would throw its direct loads away by waiting. Its own loads do not count,
-            // because they would be there again after any wait.
-            _ if (copies_oversized || has_loaded && holds_memory)
+            // So may one response at a time that would throw its direct loads away by waiting. Its
+            // own loads do not count, because they would be there again after any wait.
+            _ if has_loaded
+                && holds_memory
                 && pool.in_use() <= pool.bytes_max() + fetch.draft.load_bytes =>
             {
                 Some(pool.window_past_bound(len))
@@ -86,7 +84,7 @@ impl Fetches {
         self.assemble(refs, fetch, window, 0)
     }
 
-    /// Retries soon, because responses in flight will free memory.
+    /// Queues a fetch until responses in flight have freed memory. A retry keeps its place.
     fn await_memory<I: Io>(
         &mut self,
         refs: &mut ShardRefs<'_, I>,
@@ -95,9 +93,30 @@ impl Fetches {
         refs.cx.metrics.count(|sum| sum.backpressure += 1);
         refs.cx.events.note_pool_exhausted();
         fetch.release_cached_records();
-        fetch.phase = Phase::AwaitingMemory;
-        self.tasks.wake_at(refs.cx.events.now().plus(Micros(200)), fetch.id);
+        if std::mem::replace(&mut fetch.phase, Phase::AwaitingMemory) == Phase::AwaitingMemory {
+            self.awaiting_memory.push_front(fetch.id);
+        } else {
+            self.awaiting_memory.push_back(fetch.id);
+        }
         Poll::Pending
+    }
+
+    #[inline]
+    pub fn awaits_memory(&self) -> bool {
+        !self.awaiting_memory.is_empty()
+    }
+
+    /// Resumes the fetches that wait for memory, oldest first, until one still lacks it.
+    pub fn retry_awaiting_memory<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>) {
+        while let Some(id) = self.awaiting_memory.pop_front() {
+            if matches!(self.tasks.get(id), Some(Task::Fetch(it)) if it.phase == Phase::AwaitingMemory)
+            {
+                self.poll_task(refs, id, None);
+            }
+            if self.awaiting_memory.front() == Some(&id) {
+                break;
+            }
+        }
     }
 
     /// Appends the parts from number `from` on, until one needs a read or the response is complete.
@@ -134,6 +153,11 @@ impl Fetches {
                     fetch.draft.cut(&mut window);
                     let (file, pos, len) = (range.file.clone(), range.pos, range.len as u32);
                     fetch.draft.pieces.push(Piece::File { file, pos, len, by_splice });
+                }
+                Some((range, Source::Streamed)) => {
+                    fetch.draft.cut(&mut window);
+                    let (file, pos, len) = (range.file.clone(), range.pos, range.len as u32);
+                    fetch.draft.pieces.push(Piece::Unread(UnreadRange { file, pos, len }));
                 }
                 Some((_, Source::ResidencyUnknown)) => {
                     return self.try_cached_read(refs, fetch, at, window);

@@ -14,12 +14,13 @@ use std::task::Poll;
 
 use super::Fetches;
 use super::disk_reads::{LoadError, RangePart, load_bytes_max};
-use super::part::Source;
+use super::part::{PartResult, Source};
 use super::request::{Fetch, Phase};
 use crate::io::Io;
 use crate::io::buffers::{Pool, blocks_around};
 use crate::io::send_path::SendPath;
 use crate::log::FileRange;
+use crate::shard::connections::refill::REFILL_BYTES;
 use crate::shard::read_ahead::{ReadAheadLimits, SentRange};
 use crate::shard::{ColdReads, ShardRefs};
 
@@ -65,7 +66,9 @@ impl Fetches {
             // The last records can be read without a residency check. But a miss makes the kernel
             // load the pages, so this is not tried for lagging consumers, nor with `dontcache`.
             let is_cached = refs.cx.config.fetch.cold_reads == ColdReads::Cached;
-            let may_try = Some(at) == last && (is_cached && !is_lagging || is_tail(range));
+            let may_try = Some(at) == last
+                && !is_large(fetch)
+                && (is_cached && !is_lagging || is_tail(range));
             let bytes = range.pos..range.pos + range.len;
             let source = if range.len == 0 {
                 Source::Memory(Vec::new())
@@ -222,6 +225,34 @@ impl Fetches {
     }
 }
 
+fn is_large(fetch: &Fetch) -> bool {
+    fetch.total_bytes() > REFILL_BYTES as u64
+}
+
+/// Has the parts of a large response read while it is being sent, so that slow consumers cannot
+/// take the pool. Parts of direct files and uncached ones are read ahead of the response while
+/// half of the pool is free, because that is faster, and an error still gets a response.
+pub(super) fn stream_if_large(fetch: &mut Fetch, pool: &Pool) {
+    if !is_large(fetch) || !fetch.draft.cold_parts.is_empty() {
+        return;
+    }
+    let is_scarce = pool.in_use() > pool.bytes_max() / 2;
+    for result in &mut fetch.results {
+        let PartResult::Range { range, source, .. } = result else { continue };
+        let is_streamed = match source {
+            Source::CopyFromCache => true,
+            Source::CopyFromDisk => is_scarce,
+            // A response does not throw its own loads away.
+            Source::Memory(_) => is_scarce && fetch.draft.load_bytes == 0,
+            Source::Cold => is_scarce && range.file.is_direct(),
+            Source::ResidencyUnknown | Source::ZeroCopy | Source::Streamed => false,
+        };
+        if is_streamed {
+            *source = Source::Streamed;
+        }
+    }
+}
+
 /// Counts a part's bytes by their send path, and lets the block cache evict them early.
 pub(super) fn note_sent<I: Io>(refs: &mut ShardRefs<'_, I>, fetch: &Fetch, at: usize) {
     let Some((range, source)) = fetch.results[at].records() else { return };
@@ -229,7 +260,7 @@ pub(super) fn note_sent<I: Io>(refs: &mut ShardRefs<'_, I>, fetch: &Fetch, at: u
     let uses_path = matches!(source, Source::ZeroCopy) || path == SendPath::SendZc;
     let used = if uses_path { path } else { SendPath::Send };
     refs.cx.metrics.count(|sum| sum.count_sent(used, range.len));
-    if range.file.is_direct() {
+    if range.file.is_direct() && !matches!(source, Source::Streamed) {
         let kept = if range.at_end { 0 } else { LOOKUP_BYTES };
         let end = (range.pos + range.len).saturating_sub(kept);
         let passed = range.pos.saturating_sub(LOOKUP_BYTES)..end;
@@ -245,10 +276,10 @@ fn page_cache_source<I: Io>(
     may_try: bool,
 ) -> Source {
     let (range, _) = fetch.records(at);
-    if is_oversized(refs, range)
-        && refs.connections.transport(fetch.request.conn).is_none_or(|one| one.allows_zero_copy())
-    {
-        return Source::ZeroCopy;
+    if is_oversized(refs, range) {
+        let transport = refs.connections.transport(fetch.request.conn);
+        let allows_zero_copy = transport.is_none_or(|one| one.allows_zero_copy());
+        return if allows_zero_copy { Source::ZeroCopy } else { Source::Streamed };
     }
     if fetch.draft.path.is_some_and(|path| path.uses_page_cache()) {
         let is_cached = refs.cx.events.is_resident(range.file.id(), range.pos, range.len as u32);
@@ -257,8 +288,9 @@ fn page_cache_source<I: Io>(
     if may_try { Source::ResidencyUnknown } else { cache_or_disk(refs, range) }
 }
 
-/// A batch that was stored under larger limits may never fit the pool, so it is sent by sendfile.
-pub(super) fn is_oversized<I: Io>(refs: &ShardRefs<'_, I>, range: &FileRange) -> bool {
+/// A batch that was stored under larger limits may never fit the pool, so it is never copied
+/// whole.
+fn is_oversized<I: Io>(refs: &ShardRefs<'_, I>, range: &FileRange) -> bool {
     range.len as usize > refs.cx.config.fetch_bytes_max.max(refs.cx.pool.bytes_max() / 4)
 }
 

@@ -84,14 +84,28 @@ pub(super) enum Encoding {
 #[derive(Debug)]
 pub(super) enum Piece {
     Bytes(SharedSlice),
-    File { file: SharedFile, pos: u64, len: u32, by_splice: bool },
+    File {
+        file: SharedFile,
+        pos: u64,
+        len: u32,
+        by_splice: bool,
+    },
+    /// A file range that is copied bit by bit, as the socket takes it.
+    Unread(UnreadRange),
+}
+
+#[derive(Debug)]
+pub(super) struct UnreadRange {
+    pub file: SharedFile,
+    pub pos: u64,
+    pub len: u32,
 }
 
 impl Piece {
     pub fn len(&self) -> usize {
         match self {
             Piece::Bytes(slice) => slice.len(),
-            Piece::File { len, .. } => *len as usize,
+            Piece::File { len, .. } | Piece::Unread(UnreadRange { len, .. }) => *len as usize,
         }
     }
 }

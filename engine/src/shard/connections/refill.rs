@@ -1,0 +1,92 @@
+//! Reads the records of a large copied response just before they are sent. So a consumer holds the
+//! memory of one send, however slowly it reads, and the bytes are in the CPU's cache for that send.
+
+use std::collections::VecDeque;
+
+use crate::io::buffers::{CLASS_BYTES, DIRECT_BLOCK, Slice, Window, blocks_around};
+use crate::io::{Io, Op};
+use crate::shard::ColdReads;
+use crate::shard::context::Context;
+use crate::shard::response::{Piece, UnreadRange};
+
+/// The most bytes that are read for one send. They may exceed the pool's limit, because a response
+/// that has begun must end, so they are fewer in a shortage.
+pub(in crate::shard) const REFILL_BYTES: usize = CLASS_BYTES[3];
+const SCARCE_REFILL_BYTES: usize = CLASS_BYTES[1];
+
+/// Copies the leading unread ranges of `output` from the caches. Returns a read instead if the
+/// first piece is not cached.
+pub(super) fn refill<I: Io>(cx: &mut Context<'_, I>, output: &mut VecDeque<Piece>) -> Option<Op> {
+    let is_scarce = cx.pool.in_use() > cx.pool.bytes_max() / 2;
+    let bytes_max = if is_scarce { SCARCE_REFILL_BYTES } else { REFILL_BYTES };
+    let (mut ready_bytes, mut at, mut window) = (0, 0, None);
+    while ready_bytes < bytes_max && at < output.len() {
+        if let Piece::Unread(range) = &output[at] {
+            let wanted = bytes_max - ready_bytes;
+            let window = window.get_or_insert_with(|| cx.pool.window_past_bound(wanted));
+            if !copy_cached(cx, range, range.len.min(wanted as u32), window) {
+                return (at == 0).then(|| read(cx, range));
+            }
+            replace_front(output, at, window.take(window.len()));
+        }
+        (ready_bytes, at) = (ready_bytes + output[at].len(), at + 1);
+    }
+    None
+}
+
+/// Copies up to `max` bytes, and returns false if it has got none.
+fn copy_cached<I: Io>(
+    cx: &mut Context<'_, I>,
+    UnreadRange { file, pos, .. }: &UnreadRange,
+    max: u32,
+    into: &mut Window,
+) -> bool {
+    if file.is_direct() {
+        let cached = cx.pool.cache().get(file.cache_key(), *pos);
+        return cached.map(|it| into.extend_from_slice(&it[..it.len().min(max as usize)])).is_ok();
+    }
+    // A miss would make the kernel load the pages, and they would stay in the page cache.
+    let may_try = cx.config.fetch.cold_reads == ColdReads::Cached
+        || cx.events.is_resident(file.id(), *pos, max);
+    may_try && cx.events.read_cached(file.id(), *pos, max, into)
+}
+
+fn read<I: Io>(cx: &Context<'_, I>, range: &UnreadRange) -> Op {
+    // Small reads are slow, so only the last sixteenth of the pool is spared.
+    let has_memory = cx.pool.in_use() + REFILL_BYTES <= cx.pool.bytes_max() / 16 * 15;
+    let bytes_max = if has_memory { REFILL_BYTES } else { SCARCE_REFILL_BYTES };
+    let (is_direct, len) = (range.file.is_direct(), u64::from(range.len));
+    let (pos, len) = if is_direct { blocks_around(range.pos, len) } else { (range.pos, len) };
+    let (file, max) = (range.file.id(), len.min(bytes_max as u64) as u32);
+    let into = cx.pool.window_past_bound(max as usize);
+    if cx.config.fetch.cold_reads == ColdReads::Dontcache && !is_direct {
+        Op::ReadOnce { file, pos, max, into }
+    } else {
+        Op::Read { file, pos, max, into }
+    }
+}
+
+/// Takes the bytes of the read that [`refill`] has returned. An error is the position at which the
+/// file has ended.
+pub(super) fn finish_read(output: &mut VecDeque<Piece>, mut bytes: Window) -> Result<(), u64> {
+    let Some(Piece::Unread(range)) = output.front() else { unreachable!("it is being read") };
+    let padding = if range.file.is_direct() { range.pos as usize % DIRECT_BLOCK } else { 0 };
+    if bytes.len() <= padding {
+        return Err(range.pos);
+    }
+    bytes.skip(padding);
+    let len = bytes.len().min(range.len as usize);
+    replace_front(output, 0, bytes.take(len));
+    Ok(())
+}
+
+/// Replaces the first bytes of the unread range at the index `at`.
+fn replace_front(output: &mut VecDeque<Piece>, at: usize, bytes: Slice) {
+    let Piece::Unread(range) = &mut output[at] else { unreachable!("it was just read") };
+    (range.pos, range.len) = (range.pos + bytes.len() as u64, range.len - bytes.len() as u32);
+    if range.len == 0 {
+        output[at] = Piece::Bytes(bytes.into());
+    } else {
+        output.insert(at, Piece::Bytes(bytes.into()));
+    }
+}
