@@ -145,7 +145,8 @@ impl SimulatedShard {
         self.shard.partitions.lower_syncfs_min(flushes);
     }
 
-    /// Sets the quota of an iteration, before the shard serves. A tiny one suspends nearly all work.
+    /// Sets the quota of an iteration, before the shard serves. A tiny one suspends nearly all
+    /// work.
     pub fn set_work_quota_ns(&mut self, quota: u64) {
         self.shard.work = WorkBudget::new(quota);
     }
@@ -153,10 +154,6 @@ impl SimulatedShard {
     /// The estimated CPU time of the last iteration.
     pub fn last_work_ns(&self) -> u64 {
         self.shard.work.spent()
-    }
-
-    pub fn has_suspended_work(&self) -> bool {
-        self.shard.work.is_busy() || self.shard.offload.has_jobs()
     }
 
     /// The shard's own counters, without those of its logs and its engine.

@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use ringlog::format::batch::scan;
 use ringlog::format::checkpoint::parse_offsets;
-use ringlog::format::record::records;
+use ringlog::format::unpack::Unpacker;
 use ringlog::io::Errno;
 use ringlog::io::sim::{FaultEffect, Faults, On, Prng, World};
 use ringlog::log::datadir::{Checkpoint, META};
@@ -87,7 +87,9 @@ pub fn damage_a_byte(scene: &Scene, prng: &mut Prng) -> Option<()> {
             {
                 break;
             }
-            let (number, _) = origin(records(batch.payload(), &batch.header).next()?.ok()?.value?);
+            let mut unpacker = Unpacker::new(1 << 20);
+            let mut records = unpacker.open_bytes(batch.bytes, &batch.header).ok()?;
+            let (number, _) = origin(records.next()?.ok()?.record.value?);
             next = Some(offsets.end);
             victims.push((path.clone(), batch.pos..batch.pos + batch.bytes.len(), number, offsets));
         }

@@ -58,7 +58,7 @@ pub fn count(scene: &Scene, server: &Server) {
     let (counters, steps) = (server.counters(), server.pressure);
     scene.add("rolls for index memory", counters.segments_rolled_for_memory);
     scene.add("forgotten producers", counters.producers_forgotten);
-    scene.add("turns of the backlog", counters.backlog_turns);
+    scene.add("resumed steps", counters.backlog_turns);
     scene.add("offloaded jobs", counters.offloaded_jobs);
     for (has_happened, situation) in [
         (steps.short_pool > 0, "journals with a short pool"),

@@ -202,7 +202,8 @@ impl Writer {
             builder.append(Some(&[*key]), Some(&ledger.value(batch, index)), &[], time_ms);
         }
         let (sequence, records) = (self.sequence, keys.len() as i32);
-        let bytes = builder.finish(Codec::None, None).unwrap().to_vec();
+        let codec = if prng.below(5) == 0 { Codec::Snappy } else { Codec::None };
+        let bytes = builder.finish(codec, None).unwrap().to_vec();
         self.unacked.push_back(Unacked { batch, sequence, records, bytes, is_held: false });
         (self.sequence, self.habits.batches) = (sequence + records, self.habits.batches - 1);
     }

@@ -240,7 +240,10 @@ impl Producer {
                 self.client.network.world.wall_ms(),
             );
         }
-        Batch { partition, records, bytes: builder.finish(Codec::None, None).unwrap().to_vec() }
+        // Under a small budget, a marker or a deletion can overtake a compressed batch's
+        // validation.
+        let codec = if self.sequences[partition] % 5 == 0 { Codec::Snappy } else { Codec::None };
+        Batch { partition, records, bytes: builder.finish(codec, None).unwrap().to_vec() }
     }
 
     /// Sends all batches at once, and removes those that are acked. Returns the first error that is

@@ -55,6 +55,7 @@ pub struct Setup {
     pub in_flight_max: usize,
     pub producers_max: usize,
     pub index_bytes_max: usize,
+    pub decoded_bytes_max: usize,
     pub files_max: usize,
     /// The test's connections go to the Kafka listener.
     pub kafka: bool,
@@ -77,6 +78,7 @@ impl Default for Setup {
             in_flight_max: 256,
             producers_max: usize::MAX,
             index_bytes_max: usize::MAX,
+            decoded_bytes_max: usize::MAX,
             files_max: 1000,
             kafka: false,
             security: None,
@@ -146,6 +148,7 @@ impl SimShard {
         (builder.setup.pool, builder.setup.journal) = (pool.clone(), setup.journal);
         builder.setup.limits.producers_max = setup.producers_max;
         builder.setup.limits.index_bytes_max = setup.index_bytes_max;
+        builder.setup.limits.decoded_bytes_max = setup.decoded_bytes_max;
         builder.setup.downloads = setup.downloads.clone();
         builder.setup.security = setup.security.clone();
         if setup.shares_stop_flushes {

@@ -11,6 +11,8 @@ mod fetching;
 mod harness;
 mod journal_growth;
 mod kafka;
+mod neighbours;
+mod offloaded;
 mod remote;
 mod reserves;
 mod sessions;

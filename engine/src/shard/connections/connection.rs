@@ -57,8 +57,8 @@ pub(super) enum LoginState {
     Removed,
 }
 
-/// The state that a handler keeps for a blocked frame, such as its offloaded job. It is dropped when
-/// the frame gets its entry in the queue, so it never applies to another frame.
+/// The state that a handler keeps for a blocked frame, such as its offloaded job. It is dropped
+/// when the frame gets its entry in the queue, so it never applies to another frame.
 pub(in crate::shard) type FrameProgress = Option<Box<dyn Any>>;
 
 #[derive(Debug)]

@@ -109,7 +109,8 @@ impl Fetches {
     /// Resumes the fetches that wait for memory, oldest first, until one still lacks it.
     pub fn retry_awaiting_memory<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>) {
         while let Some(id) = self.awaiting_memory.pop_front() {
-            if matches!(self.tasks.get(id), Some(Task::Fetch(it)) if it.phase == Phase::AwaitingMemory)
+            if let Some(Task::Fetch(fetch)) = self.tasks.get(id)
+                && fetch.phase == Phase::AwaitingMemory
             {
                 self.poll_task(refs, id, None);
             }

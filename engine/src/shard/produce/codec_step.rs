@@ -1,9 +1,9 @@
 //! Chooses the thread for an append that needs a codec, and keeps its state while it waits.
 //!
 //! A batch does not say how far it expands. So the shard predicts that from the partition's last
-//! one, and tries a cheap batch itself, under a lowered limit on the expansion. Whatever fails there
-//! goes to the offload thread, whose verdict alone can refuse it. The connection handles nothing
-//! else meanwhile, so its order holds.
+//! one, and tries a cheap batch itself, under a lowered limit on the expansion. Whatever fails
+//! there goes to the offload thread, whose verdict alone can refuse it. The connection handles
+//! nothing else meanwhile, so its order holds.
 
 use super::validation::{Rules, Validated, set_timestamps, validate};
 use crate::format::batch::{self, ATTRIBUTES, Attributes, Codec, claimed_len};
