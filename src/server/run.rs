@@ -255,6 +255,7 @@ fn serve(
         cold_reads: cold_reads::choose(config.cold_reads, config.storage.is_direct(), &dirs),
         io_locks: data_dirs.io_locks(),
         flushed_commit_dirs,
+        drives: super::tuning::drives::group(&dirs, config.shards),
         online_dirs: dirs.iter().map(|dir| dir.path.clone()).collect(),
     };
     drop(reserved_ports);

@@ -32,7 +32,9 @@ use crate::shard::mailbox::{ControlBox, FromShard, ShardBox, ToShard};
 use crate::shard::mailbox_wait::WaitFlag;
 use crate::shard::security::ShardSecurity;
 use crate::shard::thread::{STOP_SYNCFS_FLUSHES_MIN, ShardSetup};
-use crate::shard::{ColdReads, FetchConfig, Hello, ShardConfig, ShardLimits};
+use crate::shard::{
+    ColdReads, DriveSetup, FetchConfig, Hello, ShardConfig, ShardLimits, workers_for_drives,
+};
 use crate::types::{Micros, ShardId};
 
 /// Zero-copy sends may pin at most this fraction (1/n) of a shard's memory.
@@ -49,6 +51,7 @@ pub(super) struct ShardTuning {
     pub io_locks: Vec<Arc<File>>,
     pub flushed_commit_dirs: Vec<PathBuf>,
     pub online_dirs: Vec<PathBuf>,
+    pub drives: Vec<DriveSetup>,
 }
 
 /// A shard thread's report that its engine and listeners exist.
@@ -198,7 +201,8 @@ impl ShardThread {
         let pipes_max = self.tuning.descriptors.pipes_per_shard();
         let options = SyscallOptions::for_sockets(self.tuning.descriptors.connections_per_shard);
         // Each direct write in flight takes a thread, and must leave some for reads and flushes.
-        let workers_max = options.workers_max + self.config.storage.direct_writes_max();
+        let workers_max =
+            workers_for_drives(self.tuning.drives.len()) + self.config.storage.direct_writes_max();
         match SyscallIo::new(SyscallOptions { pipes_max, workers_max, ..options }) {
             Ok(mut io) => {
                 io.confine_workers(&self.worker_cpus());
@@ -209,11 +213,13 @@ impl ShardThread {
     }
 
     fn run_on_uring(self) -> Result<(), String> {
+        let defaults = UringOptions::default();
         let options = UringOptions {
             write_path: self.tuning.write_path,
             pinned_bytes_max: self.config.shard_memory_bytes / PINNED_FRACTION,
             pipes_max: self.tuning.descriptors.pipes_per_shard(),
-            ..UringOptions::default()
+            iowq_max: [workers_for_drives(self.tuning.drives.len()) as u32, defaults.iowq_max[1]],
+            ..defaults
         };
         let connections = self.tuning.descriptors.connections_per_shard;
         let locked = kernel::memlock().soft.unwrap_or(u64::MAX) / u64::from(self.config.shards);
@@ -317,6 +323,7 @@ impl ShardThread {
             wait_flag,
             control: ControlBox::new(self.control),
             downloads,
+            drives: self.tuning.drives,
             journal: storage.journal(),
             flushed_commit_dirs: self.tuning.flushed_commit_dirs,
             stop_syncfs_dirs: if storage.shares_syncs() { self.tuning.online_dirs } else { vec![] },

@@ -348,4 +348,6 @@ counters! {
     backlog_turns: Total,
     /// Steps that ran on the shard's offload thread, such as the decompression of a large batch.
     offloaded_jobs: Total,
+    /// Times that a bulk append or a cold read was held back, so that small appends stay fast.
+    drive_budget_waits: Total,
 }

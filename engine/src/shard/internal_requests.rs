@@ -70,7 +70,7 @@ impl InternalRequests {
                 ProduceOutcome::Staged { .. } | ProduceOutcome::ForgottenDuplicate => {
                     drop(self.staged.insert(waiter, reply))
                 }
-                ProduceOutcome::Backpressure(batch) | ProduceOutcome::Suspended(batch) => {
+                ProduceOutcome::Delayed(_, batch) => {
                     self.queued.push_back(QueuedAppend { handle, batch, reply })
                 }
                 ProduceOutcome::Finished(Response::Error(error)) => {

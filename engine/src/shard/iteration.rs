@@ -42,6 +42,9 @@ impl<I: Io> Shard<I> {
         self.read_inbox();
         self.step_snapshot();
         self.wake_due();
+        if self.drives.has_unsettled() {
+            self.drives.settle(self.events.now(), |handle| self.partitions.log(handle));
+        }
         self.stage_internal_appends();
         self.handle_requests();
         self.plan_logs();
@@ -66,7 +69,9 @@ impl<I: Io> Shard<I> {
             || self.events.has_work()
             || self.connections.has_work()
             || self.partitions.has_work();
-        let has_backpressure = self.connections.has_blocked() || self.internal.has_queued_appends();
+        let has_backpressure = self.connections.has_blocked()
+            || self.fetches.awaits_drive()
+            || self.internal.has_queued_appends();
         match self.next_deadline() {
             _ if is_busy => Wait::No,
             deadline if has_backpressure => {
@@ -177,7 +182,9 @@ impl<I: Io> Shard<I> {
             Label::JournalCommit(index) => refs.partitions.committed(cx, index, done),
             Label::JournalFile(index) => refs.partitions.journal_file_done(cx, index, done),
             Label::Fetch(id) => parts.fetches.done(refs, id, done),
-            Label::DiskRead(id) => parts.fetches.disk_read_done(refs, id, done),
+            Label::DiskRead { drive, task } => {
+                parts.fetches.disk_read_done(refs, drive.into(), task, done)
+            }
             Label::Load(number) => parts.fetches.load_done(refs, number, done),
             Label::InternalRead => parts.internal.advance_reads(refs, Some(done)),
         }
@@ -285,7 +292,7 @@ impl<I: Io> Shard<I> {
 
     /// Submits the cold reads that the fetches of this iteration have queued.
     fn submit_disk_reads(&mut self) {
-        if self.fetches.has_loads() {
+        if self.fetches.has_loads() || self.fetches.awaits_drive() {
             let (refs, parts) = &mut self.split();
             parts.fetches.submit_disk_reads(refs);
         }

@@ -33,7 +33,10 @@ pub(super) enum Label {
     /// A read or open of a fetch or a search.
     Fetch(u32),
     /// A cold read of a fetch, charged to the cold-read budget.
-    DiskRead(u32),
+    DiskRead {
+        drive: u16,
+        task: u32,
+    },
     /// The load of a file range into a cache, by its number among those in flight.
     Load(u32),
     SyncFs,
@@ -64,7 +67,9 @@ impl Label {
                 (5, u64::from(slot) << SLOT_SHIFT | u64::from(local.0))
             }
             Label::Fetch(id) => (6, u64::from(id)),
-            Label::DiskRead(id) => (7, u64::from(id)),
+            Label::DiskRead { drive, task } => {
+                (7, u64::from(drive) << SLOT_SHIFT | u64::from(task))
+            }
             Label::Load(number) => (8, u64::from(number)),
             Label::SyncFs => (9, 0),
             Label::InternalRead => (10, 0),
@@ -87,7 +92,7 @@ impl Label {
                 Label::Log { slot: (tag.0 >> SLOT_SHIFT & SLOT_MASK) as u32, local: LocalTag(low) }
             }
             6 => Label::Fetch(low),
-            7 => Label::DiskRead(low),
+            7 => Label::DiskRead { drive: (tag.0 >> SLOT_SHIFT) as u16, task: low },
             8 => Label::Load(low),
             9 => Label::SyncFs,
             10 => Label::InternalRead,
@@ -114,7 +119,7 @@ mod tests {
             Label::Send(id),
             Label::Log { slot: SLOT_MASK as u32, local: LocalTag(u32::MAX) },
             Label::Fetch(u32::MAX),
-            Label::DiskRead(u32::MAX),
+            Label::DiskRead { drive: u16::MAX, task: u32::MAX },
             Label::Load(u32::MAX),
             Label::SyncFs,
             Label::InternalRead,

@@ -15,6 +15,7 @@
 //! | sockets, framing, encoding, backpressure           | `connections/`            |
 //! | the validation of an append, and its response      | `produce/`                |
 //! | the budget of an iteration, and the offload thread | `work/`                   |
+//! | which appends give way to others on a drive        | `drives.rs`               |
 //! | the typed responses that connections encode        | `response/`               |
 //! | send, sendfile or splice for fetches               | `fetch/send_path.rs`      |
 //! | when logs are planned, flushed, opened, closed     | `partitions/`             |
@@ -58,6 +59,7 @@ mod config;
 mod connections;
 mod context;
 mod coordinator;
+mod drives;
 mod error;
 mod event_loop;
 mod fetch;
@@ -98,6 +100,7 @@ use connections::Connections;
 use connections::receive_buffer::CHUNK_BYTES_MIN;
 use context::Context;
 use coordinator::forward::Forwarder;
+use drives::Drives;
 use event_loop::EventLoop;
 use fetch::Fetches;
 use guard::{Guard, Rights};
@@ -118,6 +121,10 @@ pub use config::{ColdReads, FetchConfig, Hello, ShardConfig};
 pub use coordinator::call::{AnyCall, ExtraCall, ReturnAddress};
 pub use coordinator::groups_mailbox;
 pub use coordinator::reply::CallReply;
+#[doc(hidden)]
+pub use drives::DriveSetup;
+#[doc(hidden)]
+pub use partitions::workers_for_drives;
 pub use partitions::{JournalConfig, traffic};
 
 /// Receive buffers of idle connections may hold at most one part in this many of the buffer pool.
@@ -146,6 +153,7 @@ pub struct Shard<I: Io> {
     events: EventLoop<I>,
     work: WorkBudget,
     offload: Offload,
+    drives: Drives,
     metrics: ShardMetrics,
     connections: Connections,
     guard: Guard,
@@ -224,6 +232,7 @@ impl<I: Io> Shard<I> {
             events,
             work: WorkBudget::new(QUOTA_NS),
             offload: Offload::default(),
+            drives: Drives::new(Vec::new()),
             metrics: ShardMetrics::default(),
             connections: Connections::new(listener, config.connections_max, config.frame_bytes_max),
             partitions: Partitions::new(syncfs_file),
@@ -339,6 +348,7 @@ impl<I: Io> Shard<I> {
             events: &mut self.events,
             work: &mut self.work,
             offload: &mut self.offload,
+            drives: &mut self.drives,
             metrics: &mut self.metrics,
             control: &mut self.control,
             config: &self.config,

@@ -80,6 +80,7 @@ impl ShardBuilder {
             stop_syncfs_dirs: Vec::new(),
             stop_syncfs_flushes_min: STOP_SYNCFS_FLUSHES_MIN,
             spare_cores: 0,
+            drives: Vec::new(),
             worker_cpus: Vec::new(),
         };
         ShardBuilder { setup, mailbox, address, io }

@@ -8,6 +8,7 @@ use std::sync::mpsc::Receiver;
 
 use super::brokers::cluster::Cluster;
 use super::downloads::DownloadLink;
+use super::drives::{DriveSetup, Drives};
 use super::mailbox::{ControlBox, ToShard};
 use super::mailbox_wait::WaitFlag;
 use super::security::ShardSecurity;
@@ -40,6 +41,7 @@ pub struct ShardSetup {
     pub stop_syncfs_flushes_min: usize,
     /// The cores that the machine has left for more shards.
     pub spare_cores: usize,
+    pub drives: Vec<DriveSetup>,
     /// The CPUs of the offload thread.
     pub worker_cpus: Vec<usize>,
 }
@@ -58,6 +60,8 @@ impl ShardSetup {
         let Self { config, pool, listener, inbox, control, .. } = self;
         let mut shard = Shard::new(io, pool, config, listener, inbox, control);
         shard.set_limits(self.limits);
+        shard.drives = Drives::new(self.drives);
+        shard.partitions.set_drives(shard.drives.count());
         shard.await_mailboxes_with(self.wait_flag);
         shard.report_saturation(self.spare_cores);
         shard.share_stop_flushes(&self.stop_syncfs_dirs, self.stop_syncfs_flushes_min);

@@ -6,6 +6,7 @@ pub mod calibration;
 pub(crate) mod cold_reads;
 pub mod descriptors;
 pub mod direct_io;
+pub(crate) mod drives;
 pub mod fetch_path;
 pub mod flush_method;
 pub mod prealloc;

@@ -10,6 +10,9 @@ use super::wake::Wake;
 use crate::io::op::{Errno, Token};
 use crate::io::process::affinity;
 
+/// A worker only makes system calls, and `ulimit -d` counts its whole stack.
+const STACK_BYTES: usize = 256 << 10;
+
 type Finished = (Token, Result<CallOutput, Errno>);
 
 #[derive(Default)]
@@ -86,10 +89,11 @@ impl Workers {
         let shared = Arc::clone(&self.shared);
         let (sender, cpus) = (self.sender.clone(), self.cpus.clone());
         let name = format!("io-worker-{}", self.threads.len());
-        let spawned = std::thread::Builder::new().name(name).spawn(move || {
-            affinity::confine(&cpus);
-            work(&shared, &sender);
-        });
+        let spawned =
+            std::thread::Builder::new().name(name).stack_size(STACK_BYTES).spawn(move || {
+                affinity::confine(&cpus);
+                work(&shared, &sender);
+            });
         self.threads.extend(spawned.ok());
     }
 

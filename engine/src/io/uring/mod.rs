@@ -61,7 +61,8 @@ pub struct UringOptions {
     pub entries: u32,
     /// Size of the fixed file table. Further files use plain descriptors.
     pub fixed_files_max: u32,
-    /// Limits on this ring's io-wq workers: bounded (files) and unbounded (sockets).
+    /// Limits on this ring's io-wq workers: bounded (files) and unbounded (sockets). The first
+    /// also limits the threads for blocking ops without an opcode, unless it is below 8.
     pub iowq_max: [u32; 2],
     pub write_path: WritePath,
     /// Maximum bytes pinned by zero-copy sends. Beyond it, sends copy.
@@ -99,9 +100,6 @@ const INTERNAL_ENTRIES: u32 = 8;
 
 /// Maximum retries after a transient error (spurious ENOMEM before Linux 6.14, EAGAIN from io-wq).
 const TRIES_MAX: u8 = 16;
-
-/// Threads for the blocking ops without an opcode. Each is started when it is first needed.
-const WORKERS_MAX: usize = 8;
 
 /// Timeout of each wait for CQEs while the engine is dropped.
 const DRAIN_WAIT: Duration = Duration::from_millis(100);
@@ -189,7 +187,7 @@ impl UringIo {
         let wake = Wake::new(false).map_err(SetupError::Failed)?;
         let mut io = UringIo {
             ring,
-            workers: Workers::new(WORKERS_MAX, Arc::clone(&wake)),
+            workers: Workers::new(options.iowq_max[0].max(8) as usize, Arc::clone(&wake)),
             worker_calls: 0,
             files: FileTable::new(),
             fixed: Vec::new(),

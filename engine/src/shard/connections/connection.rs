@@ -17,6 +17,7 @@ use crate::io::buffers::{Pool, Slice};
 use crate::io::prefetch::{prefetch, prefetch_front};
 use crate::protocol::api::RequestHeader;
 use crate::shard::ShardLimits;
+use crate::shard::drives::AppendMeter;
 use crate::shard::histograms::Stage;
 use crate::shard::ids::ConnId;
 use crate::shard::read_ahead::ReadAheadState;
@@ -77,6 +78,7 @@ pub(super) struct Connection {
     /// A request under backpressure, which is retried before the next one is read.
     blocked_frame: Option<Slice>,
     progress: FrameProgress,
+    meter: AppendMeter,
     /// No request is handled until the backlog or the offload thread resumes the connection.
     is_suspended: bool,
     /// The verification of the blocked frame's transaction.
@@ -106,6 +108,7 @@ impl Connection {
             read_ahead: ReadAheadState::default(),
             blocked_frame: None,
             progress: None,
+            meter: AppendMeter::default(),
             is_suspended: false,
             verification: None,
             overdraft_pause: None,
@@ -192,6 +195,7 @@ impl Connection {
     #[inline]
     pub fn push(&mut self, header: Option<RequestHeader>, state: RequestState) -> u32 {
         self.progress = None;
+        self.meter.leave_queue();
         self.requests.push(PendingRequest { header, received: self.received_at, state })
     }
 
@@ -250,10 +254,13 @@ impl Connection {
 
     pub fn block_on(&mut self, frame: Slice) {
         self.blocked_frame = Some(frame);
+        if self.awaits_verification() {
+            self.meter.leave_queue();
+        }
     }
 
-    pub fn progress(&mut self) -> &mut FrameProgress {
-        &mut self.progress
+    pub fn append_state(&mut self) -> (&mut FrameProgress, &mut AppendMeter) {
+        (&mut self.progress, &mut self.meter)
     }
 
     pub fn is_suspended(&self) -> bool {

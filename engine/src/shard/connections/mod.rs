@@ -35,6 +35,7 @@ use std::sync::Arc;
 
 use super::brokers::cluster::Cluster;
 use super::context::Context;
+use super::drives::AppendMeter;
 use super::error::RequestError;
 use super::ids::{ConnId, RequestId};
 use super::label::Label;
@@ -210,7 +211,12 @@ impl Connections {
 
     #[inline]
     pub fn progress(&mut self, conn: ConnId) -> Option<&mut FrameProgress> {
-        self.get(conn).map(Connection::progress)
+        Some(self.append_state(conn)?.0)
+    }
+
+    #[inline]
+    pub fn append_state(&mut self, conn: ConnId) -> Option<(&mut FrameProgress, &mut AppendMeter)> {
+        self.get(conn).map(Connection::append_state)
     }
 
     pub fn state_mut(&mut self, request: RequestId) -> Option<&mut RequestState> {

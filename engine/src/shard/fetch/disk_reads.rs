@@ -1,5 +1,5 @@
-//! Schedules a shard's cold reads within one budget. Without it, lagging consumers would fill the
-//! device queue ahead of writes and flushes.
+//! Schedules a shard's cold reads within a budget for each drive. Without it, lagging consumers
+//! would fill the device queue ahead of writes and flushes.
 //!
 //! A [`Load`] reads a file range into a cache: the page cache, or the pool's block cache if the
 //! file uses `O_DIRECT`. Loads never overlap, so fetches of the same bytes share one. Those that a
@@ -10,15 +10,13 @@ use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::rc::Rc;
 
+use super::read_budget::{ReadBudget, ReadSize};
 use crate::io::buffers::{DIRECT_BLOCK, DIRECT_CHUNK_BYTES, HUGE_PAGE_BYTES};
 use crate::io::buffers::{Pool, SharedSlice, Window, blocks_around};
 use crate::io::{Completion, Errno, FileId, Io, Op, Outcome};
 use crate::log::SharedFile;
 use crate::shard::context::Context;
 use crate::shard::label::Label;
-
-/// Enough bytes in flight to saturate a fast device, few enough not to delay flushes for long.
-const BYTES_MAX: u64 = 8 << 20;
 
 /// The largest single read into a response, so that fetches share the budget fairly.
 pub(super) const STEP_BYTES: u32 = 1 << 20;
@@ -30,6 +28,7 @@ pub(super) fn load_bytes_max(file: &SharedFile) -> u64 {
 
 #[derive(Debug)]
 pub(in crate::shard) struct Load {
+    drive: usize,
     file: SharedFile,
     range: Range<u64>,
     /// The op, until it is submitted.
@@ -104,38 +103,55 @@ enum Queued {
 }
 
 #[derive(Debug, Default)]
+struct DriveQueue {
+    budget: ReadBudget,
+    /// The reads that fetches wait for. Each connection has one fetch at a time.
+    awaited: VecDeque<Queued>,
+    ahead: VecDeque<Rc<Load>>,
+}
+
+#[derive(Debug, Default)]
 pub(super) struct DiskReads {
-    in_flight_bytes: u64,
+    drives: Vec<DriveQueue>,
     /// All loads that have not ended.
     loads: BTreeMap<LoadKey, Rc<Load>>,
     /// The bytes of those that read ahead.
     ahead_bytes: u64,
-    /// The reads that fetches wait for. Each connection has one fetch at a time.
-    awaited: VecDeque<Queued>,
-    ahead: VecDeque<Rc<Load>>,
     /// The submitted loads, by the number in their label.
     in_flight: Vec<Option<Rc<Load>>>,
 }
 
 impl DiskReads {
-    fn fits(&self, bytes: u32) -> bool {
-        self.in_flight_bytes == 0 || self.in_flight_bytes + u64::from(bytes) <= BYTES_MAX
+    fn queue(&mut self, drive: usize) -> &mut DriveQueue {
+        self.drives.resize_with(self.drives.len().max(drive + 1), DriveQueue::default);
+        &mut self.drives[drive]
     }
 
     /// Takes `bytes` from the budget. If they do not fit, queues the fetch and returns false.
-    pub fn take(&mut self, fetch: u32, bytes: u32) -> bool {
-        let fits = self.fits(bytes);
+    pub fn take<I: Io>(
+        &mut self,
+        cx: &mut Context<'_, I>,
+        drive: usize,
+        fetch: u32,
+        bytes: u32,
+    ) -> bool {
+        let queue = self.queue(drive);
+        let fits = queue.budget.fits(cx, drive, ReadSize { bytes, cost: bytes });
         if fits {
-            self.in_flight_bytes += u64::from(bytes);
+            queue.budget.take(bytes);
         } else {
-            self.awaited.push_back(Queued::Fetch(fetch, bytes));
+            queue.awaited.push_back(Queued::Fetch(fetch, bytes));
         }
         fits
     }
 
-    pub fn release(&mut self, bytes: u32) {
-        let left = self.in_flight_bytes.checked_sub(u64::from(bytes));
-        self.in_flight_bytes = left.expect("only taken bytes come back");
+    pub fn release(&mut self, drive: usize, bytes: u32) {
+        self.drives[drive].budget.release(bytes);
+    }
+
+    #[inline]
+    pub fn awaits_permit(&self) -> bool {
+        self.drives.iter().any(|queue| queue.budget.awaits_permit())
     }
 
     #[inline]
@@ -186,24 +202,26 @@ impl DiskReads {
     pub fn read_ahead<I: Io>(
         &mut self,
         cx: &mut Context<'_, I>,
+        drive: usize,
         file: &SharedFile,
         range: Range<u64>,
     ) {
         self.ahead_bytes += range.end - range.start;
-        let load = self.add(cx, file, range);
-        self.ahead.push_back(load);
+        let load = self.add(cx, drive, file, range);
+        self.queue(drive).ahead.push_back(load);
     }
 
     /// Queues the load of a [`RangePart::Missing`] for a fetch.
     pub fn demand<I: Io>(
         &mut self,
         cx: &mut Context<'_, I>,
+        drive: usize,
         file: &SharedFile,
         range: Range<u64>,
     ) -> Rc<Load> {
-        let load = self.add(cx, file, range);
+        let load = self.add(cx, drive, file, range);
         load.is_awaited.set(true);
-        self.awaited.push_back(Queued::Load(Rc::clone(&load)));
+        self.queue(drive).awaited.push_back(Queued::Load(Rc::clone(&load)));
         load
     }
 
@@ -211,6 +229,7 @@ impl DiskReads {
     fn add<I: Io>(
         &mut self,
         cx: &mut Context<'_, I>,
+        drive: usize,
         file: &SharedFile,
         range: Range<u64>,
     ) -> Rc<Load> {
@@ -224,7 +243,8 @@ impl DiskReads {
         };
         let (is_awaited, waiters, result) = Default::default();
         let op = RefCell::new(Some(op));
-        let load = Rc::new(Load { file: file.clone(), range, op, is_awaited, waiters, result });
+        let load =
+            Rc::new(Load { drive, file: file.clone(), range, op, is_awaited, waiters, result });
         self.loads.insert(load.key(), Rc::clone(&load));
         load
     }
@@ -235,28 +255,39 @@ impl DiskReads {
             return;
         }
         self.ahead_bytes -= u64::from(len_of(&load.range));
-        let queued = self.ahead.iter().position(|queued| Rc::ptr_eq(queued, load));
-        self.awaited.extend(queued.and_then(|at| self.ahead.remove(at)).map(Queued::Load));
+        let DriveQueue { awaited, ahead, .. } = &mut self.drives[load.drive];
+        let queued = ahead.iter().position(|queued| Rc::ptr_eq(queued, load));
+        awaited.extend(queued.and_then(|at| ahead.remove(at)).map(Queued::Load));
     }
 
     /// Submits queued loads while they fit the budget. Stops at a queued fetch whose read fits, and
     /// returns it.
     pub fn submit<I: Io>(&mut self, cx: &mut Context<'_, I>) -> Option<u32> {
+        (0..self.drives.len()).find_map(|drive| self.submit_to(cx, drive))
+    }
+
+    fn submit_to<I: Io>(&mut self, cx: &mut Context<'_, I>, drive: usize) -> Option<u32> {
+        let DriveQueue { budget, awaited, ahead } = &mut self.drives[drive];
         loop {
-            let cost = match self.awaited.front() {
-                Some(Queued::Fetch(_, bytes)) => *bytes,
-                Some(Queued::Load(load)) => load.cost(),
-                None => self.ahead.front()?.cost(),
+            let size = match (awaited.front(), ahead.front()) {
+                (Some(&Queued::Fetch(_, bytes)), _) => ReadSize { bytes, cost: bytes },
+                (Some(Queued::Load(load)), _) | (None, Some(load)) => {
+                    ReadSize { bytes: len_of(&load.range), cost: load.cost() }
+                }
+                (None, None) => {
+                    budget.leave_queue();
+                    return None;
+                }
             };
-            if !self.fits(cost) {
+            if !budget.fits(cx, drive, size) {
                 return None;
             }
-            let load = match self.awaited.pop_front() {
+            let load = match awaited.pop_front() {
                 Some(Queued::Fetch(fetch, _)) => return Some(fetch),
                 Some(Queued::Load(load)) => load,
-                None => self.ahead.pop_front()?,
+                None => ahead.pop_front()?,
             };
-            self.in_flight_bytes += u64::from(cost);
+            budget.take(size.cost);
             let number = self.in_flight.iter().position(Option::is_none).unwrap_or_else(|| {
                 self.in_flight.push(None);
                 self.in_flight.len() - 1
@@ -291,7 +322,7 @@ impl DiskReads {
             }
             (_, result) => Err(result.err()),
         };
-        self.release(load.cost());
+        self.release(load.drive, load.cost());
         if !load.is_awaited.get() {
             self.ahead_bytes -= u64::from(len_of(&load.range));
         }

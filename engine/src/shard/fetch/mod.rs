@@ -10,7 +10,7 @@
 //! | `source.rs`     | chooses where the records come from, and loads cold ones   |
 //! | `reply.rs`      | assembles the response from the records and `envelope.rs`  |
 //! | `send_path.rs`  | chooses send, zero-copy send, sendfile or splice           |
-//! | `disk_reads.rs` | schedules those loads within the cold-read budget          |
+//! | `disk_reads.rs` | schedules those loads within `read_budget.rs`              |
 //! | `kafka/`        | Kafka's envelope and fetch sessions                        |
 //! | `session.rs`    | the calls into a Kafka fetch session                       |
 //! | `search.rs`     | searches for an offset, or for aborted transactions        |
@@ -28,6 +28,7 @@ mod kafka;
 mod locate;
 mod lookup;
 mod part;
+mod read_budget;
 mod reply;
 mod request;
 mod send_path;
@@ -220,11 +221,12 @@ impl Fetches {
     pub fn disk_read_done<I: Io>(
         &mut self,
         refs: &mut ShardRefs<'_, I>,
+        drive: usize,
         id: u32,
         done: Completion,
     ) {
         if let Op::Read { max, .. } | Op::ReadOnce { max, .. } = &done.op {
-            self.disk_reads.release(*max);
+            self.disk_reads.release(drive, *max);
             self.submit_disk_reads(refs);
         }
         self.done(refs, id, done);
@@ -248,6 +250,12 @@ impl Fetches {
     #[inline]
     pub fn has_loads(&self) -> bool {
         self.disk_reads.has_loads()
+    }
+
+    /// Returns true if a cold read waits for its drive's budget, and has to ask again soon.
+    #[inline]
+    pub fn awaits_drive(&self) -> bool {
+        self.disk_reads.awaits_permit()
     }
 
     /// Submits the queued loads and resumes the queued fetches that fit the cold-read budget.

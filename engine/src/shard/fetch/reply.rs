@@ -212,7 +212,8 @@ impl Fetches {
         let (file, is_cached) = (range.file.id(), matches!(source, Source::CopyFromCache));
         let (pos, left) = (range.pos + u64::from(have), range.len as u32 - have);
         let max = if is_cached { left } else { left.min(STEP_BYTES) };
-        if !is_cached && !self.disk_reads.take(fetch.id, max) {
+        let drive = refs.partitions.drive(fetch.spec.parts[at].handle);
+        if !is_cached && !self.disk_reads.take(&mut refs.cx, drive, fetch.id, max) {
             fetch.phase = Phase::AwaitingReadBudget { at, have };
             return Poll::Pending;
         }
@@ -222,7 +223,11 @@ impl Fetches {
             ColdReads::Dontcache if !is_cached => Op::ReadOnce { file, pos, max, into },
             _ => Op::Read { file, pos, max, into },
         };
-        let label = if is_cached { Label::Fetch(fetch.id) } else { Label::DiskRead(fetch.id) };
+        let label = if is_cached {
+            Label::Fetch(fetch.id)
+        } else {
+            Label::DiskRead { drive: drive as u16, task: fetch.id }
+        };
         refs.cx.events.submit(op, label);
         Poll::Pending
     }

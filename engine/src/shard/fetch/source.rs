@@ -142,7 +142,12 @@ impl Fetches {
             let RangePart::Missing(range) = part else { continue };
             let len = range.end - range.start;
             if file.is_direct() || !refs.cx.events.is_resident(file.id(), range.start, len as u32) {
-                self.disk_reads.read_ahead(&mut refs.cx, file, range);
+                self.disk_reads.read_ahead(
+                    &mut refs.cx,
+                    refs.partitions.drive(handle),
+                    file,
+                    range,
+                );
             }
         }
     }
@@ -214,7 +219,8 @@ impl Fetches {
                     RangePart::Cached(_) => {}
                     RangePart::Loading(load, _) => self.disk_reads.prioritize(load),
                     RangePart::Missing(range) => {
-                        let load = self.disk_reads.demand(&mut refs.cx, file, range.clone());
+                        let drive = refs.partitions.drive(fetch.spec.parts[at].handle);
+                        let load = self.disk_reads.demand(&mut refs.cx, drive, file, range.clone());
                         *part = RangePart::Loading(load, range.clone());
                     }
                 }

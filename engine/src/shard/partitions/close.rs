@@ -118,7 +118,9 @@ impl Partitions {
             Some(Released::Separate(flushes)) => {
                 for HeldFlush { slot, local, op } in flushes {
                     let label = Label::Log { slot, local };
-                    self.flushes.submit(cx.events, op, label, || Client::of(None, Route::InPlace));
+                    let drive = self.drive_in(slot);
+                    self.flushes[drive]
+                        .submit(cx.events, op, label, || Client::of(None, Route::InPlace));
                 }
             }
             None => {}

@@ -1,4 +1,4 @@
-//! Schedules the flushes of many logs: one fdatasync(2) each, or one syncfs(2) for all.
+//! Schedules the flushes of one drive's logs: one fdatasync(2) each, or one syncfs(2) for all.
 //!
 //! Only a few are in flight at once. The kernel's workers run them in order, so a small producer's
 //! flush would otherwise wait behind all others.
@@ -22,6 +22,8 @@
 //!   later syncfs would not report it. So each log file needs one fdatasync(2), which reports that
 //!   file's errors, before a syncfs counts for it again.
 
+use std::collections::VecDeque;
+
 use super::flush_queue::{Client, FlushQueue, QueuedFlush};
 use crate::io::{Errno, FileId, Io, Op, Outcome};
 use crate::shard::event_loop::EventLoop;
@@ -34,9 +36,13 @@ use crate::types::Micros;
 const SYNCFS_FLUSHES_MIN: usize = 64;
 /// The number of flushes over which their mean time is measured.
 const SAMPLE_FLUSHES: u32 = 64;
-/// Most fdatasync calls in flight. The kernel's workers run eight at a time; the rest keeps them
-/// busy until the shard's next iteration.
+/// Most fdatasync calls in flight. Each takes one of the kernel's workers.
 const FDATASYNCS_MAX: usize = 12;
+/// Most other operations of logs in flight, if the shard has several drives. On an overloaded drive
+/// any of them may take a worker.
+const OTHER_OPS_MAX: usize = 64;
+/// The workers of each drive that flushes leave to its journal and to fetches.
+const SPARE_WORKERS: usize = 4;
 /// Most fdatasync calls beside a syncfs, for clients with few flushes. More would slow it down.
 const BESIDE_SYNCFS: usize = 4;
 /// After this many syncfs calls, the time of an fdatasync is measured again.
@@ -45,6 +51,20 @@ const REMEASURE_EVERY: u32 = 1024;
 const GAIN_US_MAX: i64 = 50_000;
 /// The first and the longest backoff after a syncfs that was slower than separate flushes.
 const SYNCFS_BACKOFF: [Micros; 2] = [Micros(50_000), Micros(10_000_000)];
+
+/// The number of workers with which no drive of a shard can take those of another. They start when
+/// they are needed.
+pub fn workers_for_drives(drives: usize) -> usize {
+    let of_one = FDATASYNCS_MAX + SPARE_WORKERS;
+    if drives > 1 { drives * (of_one + OTHER_OPS_MAX) } else { of_one }
+}
+
+/// The operations of logs other than flushes. They keep their order.
+#[derive(Debug, Default)]
+struct OtherOps {
+    in_flight: usize,
+    queued: VecDeque<(Op, Label)>,
+}
 
 /// The method for the flushes that are queued now.
 enum Method {
@@ -61,6 +81,8 @@ pub(super) struct Flushes {
     /// A simulation's replacement for [`SYNCFS_FLUSHES_MIN`].
     lowered_min: Option<usize>,
     queued: FlushQueue,
+    /// `None` if the drive has all workers to itself.
+    others: Option<OtherOps>,
     /// The flushes that the syncfs in flight covers, and the time of its submission.
     in_syncfs: Vec<QueuedFlush>,
     syncfs_since: Micros,
@@ -116,6 +138,10 @@ impl Suspects {
 impl Flushes {
     pub fn new(syncfs_file: Option<FileId>) -> Flushes {
         Flushes { syncfs_file, ..Flushes::default() }
+    }
+
+    pub fn for_one_of_several_drives() -> Flushes {
+        Flushes { others: Some(OtherOps::default()), ..Flushes::default() }
     }
 
     /// Call this for a log that is on another file system. The file stays open, unused.
@@ -208,18 +234,34 @@ impl Flushes {
                 self.submit_fdatasync(events, file, label);
             }
             Op::Fdatasync { .. } => self.queued.push(client(), (op, label)),
-            op => events.submit(op, label),
+            op => match &mut self.others {
+                Some(others) if others.in_flight >= OTHER_OPS_MAX || !others.queued.is_empty() => {
+                    others.queued.push_back((op, label))
+                }
+                others => {
+                    others.iter_mut().for_each(|others| others.in_flight += 1);
+                    events.submit(op, label);
+                }
+            },
         }
     }
 
     pub fn count_ended(&mut self, op: &Op, now: Micros) {
         if matches!(op, Op::Fdatasync { .. }) {
             self.ended(now);
+        } else if let Some(others) = &mut self.others {
+            others.in_flight -= 1;
         }
     }
 
     /// Submits queued flushes, up to the limit in flight.
     pub fn submit_queued<I: Io>(&mut self, events: &mut EventLoop<I>, metrics: &mut ShardMetrics) {
+        while let Some(others) = self.others.as_mut().filter(|it| it.in_flight < OTHER_OPS_MAX)
+            && let Some((op, label)) = others.queued.pop_front()
+        {
+            others.in_flight += 1;
+            events.submit(op, label);
+        }
         if self.queued.is_empty() {
             return;
         }

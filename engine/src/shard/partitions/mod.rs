@@ -55,6 +55,7 @@ use totals::Totals;
 use upload::Uploads;
 use watchers::{LogOffsets, Watch, Watcher, Watchers};
 
+pub use flushes::workers_for_drives;
 pub use journal::JournalConfig;
 pub(super) use open_partition::OpenPartition;
 pub(super) use totals::TotalsRefresh;
@@ -104,7 +105,8 @@ pub(super) struct Partitions {
     early_batches: EarlyBatches,
     /// New partitions that are open, and not in the shard's catalogue yet.
     unlisted: Vec<Handle>,
-    flushes: Flushes,
+    /// By drive. A shard with several uses no syncfs(2) for appends.
+    flushes: Vec<Flushes>,
     stop_flushes: StopFlushes,
     free_space: FreeSpace,
     journals: Journals,
@@ -127,12 +129,28 @@ pub(super) struct Partitions {
 impl Partitions {
     /// `syncfs_file` must be used only for syncfs(2). Without it, each log uses fdatasync(2).
     pub fn new(syncfs_file: Option<FileId>) -> Partitions {
-        Partitions { flushes: Flushes::new(syncfs_file), ..Partitions::default() }
+        Partitions { flushes: vec![Flushes::new(syncfs_file)], ..Partitions::default() }
+    }
+
+    /// Gives each drive its own share of the kernel's workers, before any partition is opened.
+    pub fn set_drives(&mut self, count: usize) {
+        if count > 1 {
+            self.flushes = (0..count).map(|_| Flushes::for_one_of_several_drives()).collect();
+        }
+    }
+
+    /// The drive of a partition. One that is gone has no more operations, so any drive will do.
+    pub fn drive(&self, handle: Handle) -> usize {
+        self.find_any(handle).map_or(0, |slot| self.drive_in(slot))
+    }
+
+    fn drive_in(&self, slot: u32) -> usize {
+        self.slots[slot as usize].as_ref().map_or(0, OpenPartition::drive)
     }
 
     #[cfg(feature = "unstable-internals")]
     pub fn lower_syncfs_min(&mut self, flushes: usize) {
-        self.flushes.lower_syncfs_min(flushes);
+        self.flushes[0].lower_syncfs_min(flushes);
     }
 
     fn find(&self, handle: Handle) -> Option<u32> {

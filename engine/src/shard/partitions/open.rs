@@ -81,7 +81,7 @@ impl Partitions {
                         "{} is a mount point, so shard {shard} flushes each log by itself",
                         spec.dir.display()
                     );
-                    self.flushes.forbid_syncfs();
+                    self.flushes[0].forbid_syncfs();
                     self.stop_flushes.forbid();
                 }
                 let producer_id = log.greatest_producer_id();
@@ -92,7 +92,8 @@ impl Partitions {
                 log.set_space_low(self.free_space.is_low(dir));
                 let link = self.journals.link(cx, &spec, dir);
                 let reopen = Reopen::new(now, usable);
-                let mut partition = OpenPartition::new(spec, log, link, reopen, retain_at);
+                let drive = cx.drives.find(&spec.dir);
+                let mut partition = OpenPartition::new(spec, log, link, reopen, retain_at, drive);
                 self.uploads.apply_refusal(&mut partition);
                 partition.publish();
                 let slot = self.add(partition);

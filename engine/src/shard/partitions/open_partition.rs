@@ -40,6 +40,8 @@ pub(super) struct RemoteCopy {
 
 pub(crate) struct OpenPartition {
     handle: Handle,
+    /// The number of its drive in the shard.
+    drive: usize,
     log: Partition,
     /// `None` if the flush method is not the journal.
     link: Option<JournalLink>,
@@ -76,12 +78,14 @@ impl OpenPartition {
         link: Option<JournalLink>,
         reopen: Reopen,
         retain_at: Micros,
+        drive: usize,
     ) -> OpenPartition {
         log.swap_gate_mut().note_new_settings();
         let has_remote_acks = spec.marks.remote_acks.load(Relaxed);
         prepare_recovered(&mut log, has_remote_acks);
         OpenPartition {
             handle: spec.handle,
+            drive,
             settings: spec.settings.clone(),
             marks: Arc::clone(&spec.marks),
             is_closed_to_clients: spec.topic == TRANSACTIONS_TOPIC,
@@ -168,6 +172,11 @@ impl OpenPartition {
     /// Topic and index, as messages name a partition.
     pub fn name(&self) -> String {
         format!("{}-{}", self.spec.topic, self.spec.index)
+    }
+
+    #[inline]
+    pub fn drive(&self) -> usize {
+        self.drive
     }
 
     pub fn expansion(&self) -> u64 {

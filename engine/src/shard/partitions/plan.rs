@@ -23,20 +23,21 @@ const FILE_VISITS_MAX: usize = 1024;
 impl Partitions {
     /// Handles the completion of a log's operation.
     pub fn done(&mut self, slot: u32, local: LocalTag, done: Completion, now: Micros) {
-        self.flushes.count_ended(&done.op, now);
+        let drive = self.drive_in(slot);
+        self.flushes[drive].count_ended(&done.op, now);
         self.deliver(slot, local, done.op, done.result, now);
     }
 
     /// Handles the completion of a syncfs(2), which completes the flushes of many logs.
     pub fn synced<I: Io>(&mut self, cx: &mut Context<'_, I>, result: Result<Outcome, Errno>) {
-        let mut flushed = self.flushes.synced(cx.events, result);
+        let mut flushed = self.flushes[0].synced(cx.events, result);
         for (op, label) in flushed.drain(..) {
             let Label::Log { slot, local } = label else {
                 unreachable!("only logs ask for flushes")
             };
             self.deliver(slot, local, op, Ok(Outcome::Nothing), cx.events.now());
         }
-        self.flushes.reuse(flushed);
+        self.flushes[0].reuse(flushed);
     }
 
     /// Handles the completion of a journal commit.
@@ -130,7 +131,7 @@ impl Partitions {
         if self.stop_flushes.has_held() {
             self.submit_stop_flushes(cx);
         }
-        self.flushes.submit_queued(cx.events, cx.metrics);
+        self.flushes.iter_mut().for_each(|it| it.submit_queued(cx.events, cx.metrics));
     }
 
     fn plan_one<I: Io>(
@@ -182,7 +183,12 @@ impl Partitions {
             }
             let log = partition.log();
             let client = || Client::of(log.first_flush_waiter(), log.route());
-            self.flushes.submit(cx.events, op, Label::Log { slot, local }, client);
+            self.flushes[partition.drive()].submit(
+                cx.events,
+                op,
+                Label::Log { slot, local },
+                client,
+            );
         }
         for (local, op) in needless {
             self.deliver(slot, local, op, Ok(Outcome::Nothing), now);

@@ -5,6 +5,7 @@
 //! there goes to the offload thread, whose verdict alone can refuse it. The connection handles
 //! nothing else meanwhile, so its order holds.
 
+use super::appender::{Appender, Delay};
 use super::validation::{Rules, Validated, set_timestamps, validate};
 use crate::format::batch::{self, ATTRIBUTES, Attributes, Codec, claimed_len};
 use crate::format::reencode::{Target, differs};
@@ -12,11 +13,10 @@ use crate::format::validate::{BatchLimits, Depth};
 use crate::io::Io;
 use crate::io::buffers::{Pool, Slice};
 use crate::log::Summaries;
-use crate::shard::connections::FrameProgress;
 use crate::shard::context::Context;
 use crate::shard::error::RequestError;
 use crate::shard::partitions::OpenPartition;
-use crate::shard::work::{Codecs, Continuation, OffloadJob, cost};
+use crate::shard::work::{Codecs, OffloadJob, cost};
 
 /// A batch to recompress may expand to one part in this many of the buffer pool, which bounds
 /// decompression bombs. It is held twice: as received and as stored.
@@ -24,12 +24,6 @@ const EXPANDED_SHARE: u64 = 4;
 /// zstd's encoder takes 4 MiB at its default level 3, but 90 MiB at level 19. A shard with a
 /// smaller pool than this uses no higher level than the default.
 const ALL_LEVELS_POOL_BYTES: usize = 128 << 20;
-
-/// The connection of an append. The server's own appends have none, and are never suspended.
-pub(in crate::shard) struct Appender<'a> {
-    pub later: Continuation,
-    pub progress: &'a mut FrameProgress,
-}
 
 pub(super) struct ValidBatches {
     pub summaries: Summaries,
@@ -39,8 +33,7 @@ pub(super) struct ValidBatches {
 
 pub(super) enum CodecOutcome {
     Valid(ValidBatches),
-    Backpressure,
-    Suspended,
+    Delayed(Delay),
 }
 
 struct OffloadedAppend {
@@ -83,44 +76,48 @@ impl CodecStep {
         &mut self,
         cx: &mut Context<'_, I>,
         partition: &mut OpenPartition,
-        mut appender: Option<Appender<'_>>,
+        mut appender: Option<&mut Appender<'_>>,
         batches: &mut [u8],
         limits: &BatchLimits,
     ) -> Result<CodecOutcome, RequestError> {
         let target = partition.settings().compression.filter(|target| differs(batches, *target));
         let rules = rules_within(cx.pool, *limits, target);
-        if let Some(Appender { later, progress }) = &mut appender
-            && let Some(offloaded) =
-                progress.as_mut().and_then(|it| it.downcast_mut::<OffloadedAppend>())
+        if let Some(appender) = &mut appender
+            && let Some(Ok(mut offloaded)) =
+                appender.progress.take().map(|it| it.downcast::<OffloadedAppend>())
         {
             offloaded.rules.limits.now_ms = limits.now_ms;
+            // Otherwise the topic's settings have changed, and the work begins again.
             if offloaded.rules == rules {
-                return offloaded.finish(cx, partition, *later, batches);
+                let outcome = offloaded.finish(cx, partition, appender, batches);
+                *appender.progress = Some(offloaded);
+                return outcome;
             }
-            // The topic's settings have changed.
-            **progress = None;
         }
         // Received frames never take this much, so the excess is freed without this append.
         let pool_bytes_max = cx.pool.bytes_max() / 8 * 9 + Pool::chunk_bytes(self.frame_bytes_max);
         if !partition.log().can_accept(batches.len())
             || target.is_some() && cx.pool.in_use() > pool_bytes_max
         {
-            return Ok(CodecOutcome::Backpressure);
+            appender.into_iter().for_each(|it| it.meter.leave_queue());
+            return Ok(CodecOutcome::Delayed(Delay::Backpressure));
         }
-        let Some(Appender { later, progress }) = appender else {
+        let Some(appender) = appender else {
             let validated = validate(batches, &rules, &mut self.codecs)?;
             return Ok(accept(cx.pool, partition, validated, batches.len()).if_fitting(partition));
         };
-        if let Some(outcome) = self.try_inline(cx, partition, later, batches, rules) {
+        if let Some(outcome) = self.try_inline(cx, partition, appender, batches, rules) {
             return Ok(outcome);
         }
-        let job = cx.offload.start(later, || {
+        appender.meter.leave_queue();
+        let job = cx.offload.start(appender.later, || {
             cx.work.charge(cost::copy(batches.len()));
             let mut copy = batches.to_vec();
             move |codecs: &mut _| validate(&mut copy, &rules, codecs)
         });
-        *progress = job.map(|job| Box::new(OffloadedAppend { rules, job, valid: None }) as _);
-        Ok(CodecOutcome::Suspended)
+        *appender.progress =
+            job.map(|job| Box::new(OffloadedAppend { rules, job, valid: None }) as _);
+        Ok(CodecOutcome::Delayed(Delay::Suspended))
     }
 
     /// Returns `None` if the batches need the offload thread.
@@ -128,7 +125,7 @@ impl CodecStep {
         &mut self,
         cx: &mut Context<'_, I>,
         partition: &mut OpenPartition,
-        later: Continuation,
+        appender: &mut Appender<'_>,
         batches: &mut [u8],
         mut rules: Rules,
     ) -> Option<CodecOutcome> {
@@ -149,8 +146,8 @@ impl CodecStep {
         if predicted > cx.work.step_max() || !is_repeatable {
             return None;
         }
-        if !cx.work.admit(predicted, later) {
-            return Some(CodecOutcome::Suspended);
+        if let Some(delay) = appender.delay(cx, partition, batches.len(), predicted) {
+            return Some(CodecOutcome::Delayed(delay));
         }
         // The margin spares most batches that expand more than the last one a second attempt.
         let allowed = (2 * predicted).max(cx.work.quota());
@@ -170,20 +167,21 @@ impl OffloadedAppend {
         &mut self,
         cx: &mut Context<'_, I>,
         partition: &mut OpenPartition,
-        later: Continuation,
+        appender: &mut Appender<'_>,
         batches: &mut [u8],
     ) -> Result<CodecOutcome, RequestError> {
         if let Some(result) = self.job.take() {
             self.valid = Some(accept(cx.pool, partition, result?, batches.len()));
         }
-        let Some(valid) = &mut self.valid else { return Ok(CodecOutcome::Suspended) };
+        let Some(valid) = &mut self.valid else {
+            return Ok(CodecOutcome::Delayed(Delay::Suspended));
+        };
         let stored = valid.recompressed.as_deref_mut().unwrap_or(batches);
-        if !partition.log().can_accept(stored.len()) {
-            return Ok(CodecOutcome::Backpressure);
+        let cost = cost::append(stored.len());
+        if let Some(delay) = appender.delay(cx, partition, stored.len(), cost) {
+            return Ok(CodecOutcome::Delayed(delay));
         }
-        if !cx.work.spend(cost::append(stored.len()), later) {
-            return Ok(CodecOutcome::Suspended);
-        }
+        cx.work.charge(cost);
         let summaries = set_timestamps(stored, &valid.summaries, &self.rules.limits);
         Ok(CodecOutcome::Valid(ValidBatches { summaries, recompressed: valid.recompressed.take() }))
     }
@@ -193,7 +191,7 @@ impl ValidBatches {
     /// The partition can take the received bytes, but recompressed ones may be more.
     fn if_fitting(self, partition: &OpenPartition) -> CodecOutcome {
         let fits = self.recompressed.as_ref().is_none_or(|it| partition.log().can_accept(it.len()));
-        if fits { CodecOutcome::Valid(self) } else { CodecOutcome::Backpressure }
+        if fits { CodecOutcome::Valid(self) } else { CodecOutcome::Delayed(Delay::Backpressure) }
     }
 }
 

@@ -7,6 +7,7 @@
 pub(super) mod acked;
 pub(super) mod request;
 
+mod appender;
 mod codec_step;
 mod takeover;
 mod validation;
@@ -26,7 +27,8 @@ use crate::io::buffers::Slice;
 use crate::log::{AppendBatches, BatchSummary, Summaries, Waiter};
 use crate::protocol::produce::ProduceResponse;
 use crate::types::{AckLevel, Handle, WallMs};
-use codec_step::{Appender, CodecOutcome, CodecStep, ValidBatches, needs_codec};
+use appender::{Appender, Delay};
+use codec_step::{CodecOutcome, CodecStep, ValidBatches, needs_codec};
 use takeover::is_forgotten_duplicate;
 use validation::check_all;
 
@@ -37,10 +39,8 @@ pub(super) enum ProduceOutcome {
     ForgottenDuplicate,
     /// The request has failed, or needs no ack.
     Finished(Response),
-    /// The partition has too much unflushed data. The frame is unchanged, and must be retried.
-    Backpressure(Slice),
-    /// The same for a frame that the backlog or the offload thread will resume.
-    Suspended(Slice),
+    /// The frame is unchanged, and must be retried.
+    Delayed(Delay, Slice),
 }
 
 /// The parameters of an append.
@@ -110,14 +110,14 @@ impl Produce {
         cx: &mut Context<'_, I>,
         partition: &mut OpenPartition,
         append: Append,
-        appender: Option<Appender<'_>>,
+        mut appender: Option<Appender<'_>>,
         mut frame: Slice,
     ) -> Result<ProduceOutcome, RequestError> {
         let limits = limits_of(cx.config, partition.settings(), cx.events.wall());
         let batches = &mut frame[append.batches_at..];
         let (bytes, mut batches_at) = (batches.len(), append.batches_at);
         let checked = if needs_codec(batches, partition.settings().compression, limits.depth) {
-            match self.codec_step.run(cx, partition, appender, batches, &limits)? {
+            match self.codec_step.run(cx, partition, appender.as_mut(), batches, &limits)? {
                 CodecOutcome::Valid(ValidBatches { summaries, recompressed }) => {
                     if let Some(recompressed) = recompressed {
                         cx.metrics.count(|sum| sum.reencoded += 1);
@@ -125,21 +125,29 @@ impl Produce {
                     }
                     summaries
                 }
-                CodecOutcome::Backpressure => return Ok(ProduceOutcome::Backpressure(frame)),
-                CodecOutcome::Suspended => return Ok(ProduceOutcome::Suspended(frame)),
+                CodecOutcome::Delayed(delay) => return Ok(ProduceOutcome::Delayed(delay, frame)),
             }
-        } else if !partition.log().can_accept(bytes) {
-            return Ok(ProduceOutcome::Backpressure(frame));
-        } else if appender.is_some_and(|it| !cx.work.spend(cost::append(bytes), it.later)) {
-            return Ok(ProduceOutcome::Suspended(frame));
         } else {
+            let delay = match &mut appender {
+                Some(appender) => appender.delay(cx, partition, bytes, cost::append(bytes)),
+                None => (!partition.log().can_accept(bytes)).then_some(Delay::Backpressure),
+            };
+            if let Some(delay) = delay {
+                return Ok(ProduceOutcome::Delayed(delay, frame));
+            }
+            cx.work.charge(cost::append(bytes));
             check_all(batches, &limits, &mut self.codecs().scratch)?
         };
         frame.skip(batches_at);
         if !is_internal(append.waiter) {
             check_client(partition, &frame, &checked, &limits)?;
         }
-        Ok(self.stage_valid(cx, partition, append, frame, checked, bytes as u64))
+        let (stored_bytes, end) = (frame.len(), partition.log().staged_end());
+        let outcome = self.stage_valid(cx, partition, append, frame, checked, bytes as u64);
+        if let Some(appender) = appender.filter(|_| partition.log().staged_end() > end) {
+            appender.staged(cx, partition, append.handle, stored_bytes);
+        }
+        Ok(outcome)
     }
 
     /// Stages valid batches, which were received as `bytes`.

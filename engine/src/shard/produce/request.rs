@@ -1,7 +1,7 @@
 //! A client's append, in either protocol: verifies its transaction, stages its batches, and queues
 //! the result on its connection.
 
-use super::codec_step::Appender;
+use super::appender::{Appender, Delay};
 use super::{Append, ProduceOutcome, refuse};
 use crate::errors::ErrorCode;
 use crate::format::batch::{ATTRIBUTES, Attributes};
@@ -84,12 +84,15 @@ pub(in crate::shard) fn append<'a, I: Io>(
         Verification::Passed => {
             let append = Append { handle, level, waiter, batches_at, is_kafka };
             let later = Continuation::Requests(conn);
-            let appender =
-                refs.connections.progress(conn).map(|progress| Appender { later, progress });
+            let appender = refs.connections.append_state(conn).map(|(progress, meter)| Appender {
+                later,
+                progress,
+                meter,
+            });
             parts.produce.append(&mut refs.cx, refs.partitions, append, appender, frame)
         }
         Verification::Refused(error) => refuse(&mut refs.cx, RefusedFor::Invalid, error),
-        Verification::Pending => ProduceOutcome::Backpressure(frame),
+        Verification::Pending => ProduceOutcome::Delayed(Delay::Backpressure, frame),
     };
     queue(refs, conn, header, outcome)
 }
@@ -112,11 +115,11 @@ fn queue<I: Io>(
             let request = refs.connections.push(conn, header, RequestState::Deferred);
             refs.connections.respond(request, response);
         }
-        ProduceOutcome::Suspended(frame) => {
+        ProduceOutcome::Delayed(Delay::Suspended, frame) => {
             refs.connections.suspend_frame(conn, frame);
             return false;
         }
-        ProduceOutcome::Backpressure(frame) => {
+        ProduceOutcome::Delayed(Delay::Backpressure, frame) => {
             refs.connections.pause_reading(&mut refs.cx, conn, frame);
             return false;
         }

@@ -1,0 +1,208 @@
+//! The I/O budget of one drive, which all threads share without a lock.
+//!
+//! While small durable appends are active, bulk transfers need a [`DrivePermit`], and those with
+//! one fit a *window* of bytes. Otherwise they take the whole drive. Permits are granted in the
+//! order of their requests: each has a position in the stream of requested bytes, as in a ticket
+//! lock.
+//!
+//! The window follows the latency of the small appends. It shrinks while that is above the target,
+//! and grows while transfers wait. So it needs to know neither the drive's bandwidth nor its depth.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+
+use crate::types::Micros;
+
+/// The window has at least this much for each shard of the drive, and a shard asks for no less.
+pub const QUANTUM_BYTES: u64 = 256 << 10;
+const WINDOW_BYTES_MAX: u64 = 256 << 20;
+/// Small appends count as active for this long after the last one.
+const ACTIVE_FOR: Micros = Micros(250_000);
+/// Bulk transfers may add this to the unloaded latency, or a multiple of that latency if it is
+/// more: a network disk needs depth for its bandwidth.
+const QUEUEING_MIN: Micros = Micros(1_000);
+const QUEUEING_FACTOR: u64 = 3;
+/// Each period begins with the smallest window, so that the unloaded latency can be seen.
+const PERIOD: Micros = Micros(5_000_000);
+const DRAINED_FOR: Micros = Micros(50_000);
+/// A permit is granted after this long without any release, in case a holder's thread hangs.
+const PATIENCE: Micros = Micros(1_000_000);
+
+/// Concurrent samples may overwrite each other's step, which only slows the adaptation.
+#[derive(Debug)]
+pub struct DriveBudget {
+    window_bytes_min: u64,
+    window_bytes: AtomicU64,
+    active_until_us: AtomicU64,
+    /// The least latency of a small append. It may rise by a quarter in each period.
+    unloaded_us: AtomicU64,
+    sampled_period: AtomicU64,
+    /// A permit has had to wait since the last sample.
+    has_waited: AtomicBool,
+    requested_bytes: AtomicU64,
+    released_bytes: AtomicU64,
+}
+
+/// A place in a drive's queue, and then the right to transfer. Dropping it releases its bytes.
+#[derive(Debug)]
+pub struct DrivePermit {
+    budget: Arc<DriveBudget>,
+    start: u64,
+    bytes: u64,
+    is_granted: bool,
+    /// The released bytes that the last poll saw, and the time at which it first saw them.
+    progress: (u64, Micros),
+}
+
+impl DriveBudget {
+    pub fn new(window_bytes_min: u64) -> Arc<DriveBudget> {
+        Arc::new(DriveBudget {
+            window_bytes_min,
+            window_bytes: window_bytes_min.into(),
+            active_until_us: 0.into(),
+            unloaded_us: u64::MAX.into(),
+            sampled_period: 0.into(),
+            has_waited: false.into(),
+            requested_bytes: 0.into(),
+            released_bytes: 0.into(),
+        })
+    }
+
+    /// Returns true while bulk transfers need permits.
+    #[inline]
+    pub fn applies(&self, now: Micros) -> bool {
+        now.0 < self.active_until_us.load(Relaxed)
+    }
+
+    /// Notes that a small durable append is waiting for the drive.
+    pub fn note_small_append(&self, now: Micros) {
+        self.active_until_us.store(now.plus(ACTIVE_FOR).0, Relaxed);
+    }
+
+    /// Adapts the window to the time that a small append has taken to become durable.
+    pub fn sample(&self, latency: Micros, now: Micros) {
+        let (period, mut unloaded) = (now.0 / PERIOD.0, self.unloaded_us.load(Relaxed));
+        if self.sampled_period.swap(period, Relaxed) < period {
+            unloaded = unloaded.saturating_add(unloaded / 4 + 1);
+        }
+        unloaded = unloaded.min(latency.0);
+        self.unloaded_us.store(unloaded, Relaxed);
+        let target = unloaded + QUEUEING_MIN.0.max(QUEUEING_FACTOR * unloaded);
+        // Without a waiting transfer, the window is not what decides the latency.
+        let is_limiting = self.has_waited.swap(false, Relaxed) && !is_draining(now);
+        let is_in_use = self.requested_bytes.load(Relaxed) > self.released_bytes.load(Relaxed);
+        let window = match self.window_bytes.load(Relaxed) {
+            window if latency.0 > target && is_in_use => window - window / 8,
+            window if latency.0 <= target && is_limiting => window + window / 8,
+            window => window,
+        };
+        self.window_bytes.store(window.min(WINDOW_BYTES_MAX).max(self.window_bytes_min), Relaxed);
+    }
+
+    /// Joins the queue. The caller polls the permit until it is granted.
+    pub fn request(self: &Arc<Self>, bytes: u64, now: Micros) -> DrivePermit {
+        let start = self.requested_bytes.fetch_add(bytes, Relaxed);
+        DrivePermit {
+            budget: Arc::clone(self),
+            start,
+            bytes,
+            is_granted: false,
+            progress: (0, now),
+        }
+    }
+}
+
+fn is_draining(now: Micros) -> bool {
+    now.0 % PERIOD.0 < DRAINED_FOR.0
+}
+
+impl DrivePermit {
+    pub fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    /// Returns true once the transfer may begin. One that exceeds the window runs alone.
+    pub fn poll(&mut self, now: Micros) -> bool {
+        let budget = &*self.budget;
+        let released = budget.released_bytes.load(Relaxed);
+        if released != self.progress.0 {
+            self.progress = (released, now);
+        }
+        let window = if is_draining(now) {
+            budget.window_bytes_min
+        } else {
+            budget.window_bytes.load(Relaxed)
+        };
+        self.is_granted |=
+            super::admit::fits(self.start.saturating_sub(released), self.bytes, window)
+                || !budget.applies(now)
+                || now.since(self.progress.1) >= PATIENCE;
+        if !self.is_granted && !budget.has_waited.load(Relaxed) {
+            budget.has_waited.store(true, Relaxed);
+        }
+        self.is_granted
+    }
+}
+
+impl Drop for DrivePermit {
+    fn drop(&mut self) {
+        self.budget.released_bytes.fetch_add(self.bytes, Relaxed);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Floods a drive that transfers in order, beside a small append every 5 ms. Returns the share
+    /// of its bandwidth in use and the median latency of the appends, both in the last second.
+    fn flood(bytes_per_us: u64, latency_us: u64) -> (f64, u64) {
+        let (budget, mut busy_until) = (DriveBudget::new(QUANTUM_BYTES), 0);
+        let (mut in_flight, mut latencies) = (std::collections::VecDeque::new(), Vec::new());
+        let (mut waiting, mut bytes) = (budget.request(QUANTUM_BYTES, Micros(0)), 0);
+        let (mut small_began, mut small_end) = (0, None);
+        for now in (5_000..12_000_000).step_by(20) {
+            let counts = now >= 11_000_000;
+            if small_end.take_if(|end| *end <= now).is_some() {
+                budget.sample(Micros(now - small_began), Micros(now));
+                latencies.extend(counts.then_some(now - small_began));
+            } else if small_end.is_none() && now >= small_began + 5_000 {
+                budget.note_small_append(Micros(now));
+                (small_began, small_end) = (now, Some(busy_until.max(now) + latency_us));
+            }
+            while in_flight.pop_front_if(|(end, _)| *end <= now).is_some() {
+                bytes += QUANTUM_BYTES * u64::from(counts);
+            }
+            while waiting.poll(Micros(now)) {
+                busy_until = busy_until.max(now) + QUANTUM_BYTES / bytes_per_us;
+                let next = budget.request(QUANTUM_BYTES, Micros(now));
+                in_flight
+                    .push_back((busy_until + latency_us, std::mem::replace(&mut waiting, next)));
+            }
+        }
+        latencies.sort_unstable();
+        (bytes as f64 / 1e6 / bytes_per_us as f64, latencies[latencies.len() / 2])
+    }
+
+    #[test]
+    fn every_kind_of_drive_stays_busy_and_small_appends_stay_fast() {
+        for bytes_per_us in [100, 500, 2_000, 7_000] {
+            for latency_us in [20, 200, 2_000] {
+                let (share, median_us) = flood(bytes_per_us, latency_us);
+                let allowed_us = 6 * latency_us + 1_200 + QUANTUM_BYTES / bytes_per_us;
+                assert!(
+                    share >= 0.7 && median_us <= allowed_us,
+                    "{bytes_per_us} MB/s, {latency_us} us: {share}, {median_us} us"
+                );
+            }
+        }
+    }
+
+    #[test]
+    fn a_permit_that_is_never_released_stops_nobody_for_good() {
+        let budget = DriveBudget::new(QUANTUM_BYTES);
+        let [_hung, mut next] = [(); 2].map(|()| budget.request(QUANTUM_BYTES, Micros(0)));
+        budget.note_small_append(PATIENCE);
+        assert!(!next.poll(Micros(PATIENCE.0 - 1)) && next.poll(PATIENCE));
+    }
+}

@@ -1,0 +1,228 @@
+//! A shard's side of the drives' budgets (`policy::drive_budget`): it tells small appends from bulk
+//! ones, times the small ones, and holds the permits of the others until they are durable.
+//!
+//! A bulk append asks before it is staged, and waits under backpressure. So the budget bounds what
+//! is written and not yet flushed, which every flush of the drive would pay for.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use crate::log::{Partition, PartitionState};
+use crate::policy::FlushPolicy;
+use crate::policy::drive_budget::{DriveBudget, DrivePermit, QUANTUM_BYTES};
+use crate::types::{Handle, Micros, Offset};
+
+/// A connection's appends are bulk beyond this rate (4 MB/s), or a burst of this many bytes.
+const SMALL_BYTES_PER_US: u64 = 4;
+const SMALL_BURST_BYTES: u64 = 64 << 10;
+/// They are small once it has kept below that for this long, so a bulk load alone is not limited.
+const SMALL_AFTER: Micros = Micros(100_000);
+/// One small append at a time is timed, and no more often than this.
+const SAMPLE_EVERY: Micros = Micros(4_000);
+/// Further appends may use the rest of a permit for this long.
+const CREDIT_FOR: Micros = Micros(1_000);
+
+/// The data directories on one drive, and its budget.
+#[derive(Clone, Debug)]
+pub struct DriveSetup {
+    pub dirs: Vec<PathBuf>,
+    pub budget: Arc<DriveBudget>,
+}
+
+/// A leaky bucket of one connection's durable appends, and the permit of the one that waits.
+#[derive(Debug, Default)]
+pub(super) struct AppendMeter {
+    permit: Option<DrivePermit>,
+    empty_at: Micros,
+    small_from: Option<Micros>,
+}
+
+impl AppendMeter {
+    /// Leaves the drive's queue, because the append has ended or waits for something else.
+    #[inline]
+    pub fn leave_queue(&mut self) {
+        self.permit = None;
+    }
+
+    #[inline]
+    fn empty_at_with(&self, bytes: usize, now: Micros) -> Micros {
+        Micros(self.empty_at.max(now).0 + bytes as u64 / SMALL_BYTES_PER_US)
+    }
+
+    #[inline]
+    fn is_bulk(&self, bytes: usize, now: Micros) -> bool {
+        self.empty_at_with(bytes, now).0 - now.0 > SMALL_BURST_BYTES / SMALL_BYTES_PER_US
+    }
+}
+
+/// The end of a staged append.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct StagedEnd {
+    pub handle: Handle,
+    pub offset: Offset,
+}
+
+struct Grant {
+    _permit: DrivePermit,
+    credit_bytes: u64,
+    credit_until: Micros,
+    appends: Vec<StagedEnd>,
+}
+
+struct ShardDrive {
+    setup: DriveSetup,
+    grants: Vec<Grant>,
+    /// The small append that is being timed, and when it was staged.
+    sampled: Option<(StagedEnd, Micros)>,
+    sample_at: Micros,
+}
+
+pub(super) struct Drives {
+    drives: Vec<ShardDrive>,
+    has_unsettled: bool,
+}
+
+/// Returns true if a policy flushes each append without a delay. Only then do the bytes of a permit
+/// reach the drive while it is held.
+#[inline]
+pub(super) fn is_budgeted(policy: FlushPolicy) -> bool {
+    matches!(
+        policy,
+        FlushPolicy::Each | FlushPolicy::Dsync | FlushPolicy::Group { linger: Micros(0) }
+    )
+}
+
+impl Drives {
+    /// Without any setup, all logs count as on one drive that this shard has to itself.
+    pub fn new(mut setups: Vec<DriveSetup>) -> Drives {
+        if setups.is_empty() {
+            setups.push(DriveSetup { dirs: Vec::new(), budget: DriveBudget::new(QUANTUM_BYTES) });
+        }
+        let drive =
+            |setup| ShardDrive { setup, grants: Vec::new(), sampled: None, sample_at: Micros(0) };
+        Drives { drives: setups.into_iter().map(drive).collect(), has_unsettled: false }
+    }
+
+    pub fn count(&self) -> usize {
+        self.drives.len()
+    }
+
+    /// The number of the drive that holds a partition's directory.
+    pub fn find(&self, dir: &Path) -> usize {
+        let holds = |drive: &ShardDrive| drive.setup.dirs.iter().any(|it| dir.parent() == Some(it));
+        self.drives.iter().position(holds).unwrap_or(0)
+    }
+
+    pub fn budget(&self, drive: usize) -> &Arc<DriveBudget> {
+        &self.drives[drive].setup.budget
+    }
+
+    /// Returns true if an append may be staged now.
+    #[inline]
+    pub fn admit(
+        &mut self,
+        drive: usize,
+        meter: &mut AppendMeter,
+        bytes: usize,
+        now: Micros,
+    ) -> bool {
+        !meter.is_bulk(bytes, now)
+            || self.drives[drive].admit_bulk(&mut meter.permit, bytes as u64, now)
+    }
+
+    /// Accounts for an append that was admitted and staged in this step.
+    #[inline]
+    pub fn staged(
+        &mut self,
+        drive: usize,
+        meter: &mut AppendMeter,
+        end: StagedEnd,
+        bytes: usize,
+        now: Micros,
+    ) {
+        let (drive, later) = (&mut self.drives[drive], Micros(now.0 + SMALL_AFTER.0));
+        if meter.is_bulk(bytes, now) {
+            meter.small_from = Some(later);
+            self.has_unsettled |= drive.charge(meter.permit.take(), end, bytes as u64, now);
+        } else if now >= drive.sample_at && now >= *meter.small_from.get_or_insert(later) {
+            drive.setup.budget.note_small_append(now);
+            drive.sampled.get_or_insert((end, now));
+            (drive.sample_at, self.has_unsettled) = (now.plus(SAMPLE_EVERY), true);
+        }
+        meter.empty_at = meter.empty_at_with(bytes, now).min(later);
+    }
+
+    #[inline]
+    pub fn has_unsettled(&self) -> bool {
+        self.has_unsettled
+    }
+
+    /// Releases the permits whose appends are durable, or never will be, and takes the samples.
+    #[inline(never)]
+    pub fn settle<'a>(&mut self, now: Micros, log_of: impl Fn(Handle) -> Option<&'a Partition>) {
+        let is_durable = |end: &StagedEnd| {
+            let log = log_of(end.handle).filter(|log| *log.state() == PartitionState::Open)?;
+            let is_coming = end.offset <= log.staged_end() && is_budgeted(log.policy());
+            is_coming.then(|| end.offset <= log.durable_end())
+        };
+        self.has_unsettled = false;
+        for ShardDrive { setup, grants, sampled, sample_at } in &mut self.drives {
+            if let Some((end, since)) = *sampled {
+                let outcome = is_durable(&end);
+                if outcome == Some(true) {
+                    setup.budget.sample(now.since(since), now);
+                }
+                sampled.take_if(|_| outcome != Some(false));
+                // A small append that waits long is still active.
+                if now > sample_at.plus(SAMPLE_EVERY) {
+                    setup.budget.note_small_append(now);
+                    *sample_at = now;
+                }
+            }
+            grants.retain_mut(|Grant { appends, .. }| {
+                while appends.pop_if(|end| is_durable(end) != Some(false)).is_some() {}
+                !appends.is_empty()
+            });
+            self.has_unsettled |= sampled.is_some() || !grants.is_empty();
+        }
+    }
+}
+
+impl ShardDrive {
+    fn credit(&mut self, bytes: u64, now: Micros) -> Option<&mut Grant> {
+        self.grants.last_mut().filter(|it| bytes <= it.credit_bytes && now < it.credit_until)
+    }
+
+    fn admit_bulk(&mut self, permit: &mut Option<DrivePermit>, bytes: u64, now: Micros) -> bool {
+        if !self.setup.budget.applies(now) || self.credit(bytes, now).is_some() {
+            *permit = None;
+            return true;
+        }
+        let request = || self.setup.budget.request(bytes.max(QUANTUM_BYTES), now);
+        permit.get_or_insert_with(request).poll(now)
+    }
+
+    /// Returns false if the append has needed no permit.
+    fn charge(
+        &mut self,
+        permit: Option<DrivePermit>,
+        end: StagedEnd,
+        bytes: u64,
+        now: Micros,
+    ) -> bool {
+        if let Some(permit) = permit {
+            let (credit_bytes, credit_until) = (permit.bytes().max(bytes), now.plus(CREDIT_FOR));
+            self.grants.push(Grant {
+                _permit: permit,
+                credit_bytes,
+                credit_until,
+                appends: Vec::new(),
+            });
+        }
+        let Some(grant) = self.credit(bytes, now) else { return false };
+        grant.credit_bytes -= bytes;
+        grant.appends.pop_if(|last| last.handle == end.handle);
+        grant.appends.push(end);
+        true
+    }
+}
