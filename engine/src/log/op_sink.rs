@@ -1,5 +1,6 @@
 //! The operations that a log wants submitted. A tag routes each completion back to its part.
 
+use super::SharedFile;
 use crate::io::Op;
 
 const KIND_SHIFT: u32 = 28;
@@ -98,6 +99,8 @@ impl Task {
 #[derive(Debug, Default)]
 pub struct OpSink {
     ops: Vec<(LocalTag, Op)>,
+    /// The files that `ops` closes although readers still hold them.
+    still_read: Vec<SharedFile>,
 }
 
 impl OpSink {
@@ -109,7 +112,19 @@ impl OpSink {
         self.ops.push((task.tag(), op));
     }
 
+    /// Closes a file of a closing log, whoever holds it.
+    pub(super) fn close(&mut self, file: &SharedFile) {
+        self.still_read.extend(file.is_shared().then(|| file.clone()));
+        self.push(Task::Close, Op::Close { file: file.id() });
+    }
+
+    /// Lets the caller postpone the closes of the files that are still being read.
+    pub(crate) fn take_still_read(&mut self) -> Vec<SharedFile> {
+        std::mem::take(&mut self.still_read)
+    }
+
     pub fn drain(&mut self) -> impl Iterator<Item = (LocalTag, Op)> + '_ {
+        self.still_read.clear();
         self.ops.drain(..)
     }
 

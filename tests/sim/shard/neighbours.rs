@@ -4,6 +4,7 @@ use ringlog::format::batch::{Codec, scan};
 use ringlog::protocol::api::Message;
 use ringlog::protocol::fetch::FetchResponse;
 use ringlog::protocol::offsets::ListOffsetsResponse;
+use ringlog::shard::mailbox::ToShard;
 use ringlog::types::{AckLevel, Micros};
 
 use super::harness::{Setup, SimShard, Wire, batch};
@@ -87,7 +88,7 @@ fn a_stop_answers_a_request_that_is_partly_staged() {
     while server.shard.counters().records == 0 {
         iterate(&mut server);
     }
-    server.mail.send(ringlog::shard::mailbox::ToShard::Stop);
+    server.mail.send(ToShard::Stop);
     while !server.shard.is_ended() {
         iterate(&mut server);
     }
@@ -122,6 +123,21 @@ fn consumers_that_do_not_read_leave_memory_for_the_others() {
             assert_eq!(intact.collect::<Vec<_>>(), [700, 1400, 2100], "direct: {direct}");
         }
         assert!(server.world.now().since(began) < Micros(4_000_000), "direct: {direct}");
+    }
+}
+
+#[test]
+fn a_response_that_has_begun_outlives_a_stop_and_its_topic() {
+    for (setup, is_stop) in super::all_paths().iter().flat_map(|it| [(it, false), (it, true)]) {
+        let mut server = SimShard::create(SEED, setup);
+        let (handle, mut wire, records) =
+            (server.handles[0], server.connect(), timed_batch(700, Codec::None));
+        (0..3).for_each(|_| _ = server.produce(&mut wire, handle, &records));
+        wire.send(&ask(&[part(handle, 0, 4 << 20)], 4 << 20, 1, 0));
+        server.run_us(5_000);
+        server.mail.send(if is_stop { ToShard::Stop } else { ToShard::Drop(handle) });
+        server.run_us(50_000);
+        assert_eq!(lens(&server.response(&mut wire)), [3 * records.len()]);
     }
 }
 

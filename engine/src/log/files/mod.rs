@@ -232,14 +232,14 @@ impl Files {
         for segment in segments.iter_mut() {
             let progress = segment.progress();
             let is_flushed = progress.flushed() == progress.written();
-            if let Some(file) = segment.open_file().filter(|_| is_flushed) {
-                out.push(Task::Close, Op::Close { file });
+            if let Some(file) = segment.file().held().filter(|_| is_flushed) {
+                out.close(file);
                 segment.file_mut().set_stage(Stage::Closed);
                 self.note_closed(segment);
             }
         }
         for held in self.retired.drain(..) {
-            out.push(Task::Close, Op::Close { file: held.id() });
+            out.close(&held);
         }
     }
 

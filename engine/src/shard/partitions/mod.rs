@@ -13,6 +13,7 @@ mod flush_queue;
 mod flushes;
 mod free_space;
 mod journal;
+mod lingering;
 mod log_memory;
 mod open;
 mod open_files;
@@ -46,6 +47,7 @@ use early_batches::EarlyBatches;
 use flushes::Flushes;
 use free_space::FreeSpace;
 use journal::Journals;
+use lingering::LingeringFiles;
 use log_memory::LogMemory;
 use open_files::OpenFiles;
 use parallel_recovery::ParallelRecovery;
@@ -112,6 +114,7 @@ pub(super) struct Partitions {
     journals: Journals,
     uploads: Uploads,
     open_files: OpenFiles,
+    lingering: LingeringFiles,
     totals: Totals,
     memory: LogMemory,
     /// Scratch space for the operations and acks of the log that is being planned.

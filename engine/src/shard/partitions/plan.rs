@@ -88,6 +88,7 @@ impl Partitions {
         self.scheduler
             .next_deadline()
             .min(self.journals.next_deadline())
+            .min(self.lingering.next_deadline())
             .min(self.memory.next_deadline())
     }
 
@@ -131,6 +132,7 @@ impl Partitions {
         if self.stop_flushes.has_held() {
             self.submit_stop_flushes(cx);
         }
+        self.lingering.close_unread(cx.events);
         self.flushes.iter_mut().for_each(|it| it.submit_queued(cx.events, cx.metrics));
     }
 
@@ -167,13 +169,33 @@ impl Partitions {
             }
             return;
         }
-        let mut needless = Vec::new();
+        self.submit_planned(cx, slot);
+        // A plan may leave work that no completion will trigger.
+        self.schedule_if_work(slot);
+        self.report(cx, slot, log_events);
+        self.begin_reopen(cx, slot);
+        self.step_closing(cx, slot, log_events);
+    }
+
+    /// Submits the operations of the log that was just planned.
+    #[inline]
+    fn submit_planned<I: Io>(&mut self, cx: &mut Context<'_, I>, slot: u32) {
+        let Some(partition) = self.slots[slot as usize].as_mut().filter(|_| !self.ops.is_empty())
+        else {
+            return;
+        };
+        if matches!(partition.closing(), Closing::Deleted | Closing::Stop) {
+            self.lingering.keep(self.ops.take_still_read());
+        }
+        let (now, mut needless) = (cx.events.now(), Vec::new());
         for (local, op) in self.ops.drain() {
             if let Op::Allocate { len, .. } = op {
                 self.free_space.take(slot, len, now);
             }
             // The topic's deletion is durable, so no start will read these files.
-            if partition.closing() == Closing::Deleted && stop_flushes::is_flush(&op) {
+            if partition.closing() == Closing::Deleted && stop_flushes::is_flush(&op)
+                || self.lingering.postpones(&op)
+            {
                 needless.push((local, op));
                 continue;
             }
@@ -193,11 +215,6 @@ impl Partitions {
         for (local, op) in needless {
             self.deliver(slot, local, op, Ok(Outcome::Nothing), now);
         }
-        // A plan may leave work that no completion will trigger.
-        self.schedule_if_work(slot);
-        self.report(cx, slot, log_events);
-        self.begin_reopen(cx, slot);
-        self.step_closing(cx, slot, log_events);
     }
 
     /// Closes the files of the least recently used partitions while too many are open.

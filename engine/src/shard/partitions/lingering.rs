@@ -1,0 +1,44 @@
+//! Keeps the files of a deleted or stopped log open while responses are still sent from them. A
+//! response that ended early would cost its client the connection, with the acks behind it.
+
+use crate::io::{Io, Op};
+use crate::log::SharedFile;
+use crate::shard::event_loop::EventLoop;
+use crate::shard::label::Label;
+use crate::types::Micros;
+
+/// The last reader may let go after an iteration's check, so an idle shard checks again.
+const CHECK_INTERVAL: Micros = Micros(100_000);
+
+#[derive(Default)]
+pub(super) struct LingeringFiles {
+    files: Vec<SharedFile>,
+    checked_at: Micros,
+}
+
+impl LingeringFiles {
+    pub fn keep(&mut self, files: Vec<SharedFile>) {
+        self.files.extend(files);
+    }
+
+    /// Returns true if `op` is a close that [`LingeringFiles::close_unread`] will submit instead.
+    #[inline]
+    pub fn postpones(&self, op: &Op) -> bool {
+        matches!(op, Op::Close { file } if self.files.iter().any(|kept| kept.id() == *file))
+    }
+
+    #[inline]
+    pub fn next_deadline(&self) -> Micros {
+        if self.files.is_empty() { Micros::NEVER } else { self.checked_at.plus(CHECK_INTERVAL) }
+    }
+
+    #[inline]
+    pub fn close_unread<I: Io>(&mut self, events: &mut EventLoop<I>) {
+        if !self.files.is_empty() {
+            self.checked_at = events.now();
+            for file in self.files.extract_if(.., |file| !file.is_shared()) {
+                events.submit(Op::Close { file: file.id() }, Label::Ignore);
+            }
+        }
+    }
+}
