@@ -17,8 +17,6 @@ use crate::types::Micros;
 
 /// A request under backpressure is retried this soon, even without a completion.
 const RETRY_AFTER: Micros = Micros(200);
-/// While fetches wait for memory, the shard wakes this often to look for stalled connections.
-const SHORTAGE_CHECK_EVERY: Micros = Micros(2_000);
 /// Unused buffer memory is returned to the system this often.
 const TRIM_EVERY: Micros = Micros(5_000_000);
 /// Most pipelined fetches of one connection that share a send.
@@ -76,9 +74,6 @@ impl<I: Io> Shard<I> {
             _ if is_busy => Wait::No,
             deadline if has_backpressure => {
                 Wait::Until(deadline.min(self.events.now().plus(RETRY_AFTER)))
-            }
-            deadline if self.fetches.awaits_memory() => {
-                Wait::Until(deadline.min(self.events.now().plus(SHORTAGE_CHECK_EVERY)))
             }
             Micros::NEVER => Wait::Forever,
             deadline => Wait::Until(deadline),
@@ -233,9 +228,7 @@ impl<I: Io> Shard<I> {
             internal.log_replaced(handle, &why);
         }
         refs.cx.work.begin_turn();
-        if fetches.awaits_memory() {
-            fetches.retry_awaiting_memory(refs);
-        }
+        fetches.retry_awaiting_memory(refs);
         fetches.notify(refs, &mut log_events.woken);
     }
 

@@ -47,8 +47,9 @@ static RUN_ID: LazyLock<u64> =
 impl<I: Io> Shard<I> {
     /// Gives each connection with requests a light turn, and then resumes suspended work.
     pub(super) fn handle_requests(&mut self) {
-        for turn in 0..self.connections.to_read() {
-            if !self.work.begin_turn() && turn > 0 {
+        self.work.begin_requests();
+        for _ in 0..self.connections.to_read() {
+            if !self.work.begin_turn() {
                 break;
             }
             let Some(id) = self.connections.next_to_read() else { break };

@@ -62,6 +62,16 @@ pub(super) enum LoginState {
 /// when the frame gets its entry in the queue, so it never applies to another frame.
 pub(in crate::shard) type FrameProgress = Option<Box<dyn Any>>;
 
+/// A connection's state in the admission of its requests.
+#[derive(Debug, Default)]
+pub(in crate::shard) struct AdmissionState {
+    pub progress: FrameProgress,
+    pub meter: AppendMeter,
+    /// The blocked append has been in the backlog, and need not go there again. Small appends would
+    /// otherwise refill its partition each time.
+    pub has_queued: bool,
+}
+
 #[derive(Debug)]
 pub(super) struct Connection {
     id: ConnId,
@@ -77,8 +87,7 @@ pub(super) struct Connection {
     read_ahead: ReadAheadState,
     /// A request under backpressure, which is retried before the next one is read.
     blocked_frame: Option<Slice>,
-    progress: FrameProgress,
-    meter: AppendMeter,
+    admission: AdmissionState,
     /// No request is handled until the backlog or the offload thread resumes the connection.
     is_suspended: bool,
     /// The verification of the blocked frame's transaction.
@@ -107,8 +116,7 @@ impl Connection {
             timed: VecDeque::new(),
             read_ahead: ReadAheadState::default(),
             blocked_frame: None,
-            progress: None,
-            meter: AppendMeter::default(),
+            admission: AdmissionState::default(),
             is_suspended: false,
             verification: None,
             overdraft_pause: None,
@@ -194,8 +202,8 @@ impl Connection {
     /// Adds an entry for the request that is being handled, and returns its sequence number.
     #[inline]
     pub fn push(&mut self, header: Option<RequestHeader>, state: RequestState) -> u32 {
-        self.progress = None;
-        self.meter.leave_queue();
+        (self.admission.progress, self.admission.has_queued) = (None, false);
+        self.admission.meter.leave_queue();
         self.requests.push(PendingRequest { header, received: self.received_at, state })
     }
 
@@ -255,12 +263,12 @@ impl Connection {
     pub fn block_on(&mut self, frame: Slice) {
         self.blocked_frame = Some(frame);
         if self.awaits_verification() {
-            self.meter.leave_queue();
+            self.admission.meter.leave_queue();
         }
     }
 
-    pub fn append_state(&mut self) -> (&mut FrameProgress, &mut AppendMeter) {
-        (&mut self.progress, &mut self.meter)
+    pub fn admission(&mut self) -> &mut AdmissionState {
+        &mut self.admission
     }
 
     pub fn is_suspended(&self) -> bool {
@@ -347,7 +355,7 @@ impl Connection {
             && !self.requests.states().any(|one| {
                 matches!(one, Produce { .. } | ForgottenDuplicate | Flush | Deferred | Translated)
             });
-        self.transport.unsent_bytes() > 0
+        self.transport.unsent_bytes() > 0 && !self.transport.delays_send()
             || has_partial && (self.transport.is_receiving() || is_stuck)
     }
 

@@ -35,7 +35,6 @@ use std::sync::Arc;
 
 use super::brokers::cluster::Cluster;
 use super::context::Context;
-use super::drives::AppendMeter;
 use super::error::RequestError;
 use super::ids::{ConnId, RequestId};
 use super::label::Label;
@@ -51,8 +50,8 @@ use crate::log::{AppendError, Waiter};
 use crate::protocol::api::RequestHeader;
 use crate::throttle::LogThrottle;
 use crate::types::Micros;
+pub(super) use connection::AdmissionState;
 use connection::Connection;
-pub(super) use connection::FrameProgress;
 use decoded::{Cost, DecodedBytes};
 use encoder::Encoder;
 use handshake::Handshakes;
@@ -210,13 +209,8 @@ impl Connections {
     }
 
     #[inline]
-    pub fn progress(&mut self, conn: ConnId) -> Option<&mut FrameProgress> {
-        Some(self.append_state(conn)?.0)
-    }
-
-    #[inline]
-    pub fn append_state(&mut self, conn: ConnId) -> Option<(&mut FrameProgress, &mut AppendMeter)> {
-        self.get(conn).map(Connection::append_state)
+    pub fn admission(&mut self, conn: ConnId) -> Option<&mut AdmissionState> {
+        self.get(conn).map(Connection::admission)
     }
 
     pub fn state_mut(&mut self, request: RequestId) -> Option<&mut RequestState> {

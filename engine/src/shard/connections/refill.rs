@@ -3,7 +3,7 @@
 
 use std::collections::VecDeque;
 
-use crate::io::buffers::{CLASS_BYTES, DIRECT_BLOCK, Slice, Window, blocks_around};
+use crate::io::buffers::{CLASS_BYTES, DIRECT_BLOCK, Pool, Slice, Window, blocks_around};
 use crate::io::{Io, Op};
 use crate::shard::ColdReads;
 use crate::shard::context::Context;
@@ -14,11 +14,15 @@ use crate::shard::response::{Piece, UnreadRange};
 pub(in crate::shard) const REFILL_BYTES: usize = CLASS_BYTES[3];
 const SCARCE_REFILL_BYTES: usize = CLASS_BYTES[1];
 
+/// The size of the next send whose bytes have to be read or encrypted first.
+pub(super) fn step_bytes(pool: &Pool) -> usize {
+    if pool.in_use() > pool.bytes_max() / 2 { SCARCE_REFILL_BYTES } else { REFILL_BYTES }
+}
+
 /// Copies the leading unread ranges of `output` from the caches. Returns a read instead if the
 /// first piece is not cached.
 pub(super) fn refill<I: Io>(cx: &mut Context<'_, I>, output: &mut VecDeque<Piece>) -> Option<Op> {
-    let is_scarce = cx.pool.in_use() > cx.pool.bytes_max() / 2;
-    let bytes_max = if is_scarce { SCARCE_REFILL_BYTES } else { REFILL_BYTES };
+    let bytes_max = step_bytes(cx.pool);
     let (mut ready_bytes, mut at, mut window) = (0, 0, None);
     while ready_bytes < bytes_max && at < output.len() {
         if let Piece::Unread(range) = &output[at] {

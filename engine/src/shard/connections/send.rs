@@ -156,7 +156,8 @@ impl Connections {
         }
         // Requests that the limits on unsent responses held back may now be read. A connection
         // that is receiving has none, but it may have to be closed if it has no identity.
-        if !connection.transport().is_receiving() || connection.identity().is_none() {
+        let may_read = !connection.transport().is_receiving() && !connection.has_send_backlog();
+        if may_read || connection.identity().is_none() {
             self.to_read.push_back(id);
         }
         None

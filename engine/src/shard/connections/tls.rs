@@ -12,7 +12,8 @@ use std::sync::Arc;
 use rustls::{ServerConfig, ServerConnection};
 
 use super::receive_buffer::ReceiveBuffer;
-use crate::io::buffers::{CLASS_BYTES, Pool, Slice, Window};
+use super::refill::step_bytes;
+use crate::io::buffers::{Pool, Slice, Window};
 use crate::shard::response::Piece;
 use crate::shard::security::{CertificateName, certificate_name, explain_handshake};
 
@@ -23,9 +24,6 @@ const RECORD_BYTES_MAX: usize = 16 << 10;
 const RECORD_OVERHEAD_BYTES: usize = 32;
 /// Most pieces that share a record.
 const RECORD_PIECES_MAX: usize = 16;
-/// Most ciphertext in one send. It may exceed the pool's limit, so it is less in a shortage.
-pub(super) const SEND_BYTES_MAX: usize = CLASS_BYTES[3];
-const SCARCE_SEND_BYTES_MAX: usize = CLASS_BYTES[1];
 
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub(super) enum TlsPhase {
@@ -131,11 +129,9 @@ impl TlsSession {
         pool: &Pool,
     ) -> Option<Slice> {
         let state = self.state.as_mut().filter(|one| one.wants_write() || !output.is_empty())?;
-        let is_scarce = pool.in_use() > pool.bytes_max() / 2;
         let records = unsent_bytes / RECORD_BYTES_MAX + output.len() / RECORD_PIECES_MAX + 2;
         let wanted = unsent_bytes + records * RECORD_OVERHEAD_BYTES;
-        let bytes_max = if is_scarce { SCARCE_SEND_BYTES_MAX } else { SEND_BYTES_MAX };
-        let mut window = pool.window_past_bound(wanted.min(bytes_max));
+        let mut window = pool.window_past_bound(wanted.min(step_bytes(pool)));
         loop {
             while state.wants_write() && window.spare_len() > 0 {
                 let bytes = state.write_tls(&mut window.spare_mut()).expect("memory takes bytes");

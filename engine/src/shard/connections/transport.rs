@@ -8,8 +8,8 @@
 use std::collections::VecDeque;
 
 use super::receive_buffer::ReceiveBuffer;
-use super::refill::{REFILL_BYTES, finish_read, refill};
-use super::tls::{self, TlsPhase, TlsSession};
+use super::refill::{finish_read, refill, step_bytes};
+use super::tls::{TlsPhase, TlsSession};
 use crate::deque::pop_front_if;
 use crate::io::buffers::{BufList, Pool, Window};
 use crate::io::prefetch::prefetch_front;
@@ -60,6 +60,8 @@ pub(in crate::shard) struct Transport {
     is_sending: bool,
     /// The next send is in the backlog.
     is_suspended: bool,
+    /// The operation that `is_sending` stands for is a read of the bytes to send.
+    is_reading: bool,
     /// The last fetch asked for zero-copy sends.
     uses_send_zc: bool,
     /// An empty list of slices, kept for its capacity.
@@ -83,6 +85,7 @@ impl Transport {
             unread_end: 0,
             is_sending: false,
             is_suspended: false,
+            is_reading: false,
             uses_send_zc: false,
             spare: None,
             sending_from: None,
@@ -248,13 +251,13 @@ impl Transport {
         if self.is_sending {
             return None;
         }
-        if self.unsent_bytes() > UNBUDGETED_BYTES_MAX && !self.admit_send(cx.work, id) {
+        if self.unsent_bytes() > UNBUDGETED_BYTES_MAX && !self.admit_send(cx.work, cx.pool, id) {
             return None;
         }
         if self.sent_bytes < self.unread_end
             && let Some(read) = refill(cx, &mut self.output)
         {
-            self.is_sending = true;
+            (self.is_sending, self.is_reading) = (true, true);
             return Some(read);
         }
         self.take_send(cx.pool)
@@ -267,15 +270,15 @@ impl Transport {
     }
 
     #[inline(never)]
-    fn admit_send(&mut self, work: &mut WorkBudget, id: ConnId) -> bool {
+    fn admit_send(&mut self, work: &mut WorkBudget, pool: &Pool, id: ConnId) -> bool {
         if self.is_suspended {
             return false;
         }
         let unsent_bytes = self.unsent_bytes() as usize;
         let cost = match (&self.tls, self.output.front(), self.output.get(1)) {
-            (Some(_), ..) => cost::encrypted_send(unsent_bytes.min(tls::SEND_BYTES_MAX)),
+            (Some(_), ..) => cost::encrypted_send(unsent_bytes.min(step_bytes(pool))),
             _ if self.sent_bytes < self.unread_end => {
-                2 * cost::copy(unsent_bytes.min(REFILL_BYTES))
+                2 * cost::copy(unsent_bytes.min(step_bytes(pool)))
             }
             (_, Some(first @ Piece::File { .. }), _)
             | (_, Some(first), Some(Piece::File { .. })) => {
@@ -365,7 +368,12 @@ impl Transport {
     }
 
     pub(super) fn end_operation(&mut self) {
-        self.is_sending = false;
+        (self.is_sending, self.is_reading) = (false, false);
+    }
+
+    /// Returns true if the output waits for the server, and not for the peer.
+    pub(super) fn delays_send(&self) -> bool {
+        self.is_reading || self.is_suspended
     }
 
     pub(super) fn output_capacity(&self) -> usize {

@@ -71,6 +71,8 @@ pub(super) struct Fetches {
     resumed: Vec<u32>,
     /// The fetches that lack a buffer for their response, oldest first. Some may be gone.
     awaiting_memory: VecDeque<u32>,
+    /// The pool's bytes in use, and the time, when the last of them failed.
+    last_shortage: (usize, Micros),
     disk_reads: DiskReads,
     /// Each read-ahead stream holds a clone of this.
     stream_permits: Rc<()>,
@@ -178,6 +180,7 @@ impl Fetches {
         }
         self.tasks
             .next_deadline()
+            .min(self.memory_deadline())
             .min(self.chunks.as_ref().map_or(Micros::NEVER, |it| it.next_deadline()))
     }
 

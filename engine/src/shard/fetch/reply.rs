@@ -19,6 +19,10 @@ use crate::shard::response::{Piece, Response, UnreadRange};
 use crate::shard::work::cost;
 use crate::shard::{ColdReads, ShardRefs};
 use crate::throttle::log_seldom;
+use crate::types::Micros;
+
+/// A shortage that lasts is reported this often, so that stalled connections get closed.
+const SHORTAGE_CHECK_EVERY: Micros = Micros(2_000);
 
 /// A short piece of the block cache is copied, or a slow consumer would pin its whole chunk.
 fn is_copied(piece: &SharedSlice) -> bool {
@@ -37,11 +41,11 @@ impl Fetches {
             fetch.envelope.seal(&fetch.results);
             self.choose_sources(refs, fetch);
         }
-        stream_if_large(fetch, refs.cx.pool);
+        stream_if_large(fetch, refs.cx.pool, self.chunks.as_deref());
         let has_loaded = fetch.draft.has_cold_parts;
         if has_loaded {
             match ready!(self.poll_cold_parts(refs, fetch)) {
-                Ok(()) => stream_if_large(fetch, refs.cx.pool),
+                Ok(()) => stream_if_large(fetch, refs.cx.pool, self.chunks.as_deref()),
                 Err(NotLoaded::LacksMemory) => return self.await_memory(refs, fetch),
                 Err(NotLoaded::Failed { at, error }) => {
                     return Poll::Ready(load_failed(refs, fetch, at, &error));
@@ -84,7 +88,7 @@ impl Fetches {
         self.assemble(refs, fetch, window, 0)
     }
 
-    /// Queues a fetch until responses in flight have freed memory. A retry keeps its place.
+    /// Queues a fetch until responses in flight have freed memory.
     fn await_memory<I: Io>(
         &mut self,
         refs: &mut ShardRefs<'_, I>,
@@ -93,29 +97,37 @@ impl Fetches {
         refs.cx.metrics.count(|sum| sum.backpressure += 1);
         refs.cx.events.note_pool_exhausted();
         fetch.release_cached_records();
-        if std::mem::replace(&mut fetch.phase, Phase::AwaitingMemory) == Phase::AwaitingMemory {
-            self.awaiting_memory.push_front(fetch.id);
-        } else {
-            self.awaiting_memory.push_back(fetch.id);
-        }
+        fetch.phase = Phase::AwaitingMemory;
+        self.awaiting_memory.push_back(fetch.id);
+        self.last_shortage = (refs.cx.pool.in_use(), refs.cx.events.now());
         Poll::Pending
     }
 
+    /// The time at which the fetches that wait for memory ask again, even if none was freed.
     #[inline]
-    pub fn awaits_memory(&self) -> bool {
-        !self.awaiting_memory.is_empty()
+    pub(super) fn memory_deadline(&self) -> Micros {
+        if self.awaiting_memory.is_empty() {
+            Micros::NEVER
+        } else {
+            self.last_shortage.1.plus(SHORTAGE_CHECK_EVERY)
+        }
     }
 
-    /// Resumes the fetches that wait for memory, oldest first, until one still lacks it.
+    /// Offers freed memory to the fetches that wait for it, oldest first.
+    #[inline]
     pub fn retry_awaiting_memory<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>) {
-        while let Some(id) = self.awaiting_memory.pop_front() {
-            if let Some(Task::Fetch(fetch)) = self.tasks.get(id)
+        if self.awaiting_memory.is_empty()
+            || refs.cx.pool.in_use() >= self.last_shortage.0
+                && refs.cx.events.now() < self.memory_deadline()
+        {
+            return;
+        }
+        for _ in 0..self.awaiting_memory.len() {
+            if let Some(id) = self.awaiting_memory.pop_front()
+                && let Some(Task::Fetch(fetch)) = self.tasks.get(id)
                 && fetch.phase == Phase::AwaitingMemory
             {
                 self.poll_task(refs, id, None);
-            }
-            if self.awaiting_memory.front() == Some(&id) {
-                break;
             }
         }
     }

@@ -15,6 +15,7 @@ use std::task::Poll;
 use super::Fetches;
 use super::disk_reads::{LoadError, RangePart, load_bytes_max};
 use super::part::{PartResult, Source};
+use super::remote::cache::ChunkCache;
 use super::request::{Fetch, Phase};
 use crate::io::Io;
 use crate::io::buffers::{Pool, blocks_around};
@@ -238,7 +239,7 @@ fn is_large(fetch: &Fetch) -> bool {
 /// Has the parts of a large response read while it is being sent, so that slow consumers cannot
 /// take the pool. Parts of direct files and uncached ones are read ahead of the response while
 /// half of the pool is free, because that is faster, and an error still gets a response.
-pub(super) fn stream_if_large(fetch: &mut Fetch, pool: &Pool) {
+pub(super) fn stream_if_large(fetch: &mut Fetch, pool: &Pool, chunks: Option<&ChunkCache>) {
     if !is_large(fetch) || !fetch.draft.cold_parts.is_empty() {
         return;
     }
@@ -246,7 +247,10 @@ pub(super) fn stream_if_large(fetch: &mut Fetch, pool: &Pool) {
     for result in &mut fetch.results {
         let PartResult::Range { range, source, .. } = result else { continue };
         let is_streamed = match source {
-            Source::CopyFromCache => true,
+            // A chunk cannot be evicted while a response holds its file.
+            Source::CopyFromCache => {
+                is_scarce || !chunks.is_some_and(|it| it.owns(range.file.id()))
+            }
             Source::CopyFromDisk => is_scarce,
             // A response does not throw its own loads away.
             Source::Memory(_) => is_scarce && fetch.draft.load_bytes == 0,

@@ -9,6 +9,7 @@ use crate::io::Io;
 use crate::shard::ShardRefs;
 use crate::shard::brokers::cluster::{Cluster, PAGE_PARTITIONS};
 use crate::shard::catalogue::Catalogue;
+use crate::shard::connections::AdmissionState;
 use crate::shard::guard::Rights;
 use crate::shard::ids::ConnId;
 use crate::shard::work::{Continuation, OffloadJob, cost};
@@ -36,7 +37,8 @@ pub(super) fn admit<I: Io>(
     let rows = rows(cx.catalogue, received);
     let cost = rows as u64 * cost::KAFKA_METADATA_ROW;
     let lacks_memory = connections.lacks_memory_for(cx, rows, frame);
-    let Some(progress) = connections.progress(conn).filter(|_| cost > 0) else {
+    let Some(AdmissionState { progress, .. }) = connections.admission(conn).filter(|_| cost > 0)
+    else {
         return Admission::Admitted;
     };
     if let Some(job) = progress.as_ref().and_then(|it| it.downcast_ref::<EncodingJob>()) {

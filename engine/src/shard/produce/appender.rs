@@ -1,9 +1,9 @@
 //! Admits a client's append: by its partition's backlog, its drive's budget, and the iteration's.
 
 use crate::io::Io;
-use crate::shard::connections::FrameProgress;
+use crate::shard::connections::AdmissionState;
 use crate::shard::context::Context;
-use crate::shard::drives::{AppendMeter, StagedEnd, is_budgeted};
+use crate::shard::drives::{StagedEnd, is_budgeted};
 use crate::shard::partitions::OpenPartition;
 use crate::shard::work::Continuation;
 use crate::types::Handle;
@@ -20,8 +20,7 @@ pub(in crate::shard) enum Delay {
 /// The connection of an append. The server's own appends have none, and ask no budget.
 pub(in crate::shard) struct Appender<'a> {
     pub later: Continuation,
-    pub progress: &'a mut FrameProgress,
-    pub meter: &'a mut AppendMeter,
+    pub state: &'a mut AdmissionState,
 }
 
 impl Appender<'_> {
@@ -35,16 +34,20 @@ impl Appender<'_> {
         cost: u64,
     ) -> Option<Delay> {
         if !partition.log().can_accept(bytes) {
-            self.meter.leave_queue();
+            self.state.meter.leave_queue();
             return Some(Delay::Backpressure);
         }
         if is_budgeted(partition.log().config().flush)
-            && !cx.drives.admit(partition.drive(), self.meter, bytes, cx.events.now())
+            && !cx.drives.admit(partition.drive(), &mut self.state.meter, bytes, cx.events.now())
         {
             cx.metrics.count(|sum| sum.drive_budget_waits += 1);
             return Some(Delay::Backpressure);
         }
-        (!cx.work.admit(cost, self.later)).then_some(Delay::Suspended)
+        if self.state.has_queued || cx.work.admit(cost, self.later) {
+            return None;
+        }
+        self.state.has_queued = true;
+        Some(Delay::Suspended)
     }
 
     #[inline(always)]
@@ -57,7 +60,7 @@ impl Appender<'_> {
     ) {
         if is_budgeted(partition.log().config().flush) {
             let end = StagedEnd { handle, offset: partition.log().staged_end() };
-            cx.drives.staged(partition.drive(), self.meter, end, bytes, cx.events.now());
+            cx.drives.staged(partition.drive(), &mut self.state.meter, end, bytes, cx.events.now());
         }
     }
 }

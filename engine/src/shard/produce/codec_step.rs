@@ -84,13 +84,13 @@ impl CodecStep {
         let rules = rules_within(cx.pool, *limits, target);
         if let Some(appender) = &mut appender
             && let Some(Ok(mut offloaded)) =
-                appender.progress.take().map(|it| it.downcast::<OffloadedAppend>())
+                appender.state.progress.take().map(|it| it.downcast::<OffloadedAppend>())
         {
             offloaded.rules.limits.now_ms = limits.now_ms;
             // Otherwise the topic's settings have changed, and the work begins again.
             if offloaded.rules == rules {
                 let outcome = offloaded.finish(cx, partition, appender, batches);
-                *appender.progress = Some(offloaded);
+                appender.state.progress = Some(offloaded);
                 return outcome;
             }
         }
@@ -99,7 +99,7 @@ impl CodecStep {
         if !partition.log().can_accept(batches.len())
             || target.is_some() && cx.pool.in_use() > pool_bytes_max
         {
-            appender.into_iter().for_each(|it| it.meter.leave_queue());
+            appender.into_iter().for_each(|it| it.state.meter.leave_queue());
             return Ok(CodecOutcome::Delayed(Delay::Backpressure));
         }
         let Some(appender) = appender else {
@@ -109,13 +109,13 @@ impl CodecStep {
         if let Some(outcome) = self.try_inline(cx, partition, appender, batches, rules) {
             return Ok(outcome);
         }
-        appender.meter.leave_queue();
+        appender.state.meter.leave_queue();
         let job = cx.offload.start(appender.later, || {
             cx.work.charge(cost::copy(batches.len()));
             let mut copy = batches.to_vec();
             move |codecs: &mut _| validate(&mut copy, &rules, codecs)
         });
-        *appender.progress =
+        appender.state.progress =
             job.map(|job| Box::new(OffloadedAppend { rules, job, valid: None }) as _);
         Ok(CodecOutcome::Delayed(Delay::Suspended))
     }

@@ -84,11 +84,7 @@ pub(in crate::shard) fn append<'a, I: Io>(
         Verification::Passed => {
             let append = Append { handle, level, waiter, batches_at, is_kafka };
             let later = Continuation::Requests(conn);
-            let appender = refs.connections.append_state(conn).map(|(progress, meter)| Appender {
-                later,
-                progress,
-                meter,
-            });
+            let appender = refs.connections.admission(conn).map(|state| Appender { later, state });
             parts.produce.append(&mut refs.cx, refs.partitions, append, appender, frame)
         }
         Verification::Refused(error) => refuse(&mut refs.cx, RefusedFor::Invalid, error),

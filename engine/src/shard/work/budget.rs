@@ -42,6 +42,8 @@ pub(in crate::shard) struct WorkBudget {
     open_until: u64,
     /// Other steps must end within this.
     turn_end: u64,
+    /// No light turn begins once this much is spent.
+    turns_end: u64,
     /// Each entry has the rounds that it still sits out, one for each quota that its step costs.
     backlog: VecDeque<(Continuation, u64)>,
     is_backlog_due: bool,
@@ -89,13 +91,19 @@ impl WorkBudget {
         } else {
             self.paused_iterations = 0;
         }
-        (self.spent, self.turn_end) = (0, self.light_turn);
+        (self.spent, self.turn_end, self.turns_end) = (0, self.light_turn, self.quota);
+    }
+
+    /// Gives the requests their light turns, whatever the completions before them have spent.
+    #[inline]
+    pub fn begin_requests(&mut self) {
+        self.turns_end = self.spent + LIGHT_QUOTAS_MAX * self.quota;
     }
 
     /// Begins a light turn. Returns false instead if this iteration has had enough of them.
     #[inline]
     pub fn begin_turn(&mut self) -> bool {
-        let has_turn = self.spent < LIGHT_QUOTAS_MAX * self.quota;
+        let has_turn = self.spent < self.turns_end;
         if has_turn {
             self.turn_end = self.spent + self.light_turn;
         }
