@@ -56,6 +56,7 @@ mod remote;
 mod retention;
 mod seal;
 mod segments;
+mod shared_file;
 mod swap_gate;
 mod write;
 
@@ -66,7 +67,6 @@ pub use create::{CreateError, METADATA_NAME, create, create_many, is_incomplete_
 pub use create::{commit_identity, create_files, stage_identity};
 pub use damage::Damage;
 pub use error::{AckError, AppendError};
-pub use files::shared::SharedFile;
 pub use health::PartitionState;
 pub(crate) use journal_tail::{JournalMode, JournalOffer};
 pub use lookup::aborted::{AbortedList, AbortedLookup, LostIndex};
@@ -97,6 +97,7 @@ pub use recovery::{
 pub use remote::AppendRefusal;
 pub use retention::DeleteRecordsError;
 pub use retention::epochs::DivergingEpoch;
+pub use shared_file::SharedFile;
 
 #[doc(hidden)]
 pub use crate::compat::log::*;

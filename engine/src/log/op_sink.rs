@@ -1,6 +1,6 @@
 //! The operations that a log wants submitted. A tag routes each completion back to its part.
 
-use super::SharedFile;
+use super::shared_file::SharedFile;
 use crate::io::Op;
 
 const KIND_SHIFT: u32 = 28;

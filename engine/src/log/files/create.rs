@@ -2,7 +2,6 @@
 
 use super::Files;
 use super::log_file::Stage;
-use super::shared::SharedFile;
 use crate::format::name::{FileKind, deleted_name, file_name};
 use crate::io::op::OpenHow;
 use crate::io::{Errno, Op, Outcome};
@@ -13,6 +12,7 @@ use crate::log::op_sink::Task;
 use crate::log::prealloc::Preallocation;
 use crate::log::segments::Segments;
 use crate::log::segments::segment::Segment;
+use crate::log::shared_file::SharedFile;
 use crate::types::Micros;
 
 impl Files {

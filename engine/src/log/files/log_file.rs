@@ -1,7 +1,7 @@
 //! The state of one segment's `.log` file: its descriptor, and whether its name is durable.
 
-use super::shared::SharedFile;
 use crate::io::FileId;
+use crate::log::shared_file::SharedFile;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Stage {

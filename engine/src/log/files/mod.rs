@@ -7,7 +7,6 @@ mod create;
 pub(super) mod log_file;
 mod remove;
 pub(super) mod replacement;
-pub(super) mod shared;
 
 use std::collections::VecDeque;
 use std::path::Path;
@@ -19,10 +18,10 @@ use super::segments::Segments;
 use super::segments::segment::{Phase, Segment};
 use crate::format::name::{FileKind, file_name};
 use crate::io::{Errno, FileId, Op, Outcome};
+use crate::log::shared_file::SharedFile;
 use crate::types::{Micros, Offset};
 use log_file::Stage;
 use remove::Removal;
-use shared::SharedFile;
 
 /// The interval at which retired files are polled for their last reader.
 const RETIRED_POLL_US: u64 = 20_000;

@@ -11,9 +11,9 @@ use crate::format::name::{FileKind, file_name};
 use crate::format::txn_index::{self, AbortedTxn, TXN_ENTRY_LEN};
 use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId};
-use crate::log::files::shared::SharedFile;
 use crate::log::lookup::reader::LookupStep;
 use crate::log::partition::Partition;
+use crate::log::shared_file::SharedFile;
 use crate::types::Offset;
 
 /// The maximum number of transactions that one lookup returns.

@@ -9,10 +9,10 @@ use super::LogRef;
 use super::walk::{BatchWalk, HeaderScan, Resync, scan_headers};
 use crate::io::{Errno, FileId};
 use crate::log::damage::Damage;
-use crate::log::files::shared::SharedFile;
 use crate::log::lookup::isolation::View;
 use crate::log::lookup::reader::{LookupStep, Reader};
 use crate::log::partition::Partition;
+use crate::log::shared_file::SharedFile;
 use crate::types::Offset;
 
 /// Consecutive batches in a file. The first is complete, and the last may be partial.

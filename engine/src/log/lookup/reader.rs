@@ -8,8 +8,8 @@ use crate::format::name::{FileKind, file_name};
 use crate::io::buffers::{SharedSlice, blocks_around};
 use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId};
-use crate::log::files::shared::SharedFile;
 use crate::log::segments::segment::Phase;
+use crate::log::shared_file::SharedFile;
 
 /// The I/O that a lookup needs from its caller next, or its result.
 #[derive(Debug)]

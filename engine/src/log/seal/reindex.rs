@@ -15,11 +15,11 @@ use crate::io::{Errno, Op, Outcome};
 use crate::log::context::{Context, Wakeup};
 use crate::log::files::Files;
 use crate::log::files::replacement::{FileReplacement, POOL_RETRY_US, Status};
-use crate::log::files::shared::SharedFile;
 use crate::log::op_sink::Task;
 use crate::log::segments::Segments;
 use crate::log::segments::index::SegmentIndex;
 use crate::log::segments::segment::{Phase, Segment};
+use crate::log::shared_file::SharedFile;
 use crate::types::{Micros, Offset};
 
 /// The size of one read. Only the batch headers in it are used.
