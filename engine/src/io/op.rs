@@ -49,7 +49,8 @@ pub enum WriteHow {
     Plain,
     /// RWF_DSYNC: the data and its metadata are durable on completion. Earlier writes are not.
     Durable,
-    /// A background write, such as zero-fill. It never blocks the submitting thread.
+    /// A write that may wait for the drive, such as zero-fill. It never blocks the submitting
+    /// thread.
     Ahead,
 }
 

@@ -96,6 +96,11 @@ impl FileTable {
         slot.open.as_ref().expect("a held file stays open").fd.as_raw_fd()
     }
 
+    /// True if a file with an op in flight was opened with O_DIRECT.
+    pub fn is_held_direct(&self, id: FileId) -> bool {
+        self.slots[id.slot as usize].open.as_ref().is_some_and(|it| it.kind == FdKind::DirectFile)
+    }
+
     /// The descriptor in a slot, of any generation.
     pub fn raw(&self, slot: u32) -> Option<RawFd> {
         let open = self.slots.get(slot as usize)?.open.as_ref();

@@ -47,6 +47,16 @@ pub fn running() -> Version {
     Version::parse(&release()).unwrap_or(Version::new(0, 0))
 }
 
+/// True if a release is at least `mainline`, or has a fix by one of the `stable` releases that
+/// first had it. A distribution may have the fix although this says no.
+pub(in crate::io) fn has_fix(release: &str, mainline: Version, stable: &[(u32, u32, u32)]) -> bool {
+    let mut numbers = release.split(|c: char| !c.is_ascii_digit()).map(|n| n.parse().ok());
+    let mut next = || numbers.next().flatten().unwrap_or(0);
+    let (major, minor, patch) = (next(), next(), next());
+    Version::new(major, minor) >= mainline
+        || stable.iter().any(|&(a, b, from)| (a, b) == (major, minor) && patch >= from)
+}
+
 /// The settings that can forbid io_uring to this process.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct UringRestrictions {

@@ -5,6 +5,8 @@
 
 use std::path::{Path, PathBuf};
 
+use crate::io::host::kernel::{self, Version};
+
 #[doc(hidden)]
 pub use crate::compat::io::is_kept;
 
@@ -34,11 +36,7 @@ pub fn has_journal(fs: &str, device: u64) -> Option<bool> {
 /// True if this kernel's fdatasync(2) persists file lengths on an ext4 without a journal.
 /// Conservative: a distribution may have backported the fix.
 pub fn syncs_lengths_without(release: &str) -> bool {
-    let mut numbers = release.split(|c: char| !c.is_ascii_digit()).map(|n| n.parse().ok());
-    let mut next = || numbers.next().flatten().unwrap_or(0);
-    let (major, minor, patch) = (next(), next(), next());
-    (major, minor) >= (7, 0)
-        || SYNCS_LENGTHS.iter().any(|&(a, b, from)| (a, b) == (major, minor) && patch >= from)
+    kernel::has_fix(release, Version::new(7, 0), &SYNCS_LENGTHS)
 }
 
 #[cfg(test)]

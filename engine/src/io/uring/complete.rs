@@ -87,6 +87,9 @@ impl UringIo {
             return;
         }
         if let Some(file) = op.file() {
+            if matches!(op, Op::Write { .. }) && self.files.is_held_direct(file) {
+                self.direct_writes.end();
+            }
             self.release(file);
         }
         if let Some(file) = op.source() {

@@ -9,6 +9,7 @@
 mod busy_poll;
 mod close;
 mod complete;
+mod direct_writes;
 mod entries;
 mod order;
 pub(super) mod ring;
@@ -39,6 +40,7 @@ use super::op::{
 use super::sys;
 use crate::types::{Micros, WallMs};
 use busy_poll::BusyPoll;
+use direct_writes::DirectWrites;
 use entries::{Iovecs, OpState, SqeFile};
 use ring::{Cqe, Ring};
 use send::{HEADER_BYTES_MAX, Pins};
@@ -146,7 +148,7 @@ pub struct UringIo {
     receives_postponed: bool,
     /// True if the SQE of a write awaits its submission.
     has_queued_writes: bool,
-    has_queued_direct_write: bool,
+    direct_writes: DirectWrites,
     busy_poll: BusyPoll,
     timers: Timers,
     wake: Arc<Wake>,
@@ -199,7 +201,7 @@ impl UringIo {
             writes: VecDeque::with_capacity(options.entries as usize),
             receives_postponed: false,
             has_queued_writes: false,
-            has_queued_direct_write: false,
+            direct_writes: DirectWrites::new(options.write_path == WritePath::Direct),
             busy_poll: BusyPoll::off(),
             timers: Timers::default(),
             wake,
@@ -370,10 +372,13 @@ impl UringIo {
     }
 
     fn insert_and_push(&mut self, op: Op, tag: Tag, state: OpState, entry: squeue::Entry) -> Token {
+        let mut entry = entry;
         match op {
-            Op::Write { file, .. } => {
+            Op::Write { file, ref bufs, .. } => {
                 self.has_queued_writes = true;
-                self.has_queued_direct_write |= self.files.kind(file) == Ok(FdKind::DirectFile);
+                if self.files.is_held_direct(file) && self.direct_writes.begin(bufs.len()) {
+                    entry = entry.flags(squeue::Flags::ASYNC);
+                }
             }
             Op::Send { .. } | Op::SendZc { .. } => self.submit_writes(),
             _ => {}
@@ -495,7 +500,7 @@ impl Io for UringIo {
 
     fn do_postponed(&mut self) -> Result<(), Errno> {
         // A direct write may wait for the file system, which must not pass for idle time.
-        if !self.writes.is_empty() || self.has_queued_direct_write {
+        if self.direct_writes.take_queued() || !self.writes.is_empty() {
             self.submit_without_receiving()?;
             self.do_writes();
         }

@@ -10,7 +10,7 @@
 use io_uring::squeue;
 
 use super::UringIo;
-use super::entries::OpState;
+use super::entries::{self, OpState};
 use crate::io::op::{Errno, FileId, Op, Tag, Token};
 use crate::io::sys;
 
@@ -54,7 +54,15 @@ impl UringIo {
 
     pub(super) fn do_writes(&mut self) {
         while let Some(token) = self.writes.pop_front() {
-            let slot = self.slots.get(token).expect("a postponed write keeps its slot");
+            let slot = self.slots.get_mut(token).expect("a postponed write keeps its slot");
+            if self.direct_writes.forbid_inline_writes()
+                && matches!(slot.op.trivial_result(), Ok(None))
+            {
+                slot.state = entries::prepare(&slot.op, &mut self.vectors).expect("it has no path");
+                self.counters.punted += 1;
+                self.resubmit(token);
+                continue;
+            }
             let Op::Write { file, pos, bufs, .. } = &slot.op else { unreachable!("only writes") };
             self.counters.calls += 1;
             let written = sys::write_at(self.files.held_fd(*file), bufs, *pos, &mut self.iovecs);
@@ -64,7 +72,8 @@ impl UringIo {
 
     /// Submits the queued SQEs, but not the postponed receives, and fetches no CQEs.
     pub(super) fn submit_without_receiving(&mut self) -> Result<(), Errno> {
-        (self.has_queued_writes, self.has_queued_direct_write) = (false, false);
+        self.has_queued_writes = false;
+        self.direct_writes.take_queued();
         self.flush_deferred();
         if !self.ring.has_entries() {
             return Ok(());

@@ -22,6 +22,8 @@ use crate::types::{Handle, Micros, Offset};
 /// Each partition warns at most this often of records older than `retention.ms`.
 const OLD_RECORDS_WARNED_EVERY: Micros = Micros(60_000_000);
 
+/// The kernel evicts no page this soon after a write to it, unless it is very short of memory.
+const WARM_FOR: Micros = Micros(1_000_000);
 /// The expansion that a partition assumes at first.
 const TEXT_EXPANSION: u16 = 6;
 
@@ -58,6 +60,8 @@ pub(crate) struct OpenPartition {
     records_in: u64,
     /// The factor by which the last compressed append has expanded.
     expansion: u16,
+    /// Until then, the page of the last write is taken to be cached.
+    warm_until: Micros,
     reopen: Reopen,
     copy: RemoteCopy,
     /// The time of the next retention pass.
@@ -94,6 +98,7 @@ impl OpenPartition {
             link,
             traffic: Traffic::default(),
             records_in: 0,
+            warm_until: Micros(0),
             expansion: TEXT_EXPANSION,
             reopen,
             copy: RemoteCopy {
@@ -177,6 +182,13 @@ impl OpenPartition {
     #[inline]
     pub fn drive(&self) -> usize {
         self.drive
+    }
+
+    /// Notes a write, and returns true if the page in which it begins may have left the page cache.
+    #[inline]
+    pub(super) fn writes_after_pause(&mut self, now: Micros) -> bool {
+        now >= std::mem::replace(&mut self.warm_until, now.plus(WARM_FOR))
+            && !self.log.config().direct
     }
 
     pub fn expansion(&self) -> u64 {

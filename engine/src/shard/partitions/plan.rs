@@ -7,7 +7,7 @@ use super::free_space::SpaceChange;
 use super::prefetch::prefetch_next;
 use super::stop_flushes::{self, HeldFlush};
 use super::{LogEvents, Partitions};
-use crate::io::{Completion, Errno, Io, Op, Outcome};
+use crate::io::{Completion, Errno, Io, Op, Outcome, WriteHow};
 use crate::log::{LocalTag, PartitionState};
 use crate::shard::context::Context;
 use crate::shard::label::Label;
@@ -188,7 +188,15 @@ impl Partitions {
             self.lingering.keep(self.ops.take_still_read());
         }
         let (now, mut needless) = (cx.events.now(), Vec::new());
-        for (local, op) in self.ops.drain() {
+        for (local, mut op) in self.ops.drain() {
+            // The kernel reads an uncached page before it writes a part of it, so a worker does
+            // both.
+            if let Op::Write { file, pos: pos @ 1.., how: how @ WriteHow::Plain, .. } = &mut op
+                && partition.writes_after_pause(now)
+                && !cx.events.is_resident(*file, *pos - 1, 1)
+            {
+                *how = WriteHow::Ahead;
+            }
             if let Op::Allocate { len, .. } = op {
                 self.free_space.take(slot, len, now);
             }
