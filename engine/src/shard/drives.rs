@@ -50,8 +50,8 @@ impl AppendMeter {
     }
 
     #[inline]
-    fn is_bulk(&self, bytes: usize, now: Micros) -> bool {
-        self.empty_at_with(bytes, now).0 - now.0 > SMALL_BURST_BYTES / SMALL_BYTES_PER_US
+    fn is_bulk(&self, bytes: usize, burst: Micros, now: Micros) -> bool {
+        self.empty_at_with(bytes, now).0 - now.0 > burst.0
     }
 }
 
@@ -79,6 +79,8 @@ struct ShardDrive {
 
 pub(super) struct Drives {
     drives: Vec<ShardDrive>,
+    /// The time in which a small burst leaks out of its bucket.
+    burst: Micros,
     has_unsettled: bool,
 }
 
@@ -100,7 +102,13 @@ impl Drives {
         }
         let drive =
             |setup| ShardDrive { setup, grants: Vec::new(), sampled: None, sample_at: Micros(0) };
-        Drives { drives: setups.into_iter().map(drive).collect(), has_unsettled: false }
+        let burst = Micros(SMALL_BURST_BYTES / SMALL_BYTES_PER_US);
+        Drives { burst, drives: setups.into_iter().map(drive).collect(), has_unsettled: false }
+    }
+
+    #[cfg(feature = "unstable-internals")]
+    pub fn lower_small_burst(&mut self, bytes: u64) {
+        self.burst = Micros(bytes / SMALL_BYTES_PER_US);
     }
 
     pub fn count(&self) -> usize {
@@ -126,7 +134,7 @@ impl Drives {
         bytes: usize,
         now: Micros,
     ) -> bool {
-        !meter.is_bulk(bytes, now)
+        !meter.is_bulk(bytes, self.burst, now)
             || self.drives[drive].admit_bulk(&mut meter.permit, bytes as u64, now)
     }
 
@@ -141,7 +149,7 @@ impl Drives {
         now: Micros,
     ) {
         let (drive, later) = (&mut self.drives[drive], Micros(now.0 + SMALL_AFTER.0));
-        if meter.is_bulk(bytes, now) {
+        if meter.is_bulk(bytes, self.burst, now) {
             meter.small_from = Some(later);
             self.has_unsettled |= drive.charge(meter.permit.take(), end, bytes as u64, now);
         } else if now >= drive.sample_at && now >= *meter.small_from.get_or_insert(later) {

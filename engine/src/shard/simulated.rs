@@ -152,6 +152,11 @@ impl SimulatedShard {
         self.shard.work = WorkBudget::new(quota);
     }
 
+    /// Lets appends count as bulk from this size on, so that a simulation needs no large ones.
+    pub fn lower_small_burst(&mut self, bytes: u64) {
+        self.shard.drives.lower_small_burst(bytes);
+    }
+
     /// The estimated CPU time of the last iteration.
     pub fn last_work_ns(&self) -> u64 {
         self.shard.work.spent()

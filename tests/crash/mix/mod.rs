@@ -99,6 +99,7 @@ const SITUATIONS: &[&str] = &[
     "re-created topics",
     "reads of moved partitions",
     "resumed steps",
+    "waits for a drive",
     "reads around damage",
     "revocations",
     "aborts by a switch of remote.acks",

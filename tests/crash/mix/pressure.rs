@@ -43,6 +43,8 @@ pub fn draw_limits(it: &mut Simulation) -> Limits {
         },
         // With these, an append waits for the backlog, and each codec runs as an offloaded job.
         work_quota_ns: it.pick(&[Some(4_000), Some(12_000), None]),
+        small_burst_bytes: it.pick(&[Some(200), Some(600), None]),
+        has_several_drives: it.pick(&[false, true]),
         control_messages_max: it.pick(&[Some(1), Some(2), None]),
         coordinator_bytes_max: it.pick(&[0, 2 << 10, usize::MAX]),
     };
@@ -60,6 +62,7 @@ pub fn count(scene: &Scene, server: &Server) {
     scene.add("forgotten producers", counters.producers_forgotten);
     scene.add("resumed steps", counters.backlog_turns);
     scene.add("offloaded jobs", counters.offloaded_jobs);
+    scene.add("waits for a drive", counters.drive_budget_waits);
     for (has_happened, situation) in [
         (steps.short_pool > 0, "journals with a short pool"),
         (steps.few_descriptors > 0, "journals without descriptors"),

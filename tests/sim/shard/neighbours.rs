@@ -1,6 +1,10 @@
 //! One client's load and the other clients of its shard: their turns, and their memory.
 
+use std::cell::Cell;
+use std::rc::Rc;
+
 use ringlog::format::batch::{Codec, scan};
+use ringlog::io::{Op, WriteHow};
 use ringlog::protocol::api::Message;
 use ringlog::protocol::fetch::FetchResponse;
 use ringlog::protocol::offsets::ListOffsetsResponse;
@@ -138,6 +142,65 @@ fn a_response_that_has_begun_outlives_a_stop_and_its_topic() {
         server.mail.send(if is_stop { ToShard::Stop } else { ToShard::Drop(handle) });
         server.run_us(50_000);
         assert_eq!(lens(&server.response(&mut wire)), [3 * records.len()]);
+    }
+}
+
+/// Floods eight partitions for 400 ms. Returns the acks, and the most batches that were staged and
+/// not acked, both after 150 ms. Each of those adds 1 ms to a flush.
+fn flood(has_small_appends: bool) -> (u64, u64) {
+    let mut server = SimShard::create(SEED, &Setup { partitions: 9, ..Setup::default() });
+    server.shard.lower_small_burst(1_000);
+    let (handles, began, large) =
+        (server.handles.clone(), server.world.now(), batch(&[&[1; 130 << 10]]));
+    let mut clients: Vec<_> = handles.iter().map(|_| (server.connect(), true)).collect();
+    let (mut acks, mut late_acks, mut most) = (0, 0, 0);
+    while server.world.now().since(began) < Micros(400_000) {
+        let unacked = server.shard.counters().records - acks;
+        server.world.faults(|faults| faults.fdatasync_us = 200 + 1_000 * unacked.saturating_sub(1));
+        let counts = server.world.now().since(began) > Micros(150_000);
+        most = most.max(unacked * u64::from(counts));
+        server.run_us(100);
+        for (at, (wire, is_idle)) in clients.iter_mut().enumerate() {
+            if wire.poll().is_some() {
+                (*is_idle, acks, late_acks) =
+                    (true, acks + 1, late_acks + u64::from(counts && at > 0));
+            }
+            if (at > 0 || has_small_appends) && std::mem::take(is_idle) {
+                wire.produce(
+                    handles[at],
+                    AckLevel::Policy,
+                    &if at > 0 { large.clone() } else { batch(&[b"small"]) },
+                );
+            }
+        }
+    }
+    (late_acks, most)
+}
+
+#[test]
+fn bulk_appends_give_way_to_small_ones_and_take_the_whole_drive_otherwise() {
+    let ((acks_alone, most_alone), (acks, most)) = (flood(false), flood(true));
+    assert!(most_alone == 8 && most <= 6, "{most_alone} and {most} batches at once");
+    assert!(2 * acks > acks_alone, "{acks} acks, and {acks_alone} alone");
+}
+
+#[test]
+fn an_append_to_an_evicted_page_is_written_by_a_worker() {
+    for is_resident in [true, false] {
+        let mut server = SimShard::create(SEED, &Setup::default().flush("os"));
+        let (handle, mut wire, writes) =
+            (server.handles[0], server.connect(), Rc::new(Cell::new(0)));
+        server.produce(&mut wire, handle, &batch(&[b"first"]));
+        server.world.faults(|faults| faults.is_resident = is_resident);
+        server.world.advance(Micros(60_000_000));
+        let seen = Rc::clone(&writes);
+        server.world.observe_ops(move |op| {
+            if let Op::Write { how: WriteHow::Ahead, .. } = op {
+                seen.set(seen.get() + 1);
+            }
+        });
+        (0..3).for_each(|_| _ = server.produce(&mut wire, handle, &batch(&[b"later"])));
+        assert_eq!(writes.get(), u32::from(!is_resident));
     }
 }
 

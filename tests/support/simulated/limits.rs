@@ -14,6 +14,10 @@ pub struct Limits {
     pub shard: ShardLimits,
     /// The quota of an iteration, if it is not the server's.
     pub work_quota_ns: Option<u64>,
+    /// Larger appends wait for their drive's budget.
+    pub small_burst_bytes: Option<u64>,
+    /// Each data directory is a drive, unless a `syncfs` covers them all.
+    pub has_several_drives: bool,
     /// The shards' messages that fit the control thread's mailbox. Other senders would block, which
     /// a simulated thread cannot, so they keep a large one. The shards' own stay large too.
     pub control_messages_max: Option<usize>,
@@ -30,6 +34,8 @@ impl Default for Limits {
             files_max: 1000,
             shard: ShardLimits::unbounded(1 << 20),
             work_quota_ns: None,
+            small_burst_bytes: None,
+            has_several_drives: false,
             control_messages_max: None,
             coordinator_bytes_max: usize::MAX,
         }

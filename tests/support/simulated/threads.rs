@@ -15,9 +15,11 @@ use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
 use ringlog::io::sim::{Prng, SimIo, World};
 use ringlog::log::Partition;
+use ringlog::policy::drive_budget::{DriveBudget, QUANTUM_BYTES};
 use ringlog::protocol::api::Request;
 use ringlog::server::control::{Control, Phase};
 use ringlog::server::dirs::DataDirs;
+use ringlog::shard::DriveSetup;
 use ringlog::shard::ShardConfig;
 use ringlog::shard::catalogue::{Catalogue, PartitionEntry};
 use ringlog::shard::counters::ShardCounters;
@@ -91,6 +93,15 @@ fn shard_config(id: u16, options: &Options) -> ShardConfig {
         syncfs_by: options.syncfs_by.clone(),
         ..ShardBuilder::config()
     }
+}
+
+/// The shards share each budget, whose smallest window has one permit.
+fn drives(options: &Options) -> Vec<DriveSetup> {
+    let are_apart = options.limits.has_several_drives && options.syncfs_by.is_none();
+    let groups = options.dirs.chunks(if are_apart { 1 } else { usize::MAX });
+    groups
+        .map(|dirs| DriveSetup { dirs: dirs.to_vec(), budget: DriveBudget::new(QUANTUM_BYTES) })
+        .collect()
 }
 
 /// Returns true if something panics in `work`, even if tokio catches that.
@@ -177,9 +188,12 @@ impl Threads {
         let start =
             |it| SimulatedTiering::start(world, it, &mut control, to_control.clone(), mailboxes);
         let tiering = options.bucket.as_ref().map(start).transpose()?;
+        let drives = drives(options);
         for (thread, mut builder) in shards.iter_mut().zip(builders) {
             builder.setup.downloads = tiering.as_ref().map(SimulatedTiering::downloads);
+            builder.setup.drives = drives.clone();
             let shard = thread.shard.insert(builder.build());
+            options.limits.small_burst_bytes.into_iter().for_each(|it| shard.lower_small_burst(it));
             options.limits.work_quota_ns.into_iter().for_each(|ns| shard.set_work_quota_ns(ns));
             options.syncfs_min.into_iter().for_each(|flushes| shard.lower_syncfs_min(flushes));
         }
