@@ -50,7 +50,7 @@ pub(super) fn admit<I: Io>(
         return Admission::Backpressure;
     }
     let later = Continuation::Requests(conn);
-    if cost <= cx.work.step_max() {
+    if cost <= cx.work.quota() {
         return if cx.work.spend(cost, later) { Admission::Admitted } else { Admission::Suspended };
     }
     let job: Option<EncodingJob> = cx.offload.start(later, || {

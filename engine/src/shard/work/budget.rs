@@ -61,7 +61,7 @@ impl WorkBudget {
         self.quota
     }
 
-    /// A codec's step or a response that costs more is offloaded. For a shorter one, waking two
+    /// A codec's step that costs more is offloaded. For a shorter one, waking two
     /// threads would cost a lone client too much.
     pub fn step_max(&self) -> u64 {
         3 * self.quota
