@@ -17,6 +17,7 @@ mod metrics;
 mod scale;
 mod security;
 mod signals;
+mod slow_log;
 mod storage;
 #[path = "../support/mod.rs"]
 mod support;

@@ -170,6 +170,7 @@ fn the_page_tells_what_each_shard_did() {
         assert_eq!(of("records_total"), 700.0, "shard {shard}");
         assert_eq!((of("records_unwritten"), of("records_unflushed")), (0.0, 0.0));
         assert!(of("flushes_total") > 0.0 && of("idle_seconds_total") > 0.0);
+        assert!(of("iteration_duration_seconds_count") > 0.0);
         // Each request was timed exactly once.
         let stage = format!("shard=\"{shard}\",stage=\"produce.total\"");
         let timed = |part: &str| samples[&*format!("ringlog_stage_duration_seconds_{part}")];

@@ -8,13 +8,14 @@ use ringlog::io::{Op, WriteHow};
 use ringlog::protocol::api::Message;
 use ringlog::protocol::fetch::FetchResponse;
 use ringlog::protocol::offsets::ListOffsetsResponse;
-use ringlog::shard::mailbox::ToShard;
+use ringlog::shard::mailbox::{FromShard, ToShard};
 use ringlog::types::{AckLevel, Micros};
 
-use super::harness::{Setup, SimShard, Wire, batch};
+use super::harness::{Setup, SimShard, Wire, batch, partition_dir};
 use super::offloaded::{by_time, timed_batch};
 use super::{SEED, ask, lens, part};
 use crate::support::kafka::{produce, produced};
+use crate::support::log_capture;
 
 /// The light turns of these tests' connections, one quota, and one step of 1 MiB.
 const ITERATION_NS_MAX: u64 = 2_000_000;
@@ -223,4 +224,26 @@ fn long_polls_do_not_hold_up_a_fetch_that_has_records() {
         }
     }
     assert!((1..=60).contains(&polls), "the idle consumers have asked {polls} more times");
+}
+
+#[test]
+fn a_stall_shows_in_the_histogram_and_the_log_names_its_cause() {
+    let mut server = SimShard::create(SEED, &Setup::default());
+    server.run_us(1_000);
+    server.world.faults(|faults| faults.other_us = 150_000);
+    let ((), lines) = log_capture::capture(tracing::Level::INFO, || {
+        server.open_in(
+            &Setup::default(),
+            ringlog::shard::catalogue::handle(9, 1),
+            &partition_dir(9),
+        );
+    });
+    let stalls = log_capture::with(&lines, "shard 0 stalled for");
+    assert!(stalls.len() == 1 && stalls[0].contains("opening a log"), "{lines:?}");
+    server.mail.send(ToShard::Snapshot(Default::default()));
+    server.turns(4);
+    let Some(FromShard::Snapshot { stages, .. }) = server.heard.pop() else {
+        panic!("no snapshot")
+    };
+    assert!(stages.iteration_buckets().sum_us >= 149_000);
 }
