@@ -242,8 +242,13 @@ impl Partition {
     }
 
     /// Returns true if an append of this size stays within the backpressure limit.
+    #[inline(always)]
     pub fn can_accept(&self, bytes: usize) -> bool {
-        admit::fits(self.backlog_bytes(), bytes as u64, self.common.config.unsettled_bytes_max)
+        let (bytes, bytes_max) = (bytes as u64, self.common.config.unsettled_bytes_max);
+        // Under no policy do durable bytes count, so the first test mostly spares the second.
+        self.staged_point().bytes.saturating_add(bytes)
+            <= self.durable.durable_point().bytes.saturating_add(bytes_max)
+            || admit::fits(self.backlog_bytes(), bytes, bytes_max)
     }
 
     /// The staged bytes that have not reached the stage at which the flush policy acks.
@@ -254,6 +259,7 @@ impl Partition {
         })
     }
 
+    #[inline(always)]
     fn staged_point(&self) -> LogPoint {
         let active = self.segments.active();
         active.point(active.progress().staged())

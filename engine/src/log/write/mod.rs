@@ -160,6 +160,7 @@ impl Writer {
         Writer { blocks: Some(Blocks::default()), ..Writer::default() }
     }
 
+    #[inline(always)]
     pub fn stage(&mut self, append: StagedAppend) {
         self.staged.push_back(append);
     }

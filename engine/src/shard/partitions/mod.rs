@@ -314,6 +314,7 @@ impl Partitions {
     }
 
     /// Updates a partition's accounting, and schedules it if its log has work.
+    #[inline(always)]
     fn schedule_if_work(&mut self, slot: u32) {
         let Some(partition) = &self.slots[slot as usize] else { return };
         self.open_files.count(slot, partition.log().files_in_use());

@@ -93,6 +93,7 @@ impl Partitions {
     }
 
     /// Schedules the partitions whose deadline has passed, up to one quota of work.
+    #[inline]
     pub fn schedule_due(&mut self, now: Micros, work: &mut WorkBudget) {
         let before = work.spent();
         while let Some(slot) = self.scheduler.pop_due(now) {

@@ -93,7 +93,7 @@ pub(in crate::shard) fn append<'a, I: Io>(
     queue(refs, conn, header, outcome)
 }
 
-#[inline]
+#[inline(always)]
 fn queue<I: Io>(
     refs: &mut ShardRefs<'_, I>,
     conn: ConnId,

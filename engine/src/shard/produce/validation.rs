@@ -70,6 +70,7 @@ fn batch_len(rest: &[u8]) -> usize {
     claimed_len(rest).map_or(rest.len(), |len| len.min(rest.len()))
 }
 
+#[inline(always)]
 fn summary_of(
     checked: Result<Checked, validate::InvalidBatch>,
     batch: &[u8],
@@ -81,7 +82,7 @@ fn summary_of(
 }
 
 /// Validates in place all batches in `bytes`.
-#[inline]
+#[inline(always)]
 pub(super) fn check_all(
     bytes: &mut [u8],
     limits: &BatchLimits,
