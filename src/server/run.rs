@@ -215,6 +215,12 @@ fn switch_user(config: &ServerConfig) -> Result<(), RunError> {
     owner::switch_to_owner(first, &inputs).map_err(RunError::Failed)
 }
 
+/// Moves this thread to the cores without a shard, and starts the log's thread there.
+fn leave_shard_cores(config: &ServerConfig) {
+    affinity::confine(config.layout.others());
+    super::log_queue::start();
+}
+
 /// The body of the control thread.
 fn serve(
     mut config: ServerConfig,
@@ -232,8 +238,7 @@ fn serve(
     let Some(reserved_ports) = waited? else { return Ok(()) };
     // This counts the thread's CPUs, so it comes before those are narrowed.
     let polls_busily = busy_poll::choose(config.busy_poll, chosen.kind);
-    affinity::confine(config.layout.others());
-    super::log_queue::start();
+    leave_shard_cores(&config);
     let mut io = control_engine()?;
     let mut blocking = BlockingFs::new(&mut io, Pool::new(64 << 20));
     let (data_dirs, topics) = DataDirs::open_locked(&mut blocking, &config)?;

@@ -1,9 +1,8 @@
 //! The I/O budget of one drive, which all threads share without a lock.
 //!
-//! While small durable appends are active, bulk transfers need a [`DrivePermit`], and those with
-//! one fit a *window* of bytes. Otherwise they take the whole drive. Permits are granted in the
-//! order of their requests: each has a position in the stream of requested bytes, as in a ticket
-//! lock.
+//! While small durable appends are active, bulk transfers need a [`DrivePermit`], which is granted
+//! once the bytes ahead of it fit a *window*. Otherwise they take the whole drive. Each permit has
+//! a position in the stream of requested bytes, as in a ticket lock, so they are granted in order.
 //!
 //! The window follows the latency of the small appends. It shrinks while that is above the target,
 //! and grows while transfers wait. So it needs to know neither the drive's bandwidth nor its depth.
@@ -16,11 +15,14 @@ use crate::types::Micros;
 /// The window has at least this much for each shard of the drive, and a shard asks for no less.
 pub const QUANTUM_BYTES: u64 = 256 << 10;
 const WINDOW_BYTES_MAX: u64 = 256 << 20;
+/// Two transfers up to this size may always overlap, or the drive would idle while a shard prepares
+/// the next. It has room for the largest batch that Kafka's defaults allow.
+const PAIRED_BYTES_MAX: u64 = 1088 << 10;
 /// Small appends count as active for this long after the last one.
 const ACTIVE_FOR: Micros = Micros(250_000);
 /// Bulk transfers may add this to the unloaded latency, or a multiple of that latency if it is
 /// more: a network disk needs depth for its bandwidth.
-const QUEUEING_MIN: Micros = Micros(1_000);
+const QUEUEING_MIN: Micros = Micros(1_500);
 const QUEUEING_FACTOR: u64 = 3;
 /// Each period begins with the smallest window, so that the unloaded latency can be seen.
 const PERIOD: Micros = Micros(5_000_000);
@@ -121,7 +123,7 @@ impl DrivePermit {
         self.bytes
     }
 
-    /// Returns true once the transfer may begin. One that exceeds the window runs alone.
+    /// Returns true once the transfer may begin.
     pub fn poll(&mut self, now: Micros) -> bool {
         let budget = &*self.budget;
         let released = budget.released_bytes.load(Relaxed);
@@ -133,10 +135,10 @@ impl DrivePermit {
         } else {
             budget.window_bytes.load(Relaxed)
         };
-        self.is_granted |=
-            super::admit::fits(self.start.saturating_sub(released), self.bytes, window)
-                || !budget.applies(now)
-                || now.since(self.progress.1) >= PATIENCE;
+        let ahead_max = window.max(self.bytes.min(PAIRED_BYTES_MAX));
+        self.is_granted |= self.start.saturating_sub(released) <= ahead_max
+            || !budget.applies(now)
+            || now.since(self.progress.1) >= PATIENCE;
         if !self.is_granted && !budget.has_waited.load(Relaxed) {
             budget.has_waited.store(true, Relaxed);
         }
@@ -189,7 +191,7 @@ mod tests {
         for bytes_per_us in [100, 500, 2_000, 7_000] {
             for latency_us in [20, 200, 2_000] {
                 let (share, median_us) = flood(bytes_per_us, latency_us);
-                let allowed_us = 6 * latency_us + 1_200 + QUANTUM_BYTES / bytes_per_us;
+                let allowed_us = 6 * latency_us + 1_800 + 2 * QUANTUM_BYTES / bytes_per_us;
                 assert!(
                     share >= 0.7 && median_us <= allowed_us,
                     "{bytes_per_us} MB/s, {latency_us} us: {share}, {median_us} us"
@@ -201,7 +203,7 @@ mod tests {
     #[test]
     fn a_permit_that_is_never_released_stops_nobody_for_good() {
         let budget = DriveBudget::new(QUANTUM_BYTES);
-        let [_hung, mut next] = [(); 2].map(|()| budget.request(QUANTUM_BYTES, Micros(0)));
+        let [_hung, _too, mut next] = [(); 3].map(|()| budget.request(QUANTUM_BYTES, Micros(0)));
         budget.note_small_append(PATIENCE);
         assert!(!next.poll(Micros(PATIENCE.0 - 1)) && next.poll(PATIENCE));
     }

@@ -95,7 +95,7 @@ fn shard_config(id: u16, options: &Options) -> ShardConfig {
     }
 }
 
-/// The shards share each budget, whose smallest window has one permit.
+/// The shards share each budget, whose smallest window has two permits.
 fn drives(options: &Options) -> Vec<DriveSetup> {
     let are_apart = options.limits.has_several_drives && options.syncfs_by.is_none();
     let groups = options.dirs.chunks(if are_apart { 1 } else { usize::MAX });

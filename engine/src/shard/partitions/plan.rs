@@ -6,9 +6,10 @@ use super::flush_queue::Client;
 use super::free_space::SpaceChange;
 use super::prefetch::prefetch_next;
 use super::stop_flushes::{self, HeldFlush};
-use super::{LogEvents, Partitions};
+use super::{LogEvents, OpenPartition, Partitions};
 use crate::io::{Completion, Errno, Io, Op, Outcome, WriteHow};
 use crate::log::{LocalTag, PartitionState};
+use crate::policy::drive_budget::QUANTUM_BYTES;
 use crate::shard::context::Context;
 use crate::shard::label::Label;
 use crate::shard::mailbox::FromShard;
@@ -190,14 +191,7 @@ impl Partitions {
         }
         let (now, mut needless) = (cx.events.now(), Vec::new());
         for (local, mut op) in self.ops.drain() {
-            // The kernel reads an uncached page before it writes a part of it, so a worker does
-            // both.
-            if let Op::Write { file, pos: pos @ 1.., how: how @ WriteHow::Plain, .. } = &mut op
-                && partition.writes_after_pause(now)
-                && !cx.events.is_resident(*file, *pos - 1, 1)
-            {
-                *how = WriteHow::Ahead;
-            }
+            move_to_worker_if_slow(cx, partition, &mut op);
             if let Op::Allocate { len, .. } = op {
                 self.free_space.take(slot, len, now);
             }
@@ -275,5 +269,24 @@ impl Partitions {
             self.report_disk_full_at = now.plus(DISK_FULL_REPORT_INTERVAL);
             cx.control.send(FromShard::LacksSpace);
         }
+    }
+}
+
+/// Takes a buffered write off the shard's thread if it would hold up other clients there.
+#[inline]
+fn move_to_worker_if_slow<I: Io>(
+    cx: &mut Context<'_, I>,
+    partition: &mut OpenPartition,
+    op: &mut Op,
+) {
+    let Op::Write { file, pos, bufs, how: how @ WriteHow::Plain } = op else { return };
+    let now = cx.events.now();
+    // The kernel reads an uncached page before it writes a part of it.
+    let is_cold =
+        partition.writes_after_pause(now) && *pos > 0 && !cx.events.is_resident(*file, *pos - 1, 1);
+    // Allocating the pages of a bulk write can take milliseconds.
+    let is_bulk = bufs.len() as u64 >= QUANTUM_BYTES && !partition.log().config().direct;
+    if is_cold || is_bulk && cx.drives.budget(partition.drive()).applies(now) {
+        *how = WriteHow::Ahead;
     }
 }
