@@ -15,8 +15,8 @@ use crate::types::Micros;
 /// The window has at least this much for each shard of the drive, and a shard asks for no less.
 pub const QUANTUM_BYTES: u64 = 256 << 10;
 const WINDOW_BYTES_MAX: u64 = 256 << 20;
-/// Two transfers up to this size may always overlap, or the drive would idle while a shard prepares
-/// the next. It has room for the largest batch that Kafka's defaults allow.
+/// Two equal transfers up to this size may always overlap, or the drive would idle while a shard
+/// prepares the next. It has room for the largest batch that Kafka's defaults allow.
 const PAIRED_BYTES_MAX: u64 = 1088 << 10;
 /// Small appends count as active for this long after the last one.
 const ACTIVE_FOR: Micros = Micros(250_000);

@@ -34,6 +34,7 @@ pub struct DriveSetup {
 pub(super) struct AppendMeter {
     permit: Option<DrivePermit>,
     empty_at: Micros,
+    /// This counts from the first append that is not bulk, because a stall empties the bucket too.
     small_from: Option<Micros>,
 }
 
@@ -51,7 +52,9 @@ impl AppendMeter {
 
     #[inline]
     fn is_bulk(&self, bytes: usize, burst: Micros, now: Micros) -> bool {
-        self.empty_at_with(bytes, now).0 - now.0 > burst.0
+        // The bucket leaks during a wait, but an append that left the queue for that would only
+        // send the next one to its end.
+        self.permit.is_some() || self.empty_at_with(bytes, now).0 - now.0 > burst.0
     }
 }
 
@@ -150,7 +153,7 @@ impl Drives {
     ) {
         let (drive, later) = (&mut self.drives[drive], Micros(now.0 + SMALL_AFTER.0));
         if meter.is_bulk(bytes, self.burst, now) {
-            meter.small_from = Some(later);
+            meter.small_from = None;
             self.has_unsettled |= drive.charge(meter.permit.take(), end, bytes as u64, now);
         } else if now >= drive.sample_at && now >= *meter.small_from.get_or_insert(later) {
             drive.setup.budget.note_small_append(now);

@@ -186,6 +186,19 @@ fn bulk_appends_give_way_to_small_ones_and_take_the_whole_drive_otherwise() {
 }
 
 #[test]
+fn a_bulk_producer_does_not_become_its_own_neighbour_after_a_pause() {
+    let mut server = SimShard::create(SEED, &Setup::default());
+    server.world.faults(|faults| faults.fdatasync_us = 20_000);
+    let (mut wire, records) = (server.connect(), batch(&[&[1; 32 << 10]]));
+    for _ in 0..3 {
+        (0..40).for_each(|_| _ = wire.produce(server.handles[0], AckLevel::Policy, &records));
+        (0..40).for_each(|_| assert!(server.response(&mut wire).header.is_ok()));
+        server.world.advance(Micros(500_000));
+    }
+    assert_eq!(server.shard.counters().drive_budget_waits, 0);
+}
+
+#[test]
 fn an_append_to_an_evicted_page_is_written_by_a_worker() {
     for is_resident in [true, false] {
         let mut server = SimShard::create(SEED, &Setup::default().flush("os"));

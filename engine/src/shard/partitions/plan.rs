@@ -187,7 +187,7 @@ impl Partitions {
             return;
         };
         if matches!(partition.closing(), Closing::Deleted | Closing::Stop) {
-            self.lingering.keep(self.ops.take_still_read());
+            self.lingering.keep(self.ops.take_still_read(), cx.events.now());
         }
         let (now, mut needless) = (cx.events.now(), Vec::new());
         for (local, mut op) in self.ops.drain() {
