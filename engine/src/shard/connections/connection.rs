@@ -462,14 +462,14 @@ mod tests {
             conn.requests.push(PendingRequest { header: None, received: now, state });
         }
         assert_eq!(conn.encode_ready(&mut Encoder::default(), &pool, now), Ok(false));
-        let op = conn.transport.next_send(&pool).unwrap();
+        let op = conn.transport.take_send(&pool).unwrap();
         assert!(matches!(op, Op::Send { more: true, .. }));
-        assert!(conn.transport.next_send(&pool).is_none(), "one send at a time keeps the order");
+        assert!(conn.transport.take_send(&pool).is_none(), "one send at a time keeps the order");
         let op = conn.transport.sent(op, 3, now).unwrap();
         assert!(conn.pop_sent().is_none());
         assert!(conn.transport.sent(op, 1, now).is_none());
         assert_eq!(conn.pop_sent().unwrap().stages[1], (Stage::Fetch, Micros(1)));
-        let op = conn.transport.next_send(&pool).unwrap();
+        let op = conn.transport.take_send(&pool).unwrap();
         let rest = conn.transport.sent(op, 2, now);
         assert!(matches!(rest, Some(Op::Sendfile { pos: 12, len: 4, .. })));
         assert!(conn.pop_sent().is_none());

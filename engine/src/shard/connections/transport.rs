@@ -291,7 +291,11 @@ impl Transport {
         !self.is_suspended
     }
 
-    fn take_send(&mut self, pool: &Pool) -> Option<Op> {
+    /// Makes a send of the front of the output, which is not unread, unless one is in flight.
+    pub(super) fn take_send(&mut self, pool: &Pool) -> Option<Op> {
+        if self.is_sending {
+            return None;
+        }
         if let Some(tls) = &mut self.tls {
             let unsent_bytes = (self.queued_bytes - self.sent_bytes) as usize;
             let ciphertext = tls.encrypt(&mut self.output, unsent_bytes, pool)?;
