@@ -160,8 +160,9 @@ fn batches_that_expand_too_much_are_refused_in_bounded_memory() {
 }
 
 /// A broker may have stored such a batch. `dump` then stops at its limit, and a lookup by time
-/// continues after the batch. One record is held whole, so memory grows up to the limit: 256 MiB
-/// for `dump`, 64 MiB for a lookup. A vector that doubles its size takes up to three times as much.
+/// answers with its first offset. One record is held whole, so memory grows up to the limit: 256
+/// MiB for `dump`, 64 MiB for a lookup. A vector that doubles its size takes up to three times as
+/// much.
 #[test]
 fn stored_batches_that_expand_too_much_cost_bounded_memory() {
     for codec in [Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd] {
@@ -184,7 +185,10 @@ fn stored_batches_that_expand_too_much_cost_bounded_memory() {
         let mut driver = Driver::open_with(&world, world.engine(), params).expect("it opens");
         let (found, Allocations { peak_bytes: peak, .. }) =
             measured(|| driver.by_time(TimeQuery::AtOrAfter(NOW)).expect("it answers"));
-        assert_eq!(found, Some((support::offset(1), NOW + 5)), "{codec:?}");
+        // The other two end within the limit, in the middle of their record, and are skipped.
+        let is_too_large = matches!(codec, Codec::Gzip | Codec::Zstd);
+        let (offset, time) = if is_too_large { (0, NOW) } else { (1, NOW + 5) };
+        assert_eq!(found, Some((support::offset(offset), time)), "{codec:?}");
         assert!(peak < 3 * 64 * MIB + 8 * MIB, "{codec:?}: {peak} bytes to look for a time");
     }
 }
