@@ -29,6 +29,9 @@ fn an_interval_without_traffic_is_empty() {
     }
     let latencies = told["latencies"].as_array().expect("stages");
     assert!(latencies.iter().any(|one| one["stage"] == "produce.total"), "{told}");
+    // The requests of `top` itself take iterations.
+    let (iterations, latencies) = latencies.split_last().unwrap();
+    assert!(iterations["stage"] == "shard.iteration" && iterations["count"] != 0, "{told}");
     assert!(latencies.iter().all(|one| one["count"] == 0 && one["p50"].is_null()), "{told}");
     assert!(told["interval_ms"].as_u64().is_some_and(|ms| ms >= 1000), "{told}");
 }

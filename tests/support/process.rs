@@ -127,7 +127,20 @@ impl Server {
         self.child.wait().unwrap();
     }
 
+    /// Returns true while the thread that writes the log has lines, which a shard does not wait
+    /// for.
+    fn is_writing_log(&self) -> bool {
+        let tasks = std::fs::read_dir(format!("/proc/{}/task", self.child.id()));
+        let stat = |task: std::fs::DirEntry| std::fs::read_to_string(task.path().join("stat")).ok();
+        let mut stats = tasks.into_iter().flatten().flatten().filter_map(stat);
+        stats.any(|stat| stat.contains("(log) R") || stat.contains("(log) D"))
+    }
+
     pub fn log_text(&self) -> String {
+        let began = std::time::Instant::now();
+        while self.is_writing_log() && began.elapsed() < STUCK_AFTER {
+            std::thread::sleep(std::time::Duration::from_millis(1));
+        }
         std::fs::read_to_string(&self.log).unwrap()
     }
 

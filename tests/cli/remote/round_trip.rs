@@ -92,7 +92,7 @@ fn without_a_store_no_thread_is_started_and_no_file_is_written() {
         let known =
             ["ringlog", "control", "dispatcher", "shard-", "groups", "cleaner", "signals", "io-"];
         let mut traces = thread_names(server);
-        traces.retain(|name| !known.iter().any(|known| name.starts_with(known)));
+        traces.retain(|name| name != "log" && !known.iter().any(|known| name.starts_with(known)));
         for dir in [site.path(name), site.path(name).join("t-0")] {
             let files = std::fs::read_dir(dir).unwrap().map(|file| file.unwrap().file_name());
             let files = files.map(|name| name.into_string().unwrap());

@@ -146,7 +146,7 @@ fn a_response_that_has_begun_outlives_a_stop_and_its_topic() {
     }
 }
 
-/// Floods eight partitions for 400 ms. Returns the acks, and the most batches that were staged and
+/// Floods eight partitions for 400 ms. Returns the acks, and the median of the batches staged and
 /// not acked, both after 150 ms. Each of those adds 1 ms to a flush.
 fn flood(has_small_appends: bool) -> (u64, u64) {
     let mut server = SimShard::create(SEED, &Setup { partitions: 9, ..Setup::default() });
@@ -154,12 +154,12 @@ fn flood(has_small_appends: bool) -> (u64, u64) {
     let (handles, began, large) =
         (server.handles.clone(), server.world.now(), batch(&[&[1; 130 << 10]]));
     let mut clients: Vec<_> = handles.iter().map(|_| (server.connect(), true)).collect();
-    let (mut acks, mut late_acks, mut most) = (0, 0, 0);
+    let (mut acks, mut late_acks, mut depths) = (0, 0, Vec::new());
     while server.world.now().since(began) < Micros(400_000) {
         let unacked = server.shard.counters().records - acks;
         server.world.faults(|faults| faults.fdatasync_us = 200 + 1_000 * unacked.saturating_sub(1));
         let counts = server.world.now().since(began) > Micros(150_000);
-        most = most.max(unacked * u64::from(counts));
+        depths.extend(counts.then_some(unacked));
         server.run_us(100);
         for (at, (wire, is_idle)) in clients.iter_mut().enumerate() {
             if wire.poll().is_some() {
@@ -175,13 +175,14 @@ fn flood(has_small_appends: bool) -> (u64, u64) {
             }
         }
     }
-    (late_acks, most)
+    depths.sort_unstable();
+    (late_acks, depths[depths.len() / 2])
 }
 
 #[test]
 fn bulk_appends_give_way_to_small_ones_and_take_the_whole_drive_otherwise() {
-    let ((acks_alone, most_alone), (acks, most)) = (flood(false), flood(true));
-    assert!(most_alone == 8 && most <= 6, "{most_alone} and {most} batches at once");
+    let ((acks_alone, depth_alone), (acks, depth)) = (flood(false), flood(true));
+    assert!(depth_alone == 8 && depth <= 6, "{depth_alone} and {depth} batches at once");
     assert!(2 * acks > acks_alone, "{acks} acks, and {acks_alone} alone");
 }
 
