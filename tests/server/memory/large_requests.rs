@@ -10,6 +10,7 @@ use ringlog_kafka::{Code, RecordsRange};
 use super::{MIB, append, batch, peak_bytes, small_server, small_server_on};
 use crate::kafka::{Served, TIMEOUT};
 use crate::support::kafka::{fetch, fetched, frame, produce, produced, response};
+use crate::support::wait::wait_until;
 
 const LIMIT: usize = 100 * MIB;
 
@@ -34,6 +35,9 @@ fn several_requests_as_large_as_the_memory_are_taken_at_once() {
     assert_eq!(offsets, [[(0, 0); 100], [(0, 1); 100], [(0, 2); 100]].concat());
     assert!(peak_bytes(&served) < 80 * MIB, "{}", peak_bytes(&served));
     assert_eq!(served.connect(0).call(&padded(produce(9, 1, &[]), LIMIT + 1)), None);
+    wait_until("the refusal", || !served.server.lines("a frame of").is_empty());
+    let line = served.server.lines("a frame of").remove(0);
+    assert!(line.contains(&format!("the limit is {LIMIT}:")), "{line}");
 }
 
 /// Up to version 8, no byte follows the last batch of a request.

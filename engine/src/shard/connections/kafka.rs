@@ -126,10 +126,11 @@ impl KafkaProtocol {
             return Ok(NextFrame::Incomplete(PREFIX - window.len()));
         };
         let key = content.first_chunk().map(|key| i16::from_be_bytes(*key));
-        // Until the API key has arrived, the request may still be one that is streamed.
+        // Until the API key has arrived, the request may still be one that is streamed. A large
+        // Produce request gets here only if it exceeds the limit for those.
         let bytes_max = match key {
-            Some(_) => limits.kafka_buffered_bytes_max,
-            None => limits.kafka_request_bytes_max,
+            Some(key) if key != ApiKey::Produce as i16 => limits.kafka_buffered_bytes_max,
+            _ => limits.kafka_request_bytes_max,
         };
         let len = PREFIX + judge(prefix, bytes_max as u32).map_err(close_reason)?;
         if window.len() < len {
