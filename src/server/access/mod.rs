@@ -15,7 +15,7 @@ use ringlog_kafka::{Code, Request, Response};
 
 use super::dirs::DataDirs;
 use super::error::{ControlError, path_error};
-use crate::access::{AccessData, AccessRules, AclBinding, SharedRules};
+use crate::access::{AccessData, AccessRules, AclBinding, Principal, SharedRules};
 use crate::shard::guard::access::access_failure;
 use crate::shard::kafka::Call;
 use crate::shard::mailbox::{ShardBox, ToShard};
@@ -148,7 +148,7 @@ impl AccessService {
         Ok(AccessService { store, shared })
     }
 
-    pub(super) fn handle(&mut self, call: &Call, shards: &[ShardBox]) {
+    pub(super) fn handle(&mut self, call: &Call, user: Option<&Principal>, shards: &[ShardBox]) {
         let Some(store) = &mut self.store else {
             let why = "the server runs with --login off, so it has no users or ACLs";
             let response = access_failure(&call.request, Code::SECURITY_DISABLED, why.into());
@@ -159,7 +159,11 @@ impl AccessService {
         if store.rules.generation() != generation {
             let (api, data) = (call.caller.head.api, store.rules.data());
             let (peer, users, acls) = (&call.peer, data.users.len(), data.acls.len());
-            tracing::info!("{api:?} from {peer}: there are now {users} users and {acls} ACLs");
+            // The name is quoted and escaped, so that it cannot forge a line or a part of one.
+            let user = user.map_or("a client without a login".into(), |it| format!("\"{it}\""));
+            tracing::info!(
+                "{api:?} from {peer} by {user}: there are now {users} users and {acls} ACLs"
+            );
             publish(&store.rules, &self.shared, shards);
             return call.caller.respond_when_applied(shards, &response);
         }

@@ -31,7 +31,7 @@ impl<I: Io> Control<I> {
             let Control { cx, topics, kafka_jobs, access, .. } = self;
             match body {
                 AdminBody::Kafka(call) if call.caller.head.api.is_about_access() => {
-                    access.handle(&call, &cx.shards);
+                    access.handle(&call, rights.principal(), &cx.shards);
                 }
                 AdminBody::Kafka(call) => kafka::handle(call, rights, cx, topics, kafka_jobs),
                 AdminBody::Native { from, api, bytes } => {

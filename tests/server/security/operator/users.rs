@@ -34,6 +34,17 @@ fn an_administrator_that_removes_itself_leaves_no_rights_to_its_name() {
 }
 
 #[test]
+fn the_log_names_who_changed_users_or_acls_and_escapes_the_name() {
+    let name = "eve\"\u{2028}forged";
+    let mut site = Site::new(&[ADMINS[0], &format!("user add {name} --admin --password-stdin")]);
+    site.serve("--login required");
+    site.ok("user add bob --password-stdin --user root");
+    site.await_log(r#" by "User:root": there are now 3 users"#);
+    site.ok(&format!("acl grant bob admin --cluster --user {name}"));
+    site.await_log(r#" by "User:eve\"\u{2028}forged": there are now 3 users"#);
+}
+
+#[test]
 fn kafkas_tools_delete_credentials_but_no_acls_and_the_next_user_of_the_name_is_warned() {
     let mut site = Site::new(&ADMINS);
     site.serve(WITH_KAFKA);
