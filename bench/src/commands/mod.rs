@@ -68,6 +68,8 @@ pub struct Experiment {
     /// The rate in records/s that the user asked about.
     pub rate: Option<f64>,
     pub left_out: Vec<String>,
+    /// True if the run succeeds without the cases that its server does not support.
+    pub skips_unsupported: bool,
     /// True if the report's latencies include those during host stalls.
     pub shows_stalls: bool,
     /// Names of rows, each with its ceiling loops. The fastest loop counts.
@@ -369,7 +371,8 @@ fn exit_status(testbed: &Testbed, run: &RunResults<'_>, is_smoke: bool) -> Resul
     let is_fatal = |(case, why): &&(Case, String)| !measured(case) || why.starts_with(CHECK_FAILED);
     let has_result = trials.iter().any(|trial| trial.row.is_valid());
     let is_excused = |case: &Case| {
-        is_smoke || (!testbed.supports(case) && has_result && !experiment.plan.asks_about(case))
+        let is_optional = experiment.skips_unsupported || !experiment.plan.asks_about(case);
+        is_smoke || (!testbed.supports(case) && has_result && is_optional)
     };
     let failed = testbed.failures().iter().find(is_fatal).map(|(case, why)| (case, why));
     let mut lacking = trials.iter().filter(|it| !measured(&it.case) && !is_excused(&it.case));

@@ -306,6 +306,9 @@ impl FixturePool {
         row: &EndToEndWorkload,
     ) -> io::Result<EndToEndDriver> {
         let EndToEndWorkload { target, beside, crowd, log, behind, .. } = row;
+        if *beside == BackgroundLoad::ColdReader {
+            CacheSetup::check_evictable(&*self.servers.of(target)?)?;
+        }
         // Live records are appended to a lagging consumer's log, so readers that expect a fixed log
         // cannot share it.
         let (partitions, is_appended) = (row.partitions.unwrap_or(1), behind.is_some());

@@ -38,7 +38,14 @@ pub fn crowd(
     partitions: u32,
     cpu: Option<usize>,
 ) -> io::Result<BenchTopic> {
-    let topic = server.topic(target, "crowd", partitions, &batches::build(CROWD_BYTES), &[])?;
+    let topic = server.topic(target, "crowd", partitions, &batches::build(CROWD_BYTES), &[]);
+    // A running server has limits that the run cannot raise.
+    let topic = topic.map_err(|error| {
+        let is_refused = !target.is_managed() && error.kind() == io::ErrorKind::Other;
+        let kind = if is_refused { io::ErrorKind::Unsupported } else { error.kind() };
+        let why = format!("the server did not create {partitions} partitions: {error}");
+        io::Error::new(kind, why.trim_end_matches('.'))
+    })?;
     ClosedLoopClient::connect(Concurrency { connections: 64, window: 1 }, cpu, &topic.endpoints)?;
     Ok(topic)
 }
@@ -56,7 +63,8 @@ pub fn endtoend(
     let mut live = match backlog.as_ref().zip(*behind) {
         Some((log, bytes)) => reader(log, consumers, bytes),
         None => {
-            let partitions = create("live", row.partitions.unwrap_or(1), &[])?;
+            let usual = if row.same_shard { server.shard_count()? as u32 } else { 1 };
+            let partitions = create("live", row.partitions.unwrap_or(usual), &[])?;
             FlowPlan { partitions, consumers, ..FlowPlan::default() }
         }
     };
@@ -69,10 +77,18 @@ pub fn endtoend(
         let production = Production { window, ..Production::of(&records, None, rate)? };
         io::Result::Ok(Some(FlowPlan { partitions, production, ..FlowPlan::default() }))
     };
-    let background = match (beside, &backlog, crowd) {
+    let mut background = match (beside, &backlog, crowd) {
         (BackgroundLoad::Flood, ..) => producer(create("flood", 1, &[])?, 64 << 10, 0, 16)?,
         (BackgroundLoad::Compaction, ..) => {
             producer(create("compacted", 1, &COMPACTED)?, 64 << 10, 16, 16)?
+        }
+        (BackgroundLoad::Gzip, ..) => {
+            let topic = create("gzip", 1, &[("compression.type", "producer")])?;
+            Some(bulk_producers(topic, "gzip", *pace)?)
+        }
+        (BackgroundLoad::Recompression, ..) => {
+            let topic = create("recompressed", 1, &[("compression.type", "gzip")])?;
+            Some(bulk_producers(topic, "none", *pace)?)
         }
         (BackgroundLoad::ColdReader | BackgroundLoad::HotReader, Some(log), _) => {
             let is_cold = *beside == BackgroundLoad::ColdReader;
@@ -87,9 +103,42 @@ pub fn endtoend(
         }
         _ => None,
     };
+    if row.same_shard {
+        keep_one_shard(&mut live, background.as_mut())?;
+    }
     let is_cold = row.cold || *beside == BackgroundLoad::ColdReader;
     let is_compacted = *beside == BackgroundLoad::Compaction;
     Ok(EndToEndDriver { server, live, beside: background, backlog, is_cold, is_compacted })
+}
+
+/// Producers of compressible batches that just fit the default `max.message.bytes`. `pace` counts
+/// uncompressed bytes.
+fn bulk_producers(
+    partitions: Vec<PartitionAddr>,
+    codec: &str,
+    pace: Option<u64>,
+) -> io::Result<FlowPlan> {
+    let records =
+        RecordSpec { compressible: 75, codec: codec.into(), ..RecordSpec::plain(1024, 900) };
+    let rate = pace.map(|pace| (pace as f64 / records.sizes().mean()).max(1.0));
+    let prebuilt = Some(batches::from_spec(&records)?.all[0].to_vec());
+    let production =
+        Production { producers: 4, window: 2, prebuilt, ..Production::of(&records, None, rate)? };
+    Ok(FlowPlan { partitions, production, ..FlowPlan::default() })
+}
+
+/// Keeps one live partition, and the background's partitions on the same shard or broker.
+fn keep_one_shard(live: &mut FlowPlan, background: Option<&mut FlowPlan>) -> io::Result<()> {
+    if let Some(FlowPlan { partitions, .. }) = background {
+        live.partitions.retain(|own| partitions.iter().any(|other| other.addr == own.addr));
+        let Some(own) = live.partitions.first() else {
+            let why = "the server put the two loads on different shards or brokers";
+            return Err(io::Error::new(io::ErrorKind::Unsupported, why));
+        };
+        partitions.retain(|other| other.addr == own.addr);
+    }
+    live.partitions.truncate(1);
+    Ok(())
 }
 
 pub fn sustained(

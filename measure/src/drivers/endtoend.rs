@@ -67,11 +67,16 @@ pub fn follow(
         |it: &Flow| if it.reading == Reading::Whole { COLD_SECONDS_MAX } else { ctx.seconds };
     let lacks =
         |flow: &Flow, records| flow.reading == Reading::Repeated || flow.backlog() > records;
+    let is_due = |Flow { production, .. }: &Flow| {
+        production.rate.is_none_or(|it| it * ctx.seconds.as_secs_f64() >= production.batch as f64)
+    };
     mixed::run(&flows, ctx.placement, |load| {
         live.set_reading(!is_behind);
         load.take()?;
         load.wait(load.start + WARM_UP, || false)?;
         let begin = MachineSnapshot::take(ctx.device);
+        let warm_up_bytes = beside.map_or(0, Flow::bytes);
+        let moved = || beside.map(|flow| flow.bytes() - warm_up_bytes);
         flows.iter().for_each(|flow| flow.set_reading(true));
         load.take()?;
         let lag_max =
@@ -86,9 +91,9 @@ pub fn follow(
         let is_read = || reader.is_some_and(|flow| !lacks(flow, 0));
         load.wait(begin.at + seconds, || rate.is_none() || is_read() || sys::stopped())?;
         // The background has the lowest priority, so a busy machine may not have run it yet.
-        let has_read = || reader.is_none_or(|flow| flow.bytes() > 0) || sys::stopped();
-        let is_starved = !load.wait(begin.at + COLD_SECONDS_MAX, has_read)?;
-        let (moved, end) = (beside.map(Flow::bytes), MachineSnapshot::take(ctx.device));
+        let has_run = || !beside.is_some_and(is_due) || moved() > Some(0) || sys::stopped();
+        let is_starved = !load.wait(begin.at + COLD_SECONDS_MAX, has_run)?;
+        let (moved, end) = (moved(), MachineSnapshot::take(ctx.device));
         let is_late = is_behind && caught_up_s.is_none() && !has_caught_up();
         let mut tally = if is_late { load.take()? } else { load.finish()? };
         // Records that waited for the consumers to catch up count, but their latencies do not.
@@ -112,7 +117,7 @@ pub fn follow(
             measured.invalid_reason = is_late.then(|| "the consumer did not catch up".into());
         }
         measured.invalid_reason =
-            is_starved.then(|| "the reader beside it never ran".into()).or(measured.invalid_reason);
+            is_starved.then(|| "the load beside it never ran".into()).or(measured.invalid_reason);
         measured.flags.extend(moved.map(|bytes| format!("{} MiB moved beside it", bytes >> 20)));
         Ok(RawMetrics { caught_up_s, beside_bytes: moved, ..measured })
     })
@@ -150,6 +155,9 @@ impl EndToEndDriver {
             measured.flags.push(format!("{} MiB compacted", (compacted()? - before) >> 20));
         }
         measured.engine = server.identity.engine.clone();
+        if backlog.is_some() && cache.is_none() {
+            measured.flags.push("cache state unknown: the server was running already".into());
+        }
         // Live records of earlier trials are smaller than the old ones, so fewer bytes may be read.
         let served = old_bytes.min(measured.beside_bytes.unwrap_or(measured.bytes));
         Ok(match cache {

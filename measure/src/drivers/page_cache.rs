@@ -172,15 +172,24 @@ impl CacheSetup {
         })
     }
 
+    /// Fails if this process cannot evict the server's files from the page cache.
+    pub fn check_evictable(server: &ServerUnderTest) -> io::Result<()> {
+        let why = "cold reads need a server that this run starts itself";
+        if server.is_child() {
+            Ok(())
+        } else {
+            Err(io::Error::new(io::ErrorKind::Unsupported, why))
+        }
+    }
+
     /// Prepares the `files` of a server's log. Returns `None` if the server was running already.
     pub fn of_log(
         server: &ServerUnderTest,
         cold: bool,
         files: impl FnOnce() -> io::Result<Vec<PathBuf>>,
     ) -> io::Result<Option<Self>> {
-        if cold && !server.is_child() {
-            let why = "cold reads need a server that this run starts itself";
-            return Err(io::Error::new(io::ErrorKind::Unsupported, why));
+        if cold {
+            Self::check_evictable(server)?;
         }
         if server.is_direct && !cold {
             return Ok(Some(Self::Bypassed));

@@ -237,6 +237,24 @@ impl ServerUnderTest {
         }
     }
 
+    /// The topic setting for durable acks. ringlog also knows Kafka's, but does no group commit
+    /// with it.
+    pub fn durable_setting(&self) -> io::Result<&'static str> {
+        let cluster = KafkaCluster { bootstrap: self.addr };
+        let accepts = |policy| cluster.accepts_setting(&unique("live"), "flush.policy", policy);
+        // A broker that ignores unknown settings accepts any value.
+        let is_ringlog = !self.is_kafka() || (accepts("group")? && !accepts("invalid")?);
+        Ok(if is_ringlog { "flush.policy=group" } else { "flush.messages=1" })
+    }
+
+    /// The number of shards or brokers.
+    pub fn shard_count(&self) -> io::Result<usize> {
+        match self.kind {
+            ServerKind::Kafka => Ok(KafkaCluster { bootstrap: self.addr }.brokers()?.len()),
+            _ => Ok(self.identity.shards.len()),
+        }
+    }
+
     /// Changes settings of a ringlog's topic.
     pub fn alter(&self, topic: &str, settings: &[(&str, &str)]) -> io::Result<()> {
         admin::alter_topic(self.addr, topic, settings)

@@ -157,7 +157,7 @@ impl ServerSpec {
 
     pub fn loss(&self) -> Loss {
         match (&self.kafka, self.setting("flush.messages"), self.setting("flush.policy")) {
-            (Some(_), Some("1"), _) => Loss::None,
+            (Some(_), Some("1"), _) | (Some(_), _, Some("group")) => Loss::None,
             (Some(_), ..) => Loss::Unbounded,
             _ if self.flags.contains(REMOTE_ACKS)
                 || self.setting("remote.acks") == Some("true") =>

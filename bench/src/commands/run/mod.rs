@@ -18,6 +18,8 @@ use crate::harness::testbed::TrialSpan;
 use crate::harness::workload::{Case, Workload};
 use crate::output;
 use crate::report::RunReport;
+use crate::server::instance::ServerUnderTest;
+use crate::server::target::ServerSpec;
 use crate::trials::metric::Metric;
 use crate::trials::scheduler::{PlannedCase, TrialPlan};
 use crate::units::parse_seconds;
@@ -72,25 +74,42 @@ fn list() -> Result<(), String> {
 
 pub fn main(run: &RunArgs) -> Result<(), String> {
     let name = run.experiment.as_deref().unwrap_or_default();
+    let running = run.workload.only_running_server().filter(|_| name == "neighbours");
     match name {
         _ if run.list => list(),
-        _ if !run.workload.is_unused() && !workloads::is_workload(name) => Err(format!(
-            "flags such as --rate, --dry-run and --kafka are for workloads, and {name} is none: \
-             name tailing, fan-out, backlog or a FILE.yaml"
-        )),
+        "neighbours" if running.is_none() && !run.workload.is_unused() => {
+            Err("of the flags for workloads, neighbours takes only --server or --kafka, with \
+                 that server's TLS and login: leave out the others"
+                .into())
+        }
+        _ if running.is_none() && !run.workload.is_unused() && !workloads::is_workload(name) => {
+            Err(format!(
+                "flags such as --rate, --dry-run and --kafka are for workloads, and {name} is \
+                 none: name tailing, fan-out, backlog or a FILE.yaml"
+            ))
+        }
         "shapes" => shapes::main(&run.set, &run.part),
         _ if !run.part.is_whole() => {
             Err("--only, --connections and --record choose a part of 'shapes'".into())
         }
         name if workloads::is_workload(name) => workloads::main(name, &run.workload, &run.set),
         "hotcold" => hotcold::main(&run.set, &Default::default()),
-        name => from_file(name, &run.set),
+        name => from_file(name, &run.set, running),
     }
 }
 
-fn from_file(name: &str, set: &ExperimentArgs) -> Result<(), String> {
-    let file = ExperimentFile::open(name)?;
-    run_experiment(define(&file, set), &set.common, &set.limits, |run| match &file.ratios[..] {
+fn from_file(name: &str, set: &ExperimentArgs, running: Option<&ServerSpec>) -> Result<(), String> {
+    let mut file = ExperimentFile::open(name)?;
+    if let Some(running) = running {
+        let setting =
+            ServerUnderTest::start(running, &[], None).and_then(|it| it.durable_setting());
+        let topic_config = vec![setting.map_err(|error| error.to_string())?.into()];
+        for target in file.cases.iter_mut().filter_map(|case| case.workload.target_mut()) {
+            *target = ServerSpec { topic_config: topic_config.clone(), ..running.clone() };
+        }
+    }
+    let experiment = Experiment { skips_unsupported: running.is_some(), ..define(&file, set) };
+    run_experiment(experiment, &set.common, &set.limits, |run| match &file.ratios[..] {
         [] => describe(run, &file.descriptions),
         ratios => targets::output(ratios, &file.legend, run),
     })

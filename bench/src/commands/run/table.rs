@@ -47,6 +47,10 @@ fn remark(rows: &[RowResult<'_>], at: usize, trials: TrialSet<'_>) -> String {
 pub fn table(rows: &[RowResult<'_>], trials: TrialSet<'_>) -> ReportTable {
     let has_values = |metric| rows.iter().any(|row| value(trials, row.case, metric).is_some());
     let optional: Vec<_> = OPTIONAL.into_iter().filter(|(_, metric)| has_values(*metric)).collect();
+    let beside = |row: &RowResult<'_>| {
+        trials.median(row.case, |trial| Some(trial.beside_bytes? as f64 / trial.seconds / 1e6))
+    };
+    let has_beside = rows.iter().any(|row| beside(row).is_some());
     let entry = |at: usize| {
         let case = rows[at].case;
         let has_rate = !matches!(case.workload, Workload::Restart(_));
@@ -57,6 +61,7 @@ pub fn table(rows: &[RowResult<'_>], trials: TrialSet<'_>) -> ReportTable {
             value(trials, case, Metric::P99),
         ];
         values.extend(optional.iter().map(|(_, metric)| value(trials, case, *metric)));
+        values.extend(has_beside.then(|| beside(&rows[at])));
         let cells = values.into_iter().map(cell).collect();
         TableRow { name: case.title(), cells, remark: remark(rows, at, trials), is_best: false }
     };
@@ -69,10 +74,15 @@ pub fn table(rows: &[RowResult<'_>], trials: TrialSet<'_>) -> ReportTable {
         title: format!("{name}, {}", unit(*metric)),
         is_minor: *metric == Metric::Cpu,
     };
+    let last = has_beside.then(|| TableColumn { title: "beside, MB/s".into(), is_minor: false });
     ReportTable {
         title: "All rows".into(),
         of: "row".into(),
-        columns: columns.into_iter().chain(optional.iter().map(optional_column)).collect(),
+        columns: columns
+            .into_iter()
+            .chain(optional.iter().map(optional_column))
+            .chain(last)
+            .collect(),
         entries: order(rows).into_iter().map(entry).collect(),
     }
 }

@@ -83,6 +83,13 @@ fn parse_batch_size(text: &str) -> Result<u64, String> {
 }
 
 impl WorkloadArgs {
+    /// The running server, if the flags name one and say only how to reach it.
+    pub fn only_running_server(&self) -> Option<&ServerSpec> {
+        let target = ServerSpec { topic_config: Vec::new(), ..self.target.clone() };
+        (!target.is_managed() && *self == Self { target, ..Self::default() })
+            .then_some(&self.target)
+    }
+
     pub fn is_unused(&self) -> bool {
         // A variable of the environment may have set `pid`.
         let target = ServerSpec { pid: self.target.pid, ..ServerSpec::default() };

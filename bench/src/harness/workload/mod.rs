@@ -248,6 +248,10 @@ pub struct EndToEndWorkload {
     #[arg(long, hide = true)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub timed: bool,
+    // The live records go to one partition, on the shard or broker of the background load.
+    #[arg(long, hide = true, conflicts_with_all = ["partitions", "behind"])]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub same_shard: bool,
     /// Number of partitions of the live topic and of the old log [default: 1]
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -273,6 +277,10 @@ pub enum BackgroundLoad {
     Partitions,
     /// Another producer sends batches of 64 KiB to a topic that the server compacts
     Compaction,
+    /// Four other producers send gzip batches, each with 900 KiB of compressible records
+    Gzip,
+    /// Four other producers send those batches uncompressed to a topic with compression.type=gzip
+    Recompression,
 }
 
 impl BackgroundLoad {
@@ -288,6 +296,8 @@ impl BackgroundLoad {
             Self::Flood => "a flood beside",
             Self::Partitions => "appends to many partitions beside",
             Self::Compaction => "a compaction beside",
+            Self::Gzip => "gzip batches beside",
+            Self::Recompression => "recompression beside",
         }
     }
 }

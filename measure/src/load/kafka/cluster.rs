@@ -79,6 +79,25 @@ impl KafkaCluster {
         })
     }
 
+    /// Returns true if the cluster would create `topic` with this setting. Nothing is created.
+    pub fn accepts_setting(self, topic: &str, name: &str, value: &str) -> io::Result<bool> {
+        let topics = vec![CreatableTopic {
+            name: topic.into(),
+            num_partitions: 1,
+            replication_factor: 1,
+            assignments: Vec::new(),
+            configs: vec![CreatableTopicConfig { name: name.into(), value: Some(value.into()) }],
+        }];
+        let request = CreateTopicsRequest { topics, timeout_ms: TIMEOUT_MS, validate_only: true };
+        retry(|| {
+            let response = call(self.controller()?, request.clone())?;
+            match only(&response.topics, "topics")?.error_code {
+                Code::INVALID_CONFIG => Ok(false),
+                code => BrokerError::check(code, || format!("Creating {topic}")).map(|()| true),
+            }
+        })
+    }
+
     /// Deletes a topic. It is no error if the topic does not exist.
     pub fn delete_topic(self, topic: &str) -> io::Result<()> {
         let topic_names = vec![topic.to_string()];

@@ -91,6 +91,9 @@ pub struct Production {
     pub keys: Vec<Vec<u8>>,
     pub has_random_keys: bool,
     pub codec: Option<Codec>,
+    /// A whole `batch` that every request repeats, so that the client's compression does not limit
+    /// the load. It has no stamps, so the flow must have no consumers.
+    pub prebuilt: Option<Vec<u8>>,
     /// Records per second over all producers; `None` for a closed loop.
     pub rate: Option<f64>,
     pub is_poisson: bool,

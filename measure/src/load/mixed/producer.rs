@@ -236,11 +236,15 @@ impl<'a> MixedProducer<'a> {
                     let key = keys.get(record.key as usize).map_or(&[][..], Vec::as_slice);
                     (stamp, key, &value[..])
                 });
+                let write = |out: &mut Vec<u8>| match &flow.production.prebuilt {
+                    Some(batch) => io::Write::write_all(out, batch),
+                    None => writer.write(stamped, out),
+                };
                 match *log {
                     PartitionRef::Ringlog(handle) => {
                         let at = out.len() + BATCHES_AT;
                         out.resize(at, 0);
-                        writer.write(stamped, out)?;
+                        write(out)?;
                         let bytes = out.len() - at;
                         let correlation = sent.add(records, bytes, space_at);
                         let head = request_head(handle, AckLevel::Policy, correlation, bytes);
@@ -248,7 +252,7 @@ impl<'a> MixedProducer<'a> {
                     }
                     PartitionRef::Kafka { partition: index, .. } => {
                         let at = batches.len();
-                        writer.write(stamped, batches)?;
+                        write(batches)?;
                         let records = RecordsRange { at, len: batches.len() - at };
                         parts.push(PartitionProduceData { index, records });
                     }
