@@ -6,6 +6,8 @@
 #   tests       the tests that depend on the kernel, as a plain user with 8 MiB of locked memory
 #   questions   the README's questions of ringlog-bench, scaled down, as that user
 #   late-write  a killed server's write that the drive delays until after the restart
+#   freeze      `fsfreeze` of ext4 under durable appends, 30 times; the newest kernels cannot
+#               deadlock there, so also run it on an older build, with KERNELS=6.1.0-53
 #   power-cuts  a load that dm-log-writes records, replayed to CUTS points (15) for each I/O mode
 #               and kind of commit; it needs root, for loop mounts
 #
@@ -20,7 +22,7 @@ export RINGLOG_BIN_DIR=${RINGLOG_BIN_DIR:-$PWD/target/release}
 export PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=scripts/kernels:scripts/memory_limit
 read -ra kernels <<<"${KERNELS:-6.1 6.12}"
 read -ra file_systems <<<"${FILE_SYSTEMS:-ext4 xfs}"
-[ $# -gt 0 ] || set -- tests questions late-write power-cuts
+[ $# -gt 0 ] || set -- tests questions late-write freeze power-cuts
 
 need_programs dpkg apt-get
 if ! dpkg --status "${PACKAGES[@]}" >/dev/null 2>&1; then
@@ -29,7 +31,7 @@ if ! dpkg --status "${PACKAGES[@]}" >/dev/null 2>&1; then
   DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${PACKAGES[@]}" >/dev/null
 fi
 for kernel in "${kernels[@]}"; do
-  [ -d "target/kernels/$kernel" ] || [ -n "$(apt-cache pkgnames "linux-image-$kernel.")" ] ||
+  [ -d "target/kernels/$kernel" ] || [ -n "$(apt-cache pkgnames "linux-image-$kernel" | sed -n "/-${kernel}[.-]/p")" ] ||
     skip "apt knows no Linux $kernel: this needs Debian 12 and apt-get update"
 done
 
@@ -81,6 +83,11 @@ part_late_write() {
   # shellcheck disable=SC2016 # The guest's shell expands it.
   in_guest bash -ec 'for fs; do scripts/kernels/late_write.sh "$fs"; done' - "${file_systems[@]}" &&
     rm "$out"/*.drive
+}
+
+part_freeze() {
+  new_machine freeze
+  in_guest scripts/kernels/freeze.sh && rm "$out"/*.drive
 }
 
 part_power_cuts() {

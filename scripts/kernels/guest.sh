@@ -3,6 +3,8 @@
 #
 # Usage: guest.sh SERIES SECTOR_BYTES DIR COMMAND...       such as: guest.sh 6.1 512 out uname -r
 #
+# SERIES may also be one build, such as 6.1.0-53.
+#
 # Each file DIR/NAME.drive becomes /dev/drive/NAME. `data` is an NVMe drive with a write cache and
 # FUA. The guest has no network but its loopback. It sees this machine's files read-only, and these:
 #   /run/repo   the repository, where the command starts
@@ -18,6 +20,7 @@ cache=$repo/target/kernels/$series
 # Unpacks the newest kernel of the series, and builds an initramfs that can mount this machine.
 fetch_kernel() {
   local name="^linux-image-${series//./\\.}\.[0-9]+(-[0-9]+|\+deb[0-9]+)-amd64$" package
+  [[ $series != *-* ]] || name="^linux-image-$series-amd64$"
   package=$(apt-cache pkgnames linux-image- | grep -E "$name" | sort -V | tail -n 1) ||
     { echo "apt knows no Linux $series: this needs Debian 12 and apt-get update" >&2; exit 1; }
   rm -rf "$cache" && mkdir -p "$cache"/initramfs/{bin,host} && cd "$cache"
