@@ -18,6 +18,8 @@ pub mod blocking;
 pub mod buffers;
 #[cfg(test)]
 mod confined;
+#[doc(hidden)]
+pub mod drive_budget;
 mod driver;
 pub mod engine;
 pub mod host;

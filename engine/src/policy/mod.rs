@@ -6,8 +6,6 @@
 pub mod ack;
 pub mod admit;
 pub mod compaction;
-#[doc(hidden)]
-pub mod drive_budget;
 pub mod flush;
 pub mod group;
 pub mod group_commit;

@@ -15,7 +15,7 @@
 //! | sockets, framing, encoding, backpressure           | `connections/`            |
 //! | the validation of an append, and its response      | `produce/`                |
 //! | the budget of an iteration, and the offload thread | `work/`                   |
-//! | which appends give way to others on a drive        | `drives.rs`               |
+//! | which appends give way to others on a drive        | `drives/`                 |
 //! | the typed responses that connections encode        | `response/`               |
 //! | send, sendfile or splice for fetches               | `fetch/send_path.rs`      |
 //! | when logs are planned, flushed, opened, closed     | `partitions/`             |

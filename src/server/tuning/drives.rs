@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use crate::io::drive_budget::{DriveBudget, QUANTUM_BYTES};
 use crate::io::probe::DirFacts;
-use crate::policy::drive_budget::{DriveBudget, QUANTUM_BYTES};
 use crate::shard::DriveSetup;
 
 /// A volume of LVM or md counts as a drive, and so does a file system without a block device.

@@ -4,8 +4,8 @@
 use std::collections::VecDeque;
 
 use crate::io::Io;
+use crate::io::drive_budget::DrivePermit;
 use crate::policy::admit;
-use crate::policy::drive_budget::DrivePermit;
 use crate::shard::context::Context;
 
 /// This many bytes in flight saturate a fast drive.

@@ -1,4 +1,4 @@
-//! A shard's side of the drives' budgets (`policy::drive_budget`): it tells small appends from bulk
+//! A shard's side of the drives' budgets (`io::drive_budget`): it tells small appends from bulk
 //! ones, times the small ones, and holds the permits of the others until they are durable.
 //!
 //! A bulk append asks before it is staged, and waits under backpressure. So the budget bounds what
@@ -7,9 +7,9 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use crate::io::drive_budget::{DriveBudget, DrivePermit, QUANTUM_BYTES};
 use crate::log::{Partition, PartitionState};
 use crate::policy::FlushPolicy;
-use crate::policy::drive_budget::{DriveBudget, DrivePermit, QUANTUM_BYTES};
 use crate::types::{Handle, Micros, Offset};
 
 /// A connection's appends are bulk beyond this rate (4 MB/s), or a burst of this many bytes.
