@@ -39,6 +39,7 @@ use crate::io::probe::dir::remove_leftovers;
 use crate::io::probe::{DirFacts, Features};
 use crate::io::process::{affinity, heap, owner, signal};
 use crate::io::syscall::{SyscallIo, SyscallOptions};
+use crate::shard::DriveSetup;
 use crate::shard::Hello;
 use crate::shard::mailbox::{FromShard, MAILBOX_MESSAGES_MAX, ShardBox};
 use crate::types::AckLevel;
@@ -273,7 +274,7 @@ fn serve(
     let mut control = Control::new(io, config, data_dirs, topics, mailboxes.clone())?;
     control.watch_descriptors(descriptors);
     control.load_access(rules.clone())?;
-    let uploader = start_uploader(&mut control, remote, &sender, &mailboxes)?;
+    let uploader = start_uploader(&mut control, remote, &tuning.drives, &sender, &mailboxes)?;
     let (_dispatcher, work) = start_dispatcher(&mut control, &sender, messages)?;
     let mut cleaner = None;
     let mut next_checkpoint = Instant::now() + control.config().checkpoint_interval;
@@ -284,7 +285,8 @@ fn serve(
         if control.phase() == Phase::Serving && cleaner.is_none() {
             watch_signals()?;
             let _ = ready.send(announce(&threads));
-            cleaner = Some(Cleaner::start(control.config(), sender.clone(), mailboxes.clone()));
+            let (to, shards) = (sender.clone(), mailboxes.clone());
+            cleaner = Some(Cleaner::start(control.config(), &tuning.drives, to, shards));
         }
         let is_stopping = matches!(control.phase(), Phase::Stopping { .. });
         cleaner.iter().filter(|_| is_stopping).for_each(Cleaner::stop);
@@ -366,6 +368,7 @@ fn control_engine() -> Result<SyscallIo, RunError> {
 fn start_uploader(
     control: &mut Control<SyscallIo>,
     monitor: &Option<RemoteMonitor>,
+    drives: &[DriveSetup],
     sender: &SyncSender<FromShard>,
     shards: &[ShardBox],
 ) -> Result<Option<Uploader>, RunError> {
@@ -377,7 +380,8 @@ fn start_uploader(
     let (dirs, large_max) = (&config.data_dirs, config.memory.large_uploads_max);
     let start = |(config, monitor)| {
         let (control, shards) = (sender.clone(), shards.to_vec());
-        let params = UploadParams { config, first_dir, dirs, large_max, monitor, control, shards };
+        let params =
+            UploadParams { config, first_dir, dirs, drives, large_max, monitor, control, shards };
         Uploader::start(params).map_err(RunError::Failed)
     };
     config.remote().zip(monitor.clone()).map(start).transpose()

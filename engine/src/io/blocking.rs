@@ -3,9 +3,11 @@
 //! A serving shard must not block like this, except to open a partition.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use super::Io;
 use super::buffers::{BufList, Pool, Window};
+use super::drive_budget::{DriveBudget, DrivePermit, POLL_INTERVAL};
 use super::op::{
     Completion, DirEntry, Errno, FileId, Op, OpenHow, Outcome, Stat, Tag, Wait, WriteHow,
 };
@@ -16,6 +18,8 @@ pub use crate::compat::io::Blocking;
 
 /// Maximum size of a single read or write.
 const STEP_BYTES: usize = 1 << 20;
+/// A smaller read or write does not ask its drive's budget.
+const BUDGETED_BYTES_MIN: usize = 1 << 10;
 
 /// Tag of the ops submitted by this module. No other submitter uses it.
 pub const TAG: Tag = Tag(u64::MAX);
@@ -43,6 +47,7 @@ pub struct BlockingFs<'a, I: Io> {
     tries: u32,
     defers_syncs: bool,
     may_use_reserve: bool,
+    budget: Option<Arc<DriveBudget>>,
 }
 
 impl<'a, I: Io> BlockingFs<'a, I> {
@@ -56,6 +61,7 @@ impl<'a, I: Io> BlockingFs<'a, I> {
             tries: 0,
             defers_syncs: false,
             may_use_reserve: false,
+            budget: None,
         }
     }
 
@@ -69,6 +75,23 @@ impl<'a, I: Io> BlockingFs<'a, I> {
     /// consuming a reserve file of the same directory.
     pub fn with_reserve(self) -> Self {
         BlockingFs { may_use_reserve: true, ..self }
+    }
+
+    /// Makes reads and writes give way while `budget` applies. Each write is then flushed, or the
+    /// next small append would pay for it, so it can fail as a flush does.
+    #[doc(hidden)]
+    pub fn set_budget(&mut self, budget: Option<Arc<DriveBudget>>) {
+        self.budget = budget;
+    }
+
+    fn await_permit(&mut self, bytes: usize) -> Result<Option<DrivePermit>, Errno> {
+        let mut permit = None;
+        while let Some(budget) = self.budget.as_ref().filter(|_| bytes >= BUDGETED_BYTES_MIN)
+            && !budget.admit(&mut permit, bytes as u64, self.io.now())
+        {
+            self.once(Op::Timeout { at: self.io.now().plus(POLL_INTERVAL) })?;
+        }
+        Ok(permit)
     }
 
     /// Runs one op and returns its outcome together with the op.
@@ -152,6 +175,7 @@ impl<'a, I: Io> BlockingFs<'a, I> {
         let mut read = 0;
         while read < buf.len() {
             let max = (buf.len() - read).min(STEP_BYTES);
+            let _permit = self.await_permit(max)?;
             let into = self.pool.window_past_bound(max);
             let (n, into) = match self.run(op(pos + read as u64, max as u32, into)) {
                 Ok((Outcome::Bytes(n), Op::Read { into, .. } | Op::ReadOnce { into, .. })) => {
@@ -205,7 +229,7 @@ impl<'a, I: Io> BlockingFs<'a, I> {
 
     /// Writes all of `bytes` at `pos`, continuing after short writes.
     pub fn write_at(&mut self, file: FileId, pos: u64, bytes: &[u8]) -> Result<(), Errno> {
-        let mut written = 0;
+        let (permit, mut written) = (self.await_permit(bytes.len())?, 0);
         while written < bytes.len() {
             let end = bytes.len().min(written + STEP_BYTES);
             let slice = self.pool.copied_past_bound(&bytes[written..end]);
@@ -223,7 +247,7 @@ impl<'a, I: Io> BlockingFs<'a, I> {
                 Err(errno) => return Err(errno),
             }
         }
-        Ok(())
+        if permit.is_some() { self.fdatasync(file) } else { Ok(()) }
     }
 
     /// Reads a whole small file. Returns `None` if it is missing, EFBIG if it exceeds `bytes_max`.

@@ -14,6 +14,8 @@ use crate::types::Micros;
 
 /// The window has at least this much for each shard of the drive, and a shard asks for no less.
 pub const QUANTUM_BYTES: u64 = 256 << 10;
+/// No wake-up announces another thread's release, so a waiting transfer asks again this often.
+pub const POLL_INTERVAL: Micros = Micros(200);
 const WINDOW_BYTES_MAX: u64 = 256 << 20;
 /// Two equal transfers up to this size may always overlap, or the drive would idle while a shard
 /// prepares the next. It has room for the largest batch that Kafka's defaults allow.
@@ -101,8 +103,22 @@ impl DriveBudget {
         self.window_bytes.store(window.min(WINDOW_BYTES_MAX).max(self.window_bytes_min), Relaxed);
     }
 
-    /// Joins the queue. The caller polls the permit until it is granted.
-    pub fn request(self: &Arc<Self>, bytes: u64, now: Micros) -> DrivePermit {
+    /// Returns true if a transfer may begin. If it needs a permit, `permit` keeps its place in the
+    /// queue between calls, and must then be held until the transfer has ended.
+    pub fn admit(
+        self: &Arc<Self>,
+        permit: &mut Option<DrivePermit>,
+        bytes: u64,
+        now: Micros,
+    ) -> bool {
+        if !self.applies(now) {
+            *permit = None;
+            return true;
+        }
+        permit.get_or_insert_with(|| self.request(bytes, now)).poll(now)
+    }
+
+    fn request(self: &Arc<Self>, bytes: u64, now: Micros) -> DrivePermit {
         let start = self.requested_bytes.fetch_add(bytes, Relaxed);
         DrivePermit {
             budget: Arc::clone(self),
@@ -124,7 +140,7 @@ impl DrivePermit {
     }
 
     /// Returns true once the transfer may begin.
-    pub fn poll(&mut self, now: Micros) -> bool {
+    fn poll(&mut self, now: Micros) -> bool {
         let budget = &*self.budget;
         let released = budget.released_bytes.load(Relaxed);
         if released != self.progress.0 {

@@ -18,6 +18,7 @@ use std::time::{Duration, Instant};
 
 use super::config::ServerConfig;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
+use crate::shard::DriveSetup;
 use crate::shard::mailbox::{FromShard, ShardBox};
 use link::Mailboxes;
 use rounds::CleanerShare;
@@ -36,6 +37,7 @@ impl Cleaner {
     /// If a thread cannot be spawned, its logs are not compacted.
     pub fn start(
         config: &ServerConfig,
+        drives: &[DriveSetup],
         control: SyncSender<FromShard>,
         shards: Vec<ShardBox>,
     ) -> Cleaner {
@@ -43,7 +45,7 @@ impl Cleaner {
         let start = |share| {
             let (control, shards) = (control.clone(), shards.clone());
             let mailboxes = Mailboxes { control, shards, timeout: STOP_CHECK_INTERVAL };
-            let rounds = Rounds::new(config, mailboxes, share);
+            let rounds = Rounds::new(config, mailboxes, share).with_drives(drives);
             let (interval, flag) = (config.compaction_interval, Arc::clone(&is_stopped));
             let thread = std::thread::Builder::new().name("cleaner".to_string());
             let thread = thread.spawn(move || run(rounds, interval, &flag));

@@ -22,6 +22,7 @@ use crate::io::buffers::Pool;
 use crate::io::op::OpenHow;
 use crate::policy::compaction::{Cleanable, CleanerOffsets, CleanerSegment, cleanable};
 use crate::server::config::ServerConfig;
+use crate::shard::DriveSetup;
 use crate::shard::catalogue::handle_index;
 use crate::shard::mailbox::{
     CompactionOrder, ControlRequest, FromShard, LogToCompact, ShardBox, ToCompact,
@@ -58,6 +59,7 @@ pub struct Rounds {
     mailboxes: Mailboxes,
     resources: Resources,
     has_bucket: bool,
+    drives: Vec<DriveSetup>,
     failures: Failures,
 }
 
@@ -73,7 +75,20 @@ impl Rounds {
     pub(super) fn new(config: &ServerConfig, mailboxes: Mailboxes, share: CleanerShare) -> Rounds {
         let resources = Resources::of(config, share.threads);
         let has_bucket = config.remote().is_some();
-        Rounds { share, mailboxes, resources, has_bucket, failures: Failures::default() }
+        Rounds {
+            share,
+            mailboxes,
+            resources,
+            has_bucket,
+            drives: Vec::new(),
+            failures: Failures::default(),
+        }
+    }
+
+    /// Makes the passes give way to small appends on these drives.
+    #[doc(hidden)]
+    pub fn with_drives(self, drives: &[DriveSetup]) -> Rounds {
+        Rounds { drives: drives.to_vec(), ..self }
     }
 
     /// Creates a cleaner that never blocks, for the simulator.
@@ -106,6 +121,7 @@ impl Rounds {
                 resources.key_map_bytes = resources.key_map_bytes_max() / SMALL_KEY_MAP_FACTOR;
             }
             let due = DueLog { log: &log, state, part, may_have_copy: self.has_bucket };
+            b.set_budget(DriveSetup::budget_of(&self.drives, &log.dir));
             self.share.passes.fetch_add(1, Relaxed);
             let result = pass::run(b, link, due, resources, &self.share.passes);
             self.share.passes.fetch_sub(1, Relaxed);

@@ -256,7 +256,8 @@ impl Server {
     /// copied a batch, it calls its argument, which lets the others run and returns true after a
     /// crash.
     pub fn cleaner(&self) -> impl FnOnce(&mut dyn FnMut(Duration) -> bool) + use<> {
-        let mut cleaner = self.control.simulated_cleaner(self.to_control(), 8 << 20);
+        let mut cleaner =
+            self.control.simulated_cleaner(self.to_control(), 8 << 20).with_drives(&self.drives);
         let mut io = self.world.engine();
         move |others| _ = cleaner.run_one(&mut io, others)
     }

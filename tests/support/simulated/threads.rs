@@ -54,6 +54,7 @@ struct ShardThread {
 pub struct Threads {
     pub world: World,
     pub control: Control<SimIo>,
+    pub drives: Vec<DriveSetup>,
     pub listeners: Vec<Listeners>,
     pub catalogue: Arc<Catalogue>,
     /// The partitions that the shards were told to open, by handle.
@@ -205,6 +206,7 @@ impl Threads {
         Ok(Threads {
             world: world.clone(),
             control,
+            drives,
             listeners,
             catalogue: Arc::default(),
             specs: BTreeMap::new(),

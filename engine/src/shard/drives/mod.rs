@@ -29,6 +29,17 @@ pub struct DriveSetup {
     pub budget: Arc<DriveBudget>,
 }
 
+impl DriveSetup {
+    /// The budget of the drive that holds a partition's directory.
+    pub fn budget_of(drives: &[DriveSetup], dir: &Path) -> Option<Arc<DriveBudget>> {
+        drives.iter().find(|drive| drive.holds(dir)).map(|drive| Arc::clone(&drive.budget))
+    }
+
+    fn holds(&self, dir: &Path) -> bool {
+        self.dirs.iter().any(|data_dir| dir.parent() == Some(data_dir))
+    }
+}
+
 /// A leaky bucket of one connection's durable appends, and the permit of the one that waits.
 #[derive(Debug, Default)]
 pub(super) struct AppendMeter {
@@ -120,8 +131,7 @@ impl Drives {
 
     /// The number of the drive that holds a partition's directory.
     pub fn find(&self, dir: &Path) -> usize {
-        let holds = |drive: &ShardDrive| drive.setup.dirs.iter().any(|it| dir.parent() == Some(it));
-        self.drives.iter().position(holds).unwrap_or(0)
+        self.drives.iter().position(|drive| drive.setup.holds(dir)).unwrap_or(0)
     }
 
     pub fn budget(&self, drive: usize) -> &Arc<DriveBudget> {
@@ -205,12 +215,11 @@ impl ShardDrive {
     }
 
     fn admit_bulk(&mut self, permit: &mut Option<DrivePermit>, bytes: u64, now: Micros) -> bool {
-        if !self.setup.budget.applies(now) || self.credit(bytes, now).is_some() {
+        if self.credit(bytes, now).is_some() {
             *permit = None;
             return true;
         }
-        let request = || self.setup.budget.request(bytes.max(QUANTUM_BYTES), now);
-        permit.get_or_insert_with(request).poll(now)
+        self.setup.budget.admit(permit, bytes.max(QUANTUM_BYTES), now)
     }
 
     /// Returns false if the append has needed no permit.

@@ -41,13 +41,11 @@ impl ReadBudget {
 
     pub fn fits<I: Io>(&mut self, cx: &mut Context<'_, I>, drive: usize, size: ReadSize) -> bool {
         let (budget, now) = (cx.drives.budget(drive), cx.events.now());
-        let fits = admit::fits(self.in_flight_bytes, size.cost.into(), BYTES_MAX);
-        if !fits || !budget.applies(now) {
+        if !admit::fits(self.in_flight_bytes, size.cost.into(), BYTES_MAX) {
             self.leave_queue();
-            return fits;
+            return false;
         }
-        let request = || budget.request(size.bytes.max(PERMIT_BYTES_MIN).into(), now);
-        let is_granted = self.next.get_or_insert_with(request).poll(now);
+        let is_granted = budget.admit(&mut self.next, size.bytes.max(PERMIT_BYTES_MIN).into(), now);
         cx.metrics.count(|sum| sum.drive_budget_waits += u64::from(!is_granted));
         is_granted
     }

@@ -61,6 +61,8 @@ impl SimulatedTiering {
             config: remote,
             first_dir,
             dirs: &config.data_dirs,
+            // A wait for a permit would block the simulator's only thread.
+            drives: &[],
             large_max,
             monitor,
             control,

@@ -48,6 +48,7 @@ use super::role::Resignation;
 use super::status::{RemoteMonitor, RemoteState};
 use super::store::Store;
 use crate::server::config::remote::RemoteConfig;
+use crate::shard::DriveSetup;
 use crate::shard::mailbox::{FromShard, ShardBox};
 use crate::shard::upload::Inventory;
 use crate::types::Micros;
@@ -70,6 +71,7 @@ pub(in crate::server) struct UploadParams<'a> {
     /// The data directory with the state of the commits.
     pub first_dir: &'a Path,
     pub dirs: &'a [PathBuf],
+    pub drives: &'a [DriveSetup],
     /// The number of concurrent multipart uploads.
     pub large_max: usize,
     pub monitor: RemoteMonitor,
@@ -131,6 +133,7 @@ impl Drop for Uploader {
 /// The settings, store and channels that are moved into the upload thread when it starts.
 pub(super) struct UploadThread {
     config: RemoteConfig,
+    drives: Vec<DriveSetup>,
     large_max: usize,
     monitor: RemoteMonitor,
     store: Store,
@@ -148,7 +151,8 @@ impl UploadThread {
         params: UploadParams<'_>,
         store: Store,
     ) -> Result<(UploadThread, oneshot::Sender<Inventory>), String> {
-        let UploadParams { config, first_dir, dirs, large_max, monitor, control, shards } = params;
+        let UploadParams { config, first_dir, dirs, drives, large_max, monitor, control, shards } =
+            params;
         let mut committer = Committer::open(store.clone(), first_dir).map_err(|e| e.to_string())?;
         committer.set_paired(config.is_standby);
         if dirs.iter().any(|dir| divergence::has_replace_request(dir)) {
@@ -177,6 +181,7 @@ impl UploadThread {
         let (stop, stopped) = oneshot::channel();
         let thread = UploadThread {
             config,
+            drives: drives.to_vec(),
             large_max,
             monitor,
             store,
@@ -201,7 +206,7 @@ impl UploadThread {
             interval: self.config.interval,
             poll: poll_interval(&self.config),
             link: UploadLink::new(self.mailboxes),
-            transfers: Transfers::new(self.store, self.large_max, self.config.rate),
+            transfers: Transfers::new(self.store, self.drives, self.large_max, self.config.rate),
             jobs: Semaphore::new(JOBS_MAX),
             monitor: self.monitor,
             topics: RefCell::default(),

@@ -4,14 +4,18 @@
 use std::io;
 use std::ops::Range;
 use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 
 use crate::format::batch::{BatchHeader, NO_TIMESTAMP};
 use crate::format::checksum::Crc32c;
 use crate::format::remote::{CHUNK_BYTES, ChunkRow};
+use crate::io::drive_budget::{DriveBudget, POLL_INTERVAL};
 use crate::server::remote::host::{LocalFile, host};
 use crate::server::remote::store::PART_BYTES;
+use crate::shard::DriveSetup;
 use crate::tools::source::{ReadAt, STEP_BYTES, read_full};
 use crate::tools::walk::{Item, Walk};
 
@@ -35,15 +39,22 @@ pub(super) struct ScannedRange {
     pub is_uncompacted: bool,
 }
 
-/// A file up to `end`.
+/// A file up to `end`, whose reads keep to its drive's budget.
 #[derive(Copy, Clone)]
 struct FilePrefix<'a> {
     file: &'a dyn LocalFile,
     end: u64,
+    budget: Option<&'a Arc<DriveBudget>>,
 }
 
 impl ReadAt for FilePrefix<'_> {
     fn read_at(&self, into: &mut [u8], pos: u64) -> io::Result<usize> {
+        let mut permit = None;
+        while let Some(budget) = self.budget
+            && !budget.admit(&mut permit, into.len() as u64, crate::io::now())
+        {
+            std::thread::sleep(Duration::from_micros(POLL_INTERVAL.0));
+        }
         self.file.read_at(into, pos)
     }
 
@@ -53,7 +64,11 @@ impl ReadAt for FilePrefix<'_> {
 }
 
 /// Passes each part to `emit`, which returns false to cancel the scan.
-pub(super) fn scan(range: &LogRange, emit: impl FnMut(Bytes) -> bool) -> io::Result<ScannedRange> {
+pub(super) fn scan(
+    range: &LogRange,
+    drives: &[DriveSetup],
+    emit: impl FnMut(Bytes) -> bool,
+) -> io::Result<ScannedRange> {
     let file = host().open(&range.path)?;
     let modified_ms = file.modified_ms()?;
     // A buffered read that races with a direct write can leave a stale page in the cache. So
@@ -61,7 +76,9 @@ pub(super) fn scan(range: &LogRange, emit: impl FnMut(Bytes) -> bool) -> io::Res
     let drop_cache = || if range.is_direct { file.drop_cache() } else { Ok(()) };
     drop_cache()?;
     let mut cutter = Cutter::new(range, emit);
-    let walked = walk(FilePrefix { file: &*file, end: range.bytes.end }, range, &mut cutter);
+    let budget = range.path.parent().and_then(|dir| DriveSetup::budget_of(drives, dir));
+    let source = FilePrefix { file: &*file, end: range.bytes.end, budget: budget.as_ref() };
+    let walked = walk(source, range, &mut cutter);
     drop_cache()?;
     walked?;
     cutter.emit_part()?;

@@ -17,6 +17,7 @@ use crate::format::remote::{ChunkTable, Document, PartitionPrefix, RemoteSegment
 use crate::log::LocalSegment;
 use crate::server::remote::host::{blocking, host, if_found, now, sleep};
 use crate::server::remote::store::{Store, StoreError, StoreErrorKind};
+use crate::shard::DriveSetup;
 use crate::tools::source::{ReadAt, read_full};
 
 /// A larger upload holds a few parts in memory, so only some of them run at once.
@@ -34,16 +35,23 @@ pub(super) struct UploadRoute<'a> {
 
 pub(super) struct Transfers {
     store: Store,
+    drives: Arc<[DriveSetup]>,
     large: Semaphore,
     pacer: Pacer,
     journal_pacer: Pacer,
 }
 
 impl Transfers {
-    pub fn new(store: Store, large_max: usize, rate_bytes: Option<u64>) -> Transfers {
+    pub fn new(
+        store: Store,
+        drives: Vec<DriveSetup>,
+        large_max: usize,
+        rate_bytes: Option<u64>,
+    ) -> Transfers {
         let pacer = || Pacer { rate_bytes, free_at: Arc::new(Mutex::new(now())) };
         Transfers {
             store,
+            drives: drives.into(),
             large: Semaphore::new(large_max),
             pacer: pacer(),
             journal_pacer: pacer(),
@@ -58,7 +66,8 @@ impl Transfers {
     pub async fn checksums(&self, range: LogRange) -> Result<Option<ScannedRange>, StoreError> {
         let _permit = self.large.acquire().await;
         let lacking = [io::ErrorKind::NotFound, io::ErrorKind::UnexpectedEof];
-        on_disk(range.path.clone(), move |_| match scan(&range, |_| true) {
+        let drives = Arc::clone(&self.drives);
+        on_disk(range.path.clone(), move |_| match scan(&range, &drives, |_| true) {
             Err(error) if lacking.contains(&error.kind()) => Ok(None),
             scanned => scanned.map(Some),
         })
@@ -127,7 +136,7 @@ impl Transfers {
         let is_large = range.bytes.end - range.bytes.start > SMALL_BYTES_MAX;
         let _permit = if is_large { self.large.acquire().await.ok() } else { None };
         let (to, parts) = mpsc::channel(1);
-        let path = range.path.clone();
+        let (path, drives) = (range.path.clone(), Arc::clone(&self.drives));
         let scanning = blocking(move || {
             // The simulator has no thread that could block, and no upload with a second part.
             let send = |item| match to.try_send(item) {
@@ -135,7 +144,7 @@ impl Transfers {
                 sent => sent.is_ok(),
             };
             // Without the error, the store would complete a truncated object.
-            scan(&range, |part| send(Ok(part)))
+            scan(&range, &drives, |part| send(Ok(part)))
                 .inspect_err(|error| _ = send(Err(error.kind().into())))
         });
         let parts = unfold((parts, self.pacer.clone()), |(mut parts, pacer)| async move {
