@@ -1,6 +1,6 @@
 //! A blocking file API on top of an engine, for recovery, compaction and the control thread.
 //!
-//! A serving shard must not block like this, except to open a partition.
+//! A serving shard must not block like this, except to reopen a read-only partition.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 
 use hashbrown::HashTable;
 
+use super::partitions::NewLog;
 use crate::types::{Handle, ShardId};
 
 /// Bits of a handle that index the catalogue; the rest is the generation.
@@ -42,8 +43,8 @@ macro_rules! marks {
             pub remote_acks: AtomicBool,
             /// The topic is copied to the bucket. This is set together with `remote_acks`.
             pub is_copied: AtomicBool,
-            /// The control thread has just created the log, so all its files are durable.
-            pub is_new: AtomicBool,
+            /// A log that the control thread has created and opened, until its shard takes it.
+            pub(super) new_log: NewLog,
             /// The fields hold an open log's values. Otherwise they are placeholders or stale.
             is_open: AtomicBool,
         }

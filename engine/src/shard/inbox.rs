@@ -49,8 +49,8 @@ impl<I: Io> Shard<I> {
             let opens = matches!(message, ToShard::Open(_));
             self.handle_message(message);
             self.events.end_step(Activity::Message);
-            // Opening blocks, so only one partition is opened per iteration while clients are
-            // served or while too many files are open.
+            // Only one partition is opened per iteration while clients are served or while too
+            // many files are open.
             let has_too_many_files = self.partitions.has_too_many_files(self.config.files_max);
             if opens && (matches!(self.lifecycle, Lifecycle::Serving) || has_too_many_files) {
                 break;

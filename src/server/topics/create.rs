@@ -163,7 +163,7 @@ impl Topics {
             let (file, defaults) = (self.store.file(), &self.defaults);
             let existing = existing.as_ref().map_or(&[][..], |entry| &entry.partitions);
             let assigned = self.table.assign(cx, file, defaults, &topic, Some(existing));
-            opening.add(&cx.shards, reply_to, assigned, notices);
+            opening.add(cx, reply_to, assigned, notices);
         }
         opening.begin(&cx.shards);
         self.opening.push(opening);

@@ -6,6 +6,8 @@ use std::sync::Arc;
 
 use super::partitions::OpenOrders;
 use super::{ChangeOutcome, FinishedChange, ReplyTo};
+use crate::io::Io;
+use crate::server::context::Context;
 use crate::server::error::storage_error;
 use crate::shard::catalogue::TopicEntry;
 use crate::shard::mailbox::{ShardBox, ToShard};
@@ -38,9 +40,10 @@ impl Opening {
         Opening { topics: Vec::new(), unsent, unopened: HashMap::new(), is_published: false }
     }
 
-    pub fn add(
+    /// Opens the new logs on this thread, so that no shard waits for a drive.
+    pub fn add<I: Io>(
         &mut self,
-        shards: &[ShardBox],
+        cx: &mut Context<I>,
         reply_to: ReplyTo,
         (entry, orders): (TopicEntry, OpenOrders),
         notices: Vec<String>,
@@ -49,8 +52,9 @@ impl Opening {
         for (shard, order) in orders {
             if let ToShard::Offline { why, .. } = &order {
                 error = Some(why.to_string());
-                shards[usize::from(shard.0)].send(order);
+                cx.send(shard, order);
             } else if let ToShard::Open(spec) = &order {
+                spec.open_new_log(&mut cx.disk.blocking());
                 self.unopened.insert(spec.handle, (shard, self.topics.len()));
                 self.unsent[usize::from(shard.0)].push_back(order);
             }

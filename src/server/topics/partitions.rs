@@ -63,7 +63,6 @@ impl PartitionTable {
             let entry = PartitionEntry { index, handle, shard, marks: Arc::default() };
             entry.marks.first_new_producer.store(cx.producer_ids.next(), Relaxed);
             effective.mark(name, &entry.marks);
-            entry.marks.is_new.store(existing.is_some(), Relaxed);
             let unservable = self.unservable.get(&(name.clone(), index)).cloned();
             let order = match unservable.map_or_else(|| cx.dirs.locate(file, topic, index), Err) {
                 Ok(dir) => ToShard::Open(Box::new(PartitionSpec {

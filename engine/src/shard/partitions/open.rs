@@ -1,12 +1,10 @@
 //! Opens a partition: recovers its log and gives it a slot.
 //!
-//! Opening blocks the shard. At start-up no client is served yet; later, only new, empty partitions
-//! are opened, and read-only ones are reopened: see `reopen`.
-
-use std::sync::atomic::Ordering::Relaxed;
+//! Recovery blocks the shard. At start-up no client is served yet, and later logs arrive recovered:
+//! see `new_log`. Only a read-only one is recovered beside clients: see `reopen`.
 
 use super::open_partition::OpenPartition;
-use super::parallel_recovery::ParallelRecovery;
+use super::parallel_recovery::{Outcome, ParallelRecovery};
 use super::reopen::Reopen;
 use super::{LogEvents, Partitions, handle_index};
 use crate::io::Io;
@@ -44,29 +42,28 @@ impl Partitions {
     /// Opens the partitions that wait for their recovery.
     pub fn open_queued<I: Io>(&mut self, cx: &mut Context<'_, I>) {
         for (spec, outcome) in self.recovery.run() {
-            let log = match outcome {
-                Some(outcome) => self.record_recovery(
-                    &spec,
-                    outcome.map(|(log, report)| (log.attach(cx.pool), report)),
-                ),
-                None => self.open_log(cx, &spec),
-            };
-            self.opened(cx, Box::new(spec), log);
+            self.attach(cx, Box::new(spec), outcome);
         }
     }
 
     /// Opens a partition and reports the result to the control thread.
     pub fn open<I: Io>(&mut self, cx: &mut Context<'_, I>, spec: Box<PartitionSpec>) {
-        let log = self.open_log(cx, &spec);
-        self.opened(cx, spec, log);
+        let outcome = spec.marks.new_log.take();
+        self.attach(cx, spec, outcome);
     }
 
-    fn opened<I: Io>(
+    /// Serves the log that another thread has recovered, or else recovers it here.
+    fn attach<I: Io>(
         &mut self,
         cx: &mut Context<'_, I>,
         spec: Box<PartitionSpec>,
-        log: Result<Partition, String>,
+        outcome: Option<Outcome>,
     ) {
+        let log = match outcome {
+            Some(outcome) => self
+                .record_recovery(&spec, outcome.map(|(log, report)| (log.attach(cx.pool), report))),
+            None => self.open_log(cx, &spec),
+        };
         let (shard, handle) = (cx.config.id, spec.handle);
         let now = cx.events.now();
         let result = match log {
@@ -191,11 +188,7 @@ impl Partitions {
         let open = |b: &mut BlockingFs<'_, I>| {
             crate::log::open_with_visibility(b, &spec.dir, &spec.open_params(), spec.shown, cx.pool)
         };
-        // A new log is durable as it is, and a sync would block the shard's clients.
-        let is_new = spec.marks.is_new.swap(false, Relaxed);
-        let opened = cx
-            .events
-            .run_blocking(cx.pool, |b| if is_new { b.with_deferred_syncs(open) } else { open(b) });
+        let opened = cx.events.run_blocking(cx.pool, open);
         self.record_recovery(spec, opened)
     }
 
