@@ -36,10 +36,11 @@ pub(super) enum CodecOutcome {
     Delayed(Delay),
 }
 
-struct OffloadedAppend {
+struct WaitingAppend {
     rules: Rules,
-    job: OffloadJob<Result<Validated, RequestError>>,
-    /// The job's result, while the append waits for its partition or for the budget.
+    /// `None` if the shard has done the work itself.
+    job: Option<OffloadJob<Result<Validated, RequestError>>>,
+    /// The result, while the append waits for its partition or for the budget.
     valid: Option<ValidBatches>,
 }
 
@@ -83,14 +84,14 @@ impl CodecStep {
         let target = partition.settings().compression.filter(|target| differs(batches, *target));
         let rules = rules_within(cx.pool, *limits, target);
         if let Some(appender) = &mut appender
-            && let Some(Ok(mut offloaded)) =
-                appender.state.progress.take().map(|it| it.downcast::<OffloadedAppend>())
+            && let Some(Ok(mut waiting)) =
+                appender.state.progress.take().map(|it| it.downcast::<WaitingAppend>())
         {
-            offloaded.rules.limits.now_ms = limits.now_ms;
+            waiting.rules.limits.now_ms = limits.now_ms;
             // Otherwise the topic's settings have changed, and the work begins again.
-            if offloaded.rules == rules {
-                let outcome = offloaded.finish(cx, partition, appender, batches);
-                appender.state.progress = Some(offloaded);
+            if waiting.rules == rules {
+                let outcome = waiting.finish(cx, partition, appender, batches);
+                appender.state.progress = Some(waiting);
                 return outcome;
             }
         }
@@ -104,7 +105,12 @@ impl CodecStep {
         }
         let Some(appender) = appender else {
             let validated = validate(batches, &rules, &mut self.codecs)?;
-            return Ok(accept(cx.pool, partition, validated, batches.len()).if_fitting(partition));
+            let valid = accept(cx.pool, partition, validated, batches.len());
+            return Ok(if valid.fits(partition) {
+                CodecOutcome::Valid(valid)
+            } else {
+                CodecOutcome::Delayed(Delay::Backpressure)
+            });
         };
         if let Some(outcome) = self.try_inline(cx, partition, appender, batches, rules) {
             return Ok(outcome);
@@ -116,7 +122,7 @@ impl CodecStep {
             move |codecs: &mut _| validate(&mut copy, &rules, codecs)
         });
         appender.state.progress =
-            job.map(|job| Box::new(OffloadedAppend { rules, job, valid: None }) as _);
+            job.map(|job| Box::new(WaitingAppend { rules, job: Some(job), valid: None }) as _);
         Ok(CodecOutcome::Delayed(Delay::Suspended))
     }
 
@@ -127,7 +133,7 @@ impl CodecStep {
         partition: &mut OpenPartition,
         appender: &mut Appender<'_>,
         batches: &mut [u8],
-        mut rules: Rules,
+        rules: Rules,
     ) -> Option<CodecOutcome> {
         let (mut count, mut plain_bytes, mut decoded_byte) = (0, 0, 1);
         for one in batch::scan(batches) {
@@ -151,18 +157,26 @@ impl CodecStep {
         }
         // The margin spares most batches that expand more than the last one a second attempt.
         let allowed = (2 * predicted).max(cx.work.quota());
-        let bytes_max = &mut rules.limits.decompressed_bytes_max;
+        let mut lowered = rules;
+        let bytes_max = &mut lowered.limits.decompressed_bytes_max;
         *bytes_max = (*bytes_max).min(allowed / per_byte / count.max(1));
-        let Ok(validated) = validate(batches, &rules, &mut self.codecs) else {
+        let Ok(validated) = validate(batches, &lowered, &mut self.codecs) else {
             cx.work.charge(allowed);
             return None;
         };
         cx.work.charge(fixed + validated.decompressed_bytes.max(batches.len() as u64) * per_byte);
-        Some(accept(cx.pool, partition, validated, batches.len()).if_fitting(partition))
+        let valid = accept(cx.pool, partition, validated, batches.len());
+        if valid.fits(partition) {
+            return Some(CodecOutcome::Valid(valid));
+        }
+        appender.state.meter.leave_queue();
+        appender.state.progress =
+            Some(Box::new(WaitingAppend { rules, job: None, valid: Some(valid) }));
+        Some(CodecOutcome::Delayed(Delay::Backpressure))
     }
 }
 
-impl OffloadedAppend {
+impl WaitingAppend {
     fn finish<I: Io>(
         &mut self,
         cx: &mut Context<'_, I>,
@@ -170,7 +184,7 @@ impl OffloadedAppend {
         appender: &mut Appender<'_>,
         batches: &mut [u8],
     ) -> Result<CodecOutcome, RequestError> {
-        if let Some(result) = self.job.take() {
+        if let Some(result) = self.job.as_ref().and_then(OffloadJob::take) {
             self.valid = Some(accept(cx.pool, partition, result?, batches.len()));
         }
         let Some(valid) = &mut self.valid else {
@@ -189,9 +203,8 @@ impl OffloadedAppend {
 
 impl ValidBatches {
     /// The partition can take the received bytes, but recompressed ones may be more.
-    fn if_fitting(self, partition: &OpenPartition) -> CodecOutcome {
-        let fits = self.recompressed.as_ref().is_none_or(|it| partition.log().can_accept(it.len()));
-        if fits { CodecOutcome::Valid(self) } else { CodecOutcome::Delayed(Delay::Backpressure) }
+    fn fits(&self, partition: &OpenPartition) -> bool {
+        self.recompressed.as_ref().is_none_or(|it| partition.log().can_accept(it.len()))
     }
 }
 
@@ -215,7 +228,7 @@ fn rules_within(pool: &Pool, mut limits: BatchLimits, mut target: Option<Target>
         let expanded_max = pool.bytes_max() as u64 / EXPANDED_SHARE;
         limits.decompressed_bytes_max = limits.decompressed_bytes_max.min(expanded_max);
         if target.codec == Codec::Zstd && pool.bytes_max() < ALL_LEVELS_POOL_BYTES {
-            target.level = target.level.map(|level| level.min(3));
+            target.level = target.level.map(|level| level.min(cost::ZSTD_DEFAULT_LEVEL));
         }
     }
     Rules { limits, target }

@@ -23,6 +23,9 @@ pub const TIMER: u64 = 2_000;
 pub const KAFKA_METADATA_ROW: u64 = 350;
 pub const NATIVE_METADATA_ROW: u64 = 50;
 
+/// Higher levels take far more time and memory.
+pub const ZSTD_DEFAULT_LEVEL: i32 = 3;
+
 /// Decoding and answering any other request than a produce request.
 pub fn request(frame_bytes: usize) -> u64 {
     1_000 + 4 * frame_bytes as u64
@@ -54,7 +57,7 @@ pub fn decoded_byte(codec: Codec) -> u64 {
 /// Setting up a recompression, and recompressing one byte of records.
 pub fn recompression(Target { codec, level }: Target) -> (u64, u64) {
     match codec {
-        Codec::Zstd if level > Some(3) => (1_000_000, 1_000),
+        Codec::Zstd if level > Some(ZSTD_DEFAULT_LEVEL) => (1_000_000, 1_000),
         Codec::Zstd => (20_000, 20),
         Codec::Gzip => (50_000, 60),
         Codec::None | Codec::Snappy | Codec::Lz4 => (2_000, 8),
