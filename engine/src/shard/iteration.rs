@@ -69,6 +69,7 @@ impl<I: Io> Shard<I> {
             || self.partitions.has_work();
         let has_backpressure = self.connections.has_blocked()
             || self.fetches.awaits_drive()
+            || self.drives.has_waiting_reads()
             || self.internal.has_queued_appends();
         match self.next_deadline() {
             _ if is_busy => Wait::No,
@@ -288,6 +289,9 @@ impl<I: Io> Shard<I> {
         if self.fetches.has_loads() || self.fetches.awaits_drive() {
             let (refs, parts) = &mut self.split();
             parts.fetches.submit_disk_reads(refs);
+        }
+        if self.drives.has_waiting_reads() {
+            self.drives.submit_reads(&mut self.events);
         }
     }
 

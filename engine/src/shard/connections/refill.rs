@@ -7,6 +7,7 @@ use crate::io::buffers::{CLASS_BYTES, DIRECT_BLOCK, Pool, Slice, Window, blocks_
 use crate::io::{Io, Op};
 use crate::shard::ColdReads;
 use crate::shard::context::Context;
+use crate::shard::ids::ConnId;
 use crate::shard::response::{Piece, UnreadRange};
 
 /// The most bytes that are read for one send. They may exceed the pool's limit, because a response
@@ -19,9 +20,13 @@ pub(super) fn step_bytes(pool: &Pool) -> usize {
     if pool.in_use() > pool.bytes_max() / 2 { SCARCE_REFILL_BYTES } else { REFILL_BYTES }
 }
 
-/// Copies the leading unread ranges of `output` from the caches. Returns a read instead if the
-/// first piece is not cached.
-pub(super) fn refill<I: Io>(cx: &mut Context<'_, I>, output: &mut VecDeque<Piece>) -> Option<Op> {
+/// Copies the leading unread ranges of `output` from the caches. If the first piece is not cached,
+/// it queues a read instead, and returns false.
+pub(super) fn refill<I: Io>(
+    cx: &mut Context<'_, I>,
+    conn: ConnId,
+    output: &mut VecDeque<Piece>,
+) -> bool {
     let bytes_max = step_bytes(cx.pool);
     let (mut ready_bytes, mut at, mut window) = (0, 0, None);
     while ready_bytes < bytes_max && at < output.len() {
@@ -29,13 +34,16 @@ pub(super) fn refill<I: Io>(cx: &mut Context<'_, I>, output: &mut VecDeque<Piece
             let wanted = bytes_max - ready_bytes;
             let window = window.get_or_insert_with(|| cx.pool.window_past_bound(wanted));
             if !copy_cached(cx, range, range.len.min(wanted as u32), window) {
-                return (at == 0).then(|| read(cx, range));
+                if at == 0 {
+                    cx.drives.queue_read(range.drive.into(), conn, read(cx, range));
+                }
+                return at > 0;
             }
             replace_front(output, at, window.take(window.len()));
         }
         (ready_bytes, at) = (ready_bytes + output[at].len(), at + 1);
     }
-    None
+    true
 }
 
 /// Copies up to `max` bytes, and returns false if it has got none.
@@ -70,7 +78,7 @@ fn read<I: Io>(cx: &Context<'_, I>, range: &UnreadRange) -> Op {
     }
 }
 
-/// Takes the bytes of the read that [`refill`] has returned. An error is the position at which the
+/// Takes the bytes of the read that [`refill`] has queued. An error is the position at which the
 /// file has ended.
 pub(super) fn finish_read(output: &mut VecDeque<Piece>, mut bytes: Window) -> Result<(), u64> {
     let Some(Piece::Unread(range)) = output.front() else { unreachable!("it is being read") };

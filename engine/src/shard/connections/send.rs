@@ -95,6 +95,7 @@ impl Connections {
         file: FileId,
         read: Result<Window, Errno>,
     ) -> Option<TruncatedSend> {
+        cx.drives.end_read(id);
         let connection = find(&mut self.slots, id)?;
         connection.transport_mut().end_operation();
         match read.map(|bytes| connection.transport_mut().finish_read(bytes, cx.events.now())) {

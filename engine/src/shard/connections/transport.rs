@@ -244,8 +244,8 @@ impl Transport {
         self.is_suspended = false;
     }
 
-    /// The next send, unless one is in flight, nothing is queued, or the budget holds it back. It
-    /// is a read if the next bytes are only on the disk.
+    /// The next send, unless one is in flight, nothing is queued, the budget holds it back, or
+    /// its bytes have to be read from the disk first.
     #[inline]
     pub(super) fn next_send<I: Io>(&mut self, cx: &mut Context<'_, I>, id: ConnId) -> Option<Op> {
         if self.is_sending {
@@ -254,11 +254,9 @@ impl Transport {
         if self.unsent_bytes() > UNBUDGETED_BYTES_MAX && !self.admit_send(cx.work, cx.pool, id) {
             return None;
         }
-        if self.sent_bytes < self.unread_end
-            && let Some(read) = refill(cx, &mut self.output)
-        {
+        if self.sent_bytes < self.unread_end && !refill(cx, id, &mut self.output) {
             (self.is_sending, self.is_reading) = (true, true);
-            return Some(read);
+            return None;
         }
         self.take_send(cx.pool)
     }

@@ -4,13 +4,19 @@
 //! A bulk append asks before it is staged, and waits under backpressure. So the budget bounds what
 //! is written and not yet flushed, which every flush of the drive would pay for.
 
+mod streamed_reads;
+
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use super::event_loop::EventLoop;
+use super::ids::ConnId;
 use crate::io::drive_budget::{DriveBudget, DrivePermit, QUANTUM_BYTES};
+use crate::io::{Io, Op};
 use crate::log::{Partition, PartitionState};
 use crate::policy::FlushPolicy;
 use crate::types::{Handle, Micros, Offset};
+use streamed_reads::StreamedReads;
 
 /// A connection's appends are bulk beyond this rate (4 MB/s), or a burst of this many bytes.
 const SMALL_BYTES_PER_US: u64 = 4;
@@ -89,6 +95,7 @@ struct ShardDrive {
     /// The small append that is being timed, and when it was staged.
     sampled: Option<(StagedEnd, Micros)>,
     sample_at: Micros,
+    reads: StreamedReads,
 }
 
 pub(super) struct Drives {
@@ -96,6 +103,7 @@ pub(super) struct Drives {
     /// The time in which a small burst leaks out of its bucket.
     burst: Micros,
     has_unsettled: bool,
+    has_waiting_reads: bool,
 }
 
 /// Returns true if a policy flushes each append without a delay. Only then do the bytes of a permit
@@ -114,10 +122,20 @@ impl Drives {
         if setups.is_empty() {
             setups.push(DriveSetup { dirs: Vec::new(), budget: DriveBudget::new(QUANTUM_BYTES) });
         }
-        let drive =
-            |setup| ShardDrive { setup, grants: Vec::new(), sampled: None, sample_at: Micros(0) };
+        let drive = |setup| ShardDrive {
+            setup,
+            grants: Vec::new(),
+            sampled: None,
+            sample_at: Micros(0),
+            reads: StreamedReads::default(),
+        };
         let burst = Micros(SMALL_BURST_BYTES / SMALL_BYTES_PER_US);
-        Drives { burst, drives: setups.into_iter().map(drive).collect(), has_unsettled: false }
+        Drives {
+            burst,
+            drives: setups.into_iter().map(drive).collect(),
+            has_unsettled: false,
+            has_waiting_reads: false,
+        }
     }
 
     #[cfg(feature = "unstable-internals")]
@@ -173,6 +191,26 @@ impl Drives {
         meter.empty_at = meter.empty_at_with(bytes, now).min(later);
     }
 
+    /// Queues the read of a response that has begun, for [`Drives::submit_reads`].
+    pub fn queue_read(&mut self, drive: usize, conn: ConnId, read: Op) {
+        self.drives[drive].reads.push(conn, read);
+        self.has_waiting_reads = true;
+    }
+
+    #[inline]
+    pub fn has_waiting_reads(&self) -> bool {
+        self.has_waiting_reads
+    }
+
+    pub fn submit_reads<I: Io>(&mut self, events: &mut EventLoop<I>) {
+        self.drives.iter_mut().for_each(|drive| drive.reads.submit(&drive.setup.budget, events));
+        self.has_waiting_reads = self.drives.iter().any(|drive| drive.reads.has_waiting());
+    }
+
+    pub fn end_read(&mut self, conn: ConnId) {
+        self.drives.iter_mut().for_each(|drive| drive.reads.end(conn));
+    }
+
     #[inline]
     pub fn has_unsettled(&self) -> bool {
         self.has_unsettled
@@ -187,7 +225,7 @@ impl Drives {
             is_coming.then(|| end.offset <= log.durable_end())
         };
         self.has_unsettled = false;
-        for ShardDrive { setup, grants, sampled, sample_at } in &mut self.drives {
+        for ShardDrive { setup, grants, sampled, sample_at, .. } in &mut self.drives {
             if let Some((end, since)) = *sampled {
                 let outcome = is_durable(&end);
                 if outcome == Some(true) {

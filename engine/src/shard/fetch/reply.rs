@@ -170,7 +170,8 @@ impl Fetches {
                 Some((range, Source::Streamed)) => {
                     fetch.draft.cut(&mut window);
                     let (file, pos, len) = (range.file.clone(), range.pos, range.len as u32);
-                    fetch.draft.pieces.push(Piece::Unread(UnreadRange { file, pos, len }));
+                    let drive = refs.partitions.drive(fetch.spec.parts[at].handle) as u16;
+                    fetch.draft.pieces.push(Piece::Unread(UnreadRange { file, pos, len, drive }));
                 }
                 Some((_, Source::ResidencyUnknown)) => {
                     return self.try_cached_read(refs, fetch, at, window);

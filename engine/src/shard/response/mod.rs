@@ -99,6 +99,7 @@ pub(super) struct UnreadRange {
     pub file: SharedFile,
     pub pos: u64,
     pub len: u32,
+    pub drive: u16,
 }
 
 impl Piece {
