@@ -350,4 +350,6 @@ counters! {
     offloaded_jobs: Total,
     /// Times that a bulk append or a cold read was held back, so that small appends stay fast.
     drive_budget_waits: Total,
+    /// Flushes that a drive's budget has asked for before the topic's flush policy would.
+    paced_write_backs: Total,
 }

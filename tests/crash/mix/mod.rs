@@ -100,6 +100,7 @@ const SITUATIONS: &[&str] = &[
     "reads of moved partitions",
     "resumed steps",
     "waits for a drive",
+    "paced write-backs",
     "reads around damage",
     "revocations",
     "aborts by a switch of remote.acks",

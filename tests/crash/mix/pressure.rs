@@ -63,6 +63,7 @@ pub fn count(scene: &Scene, server: &Server) {
     scene.add("resumed steps", counters.backlog_turns);
     scene.add("offloaded jobs", counters.offloaded_jobs);
     scene.add("waits for a drive", counters.drive_budget_waits);
+    scene.add("paced write-backs", counters.paced_write_backs);
     for (has_happened, situation) in [
         (steps.short_pool > 0, "journals with a short pool"),
         (steps.few_descriptors > 0, "journals without descriptors"),

@@ -251,6 +251,11 @@ impl Partition {
             || admit::fits(self.backlog_bytes(), bytes, bytes_max)
     }
 
+    /// The staged bytes that are not durable yet.
+    pub(crate) fn volatile_bytes(&self) -> u64 {
+        self.staged_point().bytes.saturating_sub(self.durable.durable_point().bytes)
+    }
+
     /// The staged bytes that have not reached the stage at which the flush policy acks.
     fn backlog_bytes(&self) -> u64 {
         self.staged_point().bytes.saturating_sub(match self.policy() {

@@ -2,7 +2,8 @@
 //! ones, times the small ones, and holds the permits of the others until they are durable.
 //!
 //! A bulk append asks before it is staged, and waits under backpressure. So the budget bounds what
-//! is written and not yet flushed, which every flush of the drive would pay for.
+//! is written and not yet flushed, which every flush of the drive would pay for. A log that
+//! flushes later gets *paced write-back* for that: an early flush under a permit.
 
 mod streamed_reads;
 
@@ -27,6 +28,9 @@ const SMALL_AFTER: Micros = Micros(100_000);
 const SAMPLE_EVERY: Micros = Micros(4_000);
 /// Further appends may use the rest of a permit for this long.
 const CREDIT_FOR: Micros = Micros(1_000);
+
+/// Paced write-back flushes no less of a log, so that many slow logs do not flood a drive with syncs.
+const WRITE_BACK_BYTES_MIN: u64 = 512 << 10;
 
 /// The data directories on one drive, and its budget.
 #[derive(Clone, Debug)]
@@ -102,14 +106,14 @@ pub(super) struct Drives {
     drives: Vec<ShardDrive>,
     /// The time in which a small burst leaks out of its bucket.
     burst: Micros,
+    write_back_bytes_min: u64,
     has_unsettled: bool,
     has_waiting_reads: bool,
 }
 
-/// Returns true if a policy flushes each append without a delay. Only then do the bytes of a permit
-/// reach the drive while it is held.
+/// Returns true if a policy flushes each append without a delay.
 #[inline]
-pub(super) fn is_budgeted(policy: FlushPolicy) -> bool {
+pub(super) fn flushes_at_once(policy: FlushPolicy) -> bool {
     matches!(
         policy,
         FlushPolicy::Each | FlushPolicy::Dsync | FlushPolicy::Group { linger: Micros(0) }
@@ -132,6 +136,7 @@ impl Drives {
         let burst = Micros(SMALL_BURST_BYTES / SMALL_BYTES_PER_US);
         Drives {
             burst,
+            write_back_bytes_min: WRITE_BACK_BYTES_MIN,
             drives: setups.into_iter().map(drive).collect(),
             has_unsettled: false,
             has_waiting_reads: false,
@@ -141,6 +146,7 @@ impl Drives {
     #[cfg(feature = "unstable-internals")]
     pub fn lower_small_burst(&mut self, bytes: u64) {
         self.burst = Micros(bytes / SMALL_BYTES_PER_US);
+        self.write_back_bytes_min = bytes * WRITE_BACK_BYTES_MIN / SMALL_BURST_BYTES;
     }
 
     pub fn count(&self) -> usize {
@@ -191,6 +197,35 @@ impl Drives {
         meter.empty_at = meter.empty_at_with(bytes, now).min(later);
     }
 
+    /// Returns true if an append may be staged that leaves its log with `dirty_bytes` to write back.
+    pub fn admit_write_back(
+        &mut self,
+        drive: usize,
+        meter: &mut AppendMeter,
+        dirty_bytes: u64,
+        now: Micros,
+    ) -> bool {
+        if dirty_bytes < self.write_back_bytes_min {
+            meter.leave_queue();
+            return true;
+        }
+        self.budget(drive).admit(&mut meter.permit, dirty_bytes.max(QUANTUM_BYTES), now)
+    }
+
+    /// Returns true if such an append has taken a permit. The caller must then flush its log.
+    pub fn begin_write_back(
+        &mut self,
+        drive: usize,
+        meter: &mut AppendMeter,
+        end: StagedEnd,
+        now: Micros,
+    ) -> bool {
+        let Some(permit) = meter.permit.take() else { return false };
+        let bytes = permit.bytes();
+        self.has_unsettled = true;
+        self.drives[drive].charge(Some(permit), end, bytes, now)
+    }
+
     /// Queues the read of a response that has begun, for [`Drives::submit_reads`].
     pub fn queue_read(&mut self, drive: usize, conn: ConnId, read: Op) {
         self.drives[drive].reads.push(conn, read);
@@ -221,7 +256,8 @@ impl Drives {
     pub fn settle<'a>(&mut self, now: Micros, log_of: impl Fn(Handle) -> Option<&'a Partition>) {
         let is_durable = |end: &StagedEnd| {
             let log = log_of(end.handle).filter(|log| *log.state() == PartitionState::Open)?;
-            let is_coming = end.offset <= log.staged_end() && is_budgeted(log.policy());
+            let is_coming = end.offset <= log.staged_end()
+                && (flushes_at_once(log.policy()) || log.first_flush_waiter().is_some());
             is_coming.then(|| end.offset <= log.durable_end())
         };
         self.has_unsettled = false;

@@ -62,6 +62,8 @@ pub(crate) struct OpenPartition {
     expansion: u16,
     /// Until then, the page of the last write is taken to be cached.
     warm_until: Micros,
+    /// The bytes appended under the drive's budget since the last paced write-back.
+    dirty_bytes: u32,
     reopen: Reopen,
     copy: RemoteCopy,
     /// The time of the next retention pass.
@@ -99,6 +101,7 @@ impl OpenPartition {
             traffic: Traffic::default(),
             records_in: 0,
             warm_until: Micros(0),
+            dirty_bytes: 0,
             expansion: TEXT_EXPANSION,
             reopen,
             copy: RemoteCopy {
@@ -189,6 +192,20 @@ impl OpenPartition {
     pub(super) fn writes_after_pause(&mut self, now: Micros) -> bool {
         now >= std::mem::replace(&mut self.warm_until, now.plus(WARM_FOR))
             && !self.log.config().direct
+    }
+
+    /// The bytes that await paced write-back. The flush policy may have taken care of some.
+    pub fn dirty_bytes(&self) -> u64 {
+        self.log.volatile_bytes().min(self.dirty_bytes.into())
+    }
+
+    pub fn count_dirty(&mut self, bytes: usize) {
+        self.dirty_bytes = self.dirty_bytes.saturating_add(bytes as u32);
+    }
+
+    pub fn write_back(&mut self, now: Micros) {
+        self.dirty_bytes = 0;
+        self.log.flush(NOBODY, now);
     }
 
     pub fn expansion(&self) -> u64 {

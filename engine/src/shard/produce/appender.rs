@@ -3,7 +3,7 @@
 use crate::io::Io;
 use crate::shard::connections::AdmissionState;
 use crate::shard::context::Context;
-use crate::shard::drives::{StagedEnd, is_budgeted};
+use crate::shard::drives::{StagedEnd, flushes_at_once};
 use crate::shard::partitions::OpenPartition;
 use crate::shard::work::Continuation;
 use crate::types::Handle;
@@ -37,9 +37,19 @@ impl Appender<'_> {
             self.state.meter.leave_queue();
             return Some(Delay::Backpressure);
         }
-        if is_budgeted(partition.log().config().flush)
-            && !cx.drives.admit(partition.drive(), &mut self.state.meter, bytes, cx.events.now())
-        {
+        let (drive, meter, now) = (partition.drive(), &mut self.state.meter, cx.events.now());
+        let is_admitted = if flushes_at_once(partition.log().config().flush) {
+            cx.drives.admit(drive, meter, bytes, now)
+        } else {
+            !cx.drives.budget(drive).applies(now)
+                || cx.drives.admit_write_back(
+                    drive,
+                    meter,
+                    partition.dirty_bytes() + bytes as u64,
+                    now,
+                )
+        };
+        if !is_admitted {
             cx.metrics.count(|sum| sum.drive_budget_waits += 1);
             return Some(Delay::Backpressure);
         }
@@ -54,13 +64,20 @@ impl Appender<'_> {
     pub(super) fn staged<I: Io>(
         self,
         cx: &mut Context<'_, I>,
-        partition: &OpenPartition,
+        partition: &mut OpenPartition,
         handle: Handle,
         bytes: usize,
     ) {
-        if is_budgeted(partition.log().config().flush) {
-            let end = StagedEnd { handle, offset: partition.log().staged_end() };
-            cx.drives.staged(partition.drive(), &mut self.state.meter, end, bytes, cx.events.now());
+        let (drive, meter, now) = (partition.drive(), &mut self.state.meter, cx.events.now());
+        let end = StagedEnd { handle, offset: partition.log().staged_end() };
+        if flushes_at_once(partition.log().config().flush) {
+            cx.drives.staged(drive, meter, end, bytes, now);
+        } else if cx.drives.budget(drive).applies(now) {
+            partition.count_dirty(bytes);
+            if cx.drives.begin_write_back(drive, meter, end, now) {
+                cx.metrics.count(|sum| sum.paced_write_backs += 1);
+                partition.write_back(now);
+            }
         }
     }
 }
