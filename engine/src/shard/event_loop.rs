@@ -235,3 +235,26 @@ impl<I: Io> EventLoop<I> {
         result
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::io::Write;
+
+    use super::*;
+    use crate::io::Outcome;
+    use crate::io::syscall::{SyscallIo, SyscallOptions};
+
+    #[test]
+    fn a_request_that_came_during_a_stall_counts_from_its_arrival() {
+        let mut io = SyscallIo::new(SyscallOptions::inline()).unwrap();
+        let (listener, address) = io.listen(([127, 0, 0, 1], 0).into()).unwrap();
+        let mut client = std::net::TcpStream::connect(address).unwrap();
+        let accepted = BlockingFs::new(&mut io, Pool::new(1 << 20)).run(Op::Accept { listener });
+        let Ok((Outcome::Accepted { socket, .. }, _)) = accepted else { panic!("{accepted:?}") };
+        let mut events = EventLoop::new(io);
+        client.write_all(b"request").unwrap();
+        std::thread::sleep(std::time::Duration::from_millis(200));
+        events.reap(Wait::No).unwrap();
+        assert!(events.now().since(events.arrival(socket)) >= Micros(100_000));
+    }
+}

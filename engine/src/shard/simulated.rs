@@ -162,6 +162,15 @@ impl SimulatedShard {
         self.shard.work.spent()
     }
 
+    pub fn work_quota_ns(&self) -> u64 {
+        self.shard.work.quota()
+    }
+
+    /// Returns true if the shard has suspended work that it will resume.
+    pub fn has_backlog(&self) -> bool {
+        self.shard.work.has_backlog() && !matches!(self.shard.lifecycle, super::Lifecycle::Ended)
+    }
+
     /// The shard's own counters, without those of its logs and its engine.
     pub fn counters(&self) -> ShardCounters {
         ShardCounters { offloaded_jobs: self.shard.offload.jobs(), ..self.shard.metrics.counters() }

@@ -9,6 +9,7 @@ use ringlog::format::batch::Codec;
 use ringlog::format::builder::BatchBuilder;
 use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
+use ringlog::io::drive_budget::{DriveBudget, QUANTUM_BYTES};
 use ringlog::io::send_path::SendPath;
 use ringlog::io::sim::{SimSocket, World};
 use ringlog::log::datadir::META;
@@ -22,7 +23,7 @@ use ringlog::shard::histograms::{Counters, Stages};
 use ringlog::shard::mailbox::{FromShard, PartitionSpec, ShardBox, ToShard, TopicSettings};
 use ringlog::shard::security::ShardSecurity;
 use ringlog::shard::simulated::{ShardBuilder, SimulatedShard};
-use ringlog::shard::{ColdReads, FetchConfig, JournalConfig, ShardConfig};
+use ringlog::shard::{ColdReads, DriveSetup, FetchConfig, JournalConfig, ShardConfig};
 use ringlog::types::{AckLevel, Handle, Micros, Offset, ShardId};
 
 pub const DATA_DIR: &str = "/data";
@@ -32,6 +33,7 @@ pub const ID: uuid::Uuid = uuid::Uuid::from_bytes([7; 16]);
 /// One shard on the simulated machine. The test plays the control thread.
 pub struct SimShard {
     pub pool: Pool,
+    pub budget: Arc<DriveBudget>,
     pub world: World,
     pub shard: SimulatedShard,
     pub mail: ShardBox,
@@ -151,6 +153,8 @@ impl SimShard {
         builder.setup.limits.decoded_bytes_max = setup.decoded_bytes_max;
         builder.setup.downloads = setup.downloads.clone();
         builder.setup.security = setup.security.clone();
+        let budget = DriveBudget::new(QUANTUM_BYTES);
+        builder.setup.drives = vec![DriveSetup { dirs: Vec::new(), budget: Arc::clone(&budget) }];
         if setup.shares_stop_flushes {
             world.write_file_durably(Path::new(DATA_DIR).join(META), "");
             builder.setup.stop_syncfs_dirs.push(DATA_DIR.into());
@@ -159,6 +163,7 @@ impl SimShard {
         let (mail, shard) = (builder.mailbox.clone(), builder.build());
         let mut served = SimShard {
             pool,
+            budget,
             world,
             shard,
             mail,

@@ -3,6 +3,7 @@
 
 mod aborted;
 mod bounds;
+mod busy_drive;
 mod cut_off;
 mod direct;
 mod dropping;

@@ -52,6 +52,8 @@ pub struct Pressure {
     /// In these two, the shard slept until the receiver woke it.
     pub full_control_mailbox: u64,
     pub full_coordinator_mailbox: u64,
+    /// The time that has passed inside iterations, in which a shard waited for a drive.
+    pub blocked_us: u64,
 }
 
 impl Pressure {

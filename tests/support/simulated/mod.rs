@@ -9,6 +9,7 @@
 //! | `connection.rs` | a client's socket, which receives whole frames                  |
 
 mod connection;
+mod fairness;
 mod limits;
 mod threads;
 

@@ -13,7 +13,7 @@ use ringlog::internals::simulation::SimulatedTiering;
 use ringlog::io::Io;
 use ringlog::io::blocking::BlockingFs;
 use ringlog::io::buffers::Pool;
-use ringlog::io::drive_budget::{DriveBudget, QUANTUM_BYTES};
+use ringlog::io::drive_budget::{DriveBudget, DrivePermit, QUANTUM_BYTES};
 use ringlog::io::sim::{Prng, SimIo, World};
 use ringlog::log::Partition;
 use ringlog::protocol::api::Request;
@@ -29,6 +29,7 @@ use ringlog::shard::mailbox::{
 use ringlog::shard::simulated::{ShardBuilder, SimulatedShard};
 use ringlog::types::{Micros, ShardId};
 
+use super::fairness::Fairness;
 use super::{Options, Pressure, Response};
 
 /// Runs the clients once. They get the listeners of each shard, or none while the server stops, and
@@ -49,12 +50,14 @@ struct ShardThread {
     stalled_steps: u64,
     /// The shard's counters, which outlive it here.
     counters: ShardCounters,
+    fairness: Fairness,
 }
 
 pub struct Threads {
     pub world: World,
     pub control: Control<SimIo>,
     pub drives: Vec<DriveSetup>,
+    foreign_permit: Option<DrivePermit>,
     pub listeners: Vec<Listeners>,
     pub catalogue: Arc<Catalogue>,
     /// The partitions that the shards were told to open, by handle.
@@ -146,7 +149,14 @@ impl ShardThread {
         let (mailbox, counters) = (builder.mailbox.clone(), ShardCounters::default());
         let listeners = Listeners { native: builder.address, kafka };
         (
-            ShardThread { shard: None, sent, mailbox, stalled_steps: 0, counters },
+            ShardThread {
+                shard: None,
+                sent,
+                mailbox,
+                stalled_steps: 0,
+                counters,
+                fairness: Fairness::default(),
+            },
             builder,
             intercepted,
             listeners,
@@ -154,7 +164,7 @@ impl ShardThread {
     }
 
     /// Returns false if the engine has failed.
-    fn tick(&mut self, pressure: &mut Pressure) -> bool {
+    fn tick(&mut self, world: &World, pressure: &mut Pressure) -> bool {
         self.shard.take_if(|shard| shard.is_ended());
         let Some(shard) = &mut self.shard else { return true };
         let is_asleep = shard.is_asleep();
@@ -162,7 +172,9 @@ impl ShardThread {
         if is_asleep {
             return true;
         }
-        let ticked = shard.tick();
+        let (began, ticked) = (world.now(), shard.tick());
+        pressure.blocked_us += world.now().since(began).0;
+        self.fairness.check(shard);
         self.counters = shard.counters();
         ticked.is_ok()
     }
@@ -225,7 +237,18 @@ impl Threads {
             next_checkpoint: interval.map_or(Micros::NEVER, |pause| world.now().plus(pause)),
             prng,
             round_steps: 0,
+            foreign_permit: None,
         })
+    }
+
+    /// Acts as a further shard, whose small appends and bulk transfers come and go.
+    fn disturb_drive(&mut self) {
+        self.foreign_permit.take_if(|_| self.prng.per_mille(150));
+        if self.foreign_permit.is_none() && self.prng.per_mille(30) {
+            let budget = &self.drives[self.prng.below(self.drives.len() as u64) as usize].budget;
+            budget.note_small_append(self.world.now());
+            budget.admit(&mut self.foreign_permit, 1 << 30, self.world.now());
+        }
     }
 
     pub fn to_control(&self) -> SyncSender<FromShard> {
@@ -342,8 +365,11 @@ impl Threads {
             if thread.stalled_steps > 0 {
                 thread.stalled_steps -= 1;
             } else if !self.world.stopped() {
-                assert!(thread.tick(&mut self.pressure) || self.world.stopped());
+                assert!(thread.tick(&self.world, &mut self.pressure) || self.world.stopped());
             }
+        }
+        if self.options.limits.small_burst_bytes.is_some() {
+            self.disturb_drive();
         }
         if self.from_shards.is_some() && self.prng.per_mille(self.options.stalls_per_mille) {
             self.control_stalled_steps = self.prng.below(20);

@@ -67,6 +67,11 @@ impl WorkBudget {
         3 * self.quota
     }
 
+    #[inline]
+    pub fn has_backlog(&self) -> bool {
+        !self.backlog.is_empty()
+    }
+
     pub fn spent(&self) -> u64 {
         self.spent
     }
@@ -75,7 +80,7 @@ impl WorkBudget {
     /// much of the work, and must count as busy time.
     #[inline]
     pub fn is_busy(&self) -> bool {
-        self.spent >= self.quota || !self.backlog.is_empty()
+        self.spent >= self.quota || self.has_backlog()
     }
 
     #[inline]

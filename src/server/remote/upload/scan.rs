@@ -196,3 +196,23 @@ impl<F: FnMut(Bytes) -> bool> Cutter<F> {
         if is_taken { Ok(()) } else { Err(io::ErrorKind::BrokenPipe.into()) }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::io::now;
+
+    #[test]
+    fn an_upload_reads_nothing_while_its_drive_has_a_full_window() {
+        let data_dir = tempfile::tempdir().unwrap();
+        let path = data_dir.path().join("t-0/0.log");
+        host().write(&path, &[1; 1000]).unwrap();
+        let (budget, mut permit, began) = (DriveBudget::new(1), None, now());
+        budget.note_small_append(began);
+        assert!(budget.admit(&mut permit, 64 << 20, began));
+        let drives = [DriveSetup { dirs: vec![data_dir.path().into()], budget }];
+        let range = LogRange { path, bytes: 0..1000, offsets: 0..1, is_direct: false };
+        scan(&range, &drives, |_| true).unwrap();
+        assert!(!drives[0].budget.applies(now()));
+    }
+}

@@ -1,0 +1,126 @@
+//! Background work gives way on a drive with small appends, and a shard does not wait for a drive.
+
+use std::cell::Cell;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use ringlog::format::batch::Codec;
+use ringlog::format::builder::BatchBuilder;
+use ringlog::io::Op;
+use ringlog::io::drive_budget::{DriveBudget, DrivePermit};
+use ringlog::io::sim::World;
+use ringlog::protocol::offsets::RollRequest;
+use ringlog::protocol::produce::ProduceRequest;
+use ringlog::protocol::topics::CreateRequest;
+use ringlog::types::{AckLevel, Micros};
+
+use super::harness::{Setup, SimShard};
+use super::offloaded::timed_batch;
+use super::{SEED, ask, lens, part};
+use crate::support::simulated::{Connection, Options, Server};
+
+/// Acts as another shard, which has just had a small append, and has filled the drive's window.
+fn occupy(budget: &Arc<DriveBudget>, world: &World) -> Option<DrivePermit> {
+    let mut permit = None;
+    budget.note_small_append(world.now());
+    assert!(budget.admit(&mut permit, 64 << 20, world.now()), "a permit has leaked");
+    permit
+}
+
+#[test]
+fn a_topic_that_flushes_later_is_written_back_in_steps_only_beside_small_appends() {
+    for policy in ["os", "interval:10s", "bytes:1GiB"] {
+        let mut server = SimShard::create(SEED, &Setup::default().flush(policy));
+        let (handle, mut wire, records) =
+            (server.handles[0], server.connect(), timed_batch(300, Codec::None));
+        (0..4).for_each(|_| _ = server.produce(&mut wire, handle, &records));
+        for step in 0..3 {
+            let permit = occupy(&server.budget, &server.world);
+            (0..2).for_each(|_| _ = wire.produce(handle, AckLevel::Policy, &records));
+            server.run_us(20_000);
+            assert!(wire.poll().is_some() && wire.poll().is_none(), "{policy}");
+            assert_eq!(server.counters().flushes, step, "{policy}");
+            drop(permit);
+            server.run_us(20_000);
+            assert!(wire.poll().is_some_and(|ack| ack.header.is_ok()), "{policy}");
+            assert_eq!(server.shard.simulate_on_log(handle, |log| log.unflushed_bytes()), Some(0));
+        }
+    }
+}
+
+#[test]
+fn a_response_whose_pages_are_evicted_reads_them_within_the_budget() {
+    let mut server = SimShard::create(SEED, &Setup::default());
+    let (handle, mut wire, records) =
+        (server.handles[0], server.connect(), timed_batch(700, Codec::None));
+    (0..3).for_each(|_| _ = server.produce(&mut wire, handle, &records));
+    let mut leaving = server.connect();
+    for wire in [&mut wire, &mut leaving] {
+        wire.send(&ask(&[part(handle, 0, 4 << 20)], 4 << 20, 1, 0));
+    }
+    server.run_us(5_000);
+    server.world.faults(|faults| faults.is_resident = false);
+    let permit = occupy(&server.budget, &server.world);
+    for _ in 0..500 {
+        server.run_us(100);
+        assert!(wire.poll().is_none() && leaving.poll().is_none());
+    }
+    drop((permit, leaving));
+    assert_eq!(lens(&server.response(&mut wire)), [3 * records.len()]);
+    assert!(server.budget.applies(server.world.now()), "it has waited for the budget's end");
+    occupy(&server.budget, &server.world);
+}
+
+/// Compacts 900 kB of distinct keys after `prepare`. Returns the time and the flushes that it took.
+fn compact(
+    prepare: impl FnOnce(&Arc<DriveBudget>, &World) -> Option<DrivePermit>,
+) -> (Micros, u32) {
+    let world = World::new(SEED);
+    let mut server = Server::start(&world, &Options::default()).unwrap();
+    let configs = vec![("cleanup.policy", "compact")];
+    server
+        .call_control(&CreateRequest { name: "t", partitions: 1, configs })
+        .unwrap()
+        .ok()
+        .unwrap();
+    let (handle, mut builder) = (server.partition("t", 0).unwrap().handle, BatchBuilder::new());
+    for key in [0].into_iter().chain(0..90) {
+        builder.append(Some(&[key]), Some(&[1; 10_000]), &[], world.wall_ms());
+    }
+    let batches = builder.finish(Codec::None, None).unwrap();
+    let client = Connection::open(&world, server.listeners[0].native);
+    client.send_request(&ProduceRequest { handle, ack: AckLevel::Policy, batches });
+    client.send_request(&RollRequest { handle });
+    (0..500).for_each(|_| server.step().unwrap());
+    let (flushes, began) = (Rc::new(Cell::new(0)), world.now());
+    let (seen, _permit) = (Rc::clone(&flushes), prepare(&server.drives[0].budget, &world));
+    world.observe_ops(move |op| {
+        seen.set(seen.get() + u32::from(matches!(op, Op::Fdatasync { .. })))
+    });
+    server.cleaner()(&mut |_| server.step().is_err());
+    server.run_until(|server| server.counters().compactions == 1).unwrap();
+    (world.now().since(began), flushes.get())
+}
+
+#[test]
+fn the_cleaner_waits_for_its_turn_and_flushes_in_steps_beside_small_appends() {
+    let (alone, flushes_alone) = compact(|_, _| None);
+    let (_, flushes) = compact(|budget, world| occupy(budget, world).and(None));
+    let (queued, _) = compact(occupy);
+    assert!(flushes >= flushes_alone + 3, "{flushes} flushes, and {flushes_alone} alone");
+    assert!(queued > alone.plus(Micros(200_000)), "{queued:?}, and {alone:?} alone");
+}
+
+#[test]
+fn a_shard_does_not_wait_for_the_files_of_a_new_topic() {
+    let world = World::new(SEED);
+    let mut server = Server::start(&world, &Options::default()).unwrap();
+    world.faults(|faults| faults.other_us = 5_000);
+    let (before, configs) = (server.pressure.blocked_us, Vec::new());
+    server
+        .call_control(&CreateRequest { name: "t", partitions: 3, configs })
+        .unwrap()
+        .ok()
+        .unwrap();
+    assert_eq!(server.pressure.blocked_us, before);
+}
