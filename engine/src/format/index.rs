@@ -191,9 +191,11 @@ impl IndexLimits {
 #[derive(Clone, Debug)]
 pub struct IndexBuilder {
     base_offset: i64,
-    limits: IndexLimits,
-    offset_count: usize,
-    time_count: usize,
+    interval_bytes: u32,
+    /// The entries that each index can still take. Each append copies the builder, so it is small.
+    offsets_left: u32,
+    times_left: u32,
+    has_offsets: bool,
     /// The last entry of `.index`, or zeros if there is none.
     last: OffsetEntry,
     /// The timestamp of the last entry of `.timeindex`, or -1 if there is none.
@@ -203,14 +205,19 @@ pub struct IndexBuilder {
     relative_offset_of_max: u32,
 }
 
+fn entries_left(capacity: usize, count: usize) -> u32 {
+    u32::try_from(capacity.saturating_sub(count)).unwrap_or(u32::MAX)
+}
+
 impl IndexBuilder {
     /// Begins the indexes of an empty segment.
     pub fn new(base_offset: i64, limits: IndexLimits) -> IndexBuilder {
         IndexBuilder {
             base_offset,
-            limits,
-            offset_count: 0,
-            time_count: 0,
+            interval_bytes: limits.interval_bytes,
+            offsets_left: entries_left(limits.offset_capacity(), 0),
+            times_left: entries_left(limits.time_capacity(), 0),
+            has_offsets: false,
             last: OffsetEntry { relative_offset: 0, pos: 0 },
             last_timestamp: -1,
             max_timestamp: -1,
@@ -224,8 +231,10 @@ impl IndexBuilder {
     /// caller must pass the batches after that entry to `on_stored`.
     pub fn resume(base_offset: i64, limits: IndexLimits, index: &[u8], timeindex: &[u8]) -> Self {
         let mut builder = IndexBuilder::new(base_offset, limits);
-        builder.offset_count = index.len() / OFFSET_ENTRY_LEN;
-        builder.time_count = timeindex.len() / TIME_ENTRY_LEN;
+        builder.has_offsets = index.len() >= OFFSET_ENTRY_LEN;
+        builder.offsets_left =
+            entries_left(limits.offset_capacity(), index.len() / OFFSET_ENTRY_LEN);
+        builder.times_left = entries_left(limits.time_capacity(), timeindex.len() / TIME_ENTRY_LEN);
         if let Some(last) = offset_entries(index).next_back() {
             builder.last = last;
         }
@@ -250,14 +259,14 @@ impl IndexBuilder {
         self.on_stored(last_offset, max_timestamp);
         let relative_offset = relative_offset(self.base_offset, last_offset)?;
         let pos = u32::try_from(pos).ok().filter(|pos| *pos <= COLUMN_MAX)?;
-        if pos.saturating_sub(self.last.pos) <= self.limits.interval_bytes || self.is_full() {
+        if pos.saturating_sub(self.last.pos) <= self.interval_bytes || self.is_full() {
             return None;
         }
-        if self.offset_count > 0 && relative_offset <= self.last.relative_offset {
+        if self.has_offsets && relative_offset <= self.last.relative_offset {
             return None;
         }
         self.last = OffsetEntry { relative_offset, pos };
-        self.offset_count += 1;
+        (self.has_offsets, self.offsets_left) = (true, self.offsets_left.saturating_sub(1));
         Some((self.last, self.time_entry()))
     }
 
@@ -282,8 +291,7 @@ impl IndexBuilder {
 
     /// Returns true if either index is full, so that the log must roll.
     pub fn is_full(&self) -> bool {
-        self.offset_count >= self.limits.offset_capacity()
-            || self.time_count >= self.limits.time_capacity()
+        self.offsets_left == 0 || self.times_left == 0
     }
 
     /// Returns the greatest timestamp of the segment, or -1, and the last offset of the first batch
@@ -305,7 +313,7 @@ impl IndexBuilder {
             return None;
         }
         self.last_timestamp = self.max_timestamp;
-        self.time_count += 1;
+        self.times_left = self.times_left.saturating_sub(1);
         Some(TimeEntry {
             timestamp: self.max_timestamp,
             relative_offset: self.relative_offset_of_max,
