@@ -82,6 +82,11 @@ impl<I: Io> Disk<I> {
         BlockingFs::with_retries(&mut self.io, self.pool.clone())
     }
 
+    /// For work that is repeated for each partition, where the pauses of retries would add up.
+    pub fn without_retries(&mut self) -> BlockingFs<'_, I> {
+        BlockingFs::new(&mut self.io, self.pool.clone())
+    }
+
     pub fn now(&self) -> Micros {
         self.io.now()
     }

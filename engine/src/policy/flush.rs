@@ -16,7 +16,7 @@ pub use crate::compat::policy::writes_durably;
 /// Determines when written data is made durable, and whether acks wait for that.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum FlushPolicy {
-    /// Write-back is left to the kernel. A segment is flushed only when it rolls.
+    /// Write-back is left to the kernel. The policy flushes a segment only when it rolls.
     Os,
     /// Acks precede the flush by at most this time.
     Interval(Micros),

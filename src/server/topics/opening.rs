@@ -54,7 +54,7 @@ impl Opening {
                 error = Some(why.to_string());
                 cx.send(shard, order);
             } else if let ToShard::Open(spec) = &order {
-                spec.open_new_log(&mut cx.disk.blocking());
+                spec.open_new_log(&mut cx.disk.without_retries());
                 self.unopened.insert(spec.handle, (shard, self.topics.len()));
                 self.unsent[usize::from(shard.0)].push_back(order);
             }

@@ -49,6 +49,21 @@ fn a_topic_that_flushes_later_is_written_back_in_steps_only_beside_small_appends
 }
 
 #[test]
+fn a_permit_is_held_during_a_write_back_and_not_during_a_linger() {
+    for (policy, is_held) in [("os", true), ("group:50us", true), ("group:200ms", false)] {
+        let mut server = SimShard::create(SEED, &Setup::default().flush(policy));
+        server.world.faults(|faults| (faults.write_us, faults.fdatasync_us) = (20_000, 20_000));
+        server.budget.note_small_append(server.world.now());
+        let mut wire = server.connect();
+        wire.produce(server.handles[0], AckLevel::Policy, &timed_batch(600, Codec::None));
+        for is_full in [is_held, is_held, false] {
+            server.run_us(18_000);
+            assert_eq!(!server.budget.admit(&mut None, 1, server.world.now()), is_full, "{policy}");
+        }
+    }
+}
+
+#[test]
 fn a_response_whose_pages_are_evicted_reads_them_within_the_budget() {
     let mut server = SimShard::create(SEED, &Setup::default());
     let (handle, mut wire, records) =

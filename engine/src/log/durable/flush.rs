@@ -33,6 +33,11 @@ impl Durable {
             && !is_asked
             && rate.flush_bytes() < DELAYED_BYTES_MAX;
         let is_in_place = is_asked || self.awaits_flush_in_place();
+        let wanted = if self.awaits_write_back() && self.write_back_until <= self.written() {
+            wanted.max(Some(self.write_back_until))
+        } else {
+            wanted
+        };
         for (number, segment) in segments.live_mut() {
             let Some(file) = segment.open_file() else { continue };
             // Truncate first, so that one `fdatasync` covers both the records and the size.

@@ -37,6 +37,8 @@ pub(super) struct Durable {
     in_place_until: Offset,
     /// The journal waits until the records before this offset are flushed.
     checkpoint_until: Offset,
+    /// The records before this offset are flushed once they are written, although no ack waits.
+    write_back_until: Offset,
     old_policy: Option<OldPolicy>,
     /// Only [`Durable::reveal`] advances the high watermark.
     is_high_held: bool,
@@ -56,6 +58,7 @@ impl Durable {
             journaled: end.end,
             in_place_until: end.end,
             checkpoint_until: end.end,
+            write_back_until: end.end,
             old_policy: None,
             is_high_held: false,
             flushes: 0,
@@ -100,6 +103,14 @@ impl Durable {
     #[inline]
     pub fn awaits_flush_in_place(&self) -> bool {
         self.flushed < self.in_place_until
+    }
+
+    pub fn write_back(&mut self) {
+        self.write_back_until = self.marks.staged();
+    }
+
+    pub fn awaits_write_back(&self) -> bool {
+        self.marks.durable() < self.write_back_until
     }
 
     pub fn checkpoint(&mut self) {
@@ -229,6 +240,7 @@ impl Durable {
     /// Rolls back the offsets that are neither written nor journaled. Returns the new end offset.
     pub fn roll_back(&mut self) -> Offset {
         self.marks.roll_back(self.journaled);
+        self.write_back_until = self.write_back_until.min(self.marks.staged());
         self.flush_in_place();
         self.marks.staged()
     }

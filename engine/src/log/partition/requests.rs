@@ -27,6 +27,17 @@ impl Partition {
         self.common.wake.soon();
     }
 
+    /// Flushes the staged records without an ack. A linger would delay this too.
+    pub(crate) fn write_back(&mut self) {
+        self.flush_in_place();
+        self.durable.write_back();
+        self.common.wake.soon();
+    }
+
+    pub(crate) fn awaits_write_back(&self) -> bool {
+        self.durable.awaits_write_back()
+    }
+
     /// Replaces the flush policy. Staged records are flushed first, and the ack signals that only
     /// the new policy applies.
     pub fn set_policy(&mut self, policy: FlushPolicy, waiter: Waiter, now: Micros) {

@@ -3,7 +3,7 @@
 //!
 //! A bulk append asks before it is staged, and waits under backpressure. So the budget bounds what
 //! is written and not yet flushed, which every flush of the drive would pay for. A log that
-//! flushes later gets *paced write-back* for that: an early flush under a permit.
+//! acks before its flush gets *paced write-back* for that: an early flush under a permit.
 
 mod streamed_reads;
 
@@ -111,12 +111,12 @@ pub(super) struct Drives {
     has_waiting_reads: bool,
 }
 
-/// Returns true if a policy flushes each append without a delay.
+/// Returns true if a policy flushes each append within a millisecond.
 #[inline]
 pub(super) fn flushes_at_once(policy: FlushPolicy) -> bool {
     matches!(
         policy,
-        FlushPolicy::Each | FlushPolicy::Dsync | FlushPolicy::Group { linger: Micros(0) }
+        FlushPolicy::Each | FlushPolicy::Dsync | FlushPolicy::Group { linger: Micros(..=1_000) }
     )
 }
 
@@ -257,7 +257,7 @@ impl Drives {
         let is_durable = |end: &StagedEnd| {
             let log = log_of(end.handle).filter(|log| *log.state() == PartitionState::Open)?;
             let is_coming = end.offset <= log.staged_end()
-                && (flushes_at_once(log.policy()) || log.first_flush_waiter().is_some());
+                && (flushes_at_once(log.policy()) || log.awaits_write_back());
             is_coming.then(|| end.offset <= log.durable_end())
         };
         self.has_unsettled = false;

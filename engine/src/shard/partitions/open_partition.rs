@@ -203,9 +203,9 @@ impl OpenPartition {
         self.dirty_bytes = self.dirty_bytes.saturating_add(bytes as u32);
     }
 
-    pub fn write_back(&mut self, now: Micros) {
+    pub fn write_back(&mut self) {
         self.dirty_bytes = 0;
-        self.log.flush(NOBODY, now);
+        self.log.write_back();
     }
 
     pub fn expansion(&self) -> u64 {

@@ -41,7 +41,7 @@ impl Appender<'_> {
         let is_admitted = if flushes_at_once(partition.log().config().flush) {
             cx.drives.admit(drive, meter, bytes, now)
         } else {
-            !cx.drives.budget(drive).applies(now)
+            !is_paced(cx, partition)
                 || cx.drives.admit_write_back(
                     drive,
                     meter,
@@ -72,12 +72,20 @@ impl Appender<'_> {
         let end = StagedEnd { handle, offset: partition.log().staged_end() };
         if flushes_at_once(partition.log().config().flush) {
             cx.drives.staged(drive, meter, end, bytes, now);
-        } else if cx.drives.budget(drive).applies(now) {
+        } else if is_paced(cx, partition) {
             partition.count_dirty(bytes);
             if cx.drives.begin_write_back(drive, meter, end, now) {
                 cx.metrics.count(|sum| sum.paced_write_backs += 1);
-                partition.write_back(now);
+                partition.write_back();
             }
         }
     }
+}
+
+/// Returns true if a log needs paced write-back now. One with a long linger gets none, because its
+/// permit would keep the drive idle.
+#[inline]
+fn is_paced<I: Io>(cx: &Context<'_, I>, partition: &OpenPartition) -> bool {
+    cx.drives.budget(partition.drive()).applies(cx.events.now())
+        && !partition.log().policy().promises_durable()
 }
