@@ -111,11 +111,24 @@ impl DriveBudget {
         bytes: u64,
         now: Micros,
     ) -> bool {
+        self.admit_behind(1, permit, bytes, now)
+    }
+
+    /// Like [`DriveBudget::admit`], but also admits behind this many `transfers` of the same size.
+    pub(crate) fn admit_behind(
+        self: &Arc<Self>,
+        transfers: u64,
+        permit: &mut Option<DrivePermit>,
+        bytes: u64,
+        now: Micros,
+    ) -> bool {
         if !self.applies(now) {
             *permit = None;
             return true;
         }
-        permit.get_or_insert_with(|| self.request(bytes, now)).poll(now)
+        let permit = permit.get_or_insert_with(|| self.request(bytes, now));
+        permit.is_granted = permit.is_granted || permit.fits_behind(transfers, now);
+        permit.is_granted
     }
 
     fn request(self: &Arc<Self>, bytes: u64, now: Micros) -> DrivePermit {
@@ -139,8 +152,8 @@ impl DrivePermit {
         self.bytes
     }
 
-    /// Returns true once the transfer may begin.
-    fn poll(&mut self, now: Micros) -> bool {
+    /// Returns true if the bytes ahead fit the window, or this many `transfers` of the same size.
+    pub(crate) fn fits_behind(&mut self, transfers: u64, now: Micros) -> bool {
         let budget = &*self.budget;
         let released = budget.released_bytes.load(Relaxed);
         if released != self.progress.0 {
@@ -151,14 +164,14 @@ impl DrivePermit {
         } else {
             budget.window_bytes.load(Relaxed)
         };
-        let ahead_max = window.max(self.bytes.min(PAIRED_BYTES_MAX));
-        self.is_granted |= self.start.saturating_sub(released) <= ahead_max
+        let ahead_max = window.max(transfers * self.bytes.min(PAIRED_BYTES_MAX));
+        let fits = self.start.saturating_sub(released) <= ahead_max
             || !budget.applies(now)
             || now.since(self.progress.1) >= PATIENCE;
-        if !self.is_granted && !budget.has_waited.load(Relaxed) {
+        if !fits && !budget.has_waited.load(Relaxed) {
             budget.has_waited.store(true, Relaxed);
         }
-        self.is_granted
+        fits
     }
 }
 
@@ -191,7 +204,7 @@ mod tests {
             while in_flight.pop_front_if(|(end, _)| *end <= now).is_some() {
                 bytes += QUANTUM_BYTES * u64::from(counts);
             }
-            while waiting.poll(Micros(now)) {
+            while waiting.fits_behind(1, Micros(now)) {
                 busy_until = busy_until.max(now) + QUANTUM_BYTES / bytes_per_us;
                 let next = budget.request(QUANTUM_BYTES, Micros(now));
                 in_flight
@@ -221,6 +234,6 @@ mod tests {
         let budget = DriveBudget::new(QUANTUM_BYTES);
         let [_hung, _too, mut next] = [(); 3].map(|()| budget.request(QUANTUM_BYTES, Micros(0)));
         budget.note_small_append(PATIENCE);
-        assert!(!next.poll(Micros(PATIENCE.0 - 1)) && next.poll(PATIENCE));
+        assert!(!next.fits_behind(1, Micros(PATIENCE.0 - 1)) && next.fits_behind(1, PATIENCE));
     }
 }

@@ -12,6 +12,7 @@ use ringlog::io::sim::World;
 use ringlog::protocol::offsets::RollRequest;
 use ringlog::protocol::produce::ProduceRequest;
 use ringlog::protocol::topics::CreateRequest;
+use ringlog::shard::mailbox::ToShard;
 use ringlog::types::{AckLevel, Micros};
 
 use super::harness::{Setup, SimShard};
@@ -60,6 +61,31 @@ fn a_permit_is_held_during_a_write_back_and_not_during_a_linger() {
             server.run_us(18_000);
             assert_eq!(!server.budget.admit(&mut None, 1, server.world.now()), is_full, "{policy}");
         }
+    }
+}
+
+#[test]
+fn large_appends_are_prepared_together_and_reach_the_drive_one_by_one() {
+    for (direct, is_stopped) in [(false, false), (true, false), (false, true), (true, true)] {
+        let setup = Setup { partitions: 3, ..Setup::default() }.log(|log| log.direct = direct);
+        let mut server = SimShard::create(SEED, &setup);
+        server.world.faults(|faults| faults.fdatasync_us = 30_000);
+        server.budget.note_small_append(server.world.now());
+        let (mut wire, records) = (server.connect(), timed_batch(600, Codec::None));
+        server.handles.iter().for_each(|it| _ = wire.produce(*it, AckLevel::Policy, &records));
+        server.run_us(20_000);
+        assert_eq!(server.shard.counters().produce_requests, 3);
+        if is_stopped {
+            server.mail.send(ToShard::Stop);
+        }
+        let acked_at = [(); 3].map(|()| {
+            assert!(server.response(&mut wire).header.is_ok());
+            server.world.now().0
+        });
+        assert!(
+            acked_at.windows(2).all(|at| (25_000..70_000).contains(&(at[1] - at[0]))),
+            "{acked_at:?}"
+        );
     }
 }
 

@@ -5,6 +5,7 @@
 //! is written and not yet flushed, which every flush of the drive would pay for. A log that
 //! acks before its flush gets *paced write-back* for that: an early flush under a permit.
 
+mod grants;
 mod streamed_reads;
 
 use std::path::{Path, PathBuf};
@@ -17,6 +18,7 @@ use crate::io::{Io, Op};
 use crate::log::{Partition, PartitionState};
 use crate::policy::FlushPolicy;
 use crate::types::{Handle, Micros, Offset};
+use grants::Grants;
 use streamed_reads::StreamedReads;
 
 /// A connection's appends are bulk beyond this rate (4 MB/s), or a burst of this many bytes.
@@ -26,11 +28,6 @@ const SMALL_BURST_BYTES: u64 = 64 << 10;
 const SMALL_AFTER: Micros = Micros(100_000);
 /// One small append at a time is timed, and no more often than this.
 const SAMPLE_EVERY: Micros = Micros(4_000);
-/// Further appends may use the rest of a permit for this long.
-const CREDIT_FOR: Micros = Micros(1_000);
-
-/// Paced write-back flushes no less of a log, so that many slow logs do not flood a drive with syncs.
-const WRITE_BACK_BYTES_MIN: u64 = 512 << 10;
 
 /// The data directories on one drive, and its budget.
 #[derive(Clone, Debug)]
@@ -86,16 +83,9 @@ pub(super) struct StagedEnd {
     pub offset: Offset,
 }
 
-struct Grant {
-    _permit: DrivePermit,
-    credit_bytes: u64,
-    credit_until: Micros,
-    appends: Vec<StagedEnd>,
-}
-
 struct ShardDrive {
     setup: DriveSetup,
-    grants: Vec<Grant>,
+    grants: Grants,
     /// The small append that is being timed, and when it was staged.
     sampled: Option<(StagedEnd, Micros)>,
     sample_at: Micros,
@@ -106,7 +96,6 @@ pub(super) struct Drives {
     drives: Vec<ShardDrive>,
     /// The time in which a small burst leaks out of its bucket.
     burst: Micros,
-    write_back_bytes_min: u64,
     has_unsettled: bool,
     has_waiting_reads: bool,
 }
@@ -126,9 +115,9 @@ impl Drives {
         if setups.is_empty() {
             setups.push(DriveSetup { dirs: Vec::new(), budget: DriveBudget::new(QUANTUM_BYTES) });
         }
-        let drive = |setup| ShardDrive {
+        let drive = |setup: DriveSetup| ShardDrive {
+            grants: Grants::new(Arc::clone(&setup.budget)),
             setup,
-            grants: Vec::new(),
             sampled: None,
             sample_at: Micros(0),
             reads: StreamedReads::default(),
@@ -136,7 +125,7 @@ impl Drives {
         let burst = Micros(SMALL_BURST_BYTES / SMALL_BYTES_PER_US);
         Drives {
             burst,
-            write_back_bytes_min: WRITE_BACK_BYTES_MIN,
+
             drives: setups.into_iter().map(drive).collect(),
             has_unsettled: false,
             has_waiting_reads: false,
@@ -146,7 +135,7 @@ impl Drives {
     #[cfg(feature = "unstable-internals")]
     pub fn lower_small_burst(&mut self, bytes: u64) {
         self.burst = Micros(bytes / SMALL_BYTES_PER_US);
-        self.write_back_bytes_min = bytes * WRITE_BACK_BYTES_MIN / SMALL_BURST_BYTES;
+        self.drives.iter_mut().for_each(|drive| drive.grants.lower_large_bytes(2 * bytes));
     }
 
     pub fn count(&self) -> usize {
@@ -168,11 +157,12 @@ impl Drives {
         &mut self,
         drive: usize,
         meter: &mut AppendMeter,
+        handle: Handle,
         bytes: usize,
         now: Micros,
     ) -> bool {
         !meter.is_bulk(bytes, self.burst, now)
-            || self.drives[drive].admit_bulk(&mut meter.permit, bytes as u64, now)
+            || self.drives[drive].grants.admit(&mut meter.permit, handle, bytes as u64, now)
     }
 
     /// Accounts for an append that was admitted and staged in this step.
@@ -188,7 +178,7 @@ impl Drives {
         let (drive, later) = (&mut self.drives[drive], Micros(now.0 + SMALL_AFTER.0));
         if meter.is_bulk(bytes, self.burst, now) {
             meter.small_from = None;
-            self.has_unsettled |= drive.charge(meter.permit.take(), end, bytes as u64, now);
+            self.has_unsettled |= drive.grants.charge(meter.permit.take(), end, bytes as u64, now);
         } else if now >= drive.sample_at && now >= *meter.small_from.get_or_insert(later) {
             drive.setup.budget.note_small_append(now);
             drive.sampled.get_or_insert((end, now));
@@ -202,14 +192,17 @@ impl Drives {
         &mut self,
         drive: usize,
         meter: &mut AppendMeter,
+        handle: Handle,
         dirty_bytes: u64,
         now: Micros,
     ) -> bool {
-        if dirty_bytes < self.write_back_bytes_min {
+        let grants = &mut self.drives[drive].grants;
+        // Many slow logs would otherwise flood the drive with syncs.
+        if !grants.is_large(dirty_bytes) {
             meter.leave_queue();
             return true;
         }
-        self.budget(drive).admit(&mut meter.permit, dirty_bytes.max(QUANTUM_BYTES), now)
+        grants.admit(&mut meter.permit, handle, dirty_bytes, now)
     }
 
     /// Returns true if such an append has taken a permit. The caller must then flush its log.
@@ -223,7 +216,13 @@ impl Drives {
         let Some(permit) = meter.permit.take() else { return false };
         let bytes = permit.bytes();
         self.has_unsettled = true;
-        self.drives[drive].charge(Some(permit), end, bytes, now)
+        self.drives[drive].grants.charge(Some(permit), end, bytes, now)
+    }
+
+    /// Returns true if a log's writes to the drive and its flushes must wait for their turn.
+    #[inline]
+    pub fn holds_back(&self, drive: usize, handle: Handle) -> bool {
+        self.drives[drive].grants.is_prepared(handle)
     }
 
     /// Queues the read of a response that has begun, for [`Drives::submit_reads`].
@@ -274,49 +273,8 @@ impl Drives {
                     *sample_at = now;
                 }
             }
-            grants.retain_mut(|Grant { appends, .. }| {
-                while appends.pop_if(|end| is_durable(end) != Some(false)).is_some() {}
-                !appends.is_empty()
-            });
+            grants.settle(now, |end| is_durable(end) == Some(false));
             self.has_unsettled |= sampled.is_some() || !grants.is_empty();
         }
-    }
-}
-
-impl ShardDrive {
-    fn credit(&mut self, bytes: u64, now: Micros) -> Option<&mut Grant> {
-        self.grants.last_mut().filter(|it| bytes <= it.credit_bytes && now < it.credit_until)
-    }
-
-    fn admit_bulk(&mut self, permit: &mut Option<DrivePermit>, bytes: u64, now: Micros) -> bool {
-        if self.credit(bytes, now).is_some() {
-            *permit = None;
-            return true;
-        }
-        self.setup.budget.admit(permit, bytes.max(QUANTUM_BYTES), now)
-    }
-
-    /// Returns false if the append has needed no permit.
-    fn charge(
-        &mut self,
-        permit: Option<DrivePermit>,
-        end: StagedEnd,
-        bytes: u64,
-        now: Micros,
-    ) -> bool {
-        if let Some(permit) = permit {
-            let (credit_bytes, credit_until) = (permit.bytes().max(bytes), now.plus(CREDIT_FOR));
-            self.grants.push(Grant {
-                _permit: permit,
-                credit_bytes,
-                credit_until,
-                appends: Vec::new(),
-            });
-        }
-        let Some(grant) = self.credit(bytes, now) else { return false };
-        grant.credit_bytes -= bytes;
-        grant.appends.pop_if(|last| last.handle == end.handle);
-        grant.appends.push(end);
-        true
     }
 }

@@ -6,7 +6,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::flush_queue::Client;
-use super::stop_flushes::{HeldFlush, Released};
+use super::held_transfers::HeldOp;
+use super::stop_flushes::Released;
 use super::watchers::Watchers;
 use super::{Closing, LogEvents, OpenPartition, Partitions, handle_index};
 use crate::io::{Errno, FileId, Io, Outcome};
@@ -111,12 +112,12 @@ impl Partitions {
         match released {
             Some(Released::Durable(flushes)) => {
                 cx.metrics.count(|sum| sum.flushes_together += flushes.len() as u64);
-                for HeldFlush { slot, local, op } in flushes {
+                for HeldOp { slot, local, op } in flushes {
                     self.deliver(slot, local, op, Ok(Outcome::Nothing), cx.events.now());
                 }
             }
             Some(Released::Separate(flushes)) => {
-                for HeldFlush { slot, local, op } in flushes {
+                for HeldOp { slot, local, op } in flushes {
                     let label = Label::Log { slot, local };
                     let drive = self.drive_in(slot);
                     self.flushes[drive]

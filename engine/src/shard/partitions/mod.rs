@@ -12,6 +12,7 @@ mod early_batches;
 mod flush_queue;
 mod flushes;
 mod free_space;
+mod held_transfers;
 mod journal;
 mod lingering;
 mod log_memory;
@@ -47,6 +48,7 @@ use close::Stopping;
 use early_batches::EarlyBatches;
 use flushes::Flushes;
 use free_space::FreeSpace;
+use held_transfers::HeldTransfers;
 use journal::Journals;
 use lingering::LingeringFiles;
 use log_memory::LogMemory;
@@ -111,6 +113,7 @@ pub(super) struct Partitions {
     unlisted: Vec<Handle>,
     /// By drive. A shard with several uses no syncfs(2) for appends.
     flushes: Vec<Flushes>,
+    held: HeldTransfers,
     stop_flushes: StopFlushes,
     free_space: FreeSpace,
     journals: Journals,

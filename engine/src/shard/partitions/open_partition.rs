@@ -137,7 +137,7 @@ impl OpenPartition {
         self.link.iter().for_each(JournalLink::prefetch);
     }
 
-    pub(super) fn handle(&self) -> Handle {
+    pub fn handle(&self) -> Handle {
         self.handle
     }
 

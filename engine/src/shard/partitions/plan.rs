@@ -2,10 +2,10 @@
 //! collects the acks.
 
 use super::Closing;
-use super::flush_queue::Client;
 use super::free_space::SpaceChange;
+use super::held_transfers::HeldOp;
 use super::prefetch::prefetch_next;
-use super::stop_flushes::{self, HeldFlush};
+use super::stop_flushes;
 use super::{LogEvents, OpenPartition, Partitions};
 use crate::io::drive_budget::QUANTUM_BYTES;
 use crate::io::{Completion, Errno, Io, Op, Outcome, WriteHow};
@@ -89,6 +89,7 @@ impl Partitions {
         self.scheduler
             .next_deadline()
             .min(self.journals.next_deadline())
+            .min(self.held.next_deadline())
             .min(self.lingering.next_deadline())
             .min(self.memory.next_deadline())
     }
@@ -134,6 +135,7 @@ impl Partitions {
         if self.stop_flushes.has_held() {
             self.submit_stop_flushes(cx);
         }
+        self.held.submit_due(cx, &mut self.flushes, &self.slots);
         self.lingering.close_unread(cx.events);
         self.flushes.iter_mut().for_each(|it| it.submit_queued(cx.events, cx.metrics));
     }
@@ -203,17 +205,10 @@ impl Partitions {
                 continue;
             }
             if let Some(witness) = self.stop_flushes.witness_for(&op, &partition.spec().dir) {
-                self.stop_flushes.hold(HeldFlush { slot, local, op }, witness, now);
+                self.stop_flushes.hold(HeldOp { slot, local, op }, witness, now);
                 continue;
             }
-            let log = partition.log();
-            let client = || Client::of(log.first_flush_waiter(), log.route());
-            self.flushes[partition.drive()].submit(
-                cx.events,
-                op,
-                Label::Log { slot, local },
-                client,
-            );
+            self.held.submit_or_hold(cx, &mut self.flushes, partition, HeldOp { slot, local, op });
         }
         for (local, op) in needless {
             self.deliver(slot, local, op, Ok(Outcome::Nothing), now);

@@ -9,21 +9,14 @@
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
+use super::held_transfers::HeldOp;
 use crate::io::{Errno, FileId, Io, Op};
-use crate::log::LocalTag;
 use crate::shard::event_loop::EventLoop;
 use crate::shard::label::Label;
 use crate::types::Micros;
 
 /// Flushes wait at most this long for logs that are still working.
 const GATHER_MAX: Micros = Micros(200_000);
-
-/// An `fdatasync` or a directory's `fsync` of the log in `slot`.
-pub(super) struct HeldFlush {
-    pub slot: u32,
-    pub local: LocalTag,
-    pub op: Op,
-}
 
 pub(super) fn is_flush(op: &Op) -> bool {
     matches!(op, Op::Fdatasync { .. } | Op::SyncDir { .. })
@@ -35,20 +28,20 @@ pub(super) struct StopFlushes {
     flushes_min: usize,
     is_on: bool,
     /// The flushes for the next round, with their slots, their witnesses and the time of the first.
-    held: Vec<HeldFlush>,
+    held: Vec<HeldOp>,
     slots: HashSet<u32>,
     wanted: Vec<FileId>,
     since: Micros,
     /// The flushes of the running round, and the number of its calls that have not completed.
-    covered: Vec<HeldFlush>,
+    covered: Vec<HeldOp>,
     calls_left: usize,
 }
 
 /// Flushes that are no longer held: either a `syncfs` has completed them, or they must still run.
 pub(super) enum Released {
-    Durable(Vec<HeldFlush>),
+    Durable(Vec<HeldOp>),
     /// Each must be submitted by itself.
-    Separate(Vec<HeldFlush>),
+    Separate(Vec<HeldOp>),
 }
 
 impl StopFlushes {
@@ -80,7 +73,7 @@ impl StopFlushes {
         self.witnesses.iter().find(|(own, _)| Some(&**own) == dir.parent()).map(|(_, file)| *file)
     }
 
-    pub fn hold(&mut self, flush: HeldFlush, witness: FileId, now: Micros) {
+    pub fn hold(&mut self, flush: HeldOp, witness: FileId, now: Micros) {
         if self.held.is_empty() {
             self.since = now;
         }

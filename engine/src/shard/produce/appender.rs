@@ -39,15 +39,11 @@ impl Appender<'_> {
         }
         let (drive, meter, now) = (partition.drive(), &mut self.state.meter, cx.events.now());
         let is_admitted = if flushes_at_once(partition.log().config().flush) {
-            cx.drives.admit(drive, meter, bytes, now)
+            cx.drives.admit(drive, meter, partition.handle(), bytes, now)
         } else {
+            let dirty_bytes = || partition.dirty_bytes() + bytes as u64;
             !is_paced(cx, partition)
-                || cx.drives.admit_write_back(
-                    drive,
-                    meter,
-                    partition.dirty_bytes() + bytes as u64,
-                    now,
-                )
+                || cx.drives.admit_write_back(drive, meter, partition.handle(), dirty_bytes(), now)
         };
         if !is_admitted {
             cx.metrics.count(|sum| sum.drive_budget_waits += 1);
