@@ -195,7 +195,10 @@ impl Connections {
         }
         match intake {
             Some(Intake::Receive(op)) => cx.events.submit(op, Label::Receive(id)),
-            Some(Intake::Decrypted) => return true,
+            Some(Intake::Decrypted { bytes }) => {
+                cx.work.charge(cost::cipher(bytes));
+                return true;
+            }
             Some(Intake::Handshake) => self.continue_handshake(cx, id),
             Some(Intake::Ended) => self.close(cx, id),
             Some(Intake::Failed(why)) => self.close_because(cx, id, &format!("TLS: {why}")),

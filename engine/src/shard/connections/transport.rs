@@ -34,7 +34,9 @@ const SEND_ZC_BYTES_MIN: usize = 16 << 10;
 pub(super) enum Intake {
     Receive(Op),
     /// Bytes that were already received are now in the receive buffer.
-    Decrypted,
+    Decrypted {
+        bytes: usize,
+    },
     /// The TLS handshake comes first.
     Handshake,
     /// The peer has ended the TLS session.
@@ -177,7 +179,7 @@ impl Transport {
                 let (result, after) = (tls.decrypt(&mut window), window.len());
                 self.input.filled(window, after - before);
                 return Some(match result {
-                    Ok(true) => Intake::Decrypted,
+                    Ok(true) => Intake::Decrypted { bytes: after - before },
                     Ok(false) => Intake::Ended,
                     Err(why) => Intake::Failed(why),
                 });

@@ -41,8 +41,13 @@ pub fn copy(bytes: usize) -> u64 {
     bytes as u64 / 4
 }
 
+/// Encrypting or decrypting bytes, with the copies inside the TLS library.
+pub fn cipher(bytes: usize) -> u64 {
+    3 * copy(bytes)
+}
+
 pub fn encrypted_send(bytes: usize) -> u64 {
-    4 * copy(bytes)
+    cipher(bytes) + copy(bytes)
 }
 
 /// Decoding one byte of records, counted after decompression.
