@@ -157,6 +157,11 @@ impl SimulatedShard {
         self.shard.drives.lower_small_burst(bytes);
     }
 
+    /// Lets appends be prepared ahead of their turn, and be written back, from this size on.
+    pub fn lower_large_bytes(&mut self, bytes: u64) {
+        self.shard.drives.lower_large_bytes(bytes);
+    }
+
     /// The estimated CPU time of the last iteration.
     pub fn last_work_ns(&self) -> u64 {
         self.shard.work.spent()

@@ -8,7 +8,7 @@ use ringlog::format::batch::Codec;
 use ringlog::format::builder::BatchBuilder;
 use ringlog::io::Op;
 use ringlog::io::drive_budget::{DriveBudget, DrivePermit};
-use ringlog::io::sim::World;
+use ringlog::io::sim::{FaultEffect, On, World};
 use ringlog::protocol::offsets::RollRequest;
 use ringlog::protocol::produce::ProduceRequest;
 use ringlog::protocol::topics::CreateRequest;
@@ -26,6 +26,11 @@ fn occupy(budget: &Arc<DriveBudget>, world: &World) -> Option<DrivePermit> {
     budget.note_small_append(world.now());
     assert!(budget.admit(&mut permit, 64 << 20, world.now()), "a permit has leaked");
     permit
+}
+
+/// Makes the next such operation of a partition take 20 ms.
+fn delay(world: &World, on: On, index: u32) {
+    world.faults(|faults| faults.plan(on, &format!("t-{index}/"), 0, FaultEffect::DelayUs(20_000)));
 }
 
 #[test]
@@ -53,7 +58,7 @@ fn a_topic_that_flushes_later_is_written_back_in_steps_only_beside_small_appends
 fn a_permit_is_held_during_a_write_back_and_not_during_a_linger() {
     for (policy, is_held) in [("os", true), ("group:50us", true), ("group:200ms", false)] {
         let mut server = SimShard::create(SEED, &Setup::default().flush(policy));
-        server.world.faults(|faults| (faults.write_us, faults.fdatasync_us) = (20_000, 20_000));
+        [On::Write, On::Fdatasync].into_iter().for_each(|on| delay(&server.world, on, 0));
         server.budget.note_small_append(server.world.now());
         let mut wire = server.connect();
         wire.produce(server.handles[0], AckLevel::Policy, &timed_batch(600, Codec::None));
@@ -69,11 +74,11 @@ fn large_appends_are_prepared_together_and_reach_the_drive_one_by_one() {
     for (direct, is_stopped) in [(false, false), (true, false), (false, true), (true, true)] {
         let setup = Setup { partitions: 3, ..Setup::default() }.log(|log| log.direct = direct);
         let mut server = SimShard::create(SEED, &setup);
-        server.world.faults(|faults| faults.fdatasync_us = 30_000);
+        (0..3).for_each(|index| delay(&server.world, On::Fdatasync, index));
         server.budget.note_small_append(server.world.now());
         let (mut wire, records) = (server.connect(), timed_batch(600, Codec::None));
         server.handles.iter().for_each(|it| _ = wire.produce(*it, AckLevel::Policy, &records));
-        server.run_us(20_000);
+        server.run_us(15_000);
         assert_eq!(server.shard.counters().produce_requests, 3);
         if is_stopped {
             server.mail.send(ToShard::Stop);
@@ -83,7 +88,7 @@ fn large_appends_are_prepared_together_and_reach_the_drive_one_by_one() {
             server.world.now().0
         });
         assert!(
-            acked_at.windows(2).all(|at| (25_000..70_000).contains(&(at[1] - at[0]))),
+            acked_at.windows(2).all(|at| (15_000..40_000).contains(&(at[1] - at[0]))),
             "{acked_at:?}"
         );
     }

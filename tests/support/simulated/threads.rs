@@ -206,7 +206,10 @@ impl Threads {
             builder.setup.downloads = tiering.as_ref().map(SimulatedTiering::downloads);
             builder.setup.drives = drives.clone();
             let shard = thread.shard.insert(builder.build());
-            options.limits.small_burst_bytes.into_iter().for_each(|it| shard.lower_small_burst(it));
+            if let Some(bytes) = options.limits.small_burst_bytes {
+                shard.lower_small_burst(bytes);
+                shard.lower_large_bytes(bytes);
+            }
             options.limits.work_quota_ns.into_iter().for_each(|ns| shard.set_work_quota_ns(ns));
             options.syncfs_min.into_iter().for_each(|flushes| shard.lower_syncfs_min(flushes));
         }
@@ -247,7 +250,9 @@ impl Threads {
         if self.foreign_permit.is_none() && self.prng.per_mille(30) {
             let budget = &self.drives[self.prng.below(self.drives.len() as u64) as usize].budget;
             budget.note_small_append(self.world.now());
-            budget.admit(&mut self.foreign_permit, 1 << 30, self.world.now());
+            // Behind the smaller ones, an append is prepared and then held back.
+            let bytes = QUANTUM_BYTES * (2 + self.prng.below(4));
+            budget.admit(&mut self.foreign_permit, bytes, self.world.now());
         }
     }
 

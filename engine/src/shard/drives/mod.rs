@@ -135,7 +135,11 @@ impl Drives {
     #[cfg(feature = "unstable-internals")]
     pub fn lower_small_burst(&mut self, bytes: u64) {
         self.burst = Micros(bytes / SMALL_BYTES_PER_US);
-        self.drives.iter_mut().for_each(|drive| drive.grants.lower_large_bytes(2 * bytes));
+    }
+
+    #[cfg(feature = "unstable-internals")]
+    pub fn lower_large_bytes(&mut self, bytes: u64) {
+        self.drives.iter_mut().for_each(|drive| drive.grants.lower_large_bytes(bytes));
     }
 
     pub fn count(&self) -> usize {
