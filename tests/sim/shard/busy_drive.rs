@@ -16,7 +16,7 @@ use ringlog::shard::mailbox::ToShard;
 use ringlog::types::{AckLevel, Micros};
 
 use super::harness::{Setup, SimShard};
-use super::offloaded::timed_batch;
+use super::offloaded::{by_time, timed_batch};
 use super::{SEED, ask, lens, part};
 use crate::support::simulated::{Connection, Options, Server};
 
@@ -30,7 +30,7 @@ fn occupy(budget: &Arc<DriveBudget>, world: &World) -> Option<DrivePermit> {
 
 /// Makes the next such operation of a partition take 20 ms.
 fn delay(world: &World, on: On, index: u32) {
-    world.faults(|faults| faults.plan(on, &format!("t-{index}/"), 0, FaultEffect::DelayUs(20_000)));
+    world.faults(|faults| faults.plan(on, &format!("t-{index}/"), 1, FaultEffect::DelayUs(20_000)));
 }
 
 #[test]
@@ -115,6 +115,32 @@ fn a_response_whose_pages_are_evicted_reads_them_within_the_budget() {
     assert_eq!(lens(&server.response(&mut wire)), [3 * records.len()]);
     assert!(server.budget.applies(server.world.now()), "it has waited for the budget's end");
     occupy(&server.budget, &server.world);
+}
+
+#[test]
+fn few_lookups_by_time_read_at_once_beside_small_appends() {
+    for (has_small_appends, at_once) in [(false, 8), (true, 2)] {
+        let mut server = SimShard::create(SEED, &Setup::default());
+        let (handle, mut wire, reads) =
+            (server.handles[0], server.connect(), Rc::new(Cell::new(0)));
+        server.produce(&mut wire, handle, &timed_batch(20, Codec::None));
+        server.world.faults(|faults| {
+            faults.is_resident = false;
+            (1..=8)
+                .for_each(|nth| faults.plan(On::Read, ".log", nth, FaultEffect::DelayUs(20_000)));
+        });
+        if has_small_appends {
+            server.budget.note_small_append(server.world.now());
+        }
+        let seen = Rc::clone(&reads);
+        server
+            .world
+            .observe_ops(move |op| seen.set(seen.get() + u32::from(matches!(op, Op::Read { .. }))));
+        (0..8).for_each(|_| _ = wire.send(&by_time(handle, 3)));
+        server.run_us(10_000);
+        assert_eq!(reads.get(), at_once);
+        (0..8).for_each(|_| assert!(server.response(&mut wire).header.is_ok()));
+    }
 }
 
 /// Compacts 900 kB of distinct keys after `prepare`. Returns the time and the flushes that it took.

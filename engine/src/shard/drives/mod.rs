@@ -155,6 +155,10 @@ impl Drives {
         &self.drives[drive].setup.budget
     }
 
+    pub fn has_small_appends(&self, now: Micros) -> bool {
+        self.drives.iter().any(|drive| drive.setup.budget.applies(now))
+    }
+
     /// Returns true if an append may be staged now.
     #[inline]
     pub fn admit(

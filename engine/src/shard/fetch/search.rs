@@ -25,6 +25,8 @@ use crate::types::{Handle, Micros, Offset};
 /// A lookup by time holds a whole batch and an index, and one request may start one in every
 /// partition. So only one runs for each this many bytes of the buffer pool.
 const POOL_BYTES_PER_LOOKUP: usize = 4 << 20;
+/// Their reads take no permits of a drive, so only this many run while its budget applies.
+const LOOKUPS_BESIDE_APPENDS: usize = 2;
 
 /// The permits for lookups by time, and the tasks that wait for one.
 #[derive(Default)]
@@ -139,9 +141,12 @@ impl Search {
         id: u32,
     ) -> bool {
         let conn = self.request.conn;
+        permits.running_max = (cx.pool.bytes_max() / POOL_BYTES_PER_LOOKUP).max(1);
+        if cx.drives.has_small_appends(cx.events.now()) {
+            permits.running_max = permits.running_max.min(LOOKUPS_BESIDE_APPENDS);
+        }
         if self.needs_permit() {
             self.retry_at = None;
-            permits.running_max = (cx.pool.bytes_max() / POOL_BYTES_PER_LOOKUP).max(1);
             permits.waiting.push(conn, id);
             return false;
         }
