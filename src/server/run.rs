@@ -285,8 +285,7 @@ fn serve(
         if control.phase() == Phase::Serving && cleaner.is_none() {
             watch_signals()?;
             let _ = ready.send(announce(&threads));
-            let (to, shards) = (sender.clone(), mailboxes.clone());
-            cleaner = Some(Cleaner::start(control.config(), &tuning.drives, to, shards));
+            cleaner = Some(Cleaner::start(control.config(), &tuning.drives, &sender, &mailboxes));
         }
         let is_stopping = matches!(control.phase(), Phase::Stopping { .. });
         cleaner.iter().filter(|_| is_stopping).for_each(Cleaner::stop);

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 
 use hashbrown::HashTable;
 
-use super::partitions::NewLog;
+use super::new_log::NewLog;
 use crate::types::{Handle, ShardId};
 
 /// Bits of a handle that index the catalogue; the rest is the generation.

@@ -19,9 +19,11 @@ use crate::compaction::filter::LastBatch;
 use crate::compaction::{NewSegment, OldSegment, PassResult};
 use crate::errors::ErrorCode;
 use crate::format::reencode::Target;
+use crate::io::Io;
+use crate::io::blocking::BlockingFs;
 use crate::io::op::Waker;
 use crate::io::send_path::SendRates;
-use crate::log::{ClosedSegments, LogConfig, OpenParams, Visibility};
+use crate::log::{ClosedSegments, DetachedLog, LogConfig, OpenParams, Visibility};
 use crate::policy::compaction::CompactionConfig;
 use crate::policy::flush::FlushMethod;
 use crate::policy::prealloc::Prealloc;
@@ -93,6 +95,15 @@ impl PartitionSpec {
         let PartitionSpec { clean, recovery_point, log_start, unflushed_max, .. } = *self;
         let config = self.settings.log.clone();
         OpenParams { config, clean, recovery_point, log_start, unflushed_max }
+    }
+
+    /// Opens a log that the caller has just created durably, before its shard gets this spec.
+    #[doc(hidden)]
+    pub fn open_new_log<I: Io>(&self, b: &mut BlockingFs<'_, I>) {
+        let params = self.open_params();
+        let outcome =
+            b.with_deferred_syncs(|b| DetachedLog::recover(b, &self.dir, &params, self.shown));
+        self.marks.new_log.set(outcome);
     }
 }
 

@@ -69,6 +69,7 @@ mod internal_requests;
 mod iteration;
 mod label;
 mod metrics;
+mod new_log;
 mod partitions;
 mod produce;
 mod queued_fetch;

@@ -38,12 +38,12 @@ impl Cleaner {
     pub fn start(
         config: &ServerConfig,
         drives: &[DriveSetup],
-        control: SyncSender<FromShard>,
-        shards: Vec<ShardBox>,
+        control: &SyncSender<FromShard>,
+        shards: &[ShardBox],
     ) -> Cleaner {
         let is_stopped = Arc::new(AtomicBool::new(false));
         let start = |share| {
-            let (control, shards) = (control.clone(), shards.clone());
+            let (control, shards) = (control.clone(), shards.to_vec());
             let mailboxes = Mailboxes { control, shards, timeout: STOP_CHECK_INTERVAL };
             let rounds = Rounds::new(config, mailboxes, share).with_drives(drives);
             let (interval, flag) = (config.compaction_interval, Arc::clone(&is_stopped));

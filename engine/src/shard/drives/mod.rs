@@ -195,7 +195,7 @@ impl Drives {
         meter.empty_at = meter.empty_at_with(bytes, now).min(later);
     }
 
-    /// Returns true if an append may be staged that leaves its log with `dirty_bytes` to write back.
+    /// Returns true if an append may be staged that leaves `dirty_bytes` to write back.
     pub fn admit_write_back(
         &mut self,
         drive: usize,

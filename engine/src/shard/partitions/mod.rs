@@ -16,7 +16,6 @@ mod held_transfers;
 mod journal;
 mod lingering;
 mod log_memory;
-mod new_log;
 mod open;
 mod open_files;
 mod open_partition;
@@ -62,7 +61,6 @@ use watchers::{LogOffsets, Watch, Watcher, Watchers};
 
 pub use flushes::workers_for_drives;
 pub use journal::JournalConfig;
-pub(super) use new_log::NewLog;
 pub(super) use open_partition::OpenPartition;
 pub(super) use totals::TotalsRefresh;
 pub(super) use upload::UncopiedAck;

@@ -4,7 +4,7 @@
 //! see `new_log`. Only a read-only one is recovered beside clients: see `reopen`.
 
 use super::open_partition::OpenPartition;
-use super::parallel_recovery::{Outcome, ParallelRecovery};
+use super::parallel_recovery::ParallelRecovery;
 use super::reopen::Reopen;
 use super::{LogEvents, Partitions, handle_index};
 use crate::io::Io;
@@ -13,6 +13,7 @@ use crate::log::{OpenError, OpenReport, Partition, PartitionState};
 use crate::shard::catalogue::Catalogue;
 use crate::shard::context::Context;
 use crate::shard::mailbox::{FromShard, PartitionSpec, Recovered};
+use crate::shard::new_log::Outcome;
 use crate::types::{Handle, Micros};
 
 /// Kafka's `log.initial.task.delay.ms`.

@@ -12,8 +12,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
-use crate::log::{DetachedLog, OpenError, OpenReport};
+use crate::log::DetachedLog;
 use crate::shard::mailbox::PartitionSpec;
+use crate::shard::new_log::Outcome;
 
 const THREADS_MAX: usize = 8;
 /// The memory and the descriptors that one thread may take from its idle shard.
@@ -21,8 +22,6 @@ const THREAD_BYTES: usize = 4 << 20;
 const THREAD_FILES: usize = 6;
 /// A batch has at most this many partitions, and one for every eight files that the shard may open.
 const BATCH_MAX: usize = 256;
-
-pub(super) type Outcome = Result<(DetachedLog, OpenReport), OpenError>;
 
 /// The partitions that wait for their recovery.
 #[derive(Default)]
