@@ -23,7 +23,7 @@ use crate::shard::ids::ConnId;
 use crate::shard::read_ahead::ReadAheadState;
 use crate::shard::response::produce::ProduceReply;
 use crate::shard::response::{Encoding, Piece, Response};
-use crate::types::Micros;
+use crate::types::{Handle, Micros};
 
 /// With this many bytes of unsent responses, no more requests are read: a peer that does not read
 /// must not take the memory of others.
@@ -70,6 +70,8 @@ pub(in crate::shard) struct AdmissionState {
     /// The blocked append has been in the backlog, and need not go there again. Small appends would
     /// otherwise refill its partition each time.
     pub has_queued: bool,
+    /// The partition of the last append that was charged for cache misses.
+    pub last_partition: Option<Handle>,
 }
 
 #[derive(Debug)]

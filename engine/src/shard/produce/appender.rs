@@ -5,7 +5,7 @@ use crate::shard::connections::AdmissionState;
 use crate::shard::context::Context;
 use crate::shard::drives::{StagedEnd, flushes_at_once};
 use crate::shard::partitions::OpenPartition;
-use crate::shard::work::Continuation;
+use crate::shard::work::{Continuation, cost};
 use crate::types::Handle;
 
 /// The reason why an append's frame goes back to its connection.
@@ -66,6 +66,13 @@ impl Appender<'_> {
     ) {
         let (drive, meter, now) = (partition.drive(), &mut self.state.meter, cx.events.now());
         let end = StagedEnd { handle, offset: partition.log().staged_end() };
+        // Shorter iterations cost throughput, so this counts only where a small append gains.
+        if cx.work.has_exceeded_turn()
+            && cx.drives.budget(drive).applies(now)
+            && self.state.last_partition.replace(handle) != Some(handle)
+        {
+            cx.work.charge(cost::COLD_PARTITION);
+        }
         if flushes_at_once(partition.log().config().flush) {
             cx.drives.staged(drive, meter, end, bytes, now);
         } else if is_paced(cx, partition) {

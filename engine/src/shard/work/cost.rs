@@ -9,6 +9,8 @@ use crate::format::reencode::Target;
 
 /// Framing and dispatching a produce request.
 pub const PRODUCE_REQUEST: u64 = 500;
+/// The cache misses and the journal entry of each further partition in a request for hundreds.
+pub const COLD_PARTITION: u64 = 8_000;
 /// Finding the records of one partition for a fetch, and their source.
 pub const LOOKUP: u64 = 2_000;
 /// A fetch's partition without new records.
