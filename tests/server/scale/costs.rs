@@ -53,7 +53,8 @@ fn an_append_costs_the_same_behind_thousands_of_segments() {
             std::fs::write(served.dir.path().join(&name).with_extension(kind), bytes).unwrap();
         }
     }
-    let Served { server, .. } = &Served::on(served.dir, served.flags);
+    // Two shards would measure the topics on two cores, whose speeds differ.
+    let server = &Server::start(&served.dir.path().join("data"), 1, &served.flags, |_| ());
     let client = &mut server.client();
     let mut cost = |topic| cpu_ns(server, "shard", || append(client, topic, &records));
     // A virtual CPU's speed changes from moment to moment, so costs are compared within a round.
