@@ -125,7 +125,6 @@ impl Drives {
         let burst = Micros(SMALL_BURST_BYTES / SMALL_BYTES_PER_US);
         Drives {
             burst,
-
             drives: setups.into_iter().map(drive).collect(),
             has_unsettled: false,
             has_waiting_reads: false,
