@@ -263,9 +263,9 @@ pub fn decide(policy: FlushPolicy, state: &FlushState, now: Micros) -> FlushDeci
         }
     };
     match policy {
-        // These policies flush only on request: for a roll, a close, or a write without RWF_DSYNC.
-        FlushPolicy::Os | FlushPolicy::Dsync => when(false),
-        FlushPolicy::Each => FlushDecision::Now,
+        FlushPolicy::Os => when(false),
+        // Under `dsync`, only a write that could not use RWF_DSYNC leaves unflushed bytes.
+        FlushPolicy::Each | FlushPolicy::Dsync => FlushDecision::Now,
         FlushPolicy::Group { linger } => from(linger),
         // Flush at half the bound, so that acks normally never wait.
         FlushPolicy::Bytes(bytes) => when(state.unflushed_bytes >= bytes.div_ceil(2)),

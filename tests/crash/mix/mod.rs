@@ -39,6 +39,7 @@ use std::time::Duration;
 use ringlog::format::batch::scan;
 use ringlog::format::checksum::crc32c;
 use ringlog::internals::simulation::SimulatedBucket;
+use ringlog::io::host::kernel::Version;
 use ringlog::io::sim::{Prng, World};
 use ringlog::log::datadir::META;
 use ringlog::protocol::api::Message;
@@ -53,7 +54,9 @@ use tracing::{Level, info};
 use crate::settings::values::{Change, TIERED};
 use crate::support::log_capture::{capture, with};
 use crate::support::seeds::seeds;
-use crate::support::simulated::{Crashed, Options, Patience, Server, files, on_ext4, tiny_journal};
+use crate::support::simulated::{
+    Crashed, Options, Patience, Server, files, on_ext4_of, tiny_journal,
+};
 use crate::transactions::client::{Network, Role, Tasks, outwait, until};
 use crate::transactions::consumer::read_everything;
 use crate::transactions::history::{History, Outcome};
@@ -313,7 +316,9 @@ impl Simulation {
             file_bytes: self.pick(&[20 << 10, 20 << 10, 48 << 10]),
             ..tiny_journal(write_behind_logs)
         });
-        let storage = on_ext4(flags);
+        // On the older kernel, a direct write that extends its file needs an `fdatasync`.
+        let minor = if flags.io.is_some() { self.pick(&[1, 18]) } else { 18 };
+        let storage = on_ext4_of(Version::new(6, minor), flags);
         let options = Options {
             journal,
             syncfs_by: storage.flushes_together().then(|| Path::new(DIRS[0]).join(META)),

@@ -196,3 +196,17 @@ fn a_shard_does_not_wait_for_the_files_of_a_new_topic() {
         .unwrap();
     assert_eq!(server.pressure.blocked_us, before);
 }
+
+#[test]
+fn under_dsync_an_append_becomes_durable_and_frees_the_drive_though_no_ack_waits_for_that() {
+    let setup = Setup::default().flush("dsync");
+    let setup = setup.log(|log| (log.direct, log.grows_durably) = (true, false));
+    let mut server = SimShard::create(SEED, &setup);
+    server.budget.note_small_append(server.world.now());
+    let (handle, mut wire) = (server.handles[0], server.connect());
+    wire.produce(handle, AckLevel::Written, &timed_batch(600, Codec::None));
+    assert!(server.response(&mut wire).header.is_ok());
+    server.run_us(20_000);
+    assert_eq!(server.shard.simulate_on_log(handle, |log| log.unflushed_bytes()), Some(0));
+    occupy(&server.budget, &server.world);
+}

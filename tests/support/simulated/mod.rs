@@ -118,6 +118,10 @@ impl Options {
 
 /// The write method that these flags choose on an ext4 with a journal.
 pub fn on_ext4(flags: Flags) -> Storage {
+    on_ext4_of(Version::new(6, 18), flags)
+}
+
+pub fn on_ext4_of(kernel: Version, flags: Flags) -> Storage {
     static FACTS: LazyLock<DirFacts> = LazyLock::new(|| {
         let mut facts =
             DirFacts::probe(&std::env::temp_dir()).expect("there is a temporary folder");
@@ -127,8 +131,7 @@ pub fn on_ext4(flags: Flags) -> Storage {
     });
     let config =
         ServerConfig::resolve(Flags { data_dir: Some(vec![DATA_DIR.into()]), ..flags }, &[0]);
-    let (facts, kernel) = (std::slice::from_ref(&*FACTS), Version::new(6, 18));
-    Storage::choose(&config.unwrap(), facts, kernel, &Default::default())
+    Storage::choose(&config.unwrap(), std::slice::from_ref(&*FACTS), kernel, &Default::default())
 }
 
 /// A journal that wraps after a few commits.
