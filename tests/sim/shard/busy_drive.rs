@@ -210,3 +210,20 @@ fn under_dsync_an_append_becomes_durable_and_frees_the_drive_though_no_ack_waits
     assert_eq!(server.shard.simulate_on_log(handle, |log| log.unflushed_bytes()), Some(0));
     occupy(&server.budget, &server.world);
 }
+
+#[test]
+fn a_stop_takes_waiting_appends_out_of_the_drives_queue() {
+    let mut server = SimShard::create(SEED, &Setup::default());
+    let (handle, mut wire) = (server.handles[0], server.connect());
+    delay(&server.world, On::Fdatasync, 0);
+    let permit = occupy(&server.budget, &server.world);
+    for kilobytes in [1, 600] {
+        wire.produce(handle, AckLevel::Policy, &timed_batch(kilobytes, Codec::None));
+    }
+    server.run_us(10_000);
+    assert!(server.shard.counters().drive_budget_waits > 0);
+    server.mail.send(ToShard::Stop);
+    server.run_us(1_000);
+    drop(permit);
+    occupy(&server.budget, &server.world);
+}

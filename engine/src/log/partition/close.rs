@@ -23,7 +23,7 @@ impl Partition {
     }
 
     /// Closes a log whose data directory has failed: fails all waiters, and closes the files that
-    /// have no unflushed bytes. Nothing more is written or flushed.
+    /// have no unflushed bytes. It plans no further write or flush.
     pub fn close_without_flushing(&mut self, now: Micros) {
         self.stop_appends(self.common.dir.clone(), 0, Errno::EIO, now);
         self.close(now);

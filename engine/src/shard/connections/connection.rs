@@ -283,6 +283,8 @@ impl Connection {
 
     /// Drops the batches of a partly staged Kafka request, and returns their number.
     pub fn abandon_staging(&mut self) -> usize {
+        // A stop retries no append, so its place would only hold up the last flushes.
+        self.admission.meter.leave_queue();
         // The coordinator's answer is addressed to the next entry.
         if self.awaits_verification() {
             return 0;

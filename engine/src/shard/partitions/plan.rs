@@ -121,6 +121,7 @@ impl Partitions {
         );
         let lacks_descriptors = self.has_too_many_files(cx.config.files_max);
         self.free_space.check_if_due(cx.events.io(), now, self.scheduler.scheduled() > 0);
+        self.held.submit_due(cx, &mut self.flushes, &self.slots);
         // Those that are scheduled meanwhile wait for the next iteration, which does not sleep.
         for _ in 0..self.scheduler.scheduled() {
             let Some(slot) = self.scheduler.pop_scheduled() else { break };
@@ -135,7 +136,6 @@ impl Partitions {
         if self.stop_flushes.has_held() {
             self.submit_stop_flushes(cx);
         }
-        self.held.submit_due(cx, &mut self.flushes, &self.slots);
         self.lingering.close_unread(cx.events);
         self.flushes.iter_mut().for_each(|it| it.submit_queued(cx.events, cx.metrics));
     }
