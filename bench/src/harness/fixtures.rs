@@ -256,6 +256,7 @@ impl FixturePool {
                     backlog: Some(backlog),
                     is_cold: row.cold,
                     is_compacted: false,
+                    awaits_checkpoints: false,
                 };
                 Fixture::EndToEnd(Box::new(driver))
             }

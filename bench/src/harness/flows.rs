@@ -108,7 +108,16 @@ pub fn endtoend(
     }
     let is_cold = row.cold || *beside == BackgroundLoad::ColdReader;
     let is_compacted = *beside == BackgroundLoad::Compaction;
-    Ok(EndToEndDriver { server, live, beside: background, backlog, is_cold, is_compacted })
+    let awaits_checkpoints = row.same_shard && *beside != BackgroundLoad::Partitions;
+    Ok(EndToEndDriver {
+        server,
+        live,
+        beside: background,
+        backlog,
+        is_cold,
+        is_compacted,
+        awaits_checkpoints,
+    })
 }
 
 /// Producers of compressible batches that just fit the default `max.message.bytes`. `pace` counts

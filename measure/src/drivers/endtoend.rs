@@ -22,6 +22,11 @@ use crate::sys;
 const WARM_UP: Duration = Duration::from_millis(30);
 /// Consumers have caught up when they lack no more records than are due in this many seconds.
 const CAUGHT_UP_S: f64 = 0.01;
+/// A server is calm with so few checkpoint flushes between two polls. One with other users may
+/// never be, so the wait has a limit.
+const CALM_FLUSHES_MAX: u64 = 2;
+const CALM_POLL_INTERVAL: Duration = Duration::from_millis(250);
+const CALM_POLLS_MAX: u32 = 80;
 
 /// The topic and the clients of a flow.
 #[derive(Clone, Default)]
@@ -123,6 +128,21 @@ pub fn follow(
     })
 }
 
+/// Waits until a counter of flushes hardly grows. A journal spreads its checkpoints over many
+/// seconds after the appends, so they would count against the next rows, even the baseline.
+fn await_calm(mut flushes: impl FnMut() -> io::Result<u64>) -> io::Result<()> {
+    let mut before = flushes()?;
+    for _ in 0..CALM_POLLS_MAX {
+        std::thread::sleep(CALM_POLL_INTERVAL);
+        let now = flushes()?;
+        if now <= before + CALM_FLUSHES_MAX || sys::stopped() {
+            break;
+        }
+        before = now;
+    }
+    Ok(())
+}
+
 pub struct EndToEndDriver {
     pub server: Rc<ServerUnderTest>,
     pub live: FlowPlan,
@@ -132,11 +152,16 @@ pub struct EndToEndDriver {
     /// True if those records must not be cached.
     pub is_cold: bool,
     pub is_compacted: bool,
+    /// True if another row may have left the server with many logs to flush.
+    pub awaits_checkpoints: bool,
 }
 
 impl EndToEndDriver {
     pub fn run_trial(&self, ctx: &TrialContext<'_>) -> io::Result<RawMetrics> {
         let server = &self.server;
+        if self.awaits_checkpoints {
+            await_calm(|| server.counter("journal_checkpoint_flushes"))?;
+        }
         let live = self.live.flow(server)?;
         let beside = self.beside.as_ref().map(|plan| plan.flow(server)).transpose()?;
         let records = live.backlog() + beside.as_ref().map_or(0, Flow::backlog);
@@ -164,5 +189,15 @@ impl EndToEndDriver {
             Some(cache) => cache.annotate(measured, served),
             None => measured,
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_trial_begins_only_after_the_checkpoints_of_earlier_rows() {
+        let mut counts = [0, 250, 251, 252].into_iter();
+        super::await_calm(|| Ok(counts.next().unwrap())).unwrap();
+        assert_eq!(counts.next(), Some(252));
     }
 }

@@ -79,7 +79,7 @@ pub fn main(run: &RunArgs) -> Result<(), String> {
         _ if run.list => list(),
         "neighbours" if running.is_none() && !run.workload.is_unused() => {
             Err("of the flags for workloads, neighbours takes only --server or --kafka, with \
-                 that server's TLS and login: leave out the others"
+                 that server's TLS and login: leave out the others, such as --rate and --dry-run"
                 .into())
         }
         _ if running.is_none() && !run.workload.is_unused() && !workloads::is_workload(name) => {
