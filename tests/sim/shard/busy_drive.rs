@@ -95,6 +95,20 @@ fn large_appends_are_prepared_together_and_reach_the_drive_one_by_one() {
 }
 
 #[test]
+fn a_transfer_gets_the_core_before_the_next_append_is_prepared() {
+    let mut server = SimShard::create(SEED, &Setup { partitions: 5, ..Setup::default() });
+    (0..5).for_each(|index| delay(&server.world, On::Fdatasync, index));
+    server.budget.note_small_append(server.world.now());
+    let (mut wire, records) = (server.connect(), timed_batch(600, Codec::None));
+    server.handles.iter().for_each(|it| _ = wire.produce(*it, AckLevel::Policy, &records));
+    assert!(server.response(&mut wire).header.is_ok());
+    for (us, staged) in [(500, 4), (2_000, 5)] {
+        server.run_us(us);
+        assert_eq!(server.shard.counters().produce_requests, staged);
+    }
+}
+
+#[test]
 fn a_response_whose_pages_are_evicted_reads_them_within_the_budget() {
     let mut server = SimShard::create(SEED, &Setup::default());
     let (handle, mut wire, records) =

@@ -11,6 +11,9 @@ use crate::types::{Handle, Micros};
 
 const LARGE_BYTES_MIN: u64 = 512 << 10;
 const PREPARED_MAX: u64 = 3;
+/// After a handover, the next preparation waits this long if another append is ready. The worker
+/// that begins the write and the flush may share the shard's core, and would run only after it.
+const HANDOVER_PAUSE: Micros = Micros(800);
 /// Further appends may use the rest of a permit for this long.
 const CREDIT_FOR: Micros = Micros(1_000);
 
@@ -36,12 +39,20 @@ pub(super) struct Grants {
     /// A prepared append has got its turn in this iteration. No other is prepared before it is
     /// submitted, because the drive would idle meanwhile.
     is_handing_over: bool,
+    paused_until: Micros,
 }
 
 impl Grants {
     pub fn new(budget: Arc<DriveBudget>) -> Grants {
-        let (transferring, prepared, is_handing_over) = Default::default();
-        Grants { budget, large_bytes_min: LARGE_BYTES_MIN, transferring, prepared, is_handing_over }
+        let (transferring, prepared, is_handing_over, paused_until) = Default::default();
+        Grants {
+            budget,
+            large_bytes_min: LARGE_BYTES_MIN,
+            transferring,
+            prepared,
+            is_handing_over,
+            paused_until,
+        }
     }
 
     #[cfg(feature = "unstable-internals")]
@@ -87,8 +98,11 @@ impl Grants {
             return true;
         }
         let behind = if self.may_prepare(handle, bytes) { PREPARED_MAX } else { 1 };
+        let is_paused =
+            now < self.paused_until && self.is_large(bytes) && !self.prepared.is_empty();
         self.budget.admit_behind(behind, permit, bytes.max(QUANTUM_BYTES), now)
             && !self.is_handing_over
+            && !is_paused
     }
 
     /// Accounts for an admitted append that is staged. Returns false if it has needed no permit.
@@ -131,5 +145,8 @@ impl Grants {
         self.transferring
             .extend(self.prepared.extract_if(.., |grant| grant.permit.fits_behind(0, now)));
         self.is_handing_over = self.prepared.len() < before;
+        if self.is_handing_over {
+            self.paused_until = now.plus(HANDOVER_PAUSE);
+        }
     }
 }
