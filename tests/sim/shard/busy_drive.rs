@@ -28,6 +28,11 @@ fn occupy(budget: &Arc<DriveBudget>, world: &World) -> Option<DrivePermit> {
     permit
 }
 
+/// Returns true if the permits of the drive leave room in its window.
+fn is_free(server: &SimShard) -> bool {
+    server.budget.admit(&mut None, 1, server.world.now())
+}
+
 /// Makes the next such operation of a partition take 20 ms.
 fn delay(world: &World, on: On, index: u32) {
     world.faults(|faults| faults.plan(on, &format!("t-{index}/"), 1, FaultEffect::DelayUs(20_000)));
@@ -64,7 +69,7 @@ fn a_permit_is_held_during_a_write_back_and_not_during_a_linger() {
         wire.produce(server.handles[0], AckLevel::Policy, &timed_batch(600, Codec::None));
         for is_full in [is_held, is_held, false] {
             server.run_us(18_000);
-            assert_eq!(!server.budget.admit(&mut None, 1, server.world.now()), is_full, "{policy}");
+            assert_eq!(!is_free(&server), is_full, "{policy}");
         }
     }
 }
@@ -128,7 +133,7 @@ fn a_response_whose_pages_are_evicted_reads_them_within_the_budget() {
     drop((permit, leaving));
     assert_eq!(lens(&server.response(&mut wire)), [3 * records.len()]);
     assert!(server.budget.applies(server.world.now()), "it has waited for the budget's end");
-    occupy(&server.budget, &server.world);
+    assert!(is_free(&server));
 }
 
 #[test]
@@ -222,7 +227,7 @@ fn under_dsync_an_append_becomes_durable_and_frees_the_drive_though_no_ack_waits
     assert!(server.response(&mut wire).header.is_ok());
     server.run_us(20_000);
     assert_eq!(server.shard.simulate_on_log(handle, |log| log.unflushed_bytes()), Some(0));
-    occupy(&server.budget, &server.world);
+    assert!(is_free(&server));
 }
 
 #[test]
@@ -239,5 +244,5 @@ fn a_stop_takes_waiting_appends_out_of_the_drives_queue() {
     server.mail.send(ToShard::Stop);
     server.run_us(1_000);
     drop(permit);
-    occupy(&server.budget, &server.world);
+    assert!(is_free(&server));
 }
