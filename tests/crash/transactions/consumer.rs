@@ -163,12 +163,14 @@ pub async fn read_everything(network: Rc<Network>) {
     };
     let request = committed_fetch((OFFSETS_TOPIC, 0), 0, 1);
     client.call_leader((OFFSETS_TOPIC, 0), FETCH_VERSION, request, error_of).await.unwrap();
-    for (partition, name) in PARTITIONS.iter().enumerate() {
+    // One after the other, logs of hundreds of segments would take so long as to pass for a hang.
+    let read = async |(partition, name)| {
         let mut consumer = Consumer::new(&network, partition, 1 << 20);
         while consumer.poll(0).await != Some(consumer.position) {}
         let (end, acked) = (consumer.position, network.history.borrow().acked_end(partition));
         assert!(end >= acked, "{name:?} ends at {end}, and has acked up to {acked}");
-    }
+    };
+    futures_util::future::join_all(PARTITIONS.iter().enumerate().map(read)).await;
     let ids: Vec<usize> = network.history.borrow().inits.keys().copied().collect();
     for id in ids {
         read_stable_offsets(client, id).await;
