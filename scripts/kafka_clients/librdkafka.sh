@@ -121,6 +121,8 @@ run_test() {
   # Quick mode (-Q) silently drops most subtests, so only tests that it merely shortens get it.
   case $1 in 0038 | 0077 | 0081/*) flags+=(-Q) ;; esac
   case $1 in
+    # 0097 needs an idle machine. If the server answers while the client is still in its first
+    # SSL_connect, librdkafka reports a refused certificate with an error that the test rejects.
     0097 | 0135/*) start_with_credentials ;;
     # These count the ACLs that match their topics, so there must be none for all topics.
     0081/*Acls | 0081/*ScramCredentials) start_for_anonymous "$PWD/server" --cluster ;;
