@@ -8,6 +8,7 @@
 mod cases;
 mod server;
 mod transactions;
+mod uploads;
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};

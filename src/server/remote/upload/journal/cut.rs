@@ -124,6 +124,15 @@ fn draft(
     }
     let (has_unwritten, is_direct) =
         cut.map_or((false, false), |cut| (cut.has_unwritten, cut.is_direct));
+    // No shard is left to supply those bytes, so another attempt would fail too.
+    if has_unwritten && !change.extents.is_empty() && cx.link.is_closed() {
+        let why = format!(
+            "{} has records that are only in the local journal until the next start, so the bucket \
+             stays at its last consistent cut",
+            id.dir.display()
+        );
+        return Err(StoreError::new(StoreErrorKind::Local, why).into());
+    }
     Ok((!tail.includes(&change)).then_some(Draft { partition, change, has_unwritten, is_direct }))
 }
 
