@@ -40,18 +40,17 @@ fn number(text: &str, what: &str) -> u64 {
 fn producers_go_on_by_themselves_after_a_kill() {
     let mut server = TempServer::start();
     server.ok(&["topic", "create", "t", "--partitions", "2"]);
-    let all = lines(0, 30_000);
-    let sending: Vec<_> = ["none", "lz4"]
-        .map(|compression| {
-            let args = ["--acks", "durable", "--batch-bytes", "2KiB", "--in-flight", "64"];
-            let mut sending =
-                producer(&server, &[&args[..], &["--compression", compression]].concat());
-            let (mut input, text) = (sending.stdin.take().expect("piped"), all.clone());
-            let feeding = std::thread::spawn(move || input.write_all(text.as_bytes()));
-            (sending, feeding)
-        })
-        .into_iter()
-        .collect();
+    let mut sending = ["none", "lz4"].map(|compression| {
+        let args = ["--acks", "durable", "--batch-bytes", "2KiB", "--in-flight", "64"];
+        producer(&server, &[&args[..], &["--compression", compression]].concat())
+    });
+    // A producer that finds no server at its start gives up, so both must be connected first.
+    sending.iter_mut().for_each(|sending| put(sending, &lines(0, 1)));
+    server.wait_for("t", 2);
+    let sending = sending.map(|mut sending| {
+        let (mut input, text) = (sending.stdin.take().expect("piped"), lines(1, 30_000));
+        (sending, std::thread::spawn(move || input.write_all(text.as_bytes())))
+    });
     for at in [4_000, 30_000, 60_000] {
         server.wait_for("t", at);
         server.kill();
