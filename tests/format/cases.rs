@@ -83,6 +83,13 @@ fn record_with(offset_delta: u8, tail: &[u8]) -> Vec<u8> {
     [&[(body.len() as u8) << 1], body.as_slice()].concat()
 }
 
+/// A frame as Java's producer writes it, which declares a window and no size.
+fn zstd_without_size(records: &[u8]) -> Vec<u8> {
+    let mut encoder = zstd::stream::write::Encoder::new(Vec::new(), 3).expect("an encoder");
+    std::io::Write::write_all(&mut encoder, records).expect("compresses");
+    encoder.finish().expect("compresses")
+}
+
 fn compressed(codec: Codec, records: &[u8]) -> Vec<u8> {
     let mut payload = Vec::new();
     codec::compress(codec, None, records, &mut payload).expect("compresses");
@@ -153,7 +160,7 @@ fn zstd_with_several_frames_or_no_size_is_read() {
     }
     let plain = builder.finish(Codec::None, None).expect("plain")[HEADER_LEN..].to_vec();
 
-    let streamed = compressed(Codec::Zstd, &plain);
+    let streamed = zstd_without_size(&plain);
     assert_eq!(streamed[..4], [0x28, 0xb5, 0x2f, 0xfd]);
     assert_eq!(streamed[4] & 0b1110_0000, 0, "neither content size nor single segment");
     let (left, right) = plain.split_at(plain.len() / 3);
@@ -584,7 +591,7 @@ fn decompression_stops_at_its_limit() {
         ErrorCode::InvalidRecord
     );
     // A zstd frame may ask for a window of up to 2^27 bytes, as in zstd itself.
-    let payload = compressed(Codec::Zstd, &record_with(0, &[0]));
+    let payload = zstd_without_size(&record_with(0, &[0]));
     for (window_log, accepted) in [(27, true), (28, false)] {
         let mut wide = payload.clone();
         wide[5] = (window_log - 10) << 3;

@@ -1,5 +1,6 @@
 //! Tests that need only bytes: record batches, Kafka's files and the native protocol.
 
+mod blocks;
 mod cases;
 mod golden;
 mod golden_legacy;

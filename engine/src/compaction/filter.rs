@@ -227,7 +227,6 @@ impl<'a> Filter<'a> {
                 return Err(TOO_LARGE.to_owned());
             }
         }
-        drop(records);
         if self.rewriter.plain_len() > CHUNK_BYTES {
             // Frees the decompressor's buffers before the compressor allocates its own.
             self.unpacker = Unpacker::new(self.batch_bytes_max as u64);

@@ -3,11 +3,13 @@
 //! As in Kafka, the new batch keeps the producer id, epoch and sequence, the transactional bit, and
 //! all records with their timestamps. Its base timestamp is that of the first record.
 
-use super::batch::{self, Attributes, Codec, RECORDS, TimestampType};
+use super::batch::{self, Attributes, BatchHeader, Codec, RECORDS};
 use super::builder::{BatchBuilder, NewHeader};
-use super::codec;
+use super::codec::CodecError;
 use super::record::{self, RecordError, RecordFault};
-use super::validate::{BatchLimits, Checked, Depth, InvalidBatch, Scratch, check_produce};
+use super::validate::{
+    BatchLimits, Checked, Depth, InvalidBatch, Scratch, check_batch, fix_max_timestamp,
+};
 
 /// A buffer that has grown beyond this many bytes is freed after the batch.
 const KEPT_BYTES_MAX: usize = 1 << 20;
@@ -28,7 +30,7 @@ pub fn differs(batches: &[u8], target: Target) -> bool {
 /// Recompresses batches. Each shard has one and reuses its buffers.
 #[derive(Debug, Default)]
 pub struct Reencoder {
-    sent: Vec<u8>,
+    /// The records of a compressed batch, which its check has decompressed.
     plain: Vec<u8>,
     builder: BatchBuilder,
 }
@@ -46,68 +48,74 @@ impl Reencoder {
         scratch: &mut Scratch,
         out: &mut Vec<u8>,
     ) -> Result<Checked, InvalidBatch> {
-        self.sent.clear();
-        self.sent.extend_from_slice(sent);
-        // Recompression reads every record anyway, so the check is always deep.
-        let limits = BatchLimits { depth: Depth::Deep, ..*limits };
-        let checked = check_produce(&mut self.sent, &limits, scratch)?;
-        if checked.header.codec() == Some(target.codec) {
-            out.extend_from_slice(&self.sent);
-            return Ok(checked);
+        let at = out.len();
+        let done = self.append(sent, target, limits, scratch, out);
+        if done.is_err() {
+            out.truncate(at);
         }
-        let done = self.rebuild(&checked, target, &limits, scratch, out);
         self.shrink_buffers();
         done
     }
 
-    fn rebuild(
+    fn append(
         &mut self,
-        checked: &Checked,
+        sent: &[u8],
         target: Target,
         limits: &BatchLimits,
         scratch: &mut Scratch,
         out: &mut Vec<u8>,
     ) -> Result<Checked, InvalidBatch> {
-        let header = &checked.header;
-        let codec = header.codec().unwrap_or(Codec::None);
-        let payload = self.sent.get(RECORDS..).unwrap_or_default();
+        // Recompression reads every record anyway, so the check is always deep.
+        let limits = &BatchLimits { depth: Depth::Deep, ..*limits };
+        let is_rebuilt = differs(sent, target);
         self.plain.clear();
+        let (header, summary) =
+            check_batch(sent, limits, scratch, is_rebuilt.then_some(&mut self.plain))?;
+        let at = out.len();
+        out.extend_from_slice(if is_rebuilt {
+            self.rebuild(sent, &header, target, limits)?
+        } else {
+            sent
+        });
+        let stored = out.get_mut(at..).unwrap_or_default();
+        let header = batch::parse_header(stored).map_err(InvalidBatch::Corrupt)?;
+        let checked = fix_max_timestamp(stored, header, limits, &summary)?;
+        Ok(Checked { rewritten: checked.rewritten || is_rebuilt, ..checked })
+    }
+
+    fn rebuild(
+        &mut self,
+        sent: &[u8],
+        header: &BatchHeader,
+        target: Target,
+        limits: &BatchLimits,
+    ) -> Result<&[u8], InvalidBatch> {
         let bytes_max = limits.decompressed_bytes_max;
-        codec::decompress(codec, payload, bytes_max, &mut scratch.workspace, &mut self.plain)
-            .map_err(InvalidBatch::Codec)?;
+        let records = match header.codec() {
+            Some(Codec::None) => sent.get(RECORDS..).unwrap_or_default(),
+            _ => &self.plain,
+        };
+        if records.len() as u64 > bytes_max {
+            return Err(InvalidBatch::Codec(CodecError::TooLarge { bytes_max }));
+        }
         self.builder.reset();
         self.builder.producer(header.producer_id, header.producer_epoch, header.base_sequence);
         // As in Kafka, unassigned attribute bits are not copied.
         let kept = Attributes(0).with_transactional(header.is_transactional());
         self.builder.attributes(kept);
-        // `check_produce` may have set LogAppendTime, which would override the producer's
-        // timestamps while the records are copied.
-        let attributes = header.attributes.with_timestamp_type(TimestampType::CreateTime);
-        let as_sent = batch::BatchHeader { attributes, ..*header };
-        copy_records(&self.plain, &as_sent, &mut self.builder)?;
+        copy_records(records, header, &mut self.builder)?;
         let built = self.builder.finish(target.codec, target.level);
         let built = built.map_err(|_| InvalidBatch::Compress { codec: target.codec })?;
         let (len, max) = (built.len(), limits.message_bytes_max);
         if len > max {
             return Err(InvalidBatch::StoredTooLarge { codec: target.codec, len, max });
         }
-        let at = out.len();
-        out.extend_from_slice(built);
-        let stored = out.get_mut(at..).unwrap_or_default();
-        if header.timestamp_type() == TimestampType::LogAppendTime {
-            batch::set_max_timestamp(stored, TimestampType::LogAppendTime, header.max_timestamp)
-                .map_err(InvalidBatch::Corrupt)?;
-        }
-        let header = batch::parse_header(stored).map_err(InvalidBatch::Corrupt)?;
-        Ok(Checked { header, rewritten: true, ..*checked })
+        Ok(built)
     }
 
     fn shrink_buffers(&mut self) {
         if self.plain.capacity() > KEPT_BYTES_MAX {
             self.plain = Vec::new();
-        }
-        if self.sent.capacity() > KEPT_BYTES_MAX {
-            self.sent = Vec::new();
         }
         if self.builder.capacity() > KEPT_BYTES_MAX {
             self.builder = BatchBuilder::new();
@@ -117,7 +125,7 @@ impl Reencoder {
 
 fn copy_records(
     plain: &[u8],
-    header: &batch::BatchHeader,
+    header: &BatchHeader,
     builder: &mut BatchBuilder,
 ) -> Result<(), InvalidBatch> {
     let mut headers: Vec<NewHeader<'_>> = Vec::new();

@@ -1,5 +1,5 @@
-//! Streams the records of a stored batch of any magic and codec. Only a window of the decompressed
-//! bytes, large enough for the current record, is kept in memory.
+//! Streams the records of a stored batch of any magic and codec. Records are read in the decoder's
+//! block, and only one that crosses the end of a block is copied.
 
 use super::batch::{
     BatchError, BatchHeader, BatchRef, Codec, MAGIC_V0, MAGIC_V1, RECORDS, TimestampType,
@@ -13,10 +13,8 @@ use super::varint;
 #[doc(hidden)]
 pub use crate::compat::unpack::*;
 
-/// Number of bytes that are decompressed at a time.
-const STEP_BYTES: usize = 64 << 10;
-/// A window that has grown beyond this many bytes is freed before the next batch.
-const WINDOW_KEPT_MAX: usize = 1 << 20;
+/// A buffer for records that has grown beyond this many bytes is freed before the next batch.
+const JOINED_KEPT_MAX: usize = 1 << 20;
 /// Length of the offset and size fields before each message of a message set.
 const ENTRY_HEAD: usize = 12;
 
@@ -71,12 +69,12 @@ pub struct Unpacker {
     /// The maximum decompressed size of a batch.
     bytes_max: u64,
     workspace: Workspace,
-    window: Vec<u8>,
+    joined: Vec<u8>,
 }
 
 impl Unpacker {
     pub fn new(bytes_max: u64) -> Unpacker {
-        Unpacker { bytes_max, workspace: Workspace::new(), window: Vec::new() }
+        Unpacker { bytes_max, workspace: Workspace::new(), joined: Vec::new() }
     }
 
     /// Opens a batch or message that a scan found. Its checksum is not checked here.
@@ -90,8 +88,8 @@ impl Unpacker {
         bytes: &'a [u8],
         header: &BatchHeader,
     ) -> Result<RecordStream<'a>, UnpackError> {
-        if self.window.capacity() > WINDOW_KEPT_MAX {
-            self.window = Vec::new();
+        if self.joined.capacity() > JOINED_KEPT_MAX {
+            self.joined = Vec::new();
         }
         let layout = self.layout(bytes, header).map_err(at(0))?;
         Ok(RecordStream { header: *header, layout, index: 0, done: false })
@@ -130,12 +128,11 @@ impl Unpacker {
         payload: &'a [u8],
         magic: i8,
     ) -> Result<Bytes<'a>, CodecError> {
-        if codec == Codec::None {
-            return Ok(Bytes::Plain(payload));
-        }
-        let (bytes_max, workspace) = (self.bytes_max, &mut self.workspace);
-        let decoder = Decompressor::of_magic(magic, codec, payload, bytes_max, workspace)?;
-        Ok(Bytes::Stream { decoder, window: &mut self.window, begin: 0, end: 0 })
+        let bytes_max = if codec == Codec::None { u64::MAX } else { self.bytes_max };
+        let decoder =
+            Decompressor::of_magic(magic, codec, payload, bytes_max, &mut self.workspace)?;
+        self.joined.clear();
+        Ok(Bytes { decoder, joined: &mut self.joined, begin: 0 })
     }
 
     /// Finds the base of the relative offsets in a compressed set of magic 1. The wrapper has the
@@ -190,7 +187,31 @@ pub struct RecordStream<'a> {
 impl RecordStream<'_> {
     /// Returns the next record. It is valid until the next call.
     #[expect(clippy::should_implement_trait, reason = "what it lends does not outlive the call")]
+    #[inline]
     pub fn next(&mut self) -> Option<Result<Unpacked<'_>, UnpackError>> {
+        // The usual case is a record of a batch that lies within one block.
+        let Some(len) = self.next_len_in_block() else { return self.next_of_any_kind() };
+        let Layout::Batch(bytes) = &mut self.layout else { return None };
+        let index = self.index;
+        self.index += 1;
+        let read = record::split_body(&mut bytes.decoder.consume(len))
+            .and_then(|body| record::decode_record(body, &self.header));
+        self.done = read.is_err();
+        Some(read.map(|record| Unpacked { record, own_crc: None }).map_err(at(index)))
+    }
+
+    #[inline]
+    fn next_len_in_block(&self) -> Option<usize> {
+        let Layout::Batch(bytes) = &self.layout else { return None };
+        if self.done || self.index >= self.header.records_count || bytes.has_joined() {
+            return None;
+        }
+        let block = bytes.decoder.unread();
+        let mut rest = block;
+        record::split_body(&mut rest).ok().map(|_| block.len() - rest.len())
+    }
+
+    fn next_of_any_kind(&mut self) -> Option<Result<Unpacked<'_>, UnpackError>> {
         if self.done {
             return None;
         }
@@ -276,65 +297,58 @@ fn message<'a>(
 }
 
 /// The decompressed bytes of a batch.
-enum Bytes<'a> {
-    /// The payload of an uncompressed batch.
-    Plain(&'a [u8]),
-    /// A decoder and the window of its latest output.
-    Stream {
-        decoder: Decompressor<'a>,
-        window: &'a mut Vec<u8>,
-        /// `begin..end` is the part of the window that is decompressed and not read yet.
-        begin: usize,
-        end: usize,
-    },
+struct Bytes<'a> {
+    decoder: Decompressor<'a>,
+    /// Bytes from several blocks, which come before the decoder's. Those before `begin` are read.
+    joined: &'a mut Vec<u8>,
+    begin: usize,
 }
 
 impl Bytes<'_> {
-    /// Peeks at the next `want` bytes or more, or at all that remain.
-    fn peek(&mut self, want: usize) -> Result<&[u8], CodecError> {
-        match self {
-            Bytes::Plain(rest) => Ok(rest),
-            Bytes::Stream { decoder, window, begin, end } => {
-                while *end - *begin < want {
-                    window.copy_within(*begin..*end, 0);
-                    (*begin, *end) = (0, *end - *begin);
-                    if window.len() < *end + STEP_BYTES {
-                        window.resize(*end + STEP_BYTES, 0);
-                    }
-                    match decoder.read_some(window.get_mut(*end..).unwrap_or_default())? {
-                        0 => break,
-                        len => *end += len,
-                    }
-                }
-                Ok(window.get(*begin..*end).unwrap_or_default())
-            }
-        }
+    #[inline]
+    fn has_joined(&self) -> bool {
+        self.begin < self.joined.len()
     }
 
-    fn advance(&mut self, len: usize) {
-        match self {
-            Bytes::Plain(rest) => *rest = rest.get(len..).unwrap_or_default(),
-            Bytes::Stream { begin, .. } => *begin += len,
+    /// Peeks at the next `want` bytes or more, or at all that remain.
+    #[inline]
+    fn peek(&mut self, want: usize) -> Result<&[u8], CodecError> {
+        if !self.has_joined() && self.decoder.fill()?.len() >= want {
+            return Ok(self.decoder.unread());
         }
+        self.join(want)
+    }
+
+    /// Copies bytes from the decoder until `want` are unread in `joined`, or the data ends.
+    fn join(&mut self, want: usize) -> Result<&[u8], CodecError> {
+        self.joined.drain(..std::mem::take(&mut self.begin));
+        while self.joined.len() < want {
+            match self.decoder.fill()?.len().min(want - self.joined.len()) {
+                0 => break,
+                len => self.joined.extend_from_slice(self.decoder.consume(len)),
+            }
+        }
+        Ok(self.joined)
+    }
+
+    /// Marks the first `len` bytes that `peek` has returned as read, and returns them.
+    #[inline]
+    fn advance(&mut self, len: usize) -> &[u8] {
+        if !self.has_joined() {
+            return self.decoder.consume(len);
+        }
+        self.begin += len;
+        self.joined.get(self.begin - len..self.begin).unwrap_or_default()
     }
 
     /// Skips `prefix` bytes and returns the next `len`. None if there are fewer.
+    #[inline]
     fn take(&mut self, prefix: usize, len: usize) -> Result<Option<&[u8]>, CodecError> {
         let end = prefix.saturating_add(len);
         if self.peek(end)?.len() < end {
             return Ok(None);
         }
-        Ok(match self {
-            Bytes::Plain(rest) => {
-                let taken = rest.get(prefix..end);
-                *rest = rest.get(end..).unwrap_or_default();
-                taken
-            }
-            Bytes::Stream { window, begin, .. } => {
-                *begin += end;
-                window.get(*begin - len..*begin)
-            }
-        })
+        Ok(self.advance(end).get(prefix..))
     }
 
     /// Peeks at the offset and size of the next message in a set. None at the end of the set.

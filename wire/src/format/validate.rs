@@ -3,12 +3,9 @@
 //! As in Kafka, the batch is changed only to correct its maximum timestamp or to set the append
 //! time. `log::producers` checks sequence numbers later.
 
-use super::batch::{
-    self, ATTRIBUTES, BatchError, BatchHeader, Codec, NO_TIMESTAMP, RECORDS, TimestampType,
-};
+use super::batch::{self, BatchError, BatchHeader, Codec, NO_TIMESTAMP, RECORDS, TimestampType};
 use super::codec::{CodecError, Decompressor, Workspace};
-use super::record::{self, RecordError, RecordFault, RecordSummary, Source};
-use super::varint;
+use super::record::{RecordError, RecordFault, RecordSummary, Source, walk, walk_source};
 use crate::errors::ErrorCode;
 
 #[doc(hidden)]
@@ -44,36 +41,21 @@ pub struct BatchLimits {
 }
 
 /// Buffers for checking compressed batches, reused across batches.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Scratch {
-    window: Box<[u8]>,
-    pub(super) workspace: Workspace,
+    workspace: Workspace,
     decompressed_bytes: u64,
 }
 
-/// Size of the decompression window, in bytes.
-const WINDOW_LEN: usize = 64 * 1024;
-
 impl Scratch {
-    #[inline]
     pub fn new() -> Scratch {
-        Scratch {
-            window: vec![0; WINDOW_LEN].into_boxed_slice(),
-            workspace: Workspace::new(),
-            decompressed_bytes: 0,
-        }
+        Scratch::default()
     }
 
     /// Returns the size of the records that checks have decompressed since the last call.
     #[doc(hidden)]
     pub fn take_decompressed_bytes(&mut self) -> u64 {
         std::mem::take(&mut self.decompressed_bytes)
-    }
-}
-
-impl Default for Scratch {
-    fn default() -> Scratch {
-        Scratch::new()
     }
 }
 
@@ -172,15 +154,27 @@ pub fn check_produce(
     limits: &BatchLimits,
     scratch: &mut Scratch,
 ) -> Result<Checked, InvalidBatch> {
+    let (header, summary) = check_batch(bytes, limits, scratch, None)?;
+    fix_max_timestamp(bytes, header, limits, &summary)
+}
+
+/// Makes all checks, and changes nothing. Records that it decompresses are appended to `copy`.
+#[inline(always)]
+pub(super) fn check_batch(
+    bytes: &[u8],
+    limits: &BatchLimits,
+    scratch: &mut Scratch,
+    copy: Option<&mut Vec<u8>>,
+) -> Result<(BatchHeader, RecordSummary), InvalidBatch> {
     let header = check_envelope(bytes, limits)?;
     check_header(&header)?;
     let codec = header.codec().ok_or(CodecError::Unknown { id: header.attributes.codec_id() });
     let codec = codec.map_err(InvalidBatch::Codec)?;
     let payload = bytes.get(RECORDS..).unwrap_or_default();
     let walked = match (codec, limits.depth) {
-        (Codec::None, _) => record::walk(payload, header.records_count, header.base_timestamp)
+        (Codec::None, _) => walk(payload, header.records_count, header.base_timestamp)
             .map_err(InvalidBatch::Record)?,
-        (_, Depth::Deep) => walk_compressed(codec, payload, &header, limits, scratch)?,
+        (_, Depth::Deep) => walk_compressed(codec, payload, &header, limits, scratch, copy)?,
         (_, Depth::Records) => summary_from_header(&header),
     };
     // The order matters: if a timestamp is wrong and a key is missing, Kafka reports the timestamp.
@@ -190,14 +184,11 @@ pub fn check_produce(
     if let (Some(index), true) = (walked.first_null_key, limits.key_required) {
         return Err(InvalidBatch::NoKey { index });
     }
-    if limits.log_append_time {
-        let walked = RecordSummary { max_timestamp: limits.now_ms, ..walked };
-        return fix_max_timestamp(bytes, header, TimestampType::LogAppendTime, &walked);
-    }
-    fix_max_timestamp(bytes, header, TimestampType::CreateTime, &walked)
+    Ok((header, walked))
 }
 
 /// Checks that the bytes are exactly one batch, within the size limit, with a matching CRC.
+#[inline(always)]
 fn check_envelope(bytes: &[u8], limits: &BatchLimits) -> Result<BatchHeader, InvalidBatch> {
     let header = batch::parse_header(bytes).map_err(|error| match error {
         BatchError::NeedMore { .. } | BatchError::Legacy { .. } => InvalidBatch::NoBatch(error),
@@ -220,6 +211,7 @@ fn check_envelope(bytes: &[u8], limits: &BatchLimits) -> Result<BatchHeader, Inv
     Ok(header)
 }
 
+#[inline(always)]
 fn check_header(header: &BatchHeader) -> Result<(), InvalidBatch> {
     let (records_count, last_offset_delta) = (header.records_count, header.last_offset_delta);
     if records_count <= 0 || i64::from(last_offset_delta) + 1 != i64::from(records_count) {
@@ -264,19 +256,20 @@ fn check_times(walked: &RecordSummary, limits: &BatchLimits) -> Result<(), Inval
 
 /// Corrects the header's maximum timestamp and its type, on which the time index and retention
 /// rely.
-fn fix_max_timestamp(
+#[inline(always)]
+pub(super) fn fix_max_timestamp(
     bytes: &mut [u8],
     header: BatchHeader,
-    timestamp_type: TimestampType,
+    limits: &BatchLimits,
     walked: &RecordSummary,
 ) -> Result<Checked, InvalidBatch> {
-    let max_timestamp = walked.max_timestamp;
+    let (timestamp_type, max_timestamp, offset_delta_of_max) = if limits.log_append_time {
+        (TimestampType::LogAppendTime, limits.now_ms, header.last_offset_delta)
+    } else {
+        (TimestampType::CreateTime, walked.max_timestamp, walked.offset_delta_of_max)
+    };
     let rewritten =
         header.timestamp_type() != timestamp_type || header.max_timestamp != max_timestamp;
-    let offset_delta_of_max = match timestamp_type {
-        TimestampType::LogAppendTime => header.last_offset_delta,
-        _ => walked.offset_delta_of_max,
-    };
     if !rewritten {
         return Ok(Checked { header, offset_delta_of_max, rewritten });
     }
@@ -292,18 +285,13 @@ fn walk_compressed(
     header: &BatchHeader,
     limits: &BatchLimits,
     scratch: &mut Scratch,
+    copy: Option<&mut Vec<u8>>,
 ) -> Result<RecordSummary, InvalidBatch> {
     let bytes_max = limits.decompressed_bytes_max;
     let decoder = Decompressor::new(codec, payload, bytes_max, &mut scratch.workspace);
-    let mut source = StreamSource {
-        decoder: decoder.map_err(InvalidBatch::Codec)?,
-        window: &mut scratch.window,
-        begin: 0,
-        end: 0,
-        taken: 0,
-    };
-    let walked = record::walk_source(&mut source, header.records_count, header.base_timestamp);
-    scratch.decompressed_bytes += source.taken;
+    let mut source = StreamSource { decoder: decoder.map_err(InvalidBatch::Codec)?, copy };
+    let walked = walk_source(&mut source, header.records_count, header.base_timestamp);
+    scratch.decompressed_bytes += source.decoder.produced();
     walked.map_err(|RecordError { index, fault }| match fault {
         StreamFault::Record(fault) => InvalidBatch::Record(RecordError { index, fault }),
         StreamFault::Codec(error) => InvalidBatch::Codec(error),
@@ -319,83 +307,26 @@ enum StreamFault {
     Codec(#[from] CodecError),
 }
 
-/// Decompresses a batch for `record::walk_source`, a window at a time.
+/// Gives a walk the decoder's blocks.
 struct StreamSource<'a> {
     decoder: Decompressor<'a>,
-    window: &'a mut [u8],
-    /// `begin..end` is the part of the window that is decompressed and not read yet.
-    begin: usize,
-    end: usize,
-    /// Number of bytes that were read or skipped so far.
-    taken: u64,
-}
-
-impl StreamSource<'_> {
-    /// Peeks at the next `want` bytes or more, or at all that remain.
-    fn peek(&mut self, want: usize) -> Result<&[u8], CodecError> {
-        while self.end - self.begin < want {
-            if self.fill()? == 0 {
-                break;
-            }
-        }
-        Ok(self.window.get(self.begin..self.end).unwrap_or_default())
-    }
-
-    fn fill(&mut self) -> Result<usize, CodecError> {
-        if self.begin > 0 {
-            self.window.copy_within(self.begin..self.end, 0);
-            self.end -= self.begin;
-            self.begin = 0;
-        }
-        let len = self.decoder.read_some(self.window.get_mut(self.end..).unwrap_or_default())?;
-        self.end += len;
-        Ok(len)
-    }
-
-    fn advance(&mut self, len: usize) {
-        self.begin += len;
-        self.taken += len as u64;
-    }
+    /// Receives the bytes that the walk has passed.
+    copy: Option<&'a mut Vec<u8>>,
 }
 
 impl Source for StreamSource<'_> {
     type Error = StreamFault;
 
-    fn varint(&mut self) -> Result<i32, StreamFault> {
-        let bytes = self.peek(varint::VARINT_LEN_MAX)?;
-        let (value, len) = varint::decode_i32(bytes).map_err(RecordFault::from)?;
-        self.advance(len);
-        Ok(value)
+    #[inline]
+    fn fill(&mut self) -> Result<&[u8], StreamFault> {
+        Ok(self.decoder.fill()?)
     }
 
-    fn varlong(&mut self) -> Result<i64, StreamFault> {
-        let bytes = self.peek(varint::VARLONG_LEN_MAX)?;
-        let (value, len) = varint::decode_i64(bytes).map_err(RecordFault::from)?;
-        self.advance(len);
-        Ok(value)
-    }
-
-    fn skip(&mut self, len: u64) -> Result<(), StreamFault> {
-        let mut left = len;
-        while left > 0 {
-            let available = self.peek(1)?.len();
-            if available == 0 {
-                return Err(RecordFault::Truncated.into());
-            }
-            let step = left.min(available as u64) as usize;
-            self.advance(step);
-            left -= step as u64;
+    #[inline]
+    fn consume(&mut self, len: usize) {
+        let bytes = self.decoder.consume(len);
+        if let Some(copy) = &mut self.copy {
+            copy.extend_from_slice(bytes);
         }
-        Ok(())
-    }
-
-    fn taken(&self) -> u64 {
-        self.taken
-    }
-
-    fn at_end(&mut self) -> Result<bool, StreamFault> {
-        Ok(self.peek(1)?.is_empty())
     }
 }
-
-const _: () = assert!(WINDOW_LEN >= varint::VARLONG_LEN_MAX && ATTRIBUTES < RECORDS);

@@ -18,8 +18,9 @@ pub const VARLONG_LEN_MAX: usize = 10;
 /// Reads the 32-bit integer at the start of `bytes`. Returns it with its length in bytes.
 #[inline(always)]
 pub fn decode_i32(bytes: &[u8]) -> Result<(i32, usize), VarintError> {
-    match bytes.first() {
-        Some(&byte) if byte < 0x80 => Ok((zigzag_i32(u32::from(byte)), 1)),
+    match *bytes {
+        [byte @ ..0x80, ..] => Ok((zigzag_i32(u32::from(byte)), 1)),
+        [low, high @ ..0x80, ..] => Ok((zigzag_i32(two_groups(low, high).into()), 2)),
         _ => {
             let (raw, len) = decode_groups::<VARINT_LEN_MAX>(bytes)?;
             // Bits 4 to 6 of a 5th byte do not fit into an i32. The cast drops them, as Kafka does.
@@ -31,8 +32,9 @@ pub fn decode_i32(bytes: &[u8]) -> Result<(i32, usize), VarintError> {
 /// Reads the 64-bit integer at the start of `bytes`. Returns it with its length in bytes.
 #[inline(always)]
 pub fn decode_i64(bytes: &[u8]) -> Result<(i64, usize), VarintError> {
-    match bytes.first() {
-        Some(&byte) if byte < 0x80 => Ok((zigzag_i64(u64::from(byte)), 1)),
+    match *bytes {
+        [byte @ ..0x80, ..] => Ok((zigzag_i64(u64::from(byte)), 1)),
+        [low, high @ ..0x80, ..] => Ok((zigzag_i64(two_groups(low, high).into()), 2)),
         _ => {
             let (raw, len) = decode_groups::<VARLONG_LEN_MAX>(bytes)?;
             Ok((zigzag_i64(raw), len))
@@ -40,8 +42,13 @@ pub fn decode_i64(bytes: &[u8]) -> Result<(i64, usize), VarintError> {
     }
 }
 
+#[inline(always)]
+fn two_groups(low: u8, high: u8) -> u16 {
+    u16::from(low & 0x7f) | u16::from(high) << 7
+}
+
 /// Reads groups of 7 bits, the least significant first. Bit 7 of a byte means that more follow.
-#[inline]
+#[cold]
 fn decode_groups<const LEN_MAX: usize>(bytes: &[u8]) -> Result<(u64, usize), VarintError> {
     let mut raw = 0u64;
     for (i, &byte) in bytes.iter().take(LEN_MAX).enumerate() {

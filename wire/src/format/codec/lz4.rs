@@ -4,11 +4,11 @@
 //! `lz4_flex` decompresses the blocks. Its frame reader is not used, because it accepts linked
 //! blocks and frames truncated at a block boundary.
 
-use std::io::{self, Read};
+use std::io;
 
 use twox_hash::XxHash32;
 
-use super::CodecError;
+use super::{Block, CodecError, space_of};
 use crate::format::batch::Codec;
 
 const MAGIC: [u8; 4] = [0x04, 0x22, 0x4d, 0x18];
@@ -37,16 +37,6 @@ pub(super) struct Lz4Reader<'a> {
     block_checksum: bool,
     content_checksum: bool,
     finished: bool,
-    block: &'a mut Vec<u8>,
-    /// The bytes of the current block that the reader has not returned yet.
-    ready: Ready<'a>,
-}
-
-enum Ready<'a> {
-    /// A range of `Lz4Reader::block`.
-    Inflated { begin: usize, end: usize },
-    /// An uncompressed block, borrowed from the payload.
-    Stored(&'a [u8]),
 }
 
 fn take<const N: usize>(rest: &mut &[u8]) -> Result<[u8; N], CodecError> {
@@ -57,11 +47,7 @@ fn take<const N: usize>(rest: &mut &[u8]) -> Result<[u8; N], CodecError> {
 
 impl<'a> Lz4Reader<'a> {
     /// Reads the frame header. `check_header` verifies its checksum, and must be false for magic 0.
-    pub(super) fn new(
-        payload: &'a [u8],
-        check_header: bool,
-        block: &'a mut Vec<u8>,
-    ) -> Result<Self, CodecError> {
+    pub(super) fn new(payload: &'a [u8], check_header: bool) -> Result<Self, CodecError> {
         let mut rest = payload;
         if take::<4>(&mut rest)? != MAGIC {
             return Err(BROKEN);
@@ -92,38 +78,17 @@ impl<'a> Lz4Reader<'a> {
             block_checksum: flags & BLOCK_CHECKSUM != 0,
             content_checksum: flags & CONTENT_CHECKSUM != 0,
             finished: false,
-            block,
-            ready: Ready::Stored(&[]),
         })
     }
 
-    pub(super) fn read_some(&mut self, out: &mut [u8]) -> Result<usize, CodecError> {
-        loop {
-            let mut ready = match &self.ready {
-                Ready::Inflated { begin, end } => self.block.get(*begin..*end).unwrap_or_default(),
-                Ready::Stored(bytes) => bytes,
-            };
-            if !ready.is_empty() {
-                let len = ready.read(out).map_err(|_| BROKEN)?;
-                self.consume(len);
-                return Ok(len);
-            }
-            if self.finished {
-                return Ok(0);
-            }
-            self.next_block()?;
-        }
-    }
-
-    fn consume(&mut self, len: usize) {
-        match &mut self.ready {
-            Ready::Inflated { begin, .. } => *begin += len,
-            Ready::Stored(bytes) => *bytes = bytes.get(len..).unwrap_or_default(),
-        }
-    }
-
     /// Reads the next block or the end mark. Trailing bytes are ignored, as in Kafka.
-    fn next_block(&mut self) -> Result<(), CodecError> {
+    pub(super) fn next_block(
+        &mut self,
+        buffer: &mut Vec<u8>,
+    ) -> Result<Option<Block<'a>>, CodecError> {
+        if self.finished {
+            return Ok(None);
+        }
         let size = u32::from_le_bytes(take::<4>(&mut self.rest)?);
         if size == 0 {
             if self.content_checksum {
@@ -131,7 +96,7 @@ impl<'a> Lz4Reader<'a> {
                 take::<4>(&mut self.rest)?;
             }
             self.finished = true;
-            return Ok(());
+            return Ok(None);
         }
         let len = (size & !STORED_BIT) as usize;
         if len > self.block_len_max {
@@ -145,19 +110,12 @@ impl<'a> Lz4Reader<'a> {
                 return Err(BROKEN);
             }
         }
-        self.ready =
-            if size & STORED_BIT != 0 { Ready::Stored(bytes) } else { self.inflate(bytes)? };
-        Ok(())
-    }
-
-    fn inflate(&mut self, bytes: &[u8]) -> Result<Ready<'a>, CodecError> {
-        let space = self.block_len_max.min(bytes.len().saturating_mul(EXPANSION_MAX));
-        if self.block.len() < space {
-            self.block.resize(space, 0);
+        if size & STORED_BIT != 0 {
+            return Ok(Some(Block::Stored(bytes)));
         }
-        let space = self.block.get_mut(..space).unwrap_or_default();
+        let space = space_of(buffer, self.block_len_max.min(len * EXPANSION_MAX));
         let end = lz4_flex::block::decompress_into(bytes, space).map_err(|_| BROKEN)?;
-        Ok(Ready::Inflated { begin: 0, end })
+        Ok(Some(Block::Decoded(0..end)))
     }
 }
 

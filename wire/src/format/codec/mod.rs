@@ -9,10 +9,10 @@ mod lz4;
 mod snappy;
 mod zstd;
 
-use std::io::{self, Read, Write};
-
-use flate2::Compression;
-use flate2::write::GzEncoder;
+use std::cell::Cell;
+use std::io::{self, Read};
+use std::ops::Range;
+use std::thread::LocalKey;
 
 use crate::format::batch::{Codec, MAGIC_V0, MAGIC_V2};
 use gzip::GzipReader;
@@ -26,6 +26,10 @@ pub use crate::compat::codec::*;
 
 /// A block buffer that has grown beyond this many bytes is freed before the next batch.
 const BLOCK_KEPT_MAX: usize = 1 << 20;
+
+/// gzip and zstd decompress this many bytes at a time, which stay in the CPU's cache until they are
+/// read. The other codecs decompress one of the producer's blocks.
+const STEP_BYTES: usize = 128 << 10;
 
 /// Why a compressed payload cannot be read.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
@@ -48,6 +52,7 @@ impl From<CodecError> for io::Error {
 #[derive(Default)]
 pub struct Workspace {
     block: Vec<u8>,
+    gzip: gzip::Context,
     zstd: zstd::Context,
 }
 
@@ -65,14 +70,24 @@ impl std::fmt::Debug for Workspace {
 
 /// Streams the decompressed bytes of one payload, and fails beyond `bytes_max`.
 pub struct Decompressor<'a> {
-    codec: Codec,
     stream: Stream<'a>,
+    buffer: &'a mut Vec<u8>,
+    /// The part of the current block that is not read yet.
+    unread: Block<'a>,
     bytes_max: u64,
     produced: u64,
 }
 
+/// A run of decompressed bytes, which may be empty.
+enum Block<'a> {
+    /// A range of the workspace's buffer.
+    Decoded(Range<usize>),
+    /// A part of the payload that was not compressed.
+    Stored(&'a [u8]),
+}
+
 enum Stream<'a> {
-    Plain(&'a [u8]),
+    Plain(Option<&'a [u8]>),
     Gzip(GzipReader<'a>),
     Snappy(SnappyReader<'a>),
     Lz4(Lz4Reader<'a>),
@@ -102,34 +117,88 @@ impl<'a> Decompressor<'a> {
         if workspace.block.capacity() > BLOCK_KEPT_MAX {
             workspace.block = Vec::new();
         }
-        let block = &mut workspace.block;
         let stream = match codec {
-            Codec::None => Stream::Plain(payload),
-            Codec::Gzip => Stream::Gzip(GzipReader::new(payload)),
-            Codec::Snappy => Stream::Snappy(SnappyReader::new(payload, block, bytes_max)?),
-            Codec::Lz4 => Stream::Lz4(Lz4Reader::new(payload, magic != MAGIC_V0, block)?),
+            Codec::None => Stream::Plain(Some(payload)),
+            Codec::Gzip => Stream::Gzip(GzipReader::new(payload, &mut workspace.gzip)),
+            Codec::Snappy => Stream::Snappy(SnappyReader::new(payload, bytes_max)?),
+            Codec::Lz4 => Stream::Lz4(Lz4Reader::new(payload, magic != MAGIC_V0)?),
             Codec::Zstd if magic < MAGIC_V2 => return Err(CodecError::Unknown { id: codec.id() }),
             Codec::Zstd => Stream::Zstd(zstd::ZstdReader::new(payload, &mut workspace.zstd)?),
         };
-        Ok(Decompressor { codec, stream, bytes_max, produced: 0 })
+        let (buffer, unread) = (&mut workspace.block, Block::Stored(&[]));
+        Ok(Decompressor { stream, buffer, unread, bytes_max, produced: 0 })
     }
 
     /// Reads into `out` and returns the byte count. 0 means end of payload, unless `out` is empty.
     pub fn read_some(&mut self, out: &mut [u8]) -> Result<usize, CodecError> {
-        let broken = |_| CodecError::Broken { codec: self.codec };
-        let len = match &mut self.stream {
-            Stream::Plain(rest) => rest.read(out).map_err(broken)?,
-            Stream::Gzip(gzip) => gzip.read_some(out)?,
-            Stream::Snappy(snappy) => snappy.read_some(out)?,
-            Stream::Lz4(lz4) => lz4.read_some(out)?,
-            Stream::Zstd(zstd) => zstd.read_some(out)?,
-        };
-        self.produced += len as u64;
-        if self.produced > self.bytes_max {
-            return Err(CodecError::TooLarge { bytes_max: self.bytes_max });
-        }
+        let bytes = self.fill()?;
+        let len = bytes.len().min(out.len());
+        out.split_at_mut(len).0.copy_from_slice(bytes.split_at(len).0);
+        self.consume(len);
         Ok(len)
     }
+
+    /// Returns the rest of the current block without a copy, and decompresses the next block if
+    /// that is empty. No bytes mean the end of the payload.
+    #[inline]
+    pub(super) fn fill(&mut self) -> Result<&[u8], CodecError> {
+        while self.unread().is_empty() && self.next_block()? {}
+        Ok(self.unread())
+    }
+
+    /// Marks the first `len` bytes that `fill` has returned as read, and returns them.
+    #[inline]
+    pub(super) fn consume(&mut self, len: usize) -> &[u8] {
+        match &mut self.unread {
+            Block::Decoded(range) => {
+                range.start += len;
+                self.buffer.get(range.start - len..range.start).unwrap_or_default()
+            }
+            Block::Stored(bytes) => bytes.split_off(..len).unwrap_or_default(),
+        }
+    }
+
+    /// The number of bytes that were decompressed so far.
+    pub(super) fn produced(&self) -> u64 {
+        self.produced
+    }
+
+    #[inline]
+    pub(super) fn unread(&self) -> &[u8] {
+        match &self.unread {
+            Block::Decoded(range) => self.buffer.get(range.clone()).unwrap_or_default(),
+            Block::Stored(bytes) => bytes,
+        }
+    }
+
+    /// Returns false at the end of the payload.
+    fn next_block(&mut self) -> Result<bool, CodecError> {
+        let block = match &mut self.stream {
+            Stream::Plain(payload) => payload.take().map(Block::Stored),
+            Stream::Gzip(gzip) => gzip.next_block(self.buffer)?,
+            Stream::Snappy(snappy) => snappy.next_block(self.buffer)?,
+            Stream::Lz4(lz4) => lz4.next_block(self.buffer)?,
+            Stream::Zstd(zstd) => zstd.next_block(self.buffer)?,
+        };
+        let has_block = block.is_some();
+        self.unread = block.unwrap_or(Block::Stored(&[]));
+        self.produced += self.unread().len() as u64;
+        if self.produced > self.bytes_max {
+            self.unread = Block::Stored(&[]);
+            return Err(CodecError::TooLarge { bytes_max: self.bytes_max });
+        }
+        Ok(has_block)
+    }
+}
+
+/// Returns the first `len` bytes of `buffer`. If it is shorter, its content is lost.
+fn space_of(buffer: &mut Vec<u8>, len: usize) -> &mut [u8] {
+    if buffer.len() < len {
+        // Unlike `resize`, this leaves the pages of a large buffer untouched until they are needed.
+        *buffer = Vec::new();
+        *buffer = vec![0; len];
+    }
+    buffer.split_at_mut(len).0
 }
 
 impl Read for Decompressor<'_> {
@@ -146,15 +215,11 @@ pub fn decompress(
     workspace: &mut Workspace,
     out: &mut Vec<u8>,
 ) -> Result<(), CodecError> {
-    let mut step = [0; 8192];
     let mut decoder = Decompressor::new(codec, payload, bytes_max, workspace)?;
-    loop {
-        let len = decoder.read_some(&mut step)?;
-        if len == 0 {
-            return Ok(());
-        }
-        out.extend_from_slice(step.get(..len).unwrap_or_default());
+    while let len @ 1.. = decoder.fill()?.len() {
+        out.extend_from_slice(decoder.consume(len));
     }
+    Ok(())
 }
 
 /// Compresses `bytes` and appends the result to `out`. `level` is on the codec's own scale, and
@@ -167,16 +232,23 @@ pub fn compress(
 ) -> io::Result<()> {
     match codec {
         Codec::None => out.extend_from_slice(bytes),
-        Codec::Gzip => {
-            let level = level.and_then(|level| u32::try_from(level).ok());
-            let level = level.map_or(Compression::default(), |l| Compression::new(l.min(9)));
-            let mut encoder = GzEncoder::new(out, level);
-            encoder.write_all(bytes)?;
-            encoder.finish()?;
-        }
+        Codec::Gzip => gzip::compress(level, bytes, out)?,
         Codec::Snappy => snappy::compress(bytes, out)?,
         Codec::Lz4 => lz4::compress(bytes, out)?,
         Codec::Zstd => zstd::compress(level, bytes, out)?,
     }
     Ok(())
+}
+
+/// Lends `work` the encoder that this thread keeps. Encoders belong to threads, because a producer
+/// may have a batch builder for each of thousands of partitions.
+fn with_kept<T, R>(
+    slot: &'static LocalKey<Cell<Option<T>>>,
+    work: impl FnOnce(&mut Option<T>) -> R,
+) -> R {
+    // A thread that is ending has lost its slot, and gets an encoder for this call alone.
+    let mut kept = slot.try_with(Cell::take).ok().flatten();
+    let result = work(&mut kept);
+    let _ = slot.try_with(|slot| slot.set(kept));
+    result
 }

@@ -1,9 +1,12 @@
 //! Snappy as Kafka's clients write it: xerial (snappy-java) framing or a single raw block, not the
 //! official snappy framing. The `snap` crate handles the blocks.
 
-use std::io::{self, Read};
+use std::cell::Cell;
+use std::io;
 
-use super::CodecError;
+use snap::raw::{Decoder, Encoder};
+
+use super::{Block, CodecError, space_of, with_kept};
 use crate::format::batch::Codec;
 
 const MAGIC: [u8; 8] = *b"\x82SNAPPY\0";
@@ -20,42 +23,39 @@ pub(super) struct SnappyReader<'a> {
     rest: &'a [u8],
     /// True if there is no header. The whole payload is then one block.
     raw: bool,
-    block: &'a mut Vec<u8>,
-    /// `begin..end` is the part of `block` that the reader has not returned yet.
-    begin: usize,
-    end: usize,
     /// The largest block that is accepted, in uncompressed bytes.
     bytes_max: u64,
 }
 
 impl<'a> SnappyReader<'a> {
-    pub(super) fn new(
-        payload: &'a [u8],
-        block: &'a mut Vec<u8>,
-        bytes_max: u64,
-    ) -> Result<SnappyReader<'a>, CodecError> {
+    pub(super) fn new(payload: &'a [u8], bytes_max: u64) -> Result<SnappyReader<'a>, CodecError> {
         if payload.is_empty() {
             return Err(BROKEN);
         }
         let raw = payload.len() < HEADER_LEN || !payload.starts_with(&MAGIC);
-        Ok(SnappyReader { rest: payload, raw, block, begin: 0, end: 0, bytes_max })
+        Ok(SnappyReader { rest: payload, raw, bytes_max })
     }
 
-    pub(super) fn read_some(&mut self, out: &mut [u8]) -> Result<usize, CodecError> {
-        while self.begin == self.end {
-            match self.next_block()? {
-                Some(compressed) => self.inflate(compressed)?,
-                None => return Ok(0),
-            }
+    /// Decompresses the next block. An impossible declared size is rejected before allocating.
+    pub(super) fn next_block(
+        &mut self,
+        buffer: &mut Vec<u8>,
+    ) -> Result<Option<Block<'a>>, CodecError> {
+        let Some(compressed) = self.next_compressed()? else { return Ok(None) };
+        let declared = snap::raw::decompress_len(compressed).map_err(|_| BROKEN)?;
+        if declared as u64 > self.bytes_max {
+            return Err(CodecError::TooLarge { bytes_max: self.bytes_max });
         }
-        let mut ready = self.block.get(self.begin..self.end).unwrap_or_default();
-        let len = ready.read(out).map_err(|_| BROKEN)?;
-        self.begin += len;
-        Ok(len)
+        if declared as u64 > compressed.len() as u64 * EXPANSION_MAX {
+            return Err(BROKEN);
+        }
+        let space = space_of(buffer, declared);
+        let end = Decoder::new().decompress(compressed, space).map_err(|_| BROKEN)?;
+        Ok(Some(Block::Decoded(0..end)))
     }
 
     /// Returns the next compressed block, skipping the headers of concatenated streams.
-    fn next_block(&mut self) -> Result<Option<&'a [u8]>, CodecError> {
+    fn next_compressed(&mut self) -> Result<Option<&'a [u8]>, CodecError> {
         if self.raw {
             let all = std::mem::take(&mut self.rest);
             return Ok((!all.is_empty()).then_some(all));
@@ -77,31 +77,22 @@ impl<'a> SnappyReader<'a> {
         self.rest = rest;
         Ok(Some(block))
     }
+}
 
-    /// Decompresses a block. An impossible declared size is rejected before allocating.
-    fn inflate(&mut self, compressed: &[u8]) -> Result<(), CodecError> {
-        let declared = snap::raw::decompress_len(compressed).map_err(|_| BROKEN)?;
-        if declared as u64 > self.bytes_max {
-            return Err(CodecError::TooLarge { bytes_max: self.bytes_max });
-        }
-        if declared as u64 > compressed.len() as u64 * EXPANSION_MAX {
-            return Err(BROKEN);
-        }
-        if self.block.len() < declared {
-            self.block.resize(declared, 0);
-        }
-        let space = self.block.get_mut(..declared).unwrap_or_default();
-        self.begin = 0;
-        self.end = snap::raw::Decoder::new().decompress(compressed, space).map_err(|_| BROKEN)?;
-        Ok(())
-    }
+thread_local! {
+    static ENCODER: Cell<Option<Box<Encoder>>> = const { Cell::new(None) };
 }
 
 pub(super) fn compress(bytes: &[u8], out: &mut Vec<u8>) -> io::Result<()> {
     out.extend_from_slice(&MAGIC);
     out.extend_from_slice(&VERSION.to_be_bytes());
     out.extend_from_slice(&VERSION.to_be_bytes());
-    let mut encoder = snap::raw::Encoder::new();
+    with_kept(&ENCODER, |kept| {
+        compress_blocks(kept.get_or_insert_with(|| Box::new(Encoder::new())), bytes, out)
+    })
+}
+
+fn compress_blocks(encoder: &mut Encoder, bytes: &[u8], out: &mut Vec<u8>) -> io::Result<()> {
     for block in bytes.chunks(BLOCK_LEN) {
         let at = out.len();
         out.resize(at + 4 + snap::raw::max_compress_len(block.len()), 0);

@@ -1,7 +1,7 @@
 //! zstd, by the pure-Rust `ruzstd` so that clients need no C compiler, or with the feature `zstd`
 //! by the C library, which is faster and has all levels. The server uses the C library.
 
-pub use engine::{Context, ZstdReader, compress};
+pub(super) use engine::{Context, ZstdReader, compress};
 
 /// The largest accepted zstd window, as a power of two: 128 MiB, zstd's default limit and enough
 /// for every level. Only the filled part of the window uses memory.
@@ -9,16 +9,21 @@ pub const ZSTD_WINDOW_LOG_MAX: u32 = 27;
 
 #[cfg(feature = "zstd")]
 mod engine {
-    use std::io::{self, Read, Write};
+    use std::cell::Cell;
+    use std::io::{self, Cursor};
 
-    use zstd::stream::{read, write};
-    use zstd::zstd_safe::DCtx;
+    use zstd::zstd_safe::{
+        self, CCtx, DCtx, DParameter, InBuffer, OutBuffer, ResetDirective, get_error_name,
+    };
 
     use crate::format::batch::Codec;
-    use crate::format::codec::CodecError;
+    use crate::format::codec::{Block, CodecError, STEP_BYTES, space_of, with_kept};
 
-    /// A zstd context that has grown beyond this many bytes is freed before the next batch.
+    /// A decompression context that has grown beyond this many bytes is freed before the next
+    /// batch.
     const KEPT_MAX: usize = 16 << 20;
+    /// A thread keeps a compression context of up to this size, which the default level fits.
+    const ENCODER_KEPT_MAX: usize = 2 << 20;
 
     const BROKEN: CodecError = CodecError::Broken { codec: Codec::Zstd };
 
@@ -26,7 +31,12 @@ mod engine {
     #[derive(Default)]
     pub struct Context(Option<DCtx<'static>>);
 
-    pub struct ZstdReader<'a>(Box<read::Decoder<'a, &'a [u8]>>);
+    pub struct ZstdReader<'a> {
+        context: &'a mut DCtx<'static>,
+        rest: &'a [u8],
+        /// True if a frame is complete, and the next has not begun.
+        is_between_frames: bool,
+    }
 
     impl<'a> ZstdReader<'a> {
         pub fn new(
@@ -40,23 +50,51 @@ mod engine {
             if context.is_none() {
                 *context = DCtx::try_create();
             }
-            // `with_context` resets the context, which may be in the middle of a batch that failed.
             let context = context.as_mut().ok_or(BROKEN)?;
-            let mut decoder = read::Decoder::with_context(payload, context);
-            decoder.window_log_max(super::ZSTD_WINDOW_LOG_MAX).map_err(|_| BROKEN)?;
-            Ok(ZstdReader(Box::new(decoder)))
+            // The context may be in the middle of a batch that failed.
+            context.reset(ResetDirective::SessionOnly).map_err(|_| BROKEN)?;
+            let window = DParameter::WindowLogMax(super::ZSTD_WINDOW_LOG_MAX);
+            context.set_parameter(window).map_err(|_| BROKEN)?;
+            Ok(ZstdReader { context, rest: payload, is_between_frames: false })
         }
 
-        pub fn read_some(&mut self, out: &mut [u8]) -> Result<usize, CodecError> {
-            self.0.read(out).map_err(|_| BROKEN)
+        pub fn next_block(
+            &mut self,
+            buffer: &mut Vec<u8>,
+        ) -> Result<Option<Block<'a>>, CodecError> {
+            if self.is_between_frames && self.rest.is_empty() {
+                return Ok(None);
+            }
+            let mut input = InBuffer::around(self.rest);
+            let mut output = OutBuffer::around(space_of(buffer, STEP_BYTES));
+            let wanted = self.context.decompress_stream(&mut output, &mut input);
+            self.is_between_frames = wanted.map_err(|_| BROKEN)? == 0;
+            if input.pos() == 0 && output.pos() == 0 && !self.is_between_frames {
+                return Err(BROKEN); // the payload ends inside a frame
+            }
+            self.rest = self.rest.get(input.pos()..).unwrap_or_default();
+            Ok(Some(Block::Decoded(0..output.pos())))
         }
     }
 
+    thread_local! {
+        static ENCODER: Cell<Option<CCtx<'static>>> = const { Cell::new(None) };
+    }
+
+    /// zstd sizes its tables by the input, because it gets all of it in one call.
     pub fn compress(level: Option<i32>, bytes: &[u8], out: &mut Vec<u8>) -> io::Result<()> {
         let level = level.unwrap_or(zstd::DEFAULT_COMPRESSION_LEVEL);
-        let mut encoder = write::Encoder::new(out, level)?;
-        encoder.write_all(bytes)?;
-        encoder.finish().map(drop)
+        out.reserve(zstd_safe::compress_bound(bytes.len()));
+        let at = out.len() as u64;
+        let mut out = Cursor::new(out);
+        out.set_position(at);
+        with_kept(&ENCODER, |kept| {
+            let context = kept.take().or_else(CCtx::try_create);
+            let mut context = context.ok_or(io::ErrorKind::OutOfMemory)?;
+            let written = context.compress(&mut out, bytes, level);
+            *kept = Some(context).filter(|context| context.sizeof() <= ENCODER_KEPT_MAX);
+            written.map(drop).map_err(|code| io::Error::other(get_error_name(code)))
+        })
     }
 }
 
@@ -68,7 +106,7 @@ mod engine {
     use ruzstd::encoding::{CompressionLevel, compress_to_vec};
 
     use crate::format::batch::Codec;
-    use crate::format::codec::CodecError;
+    use crate::format::codec::{Block, CodecError, STEP_BYTES, space_of};
 
     const BROKEN: CodecError = CodecError::Broken { codec: Codec::Zstd };
 
@@ -85,8 +123,12 @@ mod engine {
             Ok(ZstdReader(Box::new(decoder)))
         }
 
-        pub fn read_some(&mut self, out: &mut [u8]) -> Result<usize, CodecError> {
-            self.0.read(out).map_err(|_| BROKEN)
+        pub fn next_block(
+            &mut self,
+            buffer: &mut Vec<u8>,
+        ) -> Result<Option<Block<'a>>, CodecError> {
+            let len = self.0.read(space_of(buffer, STEP_BYTES)).map_err(|_| BROKEN)?;
+            Ok((len > 0).then_some(Block::Decoded(0..len)))
         }
     }
 
@@ -99,19 +141,15 @@ mod engine {
 
 #[cfg(all(test, not(feature = "zstd")))]
 mod tests {
-    use super::{Context, ZstdReader, compress};
+    use super::compress;
+    use crate::format::batch::Codec;
+    use crate::format::codec::{Workspace, decompress};
     use proptest::prelude::*;
 
     fn read(frame: &[u8]) -> Option<Vec<u8>> {
-        let mut context = Context;
-        let mut reader = ZstdReader::new(frame, &mut context).ok()?;
-        let (mut all, mut some) = (Vec::new(), [0; 1000]);
-        loop {
-            match reader.read_some(&mut some).ok()? {
-                0 => return Some(all),
-                len => all.extend_from_slice(&some[..len]),
-            }
-        }
+        let mut all = Vec::new();
+        decompress(Codec::Zstd, frame, u64::MAX, &mut Workspace::new(), &mut all).ok()?;
+        Some(all)
     }
 
     fn data() -> impl Strategy<Value = Vec<u8>> {

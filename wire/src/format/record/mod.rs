@@ -1,8 +1,13 @@
 //! The records inside a decompressed batch: a fast check for produce requests (`walk`), and full
 //! decoding for readers (`records`). `unpack` reads batches as they are stored.
 
-use super::batch::{BatchHeader, NO_TIMESTAMP, TimestampType};
+mod walk;
+
+use super::batch::{BatchHeader, TimestampType};
 use super::varint::{self, VarintError};
+
+pub use self::walk::{RecordSummary, walk};
+pub(super) use self::walk::{Source, walk_source};
 
 #[doc(hidden)]
 pub use crate::compat::record::*;
@@ -47,168 +52,6 @@ pub struct RecordError<F: std::error::Error = RecordFault> {
     pub fault: F,
 }
 
-/// The timestamps and null keys that `walk` found in a batch.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct RecordSummary {
-    /// The greatest timestamp of a record in ms since 1970, or -1 if none has a timestamp.
-    pub max_timestamp: i64,
-    /// The smallest timestamp of a record, or i64::MAX if none has a timestamp.
-    pub min_timestamp: i64,
-    /// Offset delta of the first record with the greatest timestamp, or 0 if none has a timestamp.
-    pub offset_delta_of_max: i32,
-    /// Offset delta of the first record without a key.
-    pub first_null_key: Option<i32>,
-}
-
-/// The input of a walk: a slice, or a decompressing stream.
-pub(super) trait Source {
-    type Error: std::error::Error + From<RecordFault>;
-    fn varint(&mut self) -> Result<i32, Self::Error>;
-    fn varlong(&mut self) -> Result<i64, Self::Error>;
-    fn skip(&mut self, len: u64) -> Result<(), Self::Error>;
-    /// Number of bytes that were read or skipped so far.
-    fn taken(&self) -> u64;
-    fn at_end(&mut self) -> Result<bool, Self::Error>;
-}
-
-struct SliceSource<'a> {
-    rest: &'a [u8],
-    len: usize,
-}
-
-impl SliceSource<'_> {
-    #[inline(always)]
-    fn advance(&mut self, len: usize) {
-        self.rest = self.rest.get(len..).unwrap_or_default();
-    }
-}
-
-impl Source for SliceSource<'_> {
-    type Error = RecordFault;
-
-    #[inline(always)]
-    fn varint(&mut self) -> Result<i32, RecordFault> {
-        let (value, len) = varint::decode_i32(self.rest)?;
-        self.advance(len);
-        Ok(value)
-    }
-
-    #[inline(always)]
-    fn varlong(&mut self) -> Result<i64, RecordFault> {
-        let (value, len) = varint::decode_i64(self.rest)?;
-        self.advance(len);
-        Ok(value)
-    }
-
-    #[inline(always)]
-    fn skip(&mut self, len: u64) -> Result<(), RecordFault> {
-        if len > self.rest.len() as u64 {
-            return Err(RecordFault::Truncated);
-        }
-        self.advance(len as usize);
-        Ok(())
-    }
-
-    #[inline(always)]
-    fn taken(&self) -> u64 {
-        (self.len - self.rest.len()) as u64
-    }
-
-    fn at_end(&mut self) -> Result<bool, RecordFault> {
-        Ok(self.rest.is_empty())
-    }
-}
-
-/// Checks the `count` records of an uncompressed batch: exact lengths, consecutive offset deltas
-/// from 0, and no trailing bytes. Does not allocate.
-#[inline]
-pub fn walk(records: &[u8], count: i32, base_timestamp: i64) -> Result<RecordSummary, RecordError> {
-    walk_source(&mut SliceSource { rest: records, len: records.len() }, count, base_timestamp)
-}
-
-pub(super) fn walk_source<S: Source>(
-    source: &mut S,
-    count: i32,
-    base_timestamp: i64,
-) -> Result<RecordSummary, RecordError<S::Error>> {
-    let mut walked = RecordSummary {
-        max_timestamp: NO_TIMESTAMP,
-        min_timestamp: i64::MAX,
-        offset_delta_of_max: 0,
-        first_null_key: None,
-    };
-    let at = |index| move |fault| RecordError { index, fault };
-    if count < 0 {
-        return Err(at(0)(RecordFault::Count { count }.into()));
-    }
-    for index in 0..count {
-        let seen = walk_record(source, index).map_err(at(index))?;
-        let timestamp = base_timestamp.wrapping_add(seen.timestamp_delta);
-        if timestamp > walked.max_timestamp {
-            walked.max_timestamp = timestamp;
-            walked.offset_delta_of_max = index;
-        }
-        if timestamp < walked.min_timestamp && timestamp != NO_TIMESTAMP {
-            walked.min_timestamp = timestamp;
-        }
-        if seen.key_is_null && walked.first_null_key.is_none() {
-            walked.first_null_key = Some(index);
-        }
-    }
-    if !source.at_end().map_err(at(count))? {
-        return Err(at(count)(RecordFault::LeftOver.into()));
-    }
-    Ok(walked)
-}
-
-struct Seen {
-    timestamp_delta: i64,
-    key_is_null: bool,
-}
-
-/// Checks one record. A field that overruns the record shows as a length mismatch at the end.
-#[inline(always)]
-fn walk_record<S: Source>(source: &mut S, index: i32) -> Result<Seen, S::Error> {
-    let length = source.varint()?;
-    let declared = u64::try_from(length).map_err(|_| RecordFault::Length { length })?;
-    let begin = source.taken();
-    source.skip(1)?; // the record's attributes, of which Kafka defines none
-    let timestamp_delta = source.varlong()?;
-    let offset_delta = source.varint()?;
-    if offset_delta != index {
-        return Err(RecordFault::OffsetDelta { want: index, got: offset_delta }.into());
-    }
-    let key_len = source.varint()?;
-    source.skip(u64::try_from(key_len).unwrap_or(0))?;
-    let value_len = source.varint()?;
-    source.skip(u64::try_from(value_len).unwrap_or(0))?;
-    let headers = source.varint()?;
-    if headers != 0 {
-        let room = (begin + declared).saturating_sub(source.taken());
-        walk_headers(source, headers, room)?;
-    }
-    let actual = source.taken() - begin;
-    if actual != declared {
-        return Err(RecordFault::LengthMismatch { declared, actual }.into());
-    }
-    Ok(Seen { timestamp_delta, key_is_null: key_len < 0 })
-}
-
-/// Checks a record's headers. Each takes at least one of the record's remaining bytes, so a
-/// greater `count` is rejected up front.
-fn walk_headers<S: Source>(source: &mut S, count: i32, room: u64) -> Result<(), S::Error> {
-    if count < 0 || count as u64 > room {
-        return Err(RecordFault::HeaderCount { count, room }.into());
-    }
-    for _ in 0..count {
-        let key_len = source.varint()?;
-        source.skip(u64::try_from(key_len).map_err(|_| RecordFault::HeaderKey)?)?;
-        let value_len = source.varint()?;
-        source.skip(u64::try_from(value_len).unwrap_or(0))?;
-    }
-    Ok(())
-}
-
 /// One record, borrowed from its batch. A null key or value is None, which differs from empty.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Record<'a> {
@@ -243,6 +86,7 @@ pub struct Header<'a> {
 impl<'a> Iterator for Headers<'a> {
     type Item = Header<'a>;
 
+    #[inline]
     fn next(&mut self) -> Option<Header<'a>> {
         if self.left <= 0 {
             return None;
@@ -261,20 +105,21 @@ struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
+    #[inline(always)]
     fn take(&mut self, len: usize) -> Result<&'a [u8], RecordFault> {
         let (taken, rest) = self.rest.split_at_checked(len).ok_or(RecordFault::Truncated)?;
         self.rest = rest;
         Ok(taken)
     }
 
-    #[inline]
+    #[inline(always)]
     fn varint(&mut self) -> Result<i32, RecordFault> {
         let (value, len) = varint::decode_i32(self.rest)?;
         self.take(len)?;
         Ok(value)
     }
 
-    #[inline]
+    #[inline(always)]
     fn varlong(&mut self) -> Result<i64, RecordFault> {
         let (value, len) = varint::decode_i64(self.rest)?;
         self.take(len)?;
@@ -282,6 +127,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a length-prefixed field. Any negative length means null.
+    #[inline(always)]
     fn bytes(&mut self) -> Result<Option<&'a [u8]>, RecordFault> {
         match usize::try_from(self.varint()?) {
             Ok(len) => self.take(len).map(Some),
@@ -289,11 +135,13 @@ impl<'a> Reader<'a> {
         }
     }
 
+    #[inline(always)]
     fn header(&mut self) -> Result<Header<'a>, RecordFault> {
         let key = self.bytes()?.ok_or(RecordFault::HeaderKey)?;
         Ok(Header { key, value: self.bytes()? })
     }
 
+    #[inline(always)]
     fn headers(&mut self) -> Result<Headers<'a>, RecordFault> {
         let count = self.varint()?;
         let room = self.rest.len() as u64;
@@ -334,19 +182,32 @@ impl<'a> Records<'a> {
         if self.index == count {
             return if self.rest.is_empty() { Ok(None) } else { Err(RecordFault::LeftOver) };
         }
-        let mut outer = Reader { rest: self.rest };
-        let length = outer.varint()?;
-        let len = usize::try_from(length).map_err(|_| RecordFault::Length { length })?;
-        let body = outer.take(len)?;
-        self.rest = outer.rest;
-        decode_record(body, &self.header).map(Some)
+        decode_record(split_body(&mut self.rest)?, &self.header).map(Some)
     }
 }
 
-pub(super) fn decode_record<'a>(
-    body: &'a [u8],
-    header: &BatchHeader,
-) -> Result<Record<'a>, RecordFault> {
+/// Removes the first record from `records`, and returns it without its length.
+#[inline(always)]
+pub(super) fn split_body<'a>(records: &mut &'a [u8]) -> Result<&'a [u8], RecordFault> {
+    let mut reader = Reader { rest: records };
+    let length = reader.varint()?;
+    let len = usize::try_from(length).map_err(|_| RecordFault::Length { length })?;
+    let body = reader.take(len)?;
+    *records = reader.rest;
+    Ok(body)
+}
+
+/// The fields of a record as they are stored.
+struct Fields<'a> {
+    timestamp_delta: i64,
+    offset_delta: i32,
+    key: Option<&'a [u8]>,
+    value: Option<&'a [u8]>,
+    headers: Headers<'a>,
+}
+
+#[inline(always)]
+fn parse_body(body: &[u8]) -> Result<Fields<'_>, RecordFault> {
     let mut reader = Reader { rest: body };
     reader.take(1)?; // the record's attributes, of which Kafka defines none
     let timestamp_delta = reader.varlong()?;
@@ -359,6 +220,15 @@ pub(super) fn decode_record<'a>(
         let actual = declared - reader.rest.len() as u64;
         return Err(RecordFault::LengthMismatch { declared, actual });
     }
+    Ok(Fields { timestamp_delta, offset_delta, key, value, headers })
+}
+
+#[inline]
+pub(super) fn decode_record<'a>(
+    body: &'a [u8],
+    header: &BatchHeader,
+) -> Result<Record<'a>, RecordFault> {
+    let Fields { timestamp_delta, offset_delta, key, value, headers } = parse_body(body)?;
     let timestamp = match header.timestamp_type() {
         TimestampType::LogAppendTime => header.max_timestamp,
         _ => header.base_timestamp.wrapping_add(timestamp_delta),

@@ -1,0 +1,237 @@
+//! A batch gets the same verdict, and yields the same records, uncompressed and in every codec,
+//! wherever its blocks end.
+
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
+use ringlog::format::batch::{self, BatchHeader, Codec, HEADER_LEN, LENGTH_PREFIX};
+use ringlog::format::builder::BatchBuilder;
+use ringlog::format::codec::{self, CodecError};
+use ringlog::format::reencode::{Reencoder, Target};
+use ringlog::format::unpack::{UnpackError, UnpackFault, Unpacker};
+use ringlog::format::validate::{BatchLimits, Depth, InvalidBatch, Scratch, check_produce};
+
+const COMPRESSED: [Codec; 4] = [Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd];
+const LZ4_HEADER_LEN: usize = 7;
+const LZ4_END_MARK: [u8; 4] = [0; 4];
+const LIMITS: BatchLimits = BatchLimits {
+    message_bytes_max: usize::MAX,
+    depth: Depth::Deep,
+    decompressed_bytes_max: 1 << 24,
+    now_ms: 0,
+    timestamp_before_max_ms: i64::MAX,
+    timestamp_after_max_ms: 1 << 40,
+    log_append_time: false,
+    key_required: false,
+};
+
+/// Compresses each piece into blocks of its own. All codecs but lz4 allow concatenated streams.
+fn payload<'a>(codec: Codec, pieces: impl Iterator<Item = &'a [u8]>) -> Vec<u8> {
+    let stream = |piece: &[u8]| {
+        let mut out = Vec::new();
+        codec::compress(codec, None, piece, &mut out).expect("compresses");
+        out
+    };
+    let streams = pieces.chain([&[][..]]).map(stream);
+    if codec != Codec::Lz4 {
+        return streams.flatten().collect();
+    }
+    let mut frame = stream(&[])[..LZ4_HEADER_LEN].to_vec();
+    streams.for_each(|one| frame.extend(&one[LZ4_HEADER_LEN..one.len() - LZ4_END_MARK.len()]));
+    [&frame[..], &LZ4_END_MARK].concat()
+}
+
+fn batch_of(header: &BatchHeader, codec: Codec, payload: &[u8]) -> Vec<u8> {
+    let mut bytes = [&[0; HEADER_LEN], payload].concat();
+    let batch_length = (bytes.len() - LENGTH_PREFIX) as i32;
+    let attributes = header.attributes.with_codec(codec);
+    batch::write_header(&mut bytes, &BatchHeader { batch_length, attributes, ..*header }).unwrap();
+    batch::reseal(&mut bytes).expect("whole");
+    bytes
+}
+
+/// The readers of batches. They are reused, as in a server.
+struct Readers {
+    scratch: Scratch,
+    reencoder: Reencoder,
+    unpacker: Unpacker,
+}
+
+#[derive(Debug, PartialEq)]
+struct Outcome {
+    /// The greatest timestamp, and the offset delta of its record.
+    verdict: Result<(i64, i32), InvalidBatch>,
+    /// The batch as an uncompressed topic stores it.
+    stored: Result<Vec<u8>, InvalidBatch>,
+    /// The checksum of each record's fields.
+    records: Vec<Result<(i64, i64, u32), UnpackError>>,
+}
+
+impl Readers {
+    fn new() -> Readers {
+        let (scratch, reencoder) = (Scratch::new(), Reencoder::default());
+        Readers { scratch, reencoder, unpacker: Unpacker::new(LIMITS.decompressed_bytes_max) }
+    }
+
+    fn read(&mut self, bytes: &[u8], limits: &BatchLimits) -> Outcome {
+        let verdict = check_produce(&mut bytes.to_vec(), limits, &mut self.scratch);
+        let verdict = verdict.map(|it| (it.header.max_timestamp, it.offset_delta_of_max));
+        let (mut stored, target) = (Vec::new(), Target { codec: Codec::None, level: None });
+        let reencoded =
+            self.reencoder.reencode(bytes, target, limits, &mut self.scratch, &mut stored);
+        assert!(reencoded.is_ok() || stored.is_empty(), "a refused batch leaves nothing");
+        let header = batch::parse_header(bytes).expect("a header");
+        let (mut stream, mut records) = (self.unpacker.open_bytes(bytes, &header).unwrap(), vec![]);
+        while let Some(read) = stream.next() {
+            records.push(read.map(|read| {
+                let (record, mut crc) = (read.record, flate2::Crc::new());
+                let headers = record.headers.flat_map(|header| [Some(header.key), header.value]);
+                for field in [record.key, record.value].into_iter().chain(headers) {
+                    crc.update(field.unwrap_or(b"null"));
+                }
+                (record.offset, record.timestamp, crc.sum())
+            }));
+        }
+        Outcome { verdict, stored: reencoded.map(|_| stored), records }
+    }
+}
+
+fn field() -> impl Strategy<Value = Option<Vec<u8>>> {
+    let len = prop_oneof![8 => 0usize..12, 3 => 60usize..70, 1 => 8185usize..8195];
+    prop::option::weighted(0.9, (any::<u8>(), len).prop_map(|(byte, len)| vec![byte; len]))
+}
+
+/// Valid uncompressed batches, whose varints have all lengths.
+fn valid_batch() -> impl Strategy<Value = Vec<u8>> {
+    let timestamp = (any::<i64>(), 23..64).prop_map(|(bits, shift)| bits >> shift);
+    let record = (field(), field(), prop::collection::vec(field(), 0..3), timestamp);
+    prop::collection::vec(record, 1..8).prop_map(|records| {
+        let mut builder = BatchBuilder::new();
+        for (key, value, headers, timestamp) in &records {
+            let headers: Vec<_> = headers.iter().map(|it| (&b"h"[..], it.as_deref())).collect();
+            builder.append(key.as_deref(), value.as_deref(), &headers, *timestamp);
+        }
+        builder.finish(Codec::None, None).expect("plain").to_vec()
+    })
+}
+
+#[derive(Clone, Debug)]
+enum Damage {
+    Nothing,
+    /// Overwrites bytes near the start or the end, where varints are most likely.
+    Overwrite(isize, Vec<u8>),
+    Truncate(usize),
+    Append(u8),
+    Count(i32),
+}
+
+fn damage() -> impl Strategy<Value = Damage> {
+    let byte = prop_oneof![0u8..8, Just(0x80), Just(0xff), any::<u8>()];
+    let bytes = prop_oneof![4 => prop::collection::vec(byte, 1..3), 1 => Just(vec![0x80; 10])];
+    prop_oneof![
+        3 => Just(Damage::Nothing),
+        8 => (-20isize..40, bytes).prop_map(|(at, bytes)| Damage::Overwrite(at, bytes)),
+        1 => (1usize..20).prop_map(Damage::Truncate),
+        1 => any::<u8>().prop_map(Damage::Append),
+        1 => (1..9).prop_map(Damage::Count),
+    ]
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig {
+        cases: 400,
+        rng_seed: RngSeed::Fixed(1),
+        ..Default::default()
+    })]
+
+    #[test]
+    fn a_verdict_depends_on_neither_the_codec_nor_the_ends_of_blocks(
+        valid in valid_batch(),
+        damage in damage(),
+        block_lens in prop::collection::vec(prop_oneof![0usize..4, 0usize..100], 0..40),
+        key_required in prop::bool::weighted(0.2),
+    ) {
+        let mut header = batch::parse_header(&valid).expect("a header");
+        let mut plain = valid[HEADER_LEN..].to_vec();
+        match &damage {
+            Damage::Nothing => {}
+            Damage::Overwrite(at, bytes) => {
+                let at = at.rem_euclid(plain.len() as isize) as usize;
+                plain[at..].iter_mut().zip(bytes).for_each(|(old, new)| *old = *new);
+            }
+            Damage::Truncate(len) => plain.truncate(plain.len().saturating_sub(*len)),
+            Damage::Append(byte) => plain.push(*byte),
+            Damage::Count(n) => (header.records_count, header.last_offset_delta) = (*n, n - 1),
+        }
+        let (mut readers, limits) = (Readers::new(), BatchLimits { key_required, ..LIMITS });
+        let mut want = readers.read(&batch_of(&header, Codec::None, &plain), &limits);
+        let mut rest = &plain[..];
+        let mut pieces = Vec::from_iter(block_lens.iter().map_while(|len| rest.split_off(..*len)));
+        pieces.push(rest);
+        for codec in COMPRESSED {
+            let bytes = batch_of(&header, codec, &payload(codec, pieces.iter().copied()));
+            let got = readers.read(&bytes, &limits);
+            // Recompression also rewrites odd but valid varints and attributes.
+            if !matches!(damage, Damage::Nothing) && got.stored.is_ok() && want.stored.is_ok() {
+                want.stored.clone_from(&got.stored);
+            }
+            prop_assert_eq!(&got, &want, "{:?}", codec);
+        }
+    }
+}
+
+fn text_batch(value_lens: impl Iterator<Item = usize>) -> Vec<u8> {
+    let text: Vec<u8> =
+        (0..90_000u64).flat_map(|n| format!("{} ", n * n % 9973).into_bytes()).collect();
+    let mut builder = BatchBuilder::new();
+    for (number, len) in value_lens.enumerate() {
+        builder.append(None, Some(&text[number..number + len]), &[], number as i64);
+    }
+    builder.finish(Codec::None, None).expect("plain").to_vec()
+}
+
+/// The decoders of gzip and zstd end their own blocks when their buffer of 128 KiB is full.
+#[test]
+fn records_of_any_size_cross_the_end_of_a_decoders_buffer() {
+    let mut readers = Readers::new();
+    let around_the_end = (131_050..131_075).map(|len| text_batch([len].into_iter()));
+    let mixed = text_batch([300, 5, 70_000, 0, 300_000, 40_000].into_iter().cycle().take(20));
+    for plain in around_the_end.chain([mixed, text_batch((0..4000).map(|n| n % 300))]) {
+        let (header, want) = (batch::parse_header(&plain).unwrap(), readers.read(&plain, &LIMITS));
+        assert!(want.verdict.is_ok());
+        for codec in COMPRESSED {
+            let payload = payload(codec, [&plain[HEADER_LEN..]].into_iter());
+            let got = readers.read(&batch_of(&header, codec, &payload), &LIMITS);
+            assert!(got == want, "{codec:?}, {} bytes: {:?}", plain.len(), got.verdict);
+        }
+    }
+}
+
+#[test]
+fn a_payload_that_is_cut_anywhere_is_refused() {
+    let (mut readers, plain) = (Readers::new(), text_batch([40, 300].into_iter()));
+    let header = batch::parse_header(&plain).unwrap();
+    for codec in COMPRESSED {
+        let mut whole = Vec::new();
+        codec::compress(codec, None, &plain[HEADER_LEN..], &mut whole).expect("compresses");
+        for len in 0..whole.len() {
+            let mut bytes = batch_of(&header, codec, &whole[..len]);
+            let verdict = check_produce(&mut bytes, &LIMITS, &mut readers.scratch);
+            assert!(verdict.is_err(), "{codec:?}, {len} of {} bytes", whole.len());
+        }
+        assert!(readers.read(&batch_of(&header, codec, &whole), &LIMITS).verdict.is_ok());
+    }
+}
+
+#[test]
+fn a_wrong_gzip_checksum_is_refused_but_its_records_can_be_salvaged() {
+    let plain = text_batch([40, 300].into_iter());
+    let mut payload = Vec::new();
+    codec::compress(Codec::Gzip, None, &plain[HEADER_LEN..], &mut payload).expect("compresses");
+    *payload.iter_mut().nth_back(5).expect("a trailer") ^= 1;
+    let bytes = batch_of(&batch::parse_header(&plain).unwrap(), Codec::Gzip, &payload);
+    let (got, broken) =
+        (Readers::new().read(&bytes, &LIMITS), CodecError::Broken { codec: Codec::Gzip });
+    assert_eq!(got.verdict, Err(InvalidBatch::Codec(broken)));
+    assert_eq!(got.records[..2], Readers::new().read(&plain, &LIMITS).records);
+    assert_eq!(got.records[2].unwrap_err().fault, UnpackFault::Codec(broken));
+}

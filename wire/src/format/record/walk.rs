@@ -1,0 +1,210 @@
+//! Checks the records of a produced batch where they lie: in the request, or in a decoder's block.
+//!
+//! A valid record within one block takes the fast path, which finds the next record from the length
+//! alone, so the CPU can check several at once. The slow path reads field by field. It takes a
+//! record that crosses the end of a block, without copying it, and it alone names a defect. So the
+//! verdict does not depend on where the blocks end.
+
+use super::{RecordError, RecordFault, parse_body, split_body};
+use crate::format::batch::NO_TIMESTAMP;
+use crate::format::varint::{self, VARINT_LEN_MAX, VARLONG_LEN_MAX};
+
+/// The timestamps and null keys that `walk` found in a batch.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct RecordSummary {
+    /// The greatest timestamp of a record in ms since 1970, or -1 if none has a timestamp.
+    pub max_timestamp: i64,
+    /// The smallest timestamp of a record, or i64::MAX if none has a timestamp.
+    pub min_timestamp: i64,
+    /// Offset delta of the first record with the greatest timestamp, or 0 if none has a timestamp.
+    pub offset_delta_of_max: i32,
+    /// Offset delta of the first record without a key.
+    pub first_null_key: Option<i32>,
+}
+
+/// The input of a walk, which comes in blocks.
+pub(in crate::format) trait Source {
+    type Error: std::error::Error + From<RecordFault>;
+    /// Returns the unread bytes of the current block, or else the next one. Only the end is empty.
+    fn fill(&mut self) -> Result<&[u8], Self::Error>;
+    fn consume(&mut self, len: usize);
+}
+
+impl Source for &[u8] {
+    type Error = RecordFault;
+
+    #[inline(always)]
+    fn fill(&mut self) -> Result<&[u8], RecordFault> {
+        Ok(self)
+    }
+
+    #[inline(always)]
+    fn consume(&mut self, len: usize) {
+        *self = self.get(len..).unwrap_or_default();
+    }
+}
+
+/// Checks the `count` records of an uncompressed batch: exact lengths, consecutive offset deltas
+/// from 0, and no trailing bytes. Does not allocate.
+#[inline]
+pub fn walk(records: &[u8], count: i32, base_timestamp: i64) -> Result<RecordSummary, RecordError> {
+    walk_source(&mut { records }, count, base_timestamp)
+}
+
+#[inline]
+pub(in crate::format) fn walk_source<S: Source>(
+    source: &mut S,
+    count: i32,
+    base_timestamp: i64,
+) -> Result<RecordSummary, RecordError<S::Error>> {
+    let mut summary = RecordSummary {
+        max_timestamp: NO_TIMESTAMP,
+        min_timestamp: i64::MAX,
+        offset_delta_of_max: 0,
+        first_null_key: None,
+    };
+    let at = |index| move |fault| RecordError { index, fault };
+    if count < 0 {
+        return Err(at(0)(RecordFault::Count { count }.into()));
+    }
+    let mut index = 0;
+    while index < count {
+        let block = source.fill().map_err(at(index))?;
+        let mut rest = block;
+        while index < count
+            && let Some(seen) = whole_record(&mut rest, index)
+        {
+            summary.add(index, base_timestamp, seen);
+            index += 1;
+        }
+        let len = block.len() - rest.len();
+        source.consume(len);
+        if index < count {
+            let seen = Cursor { source, taken: 0 }.record(index).map_err(at(index))?;
+            summary.add(index, base_timestamp, seen);
+            index += 1;
+        }
+    }
+    if !source.fill().map_err(at(count))?.is_empty() {
+        return Err(at(count)(RecordFault::LeftOver.into()));
+    }
+    Ok(summary)
+}
+
+struct Seen {
+    timestamp_delta: i64,
+    key_is_null: bool,
+}
+
+impl RecordSummary {
+    #[inline(always)]
+    fn add(&mut self, index: i32, base_timestamp: i64, seen: Seen) {
+        let timestamp = base_timestamp.wrapping_add(seen.timestamp_delta);
+        if timestamp > self.max_timestamp {
+            self.max_timestamp = timestamp;
+            self.offset_delta_of_max = index;
+        }
+        if timestamp < self.min_timestamp && timestamp != NO_TIMESTAMP {
+            self.min_timestamp = timestamp;
+        }
+        if seen.key_is_null && self.first_null_key.is_none() {
+            self.first_null_key = Some(index);
+        }
+    }
+}
+
+/// The fast path removes the first record from `block`, if it is all there and valid.
+#[inline(always)]
+fn whole_record(block: &mut &[u8], index: i32) -> Option<Seen> {
+    let mut rest = *block;
+    let fields = parse_body(split_body(&mut rest).ok()?).ok()?;
+    if fields.offset_delta != index {
+        return None;
+    }
+    *block = rest;
+    Some(Seen { timestamp_delta: fields.timestamp_delta, key_is_null: fields.key.is_none() })
+}
+
+/// The slow path's position in one record.
+struct Cursor<'a, S> {
+    source: &'a mut S,
+    /// The number of bytes that were read or skipped so far.
+    taken: u64,
+}
+
+impl<S: Source> Cursor<'_, S> {
+    /// Checks one record. A field that overruns the record shows as a length mismatch at the end.
+    #[cold]
+    fn record(mut self, index: i32) -> Result<Seen, S::Error> {
+        let length = self.varint()?;
+        let declared = u64::try_from(length).map_err(|_| RecordFault::Length { length })?;
+        self.taken = 0;
+        self.skip(1)?; // the record's attributes, of which Kafka defines none
+        let (bytes, len) = self.groups::<VARLONG_LEN_MAX>()?;
+        let (timestamp_delta, _) =
+            varint::decode_i64(bytes.split_at(len).0).map_err(RecordFault::from)?;
+        let offset_delta = self.varint()?;
+        if offset_delta != index {
+            return Err(RecordFault::OffsetDelta { want: index, got: offset_delta }.into());
+        }
+        let key_is_null = !self.field()?;
+        self.field()?;
+        // Each header takes at least one of the record's remaining bytes, so a greater count is
+        // rejected up front.
+        let count = self.varint()?;
+        let room = declared.saturating_sub(self.taken);
+        if count < 0 || count as u64 > room {
+            return Err(RecordFault::HeaderCount { count, room }.into());
+        }
+        for _ in 0..count {
+            if !self.field()? {
+                return Err(RecordFault::HeaderKey.into());
+            }
+            self.field()?;
+        }
+        if self.taken != declared {
+            return Err(RecordFault::LengthMismatch { declared, actual: self.taken }.into());
+        }
+        Ok(Seen { timestamp_delta, key_is_null })
+    }
+
+    /// Skips a length-prefixed field. Returns false if it is null.
+    fn field(&mut self) -> Result<bool, S::Error> {
+        let Ok(len) = usize::try_from(self.varint()?) else { return Ok(false) };
+        self.skip(len).map(|()| true)
+    }
+
+    fn varint(&mut self) -> Result<i32, S::Error> {
+        let (bytes, len) = self.groups::<VARINT_LEN_MAX>()?;
+        Ok(varint::decode_i32(bytes.split_at(len).0).map_err(RecordFault::from)?.0)
+    }
+
+    /// Collects the bytes of a varint, and returns them with their number.
+    fn groups<const LEN_MAX: usize>(&mut self) -> Result<([u8; LEN_MAX], usize), S::Error> {
+        let (mut bytes, mut len) = ([0; LEN_MAX], 0);
+        for slot in &mut bytes {
+            let Some(&byte) = self.source.fill()?.first() else { break };
+            self.source.consume(1);
+            (*slot, len) = (byte, len + 1);
+            if byte < 0x80 {
+                break;
+            }
+        }
+        self.taken += len as u64;
+        Ok((bytes, len))
+    }
+
+    fn skip(&mut self, len: usize) -> Result<(), S::Error> {
+        let mut left = len;
+        while left > 0 {
+            let step = self.source.fill()?.len().min(left);
+            if step == 0 {
+                return Err(RecordFault::Truncated.into());
+            }
+            self.source.consume(step);
+            left -= step;
+        }
+        self.taken += len as u64;
+        Ok(())
+    }
+}
