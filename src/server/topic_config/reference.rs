@@ -21,9 +21,10 @@ const MEANINGS: &str = "\
 cleanup.policy: Old records are deleted by retention, \
     [compacted](../operating.md#log-compaction), or both.
 compression.gzip.level: The level with which the server recompresses batches to gzip.
-compression.lz4.level: The same for lz4.
-compression.type: The codec of stored batches. `producer` keeps the producer's, and so costs no \
-    CPU time.
+compression.lz4.level: It has no effect, because the server recompresses to lz4 only at the fast \
+    level.
+compression.type: The codec of stored batches. `producer` keeps the producer's, which spares \
+    the server a recompression. It still decompresses each batch to validate it.
 compression.zstd.level: The level with which the server recompresses batches to zstd.
 delete.retention.ms: Compaction keeps a tombstone for this long, so that consumers can see it.
 file.delete.delay.ms: The files of a deleted segment stay on the disk for this long.
