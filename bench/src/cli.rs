@@ -23,6 +23,7 @@ use crate::commands::run::{LoadArgs, RunArgs};
 use crate::commands::selfcheck::SelfcheckArgs;
 use crate::commands::serve::ChildServerArgs;
 use crate::commands::soak::SoakArgs;
+use crate::commands::validation::ValidationArgs;
 use crate::harness::workload;
 use crate::server::target::SplitFlags;
 
@@ -130,6 +131,13 @@ pub enum Command {
                             --rounds 11 --json > checksum.json"
     )]
     Checksum(ChecksumArgs),
+    /// Compare the validation of compressed batches with the codecs' C libraries
+    #[command(
+        hide = true,
+        after_help = "Examples:\n  ringlog-bench validation\n  ringlog-bench validation \
+                            --rounds 301 --json > validation.json"
+    )]
+    Validation(ValidationArgs),
     /// Compare single-shot and multishot receives with io_uring for small requests
     #[command(
         hide = true,
@@ -159,7 +167,7 @@ const GROUPS: &[Group] = &[
 
 /// The headings below which a command's help lists its less common flags.
 const HEADINGS: [(&str, &str); 4] = [
-    ("Records", "key payload-file compressible codec poisson"),
+    ("Records", "key payload-file events compressible codec poisson"),
     ("Server", "flags server kafka binary topic-config pid engine shards clients"),
     ("TLS and login", "tls tls-ca client-cert client-key user password-file logins"),
     ("Method and output", "rounds seed warm-up verbose keep"),

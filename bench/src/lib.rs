@@ -66,6 +66,7 @@ pub fn main() -> ExitCode {
         Command::Selfcheck(flags) => selfcheck::main(&flags),
         Command::Report(flags) => commands::report::main(&flags),
         Command::Lookup(flags) => commands::lookup::main(&flags),
+        Command::Validation(flags) => commands::validation::main(&flags),
         Command::Checksum(flags) => commands::checksum::main(&flags),
         Command::Receive(flags) => commands::receive::main(&flags),
         Command::Man => page(),

@@ -146,6 +146,7 @@ const BENCH_LAYERS: &[(&str, &[&str])] = &[
 
 /// Files outside `engine/src/io/` that may hold `unsafe`, each for a reason stated in its header.
 const UNSAFE_ELSEWHERE: &[&str] = &[
+    "measure/src/sys/codec_library.rs",
     "measure/src/sys/mod.rs",
     "measure/src/sys/process.rs",
     "measure/src/sys/receive.rs",

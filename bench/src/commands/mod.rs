@@ -21,6 +21,7 @@ pub mod serve;
 pub mod shapes;
 mod sizing;
 pub mod soak;
+pub mod validation;
 mod values;
 pub mod workloads;
 

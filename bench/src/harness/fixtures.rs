@@ -219,6 +219,7 @@ impl FixturePool {
                     None if *by == ProducerKind::Frames => ProduceMode::ClosedLoop((*shape).into()),
                     None => ProduceMode::Library(Box::new(LibraryPlan {
                         sender: *by,
+                        partitions: *partitions,
                         records: records.clone(),
                         cpu: ctx.client_cpu,
                     })),

@@ -37,6 +37,35 @@ fn two_sides_are_compared_whoever_started_them() {
     assert!(stderr(&bench(dir.path(), &["compare", "--flush=os"])).contains("two sides"));
 }
 
+#[test]
+fn codecs_shows_both_sides_cpu_time_and_the_stored_bytes_of_events_or_of_a_file() {
+    let dir = folder();
+    let words = ["run", "codecs", "--rounds", "1", "--seconds", "0.2"];
+    let stored = |more: &[&str]| {
+        let report = json(&bench(dir.path(), &[&words[..], more, &["--json"]].concat()));
+        ["none", "lz4", "snappy", "zstd", "gzip"].map(|codec| {
+            let mut rows = report["rows"].as_array().unwrap().iter();
+            let row = rows.find(|row| row["name"] == codec).expect(codec);
+            assert!(["client", "server"].iter().all(|it| row["cpu_s_per_gb"][it].is_f64()));
+            row["served"]["bytes"].as_f64().unwrap() / row["served"]["records"].as_f64().unwrap()
+        })
+    };
+    let [none, compressed @ ..] = stored(&[]);
+    assert!((300.0..350.0).contains(&none), "{none}");
+    assert!(compressed.iter().all(|bytes| (40.0..200.0).contains(bytes)), "{compressed:?}");
+
+    let file = dir.path().join("lines");
+    fs::write(&file, "x".repeat(1000)).unwrap();
+    let own = ["--payload-file", file.to_str().unwrap()];
+    let [none, compressed @ ..] = stored(&own);
+    assert!(none > 1000.0 && compressed.iter().all(|bytes| *bytes < 100.0), "{compressed:?}");
+    let text = String::from_utf8(bench(dir.path(), &words).stdout).unwrap();
+    assert!(["client, ns", "server, ns", "stored, B"].iter().all(|it| text.contains(it)), "{text}");
+    for (name, why) in [("tailing", "takes no --payload-file"), ("fetch-paths", "no row of")] {
+        assert!(stderr(&bench(dir.path(), &[&["run", name], &own[..]].concat())).contains(why));
+    }
+}
+
 fn stderr(output: &Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }

@@ -227,6 +227,23 @@ fn checksums_are_compared_size_by_size() {
     assert_eq!(report["ratios"].as_array().unwrap().len() * 2, rows.len());
 }
 
+/// A row has a ratio only if the system has the codec's C library.
+#[test]
+fn validation_is_timed_for_each_codec_and_batch_size() {
+    let output = Command::new(env!("CARGO_BIN_EXE_ringlog-bench"))
+        .args(["validation", "--rounds", "1", "--json"])
+        .output()
+        .expect("runs");
+    assert!(output.status.success(), "{}", stderr(&output));
+    let report: serde_json::Value = serde_json::from_slice(&output.stdout).expect("JSON");
+    let rows = report["rows"].as_array().expect("rows");
+    assert_eq!(rows.len(), 8);
+    for row in rows {
+        assert!(row["validation_ns"].as_f64() > Some(0.0), "{row}");
+        assert_eq!(row["ratio"].is_f64(), row["library_ns"].is_f64(), "{row}");
+    }
+}
+
 #[test]
 fn a_receive_that_goes_on_is_compared_size_by_size() {
     let output = Command::new(env!("CARGO_BIN_EXE_ringlog-bench"))

@@ -9,6 +9,7 @@ use std::time::Duration;
 use super::sustained::SustainedDriver;
 use crate::ceiling::TrialContext;
 use crate::load::Concurrency;
+use crate::load::batches::DISTINCT_PARTITIONS_MAX;
 use crate::load::closed_loop::{ByteBudget, ClosedLoopClient};
 use crate::load::frames::ProduceEndpoint;
 use crate::load::library::{LibraryClient, LibraryPlan};
@@ -24,6 +25,9 @@ use crate::sys;
 
 /// Warm-up of a trial whose connections were already used.
 const WARM_UP: Duration = Duration::from_millis(50);
+
+/// File systems that can compress their blocks.
+const COMPRESSING: [&str; 4] = ["bcachefs", "btrfs", "f2fs", "zfs"];
 
 pub enum ProduceMode {
     /// An open loop, with the length of its first warm-up.
@@ -172,6 +176,7 @@ impl ProduceDriver {
             let flag = format!("bytes on the wire are {share:.0} % of the uncompressed ones");
             measured.flags.push(flag);
         }
+        measured.flags.extend(self.repetition(ctx));
         measured.samples = samples;
         measured.charge(cpu, server.cpu_seconds()?);
         measured.engine = server.identity.engine.clone();
@@ -182,6 +187,19 @@ impl ProduceDriver {
             matches!(&client, Clients::OpenLoop(all) if all.iter().any(|one| one.is_stuck()));
         self.client = (!is_stuck).then_some(client);
         Ok(measured)
+    }
+
+    /// Warns if the file system may compress what the load repeats.
+    fn repetition(&self, ctx: &TrialContext<'_>) -> Option<String> {
+        let fs = &ctx.device.mount.as_ref()?.fs;
+        let repeats = self.topic.locations.len() > DISTINCT_PARTITIONS_MAX
+            && !matches!(self.load, ProduceMode::Sustained(_));
+        (repeats && COMPRESSING.contains(&fs.as_str())).then(|| {
+            format!(
+                "above {DISTINCT_PARTITIONS_MAX} partitions each gets a few values again and \
+                 again, so turn the compression of {fs} off"
+            )
+        })
     }
 
     fn run_load(&self, ctx: &TrialContext<'_>, client: &mut Clients) -> io::Result<RawMetrics> {

@@ -13,7 +13,15 @@ use super::records::{RecordGenerator, RecordSpec};
 pub const RECORD_BYTES: usize = 1024;
 /// Total size of the distinct batches. There are many, so that consecutive writes differ.
 const BATCHES_BYTES: usize = 4 << 20;
+/// Small batches are no more than this many, unless [`DISTINCT_BYTES`] needs more.
 const BATCHES_MAX: usize = 256;
+/// ZFS and btrfs compress blocks of this size, so random values must not repeat within one.
+const FILE_SYSTEM_BLOCK_BYTES: usize = 128 << 10;
+/// A partition gets this many bytes before they repeat. That is several blocks, because each
+/// connection replays them from a place of its own.
+pub(super) const DISTINCT_BYTES: usize = 4 * FILE_SYSTEM_BLOCK_BYTES;
+/// With more partitions, their distinct bytes would take too much of the client's memory.
+pub const DISTINCT_PARTITIONS_MAX: usize = 128;
 /// Maximum bytes of a record besides key and value: lengths, attributes, deltas, header count.
 const RECORD_OVERHEAD: usize = 12;
 
@@ -40,9 +48,22 @@ impl BatchSet {
         }
     }
 
+    /// The number of distinct batches for each partition of a topic that has `partitions`.
+    pub fn distinct_each(&self, partitions: usize) -> usize {
+        match self.bytes_each {
+            FILE_SYSTEM_BLOCK_BYTES.. => 1,
+            bytes => distinct_bytes(partitions).div_ceil(bytes).clamp(1, self.all.len()),
+        }
+    }
+
     pub fn records_per_byte(&self) -> f64 {
         self.records_each as f64 / self.bytes_each as f64
     }
+}
+
+/// The bytes that each of so many partitions gets at least, before they repeat.
+pub(super) fn distinct_bytes(partitions: usize) -> usize {
+    if partitions <= DISTINCT_PARTITIONS_MAX { DISTINCT_BYTES } else { 0 }
 }
 
 #[cfg(test)]
@@ -65,7 +86,7 @@ fn plain(records: usize, value_len: usize) -> BatchSet {
 pub fn from_spec(records: &RecordSpec) -> io::Result<BatchSet> {
     let mut source = RecordGenerator::open(records)?;
     let about = records.batch as usize * (records.sizes().mean() as usize + RECORD_OVERHEAD);
-    let count = (BATCHES_BYTES / about).clamp(1, BATCHES_MAX);
+    let count = (BATCHES_BYTES / about).min(BATCHES_MAX).max(DISTINCT_BYTES.div_ceil(about));
     let (now_ms, mut builder) = (now_ms(), BatchBuilder::new());
     let (mut all, mut plain) = (Vec::with_capacity(count), 0);
     let (mut key, mut value) = (Vec::new(), Vec::new());

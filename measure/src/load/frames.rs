@@ -30,25 +30,51 @@ pub struct ProduceFrames {
     pub protocol: WireProtocol,
 }
 
+/// The frames go to `partitions` round-robin, and each of those gets `rounds` distinct batches.
+#[derive(Copy, Clone)]
+pub struct Spread {
+    partitions: usize,
+    rounds: usize,
+}
+
+impl Spread {
+    pub fn of(partitions: usize, topic_partitions: usize, batches: &BatchSet) -> Self {
+        let for_all_batches = batches.all.len().div_ceil(partitions);
+        Self { partitions, rounds: for_all_batches.max(batches.distinct_each(topic_partitions)) }
+    }
+
+    /// Each partition walks through the `batches` from a place of its own, so that neither its
+    /// segment nor the journal has a batch twice within a short distance.
+    fn batch_of(self, frame: usize, batches: usize) -> usize {
+        let stride = (batches / self.partitions).max(1);
+        (frame % self.partitions * stride + frame / self.partitions) % batches
+    }
+}
+
 impl ProduceFrames {
     /// Frames for ringlog, which go to the partitions of `handles` round-robin.
     pub fn new(handles: &[Handle], batches: &BatchSet) -> Self {
-        Self::build(WireProtocol::Ringlog, handles.len(), batches, |number, batch, out| {
+        Self::for_shard(handles, handles.len(), batches)
+    }
+
+    /// The same for one shard's part of a topic that has `topic_partitions`.
+    pub fn for_shard(handles: &[Handle], topic_partitions: usize, batches: &BatchSet) -> Self {
+        let spread = Spread::of(handles.len(), topic_partitions, batches);
+        Self::build(WireProtocol::Ringlog, spread, batches, |number, batch, out| {
             let handle = handles[number as usize % handles.len()];
             out.extend(request_head(handle, AckLevel::Policy, number, batch.len()));
             out.extend_from_slice(batch);
         })
     }
 
-    /// `frame` appends a whole request, given its number and its batch. The number of frames is a
-    /// multiple of `partitions`, so that each partition gets as many.
+    /// `frame` appends a whole request, given its number and its batch.
     pub fn build(
         protocol: WireProtocol,
-        partitions: usize,
+        spread: Spread,
         batches: &BatchSet,
         frame: impl Fn(u32, &[u8], &mut Vec<u8>),
     ) -> Self {
-        let count = batches.all.len().div_ceil(partitions) * partitions;
+        let (partitions, count) = (spread.partitions, spread.partitions * spread.rounds);
         let mut frames = Self {
             tape: Vec::with_capacity(count * (batches.bytes_each + 64)),
             starts: vec![0],
@@ -60,9 +86,10 @@ impl ProduceFrames {
             partitions,
             protocol,
         };
-        for (number, batch) in (0..count as u32).zip(batches.all.iter().cycle()) {
+        for number in 0..count {
+            let batch = &batches.all[spread.batch_of(number, batches.all.len())];
             let start = frames.tape.len();
-            frame(number, batch, &mut frames.tape);
+            frame(number as u32, batch, &mut frames.tape);
             frames.payloads.push(batch.len() as u64);
             frames.frame_len = frames.frame_len.max(frames.tape.len() - start);
             frames.starts.push(frames.tape.len() as u64);
@@ -132,6 +159,22 @@ mod tests {
         let ack = bare_ack(frame);
         assert_eq!(correlation(&ack), 77);
         assert_eq!(response_len(&ack).unwrap(), Some(ack.len()));
+    }
+
+    #[test]
+    fn random_values_do_not_repeat_within_what_a_file_system_compresses() {
+        for (partitions, value_len) in [(1, 100), (100, 100), (100, 1024), (7, 60_000)] {
+            let handles: Vec<Handle> = (1..=partitions).map(Handle).collect();
+            let frames = ProduceFrames::new(&handles, &batches::of_one_record(value_len));
+            let batch = |n| &frames.slice(frames.start(n), frames.frame_len as u64)[BATCH_AT..];
+            let in_block = (128 << 10) / frames.bytes_each as u64 + 1;
+            // A step of 1 is the journal's order, and the other that of a segment.
+            for step in [1, u64::from(partitions)] {
+                let block: std::collections::HashSet<_> =
+                    (0..in_block).map(|n| batch(3 + n * step)).collect();
+                assert_eq!(block.len() as u64, in_block, "{partitions} x {value_len}, {step}");
+            }
+        }
     }
 
     #[test]

@@ -10,6 +10,7 @@ use ringlog_client::{Record, blocking};
 use serde::{Deserialize, Serialize};
 
 use super::address::ServerAddr;
+use super::batches::distinct_bytes;
 use super::records::{RecordGenerator, RecordSpec};
 use super::result::{LoadResult, LoadTally, Stopwatch};
 use super::threads::on_core;
@@ -44,6 +45,7 @@ impl ProducerKind {
 pub struct LibraryPlan {
     pub sender: ProducerKind,
     pub records: RecordSpec,
+    pub partitions: u32,
     pub cpu: Option<usize>,
 }
 
@@ -71,22 +73,25 @@ impl LibraryClient {
     pub fn connect(plan: &LibraryPlan, addr: ServerAddr, topic: &str) -> io::Result<Self> {
         let failed = io::Error::other::<ringlog_client::Error>;
         let (name, security) = (addr.name(), addr.library_security());
+        let codec = plan.records.codec();
         let producer = match plan.sender {
             ProducerKind::LibraryTokio => {
                 let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
                 let opened = runtime.block_on(async {
                     let client = ringlog_client::Client::builder().security(security);
-                    client.connect(&name).await?.producer(topic).open().await
+                    client.connect(&name).await?.producer(topic).compression(codec).open().await
                 });
                 Producer::Tokio(runtime, opened.map_err(failed)?)
             }
             ProducerKind::Frames | ProducerKind::Library => {
                 let client = blocking::Client::builder().security(security).connect(&name);
                 let client = client.map_err(failed)?;
-                Producer::Blocking(Box::new(client.producer(topic).open().map_err(failed)?))
+                Producer::Blocking(Box::new(
+                    client.producer(topic).compression(codec).open().map_err(failed)?,
+                ))
             }
         };
-        Ok(Self { cpu: plan.cpu, records: distinct(&plan.records)?, producer })
+        Ok(Self { cpu: plan.cpu, records: distinct(&plan.records, plan.partitions)?, producer })
     }
 
     /// Sends at peak throughput until the time or the bytes are used up.
@@ -114,10 +119,14 @@ impl LibraryClient {
 }
 
 /// Distinct records, like those in the other loads' batches.
-pub(super) fn distinct(records: &RecordSpec) -> io::Result<Vec<(Vec<u8>, Vec<u8>)>> {
+pub(super) fn distinct(
+    records: &RecordSpec,
+    partitions: u32,
+) -> io::Result<Vec<(Vec<u8>, Vec<u8>)>> {
     let mut source = RecordGenerator::open(records)?;
     let (mut all, mut bytes) = (Vec::new(), 0);
-    while bytes < RECORDS_BYTES {
+    let partitions = partitions as usize;
+    while bytes < RECORDS_BYTES.max(partitions * distinct_bytes(partitions)) {
         let (mut key, mut value) = (Vec::new(), Vec::new());
         source.key(&mut key);
         source.value(&mut value);

@@ -81,7 +81,7 @@ impl TransactionProducers {
             let client = Client::builder().security(addr.library_security());
             let (client, mut producers) = (client.connect(&addr.name()).await?, Vec::new());
             for number in 0..plan.producers {
-                let mut builder = client.producer(topic);
+                let mut builder = client.producer(topic).compression(plan.records.codec());
                 if plan.load.commits {
                     builder = builder.transactional_id(&format!("{topic}-{number}"));
                 }
@@ -90,7 +90,8 @@ impl TransactionProducers {
             Ok(producers)
         });
         let producers = producers.map_err(io::Error::other::<ringlog_client::Error>)?;
-        let values = distinct(&plan.records)?.into_iter().map(|(_, value)| value).collect();
+        let values =
+            distinct(&plan.records, plan.partitions)?.into_iter().map(|(_, value)| value).collect();
         Ok(Self { plan: plan.clone(), values: Arc::new(values), producers, runtime })
     }
 

@@ -78,6 +78,9 @@ pub struct CpuPerGb {
     /// The whole machine until write-back ends, minus the client and the idle baseline. Unlike
     /// `server`, this includes the kernel's write-back threads.
     pub machine: Option<f64>,
+    /// The load's threads.
+    #[serde(default)]
+    pub client: Option<f64>,
 }
 
 /// The utilization of each resource; 1.0 is all the time of its CPUs or of the device.
@@ -105,6 +108,9 @@ pub struct CeilingShare {
 #[derive(Copy, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct ServerCounters {
     pub records: u64,
+    /// Bytes of the appended batches, as they are stored.
+    #[serde(default)]
+    pub bytes: u64,
     pub writes: u64,
     /// Flushes of logs, even if they shared a `syncfs`, and journal commits.
     pub flushes: u64,
@@ -534,7 +540,8 @@ fn cpu_per_gb(measured: &RawMetrics, whole: &MachineUsage, idle: &IdleBaseline) 
         .map(|(cpu, idle)| cpu.busy - measured.client_cpu - idle * whole.wall.as_secs_f64())
         .filter(|own| *own >= TICKED_CPU_MIN)
         .map(|own| own / gb);
-    CpuPerGb { server: measured.server_cpu.map(|cpu| cpu / gb), machine }
+    let client = (measured.client_cpu > 0.0).then(|| measured.client_cpu / gb);
+    CpuPerGb { server: measured.server_cpu.map(|cpu| cpu / gb), machine, client }
 }
 
 #[cfg(test)]
@@ -578,7 +585,8 @@ mod tests {
         );
         assert_eq!(row.accepted, Throughput { bytes_per_s: 2e9, records_per_s: 2e6 });
         // Server: 1.0 s for 4 GB. Machine: 3.0 s busy - 0.5 s client - 0.5 s idle.
-        assert_eq!(row.cpu_s_per_gb, CpuPerGb { server: Some(0.25), machine: Some(0.5) });
+        let client = Some(0.125);
+        assert_eq!(row.cpu_s_per_gb, CpuPerGb { server: Some(0.25), machine: Some(0.5), client });
         assert_eq!(row.write_amplification, Some(1.0));
         assert!(row.is_valid());
         // Without an idle baseline there is nothing to subtract, so there is no value.
@@ -588,14 +596,14 @@ mod tests {
             measured(4_000_000_000, 2.0),
             &blind,
         );
-        assert_eq!(row.cpu_s_per_gb, CpuPerGb { server: Some(0.25), machine: None });
+        assert_eq!(row.cpu_s_per_gb, CpuPerGb { server: Some(0.25), machine: None, client });
     }
 
     #[test]
     fn cpu_time_of_the_machine_is_not_told_from_a_few_ticks() {
         let short = measured(4_000_000_000, 0.1);
         let per_gb = cpu_per_gb(&short, &short.accepted, &IdleBaseline { busy: Some(0.0) });
-        assert_eq!(per_gb, CpuPerGb { server: Some(0.0125), machine: None });
+        assert_eq!((per_gb.server, per_gb.machine), (Some(0.0125), None));
     }
 
     #[test]

@@ -3,3 +3,4 @@
 pub mod checksum;
 pub mod lookup;
 pub mod receive;
+pub mod validation;

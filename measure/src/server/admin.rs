@@ -127,6 +127,7 @@ pub fn sample(stream: &mut ServerStream, device: &TestDevice) -> io::Result<Coun
 #[derive(Clone, Default)]
 pub struct CounterSnapshot {
     records: u64,
+    bytes: u64,
     writes: u64,
     flushes: u64,
     write_path: Option<WritePathCounts>,
@@ -144,6 +145,7 @@ impl CounterSnapshot {
         let writes = self.write.without(&earlier.write);
         let served = ServerCounters {
             records: self.records.saturating_sub(earlier.records),
+            bytes: self.bytes.saturating_sub(earlier.bytes),
             writes: self.writes.saturating_sub(earlier.writes),
             flushes: self.flushes.saturating_sub(earlier.flushes),
             write_path: self.write_path.zip(earlier.write_path).map(|(now, then)| now.since(then)),
@@ -183,6 +185,7 @@ pub fn counts(addr: ServerAddr) -> io::Result<CounterSnapshot> {
         };
         CounterSnapshot {
             records: of("records"),
+            bytes: of("bytes_in"),
             writes: of("writes"),
             flushes: of("flushes"),
             write_path: WritePathCounts::read(|name| counter_if_known(&stats, name)),

@@ -58,7 +58,7 @@ impl PartitionAddr {
         Arc::new(match &self.log {
             PartitionRef::Ringlog(handle) => ProduceFrames::new(&[*handle], batches),
             PartitionRef::Kafka { topic, partition } => {
-                kafka::frames(topic, &[*partition], batches)
+                kafka::frames(topic, &[*partition], 1, batches)
             }
         })
     }
@@ -86,7 +86,7 @@ impl BenchTopic {
         };
         let endpoint = |(addr, handles): (ServerAddr, Vec<Handle>)| ProduceEndpoint {
             addr,
-            frames: Arc::new(ProduceFrames::new(&handles, batches)),
+            frames: Arc::new(ProduceFrames::for_shard(&handles, locations.len(), batches)),
         };
         let endpoints = match locations.first().map(|location| &location.log) {
             Some(PartitionRef::Kafka { topic, .. }) => {

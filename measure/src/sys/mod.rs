@@ -2,6 +2,7 @@
 //! `unsafe`.
 #![allow(unsafe_code)]
 
+pub mod codec_library;
 mod process;
 pub mod receive;
 

@@ -11,7 +11,8 @@ use super::rows::Descriptions;
 use super::targets::CostRatio;
 use crate::harness::workload::{Case, Workload};
 
-pub const BUILT_IN: [(&str, &str); 12] = [
+pub const BUILT_IN: [(&str, &str); 13] = [
+    ("codecs", include_str!("../../../experiments/codecs.toml")),
     ("tls", include_str!("../../../experiments/tls.toml")),
     ("transactions", include_str!("../../../experiments/transactions.toml")),
     ("scale", include_str!("../../../experiments/scale.toml")),

@@ -8,6 +8,7 @@ mod table;
 mod targets;
 
 use clap::Args;
+use clap::builder::{PathBufValueParser, TypedValueParser};
 
 use super::flags::{CommonArgs, ExperimentArgs, LimitArgs, TimeArgs};
 use super::shapes::{self, ShapeFilter};
@@ -16,6 +17,7 @@ use super::workloads::{self, WorkloadArgs};
 use super::{CommandOutput, Experiment, RunResults, hotcold, run_experiment, schedule};
 use crate::harness::testbed::TrialSpan;
 use crate::harness::workload::{Case, Workload};
+use crate::load::records::PayloadFile;
 use crate::output;
 use crate::report::RunReport;
 use crate::server::instance::ServerUnderTest;
@@ -37,6 +39,10 @@ pub struct RunArgs {
     /// List the built-in workloads and questions
     #[arg(long)]
     pub list: bool,
+    /// Use the lines of this file as the values that a question's rows append
+    #[arg(long, value_name = "FILE")]
+    #[arg(value_parser = PathBufValueParser::new().try_map(PayloadFile::read))]
+    pub payload_file: Option<PayloadFile>,
     #[command(flatten)]
     pub workload: WorkloadArgs,
     #[command(flatten)]
@@ -88,18 +94,33 @@ pub fn main(run: &RunArgs) -> Result<(), String> {
                  none: name tailing, fan-out, backlog or a FILE.yaml"
             ))
         }
+        _ if run.payload_file.is_some()
+            && (workloads::is_workload(name) || ["shapes", "hotcold"].contains(&name)) =>
+        {
+            Err(format!("{name} takes no --payload-file: name codecs, or another question file"))
+        }
         "shapes" => shapes::main(&run.set, &run.part),
         _ if !run.part.is_whole() => {
             Err("--only, --connections and --record choose a part of 'shapes'".into())
         }
         name if workloads::is_workload(name) => workloads::main(name, &run.workload, &run.set),
         "hotcold" => hotcold::main(&run.set, &Default::default()),
-        name => from_file(name, &run.set, running),
+        name => from_file(name, run, running),
     }
 }
 
-fn from_file(name: &str, set: &ExperimentArgs, running: Option<&ServerSpec>) -> Result<(), String> {
-    let mut file = ExperimentFile::open(name)?;
+fn from_file(name: &str, run: &RunArgs, running: Option<&ServerSpec>) -> Result<(), String> {
+    let (mut file, set) = (ExperimentFile::open(name)?, &run.set);
+    if let Some(lines) = &run.payload_file {
+        let all: Vec<_> =
+            file.cases.iter_mut().filter_map(|it| it.workload.records_mut()).collect();
+        if all.is_empty() {
+            return Err(format!("no row of {name} appends records: leave --payload-file out"));
+        }
+        for records in all {
+            (records.payload_file, records.events) = (Some(lines.clone()), false);
+        }
+    }
     if let Some(running) = running {
         let setting =
             ServerUnderTest::start(running, &[], None).and_then(|it| it.durable_setting());
@@ -188,6 +209,9 @@ fn describe(run: &RunResults<'_>, descriptions: &Descriptions) -> CommandOutput 
     }
     if rows.iter().any(|row| matches!(row.case.workload, Workload::Ceiling(_))) {
         notes.push("A loop without requests counts each write as one record.");
+    }
+    if table::compares_codecs(&rows) {
+        notes.push("The CPU time of client and server, and the stored bytes, are for one record.");
     }
     let legend = descriptions.iter().map(|(name, text)| format!("'{name}': {text}."));
     let legend = format!("The rows. {}", legend.collect::<Vec<_>>().join(" "));

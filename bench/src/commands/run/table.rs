@@ -3,6 +3,7 @@
 use super::rows::RowResult;
 use crate::commands::values::{bars, cell, latency_chart, value};
 use crate::harness::workload::Workload;
+use crate::metrics::row::TrialRow;
 use crate::report::ratio::unit;
 use crate::report::{Chart, LineChart, ReportTable, TableColumn, TableRow};
 use crate::trials::metric::Metric;
@@ -11,6 +12,28 @@ use crate::trials::trial_set::TrialSet;
 /// The columns that a table has only if some row has a value for them.
 const OPTIONAL: [(&str, Metric); 3] =
     [("catch-up", Metric::CatchingUp), ("first ack", Metric::FirstAck), ("CPU", Metric::Cpu)];
+
+type TrialValue = fn(&TrialRow) -> Option<f64>;
+
+/// The columns of a table whose rows differ in their codec. They are for one record, because a byte
+/// would mean something else in each row.
+const PER_RECORD: [(&str, TrialValue); 3] = [
+    ("client, ns", |row| Some(row.cpu_s_per_gb.client? * row.bytes as f64 / row.records as f64)),
+    ("server, ns", |row| Some(row.cpu_s_per_gb.server? * row.bytes as f64 / row.records as f64)),
+    ("stored, B", |row| {
+        let served = row.served.filter(|served| served.records > 0)?;
+        Some(served.bytes as f64 / served.records as f64)
+    }),
+];
+
+/// Returns true if the table has the columns [`PER_RECORD`].
+pub fn compares_codecs(rows: &[RowResult<'_>]) -> bool {
+    let codecs = rows.iter().filter_map(|row| match &row.case.workload {
+        Workload::Produce(produce) => Some(&produce.records.codec),
+        _ => None,
+    });
+    !codecs.is_sorted_by(|a, b| a == b)
+}
 
 /// The rows in the order of the table: each baseline, and below it the rows that it is for.
 fn order(rows: &[RowResult<'_>]) -> Vec<usize> {
@@ -47,6 +70,7 @@ fn remark(rows: &[RowResult<'_>], at: usize, trials: TrialSet<'_>) -> String {
 pub fn table(rows: &[RowResult<'_>], trials: TrialSet<'_>) -> ReportTable {
     let has_values = |metric| rows.iter().any(|row| value(trials, row.case, metric).is_some());
     let optional: Vec<_> = OPTIONAL.into_iter().filter(|(_, metric)| has_values(*metric)).collect();
+    let per_record = if compares_codecs(rows) { &PER_RECORD[..] } else { &[] };
     let beside = |row: &RowResult<'_>| {
         trials.median(row.case, |trial| Some(trial.beside_bytes? as f64 / trial.seconds / 1e6))
     };
@@ -61,14 +85,16 @@ pub fn table(rows: &[RowResult<'_>], trials: TrialSet<'_>) -> ReportTable {
             value(trials, case, Metric::P99),
         ];
         values.extend(optional.iter().map(|(_, metric)| value(trials, case, *metric)));
+        values.extend(per_record.iter().map(|(_, of)| trials.median(case, of)));
         values.extend(has_beside.then(|| beside(&rows[at])));
         let cells = values.into_iter().map(cell).collect();
         TableRow { name: case.title(), cells, remark: remark(rows, at, trials), is_best: false }
     };
     // Ratios of throughput are those of bytes, so that column stays where they are shown.
     let by_bytes = rows.iter().all(|row| row.metric() == Metric::Throughput);
+    let is_wide = !per_record.is_empty();
     let columns =
-        [("records/s", by_bytes), ("MB/s", !by_bytes), ("p50, ms", false), ("p99, ms", false)];
+        [("records/s", by_bytes), ("MB/s", !by_bytes), ("p50, ms", is_wide), ("p99, ms", is_wide)];
     let columns = columns.map(|(title, is_minor)| TableColumn { title: title.into(), is_minor });
     let optional_column = |(name, metric): &(&str, Metric)| TableColumn {
         title: format!("{name}, {}", unit(*metric)),
@@ -81,6 +107,7 @@ pub fn table(rows: &[RowResult<'_>], trials: TrialSet<'_>) -> ReportTable {
         columns: columns
             .into_iter()
             .chain(optional.iter().map(optional_column))
+            .chain(per_record.iter().map(|it| TableColumn { title: it.0.into(), is_minor: false }))
             .chain(last)
             .collect(),
         entries: order(rows).into_iter().map(entry).collect(),

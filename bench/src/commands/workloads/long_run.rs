@@ -47,9 +47,9 @@ impl LongRun {
         let producers = f64::from(shape.connections) * self.load().topics as f64;
         let lingered =
             self.load().linger.zip(*rate).map(|(it, rate)| it.as_secs_f64() * rate / producers);
-        let batch = if records.key.high > 0 { 1.0 } else { lingered.unwrap_or(f64::MAX) };
+        let batch = if records.key_sizes().high > 0 { 1.0 } else { lingered.unwrap_or(f64::MAX) };
         records.sizes().mean().max(STAMP_BYTES as f64)
-            + records.key.mean()
+            + records.key_sizes().mean()
             + 12.0
             + 61.0 / batch.clamp(1.0, records.batch.into())
     }
@@ -78,8 +78,8 @@ impl LongRun {
     ) -> Result<(), String> {
         let partitions = self.load().topics as u64 * u64::from(self.workload.partitions);
         let records = &self.workload.records;
-        let batch =
-            u64::from(records.batch) * u64::from(records.sizes().high + records.key.high + 12);
+        let batch = u64::from(records.batch)
+            * u64::from(records.sizes().high + records.key_sizes().high + 12);
         let (segment_min, is_large) =
             (SEGMENT_BYTES.0.max(batch + 1024), batch + 1024 > SEGMENT_BYTES.0);
         let is_managed = self.workload.target.is_managed();

@@ -348,6 +348,7 @@ impl Workload {
             Some(format!("--key={}", String::from(records.key))),
             Some(format!("--batch={}", records.batch)),
             file.map(|file| format!("--payload-file={}", PathBuf::from(file.clone()).display())),
+            records.events.then(|| "--events".to_string()),
             Some(format!("--compressible={}", records.compressible)),
             Some(format!("--codec={}", records.codec)),
             Some(format!("--flags={}", target.flags)),
@@ -433,6 +434,16 @@ impl Workload {
             | Self::Remote(RemoteWorkload { target, .. })
             | Self::Restart(RestartWorkload { target, .. }) => Some(target),
             Self::Ceiling(_) => None,
+        }
+    }
+
+    /// The records that the workload appends, if its flags describe them.
+    pub fn records_mut(&mut self) -> Option<&mut RecordSpec> {
+        match self {
+            Self::Produce(ProduceWorkload { records, .. })
+            | Self::Endtoend(EndToEndWorkload { records, .. })
+            | Self::Ceiling(CeilingWorkload { records, .. }) => Some(records),
+            Self::Fetch(_) | Self::Restart(_) | Self::Remote(_) => None,
         }
     }
 

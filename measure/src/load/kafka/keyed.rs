@@ -13,10 +13,10 @@ use ringlog_kafka::RecordsRange;
 use ringlog_kafka::messages::PartitionProduceData;
 
 use crate::load::address::ServerAddr;
-use crate::load::batches::{BatchSet, now_ms};
+use crate::load::batches::{BatchSet, distinct_bytes, now_ms};
 use crate::load::records::RecordGenerator;
 
-/// The requests have this many distinct records for each partition, so that chance leaves none out.
+/// Each partition gets at least this many distinct records, so that chance leaves none out.
 const RECORDS_PER_PARTITION: usize = 16;
 /// Maximum bytes that those records may take, over all partitions.
 const RECORDS_BYTES_MAX: usize = 256 << 20;
@@ -65,8 +65,9 @@ impl<'a> Splitter<'a> {
     /// Number of distinct requests to a leader: its share of the records, and at least one.
     fn count(&self, leader: ServerAddr) -> usize {
         let (batch, partitions) = (self.batches.records_each as usize, self.leaders.len());
-        let records_max = RECORDS_BYTES_MAX / self.batches.plain_each.div_ceil(batch);
-        let for_all_partitions = (partitions * RECORDS_PER_PARTITION).min(records_max);
+        let record_bytes = self.batches.plain_each.div_ceil(batch);
+        let each = RECORDS_PER_PARTITION.max(distinct_bytes(partitions) / record_bytes);
+        let for_all_partitions = (partitions * each).min(RECORDS_BYTES_MAX / record_bytes);
         let records = for_all_partitions.max(self.batches.all.len() * batch);
         let own = self.leaders.iter().filter(|other| **other == leader).count();
         (records * own).div_ceil(partitions * batch)

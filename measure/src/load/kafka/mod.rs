@@ -21,7 +21,7 @@ use super::WireProtocol;
 use super::address::ServerAddr;
 use super::batches::BatchSet;
 use super::credentials::UserLogin;
-use super::frames::{ProduceEndpoint, ProduceFrames, by_address};
+use super::frames::{ProduceEndpoint, ProduceFrames, Spread, by_address};
 use super::wire::RESPONSE_LEN_MAX;
 pub use cluster::{EARLIEST, KafkaCluster, LATEST, offsets};
 pub use consume::{FetchSession, GroupCoordinators};
@@ -97,12 +97,12 @@ pub fn endpoints(
     leaders: &[ServerAddr],
     batches: &BatchSet,
 ) -> io::Result<Vec<ProduceEndpoint>> {
-    let is_keyed = batches.records.key.high > 0 && leaders.len() > 1;
+    let is_keyed = batches.records.key_sizes().high > 0 && leaders.len() > 1;
     let mut keyed = is_keyed.then(|| keyed::Splitter::new(batches, leaders)).transpose()?;
     let endpoint = |(addr, partitions): (ServerAddr, Vec<i32>)| {
         let frames = match &mut keyed {
             Some(splitter) => keyed_frames(topic, &splitter.requests(addr)?, partitions.len()),
-            None => frames(topic, &partitions, batches),
+            None => frames(topic, &partitions, leaders.len(), batches),
         };
         Ok(ProduceEndpoint { addr, frames: Arc::new(frames) })
     };
@@ -110,8 +110,14 @@ pub fn endpoints(
 }
 
 /// Produce requests of one batch each, which go to `partitions` round-robin.
-pub fn frames(topic: &str, partitions: &[i32], batches: &BatchSet) -> ProduceFrames {
-    ProduceFrames::build(WireProtocol::Kafka, partitions.len(), batches, |number, batch, out| {
+pub fn frames(
+    topic: &str,
+    partitions: &[i32],
+    topic_partitions: usize,
+    batches: &BatchSet,
+) -> ProduceFrames {
+    let spread = Spread::of(partitions.len(), topic_partitions, batches);
+    ProduceFrames::build(WireProtocol::Kafka, spread, batches, |number, batch, out| {
         let index = partitions[number as usize % partitions.len()];
         let records = RecordsRange { at: 0, len: batch.len() };
         produce(topic, number, vec![PartitionProduceData { index, records }], batch, out)
@@ -119,10 +125,15 @@ pub fn frames(topic: &str, partitions: &[i32], batches: &BatchSet) -> ProduceFra
 }
 
 fn keyed_frames(topic: &str, requests: &keyed::Requests, partitions: usize) -> ProduceFrames {
-    let mut frames =
-        ProduceFrames::build(WireProtocol::Kafka, 1, &requests.payloads, |number, payload, out| {
+    let spread = Spread::of(1, 1, &requests.payloads);
+    let mut frames = ProduceFrames::build(
+        WireProtocol::Kafka,
+        spread,
+        &requests.payloads,
+        |number, payload, out| {
             produce(topic, number, requests.partition_data[number as usize].clone(), payload, out)
-        });
+        },
+    );
     frames.partitions = partitions.min(requests.partition_data.len());
     frames
 }
@@ -221,14 +232,14 @@ mod tests {
     #[test]
     fn a_produce_request_says_its_own_length_and_ends_in_its_batch() {
         let batches = batches::build(1024);
-        let frames = frames("t", &[1, 3, 5], &batches);
+        let frames = frames("t", &[1, 3, 5], 6, &batches);
         assert_eq!(frames.count() % 3, 0);
         let frame = frame(&frames, 4);
         assert_eq!(response_len(frame).unwrap(), Some(frame.len()));
         assert_eq!(frame[8..12], 4u32.to_be_bytes());
         assert_eq!(partition_data(frame)[0].index, 3);
-        assert!(frame.ends_with(&batches.all[4]));
-        assert_eq!(frames.payload(4), batches.all[4].len() as u64);
+        let batch = batches.all.iter().find(|batch| frame.ends_with(batch)).expect("its batch");
+        assert_eq!(frames.payload(4), batch.len() as u64);
     }
 
     #[test]

@@ -11,6 +11,7 @@ use ringlog_engine::format::batch::Codec;
 
 use super::stamps::STAMP_BYTES;
 use crate::load::address::ServerAddr;
+use crate::load::batches::DISTINCT_BYTES;
 use crate::load::fetch::PartitionRef;
 use crate::load::frames::by_address;
 use crate::load::records::{RecordGenerator, RecordSpec};
@@ -22,7 +23,7 @@ pub const CHECK_FAILED: &str = "the check of the records failed";
 pub(super) const STEP_BYTES: usize = 1 << 20;
 /// The number of distinct keys, as in the OpenMessaging Benchmark.
 const KEYS: usize = 10_000;
-/// The usual number of distinct values. No batch has one twice, which would make it compress.
+/// The fewest distinct values. No batch has one twice, which would make it compress.
 const VALUES: usize = 1000;
 /// The distinct values take at most this much memory.
 const VALUES_BYTES_MAX: usize = 16 << 20;
@@ -125,15 +126,21 @@ impl Production {
     pub fn of(records: &RecordSpec, values: Option<usize>, rate: Option<f64>) -> io::Result<Self> {
         let mut source = RecordGenerator::open(records)?;
         let fitting = VALUES_BYTES_MAX / (records.sizes().mean() as usize).max(STAMP_BYTES);
-        let usual =
-            records.payload_file.as_ref().map_or(VALUES.max(records.batch as usize), |_| fitting);
-        let values = values.unwrap_or(usual);
+        let distinct = fitting / (VALUES_BYTES_MAX / (2 * DISTINCT_BYTES));
+        let least = VALUES.max(records.batch as usize).max(distinct);
+        // With a prime number, a partition gets all values, however many partitions take turns.
+        let is_prime = |n: &usize| (2..=n.isqrt()).all(|divisor| !n.is_multiple_of(divisor));
+        let usual = match records.payload_file {
+            Some(_) => None,
+            None => (least..=fitting).chain((2..fitting).rev()).find(is_prime),
+        };
+        let values = values.or(usual).unwrap_or(fitting);
         let (mut values, mut keys) = (vec![Vec::new(); values.min(fitting).max(1)], Vec::new());
         for value in &mut values {
             source.value(value);
             value.resize(value.len().max(STAMP_BYTES), 0);
         }
-        keys.resize(if records.key.high > 0 { KEYS } else { 0 }, Vec::new());
+        keys.resize(if records.key_sizes().high > 0 { KEYS } else { 0 }, Vec::new());
         keys.iter_mut().for_each(|key| source.key(key));
         let (codec, batch) = (Some(records.codec()), records.batch as usize);
         let (producers, window, backlog_max) = (1, usize::MAX, u64::MAX);

@@ -1,5 +1,7 @@
 //! The records of a load: their sizes, payload and codec.
 
+mod events;
+
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
@@ -86,6 +88,10 @@ pub struct RecordSpec {
     #[arg(long, value_name = "FILE")]
     #[arg(value_parser = PathBufValueParser::new().try_map(PayloadFile::read))]
     pub payload_file: Option<PayloadFile>,
+    /// Send made-up JSON events of about 300 bytes with keys, instead of random bytes
+    #[arg(long)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub events: bool,
     /// Share of each random value that a codec can compress away, in percent
     #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u8).range(0..=100))]
     pub compressible: u8,
@@ -103,7 +109,7 @@ pub struct PayloadFile {
 }
 
 impl PayloadFile {
-    fn read(path: PathBuf) -> Result<Self, String> {
+    pub fn read(path: PathBuf) -> Result<Self, String> {
         let lines = read_lines(&path).map_err(|error| error.to_string())?;
         Ok(Self { sizes: sizes_of(&lines), path })
     }
@@ -156,12 +162,18 @@ impl RecordSpec {
     pub fn plain(record: u32, batch: u32) -> Self {
         let of = |size| SizeRange { low: size, high: size };
         let (payload_file, compressible, codec) = (None, 0, "none".to_string());
-        Self { record: of(record), key: of(0), batch, payload_file, compressible, codec }
+        let (record, key, events) = (of(record), of(0), false);
+        Self { record, key, batch, payload_file, events, compressible, codec }
     }
 
     /// Sizes of the values: those of the payload file's lines, if there is one.
     pub fn sizes(&self) -> SizeRange {
-        self.payload_file.as_ref().map_or(self.record, |lines| lines.sizes)
+        let generated = if self.events { events::VALUE_SIZES } else { self.record };
+        self.payload_file.as_ref().map_or(generated, |lines| lines.sizes)
+    }
+
+    pub fn key_sizes(&self) -> SizeRange {
+        if self.events { events::KEY_SIZES } else { self.key }
     }
 
     pub fn codec(&self) -> Codec {
@@ -178,6 +190,7 @@ impl RecordSpec {
                 let name = path.file_name().unwrap_or_default().to_string_lossy();
                 format!("lines of {name}{cut}")
             }
+            (None, _) if self.events => "JSON events".to_string(),
             (None, 0) => "random bytes".to_string(),
             (None, share) => format!("{share} % repeated bytes"),
         };
@@ -200,6 +213,9 @@ impl<'a> RecordGenerator<'a> {
     }
 
     pub fn key(&mut self, out: &mut Vec<u8>) {
+        if self.records.events {
+            return events::key(&mut self.noise, out);
+        }
         let len = self.noise.size(self.records.key);
         self.noise.fill(len, out);
     }
@@ -209,6 +225,10 @@ impl<'a> RecordGenerator<'a> {
             out.extend_from_slice(&self.lines[self.next % self.lines.len()]);
             self.next += 1;
             return;
+        }
+        if self.records.events {
+            self.next += 1;
+            return events::value(self.next, &mut self.noise, out);
         }
         let len = self.noise.size(self.records.record);
         let repeated = len * usize::from(self.records.compressible) / 100;
@@ -306,6 +326,22 @@ mod tests {
         };
         assert!(packed(0) > 0.99);
         assert!((0.25..0.35).contains(&packed(70)), "{}", packed(70));
+    }
+
+    #[test]
+    fn events_are_json_of_the_stated_sizes_and_compress_like_real_ones() {
+        let records = RecordSpec { events: true, ..RecordSpec::plain(1024, 1) };
+        let (all, sizes) = (values(&records, 2000), records.sizes());
+        for value in &all {
+            assert!(serde_json::from_slice::<serde_json::Value>(value).unwrap().is_object());
+            assert!((sizes.low..=sizes.high).contains(&(value.len() as u32)), "{}", value.len());
+        }
+        let mut key = Vec::new();
+        RecordGenerator::open(&records).unwrap().key(&mut key);
+        assert_eq!(key.len() as f64, records.key_sizes().mean());
+        let (plain, mut packed) = (all.concat(), Vec::new());
+        ringlog_engine::format::codec::compress(Codec::Zstd, None, &plain, &mut packed).unwrap();
+        assert!((3..6).contains(&(plain.len() / packed.len())), "{}", packed.len());
     }
 
     #[test]
