@@ -43,13 +43,15 @@ pub fn decode_i64(bytes: &[u8]) -> Result<(i64, usize), VarintError> {
 }
 
 #[inline(always)]
-fn two_groups(low: u8, high: u8) -> u16 {
+pub(super) fn two_groups(low: u8, high: u8) -> u16 {
     u16::from(low & 0x7f) | u16::from(high) << 7
 }
 
 /// Reads groups of 7 bits, the least significant first. Bit 7 of a byte means that more follow.
 #[cold]
-fn decode_groups<const LEN_MAX: usize>(bytes: &[u8]) -> Result<(u64, usize), VarintError> {
+pub(super) fn decode_groups<const LEN_MAX: usize>(
+    bytes: &[u8],
+) -> Result<(u64, usize), VarintError> {
     let mut raw = 0u64;
     for (i, &byte) in bytes.iter().take(LEN_MAX).enumerate() {
         raw |= u64::from(byte & 0x7f) << (7 * i);
@@ -102,7 +104,7 @@ fn zigzag_i32(raw: u32) -> i32 {
 }
 
 #[inline(always)]
-fn zigzag_i64(raw: u64) -> i64 {
+pub(super) fn zigzag_i64(raw: u64) -> i64 {
     (raw >> 1) as i64 ^ -((raw & 1) as i64)
 }
 

@@ -197,17 +197,11 @@ pub(super) fn split_body<'a>(records: &mut &'a [u8]) -> Result<&'a [u8], RecordF
     Ok(body)
 }
 
-/// The fields of a record as they are stored.
-struct Fields<'a> {
-    timestamp_delta: i64,
-    offset_delta: i32,
-    key: Option<&'a [u8]>,
-    value: Option<&'a [u8]>,
-    headers: Headers<'a>,
-}
-
-#[inline(always)]
-fn parse_body(body: &[u8]) -> Result<Fields<'_>, RecordFault> {
+#[inline]
+pub(super) fn decode_record<'a>(
+    body: &'a [u8],
+    header: &BatchHeader,
+) -> Result<Record<'a>, RecordFault> {
     let mut reader = Reader { rest: body };
     reader.take(1)?; // the record's attributes, of which Kafka defines none
     let timestamp_delta = reader.varlong()?;
@@ -220,15 +214,6 @@ fn parse_body(body: &[u8]) -> Result<Fields<'_>, RecordFault> {
         let actual = declared - reader.rest.len() as u64;
         return Err(RecordFault::LengthMismatch { declared, actual });
     }
-    Ok(Fields { timestamp_delta, offset_delta, key, value, headers })
-}
-
-#[inline]
-pub(super) fn decode_record<'a>(
-    body: &'a [u8],
-    header: &BatchHeader,
-) -> Result<Record<'a>, RecordFault> {
-    let Fields { timestamp_delta, offset_delta, key, value, headers } = parse_body(body)?;
     let timestamp = match header.timestamp_type() {
         TimestampType::LogAppendTime => header.max_timestamp,
         _ => header.base_timestamp.wrapping_add(timestamp_delta),

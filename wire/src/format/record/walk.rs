@@ -5,7 +5,7 @@
 //! record that crosses the end of a block, without copying it, and it alone names a defect. So the
 //! verdict does not depend on where the blocks end.
 
-use super::{RecordError, RecordFault, parse_body, split_body};
+use super::{RecordError, RecordFault};
 use crate::format::batch::NO_TIMESTAMP;
 use crate::format::varint::{self, VARINT_LEN_MAX, VARLONG_LEN_MAX};
 
@@ -116,13 +116,55 @@ impl RecordSummary {
 /// The fast path removes the first record from `block`, if it is all there and valid.
 #[inline(always)]
 fn whole_record(block: &mut &[u8], index: i32) -> Option<Seen> {
-    let mut rest = *block;
-    let fields = parse_body(split_body(&mut rest).ok()?).ok()?;
-    if fields.offset_delta != index {
+    let (length, begin) = zigzagged::<SHORT_LEN_MAX>(block, 0)?;
+    let (record, rest) = block.split_at_checked(begin + (length / 2) as usize)?;
+    // The byte at `begin` has the record's attributes, of which Kafka defines none.
+    let (timestamp, at) = zigzagged::<{ VARLONG_LEN_MAX - 1 }>(record, begin + 1)?;
+    let (offset_delta, at) = zigzagged::<SHORT_LEN_MAX>(record, at)?;
+    let (key_is_null, at) = skip_field(record, at)?;
+    let (_, at) = skip_field(record, at)?;
+    let (headers, mut at) = zigzagged::<SHORT_LEN_MAX>(record, at)?;
+    for _ in 0..headers / 2 {
+        let (false, value_at) = skip_field(record, at)? else { return None };
+        (_, at) = skip_field(record, value_at)?;
+    }
+    if is_negative(length | headers) || offset_delta != 2 * index as u64 || at != record.len() {
         return None;
     }
     *block = rest;
-    Some(Seen { timestamp_delta: fields.timestamp_delta, key_is_null: fields.key.is_none() })
+    Some(Seen { timestamp_delta: varint::zigzag_i64(timestamp), key_is_null })
+}
+
+/// The fast path leaves out the longest varints, whose last byte has bits that must be dropped.
+const SHORT_LEN_MAX: usize = VARINT_LEN_MAX - 1;
+
+/// Returns the varint at `at` in zigzag form, and the position behind it. That form is twice the
+/// number, or odd for a negative one.
+#[inline(always)]
+fn zigzagged<const LEN_MAX: usize>(bytes: &[u8], at: usize) -> Option<(u64, usize)> {
+    let low = *bytes.get(at)?;
+    if low < 0x80 {
+        return Some((low.into(), at + 1));
+    }
+    let high = *bytes.get(at + 1)?;
+    if high < 0x80 {
+        return Some((varint::two_groups(low, high).into(), at + 2));
+    }
+    let (raw, len) = varint::decode_groups::<LEN_MAX>(bytes.get(at..)?).ok()?;
+    Some((raw, at + len))
+}
+
+#[inline(always)]
+fn is_negative(zigzagged: u64) -> bool {
+    zigzagged & 1 == 1
+}
+
+/// Returns whether the length-prefixed field at `at` is null, and the position behind it. That may
+/// lie beyond the record, which the next read notices.
+#[inline(always)]
+fn skip_field(record: &[u8], at: usize) -> Option<(bool, usize)> {
+    let (len, at) = zigzagged::<SHORT_LEN_MAX>(record, at)?;
+    Some(if is_negative(len) { (true, at) } else { (false, at + (len / 2) as usize) })
 }
 
 /// The slow path's position in one record.
