@@ -222,6 +222,23 @@ fn a_payload_that_is_cut_anywhere_is_refused() {
     }
 }
 
+/// liblz4 would fill in zeros, and a consumer with a stricter decoder could not read the batch.
+#[test]
+fn an_lz4_match_with_the_offset_0_is_refused() {
+    let plain = text_batch([40].into_iter());
+    let (header, records) = (batch::parse_header(&plain).unwrap(), &plain[HEADER_LEN..]);
+    let (head, tail) = (&records[..14], &records[18..]);
+    for (offset, is_valid) in [(1, true), (0, false)] {
+        // The block has 14 literals, a match of four bytes within the value, and the rest.
+        let block = [&[0xe0], head, &[offset, 0, 0xf0, tail.len() as u8 - 15], tail].concat();
+        let mut frame = payload(Codec::Lz4, [].into_iter());
+        let sized = (block.len() as u32).to_le_bytes().into_iter().chain(block);
+        frame.splice(LZ4_HEADER_LEN..LZ4_HEADER_LEN, sized);
+        let verdict = Readers::new().read(&batch_of(&header, Codec::Lz4, &frame), &LIMITS).verdict;
+        assert_eq!(verdict.is_ok(), is_valid, "{verdict:?}");
+    }
+}
+
 #[test]
 fn a_wrong_gzip_checksum_is_refused_but_its_records_can_be_salvaged() {
     let plain = text_batch([40, 300].into_iter());
