@@ -290,7 +290,8 @@ fn every_record_is_shown_and_the_closing_line_counts_them() {
     let (code, count, stderr) = shown(&log);
     assert_eq!((code, count), (0, 100));
     assert!(stderr.contains("records: 100, corrupt batches: 0"), "{stderr}");
-    log[places[4] + HEADER_LEN + 5] ^= 1;
+    // zstd ignores this bit of its frame header, so only the checksum notices.
+    log[places[4] + HEADER_LEN + 4] ^= 0x10;
     let (code, count, stderr) = shown(&log);
     assert_eq!(code, 1);
     assert!(stderr.contains(&format!("records: {count}, corrupt batches: 1")), "{stderr}");
