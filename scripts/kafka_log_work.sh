@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Compares the CPU time that ringlog and a Kafka broker need to recover and to compact the same logs.
-# A round takes about two minutes.
+# A round takes about four minutes.
 #
 # There is one log for each codec, with keyed JSON events in batches of 16 KiB. Each key comes twice
 # on average, at random, so compaction rewrites nearly every batch. Both servers get copies of the
