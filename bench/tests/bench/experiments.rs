@@ -44,7 +44,7 @@ fn codecs_shows_both_sides_cpu_time_and_the_stored_bytes_of_events_or_of_a_file(
     let stored = |more: &[&str]| {
         let report = json(&bench(dir.path(), &[&words[..], more, &["--json"]].concat()));
         ["none", "lz4", "snappy", "zstd", "gzip"].map(|codec| {
-            let mut rows = report["rows"].as_array().unwrap().iter();
+            let mut rows = report["rows"].as_array().unwrap().iter().map(|it| &it["row"]);
             let row = rows.find(|row| row["name"] == codec).expect(codec);
             assert!(["client", "server"].iter().all(|it| row["cpu_s_per_gb"][it].is_f64()));
             row["served"]["bytes"].as_f64().unwrap() / row["served"]["records"].as_f64().unwrap()
