@@ -37,7 +37,7 @@ const CLIENT: &[(&str, &str)] = &[
 ];
 
 /// Files in the folders `raw` of the client and `src` of `ringlog-wire` that have no public items.
-const PRIVATE: &[&str] = &["field", "gzip", "legacy", "lz4", "snappy", "zstd"];
+const PRIVATE: &[&str] = &["field", "gzip", "legacy", "lz4", "snappy", "walk", "zstd"];
 
 const GONE: &str = "\
 These public items are gone, or have another signature. Programs that use them no longer compile.

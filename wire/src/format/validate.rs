@@ -41,7 +41,7 @@ pub struct BatchLimits {
 }
 
 /// Buffers for checking compressed batches, reused across batches.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Scratch {
     workspace: Workspace,
     decompressed_bytes: u64,
@@ -49,13 +49,19 @@ pub struct Scratch {
 
 impl Scratch {
     pub fn new() -> Scratch {
-        Scratch::default()
+        Scratch { workspace: Workspace::new(), decompressed_bytes: 0 }
     }
 
     /// Returns the size of the records that checks have decompressed since the last call.
     #[doc(hidden)]
     pub fn take_decompressed_bytes(&mut self) -> u64 {
         std::mem::take(&mut self.decompressed_bytes)
+    }
+}
+
+impl Default for Scratch {
+    fn default() -> Scratch {
+        Scratch::new()
     }
 }
 

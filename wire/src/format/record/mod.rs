@@ -6,7 +6,6 @@ mod walk;
 use super::batch::{BatchHeader, TimestampType};
 use super::varint::{self, VarintError};
 
-pub use self::walk::{RecordSummary, walk};
 pub(super) use self::walk::{Source, walk_source};
 
 #[doc(hidden)]
@@ -50,6 +49,26 @@ impl From<VarintError> for RecordFault {
 pub struct RecordError<F: std::error::Error = RecordFault> {
     pub index: i32,
     pub fault: F,
+}
+
+/// The timestamps and null keys that `walk` found in a batch.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct RecordSummary {
+    /// The greatest timestamp of a record in ms since 1970, or -1 if none has a timestamp.
+    pub max_timestamp: i64,
+    /// The smallest timestamp of a record, or i64::MAX if none has a timestamp.
+    pub min_timestamp: i64,
+    /// Offset delta of the first record with the greatest timestamp, or 0 if none has a timestamp.
+    pub offset_delta_of_max: i32,
+    /// Offset delta of the first record without a key.
+    pub first_null_key: Option<i32>,
+}
+
+/// Checks the `count` records of an uncompressed batch: exact lengths, consecutive offset deltas
+/// from 0, and no trailing bytes. Does not allocate.
+#[inline]
+pub fn walk(records: &[u8], count: i32, base_timestamp: i64) -> Result<RecordSummary, RecordError> {
+    walk_source(&mut { records }, count, base_timestamp)
 }
 
 /// One record, borrowed from its batch. A null key or value is None, which differs from empty.

@@ -5,22 +5,9 @@
 //! record that crosses the end of a block, without copying it, and it alone names a defect. So the
 //! verdict does not depend on where the blocks end.
 
-use super::{RecordError, RecordFault};
+use super::{RecordError, RecordFault, RecordSummary};
 use crate::format::batch::NO_TIMESTAMP;
 use crate::format::varint::{self, VARINT_LEN_MAX, VARLONG_LEN_MAX};
-
-/// The timestamps and null keys that `walk` found in a batch.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct RecordSummary {
-    /// The greatest timestamp of a record in ms since 1970, or -1 if none has a timestamp.
-    pub max_timestamp: i64,
-    /// The smallest timestamp of a record, or i64::MAX if none has a timestamp.
-    pub min_timestamp: i64,
-    /// Offset delta of the first record with the greatest timestamp, or 0 if none has a timestamp.
-    pub offset_delta_of_max: i32,
-    /// Offset delta of the first record without a key.
-    pub first_null_key: Option<i32>,
-}
 
 /// The input of a walk, which comes in blocks.
 pub(in crate::format) trait Source {
@@ -42,13 +29,6 @@ impl Source for &[u8] {
     fn consume(&mut self, len: usize) {
         *self = self.get(len..).unwrap_or_default();
     }
-}
-
-/// Checks the `count` records of an uncompressed batch: exact lengths, consecutive offset deltas
-/// from 0, and no trailing bytes. Does not allocate.
-#[inline]
-pub fn walk(records: &[u8], count: i32, base_timestamp: i64) -> Result<RecordSummary, RecordError> {
-    walk_source(&mut { records }, count, base_timestamp)
 }
 
 #[inline]
