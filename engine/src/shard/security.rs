@@ -48,7 +48,7 @@ pub type CertificateName = Result<String, &'static str>;
 
 /// The common name in the client's certificate; `None` until the handshake has verified one.
 /// Several common names are refused, because CAs disagree about which of them is the holder's.
-pub fn certificate_name(session: &rustls::ServerConnection) -> Option<CertificateName> {
+pub fn certificate_name(session: &rustls::CommonState) -> Option<CertificateName> {
     let der = session.peer_certificates().filter(|_| !session.is_handshaking())?.first()?;
     let Ok((_, certificate)) = x509_parser::parse_x509_certificate(der) else {
         return Some(Err("the client certificate's subject cannot be parsed"));

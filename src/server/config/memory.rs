@@ -62,7 +62,7 @@ const SMALL_LIMIT_BYTES: u64 = 512 * MIB;
 const PROCESS_BYTES: u64 = 7 * MIB;
 const SHARD_BYTES: u64 = 2 * MIB;
 const CONNECTION_BYTES: u64 = 22 * KIB;
-/// The bound on the buffers of a rustls session.
+/// The bound on the buffers of a TLS session outside the pool: a handshake message, or two records.
 const TLS_SESSION_BYTES: u64 = 64 * KIB;
 const PARTITION_BYTES: u64 = 10 * KIB;
 const PRODUCER_BYTES: u64 = 384;

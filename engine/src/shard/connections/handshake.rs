@@ -49,7 +49,7 @@ impl Connections {
                 let (step, config) = (session.begin_step(), handshakes.config.clone());
                 let is_queued = handshakes.jobs.submit(move || {
                     let config = config.borrow().clone();
-                    (id, step.run(config))
+                    (id, step.run(&config))
                 });
                 if !is_queued {
                     session.abandon_step();

@@ -2,7 +2,7 @@
 //! through [`Transport`], and no other file makes a receive or a send.
 //!
 //! With plain TCP the kernel receives into the buffer that frames are cut from, and sends pieces
-//! from where they are. With TLS both pass through `tls.rs`. The transport does no I/O itself, but
+//! from where they are. With TLS both pass through `tls/`. The transport does no I/O itself, but
 //! returns operations and takes their results. At most one receive and one send are in flight.
 
 use std::collections::VecDeque;

@@ -43,9 +43,9 @@ pub fn copy(bytes: usize) -> u64 {
     bytes as u64 / 4
 }
 
-/// Encrypting or decrypting bytes, with the copies inside the TLS library.
+/// Encrypting or decrypting bytes.
 pub fn cipher(bytes: usize) -> u64 {
-    3 * copy(bytes)
+    2 * copy(bytes)
 }
 
 pub fn encrypted_send(bytes: usize) -> u64 {
