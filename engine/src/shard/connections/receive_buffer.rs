@@ -15,6 +15,9 @@ const SMALL_FRAME_BYTES_MAX: usize = CLASS_BYTES[2];
 const SCARCE_STEP_BYTES: usize = CLASS_BYTES[4];
 /// The chunk size halves after this many consecutive receives that used less than an eighth of it.
 const SMALL_RECEIVES: u8 = 16;
+/// A receive takes this much of a large frame that will not fit its window: enough for its length,
+/// and for small requests in front of it.
+const LOOKAHEAD_BYTES: usize = 4 << 10;
 
 #[derive(Debug)]
 pub(super) struct ReceiveBuffer {
@@ -147,7 +150,21 @@ impl ReceiveBuffer {
             self.window = Some(window);
             return None;
         }
+        if self.last_frame_bytes > SMALL_FRAME_BYTES_MAX && !is_scarce {
+            let frame_bytes =
+                if window.is_empty() { self.last_frame_bytes } else { window.len() + missing };
+            end_behind_whole_frames(&mut window, frame_bytes);
+        }
         Some(window)
+    }
+}
+
+/// Ends `window` shortly behind the last frame of this size that fits. The start of the next frame
+/// has to be copied to another chunk, which costs more than to receive it there.
+fn end_behind_whole_frames(window: &mut Window, frame_bytes: usize) {
+    let whole_bytes = (window.len() + window.spare_len()) / frame_bytes * frame_bytes;
+    if let Some(spare) = whole_bytes.checked_sub(window.len()) {
+        window.limit_spare(spare + LOOKAHEAD_BYTES);
     }
 }
 
@@ -224,9 +241,9 @@ mod tests {
 
     #[test]
     fn large_requests_are_not_moved_again_and_again() {
-        for frame in [300_000, 1_050_000, 4_100_000] {
+        for frame in [140_000, 300_000, 600_000, 1_050_000, 4_100_000] {
             let (receives, moved) = receives_a_request(frame);
-            assert!(receives < 3.0 && moved < 0.3, "{receives}, {moved} for {frame} bytes");
+            assert!(receives < 3.0 && moved < 0.05, "{receives}, {moved} for {frame} bytes");
         }
     }
 }
