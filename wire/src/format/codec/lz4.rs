@@ -1,8 +1,8 @@
 //! LZ4 frames as Kafka reads and writes them. Blocks must be independent, and the header checksum
 //! must match, except in magic 0, where Kafka computed it wrongly.
 //!
-//! `lz4_flex` decompresses the blocks. Its frame reader is not used, because it accepts linked
-//! blocks and frames truncated at a block boundary.
+//! `lz4rip` decompresses the blocks, and `lz4_flex` compresses them. The latter's frame reader is
+//! not used, because it accepts linked blocks and frames truncated at a block boundary.
 
 use std::io;
 
@@ -114,7 +114,7 @@ impl<'a> Lz4Reader<'a> {
             return Ok(Some(Block::Stored(bytes)));
         }
         let space = space_of(buffer, self.block_len_max.min(len * EXPANSION_MAX));
-        let end = lz4_flex::block::decompress_into(bytes, space).map_err(|_| BROKEN)?;
+        let end = lz4rip_decode::decompress_into(bytes, space).map_err(|_| BROKEN)?;
         Ok(Some(Block::Decoded(0..end)))
     }
 }
