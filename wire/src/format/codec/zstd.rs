@@ -13,7 +13,8 @@ mod engine {
     use std::io::{self, Cursor};
 
     use zstd::zstd_safe::{
-        self, CCtx, DCtx, DParameter, InBuffer, OutBuffer, ResetDirective, get_error_name,
+        self, CCtx, CParameter, DCtx, DParameter, InBuffer, OutBuffer, ResetDirective,
+        get_error_name,
     };
 
     use crate::format::batch::Codec;
@@ -84,6 +85,9 @@ mod engine {
     /// zstd sizes its tables by the input, because it gets all of it in one call.
     pub fn compress(level: Option<i32>, bytes: &[u8], out: &mut Vec<u8>) -> io::Result<()> {
         let level = level.unwrap_or(zstd::DEFAULT_COMPRESSION_LEVEL);
+        // Kafka's stream has this minimum at the default level. For some known sizes zstd would
+        // take 4, which on JSON is slower and no smaller. 0 leaves the choice to zstd.
+        let match_len_min = if level == zstd::DEFAULT_COMPRESSION_LEVEL { 5 } else { 0 };
         out.reserve(zstd_safe::compress_bound(bytes.len()));
         let at = out.len() as u64;
         let mut out = Cursor::new(out);
@@ -91,7 +95,11 @@ mod engine {
         with_kept(&ENCODER, |kept| {
             let context = kept.take().or_else(CCtx::try_create);
             let mut context = context.ok_or(io::ErrorKind::OutOfMemory)?;
-            let written = context.compress(&mut out, bytes, level);
+            let written = context
+                .reset(ResetDirective::SessionOnly)
+                .and_then(|_| context.set_parameter(CParameter::CompressionLevel(level)))
+                .and_then(|_| context.set_parameter(CParameter::MinMatch(match_len_min)))
+                .and_then(|_| context.compress2(&mut out, bytes));
             *kept = Some(context).filter(|context| context.sizeof() <= ENCODER_KEPT_MAX);
             written.map(drop).map_err(|code| io::Error::other(get_error_name(code)))
         })
