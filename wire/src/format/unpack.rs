@@ -1,6 +1,8 @@
 //! Streams the records of a stored batch of any magic and codec. Records are read in the decoder's
 //! block, and only one that crosses the end of a block is copied.
 
+use std::ops::Range;
+
 use super::batch::{
     BatchError, BatchHeader, BatchRef, Codec, MAGIC_V0, MAGIC_V1, RECORDS, TimestampType,
 };
@@ -190,25 +192,27 @@ impl RecordStream<'_> {
     #[inline]
     pub fn next(&mut self) -> Option<Result<Unpacked<'_>, UnpackError>> {
         // The usual case is a record of a batch that lies within one block.
-        let Some(len) = self.next_len_in_block() else { return self.next_of_any_kind() };
+        let Some(body) = self.next_body_in_block() else { return self.next_of_any_kind() };
         let Layout::Batch(bytes) = &mut self.layout else { return None };
         let index = self.index;
         self.index += 1;
-        let read = record::split_body(&mut bytes.decoder.consume(len))
-            .and_then(|body| record::decode_record(body, &self.header));
+        let body = bytes.decoder.consume(body.end).get(body).unwrap_or_default();
+        let read = record::decode_record(body, &self.header);
         self.done = read.is_err();
         Some(read.map(|record| Unpacked { record, own_crc: None }).map_err(at(index)))
     }
 
     #[inline]
-    fn next_len_in_block(&self) -> Option<usize> {
+    fn next_body_in_block(&self) -> Option<Range<usize>> {
         let Layout::Batch(bytes) = &self.layout else { return None };
         if self.done || self.index >= self.header.records_count || bytes.has_joined() {
             return None;
         }
         let block = bytes.decoder.unread();
         let mut rest = block;
-        record::split_body(&mut rest).ok().map(|_| block.len() - rest.len())
+        let len = record::split_body(&mut rest).ok()?.len();
+        let end = block.len() - rest.len();
+        Some(end - len..end)
     }
 
     fn next_of_any_kind(&mut self) -> Option<Result<Unpacked<'_>, UnpackError>> {
