@@ -1,9 +1,10 @@
 //! Fuzz test of record batches, with all codecs: as a producer sends them, and as a log holds them.
 
-use ringlog::format::batch::{self, HEADER_LEN, LENGTH_PREFIX, scan};
+use ringlog::format::batch::{self, Codec, HEADER_LEN, LENGTH_PREFIX, scan};
 use ringlog::format::codec::{Workspace, decompress};
 use ringlog::format::dump;
-use ringlog::format::record::records;
+use ringlog::format::record::{Record, records};
+use ringlog::format::reencode::{Reencoder, Target};
 use ringlog::format::validate::{BatchLimits, Depth, Scratch, check_produce};
 use ringlog::tools::records::RecordReader;
 use ringlog::tools::walk::{Item, Walk};
@@ -33,7 +34,8 @@ pub fn run(input: &[u8]) {
         fix_checksums(&mut bytes);
     }
     stored(&bytes);
-    produced(&bytes, &limits(bits));
+    let target = [Codec::None, Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd];
+    produced(&bytes, &limits(bits), target[usize::from(bits >> 5) % target.len()]);
 }
 
 /// Corrects the length and the CRC of a single batch. Otherwise most inputs would be refused for
@@ -89,8 +91,8 @@ fn dumped(bytes: &[u8]) {
 }
 
 /// Checks the bytes as a produce request does. If they are accepted, they must be exactly one batch
-/// that a log may hold.
-fn produced(bytes: &[u8], limits: &BatchLimits) {
+/// that a log may hold, with the same records after a recompression to `codec`.
+fn produced(bytes: &[u8], limits: &BatchLimits, codec: Codec) {
     let mut scratch = Scratch::new();
     let mut taken = bytes.to_vec();
     let Ok(checked) = check_produce(&mut taken, limits, &mut scratch) else { return };
@@ -99,18 +101,33 @@ fn produced(bytes: &[u8], limits: &BatchLimits) {
     assert_eq!(header, checked.header);
     assert_eq!(header.total_len(), taken.len());
     assert_eq!(header.records_count, header.last_offset_delta + 1);
-    if limits.depth == Depth::Deep {
-        every_record_is_readable(&taken, &header);
+    if limits.depth != Depth::Deep {
+        return;
+    }
+    let (mut stored, target) = (Vec::new(), Target { codec, level: None });
+    let limits = BatchLimits { message_bytes_max: usize::MAX, ..*limits };
+    let done = Reencoder::default().reencode(bytes, target, &limits, &mut scratch, &mut stored);
+    let new_header = done.expect("it was accepted before").header;
+    assert_eq!(batch::verify_stored(&stored), Ok(new_header));
+    assert_eq!(new_header.max_timestamp, header.max_timestamp);
+    let (plain, new_plain) = (decompressed(&taken, &header), decompressed(&stored, &new_header));
+    let (old, new) = (all_records(&plain, &header), all_records(&new_plain, &new_header));
+    assert!(plain.len() as u64 <= PLAIN_BYTES_MAX && old.len() == new.len());
+    for (old, new) in old.into_iter().zip(new) {
+        assert_eq!(old, Record { headers: old.headers, ..new });
+        assert!(Iterator::eq(old.headers, new.headers));
     }
 }
 
-fn every_record_is_readable(taken: &[u8], header: &batch::BatchHeader) {
-    let mut plain = Vec::new();
-    let codec = header.codec().expect("a known codec");
-    let bound = PLAIN_BYTES_MAX;
-    decompress(codec, &taken[HEADER_LEN..], bound, &mut Workspace::new(), &mut plain)
+fn decompressed(accepted: &[u8], header: &batch::BatchHeader) -> Vec<u8> {
+    let (mut plain, codec) = (Vec::new(), header.codec().expect("a known codec"));
+    decompress(codec, &accepted[HEADER_LEN..], u64::MAX, &mut Workspace::new(), &mut plain)
         .expect("it was decompressed before");
-    let offsets: Vec<i64> =
-        records(&plain, header).map(|record| record.expect("readable").offset).collect();
-    assert!(offsets.iter().copied().eq(0..i64::from(header.records_count)), "{offsets:?}");
+    plain
+}
+
+fn all_records<'a>(plain: &'a [u8], header: &batch::BatchHeader) -> Vec<Record<'a>> {
+    let all: Vec<_> = records(plain, header).map(|record| record.expect("readable")).collect();
+    assert!(all.iter().map(|record| record.offset).eq(0..i64::from(header.records_count)));
+    all
 }

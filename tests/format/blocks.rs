@@ -6,23 +6,17 @@ use proptest::test_runner::RngSeed;
 use ringlog::format::batch::{self, BatchHeader, Codec, HEADER_LEN, LENGTH_PREFIX};
 use ringlog::format::builder::BatchBuilder;
 use ringlog::format::codec::{self, CodecError};
+use ringlog::format::record::records;
 use ringlog::format::reencode::{Reencoder, Target};
 use ringlog::format::unpack::{UnpackError, UnpackFault, Unpacker};
-use ringlog::format::validate::{BatchLimits, Depth, InvalidBatch, Scratch, check_produce};
+use ringlog::format::validate::{BatchLimits, InvalidBatch, Scratch, check_produce};
+
+use crate::support::limits;
 
 const COMPRESSED: [Codec; 4] = [Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd];
 const LZ4_HEADER_LEN: usize = 7;
 const LZ4_END_MARK: [u8; 4] = [0; 4];
-const LIMITS: BatchLimits = BatchLimits {
-    message_bytes_max: usize::MAX,
-    depth: Depth::Deep,
-    decompressed_bytes_max: 1 << 24,
-    now_ms: 0,
-    timestamp_before_max_ms: i64::MAX,
-    timestamp_after_max_ms: 1 << 40,
-    log_append_time: false,
-    key_required: false,
-};
+const LIMITS: BatchLimits = BatchLimits { message_bytes_max: usize::MAX, ..limits::LIMITS };
 
 /// Compresses each piece into blocks of its own. All codecs but lz4 allow concatenated streams.
 fn payload<'a>(codec: Codec, pieces: impl Iterator<Item = &'a [u8]>) -> Vec<u8> {
@@ -95,14 +89,26 @@ impl Readers {
     }
 }
 
+/// The uncompressed batch in its canonical form, which recompression gives it.
+fn rebuilt(plain: &[u8]) -> Vec<u8> {
+    let mut builder = BatchBuilder::new();
+    for record in records(&plain[HEADER_LEN..], &batch::parse_header(plain).expect("a header")) {
+        let record = record.expect("it was accepted");
+        let headers = Vec::from_iter(record.headers.map(|it| (it.key, it.value)));
+        builder.append(record.key, record.value, &headers, record.timestamp);
+    }
+    builder.finish(Codec::None, None).expect("plain").to_vec()
+}
+
 fn field() -> impl Strategy<Value = Option<Vec<u8>>> {
     let len = prop_oneof![8 => 0usize..12, 3 => 60usize..70, 1 => 8185usize..8195];
     prop::option::weighted(0.9, (any::<u8>(), len).prop_map(|(byte, len)| vec![byte; len]))
 }
 
-/// Valid uncompressed batches, whose varints have all lengths.
+/// Valid uncompressed batches, whose timestamp deltas have varints of all lengths.
 fn valid_batch() -> impl Strategy<Value = Vec<u8>> {
-    let timestamp = (any::<i64>(), 23..64).prop_map(|(bits, shift)| bits >> shift);
+    let timestamp = (any::<i64>(), prop_oneof![1 => 0u32..2, 9 => 0u32..64])
+        .prop_map(|(bits, shift)| (bits >> shift).min(limits::NOW));
     let record = (field(), field(), prop::collection::vec(field(), 0..3), timestamp);
     prop::collection::vec(record, 1..8).prop_map(|records| {
         let mut builder = BatchBuilder::new();
@@ -164,16 +170,13 @@ proptest! {
         }
         let (mut readers, limits) = (Readers::new(), BatchLimits { key_required, ..LIMITS });
         let mut want = readers.read(&batch_of(&header, Codec::None, &plain), &limits);
+        want.stored = want.stored.map(|stored| rebuilt(&stored));
         let mut rest = &plain[..];
         let mut pieces = Vec::from_iter(block_lens.iter().map_while(|len| rest.split_off(..*len)));
         pieces.push(rest);
         for codec in COMPRESSED {
             let bytes = batch_of(&header, codec, &payload(codec, pieces.iter().copied()));
             let got = readers.read(&bytes, &limits);
-            // Recompression also rewrites odd but valid varints and attributes.
-            if !matches!(damage, Damage::Nothing) && got.stored.is_ok() && want.stored.is_ok() {
-                want.stored.clone_from(&got.stored);
-            }
             prop_assert_eq!(&got, &want, "{:?}", codec);
         }
     }
@@ -219,6 +222,26 @@ fn a_payload_that_is_cut_anywhere_is_refused() {
             assert!(verdict.is_err(), "{codec:?}, {len} of {} bytes", whole.len());
         }
         assert!(readers.read(&batch_of(&header, codec, &whole), &LIMITS).verdict.is_ok());
+    }
+}
+
+/// librdkafka never gets past a key of the length -2, which Kafka takes for null.
+#[test]
+fn recompression_stores_unusual_but_valid_records_in_their_canonical_form() {
+    let mut builder = BatchBuilder::new();
+    builder.append(None, Some(b"A"), &[(b"", None)], 0);
+    let canonical = builder.finish(Codec::None, None).expect("plain");
+    let header = batch::parse_header(canonical).unwrap();
+    for body in [
+        &[0x80, 0, 0, 1, 2, b'A', 2, 0, 1][..],
+        &[0, 0x80, 0, 0, 1, 2, b'A', 2, 0, 1],
+        &[0, 0, 0, 3, 2, b'A', 2, 0, 1],
+        &[0, 0, 0, 1, 0x82, 0x80, 0x80, 0x80, 0x10, b'A', 2, 0, 1],
+        &[0, 0, 0, 1, 2, b'A', 2, 0, 5],
+    ] {
+        let payload = payload(Codec::Gzip, [&[2 * body.len() as u8], body].into_iter());
+        let got = Readers::new().read(&batch_of(&header, Codec::Gzip, &payload), &LIMITS);
+        assert_eq!(got.stored.as_deref(), Ok(canonical), "{body:?}");
     }
 }
 

@@ -3,10 +3,10 @@
 //! As in Kafka, the new batch keeps the producer id, epoch and sequence, the transactional bit, and
 //! all records with their timestamps. Its base timestamp is that of the first record.
 
-use super::batch::{self, Attributes, BatchHeader, Codec, RECORDS};
+use super::batch::{self, Attributes, BatchHeader, Codec, LENGTH_PREFIX, NO_LEADER_EPOCH, RECORDS};
 use super::builder::{BatchBuilder, NewHeader};
-use super::codec::CodecError;
-use super::record::{self, RecordError, RecordFault};
+use super::codec::{self, CodecError};
+use super::record;
 use super::validate::{
     BatchLimits, Checked, Depth, InvalidBatch, Scratch, check_batch, fix_max_timestamp,
 };
@@ -32,7 +32,6 @@ pub fn differs(batches: &[u8], target: Target) -> bool {
 pub struct Reencoder {
     /// The records of a compressed batch, which its check has decompressed.
     plain: Vec<u8>,
-    builder: BatchBuilder,
 }
 
 impl Reencoder {
@@ -53,7 +52,9 @@ impl Reencoder {
         if done.is_err() {
             out.truncate(at);
         }
-        self.shrink_buffers();
+        if self.plain.capacity() > KEPT_BYTES_MAX {
+            self.plain = Vec::new();
+        }
         done
     }
 
@@ -72,73 +73,71 @@ impl Reencoder {
         let (header, summary) =
             check_batch(sent, limits, scratch, is_rebuilt.then_some(&mut self.plain))?;
         let at = out.len();
-        out.extend_from_slice(if is_rebuilt {
-            self.rebuild(sent, &header, target, limits)?
+        if is_rebuilt {
+            let records = match header.codec() {
+                Some(Codec::None) => sent.get(RECORDS..).unwrap_or_default(),
+                _ => &self.plain,
+            };
+            let header = BatchHeader { max_timestamp: summary.max_timestamp, ..header };
+            compress_batch(&header, records, target, limits, out)?;
         } else {
-            sent
-        });
+            out.extend_from_slice(sent);
+        }
         let stored = out.get_mut(at..).unwrap_or_default();
         let header = batch::parse_header(stored).map_err(InvalidBatch::Corrupt)?;
         let checked = fix_max_timestamp(stored, header, limits, &summary)?;
         Ok(Checked { rewritten: checked.rewritten || is_rebuilt, ..checked })
     }
-
-    fn rebuild(
-        &mut self,
-        sent: &[u8],
-        header: &BatchHeader,
-        target: Target,
-        limits: &BatchLimits,
-    ) -> Result<&[u8], InvalidBatch> {
-        let bytes_max = limits.decompressed_bytes_max;
-        let records = match header.codec() {
-            Some(Codec::None) => sent.get(RECORDS..).unwrap_or_default(),
-            _ => &self.plain,
-        };
-        if records.len() as u64 > bytes_max {
-            return Err(InvalidBatch::Codec(CodecError::TooLarge { bytes_max }));
-        }
-        self.builder.reset();
-        self.builder.producer(header.producer_id, header.producer_epoch, header.base_sequence);
-        // As in Kafka, unassigned attribute bits are not copied.
-        let kept = Attributes(0).with_transactional(header.is_transactional());
-        self.builder.attributes(kept);
-        copy_records(records, header, &mut self.builder)?;
-        let built = self.builder.finish(target.codec, target.level);
-        let built = built.map_err(|_| InvalidBatch::Compress { codec: target.codec })?;
-        let (len, max) = (built.len(), limits.message_bytes_max);
-        if len > max {
-            return Err(InvalidBatch::StoredTooLarge { codec: target.codec, len, max });
-        }
-        Ok(built)
-    }
-
-    fn shrink_buffers(&mut self) {
-        if self.plain.capacity() > KEPT_BYTES_MAX {
-            self.plain = Vec::new();
-        }
-        if self.builder.capacity() > KEPT_BYTES_MAX {
-            self.builder = BatchBuilder::new();
-        }
-    }
 }
 
-fn copy_records(
-    plain: &[u8],
-    header: &BatchHeader,
-    builder: &mut BatchBuilder,
+/// Appends a batch with these valid records. Canonical ones, as stock clients send them, are
+/// compressed as they are.
+fn compress_batch(
+    old: &BatchHeader,
+    records: &[u8],
+    Target { codec, level }: Target,
+    limits: &BatchLimits,
+    out: &mut Vec<u8>,
 ) -> Result<(), InvalidBatch> {
+    let bytes_max = limits.decompressed_bytes_max;
+    if records.len() as u64 > bytes_max {
+        return Err(InvalidBatch::Codec(CodecError::TooLarge { bytes_max }));
+    }
+    let first = record::records(records, old).next().transpose().map_err(InvalidBatch::Record)?;
+    let base_timestamp = first.map_or(old.base_timestamp, |record| record.timestamp);
+    let (at, failed) = (out.len(), InvalidBatch::Compress { codec });
+    if record::is_canonical(records) {
+        out.resize(at + RECORDS, 0);
+        codec::compress(codec, level, records, out).map_err(|_| failed)?;
+    } else {
+        out.extend_from_slice(rebuild(records, old)?.finish(codec, level).map_err(|_| failed)?);
+    }
+    let bytes = out.get_mut(at..).unwrap_or_default();
+    let (len, max) = (bytes.len(), limits.message_bytes_max);
+    if len > max {
+        return Err(InvalidBatch::StoredTooLarge { codec, len, max });
+    }
+    let header = BatchHeader {
+        batch_length: i32::try_from(len - LENGTH_PREFIX).map_err(|_| failed)?,
+        leader_epoch: NO_LEADER_EPOCH,
+        // As in Kafka, unassigned attribute bits are not copied.
+        attributes: Attributes(0).with_transactional(old.is_transactional()).with_codec(codec),
+        base_timestamp,
+        ..*old
+    };
+    batch::write_header(bytes, &header).map_err(InvalidBatch::Corrupt)?;
+    batch::reseal(bytes).map(drop).map_err(InvalidBatch::Corrupt)
+}
+
+/// Encodes the records again, as Kafka does. librdkafka cannot read a null of the length -2.
+fn rebuild(records: &[u8], header: &BatchHeader) -> Result<BatchBuilder, InvalidBatch> {
+    let mut builder = BatchBuilder::new();
     let mut headers: Vec<NewHeader<'_>> = Vec::new();
-    for record in record::records(plain, header) {
+    for record in record::records(records, header) {
         let record = record.map_err(InvalidBatch::Record)?;
         headers.clear();
         headers.extend(record.headers.map(|header| (header.key, header.value)));
         builder.append(record.key, record.value, &headers, record.timestamp);
     }
-    let (want, got) = (header.records_count, builder.records_count());
-    if want != got {
-        let fault = RecordFault::Count { count: want };
-        return Err(InvalidBatch::Record(RecordError { index: got, fault }));
-    }
-    Ok(())
+    Ok(builder)
 }

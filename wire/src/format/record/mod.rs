@@ -6,7 +6,7 @@ mod walk;
 use super::batch::{BatchHeader, TimestampType};
 use super::varint::{self, VarintError};
 
-pub(super) use self::walk::{Source, walk_source};
+pub(super) use self::walk::{Source, is_canonical, walk_source};
 
 #[doc(hidden)]
 pub use crate::compat::record::*;

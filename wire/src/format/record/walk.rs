@@ -147,6 +147,29 @@ fn skip_field(record: &[u8], at: usize) -> Option<(bool, usize)> {
     Some(if is_negative(len) { (true, at) } else { (false, at + (len / 2) as usize) })
 }
 
+/// Returns true only if `BatchBuilder` would write these valid records in the same bytes: with the
+/// shortest varints, -1 for null, no attributes, and timestamps that count from the first one.
+pub(in crate::format) fn is_canonical(records: &[u8]) -> bool {
+    let varint = |at| {
+        let (raw, end) = zigzagged::<SHORT_LEN_MAX>(records, at)?;
+        (end == at + 1 || *records.get(end - 1)? != 0).then_some((raw, end))
+    };
+    let field = |at| {
+        let (len, at) = varint(at)?;
+        (len == 1 || !is_negative(len)).then_some(at + (len / 2) as usize)
+    };
+    let next_record = |start: &usize| {
+        let (length, begin) = varint(*start)?;
+        let (timestamp_delta, at) = varint(begin + 1)?;
+        let (_offset_delta, at) = varint(at)?;
+        let (headers, at) = varint(field(field(at)?)?)?;
+        (0..headers / 2).try_fold(at, |at, _| field(field(at)?))?;
+        let is_usual = *records.get(begin)? == 0 && (*start > 0 || timestamp_delta == 0);
+        is_usual.then_some(begin + (length / 2) as usize)
+    };
+    std::iter::successors(Some(0), next_record).last() == Some(records.len())
+}
+
 /// The slow path's position in one record.
 struct Cursor<'a, S> {
     source: &'a mut S,
