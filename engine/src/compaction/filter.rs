@@ -81,6 +81,8 @@ pub struct RetainedBatch<'b> {
 struct BatchSummary {
     kept: usize,
     has_tombstones: bool,
+    /// The rewriter has all retained records already, under the batch's old delete horizon.
+    is_collected: bool,
 }
 
 impl<'a> Filter<'a> {
@@ -154,8 +156,10 @@ impl<'a> Filter<'a> {
         if summary.kept == self.stays.len() && new_horizon.is_none() && !old.is_legacy() {
             return Ok((Some(RetainedBatch { header: *old, bytes }), aborted));
         }
-        let left = self.rewrite(old, bytes, new_horizon.or(horizon))?;
-        Ok((Some(left), aborted))
+        if !summary.is_collected || new_horizon.is_some() {
+            self.collect(old, bytes, new_horizon.or(horizon))?;
+        }
+        Ok((Some(self.finish(old.codec().unwrap_or(Codec::None))?), aborted))
     }
 
     /// Decides on every record of a batch. `removal` removes all of them for that reason.
@@ -166,7 +170,10 @@ impl<'a> Filter<'a> {
         removal: Option<Reason>,
     ) -> Result<BatchSummary, String> {
         self.stays.clear();
-        let mut summary = BatchSummary { kept: 0, has_tombstones: false };
+        // Copying the retained records in vain costs far less than a second decompression.
+        let is_collected = old.codec() != Some(Codec::None);
+        let mut summary = BatchSummary { kept: 0, has_tombstones: false, is_collected };
+        self.rewriter.begin(old, old.delete_horizon_ms());
         let mut records = self.unpacker.open_bytes(bytes, old).map_err(unpack_fault)?;
         while let Some(unpacked) = records.next() {
             let record = unpacked.map_err(unpack_fault)?.record;
@@ -183,6 +190,10 @@ impl<'a> Filter<'a> {
             if reason.stays() {
                 summary.kept += 1;
                 summary.has_tombstones |= record.value.is_none();
+                if summary.is_collected {
+                    self.rewriter.add(&record);
+                    summary.is_collected = self.rewriter.plain_len() <= self.batch_bytes_max;
+                }
             }
         }
         Ok(summary)
@@ -200,16 +211,16 @@ impl<'a> Filter<'a> {
             return Ok(None);
         }
         self.rewriter.begin(old, None);
-        let built = self.rewriter.finish(Codec::None).map_err(|error| error.to_string())?;
-        Ok(Some(RetainedBatch { header: built.0, bytes: built.1 }))
+        self.finish(Codec::None).map(Some)
     }
 
-    fn rewrite(
+    /// Reads the batch again, and gives the rewriter its retained records.
+    fn collect(
         &mut self,
         old: &BatchHeader,
         bytes: &[u8],
         horizon_ms: Option<i64>,
-    ) -> Result<RetainedBatch<'_>, String> {
+    ) -> Result<(), String> {
         let codec = old.codec().unwrap_or(Codec::None);
         // A delete horizon lengthens the timestamp deltas, so a batch may grow. An uncompressed
         // batch can use the codec's share of the budget for that.
@@ -227,6 +238,10 @@ impl<'a> Filter<'a> {
                 return Err(TOO_LARGE.to_owned());
             }
         }
+        Ok(())
+    }
+
+    fn finish(&mut self, codec: Codec) -> Result<RetainedBatch<'_>, String> {
         if self.rewriter.plain_len() > CHUNK_BYTES {
             // Frees the decompressor's buffers before the compressor allocates its own.
             self.unpacker = Unpacker::new(self.batch_bytes_max as u64);

@@ -5,9 +5,14 @@
 
 use std::hash::{BuildHasher, RandomState};
 
+use crate::io::prefetch::prefetch;
+
 /// One slot in this many stays free, which bounds the length of linear probes.
 const SLOTS_PER_FREE: usize = 5;
 const SLOTS_MIN: usize = 64;
+
+#[derive(Copy, Clone, Debug)]
+pub struct KeyHash(Slot);
 
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 struct Slot {
@@ -37,12 +42,12 @@ impl KeyMap {
     }
 
     /// Records the latest offset of a key. Returns false if the table is full.
-    pub fn put(&mut self, key: &[u8], offset: i64) -> bool {
+    pub fn put(&mut self, key: KeyHash, offset: i64) -> bool {
         let position = offset.checked_sub(self.first).and_then(|position| position.checked_add(1));
         let Some(position) = position.and_then(|position| u32::try_from(position).ok()) else {
             return false;
         };
-        let slot = self.slot_of(key, position);
+        let slot = Slot { position, ..key.0 };
         let at = self.find(&slot);
         let is_new = self.slots[at].position == 0;
         if is_new && self.used >= self.slots.len() - self.slots.len() / SLOTS_PER_FREE {
@@ -54,7 +59,7 @@ impl KeyMap {
     }
 
     pub fn newest(&self, key: &[u8]) -> Option<i64> {
-        let found = self.slots[self.find(&self.slot_of(key, 0))];
+        let found = self.slots[self.find(&self.hash(key).0)];
         (found.position > 0).then(|| self.first + i64::from(found.position) - 1)
     }
 
@@ -68,15 +73,22 @@ impl KeyMap {
         self.slots.len() * size_of::<Slot>()
     }
 
-    fn slot_of(&self, key: &[u8], position: u32) -> Slot {
-        let [hash, more_hash] = [0, 1].map(|at: usize| self.hashers[at].hash_one(key));
-        Slot { hash, more_hash: more_hash as u32, position }
+    /// Hashes a key and prefetches its slot, because the table is far larger than the CPU's caches.
+    pub fn hash(&self, key: &[u8]) -> KeyHash {
+        let hash = self.hashers[0].hash_one(key);
+        prefetch(self.slots.as_ptr().wrapping_add(self.home(hash)));
+        KeyHash(Slot { hash, more_hash: self.hashers[1].hash_one(key) as u32, position: 0 })
+    }
+
+    /// The slot at which the probe for this hash begins.
+    fn home(&self, hash: u64) -> usize {
+        ((u128::from(hash) * self.slots.len() as u128) >> 64) as usize
     }
 
     /// The slot that holds this hash, or the free slot where it belongs.
     fn find(&self, wanted: &Slot) -> usize {
         let count = self.slots.len();
-        let mut at = ((u128::from(wanted.hash) * count as u128) >> 64) as usize;
+        let mut at = self.home(wanted.hash);
         loop {
             let slot = &self.slots[at];
             let is_same = slot.hash == wanted.hash && slot.more_hash == wanted.more_hash;
@@ -96,7 +108,7 @@ mod tests {
     fn the_newest_offset_of_each_key_is_known() {
         let mut keys = KeyMap::new(1 << 20, 1_000, 5_000);
         for offset in 1_000..6_000i64 {
-            assert!(keys.put(&(offset % 700).to_be_bytes(), offset));
+            assert!(keys.put(keys.hash(&(offset % 700).to_be_bytes()), offset));
         }
         assert_eq!(keys.len(), 700);
         for key in 0..700i64 {
@@ -110,10 +122,14 @@ mod tests {
     #[test]
     fn a_full_table_takes_no_new_key_but_newer_offsets() {
         let mut keys = KeyMap::new(16 * 1_000, 0, u64::MAX);
-        let taken = (0..).take_while(|key: &i64| keys.put(&key.to_be_bytes(), *key)).count();
+        let taken =
+            (0..).take_while(|key: &i64| keys.put(keys.hash(&key.to_be_bytes()), *key)).count();
         assert_eq!((taken, keys.bytes()), (800, 16_000));
-        assert!(keys.put(&5i64.to_be_bytes(), 900));
+        assert!(keys.put(keys.hash(&5i64.to_be_bytes()), 900));
         assert_eq!(keys.newest(&5i64.to_be_bytes()), Some(900));
-        assert!(!keys.put(b"", i64::from(u32::MAX)), "an offset too far behind the first one");
+        assert!(
+            !keys.put(keys.hash(b""), i64::from(u32::MAX)),
+            "an offset too far behind the first one"
+        );
     }
 }

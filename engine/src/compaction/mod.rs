@@ -32,7 +32,7 @@ use crate::io::blocking::BlockingFs;
 use aborted::TxnIndexes;
 use budget::PassLimits;
 use filter::{Filter, FilterRules, LastBatch, RecordDecision, marker_of, unpack_fault};
-use keys::KeyMap;
+use keys::{KeyHash, KeyMap};
 use output::SegmentWriter;
 use reason::Tally;
 use source::SegmentReader;
@@ -234,12 +234,17 @@ impl Input<'_, '_> {
     }
 }
 
+/// This many keys are hashed before any is put into the map, so that their cache misses overlap.
+const HASHED_KEYS_MAX: usize = 32;
+
 /// The first phase of a pass, which fills the key map.
 struct KeyScan<'a> {
     keys: &'a mut KeyMap,
     first_dirty: i64,
     transactions: TransactionTracker,
     unpacker: Unpacker,
+    /// Keys of the current batch that are not in the map yet, with their offsets.
+    hashed: Vec<(KeyHash, i64)>,
 }
 
 /// Fills the key map from the first dirty offset on. Returns the end of the range that it covers.
@@ -251,8 +256,8 @@ fn read_keys<I: Io>(
 ) -> Result<i64, Error> {
     let (job, first_dirty) = (input.job, input.job.first_dirty);
     let unpacker = Unpacker::new(input.batch_bytes_max as u64);
-    let mut scan =
-        KeyScan { keys, first_dirty, transactions: TransactionTracker::default(), unpacker };
+    let transactions = TransactionTracker::default();
+    let mut scan = KeyScan { keys, first_dirty, transactions, unpacker, hashed: Vec::new() };
     for segment in job.segments.iter().filter(|segment| input.end_of(segment) > first_dirty) {
         let mut source = input.open(b, segment)?;
         let read = scan.add_segment(b, input, segment, &mut source, host);
@@ -305,16 +310,23 @@ impl KeyScan<'_> {
             return Ok(None);
         }
         let mut records = self.unpacker.open_bytes(bytes, header).map_err(unpack_fault)?;
-        while let Some(unpacked) = records.next() {
-            let record = unpacked.map_err(unpack_fault)?.record;
-            if record.offset >= self.first_dirty
-                && let Some(key) = record.key
-                && !self.keys.put(key, record.offset)
+        loop {
+            while self.hashed.len() < HASHED_KEYS_MAX
+                && let Some(unpacked) = records.next()
             {
-                return Ok(Some(record.offset));
+                let record = unpacked.map_err(unpack_fault)?.record;
+                let key = record.key.filter(|_| record.offset >= self.first_dirty);
+                self.hashed.extend(key.map(|key| (self.keys.hash(key), record.offset)));
+            }
+            if self.hashed.is_empty() {
+                return Ok(None);
+            }
+            for (key, offset) in self.hashed.drain(..) {
+                if !self.keys.put(key, offset) {
+                    return Ok(Some(offset));
+                }
             }
         }
-        Ok(None)
     }
 }
 
