@@ -221,7 +221,9 @@ fn alter_internal_topic(it: &mut Simulation, _: &mut Server) {
 
 /// Settings under which "plain" keeps all its records.
 pub fn plain_settings(it: &mut Simulation) -> Vec<Change> {
+    let codec = it.pick(&["uncompressed", "gzip", "snappy", "lz4", "zstd"]);
     let mut settings = vec![
+        ("compression.type", (it.prng.below(4) == 0).then_some(codec)),
         ("flush.policy", Some(it.pick(&DURABLE_POLICIES))),
         ("index.interval.bytes", Some(it.pick(&["0", "300", "4096"]))),
         ("retention.ms", Some("-1")),

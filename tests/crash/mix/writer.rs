@@ -24,6 +24,8 @@ use crate::support::kafka::{frame, produced};
 use crate::support::simulated::Response;
 use crate::transactions::client::{Client, is_retriable, until};
 
+const COMPRESSED: [Codec; 4] = [Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd];
+
 const PRODUCE_VERSION: i16 = 11;
 /// The number of batches that Kafka's clients keep in flight.
 const KAFKA_DEPTH_MAX: u64 = 5;
@@ -202,7 +204,7 @@ impl Writer {
             builder.append(Some(&[*key]), Some(&ledger.value(batch, index)), &[], time_ms);
         }
         let (sequence, records) = (self.sequence, keys.len() as i32);
-        let codec = if prng.below(5) == 0 { Codec::Snappy } else { Codec::None };
+        let codec = COMPRESSED.get(prng.below(16) as usize).copied().unwrap_or(Codec::None);
         let bytes = builder.finish(codec, None).unwrap().to_vec();
         self.unacked.push_back(Unacked { batch, sequence, records, bytes, is_held: false });
         (self.sequence, self.habits.batches) = (sequence + records, self.habits.batches - 1);
