@@ -12,7 +12,7 @@ use serde::Serialize;
 use crate::machine::env::{self, Cores};
 use crate::micro::checksum::{CRATES, time_checksum};
 use crate::units::parse_bytes;
-use crate::{output, stats, sys};
+use crate::{output, stats};
 
 /// Batch sizes in bytes: a single record with its header, small batches, and what a producer sends
 /// under load.
@@ -53,10 +53,7 @@ pub struct ChecksumArgs {
 }
 
 pub fn main(flags: &ChecksumArgs) -> Result<(), String> {
-    let cores = sys::allowed_cpus().map_err(|error| format!("CPU affinity: {error}"))?;
-    if let Some(core) = Cores::choose(&cores).server {
-        sys::pin_to(core).map_err(|error| format!("pinning to {core}: {error}"))?;
-    }
+    Cores::pin_as_server()?;
     let bytes: Vec<u8> = (0..SIZES[SIZES.len() - 1] as u32)
         .map(|at| (at.wrapping_mul(0x9e37_79b1) >> 13) as u8)
         .collect();

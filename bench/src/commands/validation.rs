@@ -9,7 +9,7 @@ use serde::Serialize;
 use crate::machine::env::{self, Cores};
 use crate::micro::validation::ValidationTimer;
 use crate::sys::codec_library::CodecLibrary;
-use crate::{output, stats, sys};
+use crate::{output, stats};
 
 const CODECS: [Codec; 4] = [Codec::Lz4, Codec::Snappy, Codec::Zstd, Codec::Gzip];
 const BATCH_RECORDS: [u32; 2] = [50, 2000];
@@ -46,10 +46,7 @@ struct Report {
 }
 
 pub fn main(flags: &ValidationArgs) -> Result<(), String> {
-    let cores = sys::allowed_cpus().map_err(|error| format!("CPU affinity: {error}"))?;
-    if let Some(core) = Cores::choose(&cores).server {
-        sys::pin_to(core).map_err(|error| format!("pinning to {core}: {error}"))?;
-    }
+    Cores::pin_as_server()?;
     let shapes = CODECS.into_iter().flat_map(|codec| BATCH_RECORDS.map(|count| (codec, count)));
     let rows = shapes.map(|(codec, records)| measure(codec, records, flags.rounds));
     let rows = rows.collect::<Result<_, _>>()?;

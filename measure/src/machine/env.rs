@@ -7,6 +7,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 use super::device::{TestDevice, field_of, free_bytes, read_trimmed};
+use crate::sys;
 
 const UNREADABLE: &str = "not readable";
 /// A virtual machine with at most this many CPUs is a small one.
@@ -31,6 +32,13 @@ impl Cores {
     pub fn choose(allowed: &[usize]) -> Self {
         let server = allowed.first().copied();
         Self { server, client: allowed.get(1).copied().or(server) }
+    }
+
+    /// Pins this thread to the CPU that a server would get.
+    pub fn pin_as_server() -> Result<(), String> {
+        let allowed = sys::allowed_cpus().map_err(|error| format!("CPU affinity: {error}"))?;
+        let Some(core) = Self::choose(&allowed).server else { return Ok(()) };
+        sys::pin_to(core).map_err(|error| format!("pinning to {core}: {error}"))
     }
 
     pub fn shared(&self) -> bool {
