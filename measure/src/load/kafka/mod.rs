@@ -238,7 +238,9 @@ mod tests {
         assert_eq!(response_len(frame).unwrap(), Some(frame.len()));
         assert_eq!(frame[8..12], 4u32.to_be_bytes());
         assert_eq!(partition_data(frame)[0].index, 3);
-        let batch = batches.all.iter().find(|batch| frame.ends_with(batch)).expect("its batch");
+        // This is the second frame of the second partition, which begins after a third of them.
+        let batch = &batches.all[batches.all.len() / 3 + 1];
+        assert!(frame.ends_with(batch));
         assert_eq!(frames.payload(4), batch.len() as u64);
     }
 
