@@ -59,7 +59,8 @@ fn codecs_shows_both_sides_cpu_time_and_the_stored_bytes_of_events_or_of_a_file(
     let own = ["--payload-file", file.to_str().unwrap()];
     let [none, compressed @ ..] = stored(&own);
     assert!(none > 1000.0 && compressed.iter().all(|bytes| *bytes < 100.0), "{compressed:?}");
-    let text = String::from_utf8(bench(dir.path(), &words).stdout).unwrap();
+    let text = String::from_utf8(bench(dir.path(), &[&words[..], &own].concat()).stdout).unwrap();
+    assert!(text.replace('\n', " ").contains("compresses too well"), "{text}");
     assert!(["client, ns", "server, ns", "stored, B"].iter().all(|it| text.contains(it)), "{text}");
     for (name, why) in [("tailing", "takes no --payload-file"), ("fetch-paths", "no row of")] {
         assert!(stderr(&bench(dir.path(), &[&["run", name], &own[..]].concat())).contains(why));

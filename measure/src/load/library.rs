@@ -17,7 +17,7 @@ use super::threads::on_core;
 use crate::machine::device::TestDevice;
 use crate::sys;
 
-const RECORDS_BYTES: usize = 4 << 20;
+pub const RECORDS_BYTES: usize = 4 << 20;
 /// Maximum unacked records: 4 MiB at 1 KiB each.
 const AWAITED_MAX: usize = 4 << 10;
 /// Only one record in this many is timed, so that reading the clock does not limit the load.

@@ -17,6 +17,7 @@ use super::workloads::{self, WorkloadArgs};
 use super::{CommandOutput, Experiment, RunResults, hotcold, run_experiment, schedule};
 use crate::harness::testbed::TrialSpan;
 use crate::harness::workload::{Case, Workload};
+use crate::load::library::RECORDS_BYTES;
 use crate::load::records::PayloadFile;
 use crate::output;
 use crate::report::RunReport;
@@ -90,8 +91,8 @@ pub fn main(run: &RunArgs) -> Result<(), String> {
         }
         _ if running.is_none() && !run.workload.is_unused() && !workloads::is_workload(name) => {
             Err(format!(
-                "flags such as --rate, --dry-run and --kafka are for workloads, and {name} is \
-                 none: name tailing, fan-out, backlog or a FILE.yaml"
+                "flags such as --rate, --codec and --kafka are for workloads: name tailing, \
+                 fan-out, backlog or a FILE.yaml. To change the question {name}, write a FILE.toml"
             ))
         }
         _ if run.payload_file.is_some()
@@ -211,8 +212,17 @@ fn describe(run: &RunResults<'_>, descriptions: &Descriptions) -> CommandOutput 
         notes.push("A loop without requests counts each write as one record.");
     }
     if table::compares_codecs(&rows) {
-        notes.push("The CPU time of client and server, and the stored bytes, are for one record.");
+        notes.push("The columns in ns and B are for one record. CPU per GB is the server's alone.");
     }
+    let file = rows.iter().find_map(|row| match &row.case.workload {
+        Workload::Produce(it) if it.records.codec != "none" => it.records.payload_file.as_ref(),
+        _ => None,
+    });
+    let values = file.map(|file| match file.caveat(RECORDS_BYTES) {
+        Some(caveat) => format!("The values are {}, but {caveat}.", file.label()),
+        None => format!("The values are {}.", file.label()),
+    });
+    notes.extend(values.as_deref());
     let legend = descriptions.iter().map(|(name, text)| format!("'{name}': {text}."));
     let legend = format!("The rows. {}", legend.collect::<Vec<_>>().join(" "));
     let report = RunReport {

@@ -1,10 +1,9 @@
 //! The records of a load: their sizes, payload and codec.
 
 mod events;
+mod payload_file;
 
-use std::fs::File;
-use std::io::{self, BufRead, BufReader, Read};
-use std::path::{Path, PathBuf};
+use std::io;
 use std::str::FromStr;
 
 use clap::Args;
@@ -15,9 +14,10 @@ use ringlog_engine::format::batch::Codec;
 
 use crate::text::significant;
 
+pub use payload_file::PayloadFile;
+
 /// Seed of the random payload, which is the same in every run.
 const SEED: u64 = 0x7269_6e67_6c6f_6721;
-const FILE_BYTES_MAX: u64 = 64 << 20;
 /// Longer lines of a payload file are cut to this length. It is also the largest record size.
 const LINE_BYTES_MAX: usize = 64 << 10;
 
@@ -88,7 +88,8 @@ pub struct RecordSpec {
     #[arg(long, value_name = "FILE")]
     #[arg(value_parser = PathBufValueParser::new().try_map(PayloadFile::read))]
     pub payload_file: Option<PayloadFile>,
-    /// Send made-up JSON events of about 300 bytes with keys, instead of random bytes
+    /// Send made-up JSON events of about 300 bytes with keys, instead of random bytes of the
+    /// sizes --record and --key
     #[arg(long)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub events: bool,
@@ -98,41 +99,6 @@ pub struct RecordSpec {
     /// Codec that compresses the batches: none, gzip, snappy, lz4 or zstd
     #[arg(long, default_value = "none", value_parser = parse_codec)]
     pub codec: String,
-}
-
-/// A file whose lines are the values, and the sizes of its lines. Serialized as the file's path.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(into = "PathBuf", from = "PathBuf")]
-pub struct PayloadFile {
-    path: PathBuf,
-    sizes: SizeRange,
-}
-
-impl PayloadFile {
-    pub fn read(path: PathBuf) -> Result<Self, String> {
-        let lines = read_lines(&path).map_err(|error| error.to_string())?;
-        Ok(Self { sizes: sizes_of(&lines), path })
-    }
-}
-
-impl From<PayloadFile> for PathBuf {
-    fn from(lines: PayloadFile) -> PathBuf {
-        lines.path
-    }
-}
-
-impl From<PathBuf> for PayloadFile {
-    /// Reads the settings of an earlier result. Its payload file may no longer exist.
-    fn from(path: PathBuf) -> Self {
-        let sizes =
-            read_lines(&path).map_or(SizeRange { low: 0, high: 0 }, |lines| sizes_of(&lines));
-        Self { path, sizes }
-    }
-}
-
-fn sizes_of(lines: &[Vec<u8>]) -> SizeRange {
-    let sizes = || lines.iter().map(|line| line.len() as u32);
-    SizeRange { low: sizes().min().unwrap_or(0), high: sizes().max().unwrap_or(0) }
 }
 
 pub fn parse_codec(name: &str) -> Result<String, String> {
@@ -169,7 +135,7 @@ impl RecordSpec {
     /// Sizes of the values: those of the payload file's lines, if there is one.
     pub fn sizes(&self) -> SizeRange {
         let generated = if self.events { events::VALUE_SIZES } else { self.record };
-        self.payload_file.as_ref().map_or(generated, |lines| lines.sizes)
+        self.payload_file.as_ref().map_or(generated, PayloadFile::sizes)
     }
 
     pub fn key_sizes(&self) -> SizeRange {
@@ -182,14 +148,7 @@ impl RecordSpec {
 
     pub fn payload(&self) -> String {
         let what = match (&self.payload_file, self.compressible) {
-            (Some(PayloadFile { path, sizes }), _) => {
-                let cut = match sizes.high as usize {
-                    LINE_BYTES_MAX => format!(", cut at {LINE_BYTES_MAX} bytes"),
-                    _ => String::new(),
-                };
-                let name = path.file_name().unwrap_or_default().to_string_lossy();
-                format!("lines of {name}{cut}")
-            }
+            (Some(file), _) => file.label(),
             (None, _) if self.events => "JSON events".to_string(),
             (None, 0) => "random bytes".to_string(),
             (None, share) => format!("{share} % repeated bytes"),
@@ -208,7 +167,7 @@ pub struct RecordGenerator<'a> {
 impl<'a> RecordGenerator<'a> {
     pub fn open(records: &'a RecordSpec) -> io::Result<Self> {
         let file = records.payload_file.as_ref();
-        let lines = file.map_or(Ok(Vec::new()), |lines| read_lines(&lines.path))?;
+        let lines = file.map_or(Ok(Vec::new()), PayloadFile::lines)?;
         Ok(Self { records, noise: Xorshift(SEED), lines, next: 0 })
     }
 
@@ -235,23 +194,6 @@ impl<'a> RecordGenerator<'a> {
         self.noise.fill(len - repeated, out);
         out.resize(out.len() + repeated, b'r');
     }
-}
-
-fn read_lines(path: &Path) -> io::Result<Vec<Vec<u8>>> {
-    let why = |error: io::Error| {
-        io::Error::new(error.kind(), format!("--payload-file {}: {error}", path.display()))
-    };
-    let file = File::open(path).map_err(why)?.take(FILE_BYTES_MAX);
-    let lines = BufReader::new(file).split(b'\n').map(|line| {
-        let mut line = line?;
-        line.truncate(LINE_BYTES_MAX);
-        Ok(line)
-    });
-    let lines = lines.collect::<io::Result<Vec<_>>>().map_err(why)?;
-    if !lines.iter().any(|line| !line.is_empty()) {
-        return Err(why(io::Error::other("the file has no lines")));
-    }
-    Ok(lines)
 }
 
 /// A xorshift64 generator. Its bytes hardly compress, and are the same on every machine.
