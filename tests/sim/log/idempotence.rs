@@ -322,6 +322,40 @@ fn a_new_producers_batches_cannot_overtake_its_refused_first_one() {
     }
 }
 
+#[test]
+fn a_producer_that_expires_cannot_overtake_its_refused_batch() {
+    let (world, mut driver) = fresh(&LogConfig {
+        producer_expiration_ms: TEN_MINUTES,
+        producer_check_interval_ms: 1000,
+        ..config("group")
+    });
+    (1..=5).for_each(|id| send(&mut driver, id, 0..2));
+    world.faults(|faults| faults.space_bytes = Some(0));
+    let ack = driver.append_acked(&ask(1, 0, 2).bytes(), AckLevel::Durable).unwrap();
+    assert_eq!(ack.result, Err(AckError::NoSpace));
+    // The batch of 3 begins a new epoch, and that of 4 is a duplicate.
+    for refused in [ask(2, 0, 2), ask(3, 1, 0), ask(4, 0, 1), ask(5, 0, 2)] {
+        let refused = driver.append(&refused.bytes(), AckLevel::Durable);
+        assert_eq!(refused.unwrap_err(), AppendError::NoSpace);
+    }
+    world.faults(|faults| faults.space_bytes = None);
+    let wait = |driver: &mut Driver, ms| {
+        driver.rest().unwrap();
+        world.advance(Micros::from_ms(ms));
+        driver.rest().unwrap();
+    };
+    wait(&mut driver, 1500);
+    send(&mut driver, 5, 2..3);
+    wait(&mut driver, 700_000);
+    assert_eq!(driver.log.producers_known(), 0);
+    for (id, epoch, due) in [(1, 0, 2), (2, 0, 2), (3, 1, 0)] {
+        assert!(is_gap(&driver.append(&ask(id, epoch, due + 1).bytes(), AckLevel::Written)));
+        driver.append(&ask(id, epoch, due).bytes(), AckLevel::Written).unwrap();
+    }
+    // These owe no batch, so they may continue with any sequence.
+    [4, 5].into_iter().for_each(|id| send(&mut driver, id, 9..10));
+}
+
 /// Batches whose write failed count as never sent. That holds for each way in which they had
 /// changed what the log knows of their producer.
 #[test]

@@ -250,7 +250,7 @@ impl Producers {
         let known = entry.or_insert_with(|| ProducerState::new(active_ms));
         let before = (known.epoch, known.timestamp);
         (known.epoch, known.timestamp) = (epoch, batch.timestamp);
-        (known.active_ms, known.wrote) = (active_ms, true);
+        (known.active_ms, known.wrote, known.rejected_epoch) = (active_ms, true, -1);
         let previous = if is_new {
             Previous::Unknown
         } else if before.0 != epoch {
@@ -307,8 +307,12 @@ impl Producers {
 
     pub fn note_rejected_batch(&mut self, batch: FirstBatch) {
         self.unheard.remove(&batch.producer_id);
-        if batch.producer_id >= 0 && !self.knows(batch.producer_id) {
-            self.rejected.insert(batch);
+        match self.known.get_mut(&batch.producer_id) {
+            Some(known) if known.due_sequence(batch.epoch) == Some(batch.base_sequence) => {
+                known.rejected_epoch = known.rejected_epoch.max(batch.epoch);
+            }
+            None if batch.producer_id >= 0 => self.rejected.insert(batch),
+            _ => {}
         }
     }
 
@@ -326,6 +330,10 @@ impl Producers {
             {
                 let (epoch, base_sequence) = (known.epoch, first.first_sequence());
                 self.rejected.insert(FirstBatch::new(producer_id, epoch, base_sequence));
+            } else if !matches!(change.previous, Previous::BeforeMarker { .. })
+                && let Some(known) = self.known.get_mut(&producer_id)
+            {
+                known.rejected_epoch = known.rejected_epoch.max(known.epoch);
             }
             self.undo(change);
         }
@@ -460,7 +468,14 @@ impl Producers {
             }
             (last, seen) = (Some(*id), seen + 1);
         }
-        silent[..count].iter().for_each(|id| drop(self.known.remove(id)));
+        for &id in &silent[..count] {
+            // Without its state, the producer's later batches could overtake a rejected one.
+            if let Some(known) = self.known.remove(&id)
+                && let Some(sequence) = known.due_sequence(known.rejected_epoch)
+            {
+                self.rejected.insert(FirstBatch::new(id, known.rejected_epoch, sequence));
+            }
+        }
         let is_over = seen < EXPIRY_STEP;
         self.expiring = if is_over { None } else { last };
         self.expired += count as u64;

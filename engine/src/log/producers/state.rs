@@ -47,6 +47,8 @@ pub(super) struct ProducerState {
     pub deep: bool,
     /// The second-chance bit: the producer has written since the eviction last examined it.
     pub wrote: bool,
+    /// The epoch of the producer's next batch if the log has rejected that, and otherwise -1.
+    pub rejected_epoch: i16,
 }
 
 impl ProducerState {
@@ -60,12 +62,19 @@ impl ProducerState {
             active_ms,
             deep: false,
             wrote: false,
+            rejected_epoch: -1,
         }
     }
 
     pub fn next_sequence(&self) -> i32 {
         let last = self.window.back().map_or(NO_SEQUENCE, |batch| batch.last_sequence);
         sequence_add(last, 1)
+    }
+
+    /// The sequence that a batch of this epoch must have, or `None` if the epoch is outdated.
+    pub fn due_sequence(&self, epoch: i16) -> Option<i32> {
+        let sequence = if epoch == self.epoch { self.next_sequence() } else { 0 };
+        (epoch >= self.epoch.max(0)).then_some(sequence)
     }
 
     pub fn transaction(&self, producer_id: i64) -> Option<TxnStart> {
