@@ -182,6 +182,23 @@ proptest! {
     }
 }
 
+/// Random damage seldom breaks just one rule. In blocks of a byte, no record takes the fast path.
+#[test]
+fn each_changed_byte_gets_the_same_verdict_in_one_block_and_in_many() {
+    let (mut readers, mut builder) = (Readers::new(), BatchBuilder::new());
+    builder.append(Some(b"k"), None, &[(b"", Some(b"h"))], 5);
+    builder.append(None, Some(b"v"), &[], 300);
+    let valid = builder.finish(Codec::None, None).expect("plain");
+    let (header, valid) = (batch::parse_header(valid).unwrap(), &valid[HEADER_LEN..]);
+    for (at, byte) in (0..valid.len()).flat_map(|at| (0..=255).map(move |byte| (at, byte))) {
+        let plain = [&valid[..at], &[byte], &valid[at + 1..]].concat();
+        let mut want = readers.read(&batch_of(&header, Codec::None, &plain), &LIMITS);
+        want.stored = want.stored.map(|stored| rebuilt(&stored));
+        let split = batch_of(&header, Codec::Snappy, &payload(Codec::Snappy, plain.chunks(1)));
+        assert_eq!(readers.read(&split, &LIMITS), want, "{byte} at {at}");
+    }
+}
+
 fn text_batch(value_lens: impl Iterator<Item = usize>) -> Vec<u8> {
     let text: Vec<u8> =
         (0..90_000u64).flat_map(|n| format!("{} ", n * n % 9973).into_bytes()).collect();
