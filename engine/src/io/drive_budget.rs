@@ -24,7 +24,7 @@ const PAIRED_BYTES_MAX: u64 = 1088 << 10;
 const ACTIVE_FOR: Micros = Micros(250_000);
 /// Bulk transfers may add this to the unloaded latency, or a multiple of that latency if it is
 /// more: a network disk needs depth for its bandwidth.
-const QUEUEING_MIN: Micros = Micros(1_500);
+const QUEUEING_MIN: Micros = Micros(500);
 const QUEUEING_FACTOR: u64 = 3;
 /// Each period begins with the smallest window, so that the unloaded latency can be seen.
 const PERIOD: Micros = Micros(5_000_000);
@@ -220,7 +220,7 @@ mod tests {
         for bytes_per_us in [100, 500, 2_000, 7_000] {
             for latency_us in [20, 200, 2_000] {
                 let (share, median_us) = flood(bytes_per_us, latency_us);
-                let allowed_us = 6 * latency_us + 1_800 + 2 * QUANTUM_BYTES / bytes_per_us;
+                let allowed_us = 6 * latency_us + 700 + 2 * QUANTUM_BYTES / bytes_per_us;
                 assert!(
                     share >= 0.7 && median_us <= allowed_us,
                     "{bytes_per_us} MB/s, {latency_us} us: {share}, {median_us} us"
