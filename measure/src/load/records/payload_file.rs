@@ -86,9 +86,6 @@ fn read_lines(path: &Path) -> io::Result<Vec<Vec<u8>>> {
     let why = |error: io::Error| {
         io::Error::new(error.kind(), format!("--payload-file {}: {error}", path.display()))
     };
-    if fs::metadata(path).is_ok_and(|it| it.file_type().is_fifo()) {
-        return Err(why(io::Error::other("each row reads it again, so save the pipe to a file")));
-    }
     let mut bytes = Vec::new();
     File::open(path).and_then(|it| it.take(FILE_BYTES_MAX).read_to_end(&mut bytes)).map_err(why)?;
     // As for `ringlog produce`, text becomes UTF-8, and other bytes stay as they are.
@@ -96,7 +93,12 @@ fn read_lines(path: &Path) -> io::Result<Vec<Vec<u8>>> {
     let lines = bytes.strip_suffix(b"\n").unwrap_or(&bytes).split(|byte| *byte == b'\n');
     let lines = Vec::from_iter(lines.map(|line| line[..line.len().min(LINE_BYTES_MAX)].to_vec()));
     if lines.iter().all(Vec::is_empty) {
-        return Err(why(io::Error::other("the file has no lines")));
+        let is_pipe = fs::metadata(path).is_ok_and(|it| it.file_type().is_fifo());
+        return Err(why(io::Error::other(if is_pipe {
+            "each row reads it again, so save the pipe to a file"
+        } else {
+            "the file has no lines"
+        })));
     }
     Ok(lines)
 }
