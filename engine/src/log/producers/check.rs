@@ -133,11 +133,10 @@ fn check_one(
     let Some(known) = known.filter(|known| known.epoch >= 0) else {
         return check_unknown(producers, summary, starts_at_0);
     };
-    if producer_epoch < known.epoch {
+    let Some(next) = known.due_sequence(producer_epoch) else {
         return Err(AppendError::StaleEpoch { producer_id, producer_epoch, current: known.epoch });
-    }
+    };
     let is_current = producer_epoch == known.epoch;
-    let next = if is_current { known.next_sequence() } else { 0 };
     if first != next {
         return Err(out_of_order(summary, next, is_current));
     }
