@@ -2,7 +2,6 @@
 //! memory. Also expires members and offsets, and purges the offsets of deleted topics.
 
 use std::cell::RefCell;
-use std::fmt::Debug;
 use std::net::SocketAddr;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -21,12 +20,14 @@ use super::lag;
 use super::loader::Loader;
 use super::placement::Placement;
 use super::queries::Query;
-use super::round::{Clocks, MonotonicMs, Round, TransactionalProducer};
+use super::removals::RemovalsInDoubt;
+use super::round::{Clocks, MonotonicMs, Round, RoundResult, TransactionalProducer};
 use super::table::{Group, GroupTable};
 use crate::access::{Operation, Resource};
 use crate::errors::ErrorCode;
 use crate::server::config::KafkaConfig;
 use crate::server::state_store::StateStore;
+use crate::shard::ExtraCall;
 use crate::shard::catalogue::Catalogue;
 use crate::shard::groups_mailbox::{QueuedCall, allocated};
 use crate::shard::guard::Rights;
@@ -35,7 +36,6 @@ use crate::shard::internal::InternalError;
 use crate::shard::kafka::named::once_each;
 use crate::shard::kafka::{Call, Caller};
 use crate::shard::mailbox::LagReport;
-use crate::shard::{ExtraCall, ReturnAddress};
 use crate::throttle::log_seldom;
 
 /// Kafka's `offsets.retention.check.interval.ms`.
@@ -47,6 +47,7 @@ const EXPIRED_PER_ROUND_MAX: usize = 1024;
 pub(super) struct Coordinator {
     table: GroupTable,
     placement: Placement,
+    removals: RemovalsInDoubt,
     budget: Budget,
     /// Deleted topics that may still have stored offsets. The first `purged` have none in memory.
     deleted: Vec<DeletedTopic>,
@@ -68,6 +69,7 @@ impl Coordinator {
         Coordinator {
             table: GroupTable::default(),
             placement: Placement::new(partitions),
+            removals: RemovalsInDoubt::default(),
             budget,
             deleted: Vec::new(),
             purged: 0,
@@ -131,6 +133,13 @@ impl Coordinator {
     /// decision is durable; repeating it before the producer's next transaction changes nothing.
     pub(super) fn end_transaction(&mut self, producer_id: i64, partition: usize, commit: bool) {
         self.table.end_transaction(producer_id, commit, |group| group.partition == partition);
+    }
+
+    /// Waits until the round's records are durable, or have failed.
+    pub(super) fn finish_round(&mut self, round: Round<'_>) -> RoundResult {
+        let mut result = round.finish();
+        self.removals.note_round(&mut result);
+        result
     }
 
     /// After a failed append the partition's contents are unknown, so its groups are dropped and
@@ -237,7 +246,7 @@ impl Coordinator {
             Err(TooLarge)
         };
         if taken.is_err() {
-            refuse_for_size(caller.address(), caller.head.api, work_bytes, round);
+            round.refuse_for_size(caller.address(), caller.head.api, work_bytes);
         }
     }
 
@@ -275,7 +284,7 @@ impl Coordinator {
         };
         match response {
             Ok(response) => round.respond_with(call.from, head.respond(&response)),
-            Err(TooLarge) => refuse_for_size(call.from, head.api, work_bytes, round),
+            Err(TooLarge) => round.refuse_for_size(call.from, head.api, work_bytes),
         }
     }
 
@@ -288,6 +297,7 @@ impl Coordinator {
     ) -> Result<ConsumerGroupHeartbeatResponse, HeartbeatError> {
         heartbeat.validate(version)?;
         let (name, times) = (&heartbeat.request.group_id, self.heartbeat_times);
+        self.removals.repeat(name, &heartbeat.request.member_id, &mut self.table, round);
         let (room, record_bytes_max) = (self.member_room(name), round.store().record_bytes_max());
         let patterns = &Rc::clone(&self.patterns);
         let context = HeartbeatContext { catalogue, patterns, times, room, record_bytes_max };
@@ -580,16 +590,6 @@ impl Coordinator {
 /// The client's address as a broker shows it.
 fn client_host(peer: String) -> String {
     peer.parse().map_or(peer, |at: SocketAddr| format!("/{}", at.ip()))
-}
-
-fn refuse_for_size(to: ReturnAddress, api: impl Debug, work_bytes: usize, round: &mut Round<'_>) {
-    let why = format!(
-        "{api:?} is refused: the request or its response needs more than the {} KiB that the \
-         consumer groups have left; name fewer groups or partitions in it, or {ADVICE}",
-        work_bytes >> 10
-    );
-    log_seldom!(warn, "{why}");
-    round.fail(to, ErrorCode::InvalidRequest, why);
 }
 
 fn legal(name: &str) -> Result<(), Code> {

@@ -19,6 +19,7 @@
 //! | `membership.rs`  | one group's members, and its conversion between protocols   |
 //! | `classic/`       | rebalances under the classic protocol                       |
 //! | `consumer/`      | assignments under the consumer protocol (KIP-848)           |
+//! | `removals.rs`    | members whose removal a failed flush has left in doubt      |
 //! | `deletion.rs`    | OffsetDelete, DeleteGroups and offset retention             |
 //! | `commit.rs`      | OffsetCommit and TxnOffsetCommit                            |
 //! | `offsets.rs`     | one group's offsets                                         |
@@ -41,6 +42,7 @@ mod offset;
 mod offsets;
 mod placement;
 mod queries;
+mod removals;
 mod round;
 mod table;
 #[cfg(test)]

@@ -4,18 +4,20 @@
 //! The records have Kafka's format. ringlog's additions are record headers, which brokers ignore.
 
 use std::collections::BTreeMap;
+use std::fmt::Debug;
 
 use ringlog_kafka::stored::{GroupRecord, OffsetKey, StoredGroup, StoredOffset};
 use ringlog_kafka::stored_consumers::ConsumerGroupRecord;
 use ringlog_kafka::{Response, TopicId};
 
-use super::budget::ROUND_BYTES;
+use super::budget::{ADVICE, ROUND_BYTES};
 use crate::errors::ErrorCode;
 use crate::format::builder::NewHeader;
 use crate::server::state_store::{NewRecord, StateStore};
 use crate::shard::ReturnAddress;
 use crate::shard::internal::InternalError;
 use crate::shard::kafka::Caller;
+use crate::throttle::log_seldom;
 use crate::types::WallMs;
 
 pub(super) use crate::server::state_store::{Clocks, MonotonicMs};
@@ -40,8 +42,17 @@ pub(super) struct Reply {
     partition: Option<usize>,
 }
 
+/// A member of the consumer protocol whose tombstones a round has written.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Removal {
+    pub partition: usize,
+    pub group: String,
+    pub member: String,
+}
+
 pub(super) struct RoundResult {
     pub replies: Vec<Reply>,
+    pub removals: Vec<Removal>,
     pub failures: BTreeMap<usize, InternalError>,
 }
 
@@ -52,6 +63,7 @@ pub(super) struct Round<'a> {
     /// The partition of the current group.
     partition: Option<usize>,
     replies: Vec<Reply>,
+    removals: Vec<Removal>,
     bytes: usize,
     /// The next response concerns a topic with `remote.acks`.
     awaits_copy: bool,
@@ -65,6 +77,7 @@ impl<'a> Round<'a> {
             store,
             partition: None,
             replies: Vec::new(),
+            removals: Vec::new(),
             bytes: 0,
             awaits_copy: false,
         }
@@ -106,6 +119,16 @@ impl<'a> Round<'a> {
         self.replies.push(Reply { to, result, awaits_copy: false, partition: self.partition });
     }
 
+    pub fn refuse_for_size(&mut self, to: ReturnAddress, api: impl Debug, work_bytes: usize) {
+        let why = format!(
+            "{api:?} is refused: the request or its response needs more than the {} KiB that the \
+             consumer groups have left; name fewer groups or partitions in it, or {ADVICE}",
+            work_bytes >> 10
+        );
+        log_seldom!(warn, "{why}");
+        self.fail(to, ErrorCode::InvalidRequest, why);
+    }
+
     pub fn write_offset(
         &mut self,
         key: OffsetKey,
@@ -143,6 +166,9 @@ impl<'a> Round<'a> {
 
     pub fn write_consumers(&mut self, group: &str, record: &ConsumerGroupRecord) {
         let (key, value) = record.encode(group);
+        if let (ConsumerGroupRecord::Member(id, None), Some(partition)) = (record, self.partition) {
+            self.removals.push(Removal { partition, group: group.into(), member: id.clone() });
+        }
         self.put(&key, value.as_deref(), &[], None);
     }
 
@@ -177,7 +203,7 @@ impl<'a> Round<'a> {
                 reply.result = Err(not_stored(failure));
             }
         }
-        RoundResult { replies, failures }
+        RoundResult { replies, removals: self.removals, failures }
     }
 }
 

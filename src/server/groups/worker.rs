@@ -215,7 +215,7 @@ impl Worker {
         groups.expire(&self.updates.catalogue(), &mut round);
         transactions.start_sync();
         self.updates.lock().has_open_transactions = transactions.has_open();
-        let RoundResult { replies, failures } = round.finish();
+        let RoundResult { replies, failures, .. } = groups.finish_round(round);
         for (partition, failure) in failures {
             let error = not_stored(&failure);
             for caller in groups.fail_partition(partition, failure) {

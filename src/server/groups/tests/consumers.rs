@@ -8,6 +8,7 @@ use ringlog_kafka::stored_consumers::{ConsumerGroupRecord, StoredMatches};
 use ringlog_kafka::{ExtraHead, ParsedExtraRequest};
 
 use super::*;
+use crate::server::groups::consumer::HeartbeatError;
 use crate::server::state_store::NewRecord;
 use crate::shard::{ExtraCall, ReturnAddress};
 use member::Member;
@@ -32,7 +33,10 @@ fn send(
     let Some(AnyQueuedCall::Extra(queued)) = inbox.try_recv() else { unreachable!() };
     let mut round = Round::new(server.clocks.get(), &mut server.store);
     server.groups.take_extra(queued, &server.log.catalogue, &mut round);
-    let frame = round.finish().replies.remove(0).result.unwrap();
+    let Ok(frame) = server.groups.finish_round(round).replies.remove(0).result else {
+        server.groups.fail_partition(0, InternalError::storage("a flush has failed"));
+        return HeartbeatError(Code::COORDINATOR_NOT_AVAILABLE, String::new()).into();
+    };
     head.read_response(&frame).unwrap().try_into().unwrap()
 }
 
@@ -97,6 +101,28 @@ fn a_member_that_is_silent_or_does_not_revoke_loses_its_partitions_at_its_timeou
         assert_eq!(beat(server, &mut b), Ok(ALL));
         assert_eq!(beat(server, &mut a), Err(Code::UNKNOWN_MEMBER_ID));
     }
+}
+
+#[test]
+fn a_member_whose_removal_may_be_stored_gets_no_new_session() {
+    let (server, mut members) = (&mut loaded_from(&[]), [member("silent"), member("healthy")]);
+    settle(server, &mut members);
+    let [silent, healthy] = &mut members;
+    server.pass(SESSION_MS - 1, 0);
+    assert_eq!(beat(server, healthy), Ok(ALL / 2));
+    server.log.is_poisoned.set(true);
+    for _ in 0..2 {
+        server.pass(1000, 0);
+        server.load();
+        assert_eq!(beat(server, healthy), Ok(ALL / 2));
+        assert_eq!(beat(server, silent), Err(Code::COORDINATOR_NOT_AVAILABLE));
+    }
+    server.log.is_poisoned.set(false);
+    server.pass(1000, 0);
+    server.load();
+    assert_eq!(beat(server, silent), Err(Code::UNKNOWN_MEMBER_ID));
+    settle(server, &mut members);
+    assert_eq!(members.map(|member| member.owned.len()), [ALL / 2; 2]);
 }
 
 #[test]

@@ -47,6 +47,8 @@ struct MemoryLog {
     bytes: RefCell<Vec<u8>>,
     /// The end offset and end position of each batch.
     ends: RefCell<Vec<(i64, usize)>>,
+    /// Appends fail, and reads do not see them.
+    is_poisoned: Cell<bool>,
 }
 
 impl MemoryLog {
@@ -63,7 +65,8 @@ impl MemoryLog {
         };
         let topics = vec![topic(OFFSETS_TOPIC, 1, 0, 1), topic("t", 2, 1, PARTITIONS as u32)];
         let (bytes, ends) = (Vec::with_capacity(256 * MIB).into(), Vec::with_capacity(MIB).into());
-        Rc::new(MemoryLog { catalogue: Catalogue::new(topics).into(), bytes, ends })
+        let catalogue = Catalogue::new(topics).into();
+        Rc::new(MemoryLog { catalogue, bytes, ends, is_poisoned: false.into() })
     }
 
     fn append(&self, batches: Vec<u8>) {
@@ -88,6 +91,9 @@ impl MemoryLog {
 impl StoreTransport for MemoryLog {
     fn exchange(&self, requests: Vec<(ShardId, InternalRequest)>) -> Vec<InternalResult> {
         let results = requests.into_iter().map(|(_, request)| match request {
+            InternalRequest::Append { .. } if self.is_poisoned.get() => {
+                Err(InternalError::storage("a flush has failed"))
+            }
             InternalRequest::Append { batch, .. } => {
                 self.append(batch);
                 Ok(InternalReply::Done)
@@ -119,14 +125,19 @@ impl Fixture {
         let (config, budget) =
             (ServerConfig::resolve(flags, &[0]).unwrap(), Budget::new(budget_bytes));
         let limits = StoreLimits { append_bytes_max: MIB, load_bytes_max: budget.load_bytes_max() };
-        let mut store = StateStore::new(Rc::clone(log) as _, TOPIC, limits, &log.catalogue);
-        let mut groups = Coordinator::new(&config.kafka, budget, 1);
+        let store = StateStore::new(Rc::clone(log) as _, TOPIC, limits, &log.catalogue);
+        let groups = Coordinator::new(&config.kafka, budget, 1);
         let clocks = Cell::new(Clocks { now: 0, wall: 1000 * DAY_MS });
-        groups.load(&store, &log.catalogue, &|| clocks.get());
-        let mut round = Round::new(clocks.get(), &mut store);
-        groups.finish_load(&mut round);
+        let mut server = Fixture { log: Rc::clone(log), store, groups, clocks };
+        server.load();
+        server
+    }
+
+    fn load(&mut self) {
+        self.groups.load(&self.store, &self.log.catalogue, &|| self.clocks.get());
+        let mut round = Round::new(self.clocks.get(), &mut self.store);
+        self.groups.finish_load(&mut round);
         round.finish();
-        Fixture { log: Rc::clone(log), store, groups, clocks }
     }
 
     /// Returns the response, or the reason why the request failed without one.
@@ -164,7 +175,9 @@ impl Fixture {
         self.clocks.set(Clocks { now: now + monotonic_ms, wall: wall + wall_ms });
         let mut round = Round::new(self.clocks.get(), &mut self.store);
         self.groups.expire(&self.log.catalogue, &mut round);
-        round.finish();
+        for (partition, failure) in self.groups.finish_round(round).failures {
+            self.groups.fail_partition(partition, failure);
+        }
     }
 
     /// Commits offset 7 in the first partitions of `t`, and returns the first error.
