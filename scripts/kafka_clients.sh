@@ -10,7 +10,8 @@
 # Needs: cargo build --release --workspace
 # Usage: scripts/kafka_clients.sh [SUITE]...
 #   SUITE           is kcat, librdkafka, librdkafka-consumer, franz-go, franz-go-tls, kafka-python, tools,
-#                   security, kill, consumer-protocol, exactly-once, flink, mirror or move (default: all)
+#                   security, kill, consumer-protocol, exactly-once, flink, mirror, move or placement
+#                   (default: all)
 #   ONLY=name,name  runs only these tests, even if they are exceptions; * matches any text
 #   SERVER=kafka    tests a real broker instead, which shows whether a failure is the test's own
 #   BROKER_SETTINGS holds further settings for that broker, as key=value with spaces between
@@ -28,7 +29,7 @@ ringlog=$(realpath -m "${RINGLOG:-target/release/ringlog}")
 
 refuse() { echo "$*" >&2; exit 2; }
 [ $# -gt 0 ] || set -- kcat librdkafka librdkafka-consumer franz-go franz-go-tls kafka-python tools \
-  security kill consumer-protocol exactly-once flink mirror move
+  security kill consumer-protocol exactly-once flink mirror move placement
 for suite; do [ -f "$suites/$suite.sh" ] || refuse "there is no suite named $suite"; done
 case $SERVER in
   ringlog) [ -x "$ringlog" ] || refuse "build first: cargo build --release --workspace" ;;

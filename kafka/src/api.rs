@@ -194,6 +194,9 @@ apis! {
 apis! {
     #[non_exhaustive]
     ExtraApi, ExtraRequest, ExtraResponse, ExtraApiRequest:
+    AlterPartitionReassignments = 45, 0..=1, 0,
+        AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse;
+    DescribeQuorum = 55, 0..=2, 0, DescribeQuorumRequest, DescribeQuorumResponse;
     ConsumerGroupHeartbeat = 68, 0..=1, 0,
         ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse;
     ConsumerGroupDescribe = 69, 0..=1, 0,

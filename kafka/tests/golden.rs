@@ -37,7 +37,11 @@ fn the_extra_apis_have_kafkas_versions_and_fields_too() {
         assert_eq!(head.request(&client_id, &request), asked, "{head:?}");
         let response = head.read_response(&answered).unwrap();
         assert_eq!(head.respond(&response), answered, "{head:?}");
-        let fields_min = if head.api == ExtraApi::ShareGroupHeartbeat { 12 } else { 13 };
+        let fields_min = match head.api {
+            ExtraApi::AlterPartitionReassignments => 11,
+            ExtraApi::ShareGroupHeartbeat => 12,
+            _ => 13,
+        };
         assert!(check_fields(&format!("{request:?} {response:?}")) >= fields_min, "{head:?}");
         assert_eq!((0..asked.len()).find_map(read), None);
     }

@@ -59,8 +59,7 @@ impl ProducerIds {
     /// ids of other servers whose partitions may be moved here.
     pub fn load<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<ProducerIds, ControlError> {
         let path = dir.join(FILE_NAME);
-        let read = b.read_file(&path, FILE_BYTES_MAX).map_err(|errno| path_error(&path, errno))?;
-        let next = match read {
+        let next = match read(b, dir).map_err(|errno| path_error(&path, errno))? {
             Some(bytes) => parse(&bytes).map_err(|why| {
                 let help = "restore it, or write `next = N` with an N above every id in use";
                 path_error(&path, format!("{why}; {help}"))
@@ -162,6 +161,11 @@ impl ProducerIds {
     fn was_handed_out(&self, id: i64) -> bool {
         (0..self.next()).contains(&id)
     }
+}
+
+/// Reads the reservation file of the first data directory, if it has one.
+pub(super) fn read<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<Option<Vec<u8>>, Errno> {
+    b.read_file(&dir.join(FILE_NAME), FILE_BYTES_MAX)
 }
 
 /// Renders the reservation file, given the first unreserved id.

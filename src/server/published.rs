@@ -18,6 +18,7 @@ struct PublishedState {
     is_serving: bool,
     cluster_id: String,
     node: NodeState,
+    shard_count: u16,
     /// The data directories, and whether each is online.
     dirs: Vec<(PathBuf, bool)>,
     catalogue: Arc<Catalogue>,
@@ -29,10 +30,11 @@ struct PublishedState {
 }
 
 impl Published {
-    pub fn new(dirs: &DataDirs) -> Published {
+    pub fn new(dirs: &DataDirs, shard_count: u16) -> Published {
         Published(Arc::new(Mutex::new(PublishedState {
             cluster_id: dirs.cluster_id().to_owned(),
             node: NodeState { id: dirs.node_id(), generation: 0 },
+            shard_count,
             dirs: dirs.dirs().iter().map(|dir| (dir.path.clone(), true)).collect(),
             ..PublishedState::default()
         })))
@@ -87,10 +89,19 @@ impl Published {
     pub fn inventory(&self, known: u64, next_producer_id: i64) -> Inventory {
         let state = self.lock();
         let (cluster_id, node, revision) = (state.cluster_id.clone(), state.node, state.revision);
-        let access_generation = state.rules.current().generation();
+        let (access_generation, shard_count) =
+            (state.rules.current().generation(), state.shard_count);
         let topics = (revision != known).then(|| Arc::clone(&state.inventory));
         drop(state);
         let topics = topics.map(|all| all.iter().map(|topic| (**topic).clone()).collect());
-        Inventory { cluster_id, node, next_producer_id, revision, access_generation, topics }
+        Inventory {
+            cluster_id,
+            node,
+            shard_count,
+            next_producer_id,
+            revision,
+            access_generation,
+            topics,
+        }
     }
 }

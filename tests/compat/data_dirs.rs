@@ -9,7 +9,9 @@ use std::path::Path;
 use flate2::read::GzDecoder;
 use ringlog::client::{Backoff, Client, Options};
 use ringlog::format::batch;
+use ringlog::policy::place::shard_of;
 use ringlog::protocol::produce::{ProduceRequest, ProduceResponse};
+use ringlog::server::topics::{FILE_NAME, TopicFile};
 use ringlog::types::AckLevel;
 use serde_json::Value;
 
@@ -158,6 +160,26 @@ fn a_killed_servers_data_opens_whole_with_any_number_of_shards() {
         for shards in [shards, "4"] {
             let server = Server::over(home.path(), &["--shards", shards]);
             compare(&server, &released_text(version, "killed.txt"), false);
+        }
+    }
+}
+
+#[test]
+fn partitions_begin_on_the_shards_where_their_version_has_served_them() {
+    for version in RELEASES {
+        let home = tempfile::tempdir().expect("a directory");
+        unpack(&released(version, "stopped.tar.gz"), home.path());
+        let file = fs::read(home.path().join("a").join(FILE_NAME)).expect("the topic file");
+        let topics = TopicFile::parse(&file).expect("it is valid").topics;
+        for _ in 0..2 {
+            let server = Server::over(home.path(), &["--shards", "3"]);
+            let all =
+                topics.iter().flat_map(|it| (0..it.partitions).map(|index| (&it.name, index)));
+            for (turn, (name, index)) in (0..).zip(all) {
+                let old = if version < "0.5.0" { shard_of(name, index, 3).0 } else { turn % 3 };
+                let found = server.client().partition(name, index).expect("the partition");
+                assert_eq!(found.shard.0, old, "{version}: {name}-{index}");
+            }
         }
     }
 }

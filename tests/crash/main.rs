@@ -6,6 +6,7 @@ mod journal;
 mod log;
 mod mix;
 mod pair;
+mod placement;
 mod settings;
 #[path = "../support/mod.rs"]
 mod support;

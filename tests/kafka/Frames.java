@@ -20,8 +20,8 @@ import org.apache.kafka.common.requests.RequestUtils;
 
 public class Frames {
     static final int[] KEYS = {0, 1, 2, 3, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22,
-        23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 35, 36, 37, 42, 43, 44, 46, 47, 48, 50, 51, 60,
-        61, 65, 66, 68, 69, 74, 75, 76};
+        23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 35, 36, 37, 42, 43, 44, 45, 46, 47, 48, 50, 51,
+        55, 60, 61, 65, 66, 68, 69, 74, 75, 76};
 
     public static void main(String[] args) {
         System.out.println("# API, version, request, response. Written by the classes of Apache "
@@ -69,7 +69,7 @@ public class Frames {
             case "BOOLEAN" -> number % 2 == 0;
             case "INT8" -> (byte) number;
             case "INT16" -> (short) number;
-            case "INT32" -> number;
+            case "INT32", "UINT16" -> number;
             case "INT64" -> (long) number;
             case "FLOAT64" -> (double) number;
             case "UUID" -> new Uuid(1, number);

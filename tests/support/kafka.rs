@@ -3,7 +3,7 @@
 use ringlog::format::batch::{Attributes, Codec};
 use ringlog::format::builder::BatchBuilder;
 use ringlog_kafka::messages::*;
-use ringlog_kafka::{ApiRequest, ExtraApiRequest, ExtraHead, RecordsRange, RequestHead};
+use ringlog_kafka::{ApiRequest, ExtraApiRequest, ExtraHead, RecordsRange, RequestHead, message};
 
 /// A request frame. `batches` has the bytes that the request's records point into.
 pub fn frame<R: ApiRequest>(version: i16, request: R, batches: &[u8]) -> Vec<u8> {
@@ -83,4 +83,15 @@ pub fn fetch(places: &[(i32, i64)]) -> FetchRequest {
 pub fn fetched(version: i16, frame: &[u8]) -> Vec<(Vec<u8>, FetchedPartition)> {
     let partitions = response::<FetchRequest>(version, frame).responses.remove(0).partitions;
     partitions.into_iter().map(|one| (frame[one.records.range()].to_vec(), one)).collect()
+}
+
+/// A request that moves a partition to these brokers. `None` cancels its move.
+pub fn reassignment(
+    (topic, partition_index): (&str, i32),
+    replicas: Option<&[i32]>,
+) -> AlterPartitionReassignmentsRequest {
+    let replicas = replicas.map(Vec::from);
+    let partitions = vec![message!(ReassignablePartition { partition_index, replicas })];
+    let topics = vec![message!(ReassignableTopic { name: topic.into(), partitions })];
+    message!(AlterPartitionReassignmentsRequest { topics })
 }

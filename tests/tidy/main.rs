@@ -251,6 +251,7 @@ const METHODS_STAND_IN: &[(&str, &str, &[&str])] = &[
             "src/server/topics/add_partitions.rs",
             "src/server/topics/alter.rs",
             "src/server/topics/delete.rs",
+            "src/server/topics/reassign.rs",
         ],
     ),
     (

@@ -86,6 +86,7 @@ pub use partition::{CopiedEnd, SegmentPrefix, TAKEOVER_EPOCHS};
 pub use partition::{CopyState, LocalSegment};
 pub use producers::PRODUCER_WINDOW_MAX;
 pub(crate) use producers::rejected::FirstBatch;
+pub(crate) use recovery::open_after;
 pub use recovery::{
     DamagedFile, Fault, OpenError, OpenParams, OpenReport, RecoveryCut, Visibility, open,
     open_with_visibility,
@@ -93,6 +94,7 @@ pub use recovery::{
 pub use recovery::{
     DetachedLog, JournaledRange, extend_epoch, overwrites_other_batch, store_with_evicted,
 };
+pub use recovery::{LastLeader, PreviousRun};
 #[doc(hidden)]
 pub use remote::AppendRefusal;
 pub use retention::DeleteRecordsError;

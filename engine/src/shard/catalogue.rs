@@ -4,12 +4,13 @@
 //! to read.
 
 use std::hash::{BuildHasher, RandomState};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use hashbrown::HashTable;
 
 use super::new_log::NewLog;
+use crate::log::LastLeader;
 use crate::types::{Handle, ShardId};
 
 /// Bits of a handle that index the catalogue; the rest is the generation.
@@ -43,6 +44,8 @@ macro_rules! marks {
             pub remote_acks: AtomicBool,
             /// The topic is copied to the bucket. This is set together with `remote_acks`.
             pub is_copied: AtomicBool,
+            /// A start sets this before it has the shard recover the log.
+            pub last_leader: OnceLock<LastLeader>,
             /// A log that the control thread has created and opened, until its shard takes it.
             pub(super) new_log: NewLog,
             /// The fields hold an open log's values. Otherwise they are placeholders or stale.

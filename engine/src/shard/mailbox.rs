@@ -23,7 +23,7 @@ use crate::io::Io;
 use crate::io::blocking::BlockingFs;
 use crate::io::op::Waker;
 use crate::io::send_path::SendRates;
-use crate::log::{ClosedSegments, DetachedLog, LogConfig, OpenParams, Visibility};
+use crate::log::{ClosedSegments, DetachedLog, LogConfig, OpenParams, PreviousRun, Visibility};
 use crate::policy::compaction::CompactionConfig;
 use crate::policy::flush::FlushMethod;
 use crate::policy::prealloc::Prealloc;
@@ -97,12 +97,17 @@ impl PartitionSpec {
         OpenParams { config, clean, recovery_point, log_start, unflushed_max }
     }
 
+    pub(super) fn previous_run(&self) -> PreviousRun {
+        PreviousRun { visibility: self.shown, leader: self.marks.last_leader.get().copied() }
+    }
+
     /// Opens a log that the caller has just created durably, before its shard gets this spec.
     #[doc(hidden)]
     pub fn open_new_log<I: Io>(&self, b: &mut BlockingFs<'_, I>) {
         let params = self.open_params();
-        let outcome =
-            b.with_deferred_syncs(|b| DetachedLog::recover(b, &self.dir, &params, self.shown));
+        let outcome = b.with_deferred_syncs(|b| {
+            DetachedLog::recover(b, &self.dir, &params, self.previous_run())
+        });
         self.marks.new_log.set(outcome);
     }
 }
@@ -173,7 +178,7 @@ pub enum ControlRequest {
     OffsetsDeleted(Vec<[u8; 16]>),
     /// A request that a shard forwards for a client that does not have all rights.
     Limited { request: Box<FromShard>, rights: Rights },
-    /// A request for the coordinator, from a shard that does not know its mailbox yet.
+    /// A reassignment, or a request for the coordinator from a shard that lacks its mailbox.
     Extra { call: Box<ExtraCall>, rights: Rights },
     /// All shards have applied the change that this response acks.
     Respond(ReturnAddress, CallReply),

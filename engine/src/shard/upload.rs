@@ -177,6 +177,7 @@ pub struct LogView {
 pub struct Inventory {
     pub cluster_id: String,
     pub node: NodeState,
+    pub shard_count: u16,
     pub next_producer_id: i64,
     /// This grows with every change of a topic.
     pub revision: u64,
@@ -194,4 +195,6 @@ pub struct InventoryTopic {
     pub mode: TieringMode,
     /// The directory of each partition, or `None` if it is offline.
     pub dirs: Vec<Option<PathBuf>>,
+    /// The shard of each partition after the pending moves.
+    pub next_shards: Vec<u16>,
 }

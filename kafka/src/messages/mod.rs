@@ -7,6 +7,7 @@
 mod admin;
 mod cluster;
 mod consumer_groups;
+mod controller;
 mod groups;
 mod partitions;
 mod records;
@@ -17,6 +18,7 @@ mod transactions;
 pub use admin::*;
 pub use cluster::*;
 pub use consumer_groups::*;
+pub use controller::*;
 pub use groups::*;
 pub use partitions::*;
 pub use records::*;

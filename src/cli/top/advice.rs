@@ -7,6 +7,8 @@ use crate::policy::place::SATURATED_PERCENT_MIN;
 
 /// From this share of a shard's bytes on, more shards would only move the partition elsewhere.
 const HOT_SHARE_MIN: f64 = 0.8;
+/// A shard that is busy for less than this share of its time has room for a busy partition.
+const IDLE_BUSY_MAX: f64 = 0.5;
 const SLOW_SAMPLE: Duration = Duration::from_secs(2);
 
 /// Returns the advice for the busiest shard, if it is saturated. `partitions` has the busiest
@@ -24,9 +26,18 @@ pub fn for_saturation(
     let bytes = flow.bytes_in_per_second + flow.bytes_out_per_second;
     let busiest = partitions.iter().find(|partition| usize::from(partition.shard) == *shard);
     let hot = busiest.filter(|one| bytes > 0.0 && one.bytes_per_second() >= HOT_SHARE_MIN * bytes);
+    let idlest = shards.iter().min_by(|a, b| a.flow.busy.total_cmp(&b.flow.busy));
+    let idle = idlest.filter(|one| one.flow.busy < IDLE_BUSY_MAX);
+    let movable = busiest.filter(|one| one.bytes_per_second() > 0.0);
     let remedy = match (hot, spare_cores?) {
         (Some(PartitionMetrics { topic, partition, .. }), _) => {
             format!("{topic}-{partition} alone causes that: spread its load over more partitions")
+        }
+        _ if let Some((PartitionMetrics { topic, partition, .. }, to)) = movable.zip(idle) => {
+            format!(
+                "run `ringlog topic move {topic} -p {partition} --shard {}`, and restart",
+                to.shard
+            )
         }
         (None, 0) => "no core is left for another shard".to_owned(),
         (None, cores) => format!("raise --shards: the machine has cores for {cores} more"),
@@ -47,8 +58,8 @@ mod tests {
     use super::super::metrics::IntervalRates;
     use super::*;
 
-    fn advice(busy: f64, hottest_bytes: f64, spare_cores: Option<u64>) -> Option<String> {
-        let shards = [(0, 0.1), (1, busy)].map(|(shard, busy)| {
+    fn advice(busy: [f64; 2], hottest_bytes: f64, spare_cores: Option<u64>) -> Option<String> {
+        let shards = [(0, busy[0]), (1, busy[1])].map(|(shard, busy)| {
             let flow = IntervalRates { busy, bytes_in_per_second: 100.0, ..Default::default() };
             ShardMetrics { shard, flow, partitions: Some(5), latencies: Vec::new() }
         });
@@ -73,14 +84,15 @@ mod tests {
 
     #[test]
     fn more_shards_are_advised_only_where_they_would_help() {
-        assert_eq!(advice(0.85, 20.0, Some(6)), None);
-        assert_eq!(advice(0.95, 20.0, None), None);
-        for (hottest_bytes, spare_cores, remedy) in [
-            (20.0, 6, "shard 1 is saturated; raise --shards: the machine has cores for 6 more"),
-            (20.0, 0, "no core is left"),
-            (90.0, 6, "t-1 alone causes that"),
+        assert_eq!(advice([0.1, 0.85], 20.0, Some(6)), None);
+        assert_eq!(advice([0.1, 0.95], 20.0, None), None);
+        for (other_busy, hottest_bytes, spare_cores, remedy) in [
+            (0.1, 20.0, 6, "shard 1 is saturated; run `ringlog topic move t -p 1 --shard 0`"),
+            (0.7, 20.0, 6, "raise --shards: the machine has cores for 6 more"),
+            (0.7, 20.0, 0, "no core is left"),
+            (0.1, 90.0, 6, "t-1 alone causes that"),
         ] {
-            let advice = advice(0.95, hottest_bytes, Some(spare_cores)).unwrap();
+            let advice = advice([other_busy, 0.95], hottest_bytes, Some(spare_cores)).unwrap();
             assert!(advice.contains(remedy), "{advice}");
         }
     }

@@ -1,7 +1,8 @@
 //! `ringlog topic`: creates, lists, describes, alters and deletes topics. Its subcommands
-//! `delete-records` and `roll` are in [`records`].
+//! `delete-records` and `roll` are in [`records`], and `move` is in [`placement`].
 
 mod log_dirs;
+mod placement;
 mod records;
 mod retention;
 
@@ -46,6 +47,8 @@ enum Command {
     Describe(Describe),
     /// Change a topic's settings, or add partitions.
     Alter(Alter),
+    /// Move a partition to another shard, at the next start.
+    Move(placement::MoveArgs),
     /// Delete a topic and its records.
     Delete(Delete),
     /// Delete the records before an offset.
@@ -71,6 +74,9 @@ struct Create {
     /// Number of partitions.
     #[arg(short, long, default_value_t = 1, value_name = "N")]
     partitions: u32,
+    /// Create one partition on each of these shards, such as 0,2,2.
+    #[arg(long, value_name = "LIST", value_delimiter = ',', conflicts_with = "partitions")]
+    on_shards: Vec<u16>,
     /// Succeed if the topic exists, and leave its partitions and settings as they are.
     #[arg(long)]
     if_not_exists: bool,
@@ -169,6 +175,7 @@ pub fn run(args: &TopicArgs) -> Result<(), Failure> {
         Command::List(args) => list(args),
         Command::Describe(args) => describe(args),
         Command::Alter(args) => alter(args),
+        Command::Move(args) => placement::reassign(args),
         Command::Delete(args) => delete(args),
         Command::DeleteRecords(args) => records::delete(args),
         Command::Roll(args) => records::roll(args),
@@ -180,20 +187,25 @@ fn create(args: &Create) -> Result<(), Failure> {
         args.config.iter().map(|(key, value)| (key.as_str(), value.as_str())).collect();
     let mut client = args.server.connect_raw()?;
     let show_id = |id| render_uuid(uuid::Uuid::from_bytes(id));
-    let Create { name, partitions, .. } = args;
-    match client.create_topic(name, *partitions, &configs) {
-        Ok((id, notices)) => {
-            notes(&notices);
-            print_line(&format!("created {name}, partitions: {partitions}, id: {}", show_id(id)))?;
+    let Create { name, on_shards, if_not_exists, .. } = args;
+    let partitions = args.partitions.max(on_shards.len() as u32);
+    let exists = Some(ErrorCode::TopicAlreadyExists);
+    let created = if on_shards.is_empty() {
+        match client.create_topic(name, partitions, &configs) {
+            Err(error) if *if_not_exists && error.server_code() == exists => None,
+            created => Some(created?),
         }
-        Err(error)
-            if args.if_not_exists && error.server_code() == Some(ErrorCode::TopicAlreadyExists) =>
-        {
-            let topic = client.describe_topic(name)?;
-            let (partitions, id) = (topic.partitions.len(), show_id(topic.id));
-            print_line(&format!("found {name}, partitions: {partitions}, id: {id}"))?;
-        }
-        Err(error) => return Err(error.into()),
+    } else {
+        let id = placement::create(&mut client, name, on_shards, &configs, *if_not_exists)?;
+        id.map(|id| (id, client.describe_topic(name).map_or(Vec::new(), |it| it.notices)))
+    };
+    if let Some((id, notices)) = created {
+        notes(&notices);
+        print_line(&format!("created {name}, partitions: {partitions}, id: {}", show_id(id)))?;
+    } else {
+        let topic = client.describe_topic(name)?;
+        let (partitions, id) = (topic.partitions.len(), show_id(topic.id));
+        print_line(&format!("found {name}, partitions: {partitions}, id: {id}"))?;
     }
     // The topic exists, so the command has succeeded even if this request fails.
     if let Ok(topic) = client.describe_topic(name) {

@@ -71,7 +71,7 @@ impl<I: Io> Control<I> {
         file: TopicFile,
         shards: Vec<ShardBox>,
     ) -> Result<Control<I>, ControlError> {
-        let (lifecycle, published) = (Lifecycle::new(), Published::new(&dirs));
+        let (lifecycle, published) = (Lifecycle::new(), Published::new(&dirs, shards.len() as u16));
         let (mut disk, removals) = (Disk::new(io), Removals::default());
         let producer_ids = ProducerIds::load(&mut disk.blocking(), dirs.first())?;
         let mut cx = Context { config, disk, dirs, removals, producer_ids, published, shards };

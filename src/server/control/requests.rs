@@ -34,6 +34,9 @@ impl<I: Io> Control<I> {
                     access.handle(&call, rights.principal(), &cx.shards);
                 }
                 AdminBody::Kafka(call) => kafka::handle(call, rights, cx, topics, kafka_jobs),
+                AdminBody::Reassign(call) => {
+                    kafka::reassignments::alter(*call, &rights, cx, topics)
+                }
                 AdminBody::Native { from, api, bytes } => {
                     if let Some(result) = self.serve_native(from, api, &bytes, rights).transpose() {
                         self.cx.respond(from, result);
@@ -79,7 +82,7 @@ impl<I: Io> Control<I> {
             Some(Api::AddPartitions) => {
                 let AddPartitionsRequest { name, partitions } = parse(body)?;
                 let entry = topics.plan_growth(cx, name, partitions)?;
-                topics.add_partitions(ReplyTo::Native(from), entry, partitions);
+                topics.add_partitions(ReplyTo::Native(from), entry, partitions, Vec::new());
                 Ok(None)
             }
             Some(Api::DeleteTopic) => {
@@ -117,6 +120,7 @@ fn may_begin(request: &AdminBody, topics: &Topics) -> bool {
     !topics.is_adding()
         || match request {
             AdminBody::Kafka(call) => kafka::only_creates(&call.request, is_taken),
+            AdminBody::Reassign(_) => false,
             AdminBody::Native { api, bytes, .. } => {
                 *api == Api::CreateTopic.to_wire()
                     && CreateRequest::parse(bytes).is_ok_and(|request| !is_taken(request.name))
@@ -145,8 +149,12 @@ fn describe(
     let partitions = entry.partitions.iter().zip(&states).map(|(one, state)| info(one, state));
     let (settings, partitions) = (topics.settings(&entry.name), partitions.collect());
     let shows_configs = rights.allows(Operation::DescribeConfigs, Resource::Topic(&entry.name));
-    let (configs, notices) =
+    let (configs, mut notices) =
         if shows_configs { config_entries(&settings) } else { Default::default() };
+    let moves = Vec::from_iter(topics.pending_moves(&entry).iter().map(|(index, shard)| {
+        format!("partition {index} moves to shard {shard} at the next start")
+    }));
+    notices.extend(moves.iter().map(String::as_str));
     encode(&DescribeResponse { name: &entry.name, id: entry.id, configs, partitions, notices })
 }
 

@@ -22,6 +22,7 @@ use crate::io::blocking::BlockingFs;
 use crate::io::process::lock::DirLock;
 use crate::io::{Errno, Io};
 use crate::log::datadir::{DataDirError, io};
+use crate::policy::place::PartitionCounts;
 use crate::types::Offset;
 
 pub(super) use creation::{CreationSyncs, NewPartition, syncfs_pays};
@@ -175,20 +176,29 @@ impl DataDirs {
         }
     }
 
-    /// Chooses directories for `count` new partitions: as in Kafka, always the one with the fewest.
-    /// Returns `None` if all are offline.
+    /// Chooses directories for the `count` partitions of a new topic. Returns `None` if all are
+    /// offline.
     pub fn choose(&self, count: u32) -> Option<Vec<usize>> {
-        let mut loads: Vec<(usize, usize)> = (0..self.dirs.len())
-            .filter(|&at| self.dirs[at].failed.is_none())
-            .map(|at| (self.dirs[at].partition_count, at))
-            .collect();
-        let mut chosen = Vec::new();
-        for _ in 0..count {
-            let least = loads.iter_mut().min()?;
-            least.0 += 1;
-            chosen.push(least.1);
+        self.choose_for([("", count as usize)].into_iter())
+    }
+
+    /// Like [`DataDirs::choose`] for several topics, each with its number of new partitions.
+    pub(super) fn choose_for<'a>(
+        &self,
+        topics: impl Iterator<Item = (&'a str, usize)>,
+    ) -> Option<Vec<usize>> {
+        if self.all_failed() {
+            return None;
         }
-        Some(chosen)
+        let online = Vec::from_iter((0..self.dirs.len()).filter(|at| self.is_online(*at)));
+        let counts = online.iter().map(|at| self.dirs[*at].partition_count);
+        let mut counts = PartitionCounts::from(Vec::from_iter(counts));
+        let chosen = topics.flat_map(|(topic, count)| {
+            let existing = self.placement.get(topic).into_iter().flat_map(BTreeMap::values);
+            let existing = existing.filter_map(|at| online.binary_search(at).ok());
+            counts.place_by_total(existing, count)
+        });
+        Some(chosen.map(|position| online[position]).collect())
     }
 
     /// Durably creates a partition's directory and files.

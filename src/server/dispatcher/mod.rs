@@ -160,6 +160,9 @@ impl Dispatcher {
                 }
             }
             ControlRequest::Limited { request, rights } => self.dispatch_for(*request, rights, now),
+            ControlRequest::Extra { call, rights } if !call.is_for_coordinator() => {
+                self.pass_on(call.from, AdminBody::Reassign(call), rights);
+            }
             ControlRequest::Extra { call, rights } => {
                 self.groups.forward(&self.shards, AnyCall::Extra(call), rights);
             }

@@ -29,6 +29,13 @@ const DELETE: i8 = 1;
 const APPEND: i8 = 2;
 const SUBTRACT: i8 = 3;
 
+/// `kafka-reassign-partitions --verify` deletes these settings of every broker.
+const THROTTLES: [&str; 3] = [
+    "leader.replication.throttled.rate",
+    "follower.replication.throttled.rate",
+    "replica.alter.log.dirs.io.max.bytes.per.second",
+];
+
 /// New values by setting name; `None` removes the override.
 type Changes = BTreeMap<String, Option<String>>;
 
@@ -231,26 +238,33 @@ pub(super) fn update<I: Io>(
     IncrementalAlterConfigsResponse { throttle_time_ms: 0, responses }
 }
 
-/// `changes` receives the topic's effective settings.
+/// `changes` receives the topic's effective settings. Returns `None` if there is nothing to do.
 fn plan<I>(
     admin: &Admin<'_, I>,
     resource_type: i8,
     name: &str,
     changes: impl FnOnce(&[SettingRow]) -> ItemResult<Changes>,
-) -> ItemResult<AlterPlan> {
+) -> ItemResult<Option<AlterPlan>> {
     check(admin.rights, Operation::AlterConfigs, resource_type, name)?;
     if resource_type != TOPIC {
+        let clears_throttles = |all: Changes| {
+            !all.is_empty()
+                && all.iter().all(|(key, to)| to.is_none() && THROTTLES.contains(&&**key))
+        };
+        if resource_type == BROKER && changes(&[]).is_ok_and(clears_throttles) {
+            return Ok(None);
+        }
         let why = "only topics can be altered; other settings are flags of `ringlog serve`";
         return Err(invalid(why));
     }
     let changes = changes(&admin.topics.settings(&admin.topics.get(name)?.name).rows)?;
     let changes: Vec<_> = changes.iter().map(|(k, v)| (k.as_str(), v.as_deref())).collect();
-    Ok(admin.topics.plan_alter(name, &changes)?)
+    Ok(Some(admin.topics.plan_alter(name, &changes)?))
 }
 
 /// Applies the valid plans together. Each has the type and the name of its resource.
 fn apply<I: Io>(
-    planned: Vec<(i8, &String, ItemResult<AlterPlan>)>,
+    planned: Vec<(i8, &String, ItemResult<Option<AlterPlan>>)>,
     admin: &mut Admin<'_, I>,
     validate_only: bool,
 ) -> Vec<AlteredResource> {
@@ -258,7 +272,7 @@ fn apply<I: Io>(
     for (resource_type, name, plan) in planned {
         let ((error_code, error_message), resource_name) = (error_fields(&plan), name.clone());
         responses.push(AlteredResource { error_code, error_message, resource_type, resource_name });
-        plans.extend(plan.ok().filter(|_| !validate_only));
+        plans.extend(plan.ok().flatten().filter(|_| !validate_only));
     }
     let altered = admin.topics.alter(admin.cx, plans).map_err(ItemError::from);
     for response in responses.iter_mut().filter(|one| one.error_code == Code::NONE) {

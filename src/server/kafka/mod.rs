@@ -1,7 +1,8 @@
-//! Kafka's admin requests: topics, configs and log directories. They are translated to the
-//! same operations that the native protocol uses.
+//! Kafka's admin requests: topics, configs, reassignments and log directories. They are translated
+//! to the same operations that the native protocol uses.
 
 mod configs;
+pub(super) mod reassignments;
 mod topics;
 
 use std::collections::{HashMap, HashSet};
@@ -25,6 +26,7 @@ use crate::shard::kafka::{Call, Caller};
 pub(super) use topics::TopicJobs;
 
 /// The error code and message for one item of a request.
+#[derive(Clone)]
 pub(super) struct ItemError(pub Code, pub String);
 
 impl From<AdminError> for ItemError {
@@ -81,6 +83,14 @@ impl<I> Admin<'_, I> {
     }
 }
 
+/// The brokers as a client sees them. Inside a native request, a broker's id is its shard's number.
+fn brokers<I>(of_listener: Option<Arc<Cluster>>, cx: &Context<I>) -> Arc<Cluster> {
+    of_listener.unwrap_or_else(|| {
+        let (id, ports) = (cx.dirs.cluster_id().to_owned(), vec![0; cx.shards.len()]);
+        Arc::new(Cluster { id, first_node: 0, host: String::new(), ports, creates_topics: false })
+    })
+}
+
 pub(super) fn handle<I: Io>(
     call: Box<Call>,
     rights: Rights,
@@ -89,7 +99,7 @@ pub(super) fn handle<I: Io>(
     jobs: &mut TopicJobs,
 ) {
     let caller = call.caller;
-    let cluster = &call.cluster.expect("the native protocol carries only group requests");
+    let cluster = &brokers(call.cluster, cx);
     let admin = &mut Admin { cx, topics, caller, cluster, rights: &rights };
     let response: Response = match call.request {
         Request::Metadata(request) => return jobs.auto_create(admin, request),
@@ -103,6 +113,7 @@ pub(super) fn handle<I: Io>(
         Request::AlterConfigs(request) => configs::replace(admin, request).into(),
         Request::IncrementalAlterConfigs(request) => configs::update(admin, request).into(),
         Request::DescribeLogDirs(request) => describe_log_dirs(admin, &request).into(),
+        Request::ListPartitionReassignments(request) => reassignments::list(admin, &request).into(),
         _ => unreachable!("other threads answer {:?}", caller.head.api),
     };
     if matches!(caller.head.api, ApiKey::AlterConfigs | ApiKey::IncrementalAlterConfigs) {

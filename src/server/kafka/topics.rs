@@ -22,6 +22,7 @@ use crate::shard::kafka::Caller;
 use crate::shard::kafka::cluster::Cluster;
 use crate::shard::kafka::named::{NO_ID, Named, once_each};
 use crate::throttle::LogThrottle;
+use crate::types::ShardId;
 
 /// The topic limit of CreateTopics, whose response lists all settings of each topic.
 const CREATED_MAX: usize = 10_000;
@@ -212,12 +213,17 @@ fn create_one<I: Io>(
     admin.rights.check_create(&asked.name)?;
     not_internal(&asked.name)?;
     let partitions = partitions_of(admin, asked)?.unwrap_or(admin.cx.config.kafka.partitions);
+    let mut assigned = Vec::from_iter(&asked.assignments);
+    assigned.sort_by_key(|one| one.partition_index);
+    let is_whole = (0..).zip(&assigned).all(|(index, one)| one.partition_index == index);
+    let shards = shards_of(admin, assigned.iter().map(|one| &one.broker_ids[..]), is_whole)?;
     let mut configs = Vec::new();
     for CreatableTopicConfig { name, value } in &asked.configs {
         let missing = || ItemError(Code::INVALID_CONFIG, format!("{name:?} needs a value"));
         configs.push((name.as_str(), value.as_deref().ok_or_else(missing)?));
     }
-    let plan = admin.topics.plan(admin.cx, &asked.name, partitions, &configs)?;
+    let mut plan = admin.topics.plan(admin.cx, &asked.name, partitions, &configs)?;
+    plan.shards = shards;
     let setting = |row: &SettingRow| {
         let (value, source) = row.as_given();
         CreatableTopicConfigs {
@@ -249,12 +255,14 @@ fn grow_one<I: Io>(
     admin.rights.check_topic(Operation::Alter, &asked.name)?;
     let total = u32::try_from(asked.count).unwrap_or(0);
     let entry = admin.topics.plan_growth(admin.cx, &asked.name, total)?;
+    let mut shards = Vec::new();
     if let Some(assigned) = &asked.assignments {
         let brokers = assigned.iter().map(|one| &one.broker_ids[..]);
-        check_replicas(admin, brokers, entry.partitions.len() + assigned.len() == total as usize)?;
+        shards =
+            shards_of(admin, brokers, entry.partitions.len() + assigned.len() == total as usize)?;
     }
     if let Some(reply_to) = reply_to {
-        admin.topics.add_partitions(reply_to, entry, total);
+        admin.topics.add_partitions(reply_to, entry, total, shards);
     }
     Ok(())
 }
@@ -290,33 +298,30 @@ fn partitions_of<I>(admin: &Admin<'_, I>, asked: &CreatableTopic) -> ItemResult<
             );
             Err(ItemError(Code::INVALID_REPLICATION_FACTOR, why))
         }
-        (assigned, -1, -1) => {
-            let mut indexes: Vec<i32> = assigned.iter().map(|one| one.partition_index).collect();
-            indexes.sort_unstable();
-            let is_whole = indexes.into_iter().eq(0..assigned.len() as i32);
-            check_replicas(admin, assigned.iter().map(|one| &one.broker_ids[..]), is_whole)?;
-            Ok(Some(assigned.len() as u32))
-        }
+        (assigned, -1, -1) => Ok(Some(assigned.len() as u32)),
         _ => {
             Err(invalid("give either an assignment, or the partitions and the replication factor"))
         }
     }
 }
 
-/// Validates a replica assignment, which is then ignored: `policy::place` chooses the shard.
-fn check_replicas<'a, I>(
-    admin: &Admin<'_, I>,
-    mut brokers: impl Iterator<Item = &'a [i32]>,
+/// Returns the shard of each partition in a replica assignment, which is that of its first broker.
+fn shards_of<'a, I>(
+    Admin { cx, cluster, .. }: &Admin<'_, I>,
+    brokers: impl Iterator<Item = &'a [i32]>,
     is_whole: bool,
-) -> ItemResult {
-    let nodes: Vec<i32> = admin.cluster.nodes().map(|node| node.node_id).collect();
-    let is_lenient = admin.cx.config.kafka.accepts_any_replication;
-    let is_valid = |ids: &[i32]| {
-        (ids.len() == 1 || is_lenient && ids.len() > 1) && ids.iter().all(|id| nodes.contains(id))
+) -> ItemResult<Vec<ShardId>> {
+    let shard = |ids: &[i32]| {
+        let is_valid = (ids.len() == 1 || cx.config.kafka.accepts_any_replication)
+            && ids.iter().all(|id| cluster.shard_of_node(*id).is_some());
+        cluster.shard_of_node(*ids.first().filter(|_| is_valid)?)
     };
-    if is_whole && brokers.all(is_valid) {
-        return Ok(());
-    }
-    let why = format!("ringlog has no replication: name one of {nodes:?} for each new partition");
-    Err(ItemError(Code::INVALID_REPLICA_ASSIGNMENT, why))
+    brokers.map(shard).collect::<Option<_>>().filter(|_| is_whole).ok_or_else(|| {
+        let nodes: Vec<i32> = cluster.nodes().map(|node| node.node_id).collect();
+        let why = format!(
+            "name one of the brokers {nodes:?} for each new partition, and only one, because \
+             ringlog has no replication"
+        );
+        ItemError(Code::INVALID_REPLICA_ASSIGNMENT, why)
+    })
 }

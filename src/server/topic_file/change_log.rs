@@ -10,8 +10,8 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Deleted, StoredTopic, TopicFile, random_id};
-use crate::format::checksum::crc32c;
+use super::placement::TopicPlacement;
+use super::{Deleted, StoredTopic, TopicFile, checked_line, random_id};
 use crate::format::identity::render_uuid;
 use crate::io::blocking::BlockingFs;
 use crate::io::op::OpenHow;
@@ -32,6 +32,8 @@ struct Change {
     topic: Option<StoredTopic>,
     is_compaction_paused: bool,
     deleted: Vec<Deleted>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    placement: Option<TopicPlacement>,
 }
 
 /// Writes the topic file and its change log.
@@ -59,6 +61,8 @@ impl TopicWriter {
         file.change_log = has_log.then(|| render_uuid(random_id()));
         let text = file.render();
         b.replace_file(&dir.join(super::FILE_NAME), text.as_bytes())?;
+        let listed: HashSet<&String> = file.topics.iter().map(|topic| &topic.id).collect();
+        file.placements.retain(|id, _| listed.contains(id));
         if has_log {
             self.log_bytes_max = LOG_BYTES_MIN.max(text.len() as u64);
         } else {
@@ -82,8 +86,7 @@ impl TopicWriter {
             [only] => serde_json::to_string(only),
             all => serde_json::to_string(all),
         };
-        let json = json.expect("strings, numbers and maps always render");
-        let line = format!("{:08x} {json}\n", crc32c(json.as_bytes()));
+        let line = checked_line::render(&json.expect("strings, numbers and maps always render"));
         let end = self.log_bytes + line.len() as u64;
         if end > self.log_bytes_max || self.write(b, dir, line.as_bytes()).is_err() {
             self.log_bytes_max = 0;
@@ -124,6 +127,7 @@ fn states(file: &TopicFile, log: &str, names: &[&str]) -> Vec<Change> {
             topic: topic.cloned(),
             is_compaction_paused: topic.is_some_and(|one| file.compaction_paused.contains(&one.id)),
             deleted: deleted.remove(name).unwrap_or_default(),
+            placement: topic.and_then(|one| file.placements.get(&one.id).cloned()),
         }
     };
     names.iter().map(state).collect()
@@ -147,7 +151,7 @@ fn create<I: Io>(b: &mut BlockingFs<'_, I>, path: &Path) -> Result<(), Errno> {
 pub(crate) fn replay(file: &mut TopicFile, bytes: &[u8]) -> Result<(), String> {
     let (mut changes, mut invalid) = (Vec::new(), None);
     for (number, line) in (1..).zip(bytes.split(|byte| *byte == b'\n')) {
-        let Some(json) = checked(line) else {
+        let Some(json) = checked_line::parse(line) else {
             invalid.get_or_insert(number);
             continue;
         };
@@ -168,7 +172,9 @@ pub(crate) fn replay(file: &mut TopicFile, bytes: &[u8]) -> Result<(), String> {
     let names = file.topics.iter().enumerate().map(|(at, topic)| (topic.name.clone(), at));
     let mut slot_of: HashMap<String, usize> = names.collect();
     let mut slots: Vec<Option<StoredTopic>> = file.topics.drain(..).map(Some).collect();
-    for Change { generation, name, topic, is_compaction_paused, deleted, .. } in changes {
+    for Change { generation, name, topic, is_compaction_paused, deleted, placement, .. } in changes
+    {
+        file.placements.extend(topic.as_ref().map(|topic| topic.id.clone()).zip(placement));
         if let Some(topic) = topic.as_ref().filter(|_| !is_compaction_paused) {
             file.compaction_paused.remove(&topic.id);
         }
@@ -181,10 +187,4 @@ pub(crate) fn replay(file: &mut TopicFile, bytes: &[u8]) -> Result<(), String> {
     }
     file.topics = slots.into_iter().flatten().collect();
     Ok(())
-}
-
-/// Returns the JSON of a line if its checksum matches.
-fn checked(line: &[u8]) -> Option<&[u8]> {
-    let (checksum, json) = line.split_at_checked(9)?;
-    (checksum == format!("{:08x} ", crc32c(json)).as_bytes()).then_some(json)
 }

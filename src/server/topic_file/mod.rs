@@ -5,6 +5,8 @@
 //! It is a plain file because Kafka brokers ignore unknown files but refuse unknown directories.
 
 pub(crate) mod change_log;
+mod checked_line;
+pub(crate) mod placement;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -43,6 +45,9 @@ pub struct TopicFile {
     pub deleted: Vec<Deleted>,
     #[serde(default, rename = "topic")]
     pub topics: Vec<StoredTopic>,
+    /// Those of unlisted topics mean nothing, and go with the next rewrite.
+    #[serde(skip)]
+    pub(super) placements: placement::Placements,
 }
 
 /// A data directory, recognized by its id wherever it is mounted.
@@ -123,6 +128,7 @@ impl Default for TopicFile {
             directories: Vec::new(),
             deleted: Vec::new(),
             topics: Vec::new(),
+            placements: BTreeMap::new(),
         }
     }
 }
@@ -134,14 +140,14 @@ impl TopicFile {
         if file.version != VERSION {
             return Err(format!("version {} (this server reads {VERSION})", file.version));
         }
-        Ok(file)
+        Ok(TopicFile { placements: placement::parse(text), ..file })
     }
 
     pub fn render(&self) -> String {
         let body = toml::to_string(self).expect("strings, numbers and maps always render");
-        format!(
-            "# Topics of this ringlog data directory. Change them with `ringlog topic`.\n{body}"
-        )
+        let head = "# Topics of this ringlog data directory. Change them with `ringlog topic`.";
+        let placed = self.topics.iter().filter_map(|it| self.placements.get_key_value(&it.id));
+        format!("{head}\n{body}{}", String::from_iter(placed.map(placement::render)))
     }
 
     pub fn find(&self, name: &str) -> Option<&StoredTopic> {

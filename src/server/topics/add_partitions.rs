@@ -15,6 +15,7 @@ use crate::server::dirs::CreationSyncs;
 use crate::server::error::{AdminResult, invalid_request, storage_error};
 use crate::server::topic_file::StoredTopic;
 use crate::shard::catalogue::TopicEntry;
+use crate::types::ShardId;
 
 impl Topics {
     /// Checks that a topic can grow to `total` partitions, and returns it.
@@ -39,11 +40,23 @@ impl Topics {
     }
 
     /// Queues the growth that [`Topics::plan_growth`] has allowed. [`Topics::advance`] ends the
-    /// request.
-    pub fn add_partitions(&mut self, reply_to: ReplyTo, entry: Arc<TopicEntry>, total: u32) {
+    /// request. `shards` has one for each new partition, or none.
+    pub fn add_partitions(
+        &mut self,
+        reply_to: ReplyTo,
+        entry: Arc<TopicEntry>,
+        total: u32,
+        shards: Vec<ShardId>,
+    ) {
         let stored = self.file().topics[self.file().position(&entry.name)].clone();
         let topic = StoredTopic { partitions: total, ..stored };
-        self.queue.push(Addition { reply_to, topic, existing: Some(entry), notices: Vec::new() });
+        self.queue.push(Addition {
+            reply_to,
+            topic,
+            existing: Some(entry),
+            shards,
+            notices: Vec::new(),
+        });
     }
 
     /// `chosen` has a data directory for each new partition.
@@ -58,7 +71,7 @@ impl Topics {
             addition.new_indexes().map(|index| cx.dirs.place(&addition.topic.name, index))
         });
         let dirs: Vec<usize> = earlier.zip(chosen).map(|(at, new)| at.unwrap_or(*new)).collect();
-        let topics = self.place_in_dirs(cx, step, &dirs);
+        let topics = self.place(cx, step, &dirs);
         let created = self.create_dirs(cx, step, &dirs, CreationSyncs::SharedInOrder);
         let results = self.report(cx, &topics, created);
         let grown = topics.into_iter().zip(&results).filter(|(_, result)| result.is_ok());

@@ -11,6 +11,7 @@ use std::sync::Arc;
 use ringlog_kafka::stored::is_internal_topic;
 
 use super::alter::log_weaker_acks;
+use super::leaders::NewLeader;
 use super::opening::Opening;
 use super::queue::Addition;
 use super::{FinishedChange, ReplyTo, Topics, check_name, window};
@@ -25,12 +26,14 @@ use crate::server::topic_file::{StoredTopic, random_id, topic_id};
 use crate::shard::catalogue::TopicEntry;
 use crate::shard::internal::InternalError;
 use crate::shard::mailbox::InternalTopic;
-use crate::types::Handle;
+use crate::types::{Handle, ShardId};
 
 /// A validated topic that is ready to be created.
 pub(crate) struct TopicPlan {
     pub topic: StoredTopic,
     pub settings: EffectiveSettings,
+    /// The shard of each partition, or none if the server is to choose.
+    pub shards: Vec<ShardId>,
 }
 
 impl Topics {
@@ -66,7 +69,7 @@ impl Topics {
             unflushed_bytes: window::of(&settings.settings, cx.config.frame_bytes_max),
             shows_durable: settings.settings.log.flush.promises_durable(),
         };
-        Ok(TopicPlan { topic, settings })
+        Ok(TopicPlan { topic, settings, shards: Vec::new() })
     }
 
     pub(super) fn check_partition_limit<I>(&self, cx: &Context<I>, count: u32) -> AdminResult {
@@ -85,9 +88,10 @@ impl Topics {
     }
 
     /// Queues a new topic. [`Topics::advance`] ends the request.
-    pub fn create(&mut self, reply_to: ReplyTo, TopicPlan { topic, settings }: TopicPlan) {
+    pub fn create(&mut self, reply_to: ReplyTo, TopicPlan { topic, settings, shards }: TopicPlan) {
         log_weaker_acks(&topic, self.defaults.settings().log.flush, settings.settings.log.flush);
-        self.queue.push(Addition { reply_to, topic, existing: None, notices: settings.notices });
+        let notices = settings.notices;
+        self.queue.push(Addition { reply_to, topic, existing: None, shards, notices });
     }
 
     fn unpublished(&self) -> impl Iterator<Item = &Arc<TopicEntry>> {
@@ -142,8 +146,8 @@ impl Topics {
 
     /// Does the disk work of one step, and has the shards open its partitions.
     fn add<I: Io>(&mut self, cx: &mut Context<I>, mut step: Vec<Addition>) {
-        let count = step.iter().map(|addition| addition.new_indexes().len() as u32).sum();
-        let results = match cx.dirs.choose(count) {
+        let wanted = step.iter().map(|it| (it.topic.name.as_str(), it.new_indexes().len()));
+        let results = match cx.dirs.choose_for(wanted) {
             _ if self.is_stopping => {
                 Err((ErrorCode::ShuttingDown, "the server is stopping".into()))
             }
@@ -153,7 +157,7 @@ impl Topics {
         };
         let results = results.unwrap_or_else(|error| vec![Err(error); step.len()]);
         let mut opening = Opening::new(cx.shards.len());
-        for (Addition { reply_to, topic, existing, notices }, result) in
+        for (Addition { reply_to, topic, existing, shards, notices }, result) in
             step.into_iter().zip(results)
         {
             if let Err(error) = result {
@@ -162,7 +166,8 @@ impl Topics {
             }
             let (file, defaults) = (self.store.file(), &self.defaults);
             let existing = existing.as_ref().map_or(&[][..], |entry| &entry.partitions);
-            let assigned = self.table.assign(cx, file, defaults, &topic, Some(existing));
+            let leaders = shards.into_iter().map(|shard| NewLeader { shard, last: None }).collect();
+            let assigned = self.table.assign(cx, file, defaults, &topic, Some(existing), leaders);
             opening.add(cx, reply_to, assigned, notices);
         }
         opening.begin(&cx.shards);
@@ -176,7 +181,7 @@ impl Topics {
         step: &mut [Addition],
         dirs: &[usize],
     ) -> AdminResult<Vec<AdminResult>> {
-        let topics = self.place_in_dirs(cx, step, dirs);
+        let topics = self.place(cx, step, dirs);
         self.store.begin_create(&mut cx.disk, &topics).map_err(storage_error)?;
         let created = self.create_dirs(cx, step, dirs, CreationSyncs::Shared);
         self.store.end_create(&mut cx.disk, &Vec::from_iter(created.iter().map(Result::is_ok)));
@@ -186,18 +191,40 @@ impl Topics {
         Ok(self.report(cx, &topics, created))
     }
 
-    /// Notes the directories of the new partitions in their topics, and returns those.
-    pub(super) fn place_in_dirs<I>(
-        &self,
+    /// Notes the directories of the new partitions in their topics, chooses their shards, and
+    /// returns the topics.
+    pub(super) fn place<I>(
+        &mut self,
         cx: &Context<I>,
         step: &mut [Addition],
-        dirs: &[usize],
+        mut dirs: &[usize],
     ) -> Vec<StoredTopic> {
-        let mut numbers = dirs.iter().filter_map(|&at| cx.dirs.number(at));
+        let (mut loads, shard_count) = (self.table.loads().clone(), cx.shards.len());
+        // A shard has a journal in each directory that it uses, so it should use few of them.
+        let divides =
+            |n: &usize| [shard_count, cx.dirs.dirs().len()].iter().all(|it| it.is_multiple_of(*n));
+        let classes = (1..=shard_count).rfind(divides).unwrap_or(1);
         let place = |addition: &mut Addition| {
-            let own: Vec<u16> = numbers.by_ref().take(addition.new_indexes().len()).collect();
-            addition.topic.dirs.extend(self.file().numbers_of(own.into_iter()));
-            addition.topic.clone()
+            let (indexes, Addition { topic, shards, .. }) = (addition.new_indexes(), addition);
+            let own = dirs.split_off(..indexes.len()).expect("each partition has a directory");
+            topic
+                .dirs
+                .extend(self.file().numbers_of(own.iter().filter_map(|at| cx.dirs.number(*at))));
+            let mut placement = self.file().placements.get(&topic.id).cloned().unwrap_or_default();
+            // An attempt that has failed may have left more.
+            placement.shards.truncate(indexes.start as usize);
+            shards.iter().for_each(|shard| loads.add(shard.0.into()));
+            if shards.is_empty() {
+                let existing = placement.shards.iter().map(|shard| usize::from(*shard));
+                let suits = |nth: usize, shard| shard % classes == own[nth] % classes;
+                let chosen = loads.place(existing, own.len(), suits);
+                shards.extend(chosen.into_iter().map(|shard| ShardId(shard as u16)));
+            }
+            placement.shards.extend(shards.iter().map(|shard| shard.0));
+            placement.epochs.resize(placement.shards.len(), 0);
+            (placement.node, placement.shard_count) = (cx.dirs.node_id(), shard_count as u16);
+            self.store.prepare_placement(&topic.id, placement);
+            topic.clone()
         };
         step.iter_mut().map(place).collect()
     }

@@ -7,6 +7,7 @@
 //! | `queue`, `opening`                             | new partitions before and after the disk    |
 //! | `store`                                        | makes changes of the topic file durable     |
 //! | `partitions`                                   | the catalogue, handles, offline partitions  |
+//! | `leaders`, `released`, `reassign`              | the shards at a start, and pending moves    |
 //! | `groups_link`                                  | tells the group coordinator about topics    |
 //! | `startup`, `adoption`                          | reconcile the topic file with the disks     |
 //! | `window`                                       | the bound on unflushed bytes, for recovery  |
@@ -17,9 +18,12 @@ mod alter;
 mod create;
 mod delete;
 mod groups_link;
+mod leaders;
 mod opening;
 mod partitions;
 mod queue;
+mod reassign;
+mod released;
 mod startup;
 mod store;
 pub(super) mod window;
@@ -43,6 +47,7 @@ use crate::shard::mailbox::{ToCompact, ToShard};
 use crate::shard::upload::InventoryTopic;
 use crate::types::{Handle, Offset};
 use delete::PendingDelete;
+use leaders::NewLeader;
 use opening::Opening;
 use partitions::{OpenOrders, PartitionTable};
 use queue::AdditionQueue;
@@ -54,6 +59,7 @@ pub use super::topic_file::{StoredTopic, TopicFile};
 pub use crate::compat::server_topics::*;
 pub(super) use alter::AlterPlan;
 pub(super) use groups_link::GroupsLink;
+pub(super) use reassign::PartitionMove;
 
 /// The request that waits for the shards to open or close a topic's partitions.
 #[derive(Copy, Clone)]
@@ -82,6 +88,8 @@ pub(super) struct Topics {
     defaults: TopicDefaults,
     store: TopicStore,
     table: PartitionTable,
+    /// The shards that the start has chosen, until it opens the partitions.
+    leaders: Vec<Vec<NewLeader>>,
     groups: GroupsLink,
     queue: AdditionQueue,
     opening: Vec<Opening>,
@@ -97,7 +105,9 @@ impl Topics {
         if !defaults.settings().log.tiering.has_store {
             startup::check_nothing_evicted(cx)?;
         }
+        let were_listed = !file.topics.is_empty();
         let mut unservable = startup::reconcile(cx, &mut file, &defaults)?;
+        let leaders = leaders::choose(cx, &file, were_listed);
         let mut store = TopicStore::open(&mut cx.disk, cx.dirs.first(), file)?;
         startup::replay_journals(cx, &mut store, &mut unservable)?;
         let (queue, opening, deleting, finished, is_stopping) = Default::default();
@@ -107,6 +117,7 @@ impl Topics {
             defaults,
             store,
             table,
+            leaders,
             groups,
             queue,
             opening,
@@ -119,11 +130,13 @@ impl Topics {
     /// Builds the catalogue and sends every partition to its shard for recovery.
     pub fn open_all<I>(&mut self, cx: &Context<I>) {
         let (file, mut orders) = (self.store.file(), OpenOrders::new());
-        let entries = file.topics.iter().map(|topic| {
-            let (entry, mut more) = self.table.assign(cx, file, &self.defaults, topic, None);
-            orders.append(&mut more);
-            Arc::new(entry)
-        });
+        let entries =
+            file.topics.iter().zip(std::mem::take(&mut self.leaders)).map(|(topic, leaders)| {
+                let (entry, mut more) =
+                    self.table.assign(cx, file, &self.defaults, topic, None, leaders);
+                orders.append(&mut more);
+                Arc::new(entry)
+            });
         let catalogue = Catalogue::new(entries.collect());
         self.publish(cx, catalogue);
         orders.into_iter().for_each(|(shard, order)| cx.send(shard, order));
@@ -132,6 +145,7 @@ impl Topics {
     /// Called when all partitions are recovered and none has taken an append yet. Returns true if
     /// the coordinator is now loading stored transactions.
     pub fn on_recovered<I: Io>(&mut self, cx: &mut Context<I>) -> bool {
+        leaders::record(cx, &mut self.store, self.table.catalogue());
         window::reset_all(cx, &mut self.store, self.table.catalogue(), &self.defaults);
         self.groups.resume_deletions(self.file(), cx.dirs.are_all_online(self.file()));
         self.groups.resume_transactions()
@@ -249,7 +263,8 @@ impl Topics {
             let dir = |index| Some(dirs.online(dirs.place(name, index)?)?.log_dir(name, index));
             let dirs = entry.partitions.iter().map(|one| dir(one.index)).collect();
             let mode = effective.settings.log.tiering.mode;
-            Arc::new(InventoryTopic { entry: Arc::clone(entry), settings, mode, dirs })
+            let next_shards = self.next_shards(entry, cx.shards.len());
+            Arc::new(InventoryTopic { entry: Arc::clone(entry), settings, mode, dirs, next_shards })
         };
         let topics = self.catalogue().topics().iter();
         topics

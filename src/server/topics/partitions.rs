@@ -1,13 +1,14 @@
-//! The catalogue of partitions that all threads share: assigns each its handle and shard, and
-//! records why a partition is offline.
+//! The catalogue of partitions that all threads share: assigns each its handle, and records
+//! why a partition is offline.
 
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
 use super::adoption;
+use super::leaders::NewLeader;
 use crate::log::Visibility;
-use crate::policy::place::ShardLoads;
+use crate::policy::place::PartitionCounts;
 use crate::server::context::Context;
 use crate::server::dirs::Unservable;
 use crate::server::topic_config::{EffectiveSettings, TopicDefaults};
@@ -24,7 +25,7 @@ pub(super) struct PartitionTable {
     /// Handle indexes of deleted partitions, for reuse.
     free_indexes: Vec<u32>,
     next_index: u32,
-    loads: ShardLoads,
+    loads: PartitionCounts,
     unservable: Unservable,
     offline: HashMap<Handle, String>,
 }
@@ -32,7 +33,7 @@ pub(super) struct PartitionTable {
 impl PartitionTable {
     pub fn new(unservable: Unservable, shards: usize) -> PartitionTable {
         let (catalogue, free_indexes, next_index, offline) = Default::default();
-        let loads = ShardLoads::new(shards);
+        let loads = PartitionCounts::new(shards);
         PartitionTable { catalogue, free_indexes, next_index, loads, unservable, offline }
     }
 
@@ -44,8 +45,13 @@ impl PartitionTable {
         self.catalogue = Arc::new(catalogue);
     }
 
-    /// Assigns handles and shards to a topic's partitions: to all at startup, or to those that were
-    /// just added to the `existing` ones, and need no recovery.
+    /// The number of partitions on each shard.
+    pub fn loads(&self) -> &PartitionCounts {
+        &self.loads
+    }
+
+    /// Assigns handles and `leaders` to a topic's partitions: to all at startup, or to those that
+    /// were just added to the `existing` ones, and need no recovery.
     pub fn assign<I>(
         &mut self,
         cx: &Context<I>,
@@ -53,15 +59,16 @@ impl PartitionTable {
         defaults: &TopicDefaults,
         topic: &StoredTopic,
         existing: Option<&[PartitionEntry]>,
+        leaders: Vec<NewLeader>,
     ) -> (TopicEntry, OpenOrders) {
         let (name, effective) = (&topic.name, resolve_and_log(file, defaults, topic));
         let (mut partitions, mut orders) = (existing.unwrap_or_default().to_vec(), Vec::new());
-        let first = partitions.len() as u32;
-        let taken = partitions.iter().map(|partition| partition.shard);
-        for (index, shard) in (first..).zip(self.loads.place(taken, topic.partitions - first)) {
+        for (index, NewLeader { shard, last }) in (partitions.len() as u32..).zip(leaders) {
+            self.loads.add(shard.0.into());
             let handle = catalogue::handle(self.allocate_index(), file.generation);
             let entry = PartitionEntry { index, handle, shard, marks: Arc::default() };
             entry.marks.first_new_producer.store(cx.producer_ids.next(), Relaxed);
+            last.into_iter().for_each(|last| _ = entry.marks.last_leader.set(last));
             effective.mark(name, &entry.marks);
             let unservable = self.unservable.get(&(name.clone(), index)).cloned();
             let order = match unservable.map_or_else(|| cx.dirs.locate(file, topic, index), Err) {
@@ -108,7 +115,7 @@ impl PartitionTable {
     pub fn release(&mut self, topic: &TopicEntry) {
         for partition in &topic.partitions {
             self.free_indexes.push(catalogue::handle_index(partition.handle) as u32);
-            self.loads.release(partition.shard);
+            self.loads.remove(partition.shard.0.into());
             self.offline.remove(&partition.handle);
             self.unservable.remove(&(topic.name.clone(), partition.index));
         }

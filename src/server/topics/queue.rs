@@ -6,6 +6,7 @@ use std::sync::Arc;
 use super::ReplyTo;
 use crate::server::topic_file::StoredTopic;
 use crate::shard::catalogue::TopicEntry;
+use crate::types::ShardId;
 
 /// A step takes topics until it has this many new partitions. They share its syncs, and between two
 /// steps the control thread serves the other threads.
@@ -18,6 +19,8 @@ pub(super) struct Addition {
     pub topic: StoredTopic,
     /// `None` for a new topic.
     pub existing: Option<Arc<TopicEntry>>,
+    /// The shard of each new partition. If the client has named none, it is empty until its step.
+    pub shards: Vec<ShardId>,
     pub notices: Vec<String>,
 }
 

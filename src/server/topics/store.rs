@@ -11,6 +11,7 @@ use crate::io::{Errno, Io};
 use crate::server::context::Disk;
 use crate::server::error::{ControlError, path_error};
 use crate::server::topic_file::change_log::TopicWriter;
+use crate::server::topic_file::placement::{Placements, TopicPlacement};
 use crate::server::topic_file::{Deleted, FILE_NAME, StoredTopic, TopicFile, topic_id};
 
 /// On `ENOSPC`, changes that can free space use the reserve files (`dirs::reserve`).
@@ -54,6 +55,37 @@ impl TopicStore {
 
     pub fn file(&self) -> &TopicFile {
         &self.file
+    }
+
+    /// Sets the shards of a topic that is about to be created or to grow, which stores them.
+    pub fn prepare_placement(&mut self, id: &str, placement: TopicPlacement) {
+        self.file.placements.insert(id.to_owned(), placement);
+    }
+
+    /// Replaces the placements of some topics.
+    pub fn reassign<I: Io>(&mut self, disk: &mut Disk<I>, placements: Placements) -> Saved {
+        let topics = self.file.topics.iter().filter(|topic| placements.contains_key(&topic.id));
+        let topics: Vec<StoredTopic> = topics.cloned().collect();
+        let exchange =
+            |(id, new): (String, _)| Some((id.clone(), self.file.placements.insert(id, new)?));
+        let before: Placements = placements.into_iter().filter_map(exchange).collect();
+        self.commit(disk, &topics, IfFull::Fail)
+            .inspect_err(|_| self.file.placements.extend(before))
+    }
+
+    /// Replaces all placements, and rewrites the file if that changes it. A full disk keeps a log
+    /// from storing its new epoch, so moves use the reserve. On an error they stay in memory.
+    pub fn set_placements<I: Io>(
+        &mut self,
+        disk: &mut Disk<I>,
+        placements: Placements,
+        has_moves: bool,
+    ) -> Saved {
+        if std::mem::replace(&mut self.file.placements, placements) == self.file.placements {
+            return Ok(());
+        }
+        let b = if has_moves { disk.blocking().with_reserve() } else { disk.blocking() };
+        self.rewrite(b).map_err(|errno| self.error(errno))
     }
 
     /// Adds topics whose partitions do not exist yet.

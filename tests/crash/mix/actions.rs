@@ -12,8 +12,8 @@ use tracing::info;
 use super::audit::audit;
 use super::writer::{Habits, run_writer};
 use super::{
-    COMPACT_EAGERLY, KEPT, KEYS, LOGS, PLAIN, Scene, Simulation, disk, pressure, remote_acks,
-    standbys, topic_batches,
+    COMPACT_EAGERLY, KEPT, KEYS, LOGS, PLAIN, Scene, Simulation, disk, pressure, reassignments,
+    remote_acks, standbys, topic_batches,
 };
 use crate::settings::values::{Change, TIERED, random_changes, random_tiering_changes};
 use crate::support::kafka::frame;
@@ -42,6 +42,7 @@ const ACTIONS: &[(u64, Action)] = &[
     (3, |it, _| it.spawn_alone(Role::Janitor, delete_records)),
     (1, recreate_plain),
     (5, topic_batches::start),
+    (4, |it, _| it.spawn_alone(Role::Mover, reassignments::move_one)),
     (2, plan_fault),
     (2, fill_disk),
     (1, |it, _| it.spawn_alone(Role::SlowDisk, disk::slow_down)),
@@ -63,6 +64,7 @@ pub fn act(it: &mut Simulation, server: &mut Server) {
         let (network, prng) = (Rc::clone(&it.scene.network), Prng::new(it.prng.draw()));
         it.tasks.spawn(Role::Producer, run_producer(network, id, prng));
     }
+    it.scene.placement.borrow_mut().seen.check(server);
     let index = it.prng.below(2) as usize;
     count_open_transaction(it, server, index);
     let weighted = ACTIONS.iter().flat_map(|(weight, action)| (0..*weight).map(move |_| action));

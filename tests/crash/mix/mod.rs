@@ -23,6 +23,7 @@ mod disk;
 mod ledger;
 mod member;
 mod pressure;
+mod reassignments;
 mod remote_acks;
 mod standbys;
 mod topic_batches;
@@ -92,6 +93,7 @@ const SITUATIONS: &[&str] = &[
     "markers read from the bucket",
     "offloaded jobs",
     "offset commits",
+    "partitions on another shard",
     "passes of internal topics",
     "power cuts after a syncfs",
     "processes with a full control mailbox",
@@ -128,6 +130,7 @@ const FAILOVER_SITUATIONS: &[&str] = &[
     "offloaded jobs",
     "offset commits",
     "owners that return as standbys",
+    "partitions on another shard",
     "processes with a full control mailbox",
     "processes with a full pool",
     "rolls for index memory",
@@ -164,6 +167,7 @@ struct Scene {
     network: Rc<Network>,
     ledger: RefCell<Ledger>,
     leases: RefCell<consumers::Leases>,
+    placement: RefCell<reassignments::Placement>,
     topic_batches: topic_batches::Expectations,
     writer_gate: pressure::WriterGate,
     coverage: RefCell<Coverage>,
@@ -240,6 +244,7 @@ impl Simulation {
                 network,
                 ledger,
                 leases: RefCell::default(),
+                placement: RefCell::default(),
                 topic_batches: Default::default(),
                 writer_gate: Default::default(),
                 coverage,
@@ -340,10 +345,13 @@ impl Simulation {
             options.storage.for_logs(),
             options.limits
         );
+        self.scene.placement.borrow_mut().is_starting = true;
         let mut server = Server::spawn_or_crash(&self.world, &options)?;
         let recovered = server.recover();
         self.scene.add("checkpoints during recovery", server.checkpoints_in_recovery);
-        recovered.inspect_err(|Crashed| self.note_end(&server)).map(|()| server)
+        recovered.inspect_err(|Crashed| self.note_end(&server))?;
+        reassignments::check_start(&self.scene, &server);
+        Ok(server)
     }
 
     /// Takes what only the server knows of its process.

@@ -140,6 +140,8 @@ pub enum Role {
     Janitor,
     /// It changes many topics at once.
     Operator,
+    /// It moves a partition to another shard.
+    Mover,
     /// These two end a state of the disk after a while.
     FullDisk,
     SlowDisk,

@@ -262,8 +262,10 @@ impl Producer {
             let topics = response::<ProduceRequest>(version, &frame).responses;
             for at in members {
                 let Batch { partition, records, .. } = &mut batches[at];
-                let topic = topics.iter().find(|one| one.name == PARTITIONS[*partition].0);
-                let answer = &topic.unwrap().partition_responses[0];
+                let (name, index) = PARTITIONS[*partition];
+                let named = topics.iter().filter(|one| one.name == name);
+                let mut answers = named.flat_map(|topic| &topic.partition_responses);
+                let answer = answers.find(|one| one.index == index).unwrap();
                 if answer.error_code == Code::NONE {
                     let records = std::mem::take(records);
                     self.history().records_acked(*partition, answer.base_offset, &records);

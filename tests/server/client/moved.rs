@@ -4,7 +4,7 @@ use ringlog_client::Record;
 use ringlog_client::blocking::Client;
 
 use crate::support::ports::free_address;
-use crate::support::process::Server;
+use crate::support::process::{Server, ringlog};
 
 #[test]
 fn a_producer_without_idempotence_finds_partitions_that_have_swapped_their_shards() {
@@ -12,9 +12,11 @@ fn a_producer_without_idempotence_finds_partitions_that_have_swapped_their_shard
     let start = || Server::start_at(&address, &dir.path().join("data"), 2, &[], |_| ());
     let (mut server, shard) = (start(), |it: &Server| it.client().partition("t", 0).unwrap().shard);
     let client = Client::connect(&address).unwrap();
-    client.create_topic("earlier", 1, &[]).unwrap();
     client.create_topic("t", 2, &[]).unwrap();
-    client.delete_topic("earlier").unwrap();
+    for swap in [["-p=0", "--shard=1"], ["-p=1", "--shard=0"]] {
+        let moved = ringlog(&["topic", "move", "t", "--server", &address]).args(swap).output();
+        assert!(moved.unwrap().status.success());
+    }
     let mut producer = client.producer("t").idempotence(false).open().unwrap();
     let mut send = |partition| producer.send(Record::new("value").partition(partition)).is_ok();
     assert_eq!([0, 1].map(&mut send), [true; 2]);

@@ -8,6 +8,7 @@ mod golden_frames;
 mod groups;
 mod hostile;
 mod new_topics;
+mod placement;
 pub mod settings;
 
 use std::io::{ErrorKind, Read, Write};

@@ -50,7 +50,9 @@ fn shards_have_equally_many_partitions_also_after_deletions_and_a_restart() {
     let mut served = in_memory(&[], |_| ());
     create(&served, "t", 9);
     assert_eq!(partitions_by_shard(&served.server), [5, 4]);
-    let topic_names = ["t0", "t2", "t4", "t6"].map(String::from).into();
+    let is_on_first =
+        |name: &String| served.server.client().partition(name, 0).unwrap().shard.0 == 0;
+    let topic_names = (0..9).map(|at| format!("t{at}")).filter(is_on_first).take(4).collect();
     served.connect(0).ask(5, DeleteTopicsRequest { topic_names, ..Default::default() });
     served.server.client().create_topic("spread", 2, &[]).unwrap();
     assert_eq!(partitions_by_shard(&served.server), [2, 5]);

@@ -14,7 +14,7 @@ const SYNC_US: u64 = 1_000_000;
 fn syncs(server: &mut Server, work: impl FnOnce(&mut Server) -> Vec<Code>) -> u64 {
     let began = server.world.now();
     assert_eq!(work(server), [Code::NONE; TOPICS]);
-    server.world.now().since(began).0 / SYNC_US
+    (server.world.now().since(began).0 + SYNC_US / 2) / SYNC_US
 }
 
 #[test]

@@ -12,7 +12,8 @@ use super::manifest::{Manifest, validate_epochs};
 use super::producers::DeletedBatches;
 use super::root::Root;
 use super::tick::{
-    AccessCopy, CutStatus, NodeState, TailChange, Tick, TickCatalogue, TopicOverrides,
+    AccessCopy, CutStatus, NextPlacement, NodeState, TailChange, Tick, TickCatalogue,
+    TopicOverrides,
 };
 use crate::format::checkpoint::EpochStart;
 
@@ -52,6 +53,8 @@ pub struct JournalState {
     pub access: Option<AccessCopy>,
     #[serde(default)]
     pub overrides: TopicOverrides,
+    #[serde(default)]
+    pub placement: NextPlacement,
     pub tails: BTreeMap<PartitionPrefix, LogTail>,
 }
 
@@ -141,7 +144,7 @@ impl BucketState {
 
     fn set_catalogue(
         &mut self,
-        TickCatalogue { cluster_id, node, mut topics, access, overrides }: TickCatalogue,
+        TickCatalogue { cluster_id, node, mut topics, access, overrides, placement }: TickCatalogue,
     ) {
         let (manifests, mut logs) = (BTreeMap::from_iter(self.root.manifests()), HashSet::new());
         for topic in &mut topics {
@@ -153,6 +156,7 @@ impl BucketState {
             }
         }
         (self.journal.node, self.journal.overrides) = (node, overrides);
+        self.journal.placement = placement;
         self.journal.tails.retain(|prefix, _| logs.contains(prefix));
         (self.root.cluster_id, self.root.topics, self.journal.access) =
             (cluster_id, topics, access);

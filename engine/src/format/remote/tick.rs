@@ -52,6 +52,18 @@ pub struct TickCatalogue {
     /// Version 0.4.0 writes none.
     #[serde(default)]
     pub overrides: TopicOverrides,
+    /// Versions up to 0.5.0 write none.
+    #[serde(default)]
+    pub placement: NextPlacement,
+}
+
+/// The shards that the partitions are to have after a takeover.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct NextPlacement {
+    /// The owner's number of shards.
+    pub shard_count: u16,
+    /// The shard of each partition, by its topic's name.
+    pub shards: BTreeMap<String, Vec<u16>>,
 }
 
 /// The settings that each topic has of its own, by its name.

@@ -1,11 +1,12 @@
 //! Loads the leader-epoch checkpoint, rebuilds it from the batches if necessary, and starts a new
-//! epoch if readers may have seen records that are lost.
+//! epoch if readers may have seen records that are lost, or if the log has another leader.
 
 use std::collections::VecDeque;
+use std::ops::Range;
 use std::path::Path;
 
 use super::cursor::FileCursor;
-use super::{OpenError, path_of, with_file};
+use super::{LastLeader, OpenError, path_of, with_file};
 use crate::format::batch::BatchHeader;
 use crate::format::checkpoint::{EpochCache, EpochStart};
 use crate::format::name::FileKind;
@@ -151,15 +152,16 @@ fn visit_headers<'s, I: Io>(
 /// Fits the cache to the offsets `start..end` and the `scanned` epochs. Returns it with the current
 /// epoch.
 ///
-/// `bumps` is only set if readers must detect a truncation. A Kafka broker that takes the
+/// The epoch rises only if readers must detect a truncation, or if the latest one may have had
+/// another leader. It does not rise at every start, because a Kafka broker that takes the
 /// directory back uses its controller's epochs. If the log is ahead of those, followers and
 /// consumers that have seen the newer epoch treat the broker's responses as stale.
 pub(super) fn reconcile(
     mut epochs: EpochCache,
     scanned: &[(i32, i64)],
-    start: Offset,
-    end: Offset,
-    bumps: bool,
+    Range { start, end }: Range<Offset>,
+    may_be_truncated: bool,
+    leader: Option<LastLeader>,
 ) -> (EpochCache, i32) {
     for (epoch, from) in scanned {
         let newer = epochs.latest().is_none_or(|latest| *epoch > latest.epoch);
@@ -170,7 +172,11 @@ pub(super) fn reconcile(
     let latest = epochs.latest().map_or(-1, |latest| latest.epoch);
     epochs.truncate_end(end.get());
     epochs.truncate_start(start.get());
-    let epoch = if bumps { latest.saturating_add(1) } else { latest.max(0) };
+    let epoch = match leader.filter(|it| it.has_changed || it.epoch != latest.max(0)) {
+        Some(leader) => latest.max(leader.epoch).saturating_add(1),
+        None if may_be_truncated => latest.saturating_add(1),
+        None => latest.max(0),
+    };
     epochs.assign(epoch, end.get());
     (epochs, epoch)
 }

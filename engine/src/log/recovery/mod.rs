@@ -23,14 +23,14 @@
 //! | `snapshots.rs`   | restores the producer state                                 |
 //! | `aborted.rs`     | restores the aborted-transaction index                      |
 //! | `remote.rs`      | loads the saved manifest of a tiered log                    |
-//! | `detached.rs`    | recovers a log for another thread                           |
+//! | `entry.rs`       | opens a log for this thread or for another                  |
 //! | `report.rs`      | logs the findings                                           |
 
 mod aborted;
 mod cursor;
 mod cut;
 mod damage;
-mod detached;
+mod entry;
 pub(super) mod epochs;
 mod gaps;
 mod index_check;
@@ -59,10 +59,10 @@ use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId, Io};
 use crate::types::{Micros, Offset};
 
-pub use detached::DetachedLog;
+pub(crate) use entry::open_after;
+pub use entry::{DetachedLog, open, open_with_visibility};
 pub use epochs::extend_epoch;
 pub use journaled::{JournaledRange, overwrites_other_batch};
-pub use open::{open, open_with_visibility};
 pub use remote::store_with_evicted;
 
 /// The size up to which an index file is read. A larger offset or time index is rebuilt.
@@ -106,6 +106,23 @@ pub enum Visibility {
     /// Also written but unflushed records. A power failure may lose them without a trace, because a
     /// file that is merely shorter has no torn tail.
     Written,
+}
+
+/// What the server has stored about a log's last leader. An epoch must never have two.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub struct LastLeader {
+    /// The epoch in which it has led, or -1 if that is unknown.
+    pub epoch: i32,
+    /// The log now gets another broker id, or its last one is unknown.
+    pub has_changed: bool,
+}
+
+/// What clients may have seen during a log's previous run.
+#[derive(Copy, Clone, Debug)]
+pub struct PreviousRun {
+    pub visibility: Visibility,
+    /// `None` for a new log.
+    pub leader: Option<LastLeader>,
 }
 
 /// The reason why recovery rejects bytes.

@@ -16,43 +16,20 @@ use super::remote::SavedRemote;
 use super::scan::{ScanInput, ScanResult, scan};
 use super::snapshots::Replay;
 use super::{DamagedFile, Fault, OpenError, OpenParams, OpenReport, Visibility};
+use super::{LastLeader, PreviousRun};
 use super::{aborted, damage, epochs, listing, load, missing, path_of, remove_file};
 use crate::format::checkpoint::EpochCache;
 use crate::format::damage::DamageRow;
 use crate::format::index;
 use crate::format::name::FileKind;
 use crate::io::blocking::BlockingFs;
-use crate::io::buffers::Pool;
 use crate::io::op::OpenHow;
 use crate::io::{FileId, Io};
 use crate::log::damage::Damage;
-use crate::log::partition::{Partition, Recovered};
+use crate::log::partition::Recovered;
 use crate::log::segments::Segments;
 use crate::log::segments::segment::{Phase, SegmentInit};
 use crate::types::{Offset, WallMs};
-
-/// Opens the log in `dir`, and recovers it as far as `params` require. `pool` provides the buffers
-/// for the open log's writes.
-pub fn open<I: Io>(
-    b: &mut BlockingFs<'_, I>,
-    dir: &Path,
-    params: &OpenParams,
-    pool: &Pool,
-) -> Result<(Partition, OpenReport), OpenError> {
-    open_with_visibility(b, dir, params, Visibility::Written, pool)
-}
-
-/// Like [`open`], given which records were visible to readers during the previous run.
-pub fn open_with_visibility<I: Io>(
-    b: &mut BlockingFs<'_, I>,
-    dir: &Path,
-    params: &OpenParams,
-    visibility: Visibility,
-    pool: &Pool,
-) -> Result<(Partition, OpenReport), OpenError> {
-    let (recovered, report) = recover(b, dir, params, visibility, ActiveFile::StaysOpen)?;
-    Ok((Partition::recovered(recovered, pool.clone()), report))
-}
 
 /// The state in which recovery leaves the active segment's file.
 #[derive(PartialEq)]
@@ -65,7 +42,7 @@ pub(super) fn recover<I: Io>(
     b: &mut BlockingFs<'_, I>,
     dir: &Path,
     params: &OpenParams,
-    visibility: Visibility,
+    PreviousRun { visibility, leader }: PreviousRun,
     active_file: ActiveFile,
 ) -> Result<(Recovered, OpenReport), OpenError> {
     let (started, wall) = (b.io.now(), b.io.wall_ms());
@@ -82,6 +59,7 @@ pub(super) fn recover<I: Io>(
         epoch_trusted: -1,
         has_producers: false,
         needs_new_epoch: !params.clean && visibility == Visibility::Written,
+        leader,
         next_base: None,
         keep_closed: false,
         side_file_bytes: 0,
@@ -119,6 +97,7 @@ struct Recovery<'b, 'a, I: Io> {
     /// Readers may have seen records that are lost, and whose offsets will be reused. A new leader
     /// epoch lets them detect the truncation.
     needs_new_epoch: bool,
+    leader: Option<LastLeader>,
     /// The base offset of the segment after the current one.
     next_base: Option<Offset>,
     /// The last segment is damaged, so appends must go to a new one.
@@ -561,8 +540,13 @@ impl<I: Io> Recovery<'_, '_, I> {
         let before = self.remote.with_older_epochs(stored.as_ref());
         let before = epochs::restore_front(self.b, self.dir, &self.segments, before, log_start)?;
         let latest = before.latest().map(|latest| latest.epoch);
-        let (cache, epoch) =
-            epochs::reconcile(before, &self.epochs, log_start, end, self.needs_new_epoch);
+        let (cache, epoch) = epochs::reconcile(
+            before,
+            &self.epochs,
+            log_start..end,
+            self.needs_new_epoch,
+            self.leader,
+        );
         if !self.report.read_only && stored.as_ref() != Some(&cache) {
             let written = epochs::write(self.b, self.dir, &cache);
             self.unless_full(written)?;

@@ -55,6 +55,10 @@ impl Cluster {
         self.first_node.wrapping_add(shard.0.into()) & i32::MAX
     }
 
+    pub fn shard_of_node(&self, node_id: i32) -> Option<ShardId> {
+        (0..self.ports.len() as u16).map(ShardId).find(|shard| self.node_id(*shard) == node_id)
+    }
+
     pub fn nodes(&self) -> impl Iterator<Item = NodeEndpoint> {
         (0..self.ports.len() as u16).map(|shard| self.node(ShardId(shard)))
     }
@@ -109,9 +113,6 @@ impl Cluster {
             }
             Request::FindCoordinator(request) => self.coordinators(request, version, rights).into(),
             Request::ElectLeaders(request) => elections(catalogue, request).into(),
-            Request::ListPartitionReassignments(_) => {
-                ListPartitionReassignmentsResponse::default().into()
-            }
             // There are no quotas, but `kafka-configs.sh` asks for them before it describes users.
             Request::DescribeClientQuotas(_) => {
                 DescribeClientQuotasResponse { entries: Some(Vec::new()), ..Default::default() }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ringlog_kafka::{ParsedExtraRequest, Request, RequestHead};
+use ringlog_kafka::{ExtraApi, ParsedExtraRequest, Request, RequestHead};
 
 use crate::log::Waiter;
 use crate::shard::brokers::cluster::Cluster;
@@ -30,7 +30,7 @@ pub struct Caller {
     pub head: RequestHead,
 }
 
-/// Like [`Call`], for the APIs that [`Request`] lacks. All are for the group coordinator.
+/// Like [`Call`], for the APIs that [`Request`] lacks.
 #[derive(Debug)]
 pub struct ExtraCall {
     pub from: ReturnAddress,
@@ -38,7 +38,16 @@ pub struct ExtraCall {
     pub peer: String,
     /// The client does not take the heartbeat interval as its request timeout.
     pub allows_short_interval: bool,
+    /// `None` if the request was wrapped in a native one.
+    pub cluster: Option<Arc<Cluster>>,
     pub _counted: Option<Arc<()>>,
+}
+
+impl ExtraCall {
+    /// Returns false if the control thread handles it.
+    pub fn is_for_coordinator(&self) -> bool {
+        self.received.head.api != ExtraApi::AlterPartitionReassignments
+    }
 }
 
 /// The entry in a connection's request queue that awaits a response.

@@ -148,6 +148,7 @@ impl Forwarder {
         &mut self,
         refs: &mut ShardRefs<'_, I>,
         conn: ConnId,
+        header: Option<RequestHeader>,
         received: ParsedExtraRequest,
         frame: Slice,
     ) -> bool {
@@ -155,9 +156,10 @@ impl Forwarder {
         let from = ReturnAddress { shard: refs.cx.config.id, waiter };
         let allows_short_interval =
             refs.connections.kafka(conn).is_some_and(|kafka| kafka.allows_short_interval());
+        let cluster = refs.connections.kafka(conn).map(|kafka| kafka.cluster());
         let _counted = self.count_if_heavy(&frame);
-        let call = ExtraCall { from, received, peer, allows_short_interval, _counted };
-        self.submit(refs, conn, None, AnyCall::Extra(Box::new(call)), frame)
+        let call = ExtraCall { from, received, peer, allows_short_interval, cluster, _counted };
+        self.submit(refs, conn, header, AnyCall::Extra(Box::new(call)), frame)
     }
 
     fn count_if_heavy(&self, frame: &Slice) -> Option<Arc<()>> {
@@ -193,7 +195,10 @@ impl Forwarder {
     }
 
     fn send<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, call: AnyCall, rights: Rights) -> bool {
-        let is_admin = matches!(&call, AnyCall::Plain(call) if !call.request.is_for_coordinator());
+        let is_admin = match &call {
+            AnyCall::Plain(call) => !call.request.is_for_coordinator(),
+            AnyCall::Extra(call) => !call.is_for_coordinator(),
+        };
         let Some(groups) = self.groups.as_ref().filter(|_| !is_admin) else {
             let has_room = refs.cx.control.has_room();
             if has_room {

@@ -7,6 +7,7 @@
 //! | `offsets.rs`        | ListOffsets, DeleteRecords and other small requests       |
 //! | `metadata.rs`       | the budget for responses that list partitions             |
 //! | `producers.rs`      | DescribeProducers                                         |
+//! | `quorum.rs`         | DescribeQuorum                                            |
 //! | `wrapped.rs`        | Kafka's requests inside native ones                       |
 //!
 //! Produce allocates nothing, unless it is so large that it is streamed. The other requests
@@ -18,11 +19,12 @@ mod metadata;
 mod offsets;
 mod produce;
 mod producers;
+mod quorum;
 
 use ringlog_kafka::messages::ShareGroupHeartbeatResponse;
 use ringlog_kafka::{
-    ApiKey, Code, ExtraApi, ParsedExtraRequest, ParsedRequest, Request, RequestError, RequestHead,
-    Response as KafkaResponse, message,
+    ApiKey, Code, ExtraApi, ExtraRequest, ParsedExtraRequest, ParsedRequest, Request, RequestError,
+    RequestHead, Response as KafkaResponse, message,
 };
 
 use super::connections::queue::RequestState;
@@ -145,7 +147,7 @@ fn handle_parsed<I: Io>(
     true
 }
 
-/// Handles a frame that is no [`Request`]. The coordinator authorizes the requests of these APIs.
+/// Handles a frame that is no [`Request`]. Whoever answers it also authorizes it.
 fn handle_extra<I: Io>(
     refs: &mut ShardRefs<'_, I>,
     parts: &mut Parts<'_>,
@@ -158,7 +160,16 @@ fn handle_extra<I: Io>(
             refuse_share_consumer(refs, conn, &received);
             true
         }
-        Some(Ok(received)) => parts.forwarder.forward_extra(refs, conn, received, frame),
+        Some(Ok(ParsedExtraRequest {
+            head, request: ExtraRequest::DescribeQuorum(asked), ..
+        })) => {
+            let rights = refs.rights(conn);
+            let Some(kafka) = refs.connections.kafka(conn) else { return false };
+            let response = quorum::describe(&kafka.cluster(), &asked, &rights);
+            push_ready(refs, conn, Response::Bytes(head.respond(&response.into())));
+            true
+        }
+        Some(Ok(received)) => parts.forwarder.forward_extra(refs, conn, None, received, frame),
         Some(Err(why)) => close(refs, conn, &why),
         None => refuse(refs, conn, unserved),
     }

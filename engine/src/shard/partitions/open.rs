@@ -187,7 +187,7 @@ impl Partitions {
         spec: &PartitionSpec,
     ) -> Result<Partition, String> {
         let open = |b: &mut BlockingFs<'_, I>| {
-            crate::log::open_with_visibility(b, &spec.dir, &spec.open_params(), spec.shown, cx.pool)
+            crate::log::open_after(b, &spec.dir, &spec.open_params(), spec.previous_run(), cx.pool)
         };
         let opened = cx.events.run_blocking(cx.pool, open);
         self.record_recovery(spec, opened)

@@ -86,7 +86,7 @@ fn recover_some(specs: &[PartitionSpec], next: &AtomicUsize) -> Vec<(usize, Outc
     loop {
         let at = next.fetch_add(1, Ordering::Relaxed);
         let Some(spec) = specs.get(at) else { return outcomes };
-        let params = spec.open_params();
-        outcomes.push((at, DetachedLog::recover(&mut blocking, &spec.dir, &params, spec.shown)));
+        let (params, previous) = (spec.open_params(), spec.previous_run());
+        outcomes.push((at, DetachedLog::recover(&mut blocking, &spec.dir, &params, previous)));
     }
 }

@@ -27,7 +27,8 @@ fn send(
     let received = ParsedExtraRequest::read(&head.request("", &request), MIB).unwrap().unwrap();
     let from = ReturnAddress { shard: ShardId(0), waiter: Waiter(0) };
     let (peer, allows_short_interval) = ("peer".into(), false);
-    let call = ExtraCall { from, received, peer, allows_short_interval, _counted: None };
+    let call =
+        ExtraCall { from, received, peer, allows_short_interval, cluster: None, _counted: None };
     let (mailbox, inbox) = GroupsMailbox::new(MIB);
     mailbox.try_send(AnyCall::Extra(call.into()), Rights::All).unwrap();
     let Some(AnyQueuedCall::Extra(queued)) = inbox.try_recv() else { unreachable!() };

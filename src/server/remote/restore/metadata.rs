@@ -26,6 +26,7 @@ use crate::server::remote::host::{host, if_found};
 use crate::server::remote::reader::BucketView;
 use crate::server::remote::store::StoreError;
 use crate::server::topic_config::TopicDefaults;
+use crate::server::topic_file::placement::TopicPlacement;
 use crate::server::topic_file::{self, StoredTopic, TopicFile, random_id};
 
 #[derive(Debug, Default)]
@@ -120,7 +121,7 @@ fn write_epochs(log: &ReplicaLog, older: &[EpochStart], epoch: i32) -> Result<()
 
 pub(super) fn write_server_files(
     dir: &Path,
-    BucketState { root, journal }: &BucketState,
+    state @ BucketState { root, journal }: &BucketState,
     report: &RestoreReport,
     access: Option<&[u8]>,
     defaults: Option<&TopicDefaults>,
@@ -155,6 +156,7 @@ pub(super) fn write_server_files(
             stored_topic(topic, kept.unwrap_or_else(|| all_overrides(topic)))
         })
         .collect();
+    file.placements = root.topics.iter().filter_map(|topic| placement(topic, state)).collect();
     write_file(&dir.join(topic_file::FILE_NAME), file.render())?;
     let path = dir.join(ACCESS_FILE_NAME);
     let written = match access {
@@ -162,6 +164,29 @@ pub(super) fn write_server_files(
         None => if_found(host().remove(&path)).map(drop),
     };
     written.map_err(failed("writing", &path))
+}
+
+/// Returns a topic's id and the shards that its old owner has recorded. Nobody has led the epoch of
+/// the takeover yet, so the start need not raise it.
+fn placement(
+    topic: &RootTopic,
+    BucketState { journal, .. }: &BucketState,
+) -> Option<(String, TopicPlacement)> {
+    let placement = match journal.placement.shards.get(&topic.name) {
+        Some(shards) => TopicPlacement {
+            node: journal.node.id,
+            shard_count: journal.placement.shard_count,
+            shards: shards.clone(),
+            epochs: vec![journal.leader_epoch; shards.len()],
+            ..Default::default()
+        },
+        // Version 0.5.0 was the first to record the overrides.
+        None if journal.overrides.is_empty() => {
+            TopicPlacement { is_by_name: true, ..Default::default() }
+        }
+        None => return None,
+    };
+    Some((topic.id.clone(), placement))
 }
 
 /// Returns the topic's own settings, and those for which the new server has another default. So a

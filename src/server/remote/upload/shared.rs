@@ -100,6 +100,7 @@ impl UploadContext {
             topics: root.topics.iter().filter(is_kept).cloned().collect(),
             access: journal.access,
             overrides: journal.overrides.clone(),
+            placement: journal.placement.clone(),
         })
     }
 
@@ -172,6 +173,8 @@ impl UploadContext {
         known.catalogue.node = inventory.node;
         known.catalogue.topics.clear();
         known.catalogue.overrides.clear();
+        known.catalogue.placement.shards.clear();
+        known.catalogue.placement.shard_count = inventory.shard_count;
         let mut before = std::mem::take(&mut known.partitions);
         for topic in topics {
             let (name, uuid) = (topic.entry.name.clone(), Uuid::from_bytes(topic.entry.id));
@@ -191,6 +194,7 @@ impl UploadContext {
                 .catalogue
                 .overrides
                 .insert(name.clone(), topic.entry.configs.iter().cloned().collect());
+            known.catalogue.placement.shards.insert(name.clone(), topic.next_shards);
             let (id, settings) = (render_uuid(uuid), topic.settings);
             known.catalogue.topics.push(RootTopic { name, id, settings, partitions });
         }

@@ -3,6 +3,7 @@
 
 mod changes;
 mod consumer_protocol;
+mod controller;
 mod tables;
 mod transactions;
 

@@ -1,0 +1,39 @@
+//! Answers DescribeQuorum. The server is its own controller, so the quorum has one voter and no
+//! observers. It has neither a metadata log nor a controller's listener, so it reports an empty log
+//! and no endpoint.
+
+use ringlog_kafka::messages::*;
+use ringlog_kafka::{Code, message};
+
+use crate::access::{Operation, Resource};
+use crate::shard::brokers::cluster::Cluster;
+use crate::shard::guard::Rights;
+use crate::types::ShardId;
+
+const METADATA_TOPIC: &str = "__cluster_metadata";
+
+pub(super) fn describe(
+    cluster: &Cluster,
+    request: &DescribeQuorumRequest,
+    rights: &Rights,
+) -> DescribeQuorumResponse {
+    let refusal =
+        |error_code, why| message!(DescribeQuorumResponse { error_code, error_message: Some(why) });
+    if let Err(denied) = rights.check(Operation::Describe, Resource::Cluster) {
+        return refusal(denied.into(), denied.to_string());
+    }
+    let is_metadata = |topic: &QuorumRequestTopic| {
+        let indexes = topic.partitions.iter().map(|one| one.partition_index);
+        topic.topic_name == METADATA_TOPIC && indexes.eq([0])
+    };
+    if !matches!(&request.topics[..], [only] if is_metadata(only)) {
+        return refusal(Code::UNKNOWN_TOPIC_OR_PARTITION, format!("ask for {METADATA_TOPIC}-0"));
+    }
+    let leader_id = cluster.node_id(ShardId(0));
+    let current_voters = vec![message!(QuorumReplica { replica_id: leader_id })];
+    let partitions = vec![message!(QuorumPartition { leader_id, current_voters })];
+    message!(DescribeQuorumResponse {
+        topics: vec![message!(QuorumTopic { topic_name: METADATA_TOPIC.into(), partitions })],
+        nodes: vec![message!(QuorumNode { node_id: leader_id })],
+    })
+}

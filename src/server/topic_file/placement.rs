@@ -1,0 +1,50 @@
+//! The stored shards of a topic's partitions.
+//!
+//! In the topic file, each topic's placement is a comment with a checksum and JSON. So older
+//! versions, which refuse unknown keys, still open the file. They drop the comments, which is
+//! right, because they place the partitions anew. A start does the same for a topic whose line is
+//! missing or damaged, and gives it new leader epochs.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::checked_line;
+
+const PREFIX: &str = "#placement ";
+
+/// The placements by topic id.
+pub(crate) type Placements = BTreeMap<String, TopicPlacement>;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct TopicPlacement {
+    /// The broker id of the server's first shard.
+    pub node: i32,
+    pub shard_count: u16,
+    /// The shard of each partition.
+    pub shards: Vec<u16>,
+    /// The last leader epoch of each partition, or -1 if it is unknown.
+    pub epochs: Vec<i32>,
+    /// The partitions that were offline when they moved, so that their epoch had another leader.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub moved_offline: BTreeSet<u32>,
+    /// The shards that the operator wants from the next start on, by partition.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub moves: BTreeMap<u32, u16>,
+    /// The topic is restored from a bucket of version 0.4.0 or older, which placed it by its name.
+    #[serde(skip_serializing_if = "super::is_false")]
+    pub is_by_name: bool,
+}
+
+pub(super) fn parse(text: &str) -> Placements {
+    let lines = text.lines().filter_map(|line| line.strip_prefix(PREFIX));
+    let checked = lines.filter_map(|line| checked_line::parse(line.as_bytes()));
+    checked.filter_map(|json| serde_json::from_slice(json).ok()).collect()
+}
+
+pub(super) fn render(entry: (&String, &TopicPlacement)) -> String {
+    let json = serde_json::to_string(&entry).expect("strings, numbers and maps always render");
+    // JSON leaves this control character as it is, and TOML forbids it in a comment.
+    PREFIX.to_owned() + &checked_line::render(&json.replace('\x7f', "\\u007f"))
+}
