@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use clap::{Args, Command};
+use clap::{ArgAction, ArgMatches, Args, Command, FromArgMatches};
 
 use super::Failure;
 use super::connection::ServerArgs;
@@ -57,7 +57,41 @@ pub struct ServeArgs {
     #[arg(long, conflicts_with = "check")]
     print_config: bool,
     #[command(flatten)]
-    flags: ServerFlags,
+    flags: RepeatableFlags,
+}
+
+/// Joins the repeated values of the Kafka listeners' flags, whose released fields are one text
+/// each.
+#[derive(Debug)]
+struct RepeatableFlags(ServerFlags);
+
+const REPEATABLE: [&str; 3] = ["kafka", "kafka_advertise", "unsecured"];
+
+impl Args for RepeatableFlags {
+    fn augment_args(command: Command) -> Command {
+        ServerFlags::augment_args(command).mut_args(|arg| {
+            let repeats = REPEATABLE.contains(&arg.get_id().as_str());
+            if repeats { arg.action(ArgAction::Append) } else { arg }
+        })
+    }
+
+    fn augment_args_for_update(command: Command) -> Command {
+        Self::augment_args(command)
+    }
+}
+
+impl FromArgMatches for RepeatableFlags {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let mut flags = ServerFlags::from_arg_matches(matches)?;
+        let joined = |id| Some(Vec::from_iter(matches.get_many::<String>(id)?.cloned()).join(","));
+        let Flags { kafka, kafka_advertise, unsecured, .. } = &mut flags.base;
+        [*kafka, *kafka_advertise, *unsecured] = REPEATABLE.map(joined);
+        Ok(RepeatableFlags(flags))
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        Self::from_arg_matches(matches).map(|flags| *self = flags)
+    }
 }
 
 /// Lists the flags in [`FIRST`] first, and hides the others from `-h`.
@@ -74,7 +108,7 @@ impl ServeArgs {
         if !self.print_config {
             unknown_variables();
         }
-        let sources = Sources::read_all(self.flags, self.config.as_deref());
+        let sources = Sources::read_all(self.flags.0, self.config.as_deref());
         let sources = sources.unwrap_or_else(|error| refuse(&error.to_string()));
         if self.print_config || self.check {
             let resolved = resolve(&sources, self.print_config);

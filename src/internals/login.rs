@@ -19,8 +19,7 @@ impl SimulatedLoginThread {
         let queue = LoginQueue { jobs, thread: std::thread::current() };
         let required = ListenerSecurity { has_tls: false, login: LoginMode::Required };
         let security = ShardSecurity {
-            native: required,
-            kafka: required,
+            listeners: vec![required; 2],
             tls: None,
             handshakes: queue.clone(),
             passwords: queue,

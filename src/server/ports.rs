@@ -56,10 +56,9 @@ impl PortRange<'_> {
 /// them. A takeover is too late to learn that one is in use. That is only a warning, because a
 /// floating address, or a port that the owner holds, becomes available with the failover.
 pub(super) fn reserve(config: &ServerConfig) -> Vec<OwnedFd> {
-    let flags = [("listen", Some(config.listen)), ("kafka", config.kafka.listen)];
-    let ranges = flags.into_iter().filter_map(|(flag, first)| {
-        Some(PortRange { flag, first: first.filter(|it| it.port() != 0)?, shards: config.shards })
-    });
+    let fixed = config.shard_listeners().filter(|(_, first)| first.port() != 0);
+    let ranges =
+        fixed.map(|(it, first)| PortRange { flag: it.flag(), first, shards: config.shards });
     let bind = |addr| hold(addr).map_err(|errno| Errno(errno.raw_os_error()));
     let warn = |error| {
         tracing::warn!("a takeover will fail unless this address is available by then: {error}");

@@ -35,10 +35,14 @@ pub(crate) fn check_security(config: &ServerConfig) -> Result<Vec<String>, Strin
 pub(super) fn descriptors(config: &ServerConfig) -> Result<DescriptorBudget, String> {
     let metrics = config.metrics.as_ref().map_or(0, |_| metrics::DESCRIPTORS_MAX);
     let uploads = config.remote().map_or(0, |_| upload::DESCRIPTORS_MAX);
+    let listeners = config.kafka.listeners.addresses().len().saturating_sub(1) as u64;
     let demand = DescriptorDemand {
         shards: config.shards.into(),
         connections_max: config.connections_max as u64,
-        services: metrics + uploads + download::descriptors_max(config),
+        services: metrics
+            + uploads
+            + listeners * u64::from(config.shards)
+            + download::descriptors_max(config),
     };
     DescriptorBudget::new(kernel::nofile().soft, demand).map_err(|few| few.to_string())
 }

@@ -63,7 +63,7 @@ struct Reports {
 pub struct RunningServer {
     /// The listening address of each shard, in order.
     pub addresses: Vec<SocketAddr>,
-    /// The Kafka listener of each shard; empty without `--kafka`.
+    /// The Kafka address of each shard, for one listener after the other; empty without `--kafka`.
     pub kafka: Vec<SocketAddr>,
     metrics: Option<MetricsEndpoint>,
     control: SyncSender<FromShard>,
@@ -422,10 +422,10 @@ fn log_partition_count(config: &ServerConfig, descriptors: DescriptorBudget, fou
 fn announce(threads: &ShardThreads) -> Listeners {
     let ShardThreads { addresses, kafka, .. } = threads;
     tracing::info!("listening on {}", listed(addresses));
-    if !kafka.is_empty() {
-        tracing::info!("Kafka's clients are served on {}", listed(kafka));
+    for listener in kafka {
+        tracing::info!("Kafka's clients are served on {}", listed(listener));
     }
-    (addresses.clone(), kafka.clone())
+    (addresses.clone(), kafka.concat())
 }
 
 fn choose_engine(config: &ServerConfig) -> Result<EngineChoice, RunError> {

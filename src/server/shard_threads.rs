@@ -10,6 +10,7 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
+use super::config::security::Service;
 use super::config::{ServerConfig, ValidateFlag};
 use super::error::RunError;
 use super::log_queue::SHARD_THREAD_PREFIX;
@@ -58,13 +59,14 @@ pub(super) struct ShardTuning {
 struct ShardReady {
     waker: Waker,
     address: SocketAddr,
-    kafka: Option<SocketAddr>,
+    kafka: Vec<SocketAddr>,
 }
 
 /// The message that starts a shard, once the addresses of all shards are known.
 struct StartSignal {
     hello: Hello,
-    cluster: Cluster,
+    /// The brokers as each Kafka listener names them.
+    clusters: Vec<Cluster>,
     downloads: Option<DownloadLink>,
     inbox: Receiver<ToShard>,
     wait_flag: WaitFlag,
@@ -77,8 +79,8 @@ pub(super) struct ShardThreads {
     inboxes: Vec<Receiver<ToShard>>,
     start_senders: Vec<SyncSender<StartSignal>>,
     pub addresses: Vec<SocketAddr>,
-    /// Empty without `--kafka`.
-    pub kafka: Vec<SocketAddr>,
+    /// The shards' addresses of each Kafka listener.
+    pub kafka: Vec<Vec<SocketAddr>>,
     logins: LoginThreads,
 }
 
@@ -120,7 +122,8 @@ impl ShardThreads {
             threads.inboxes.push(inbox);
             threads.start_senders.push(start);
             threads.addresses.push(address);
-            threads.kafka.extend(kafka);
+            threads.kafka.resize(kafka.len(), Vec::new());
+            threads.kafka.iter_mut().zip(kafka).for_each(|(all, address)| all.push(address));
         }
         Ok(threads)
     }
@@ -132,21 +135,24 @@ impl ShardThreads {
         hello: Hello,
         downloads: Option<DownloadLink>,
     ) {
-        let (host, first_port) = config.kafka.advertised().unzip();
-        let port = |(shard, at): (u16, &SocketAddr)| {
-            first_port.flatten().map_or(at.port(), |first| first + shard)
+        let cluster = |(listener, addresses): (usize, &Vec<SocketAddr>)| {
+            let advertised = config.kafka.listeners.advertised(listener);
+            let port = |(shard, at): (u16, &SocketAddr)| {
+                advertised.map_or(at.port(), |address| address.port(shard, at.port()))
+            };
+            Cluster {
+                id: hello.cluster_id.clone(),
+                first_node: hello.node_id,
+                host: config.advertised_host(Service::Kafka(listener)).unwrap_or_default().into(),
+                ports: (0..).zip(addresses).map(port).collect(),
+                creates_topics: config.kafka.creates_topics,
+            }
         };
-        let cluster = Cluster {
-            id: hello.cluster_id.clone(),
-            first_node: hello.node_id,
-            host: host.or(config.advertised().map(|own| own.host)).unwrap_or_default().to_owned(),
-            ports: (0..).zip(&self.kafka).map(port).collect(),
-            creates_topics: config.kafka.creates_topics,
-        };
+        let clusters = Vec::from_iter(self.kafka.iter().enumerate().map(cluster));
         let inboxes = self.inboxes.drain(..).zip(self.mailboxes.iter().map(ShardBox::wait_flag));
         for ((inbox, wait_flag), start) in inboxes.zip(self.start_senders.drain(..)) {
-            let (hello, cluster, downloads) = (hello.clone(), cluster.clone(), downloads.clone());
-            let _ = start.send(StartSignal { hello, cluster, downloads, inbox, wait_flag });
+            let (hello, clusters, downloads) = (hello.clone(), clusters.clone(), downloads.clone());
+            let _ = start.send(StartSignal { hello, clusters, downloads, inbox, wait_flag });
         }
     }
 }
@@ -294,21 +300,20 @@ impl ShardThread {
         mut io: I,
         run: fn(ShardSetup, I) -> Result<(), Errno>,
     ) -> Result<(), String> {
-        let listening = self.listen(&mut io, self.config.listen, "listen").and_then(|own| {
-            let kafka = self.config.kafka.listen.map(|first| self.listen(&mut io, first, "kafka"));
-            Ok((own, kafka.transpose()?.unzip()))
-        });
-        let ((listener, address), (kafka_listener, kafka)) = match listening {
+        let all = self.config.shard_listeners();
+        let listening = all.map(|(service, first)| self.listen(&mut io, first, service.flag()));
+        let (mut listeners, mut kafka): (Vec<_>, Vec<_>) = match listening.collect() {
             Ok(listening) => listening,
             Err(error) => {
                 let _ = self.ready.send(Err(error));
                 return Ok(());
             }
         };
+        let (listener, address) = (listeners.remove(0), kafka.remove(0));
         let _ = self.ready.send(Ok(ShardReady { waker: io.waker(), address, kafka }));
         // The channel closes if startup failed elsewhere.
         let Ok(signal) = self.start_signal.recv() else { return Ok(()) };
-        let StartSignal { hello, cluster, downloads, inbox, wait_flag } = signal;
+        let StartSignal { hello, clusters, downloads, inbox, wait_flag } = signal;
 
         let storage = &self.config.storage;
         let setup = ShardSetup {
@@ -317,7 +322,7 @@ impl ShardThread {
             limits: self.config.memory.shard,
             pool: Pool::new(self.config.shard_memory_bytes),
             listener,
-            kafka: kafka_listener.map(|listener| (listener, cluster)),
+            kafka: listeners.into_iter().zip(clusters).collect(),
             security: self.security,
             inbox,
             wait_flag,

@@ -1,7 +1,8 @@
 //! The settings of the container image, with the commands of `docs/install.md`. No container is
-//! started, and nothing listens.
+//! started.
 
 use super::{output_of, ringlog};
+use crate::support::process::Server;
 
 const CONTAINERFILE: &str = include_str!("../../packaging/container/Containerfile");
 
@@ -14,10 +15,15 @@ fn instruction(name: &str) -> impl Iterator<Item = &'static str> {
 
 /// Runs `serve --check` with the environment that the image sets, and returns what it prints.
 fn settings(args: &[&str]) -> String {
+    settings_with(&[], args)
+}
+
+fn settings_with(variables: &[(&str, &str)], args: &[&str]) -> String {
     let (dir, mut command) = (tempfile::tempdir().unwrap(), ringlog());
     for (name, value) in instruction("ENV ").map(|pair| pair.split_once('=').unwrap()) {
         command.env(name, value.replace("/etc/ringlog/", "packaging/container/"));
     }
+    command.envs(variables.iter().copied());
     command.env("RINGLOG_DATA_DIR", dir.path()).args(args).arg("--check");
     let (code, printed, error) = output_of(&command.output().unwrap());
     assert_eq!(code, 0, "{args:?}: {error}");
@@ -48,4 +54,29 @@ fn a_users_settings_file_chooses_the_kafka_port() {
     std::fs::write(&file, "kafka = '127.0.0.1:19092'").unwrap();
     let printed = settings(&["serve", "--config", file.path().to_str().unwrap()]);
     assert!(printed.contains("kafka = \"127.0.0.1:19092\""), "{printed}");
+}
+
+#[test]
+fn the_compose_file_publishes_what_it_advertises_and_its_health_check_follows_the_server() {
+    let lines = || include_str!("../../packaging/container/compose.yaml").lines().map(str::trim);
+    let variables = lines().filter(|line| line.starts_with("RINGLOG_"));
+    let variables =
+        Vec::from_iter(variables.filter_map(|it| it.strip_suffix('"')?.split_once(": \"")));
+    let printed = settings_with(&variables, &["serve"]);
+    assert!(printed.contains(",0.0.0.0:29092\"") && printed.contains(",127.0.0.1:29092\""));
+    let (_, shards) = variables.iter().find(|(name, _)| *name == "RINGLOG_SHARDS").unwrap();
+    let shards: u16 = shards.parse().unwrap();
+    for ports in [7440, 29092].map(|first| format!("{first}-{}", first + shards - 1)) {
+        assert!(lines().any(|line| line == format!("- \"127.0.0.1:{ports}:{ports}\"")), "{ports}");
+    }
+
+    let check = lines().find_map(|line| line.strip_prefix("test: ")).unwrap();
+    let check: Vec<String> = serde_json::from_str(check).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let mut server = Server::start(&dir.path().join("data"), 1, &[], |_| {});
+    let mut command = ringlog();
+    command.args(&check[2..]).env("RINGLOG_SERVER", server.address());
+    assert!(command.output().unwrap().status.success());
+    server.stop();
+    assert_eq!(command.output().unwrap().status.code(), Some(1));
 }

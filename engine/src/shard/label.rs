@@ -9,11 +9,22 @@ use crate::log::LocalTag;
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) enum Listener {
     Native,
-    Kafka,
+    /// The number is its position in `--kafka`.
+    Kafka(u8),
 }
 
 impl Listener {
-    pub const ALL: [Listener; 2] = [Listener::Native, Listener::Kafka];
+    /// The position in lists of all listeners, which begin with the native one.
+    pub fn index(self) -> usize {
+        match self {
+            Listener::Native => 0,
+            Listener::Kafka(at) => usize::from(at) + 1,
+        }
+    }
+
+    pub fn at(index: usize) -> Listener {
+        index.checked_sub(1).map_or(Listener::Native, |at| Listener::Kafka(at as u8))
+    }
 }
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -58,8 +69,8 @@ impl Label {
     pub fn to_tag(self) -> Tag {
         let (kind, rest) = match self {
             Label::Ignore => (0u64, 0u64),
-            Label::Accept(listener) => (1, listener as u64),
-            Label::AcceptAgain(listener) => (2, listener as u64),
+            Label::Accept(listener) => (1, listener.index() as u64),
+            Label::AcceptAgain(listener) => (2, listener.index() as u64),
             Label::Receive(id) => (3, u64::from(id.to_bits())),
             Label::Send(id) => (4, u64::from(id.to_bits())),
             Label::Log { slot, local } => {
@@ -84,8 +95,8 @@ impl Label {
         let low = tag.0 as u32;
         match tag.0 >> KIND_SHIFT {
             0 => Label::Ignore,
-            1 => Label::Accept(Listener::ALL[low as usize]),
-            2 => Label::AcceptAgain(Listener::ALL[low as usize]),
+            1 => Label::Accept(Listener::at(low as usize)),
+            2 => Label::AcceptAgain(Listener::at(low as usize)),
             3 => Label::Receive(ConnId::from_bits(low)),
             4 => Label::Send(ConnId::from_bits(low)),
             5 => {
@@ -114,7 +125,7 @@ mod tests {
         for label in [
             Label::Ignore,
             Label::Accept(Listener::Native),
-            Label::AcceptAgain(Listener::Kafka),
+            Label::AcceptAgain(Listener::Kafka(3)),
             Label::Receive(id),
             Label::Send(id),
             Label::Log { slot: SLOT_MASK as u32, local: LocalTag(u32::MAX) },

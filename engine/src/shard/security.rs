@@ -33,8 +33,8 @@ pub struct ListenerSecurity {
 /// The settings of a shard on a server with TLS or logins.
 #[derive(Clone, Debug)]
 pub struct ShardSecurity {
-    pub native: ListenerSecurity,
-    pub kafka: ListenerSecurity,
+    /// The native listener, and then those of Kafka's protocol.
+    pub listeners: Vec<ListenerSecurity>,
     pub tls: Option<CurrentTls>,
     pub handshakes: LoginQueue,
     pub passwords: LoginQueue,

@@ -69,7 +69,7 @@ impl ShardBuilder {
             config,
             pool: Pool::new(64 << 20),
             listener,
-            kafka: None,
+            kafka: Vec::new(),
             security: None,
             inbox,
             wait_flag: mailbox.wait_flag(),
@@ -95,7 +95,7 @@ impl ShardBuilder {
         let (listener, at) = listen(&mut self.io);
         let (id, host, ports) = ("test".into(), at.ip().to_string(), vec![at.port(); shards]);
         let cluster = Cluster { id, first_node: 1, host, ports, creates_topics: false };
-        self.setup.kafka = Some((listener, cluster));
+        self.setup.kafka.push((listener, cluster));
         at
     }
 

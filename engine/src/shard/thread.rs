@@ -27,7 +27,7 @@ pub struct ShardSetup {
     pub limits: ShardLimits,
     pub pool: Pool,
     pub listener: FileId,
-    pub kafka: Option<(FileId, Cluster)>,
+    pub kafka: Vec<(FileId, Cluster)>,
     pub security: Option<ShardSecurity>,
     pub inbox: Receiver<ToShard>,
     pub wait_flag: WaitFlag,
@@ -65,7 +65,7 @@ impl ShardSetup {
         shard.await_mailboxes_with(self.wait_flag);
         shard.report_saturation(self.spare_cores);
         shard.share_stop_flushes(&self.stop_syncfs_dirs, self.stop_syncfs_flushes_min);
-        if let Some((listener, cluster)) = self.kafka {
+        for (listener, cluster) in self.kafka {
             shard.listen_for_kafka(listener, cluster);
         }
         if let Some(security) = &self.security {

@@ -111,9 +111,10 @@ pub(super) fn check_own_ports(config: &ServerConfig) -> ConfigResult<()> {
     check_ports(listen.port(), shards).map_err(wrong("listen", listen.to_string()))?;
     let Some(given) = &config.metrics else { return Ok(()) };
     let Ok(metrics) = resolve_listener(given, "") else { return Ok(()) };
-    for (flag, first) in [("listen", Some(listen)), ("kafka", config.kafka.listen)] {
-        let first = first.filter(|first| first.port() != 0 && may_share_address(*first, metrics));
-        if let Some(first) = first.map(|first| first.port())
+    for (service, address) in config.shard_listeners() {
+        let (flag, first) = (service.flag(), address.port());
+        if first != 0
+            && may_share_address(address, metrics)
             && metrics.port().checked_sub(first).is_some_and(|shard| shard < shards)
         {
             let why = format!("{}: use another port", shard_ports(flag, first, shards));

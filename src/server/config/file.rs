@@ -200,7 +200,13 @@ fn setting(name: &str, value: &DeValue<'_>) -> Result<ServerFlags, String> {
         let why = "data-dir takes a path in quotes, or a list of them: [\"/a\", \"/b\"]";
         return Ok(Flags { data_dir: Some(dirs.ok_or(why)?), ..Flags::default() }.into());
     }
-    let text = scalar(value).ok_or_else(|| format!("{name} takes one value"))?;
+    let text = match value {
+        DeValue::Array(all) if ["kafka", "kafka-advertise", "unsecured"].contains(&name) => {
+            let items: Option<Vec<_>> = all.iter().map(|one| one.get_ref().as_str()).collect();
+            items.ok_or_else(|| format!("{name} takes a list of texts in quotes"))?.join(",")
+        }
+        _ => scalar(value).ok_or_else(|| format!("{name} takes one value"))?,
+    };
     let command = ServerFlags::augment_args(Command::new("settings").no_binary_name(true));
     // The parser must not add other settings from the environment.
     let command = command.mut_args(|arg| arg.env(Resettable::Reset));

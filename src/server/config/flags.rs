@@ -168,10 +168,10 @@ flags! {
     /// [default: the host that the client connected to, and the listening ports]
     advertise: String, "RINGLOG_ADVERTISE" [value_name = "HOST[:PORT]"];
     /// Also serve the Kafka protocol on this address. Shard i listens on PORT + i; port 0 picks
-    /// free ports [default: off]
+    /// free ports. Repeat the flag or separate with commas for several listeners [default: off]
     kafka: String, "RINGLOG_KAFKA" [value_name = "HOST:PORT"];
-    /// Like --advertise, for Kafka clients (advertised.listeners) [default: the host of
-    /// --advertise, or the one that the client connected to]
+    /// Like --advertise, for Kafka clients (advertised.listeners): one for each --kafka, in order
+    /// [default: the host of --advertise, or the one that the client connected to]
     kafka_advertise: String, "RINGLOG_KAFKA_ADVERTISE" [value_name = "HOST[:PORT]"];
     /// Serve Prometheus metrics at http://HOST:PORT/metrics, and the health checks /healthz and
     /// /readyz; port 0 picks a free port [default: off]
@@ -189,7 +189,7 @@ flags! {
     /// Logins and ACLs, which `ringlog user` and `ringlog acl` manage [default: off]
     login: LoginFlag, "RINGLOG_LOGIN" [];
     /// Listeners that have no TLS and give every client all rights, separated by commas: native,
-    /// kafka, metrics [default: none]
+    /// kafka, metrics, or the HOST:PORT of one --kafka [default: none]
     unsecured: String, "RINGLOG_UNSECURED" [value_name = "LIST"];
 
     "Topics":

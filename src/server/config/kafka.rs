@@ -1,25 +1,21 @@
-//! The settings of the Kafka listener, of consumer groups and of transactions.
+//! The settings of the Kafka listeners, of consumer groups and of transactions.
 
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use serde::Serialize;
 
-use super::advertised::{
-    AdvertisedAddress, check_ports, checked, may_share_address, resolve_listener,
-};
+use super::kafka_listeners::KafkaListeners;
 use super::units::TimeSpan;
-use super::{
-    ConfigError, DAY, DEFAULT_LISTEN, PARTITIONS_MAX, ServerFlags, as_duration, millis, within,
-};
+use super::{ConfigError, DAY, PARTITIONS_MAX, ServerFlags, as_duration, millis, within};
 
 #[derive(Clone, Debug, Serialize)]
 pub struct KafkaConfig {
-    /// The first shard's listening address; `None` disables the Kafka listener.
-    #[serde(rename = "kafka")]
+    /// The first shard's address of the first Kafka listener, or `None` without one.
+    #[serde(skip)]
     pub listen: Option<SocketAddr>,
-    #[serde(rename = "kafka-advertise")]
-    advertise: Option<String>,
+    #[serde(flatten)]
+    pub(crate) listeners: KafkaListeners,
     #[serde(rename = "kafka-partitions")]
     pub partitions: u32,
     #[serde(rename = "kafka-auto-create")]
@@ -44,14 +40,7 @@ pub struct KafkaConfig {
 impl KafkaConfig {
     pub(super) fn resolve(all: &ServerFlags, shards: u16) -> Result<KafkaConfig, ConfigError> {
         let flags = &all.base;
-        let given =
-            |text: &Option<String>| text.clone().filter(|text| !["", "off"].contains(&&**text));
-        let wrong =
-            |name, given: &str, why| ConfigError::Address { name, given: given.into(), why };
-        let own = flags.listen.or(DEFAULT_LISTEN.parse().ok());
-        let listen = given(&flags.kafka)
-            .map(|text| listening(&text, shards, own).map_err(|why| wrong("kafka", &text, why)));
-        let advertise = checked("kafka-advertise", given(&flags.kafka_advertise), shards)?;
+        let listeners = KafkaListeners::resolve(flags, shards)?;
         let most = flags.partitions_max.unwrap_or(PARTITIONS_MAX).max(1);
         let join_delay = flags.group_join_delay.filter(|span| !span.0.is_zero());
         let join_delay = join_delay.map(|span| millis("group-join-delay", Some(span), DAY));
@@ -68,8 +57,8 @@ impl KafkaConfig {
             return Err(ConfigError::OutOfBounds { name, given, bounds });
         }
         Ok(KafkaConfig {
-            listen: listen.transpose()?,
-            advertise,
+            listen: listeners.addresses().first().copied(),
+            listeners,
             partitions: within("kafka-partitions", flags.kafka_partitions.unwrap_or(1), 1..=most)?,
             creates_topics: flags.kafka_auto_create.unwrap_or(true),
             accepts_any_replication: flags.kafka_any_replication.unwrap_or(false),
@@ -82,36 +71,9 @@ impl KafkaConfig {
         })
     }
 
-    /// The advertised host, and the first shard's advertised port if one is set.
+    /// The first listener's advertised host, and its first shard's advertised port if one is set.
     pub fn advertised(&self) -> Option<(&str, Option<u16>)> {
-        let address = AdvertisedAddress::parse(self.advertise.as_deref()?).ok()?;
+        let address = self.listeners.advertised(0)?;
         Some((address.host, address.first_port))
-    }
-}
-
-/// Resolves the listening address, whose ports must not be those of the native listeners.
-fn listening(text: &str, shards: u16, own: Option<SocketAddr>) -> Result<SocketAddr, String> {
-    let address = resolve_listener(text, "127.0.0.1:9092")?;
-    let overlaps = |own: &SocketAddr| {
-        let is_near = own.port() != 0 && own.port().abs_diff(address.port()) < shards;
-        is_near && may_share_address(*own, address)
-    };
-    if let Some(own) = own.filter(overlaps) {
-        return Err(format!("its {shards} ports overlap those of --listen {own}: use others"));
-    }
-    check_ports(address.port(), shards).map(|()| address)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn every_shard_needs_a_port() {
-        let own = DEFAULT_LISTEN.parse().ok();
-        assert!(listening("127.0.0.1:7441", 2, own).unwrap_err().contains("overlap"));
-        assert!(listening("127.0.0.1:7442", 2, own).is_ok());
-        assert!(listening("127.0.0.1:65534", 2, None).is_ok());
-        assert!(listening("127.0.0.1:65535", 2, None).unwrap_err().contains("2 shards"));
     }
 }

@@ -255,6 +255,7 @@ impl ServerConfig {
             ));
         }
         found.extend(self.layout.crowding(&self.cores));
+        found.extend(self.kafka.listeners.crossings(self.shards));
         let request_bytes = shard.kafka_request_bytes_max as u64;
         if self.kafka.listen.is_some() && request_bytes < KAFKA_REQUEST_BYTES {
             found.push(format!(

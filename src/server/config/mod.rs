@@ -6,6 +6,7 @@ mod cpu_layout;
 mod file;
 mod flags;
 mod kafka;
+mod kafka_listeners;
 mod memory;
 pub(crate) mod paths;
 pub(crate) mod remote;
@@ -362,10 +363,11 @@ impl ServerConfig {
         }
         let defaults = TopicDefaults::new(LogConfig::default(), &topic_defaults);
         let in_flight_max = within("in-flight-max", flags.in_flight_max.unwrap_or(256), 1..=65536)?;
+        let kafka = KafkaConfig::resolve(&all, cores.len() as u16)?;
         let config = ServerConfig {
-            kafka: KafkaConfig::resolve(&all, cores.len() as u16)?,
+            security: SecurityConfig::resolve(&flags, kafka.listeners.addresses())?,
+            kafka,
             remote,
-            security: SecurityConfig::resolve(&flags)?,
             data_dirs: resolve_data_dirs(flags.data_dir.unwrap_or_default())?,
             listen: flags
                 .listen

@@ -1,38 +1,48 @@
 //! The settings of TLS and logins, and what they mean for each listener.
 
+use std::collections::BTreeSet;
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::PathBuf;
 
-use serde::{Serialize, Serializer};
+use serde::Serialize;
 
+use super::advertised::resolve_listener;
 use super::{ConfigError, ConfigResult, Flags, LoginFlag, ServerConfig};
 use crate::shard::security::{ListenerSecurity, LoginMode};
 
-/// A kind of listener.
+/// A listener.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Service {
     Native,
-    Kafka,
+    /// The number is its position in `--kafka`.
+    Kafka(usize),
     Metrics,
 }
 
 impl Service {
-    /// The name in `--unsecured`.
-    fn name(self) -> &'static str {
+    /// The flag that has its address.
+    pub fn flag(self) -> &'static str {
         match self {
-            Service::Native => "native",
-            Service::Kafka => "kafka",
+            Service::Native => "listen",
+            Service::Kafka(_) => "kafka",
             Service::Metrics => "metrics",
         }
     }
 
-    fn parse(name: &str) -> Option<Service> {
-        match name {
-            "native" | "own" => Some(Service::Native),
-            "kafka" => Some(Service::Kafka),
-            "metrics" => Some(Service::Metrics),
-            _ => None,
-        }
+    /// Returns the usual spelling of an item of `--unsecured`, and the listeners that it names.
+    fn parse(name: &str, kafka: &[SocketAddr]) -> Option<(String, Vec<Service>)> {
+        Some(match name {
+            "native" | "own" => ("native".into(), vec![Service::Native]),
+            "kafka" => (name.into(), (0..kafka.len()).map(Service::Kafka).collect()),
+            "metrics" => (name.into(), vec![Service::Metrics]),
+            _ => {
+                // Several listeners may have the port 0, and must not all lose their protection.
+                let address = resolve_listener(name, "").ok()?;
+                let found = Vec::from_iter((0..kafka.len()).filter(|at| kafka[*at] == address));
+                let [at] = found[..] else { return None };
+                (address.to_string(), vec![Service::Kafka(at)])
+            }
+        })
     }
 }
 
@@ -52,16 +62,14 @@ pub(crate) struct SecurityConfig {
     #[serde(flatten)]
     pub tls: Option<TlsFiles>,
     login: LoginFlag,
-    #[serde(serialize_with = "as_names", skip_serializing_if = "Vec::is_empty")]
+    #[serde(rename = "unsecured", skip_serializing_if = "String::is_empty")]
+    unsecured_names: String,
+    #[serde(skip)]
     unsecured: Vec<Service>,
 }
 
-fn as_names<S: Serializer>(services: &[Service], s: S) -> Result<S::Ok, S::Error> {
-    s.collect_str(&services.iter().map(|one| one.name()).collect::<Vec<_>>().join(","))
-}
-
 impl SecurityConfig {
-    pub(super) fn resolve(flags: &Flags) -> ConfigResult<SecurityConfig> {
+    pub(super) fn resolve(flags: &Flags, kafka: &[SocketAddr]) -> ConfigResult<SecurityConfig> {
         let path = |text: &Option<String>| text.clone().filter(|text| !text.is_empty());
         let wrong = |name, given, why: &str| ConfigError::Address { name, given, why: why.into() };
         let tls = match (path(&flags.tls_cert), path(&flags.tls_key), path(&flags.tls_client_ca)) {
@@ -87,11 +95,17 @@ impl SecurityConfig {
         };
         let names = flags.unsecured.iter().flat_map(|list| list.split(',')).map(str::trim);
         let unsecured = names.filter(|name| !name.is_empty()).map(|name| {
-            let why = "choose from native, kafka and metrics";
-            Service::parse(name).ok_or_else(|| wrong("unsecured", name.into(), why))
+            let why = "choose from native, kafka and metrics, or give the address of one --kafka";
+            Service::parse(name, kafka).ok_or_else(|| wrong("unsecured", name.into(), why))
         });
+        let (names, services): (Vec<_>, Vec<_>) = unsecured.collect::<Result<_, _>>()?;
         let login = flags.login.unwrap_or(LoginFlag::Off);
-        Ok(SecurityConfig { tls, login, unsecured: unsecured.collect::<Result<_, _>>()? })
+        Ok(SecurityConfig {
+            tls,
+            login,
+            unsecured_names: names.join(","),
+            unsecured: services.concat(),
+        })
     }
 
     /// The value of `--login`, which `--unsecured` overrides for some listeners.
@@ -141,30 +155,39 @@ impl SecurityConfig {
 }
 
 impl ServerConfig {
+    /// The listeners that every shard has, each with the first shard's address.
+    pub(crate) fn shard_listeners(&self) -> impl Iterator<Item = (Service, SocketAddr)> {
+        let kafka = (0..).map(Service::Kafka).zip(self.kafka.listeners.addresses().iter().copied());
+        [(Service::Native, self.listen)].into_iter().chain(kafka)
+    }
+
+    /// Returns `None` if each client is told the address that it has connected to.
+    pub(crate) fn advertised_host(&self, service: Service) -> Option<&str> {
+        let own = match service {
+            Service::Kafka(at) => self.kafka.listeners.advertised(at),
+            _ => None,
+        };
+        own.or(self.advertised()).map(|address| address.host)
+    }
+
     /// The advertised hosts of the listeners with TLS, which the certificate should name.
     pub(crate) fn tls_hosts(&self) -> Vec<String> {
-        let native = self.advertised().map(|address| address.host);
-        let kafka = self.kafka.advertised().map(|(host, _)| host).or(native);
-        let mut hosts =
-            vec![(Service::Native, native), (Service::Kafka, self.kafka.listen.and(kafka))];
-        hosts.retain(|(service, _)| self.security.of(*service).has_tls);
-        hosts.dedup_by_key(|(_, host)| *host);
-        hosts.into_iter().filter_map(|(_, host)| host.map(str::to_owned)).collect()
+        let secured = self.shard_listeners().filter(|(it, _)| self.security.of(*it).has_tls);
+        let hosts = BTreeSet::from_iter(secured.filter_map(|(it, _)| self.advertised_host(it)));
+        hosts.into_iter().map(str::to_owned).collect()
     }
 
     /// Returns a warning for each listener that other machines can reach and that lacks protection.
     pub(crate) fn exposures(&self) -> Vec<String> {
         let metrics = self.metrics.as_ref().and_then(|at| at.to_socket_addrs().ok()?.next());
-        let listeners = [
-            (Service::Native, "listen", Some(self.listen)),
-            (Service::Kafka, "kafka", self.kafka.listen),
-            (Service::Metrics, "metrics", metrics),
-        ];
-        let warning = |(service, flag, at): (Service, &str, Option<SocketAddr>)| {
-            let at = at.filter(|at| !at.ip().to_canonical().is_loopback())?;
-            Some(format!("--{flag} {at} {}", self.security.exposure(service)?))
+        let listeners = self.shard_listeners().chain(metrics.map(|at| (Service::Metrics, at)));
+        let warning = |(service, at): (Service, SocketAddr)| {
+            Some(format!("--{} {at} {}", service.flag(), self.security.exposure(service)?))
         };
-        listeners.into_iter().filter_map(warning).collect()
+        listeners
+            .filter(|(_, at)| !at.ip().to_canonical().is_loopback())
+            .filter_map(warning)
+            .collect()
     }
 }
 

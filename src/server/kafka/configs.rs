@@ -157,7 +157,8 @@ fn broker_configs<I>(admin: &Admin<'_, I>, id: &str, server: &[SettingRow]) -> I
     let node = node.ok_or_else(|| invalid("no broker has this id"))?;
     let (config, kafka) = (&admin.cx.config, &admin.cx.config.kafka);
     let dirs: Vec<_> = config.data_dirs.iter().map(|dir| dir.to_string_lossy()).collect();
-    let protocol = security_protocol(config.security.of(Service::Kafka));
+    let listener = kafka.listeners.advertising(&node.host, admin.cluster.ports[0]).unwrap_or(0);
+    let protocol = security_protocol(config.security.of(Service::Kafka(listener)));
     let host = if node.host.contains(':') { format!("[{}]", node.host) } else { node.host };
     let own = [
         ("advertised.listeners", format!("{protocol}://{host}:{}", node.port)),

@@ -8,7 +8,6 @@ use std::thread::JoinHandle;
 use super::Certificates;
 use crate::io::process::affinity;
 use crate::server::config::ServerConfig;
-use crate::server::config::security::Service;
 use crate::server::error::RunError;
 use crate::shard::security::{LoginJob, LoginQueue, ShardSecurity};
 
@@ -39,8 +38,7 @@ impl LoginThreads {
                 .map_err(|e| RunError::Failed(format!("starting a login thread: {e}")))?;
             let queue = |jobs| LoginQueue { jobs, thread: handle.thread().clone() };
             let link = ShardSecurity {
-                native: security.of(Service::Native),
-                kafka: security.of(Service::Kafka),
+                listeners: config.shard_listeners().map(|(it, _)| security.of(it)).collect(),
                 tls: certificates.map(Certificates::for_shards),
                 handshakes: queue(to_handshakes),
                 passwords: queue(to_passwords),

@@ -7,6 +7,7 @@ mod command_line;
 mod golden_frames;
 mod groups;
 mod hostile;
+mod listeners;
 mod new_topics;
 mod placement;
 pub mod settings;

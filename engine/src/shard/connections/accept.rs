@@ -28,7 +28,7 @@ const ACCEPT_AGAIN_AFTER: Micros = Micros(100_000);
 
 impl Connections {
     pub fn listen_for_kafka(&mut self, listener: FileId, cluster: Cluster) {
-        self.kafka = Some((listener, Arc::new(cluster)));
+        self.kafka.push((listener, Arc::new(cluster)));
     }
 
     pub fn secure(&mut self, security: &ShardSecurity, waker: &Waker) {
@@ -39,17 +39,17 @@ impl Connections {
     /// Starts accepting, once the partitions are open.
     pub fn serve<I: Io>(&mut self, cx: &mut Context<'_, I>) {
         if !std::mem::replace(&mut self.is_serving, true) {
-            Listener::ALL.into_iter().for_each(|kind| self.accept(cx, kind));
+            (0..=self.kafka.len()).for_each(|index| self.accept(cx, Listener::at(index)));
         }
     }
 
     /// Submits an accept. Each listener has one in flight.
     pub fn accept<I: Io>(&mut self, cx: &mut Context<'_, I>, kind: Listener) {
         let listener = match kind {
-            Listener::Native => Some(self.listener),
-            Listener::Kafka => self.kafka.as_ref().map(|(listener, _)| *listener),
+            Listener::Native => self.listener,
+            Listener::Kafka(at) => self.kafka[usize::from(at)].0,
         };
-        if let Some(listener) = listener.filter(|_| self.is_serving) {
+        if self.is_serving {
             cx.events.submit(Op::Accept { listener }, Label::Accept(kind));
         }
     }
@@ -103,11 +103,12 @@ impl Connections {
         if let Some(bytes) = self.limits.larger_socket_buffer_bytes(self.open()) {
             cx.events.io().enlarge_socket_buffers(socket, bytes);
         }
-        let protocol = match (kind, &self.kafka) {
-            (Listener::Kafka, Some((_, cluster))) => {
+        let protocol = match kind {
+            Listener::Kafka(at) => {
+                let (_, cluster) = &self.kafka[usize::from(at)];
                 Protocol::Kafka(KafkaProtocol::new(cluster, || cx.events.io().own_address(socket)))
             }
-            _ => Protocol::Native { frame_bytes_max: cx.config.frame_bytes_max },
+            Listener::Native => Protocol::Native { frame_bytes_max: cx.config.frame_bytes_max },
         };
         let id = ConnId::new(slot, self.generations[slot]);
         self.slots[slot] = Some(Connection::new(id, peer, transport, protocol));

@@ -8,13 +8,12 @@ use crate::io::op::Waker;
 use crate::shard::context::Context;
 use crate::shard::ids::ConnId;
 use crate::shard::label::Listener;
-use crate::shard::security::{CurrentTls, LoginJobs, ShardSecurity};
+use crate::shard::security::{CurrentTls, ListenerSecurity, LoginJobs, ShardSecurity};
 
 pub(super) struct Handshakes {
     config: CurrentTls,
     jobs: LoginJobs<(ConnId, HandshakeResult)>,
-    on_native: bool,
-    on_kafka: bool,
+    listeners: Vec<ListenerSecurity>,
 }
 
 impl Handshakes {
@@ -23,16 +22,12 @@ impl Handshakes {
         Some(Handshakes {
             config: security.tls.clone()?,
             jobs: LoginJobs::new(security.handshakes.clone(), waker.clone()),
-            on_native: security.native.has_tls,
-            on_kafka: security.kafka.has_tls,
+            listeners: security.listeners.clone(),
         })
     }
 
     pub fn are_on(&self, listener: Listener) -> bool {
-        match listener {
-            Listener::Native => self.on_native,
-            Listener::Kafka => self.on_kafka,
-        }
+        self.listeners[listener.index()].has_tls
     }
 }
 
@@ -79,8 +74,7 @@ impl Connections {
         } else if session.phase() == TlsPhase::Established {
             cx.metrics.count(|sum| sum.tls_handshakes += 1);
             // Certificates name hosts, and seldom the IP address that the client would be told.
-            let is_unset = self.kafka.as_ref().is_some_and(|(_, cluster)| cluster.host.is_empty());
-            let host = session.server_name().filter(|_| is_unset).map(str::to_owned);
+            let host = session.server_name().map(str::to_owned);
             if let (Some(host), Protocol::Kafka(kafka)) = (host, connection.protocol()) {
                 kafka.advertise(host);
             }

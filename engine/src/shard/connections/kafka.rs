@@ -28,6 +28,8 @@ const SHORT_INTERVAL_CLIENTS: [&str; 2] = ["apache-kafka-java", "kgo"];
 pub(in crate::shard) struct KafkaProtocol {
     /// The brokers, under the host name that this client is told.
     cluster: Arc<Cluster>,
+    /// The listener has an advertised host.
+    has_fixed_host: bool,
     /// The large Produce request whose bytes are arriving.
     streamed: Option<Box<StreamedRequest>>,
     /// The Produce request that backpressure has interrupted.
@@ -58,14 +60,13 @@ impl KafkaProtocol {
         cluster: &Arc<Cluster>,
         local_address: impl FnOnce() -> Option<SocketAddr>,
     ) -> Box<KafkaProtocol> {
-        let mut cluster = Arc::clone(cluster);
-        if cluster.host.is_empty()
-            && let Some(address) = local_address()
-        {
+        let (mut cluster, has_fixed_host) = (Arc::clone(cluster), !cluster.host.is_empty());
+        if !has_fixed_host && let Some(address) = local_address() {
             Arc::make_mut(&mut cluster).host = address.ip().to_canonical().to_string();
         }
         Box::new(KafkaProtocol {
             cluster,
+            has_fixed_host,
             streamed: None,
             staging: None,
             produce: None,
@@ -74,9 +75,11 @@ impl KafkaProtocol {
         })
     }
 
-    /// Tells this client that the brokers are at `host`.
+    /// Tells this client that the brokers are at `host`, unless its listener advertises one.
     pub fn advertise(&mut self, host: String) {
-        Arc::make_mut(&mut self.cluster).host = host;
+        if !self.has_fixed_host {
+            Arc::make_mut(&mut self.cluster).host = host;
+        }
     }
 
     pub fn cluster(&self) -> Arc<Cluster> {

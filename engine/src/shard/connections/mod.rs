@@ -85,8 +85,8 @@ pub(super) struct Connections {
     /// The sum of [`Response::heap_bytes`] over all queued responses.
     ready_bytes: usize,
     listener: FileId,
-    /// The Kafka listener, and the brokers that it advertises.
-    kafka: Option<(FileId, Arc<Cluster>)>,
+    /// The Kafka listeners, each with the brokers that it advertises.
+    kafka: Vec<(FileId, Arc<Cluster>)>,
     /// `None` without TLS.
     handshakes: Option<Handshakes>,
     /// `None` on a server without TLS and logins.
@@ -127,7 +127,7 @@ impl Connections {
             decoded: DecodedBytes::default(),
             ready_bytes: 0,
             listener,
-            kafka: None,
+            kafka: Vec::new(),
             handshakes: None,
             logins: None,
             is_serving: false,

@@ -113,8 +113,8 @@ impl LoginDialogue {
             return Ok(LoginFrame::Incomplete(PREFIX - received.len()));
         };
         let is_ordinary = match (self.listener, content) {
-            (Listener::Kafka, _) if self.has_bare_tokens => Some(false),
-            (Listener::Kafka, [high, low, ..]) => Some(!matches!(
+            (Listener::Kafka(_), _) if self.has_bare_tokens => Some(false),
+            (Listener::Kafka(_), [high, low, ..]) => Some(!matches!(
                 ApiKey::from_wire(i16::from_be_bytes([*high, *low])),
                 Some(ApiKey::ApiVersions | ApiKey::SaslHandshake | ApiKey::SaslAuthenticate)
             )),
@@ -132,7 +132,7 @@ impl LoginDialogue {
         }
         let bytes_max = (FRAME_BYTES_MAX - PREFIX) as u32;
         let content_len = match self.listener {
-            Listener::Kafka => judge(prefix, bytes_max),
+            Listener::Kafka(_) => judge(prefix, bytes_max),
             Listener::Native => scan_request(received, bytes_max).map(|scan| match scan {
                 Scan::NeedMore(missing) => content.len() + missing,
                 Scan::Frame(frame) => frame.content.len(),
@@ -146,7 +146,7 @@ impl LoginDialogue {
             }
             Err(error) => return Err(error.to_string()),
         };
-        if self.listener == Listener::Kafka && is_ordinary == Some(true) {
+        if self.listener != Listener::Native && is_ordinary == Some(true) {
             return Err(
                 self.without_login("a Kafka request before a login: set the client up for SASL")
             );
@@ -164,10 +164,10 @@ impl LoginDialogue {
             Listener::Native => {
                 native(&frame[PREFIX..], may_skip, &self.without_login(LOGIN_REQUIRED))
             }
-            Listener::Kafka if self.has_bare_tokens => {
+            Listener::Kafka(_) if self.has_bare_tokens => {
                 self.token(rules, &frame[PREFIX..], LoginReply::BareToken)
             }
-            Listener::Kafka => self.kafka(rules, frame),
+            Listener::Kafka(_) => self.kafka(rules, frame),
         };
         self.has_begun |= !matches!(action, LoginAction::Pass | LoginAction::Skip);
         action

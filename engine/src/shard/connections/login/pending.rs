@@ -40,8 +40,7 @@ pub(super) struct PendingLogin {
 }
 
 pub(in crate::shard::connections) struct PendingLogins {
-    native: ListenerSecurity,
-    kafka: ListenerSecurity,
+    listeners: Vec<ListenerSecurity>,
     rules: Arc<AccessRules>,
     logins: BTreeMap<LoginId, PendingLogin>,
     next_id: u64,
@@ -56,8 +55,7 @@ pub(in crate::shard::connections) struct PendingLogins {
 impl PendingLogins {
     pub fn new(security: &ShardSecurity, waker: &Waker) -> PendingLogins {
         PendingLogins {
-            native: security.native,
-            kafka: security.kafka,
+            listeners: security.listeners.clone(),
             rules: Arc::default(),
             logins: BTreeMap::new(),
             next_id: 0,
@@ -78,10 +76,7 @@ impl PendingLogins {
 
     /// Adds a new connection, unless its listener has neither TLS nor logins.
     pub(super) fn add(&mut self, conn: ConnId, listener: Listener, now: Micros) -> Option<LoginId> {
-        let security = match listener {
-            Listener::Native => self.native,
-            Listener::Kafka => self.kafka,
-        };
+        let security = self.listeners[listener.index()];
         if security == ListenerSecurity::default() {
             return None;
         }
