@@ -277,9 +277,9 @@ fn read_topics<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> OpenResult<Optio
                       that were changed in the minute before it stopped";
         path_error(&path, format!("{why}; {remedy}"))
     })?;
-    // Startup completes these deletions, so they must be durable first. After a `kill -9` they may
-    // be in the page cache only.
-    if !file.deleted.is_empty() {
+    // Startup completes these deletions and creations, so they must be durable first. After a
+    // `kill -9` they may be in the page cache only.
+    if !file.deleted.is_empty() || file.topics.iter().any(|topic| topic.making) {
         if let Ok(log) = b.open(&path, OpenHow::default()) {
             let flushed = b.fdatasync(log);
             flushed.and(b.close(log)).map_err(|errno| path_error(&path, errno))?;

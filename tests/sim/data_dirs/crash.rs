@@ -356,3 +356,26 @@ fn a_start_with_a_new_directory_completes_an_interrupted_creation() {
         assert_eq!(has_last, server.topic("t").is_some(), "after {steps} steps");
     }
 }
+
+#[test]
+fn a_creation_that_a_start_completes_after_a_kill_keeps_its_settings_through_a_power_cut() {
+    // The creation writes and flushes its change within these steps.
+    for kill_after in 0..8 {
+        for cut_after in 0.. {
+            let world = World::new(cut_after);
+            let mut server = Server::start(&world, &DIRS).unwrap();
+            world.cut_after(kill_after);
+            assert!(server.create("t", 2, &[("retention.ms", "5")]).is_err());
+            world.kill();
+            world.cut_after(cut_after);
+            let is_last = Server::spawn(&world, &DIRS).is_ok() && !world.stopped();
+            world.power_cut();
+            let topic = Server::start(&world, &DIRS).unwrap().topic("t");
+            let has_settings = topic.is_none_or(|it| it.configs.iter().any(|(_, to)| to == "5"));
+            assert!(has_settings, "killed after {kill_after} steps, and cut after {cut_after}");
+            if is_last {
+                break;
+            }
+        }
+    }
+}
