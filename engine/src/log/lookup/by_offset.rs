@@ -229,7 +229,8 @@ impl OffsetLookup {
                 None
             }
             HeaderScan::More(at) | HeaderScan::Bad(at) => {
-                self.state = State::Scan(number, file, self.walk.on_bad_header(log, number, at));
+                let next = self.walk.on_bad_header(log, number, at);
+                self.state = next.map_or(State::Start, |pos| State::Scan(number, file, pos));
                 None
             }
         }

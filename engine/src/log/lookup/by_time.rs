@@ -337,7 +337,8 @@ impl TimeLookup {
             HeaderScan::More(at) if at > pos => self.state = State::Scan(number, file, at),
             HeaderScan::More(at) | HeaderScan::Bad(at) => {
                 self.listed = None;
-                self.state = State::Scan(number, file, self.walk.on_bad_header(log, number, at));
+                let next = self.walk.on_bad_header(log, number, at);
+                self.state = next.map_or(State::Start, |pos| State::Scan(number, file, pos));
             }
         }
         None

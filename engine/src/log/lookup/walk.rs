@@ -36,6 +36,10 @@ pub(super) struct BatchWalk {
     promised: Option<Offset>,
     /// The last batch that was passed, if it ended beyond the bytes that were read.
     unchecked: Option<UncheckedBatch>,
+    /// The positions of the segment's indexed batches, once the lookup has met an invalid header.
+    /// The shard may drop the index itself during any read, and damage would then seem to reach to
+    /// the end of the segment.
+    indexed: Option<Vec<u32>>,
 }
 
 /// A batch whose length nothing has confirmed.
@@ -50,7 +54,12 @@ impl BatchWalk {
     /// Starts at `pos`, where the index claims a batch with a base offset of at most `promised`.
     pub fn begin(&mut self, segment: &Segment, pos: u64, promised: Offset) {
         let next = (pos == 0).then_some(segment.base());
-        *self = BatchWalk { next, promised: Some(promised), ..BatchWalk::default() };
+        let indexed = self.indexed.take().map(|old| segment.index().positions().unwrap_or(old));
+        *self = BatchWalk { next, promised: Some(promised), indexed, ..BatchWalk::default() };
+    }
+
+    fn indexed(&self) -> impl Iterator<Item = u64> {
+        self.indexed.iter().flatten().map(|pos| u64::from(*pos))
     }
 
     /// Returns true if this header is plausible at `pos`. Legacy headers have no base offset.
@@ -102,21 +111,31 @@ impl BatchWalk {
 
     /// Handles an invalid header at `pos`, and returns the position to read next. The walk first
     /// backs up to learn the expected offset, and then delimits the damage with [`Self::resync`].
-    pub fn on_bad_header(&mut self, log: &mut LogRef<'_>, number: u32, pos: u64) -> u64 {
+    /// Returns `None` if the lookup must start again, to load an index that was dropped.
+    pub fn on_bad_header(&mut self, log: &mut LogRef<'_>, number: u32, pos: u64) -> Option<u64> {
+        match log.segment(number).index().positions() {
+            // The next call of `begin` fills the list.
+            None if self.indexed.is_none() => {
+                self.indexed = Some(Vec::new());
+                return None;
+            }
+            None => {}
+            positions => self.indexed = positions,
+        }
         if self.next.is_some() {
             self.bad = Some(pos);
             self.unchecked.take_if(|batch| batch.end_pos != pos);
-            return self.unchecked.map_or(pos, |batch| batch.pos);
+            return Some(self.unchecked.map_or(pos, |batch| batch.pos));
         }
         // Two entries that point at no batch mean that the index is corrupt.
         let (segment, doubted) = (log.segment(number), self.went_back);
-        let back = if doubted { 0 } else { segment.index().indexed_before(pos) };
+        let back = self.indexed().take_while(|at| *at < pos && !doubted).last().unwrap_or(0);
         self.begin(segment, back, self.promised.unwrap_or(segment.base()));
         self.went_back = true;
         if doubted {
             log.mark_index_corrupt(number);
         }
-        back
+        Some(back)
     }
 
     /// Searches for the end of the damage in `bytes`, read at `pos`: first among the batches before
@@ -124,7 +143,7 @@ impl BatchWalk {
     pub fn resync(&mut self, log: &mut LogRef<'_>, number: u32, pos: u64, bytes: &[u8]) -> Resync {
         let segment = log.segment(number);
         let end = segment.progress().visible().pos;
-        let indexed = segment.index().next_indexed(pos).filter(|next| *next < end);
+        let indexed = self.indexed().find(|at| *at > pos).filter(|next| *next < end);
         let interval = log.bounds_of(number, segment.damage().next_or(pos, indexed.unwrap_or(end)));
         // A wrong length is to blame if another batch starts within the bytes that it claims.
         if let Some(batch) = self.unchecked.take() {

@@ -153,17 +153,10 @@ impl SegmentIndex {
         Some(index::floor_offset(entries, relative).map_or(0, |entry| u64::from(entry.pos)))
     }
 
-    /// The position of the first indexed batch after `pos`, if the entries are cached.
-    pub fn next_indexed(&self, pos: u64) -> Option<u64> {
-        let IndexBytes::Held { offset: entries, .. } = &self.bytes else { return None };
-        index::offset_entries(entries).map(|entry| u64::from(entry.pos)).find(|at| *at > pos)
-    }
-
-    /// The position of the last indexed batch before `pos`, or 0 if none is cached.
-    pub fn indexed_before(&self, pos: u64) -> u64 {
-        let IndexBytes::Held { offset: entries, .. } = &self.bytes else { return 0 };
-        let before = index::offset_entries(entries).map(|entry| u64::from(entry.pos));
-        before.take_while(|at| *at < pos).last().unwrap_or(0)
+    /// The positions of the indexed batches, if the entries are cached.
+    pub fn positions(&self) -> Option<Vec<u32>> {
+        let (entries, _) = self.entries()?;
+        Some(index::offset_entries(entries).map(|entry| entry.pos).collect())
     }
 
     /// The entry at which a search for `timestamp` starts: the timestamp of the batch with the
