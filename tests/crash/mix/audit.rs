@@ -10,7 +10,7 @@ use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 
 use super::ledger::Found;
-use super::{LOGS, Scene};
+use super::{LOGS, Scene, reassignments};
 use crate::support::kafka::{fetch, fetched, frame};
 use crate::transactions::client::{Client, is_retriable};
 use crate::transactions::consumer::log_start;
@@ -76,6 +76,7 @@ async fn try_audit(scene: &Scene, client: &mut Client, log: usize) -> Option<()>
             let offsets = head.log_start_offset..head.high_watermark;
             let compacted = scene.ledger().check(&due, offsets, &found);
             scene.count_if(compacted > 0, "audits of compacted records");
+            reassignments::count_audit(scene, log, shard);
             return Some(());
         }
     }

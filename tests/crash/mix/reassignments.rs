@@ -10,7 +10,7 @@ use ringlog_kafka::stored::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use ringlog_kafka::{Code, TopicId};
 use tracing::info;
 
-use super::{LOGS, Scene};
+use super::{LOGS, PLAIN, Scene};
 use crate::placement::SeenLeaders;
 use crate::support::kafka::{extra_frame, reassignment};
 use crate::support::simulated::Server;
@@ -28,6 +28,8 @@ pub struct Placement {
     allowed: BTreeMap<PartitionName, (TopicId, Vec<u16>)>,
     /// The move that awaits its response.
     asked: Option<(PartitionName, u16)>,
+    /// The shard on which each log was last audited.
+    audited: BTreeMap<usize, usize>,
 }
 
 fn movable() -> Vec<PartitionName> {
@@ -52,8 +54,15 @@ pub async fn move_one(scene: Rc<Scene>, mut prng: Prng) {
     }
 }
 
+/// Counts an audit that follows a move. "plain" can also get another shard by being created again.
+pub fn count_audit(scene: &Scene, log: usize, shard: usize) {
+    let before = scene.placement.borrow_mut().audited.insert(log, shard);
+    let has_moved = before.is_some_and(|before| before != shard) && !PLAIN.contains(&log);
+    scene.count_if(has_moved, "reads of moved partitions");
+}
+
 pub fn check_start(scene: &Scene, server: &Server) {
-    let Placement { seen, is_starting, allowed, asked } = &mut *scene.placement.borrow_mut();
+    let Placement { seen, is_starting, allowed, asked, .. } = &mut *scene.placement.borrow_mut();
     *is_starting = false;
     scene.add("partitions on another shard", seen.check(server));
     for name in movable().into_iter().filter(|_| server.control.phase() == Phase::Serving) {

@@ -1,5 +1,5 @@
 //! Creates, grows, alters and deletes many topics with one request each, and checks before every
-//! change that the acked ones have held. Deletions make the next start move other partitions.
+//! change that the acked ones have held.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -36,7 +36,6 @@ struct Topic {
 struct Acked {
     offset: i64,
     value: String,
-    shard: usize,
 }
 
 /// The topics, settings and records that acks have promised, and that each check must find.
@@ -189,7 +188,7 @@ async fn fill(scene: &Scene, name: &str, topic: &mut Topic, partitions: usize) {
         let error_of = |all: &ProduceResponse| all.responses[0].partition_responses[0].error_code;
         let acked = client.repeat::<ProduceRequest>(leader, 11, &request, error_of).await.unwrap();
         let offset = acked.responses[0].partition_responses[0].base_offset;
-        topic.records.push(Acked { offset, value, shard: leader(&scene.network) });
+        topic.records.push(Acked { offset, value });
     }
 }
 
@@ -208,13 +207,11 @@ pub async fn check(scene: Rc<Scene>) {
         let request = DescribeConfigsRequest { resources, ..Default::default() };
         let found = client.call(0, 4, request, |all| all.results[0].error_code).await.unwrap();
         assert_eq!(found.results[0].configs[0].value, Some(setting), "{SETTING} of {name}");
-        for (index, Acked { offset, value, shard }) in (0..).zip(records) {
+        for (index, Acked { offset, value }) in (0..).zip(records) {
             let batches = read(&mut client, (&name, index), offset).await;
             let first = scan(&batches).next().map(|batch| batch.payload().to_vec());
             let has_it = first.is_some_and(|it| String::from_utf8_lossy(&it).contains(&value));
             assert!(has_it, "{name}-{index} has lost {value:?} at {offset}");
-            let has_moved = scene.network.leader((&name, index)) != shard;
-            scene.count_if(has_moved, "reads of moved partitions");
         }
     }
 }
