@@ -81,7 +81,7 @@ fn scatter(number: usize, places: usize) -> usize {
     ((u64::from(fraction) * places as u64) >> 32) as usize
 }
 
-/// What a start knows about a partition's shard.
+/// The shard that a partition should get at a start.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum ShardWish {
     Any,

@@ -108,7 +108,7 @@ pub enum Visibility {
     Written,
 }
 
-/// What the server has stored about a log's last leader. An epoch must never have two.
+/// The stored facts about a log's last leader. An epoch must never have two leaders.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct LastLeader {
     /// The epoch in which it has led, or -1 if that is unknown.
@@ -117,7 +117,7 @@ pub struct LastLeader {
     pub has_changed: bool,
 }
 
-/// What clients may have seen during a log's previous run.
+/// The state that clients may have seen during a log's previous run.
 #[derive(Copy, Clone, Debug)]
 pub struct PreviousRun {
     pub visibility: Visibility,
