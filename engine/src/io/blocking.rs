@@ -46,7 +46,8 @@ pub struct BlockingFs<'a, I: Io> {
     pub foreign: Vec<Completion>,
     tries: u32,
     defers_syncs: bool,
-    may_use_reserve: bool,
+    /// The number of reserve files that must stay.
+    reserves_kept: usize,
     budget: Option<Arc<DriveBudget>>,
 }
 
@@ -60,7 +61,7 @@ impl<'a, I: Io> BlockingFs<'a, I> {
             foreign: Vec::new(),
             tries: 0,
             defers_syncs: false,
-            may_use_reserve: false,
+            reserves_kept: RESERVES as usize,
             budget: None,
         }
     }
@@ -74,7 +75,14 @@ impl<'a, I: Io> BlockingFs<'a, I> {
     /// Lets [`BlockingFs::replace_file`] and [`BlockingFs::rename`] succeed on a full disk, by
     /// consuming a reserve file of the same directory.
     pub fn with_reserve(self) -> Self {
-        BlockingFs { may_use_reserve: true, ..self }
+        BlockingFs { reserves_kept: 0, ..self }
+    }
+
+    /// Like [`BlockingFs::with_reserve`], but leaves half of the files for requests that free
+    /// space.
+    #[doc(hidden)]
+    pub fn with_spare_reserve(self) -> Self {
+        BlockingFs { reserves_kept: RESERVES as usize / 2, ..self }
     }
 
     /// Makes reads and writes give way while `budget` applies. Each write is then flushed, or the
@@ -283,7 +291,7 @@ impl<'a, I: Io> BlockingFs<'a, I> {
             let _ = self.unlink(&temporary);
             let how = OpenHow { write: true, ..OpenHow::default() };
             let dir = path.parent().unwrap_or(Path::new("."));
-            let mut reserves = reserves(dir).filter(|_| self.may_use_reserve).collect::<Vec<_>>();
+            let mut reserves = reserves(dir).skip(self.reserves_kept).collect::<Vec<_>>();
             while let (Err(_), Some(reserve)) = (replaced, reserves.pop()) {
                 let by_reserve = self.replace_by(&reserve, how, path, bytes);
                 // ENOENT means that this reserve file was consumed earlier: keep the first error.
@@ -385,9 +393,11 @@ impl<'a, I: Io> BlockingFs<'a, I> {
         let rename = || Op::Rename { from: from.to_path_buf(), to: to.to_path_buf() };
         match self.run_plain(rename()) {
             // The new entry may need another directory block, so free one reserve file.
-            Err(errno) if errno.is_no_space() && self.may_use_reserve => {
+            Err(errno) if errno.is_no_space() => {
                 let dir = to.parent().unwrap_or(Path::new("."));
-                let freed = reserves(dir).any(|reserve| self.unlink(&reserve).is_ok());
+                let freed = reserves(dir)
+                    .skip(self.reserves_kept)
+                    .any(|reserve| self.unlink(&reserve).is_ok());
                 if freed { self.run_plain(rename()) } else { Err(errno) }
             }
             renamed => renamed,

@@ -32,11 +32,15 @@ pub mod sim;
 mod sys;
 pub mod syscall;
 pub(crate) mod tcp_info;
+#[doc(hidden)]
+pub mod unreadable;
 pub mod uring;
 
 use std::net::SocketAddr;
 use std::ops::Range;
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
+use std::time::{Duration, UNIX_EPOCH};
 
 use crate::types::{Micros, WallMs};
 use buffers::Window;
@@ -162,6 +166,37 @@ pub trait Io {
         sys::delayed_extent(self.socket_fd(file)?, from)
     }
 
+    /// Turns the kernel's read-ahead off for an open file (`POSIX_FADV_RANDOM`). It reads into
+    /// large folios, and one bad sector makes a whole folio unreadable.
+    #[doc(hidden)]
+    fn advise_random(&self, file: FileId) {
+        // A refusal only widens the range that fails.
+        let _ = self.socket_fd(file).map(|fd| sys::advise(fd, 0, 0, libc::POSIX_FADV_RANDOM));
+    }
+
+    /// Calls link(2). It blocks.
+    #[doc(hidden)]
+    fn link(&mut self, from: &Path, to: &Path) -> Result<(), Errno> {
+        std::fs::hard_link(from, to).map_err(errno_of)
+    }
+
+    /// Sets the modification time of a file. It blocks.
+    #[doc(hidden)]
+    fn set_modified(&mut self, path: &Path, ms: WallMs) -> Result<(), Errno> {
+        let time = UNIX_EPOCH + Duration::from_millis(u64::try_from(ms).unwrap_or(0));
+        std::fs::File::open(path).and_then(|file| file.set_modified(time)).map_err(errno_of)
+    }
+
+    /// Gives a file the mode 0600. It blocks.
+    #[doc(hidden)]
+    fn make_private(&mut self, path: &Path) -> Result<(), Errno> {
+        std::fs::set_permissions(path, PermissionsExt::from_mode(0o600)).map_err(errno_of)
+    }
+
     /// The engine's name: `uring`, `syscall` or `sim`.
     fn name(&self) -> &'static str;
+}
+
+fn errno_of(error: std::io::Error) -> Errno {
+    error.raw_os_error().map_or(Errno::EINVAL, Errno)
 }

@@ -9,6 +9,7 @@
 //! `max_sectors_kb` (`force_page_cache_readahead`, since 4.10). So the advice is repeated from
 //! where the last one stopped, which cachestat(2) (since 6.5) reveals.
 
+use std::ops::Range;
 use std::os::fd::RawFd;
 
 use super::residency::is_cached;
@@ -28,12 +29,36 @@ pub(crate) fn load(fd: RawFd, pos: u64, len: u32) -> Result<(), Errno> {
             fault_in(fd, huge * HUGE_PAGE);
         }
     }
-    if len == 0 || is_cached(fd, pos, len.into()) == Ok(true) {
+    if len == 0 {
         return Ok(());
     }
-    start(fd, pos, len)?;
-    // Reads complete roughly in order, so this waits for all of them.
-    sys::read_flagged(fd, &mut [0], end - 1, 0).map(drop)
+    if is_cached(fd, pos, len.into()) != Ok(true) {
+        start(fd, pos, len)?;
+        // Reads complete roughly in order, so this waits for nearly all of them.
+        sys::read_flagged(fd, &mut [0], end - 1, 0)?;
+    }
+    // A page whose read has failed counts as cached, and would fail sendfile(2) within a response.
+    invalid_pages(fd, pos..end)
+        .try_for_each(|pos| sys::read_flagged(fd, &mut [0], pos, 0).map(drop))
+}
+
+/// The positions of the pages that are not up to date, by mincore(2). After a failure it has none.
+fn invalid_pages(fd: RawFd, bytes: Range<u64>) -> impl Iterator<Item = u64> {
+    let page = sys::page_bytes();
+    let first = bytes.start / page * page;
+    let len = (bytes.end - first) as usize;
+    let mut states = vec![1; len.div_ceil(page as usize)];
+    // SAFETY: the mapping is new, is never accessed, and is removed before the return. `states` has
+    // a byte for each of its pages.
+    unsafe {
+        let (any, pos) = (std::ptr::null_mut(), first as libc::off64_t);
+        let at = libc::mmap64(any, len, libc::PROT_READ, libc::MAP_SHARED, fd, pos);
+        if at != libc::MAP_FAILED {
+            libc::mincore(at, len, states.as_mut_ptr());
+            libc::munmap(at, len);
+        }
+    }
+    (0..).zip(states).filter(|(_, state)| state & 1 == 0).map(move |(at, _)| first + at * page)
 }
 
 /// Reads the huge page at `pos` by a page fault. After any failure, the caller's advice reads it.

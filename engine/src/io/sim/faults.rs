@@ -1,6 +1,6 @@
 //! Fault injection, latencies and limits of the simulator. Faults are planned or random.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::prng::Prng;
 use crate::io::op::{Errno, Op};
@@ -96,6 +96,9 @@ pub struct Faults {
     pub files_max: usize,
     planned: Vec<Planned>,
     denied: Vec<String>,
+    /// The directory to which `space_bytes` applies. The others have no limit.
+    limited_dir: PathBuf,
+    dead_dir: Option<PathBuf>,
 }
 
 impl Default for Faults {
@@ -115,6 +118,8 @@ impl Default for Faults {
             is_resident: true,
             planned: Vec::new(),
             denied: Vec::new(),
+            limited_dir: PathBuf::new(),
+            dead_dir: None,
         }
     }
 }
@@ -154,6 +159,22 @@ impl Faults {
         self.denied.push(path_part.to_owned());
     }
 
+    /// Applies `space_bytes` only to the files below `dir`.
+    #[doc(hidden)]
+    pub fn limit_only(&mut self, dir: impl AsRef<Path>) {
+        self.limited_dir = dir.as_ref().to_path_buf();
+    }
+
+    /// Fails every op below `dir` with EIO, except a close.
+    #[doc(hidden)]
+    pub fn set_dead_dir(&mut self, dir: Option<PathBuf>) {
+        self.dead_dir = dir;
+    }
+
+    pub(super) fn space_at(&mut self, path: &Path) -> Option<&mut u64> {
+        self.space_bytes.as_mut().filter(|_| path.starts_with(&self.limited_dir))
+    }
+
     /// Removes all plans and denials. Probabilities, latencies and limits stay.
     pub fn forget_plans(&mut self) {
         self.planned.clear();
@@ -167,6 +188,10 @@ impl Faults {
 
     /// Chooses the op's fault, if any: a planned one that is due, otherwise a random one.
     pub(super) fn draw(&mut self, op: &Op, path: &Path, prng: &mut Prng) -> Option<FaultEffect> {
+        let is_dead = self.dead_dir.as_ref().is_some_and(|dir| path.starts_with(dir));
+        if is_dead && !matches!(op, Op::Close { .. }) {
+            return Some(FaultEffect::Fail(Errno::EIO));
+        }
         let on = On::of(op)?;
         self.due(on, path).or_else(|| self.by_chance(op, prng))
     }

@@ -7,8 +7,11 @@
 //!
 //! As on ext4, a page that a failed sync was the first to write gets no block. Once it has left the
 //! page cache, reading it fails until it is written again or the file system is remounted.
+//!
+//! A page with a bad sector fails all reads, and buffered writes of a part of it, until it is
+//! overwritten or healed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use super::prng::Prng;
@@ -23,7 +26,7 @@ const PAGE: u64 = PAGE_BYTES as u64;
 /// Maximum size of a simulated file, which is held in memory twice.
 const FILE_BYTES_MAX: u64 = 1 << 32;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 enum Change {
     Write {
         pos: u64,
@@ -39,14 +42,14 @@ enum Change {
     },
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Pending {
     /// Position in the order of all changes to the file system.
     seq: u64,
     change: Change,
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct FileData {
     /// The content that buffered reads see.
     cache: Vec<u8>,
@@ -57,6 +60,8 @@ pub(super) struct FileData {
     pending: Vec<Pending>,
     /// The numbers of the pages without a block, and whether each is still in the page cache.
     lost: BTreeMap<u64, bool>,
+    /// The numbers of the pages with a bad sector.
+    bad: BTreeSet<u64>,
 }
 
 impl FileData {
@@ -116,6 +121,47 @@ impl FileData {
 
     fn note_rewritten(&mut self, pos: u64, bytes: &[u8]) {
         self.lost.retain(|page, _| !pages(pos, bytes).contains(page));
+        self.bad.retain(|page| !pages(pos, bytes).contains(page));
+    }
+
+    /// Returns true if the disk has the byte at `pos`, and no write to its page is pending.
+    fn is_settled(&self, pos: u64) -> bool {
+        let touches = |one: &Pending| match &one.change {
+            Change::Write { pos: at, bytes } => pages(*at, bytes).contains(&(pos / PAGE)),
+            Change::Truncate { len } => *len <= pos,
+            Change::Extend { .. } => false,
+        };
+        pos < self.disk_len.min(self.len()).min(self.disk.len() as u64)
+            && !self.pending.iter().any(touches)
+    }
+
+    pub fn spoil(&mut self, pos: u64) -> bool {
+        self.is_settled(pos) && self.bad.insert(pos / PAGE)
+    }
+
+    pub fn heal(&mut self) -> bool {
+        !std::mem::take(&mut self.bad).is_empty()
+    }
+
+    pub fn flip(&mut self, pos: u64, mask: u8) -> bool {
+        let is_settled = self.is_settled(pos);
+        if is_settled {
+            self.disk[pos as usize] ^= mask;
+            self.cache[pos as usize] ^= mask;
+        }
+        is_settled
+    }
+
+    /// The number of bytes at `pos` before the next bad sector.
+    pub fn intact_len(&self, pos: u64) -> usize {
+        let bad = self.bad.range(pos / PAGE..).next().filter(|_| pos < self.len());
+        bad.map_or(usize::MAX, |page| (page * PAGE).saturating_sub(pos) as usize)
+    }
+
+    /// Returns true if a write needs the old bytes of a page with a bad sector.
+    pub fn needs_bad_page(&self, bytes: Range<u64>) -> bool {
+        let is_partial = |pos: u64| !pos.is_multiple_of(PAGE) && self.bad.contains(&(pos / PAGE));
+        is_partial(bytes.start) || bytes.end < self.len() && is_partial(bytes.end)
     }
 
     /// The first lost page that ends after `from`.
@@ -128,13 +174,14 @@ impl FileData {
     pub fn readable_len(&self, pos: u64) -> usize {
         let evicted = self.lost.range(pos / PAGE..).find(|(_, is_cached)| !**is_cached);
         let end = evicted.map(|(page, _)| page * PAGE).filter(|_| pos < self.len());
-        end.map_or(usize::MAX, |end| end.saturating_sub(pos) as usize)
+        end.map_or(usize::MAX, |end| end.saturating_sub(pos) as usize).min(self.intact_len(pos))
     }
 
     pub fn truncate(&mut self, seq: u64, len: u64) {
         assert!(len <= FILE_BYTES_MAX, "a simulated file of {len} bytes");
         self.cache.resize(len as usize, 0);
         self.lost.retain(|page, _| page * PAGE < len);
+        self.bad.retain(|page| page * PAGE < len);
         self.pending.push(Pending { seq, change: Change::Truncate { len } });
     }
 

@@ -91,6 +91,17 @@ impl World {
         std::mem::swap(&mut one.write_errors, &mut other.write_errors);
     }
 
+    /// Returns another machine with this one's clock and files, all of them written back.
+    #[doc(hidden)]
+    pub fn copy(&self, seed: u64) -> World {
+        let (copy, mut tree) = (World::new(seed), self.0.borrow().tree.clone());
+        tree.sync_all(u64::MAX, &[]);
+        copy.0.borrow_mut().tree = tree;
+        copy.advance(self.now().since(copy.now()));
+        copy.set_wall_ms(self.wall_ms());
+        copy
+    }
+
     /// Makes `dir` a mount point, whenever it exists: a `syncfs` misses the files in it.
     #[doc(hidden)]
     pub fn mount(&self, dir: impl AsRef<Path>) {
@@ -139,6 +150,28 @@ impl World {
         let mut machine = self.0.borrow_mut();
         let inode = machine.tree.lookup(path.as_ref()).expect("a file to fail");
         machine.fail_writeback(inode);
+    }
+
+    /// Makes the sector at `pos` unreadable. Returns false unless the disk has it for good.
+    #[doc(hidden)]
+    pub fn spoil(&self, path: impl AsRef<Path>, pos: u64) -> bool {
+        let tree = &mut self.0.borrow_mut().tree;
+        tree.lookup(path.as_ref()).is_ok_and(|inode| tree.file_mut(inode).spoil(pos))
+    }
+
+    /// Makes all sectors readable again, and returns true if one was not.
+    #[doc(hidden)]
+    pub fn heal(&self) -> bool {
+        let tree = &mut self.0.borrow_mut().tree;
+        tree.files().into_iter().filter(|inode| tree.file_mut(*inode).heal()).count() > 0
+    }
+
+    /// Flips bits of a byte, as rot does: the file keeps its modification time. Returns false
+    /// unless the disk has the byte for good.
+    #[doc(hidden)]
+    pub fn flip(&self, path: impl AsRef<Path>, pos: u64, mask: u8) -> bool {
+        let tree = &mut self.0.borrow_mut().tree;
+        tree.lookup(path.as_ref()).is_ok_and(|inode| tree.file_mut(inode).flip(pos, mask))
     }
 
     /// The bytes of a file as a reader sees them now.
@@ -255,6 +288,12 @@ pub struct SimIo {
 }
 
 impl SimIo {
+    fn running(&self) -> Result<std::cell::RefMut<'_, Machine>, Errno> {
+        let machine = self.machine.borrow_mut();
+        let is_running = machine.is_alive(self.engine) && !machine.stopped;
+        if is_running { Ok(machine) } else { Err(Errno::EBADF) }
+    }
+
     /// Returns true if a completion or a wake-up would end a wait at once.
     #[doc(hidden)]
     pub fn has_news(&self) -> bool {
@@ -348,8 +387,20 @@ impl Io for SimIo {
         self.machine.borrow().counters(self.engine)
     }
 
-    fn usable_bytes(&self, _dir: &Path) -> Option<u64> {
-        self.machine.borrow().faults.space_bytes
+    fn usable_bytes(&self, dir: &Path) -> Option<u64> {
+        self.machine.borrow_mut().faults.space_at(dir).copied()
+    }
+
+    fn link(&mut self, from: &Path, to: &Path) -> Result<(), Errno> {
+        self.running()?.tree.link(from, to)
+    }
+
+    fn set_modified(&mut self, path: &Path, ms: WallMs) -> Result<(), Errno> {
+        self.running()?.tree.set_modified(path, ms)
+    }
+
+    fn make_private(&mut self, _path: &Path) -> Result<(), Errno> {
+        Ok(())
     }
 
     fn name(&self) -> &'static str {

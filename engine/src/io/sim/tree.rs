@@ -22,19 +22,19 @@ const NAME_BYTES_MAX: usize = 255;
 type Name = (Inode, String);
 type Names = BTreeMap<String, Inode>;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 enum Node {
     File(FileData),
     Dir { live: Names, durable: Names },
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Entry {
     node: Node,
     modified_ms: WallMs,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 enum NameChange {
     Link { at: Name, inode: Inode },
     Unlink { at: Name, inode: Inode },
@@ -63,13 +63,13 @@ impl NameChange {
     }
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct PendingName {
     seq: u64,
     change: NameChange,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Tree {
     entries: BTreeMap<Inode, Entry>,
     next_inode: u64,
@@ -220,6 +220,19 @@ impl Tree {
         let inode = self.make(Node::Dir { live: Names::new(), durable: Names::new() }, now);
         self.record(NameChange::Link { at, inode });
         Ok(())
+    }
+
+    pub fn link(&mut self, from: &Path, to: &Path) -> Result<(), Errno> {
+        let (inode, at) = (self.lookup(from)?, self.parent(to)?);
+        if self.find(&at)?.is_some() {
+            return Err(Errno::EEXIST);
+        }
+        self.record(NameChange::Link { at, inode });
+        Ok(())
+    }
+
+    pub fn set_modified(&mut self, path: &Path, ms: WallMs) -> Result<(), Errno> {
+        self.lookup(path).map(|inode| self.entry_mut(inode).modified_ms = ms)
     }
 
     pub fn remove_dir(&mut self, path: &Path) -> Result<(), Errno> {

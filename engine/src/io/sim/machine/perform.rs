@@ -12,7 +12,6 @@ use crate::io::sim::faults::Order;
 use crate::io::sim::net::SOCKET_BYTES;
 use crate::io::sim::prng::Prng;
 use crate::io::sim::table::{Open, OpenFile};
-use crate::io::sim::tree::Inode;
 
 /// Required alignment of O_DIRECT positions, lengths and buffers.
 const DIRECT_ALIGN: usize = 512;
@@ -88,11 +87,11 @@ impl Machine {
             }
             Op::Rename { from, to } => {
                 let freed = self.tree.rename(from, to)?;
-                self.give_space(freed);
+                self.give_space(to, freed);
             }
             Op::Unlink { path } => {
                 let freed = self.tree.unlink(path)?;
-                self.give_space(freed);
+                self.give_space(path, freed);
             }
             Op::CreateDir { path } => self.tree.create_dir(path, wall)?,
             Op::RemoveDir { path } => self.tree.remove_dir(path)?,
@@ -131,7 +130,7 @@ impl Machine {
                 }
                 let freed = self.tree.file(inode).len().saturating_sub(*len);
                 self.tree.truncate(inode, *len, wall);
-                self.give_space(freed);
+                self.give_space(&file.path, freed);
             }
             Op::Allocate { pos, len, .. } => {
                 if !file.write {
@@ -140,9 +139,9 @@ impl Machine {
                 let (size, end) = (self.tree.file(inode).len(), *pos + *len);
                 let grows = end.saturating_sub(size) as usize;
                 if grows > 0 {
-                    let fits = self.take_space(inode, size, grows)?;
+                    let fits = self.take_space(file, size, grows)?;
                     if fits < grows {
-                        self.give_space(fits as u64);
+                        self.give_space(&file.path, fits as u64);
                         return Err(Errno::ENOSPC);
                     }
                     self.tree.truncate(inode, end, wall);
@@ -150,6 +149,11 @@ impl Machine {
             }
             Op::Len { .. } => return Ok(Outcome::Len(self.tree.file(inode).len())),
             Op::DropCache { .. } => self.tree.file_mut(inode).drop_cache(),
+            Op::ReadAhead { pos, len, .. }
+                if self.tree.file(inode).intact_len(*pos) < *len as usize =>
+            {
+                return Err(Errno::EIO);
+            }
             // A power cut treats each sector independently, so early write-back changes nothing.
             Op::SyncRange { .. } | Op::ReadAhead { .. } => {}
             other => unreachable!("{other:?} is no file op"),
@@ -190,6 +194,7 @@ impl Machine {
                 check_direct(file, *pos, &[&*into.spare_mut()])?;
                 let data = self.tree.file(file.inode);
                 let (bytes, max) = match data.readable_len(*pos) {
+                    _ if file.direct && data.intact_len(*pos) < max => return Err(Errno::EIO),
                     _ if file.direct => (Cow::Owned(data.uncached()), max),
                     0 => return Err(Errno::EIO),
                     len => (Cow::Borrowed(data.bytes()), max.min(len)),
@@ -204,7 +209,10 @@ impl Machine {
                 }
                 check_direct(file, *pos, &bufs.remaining().collect::<Vec<_>>())?;
                 let bytes = joined(bufs.remaining(), short);
-                let fits = self.take_space(file.inode, *pos, bytes.len())?;
+                if self.tree.file(file.inode).needs_bad_page(*pos..*pos + bytes.len() as u64) {
+                    return Err(Errno::EIO);
+                }
+                let fits = self.take_space(file, *pos, bytes.len())?;
                 match how {
                     WriteHow::Durable => {
                         self.tree.write_durably(file.inode, *pos, &bytes[..fits], wall);
@@ -248,7 +256,9 @@ impl Machine {
             ) => {
                 let file = request.source.as_ref().and_then(|open| open.file());
                 let file = file.ok_or(Errno::EINVAL)?;
-                let bytes = part(self.tree.file(file.inode).bytes(), *pos, *len as usize);
+                let data = self.tree.file(file.inode);
+                let intact = Some(data.intact_len(*pos)).filter(|len| *len > 0);
+                let bytes = part(data.bytes(), *pos, intact.ok_or(Errno::EIO)?.min(*len as usize));
                 let prng = partial(order, &mut self.prng);
                 Ok(self.net.send(*conn, bytes, prng).transpose()?.map(Outcome::Bytes))
             }
@@ -260,7 +270,7 @@ impl Machine {
         self.check_access(&path)?;
         self.engines[engine].table.check_limit(self.faults.files_max)?;
         let (inode, freed) = self.tree.open(&path, how, self.wall_ms())?;
-        self.give_space(freed);
+        self.give_space(&path, freed);
         let file = OpenFile {
             inode,
             path,
@@ -277,9 +287,9 @@ impl Machine {
     }
 
     /// Takes disk space for a write, and returns how many of its bytes fit.
-    fn take_space(&mut self, inode: Inode, pos: u64, len: usize) -> Result<usize, Errno> {
-        let size = self.tree.file(inode).len();
-        let Some(space) = &mut self.faults.space_bytes else { return Ok(len) };
+    fn take_space(&mut self, file: &OpenFile, pos: u64, len: usize) -> Result<usize, Errno> {
+        let size = self.tree.file(file.inode).len();
+        let Some(space) = self.faults.space_at(&file.path) else { return Ok(len) };
         let inside = (size.saturating_sub(pos) as usize).min(len);
         let grows = ((len - inside) as u64).min(*space);
         *space -= grows;
@@ -289,8 +299,8 @@ impl Machine {
         }
     }
 
-    fn give_space(&mut self, bytes: u64) {
-        if let Some(space) = &mut self.faults.space_bytes {
+    fn give_space(&mut self, path: &Path, bytes: u64) {
+        if let Some(space) = self.faults.space_at(path) {
             *space += bytes;
         }
     }

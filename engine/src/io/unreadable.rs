@@ -1,0 +1,150 @@
+//! Reads a file around its unreadable blocks, and copies such a file.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::path::Path;
+
+use super::blocking::BlockingFs;
+use super::op::OpenHow;
+use super::{Errno, FileId, Io};
+
+/// The unit in which a read fails: a page, and the largest common sector.
+pub const BLOCK_BYTES: u64 = 4096;
+/// A block counts as unreadable after this many failed reads.
+const TRIES: usize = 2;
+const COPY_STEP_BYTES: u64 = 1 << 20;
+
+/// The blocks of one file whose reads have failed with `EIO`. They are not read again, because a
+/// drive may take seconds for each attempt.
+#[derive(Clone, Debug, Default)]
+pub struct UnreadableBlocks {
+    numbers: BTreeSet<u64>,
+    /// With more blocks than this, a read fails.
+    limit: Option<usize>,
+}
+
+impl UnreadableBlocks {
+    pub fn at_most(blocks: usize) -> UnreadableBlocks {
+        UnreadableBlocks { numbers: BTreeSet::new(), limit: Some(blocks) }
+    }
+
+    /// The position of the first unreadable block that overlaps `bytes`.
+    pub fn first_in(&self, bytes: Range<u64>) -> Option<u64> {
+        let first = self.numbers.range(bytes.start / BLOCK_BYTES..).next()? * BLOCK_BYTES;
+        (first < bytes.end && !bytes.is_empty()).then_some(first)
+    }
+
+    /// The byte range of each block, in order.
+    pub fn ranges(&self) -> impl Iterator<Item = Range<u64>> {
+        self.numbers.iter().map(|number| number * BLOCK_BYTES..(number + 1) * BLOCK_BYTES)
+    }
+
+    /// Like [`BlockingFs::read_at`], but an unreadable block is noted, and reads as zeros. `buf`
+    /// must not extend beyond the end of the file.
+    pub fn read_at<I: Io>(
+        &mut self,
+        b: &mut BlockingFs<'_, I>,
+        file: FileId,
+        pos: u64,
+        buf: &mut [u8],
+    ) -> Result<usize, Errno> {
+        if self.first_in(pos..pos + buf.len() as u64).is_none() {
+            match b.read_at(file, pos, buf) {
+                Err(Errno::EIO) => {}
+                read => return read,
+            }
+            // The failed folio stays in the page cache, and may cover readable blocks too.
+            b.io.advise_random(file);
+            b.drop_cache(file)?;
+        }
+        self.read_blocks(pos, buf, |pos, block| b.read_at(file, pos, block))
+    }
+
+    /// Fills `buf` with one call of `read` for each block.
+    pub fn read_blocks(
+        &mut self,
+        pos: u64,
+        buf: &mut [u8],
+        mut read: impl FnMut(u64, &mut [u8]) -> Result<usize, Errno>,
+    ) -> Result<usize, Errno> {
+        let mut done = 0;
+        while done < buf.len() {
+            let at = pos + done as u64;
+            let len = (buf.len() - done).min((BLOCK_BYTES - at % BLOCK_BYTES) as usize);
+            let block = &mut buf[done..done + len];
+            let tries = if self.numbers.contains(&(at / BLOCK_BYTES)) { 0 } else { TRIES };
+            match (0..tries).map(|_| read(at, block)).find(|read| *read != Err(Errno::EIO)) {
+                Some(Ok(read)) if read < len => return Ok(done + read),
+                Some(read) => _ = read?,
+                None if self.limit.is_some_and(|limit| self.numbers.len() >= limit) => {
+                    return Err(Errno::EIO);
+                }
+                None => {
+                    self.numbers.insert(at / BLOCK_BYTES);
+                    block.fill(0);
+                }
+            }
+            done += len;
+        }
+        Ok(done)
+    }
+
+    /// Appends `bytes` of the open file `from` to `into`. Unreadable blocks become zeros.
+    pub fn copy<I: Io>(
+        &mut self,
+        b: &mut BlockingFs<'_, I>,
+        from: FileId,
+        bytes: Range<u64>,
+        into: &mut NewFile,
+    ) -> Result<(), Errno> {
+        let mut step = Vec::new();
+        for pos in bytes.clone().step_by(COPY_STEP_BYTES as usize) {
+            step.resize((bytes.end - pos).min(COPY_STEP_BYTES) as usize, 0);
+            let read = self.read_at(b, from, pos, &mut step)?;
+            into.append(b, &step[..read])?;
+        }
+        Ok(())
+    }
+}
+
+/// A file that is being written from its start.
+pub struct NewFile {
+    file: FileId,
+    len: u64,
+}
+
+impl NewFile {
+    /// Creates or truncates the file, has `fill` write it, and calls `fdatasync`. After an error
+    /// the file is removed.
+    pub fn write<'a, I: Io>(
+        b: &mut BlockingFs<'a, I>,
+        path: &Path,
+        fill: impl FnOnce(&mut BlockingFs<'a, I>, &mut NewFile) -> Result<(), Errno>,
+    ) -> Result<(), Errno> {
+        let how = OpenHow { write: true, create: true, truncate: true, ..OpenHow::default() };
+        let file = b.open(path, how)?;
+        let written = fill(b, &mut NewFile { file, len: 0 }).and_then(|()| b.fdatasync(file));
+        written.and(b.close(file)).inspect_err(|_| _ = b.unlink(path))
+    }
+
+    pub fn append<I: Io>(&mut self, b: &mut BlockingFs<'_, I>, bytes: &[u8]) -> Result<(), Errno> {
+        b.write_at(self.file, self.len, bytes)?;
+        self.len += bytes.len() as u64;
+        Ok(())
+    }
+}
+
+/// Copies a whole file with its modification time, and returns the blocks that became zeros.
+pub fn copy_file<I: Io>(
+    b: &mut BlockingFs<'_, I>,
+    from: &Path,
+    to: &Path,
+) -> Result<UnreadableBlocks, Errno> {
+    let (stat, mut unreadable) = (b.stat(from)?, UnreadableBlocks::default());
+    let source = b.open(from, OpenHow::default())?;
+    let copied = NewFile::write(b, to, |b, into| {
+        unreadable.copy(b, source, 0..stat.len, into)?;
+        b.io.set_modified(to, stat.modified_ms)
+    });
+    copied.and(b.close(source)).map(|()| unreadable)
+}
