@@ -10,6 +10,7 @@ use super::args::{directory, time};
 use super::index_rebuild::enter;
 use super::output::print_line;
 use super::output::render::bytes;
+use crate::format::damage::reason_meaning;
 use crate::tools::cuts::{self, SideFile};
 
 #[derive(Args, Debug)]
@@ -32,7 +33,7 @@ Examples:
   ringlog cuts list d
   ringlog cuts list d/events-0 --json
 
-Crash recovery may have to truncate invalid bytes from a log. It saves them
+Crash recovery and `ringlog repair` cut invalid bytes from a log, and save them
 beside the log as cut-<segment>-<position>-<reason>. To inspect such a file,
 copy it to another directory as <segment>.log and run `ringlog dump`.")]
 struct List {
@@ -104,7 +105,7 @@ fn as_text(file: &SideFile) -> String {
         bytes(file.bytes),
         file.pos,
         file.segment,
-        file.reason
+        reason_meaning(file.reason)
     )
 }
 

@@ -19,6 +19,7 @@ mod compact;
 mod completions;
 mod consume;
 mod cuts;
+mod dirs;
 mod dump;
 mod explore;
 mod groups;
@@ -28,6 +29,7 @@ mod offsets;
 mod probe;
 pub(crate) mod produce;
 mod remote;
+mod repair;
 mod serve;
 mod stats;
 mod top;
@@ -79,6 +81,10 @@ enum Command {
     Explore(explore::ExploreArgs),
     /// Check a data directory or a partition for corruption.
     Verify(verify::VerifyArgs),
+    /// Repair damaged records, from the bucket or by leaving a gap.
+    Repair(repair::RepairArgs),
+    /// Move partitions between data directories, or remove a directory.
+    Dirs(dirs::DirsArgs),
     /// Show what compacting a partition would free, and why a record is kept.
     Compact(compact::CompactArgs),
     /// Rebuild the indexes of a partition from its log. The server must be stopped.
@@ -107,6 +113,7 @@ const GROUPS: &[help::Group] = &[
         "Inspect files (no server needed)",
         &["verify", "explore", "dump", "compact", "cuts", "index-rebuild"],
     ),
+    ("Drives (with the server stopped)", &["repair", "dirs"]),
     ("Shell integration", &["completions", "man"]),
 ];
 
@@ -152,6 +159,8 @@ pub fn main() -> ExitCode {
         Command::Dump(args) => dump::run(&args),
         Command::Explore(args) => explore::run(&args),
         Command::Verify(args) => verify::run(&args),
+        Command::Repair(args) => repair::run(&args),
+        Command::Dirs(args) => dirs::run(&args),
         Command::Compact(args) => compact::run(&args),
         Command::IndexRebuild(args) => index_rebuild::run(&args),
         Command::Cuts(args) => cuts::run(&args),

@@ -1,6 +1,7 @@
 //! `ringlog verify`: prints the findings of [`crate::tools::verify`] for a data directory or a
 //! partition, each with a remedy. It repairs nothing.
 
+use std::num::NonZeroU64;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
@@ -9,14 +10,17 @@ use serde_json::json;
 use super::args::directory;
 use super::output::progress::ScanProgress;
 use super::output::render::bytes;
+use super::output::render::paragraph;
 use super::output::{StdoutWriter, eprint_line};
 use super::{Failure, interrupt};
 use crate::io::process::lock::is_held_by_ringlog;
+use crate::policy::units::parse_size;
 use crate::server::remote::standby::promotion::is_standby_dir;
 use crate::server::topic_file::change_log;
 use crate::server::topics::{self, TopicFile};
 use crate::server::{preflight, producer_ids};
-use crate::text::wrap;
+use crate::tools::verify::reports::DamageReports;
+
 use crate::tools::findings::{Finding, FindingKind, Reporter};
 use crate::tools::verify::{self, SecondScan, Totals};
 
@@ -26,11 +30,13 @@ Examples:
   ringlog verify d
   ringlog verify d/events-0
   ringlog verify d --json | jq -r .path
+  ringlog verify d --rate 50MiB
 
 It scans every log and checks CRCs, records and offset order. Then it checks the
 indexes, producer snapshots, leader epochs, checkpoints and file names against
-the logs. It is read-only, so the server may be running; a finding then counts
-only if a second scan repeats it.
+the logs. The server may be running; a finding then counts only if a second scan
+repeats it. It changes no file, but reports damaged records to the server, which
+then stops serving them.
 
 Exit codes: 0 if everything is valid, 1 for findings, 2 for bad usage. Each
 finding gives its location, its effect and a remedy.")]
@@ -41,10 +47,16 @@ pub struct VerifyArgs {
     /// Print one line of JSON for each finding, and one for the totals at the end.
     #[arg(long)]
     json: bool,
+    /// Read at most this many bytes a second, with O_DIRECT, to check a drive beside a server.
+    #[arg(long, value_name = "SIZE", value_parser = rate)]
+    rate: Option<NonZeroU64>,
+}
+
+fn rate(text: &str) -> Result<NonZeroU64, &'static str> {
+    parse_size(text).and_then(NonZeroU64::new).ok_or("expected a size above 0, such as 50MiB")
 }
 
 pub fn run(args: &VerifyArgs) -> Result<(), Failure> {
-    let dir = args.dir.display().to_string();
     if is_standby_dir(&args.dir) || is_standby_dir(&args.dir.join("..")) {
         eprint_line(
             "note: a standby runs here, whose files are complete only after a takeover, so nothing \
@@ -53,7 +65,7 @@ pub fn run(args: &VerifyArgs) -> Result<(), Failure> {
         );
         // Scripts read the totals, which end every run.
         let (out, bar) = (StdoutWriter::stdout()?, ScanProgress::new(0));
-        let mut reporter = FindingPrinter { out, bar, json: args.json, dir, findings: 0 };
+        let mut reporter = FindingPrinter::new(out, bar, args);
         reporter.bar.end();
         reporter.totals(&Totals::default());
         reporter.out.finish()?;
@@ -62,7 +74,7 @@ pub fn run(args: &VerifyArgs) -> Result<(), Failure> {
     let bar = ScanProgress::new(verify::log_bytes(&args.dir)?);
     let out = StdoutWriter::stdout()?;
     interrupt::abort_with({
-        let (bar, dir) = (bar.clone(), dir.clone());
+        let (bar, dir) = (bar.clone(), args.dir.display().to_string());
         move || {
             format!(
                 "{}; the rest was not checked. To check only one partition: ringlog verify \
@@ -71,12 +83,17 @@ pub fn run(args: &VerifyArgs) -> Result<(), Failure> {
             )
         }
     });
-    let mut reporter = FindingPrinter { out, bar, json: args.json, dir, findings: 0 };
+    let mut reporter = FindingPrinter::new(out, bar, args);
     let is_live = is_held_by_ringlog(&args.dir) || is_held_by_ringlog(&args.dir.join(".."));
     let mut scans = SecondScan::new(is_live);
     scans.run(&mut reporter, |reporter| own_files(&args.dir, reporter));
-    let totals = verify::run_with(&args.dir, &mut reporter, &mut scans)?;
+    let totals = verify::run_with(&args.dir, &mut reporter, &mut scans, args.rate)?;
     reporter.bar.end();
+    if is_live && let unlisted @ 1.. = std::mem::take(&mut reporter.reports).await_listing()? {
+        eprint_line(&format!(
+            "ringlog: the server has not listed {unlisted} damaged ranges: see its log"
+        ));
+    }
     reporter.totals(&totals);
     let findings = reporter.findings;
     reporter.out.finish()?;
@@ -87,7 +104,7 @@ pub fn run(args: &VerifyArgs) -> Result<(), Failure> {
     }
 }
 
-/// Checks ringlog's own metadata files. The server does not start if one is corrupt.
+/// Checks ringlog's own metadata files.
 fn own_files(dir: &Path, watch: &mut dyn Reporter) {
     let mut file = TopicFile::default();
     verify::text(&dir.join(topics::FILE_NAME), FindingKind::OwnFile, watch, |bytes| {
@@ -108,11 +125,25 @@ struct FindingPrinter {
     json: bool,
     dir: String,
     findings: u64,
+    reports: DamageReports,
+}
+
+impl FindingPrinter {
+    fn new(out: StdoutWriter, bar: ScanProgress, args: &VerifyArgs) -> FindingPrinter {
+        let (dir, reports) = (args.dir.display().to_string(), DamageReports::default());
+        FindingPrinter { out, bar, json: args.json, dir, findings: 0, reports }
+    }
 }
 
 impl Reporter for FindingPrinter {
     fn finding(&mut self, finding: Finding) {
         self.findings += 1;
+        if let Err(error) = self.reports.add(&finding) {
+            let path = finding.path.display();
+            eprint_line(&format!(
+                "ringlog: cannot report the damage in {path} to the server: {error}"
+            ));
+        }
         let next_step = finding.kind.next_step(&partition_of(&finding, &self.dir));
         if self.json {
             self.line(&json!({
@@ -191,12 +222,4 @@ fn place(finding: &Finding) -> String {
     });
     let place: Vec<String> = pos.into_iter().chain(offsets).collect();
     place.join(", ")
-}
-
-/// Formats a labelled paragraph, wrapped to 80 columns. Empty text yields no line.
-fn paragraph(name: &str, text: &str) -> String {
-    match text {
-        "" => String::new(),
-        text => wrap(text, 80, &format!("  {name:8}"), &" ".repeat(10)),
-    }
 }

@@ -2,7 +2,9 @@
 
 use crate::format::random;
 use crate::io::sim::Prng;
-pub use crate::server::remote::simulated::{SimulatedBucket, SimulatedStandby, SimulatedTiering};
+pub use crate::server::remote::simulated::{
+    SimulatedBucket, SimulatedOperator, SimulatedStandby, SimulatedTiering,
+};
 
 /// Makes the ids, salts and file names that this thread draws from now on a function of `seed`.
 pub fn seed_ids(seed: u64) {

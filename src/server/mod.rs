@@ -24,11 +24,13 @@
 //! | `remote/` | tiered storage: its threads |
 
 pub(crate) mod access;
+mod checked_line;
 mod cleaner;
 pub mod config;
 pub(crate) mod context;
 #[doc(hidden)]
 pub mod control;
+pub(crate) mod copies;
 #[doc(hidden)]
 pub mod dirs;
 mod dispatcher;

@@ -1,6 +1,7 @@
 //! Reads the files that can stop a start, without starting: for `ringlog serve --check` and
 //! `ringlog verify`. It uses the readers of the start, takes no lock, and changes nothing.
 
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use rustix::fs::Access;
@@ -8,6 +9,7 @@ use rustix::io::Errno;
 
 use super::access::{self, ACCESS_FILE_NAME};
 use super::config::ServerConfig;
+use super::copies::{self, FileCopy};
 use super::login::Certificates;
 use super::metrics;
 use super::remote::commit::{self, STATE_FILE};
@@ -17,7 +19,9 @@ use crate::format::name::PartitionDir;
 use crate::io::host::kernel;
 use crate::io::process::{owner, signal};
 use crate::log::datadir::UNFINISHED_MARKER;
+use crate::tools::drive_reader::is_read_error;
 use crate::tools::findings::{Finding, FindingKind, Reporter};
+use crate::tools::partition::read_small;
 use crate::tools::verify;
 
 /// Reads the TLS files, the users and the ACLs. Returns the warnings that a start would log, or the
@@ -87,10 +91,48 @@ pub(crate) fn verify_files(dir: &Path, reporter: &mut dyn Reporter) {
     let kind = FindingKind::OwnFile;
     verify::text(&dir.join(ACCESS_FILE_NAME), kind, reporter, access::check_file);
     verify::text(&dir.join(STATE_FILE), kind, reporter, commit::check_state_file);
+    verify_copies(dir, reporter);
     let marker = dir.join(UNFINISHED_MARKER);
     if marker.exists() {
         let fault =
             "a restore into this directory is unfinished: run `ringlog remote restore` again";
         reporter.finding(Finding::new(kind, marker, fault));
+    }
+}
+
+/// Reports the copies that are damaged, and the originals that differ from theirs without an edit.
+fn verify_copies(dir: &Path, reporter: &mut dyn Reporter) {
+    for entry in std::fs::read_dir(dir).into_iter().flatten().flatten() {
+        let (name, path) = (entry.file_name(), entry.path());
+        let name = name.to_str().and_then(|name| name.strip_prefix(copies::PREFIX));
+        // Each line of a change log has its own checksum.
+        let Some(name) = name.filter(|name| !name.ends_with(".changes") && !name.ends_with(".tmp"))
+        else {
+            continue;
+        };
+        let copy = match read_small(&path) {
+            Ok(Some(bytes)) => FileCopy::parse(&bytes),
+            Err(error) if is_read_error(&error) => None,
+            _ => continue,
+        };
+        let Some(copy) = copy else {
+            let fault = "this copy is damaged; the server replaces it at its next start";
+            reporter.finding(Finding::new(FindingKind::Unreadable, path, fault));
+            continue;
+        };
+        for path in [dir.join(name), dir.join(format!("ringlog-{name}"))] {
+            let Ok(found) = std::fs::metadata(&path) else { continue };
+            let modified_ms = found.mtime() * 1000 + found.mtime_nsec() / 1_000_000;
+            let differs = || matches!(read_small(&path), Ok(Some(bytes)) if bytes != copy.content);
+            if (modified_ms, found.len()) == (copy.modified_ms, copy.content.len() as u64)
+                && differs()
+            {
+                reporter.finding(Finding::new(
+                    FindingKind::OwnFile,
+                    &path,
+                    "it has changed by itself",
+                ));
+            }
+        }
     }
 }

@@ -14,6 +14,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use serde::{Deserialize, Serialize};
 
+use super::copies::{self, FileCopy};
 use super::error::{AdminResult, ControlError, invalid_request, path_error, storage_error};
 use crate::errors::ErrorCode;
 use crate::io::blocking::BlockingFs;
@@ -22,7 +23,7 @@ use crate::protocol::offsets::InitProducerResponse;
 
 /// The reservation file, next to the topic file. Brokers ignore it.
 pub const FILE_NAME: &str = "ringlog-producer-ids.toml";
-const FILE_BYTES_MAX: usize = 4096;
+
 /// Ids reserved by one write of the file.
 const BLOCK: i64 = 10_000;
 /// The lowest id that ringlog allocates, far above any that a Kafka cluster reaches.
@@ -40,7 +41,10 @@ struct File {
 /// All clones share the ids. Only the control thread reserves more.
 #[derive(Clone, Debug)]
 pub(super) struct ProducerIds {
-    path: PathBuf,
+    /// The directory of the file, and then the others that get a copy.
+    dirs: Arc<[PathBuf]>,
+    /// The bound that the start has found, unless ringlog has never served these directories.
+    stored: Option<i64>,
     range: Arc<Mutex<IdRange>>,
 }
 
@@ -57,18 +61,32 @@ impl ProducerIds {
     /// Resumes after the last reserved block. Without a file, or with one from a version that
     /// counted from 0, ids start at the current time in microseconds. That also puts them above the
     /// ids of other servers whose partitions may be moved here.
-    pub fn load<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<ProducerIds, ControlError> {
-        let path = dir.join(FILE_NAME);
-        let next = match read(b, dir).map_err(|errno| path_error(&path, errno))? {
-            Some(bytes) => parse(&bytes).map_err(|why| {
-                let help = "restore it, or write `next = N` with an N above every id in use";
-                path_error(&path, format!("{why}; {help}"))
-            })?,
-            None => 0,
+    ///
+    /// The highest bound in any of `dirs` counts. If one `is_missing`, the time counts too.
+    pub fn load<I: Io>(
+        b: &mut BlockingFs<'_, I>,
+        dirs: &[&Path],
+        is_missing: bool,
+    ) -> Result<ProducerIds, ControlError> {
+        let invalid = |why: String| {
+            let help = "restore it, or write `next = N` with an N above every id in use";
+            path_error(&dirs[0].join(FILE_NAME), format!("{why}; {help}"))
         };
-        let next = if next < FIRST { b.io.wall_ms().saturating_mul(1000).max(FIRST) } else { next };
-        let range = IdRange { next, reserved: next, awaits_stored: false };
-        Ok(ProducerIds { path, range: Arc::new(Mutex::new(range)) })
+        let read =
+            copies::read_checked(b, dirs, FILE_NAME).map_err(|errno| invalid(errno.to_string()))?;
+        let own = read.map(|file| parse(&file.content)).transpose().map_err(invalid)?;
+        let copied =
+            dirs.iter().filter_map(|dir| parse(&FileCopy::read(b, dir, FILE_NAME)?.content).ok());
+        let stored = copied.chain(own).max();
+        let now = b.io.wall_ms().saturating_mul(1000).max(FIRST);
+        let next = stored.unwrap_or(0);
+        let next = if is_missing || own < Some(FIRST) { next.max(now) } else { next };
+        let range = Arc::new(Mutex::new(IdRange { next, reserved: next, awaits_stored: false }));
+        Ok(ProducerIds { dirs: dirs.iter().map(PathBuf::from).collect(), stored, range })
+    }
+
+    pub fn stored(&self) -> Option<i64> {
+        self.stored
     }
 
     fn range(&self) -> MutexGuard<'_, IdRange> {
@@ -115,10 +133,23 @@ impl ProducerIds {
         let IdRange { next, reserved, .. } = *self.range();
         if reserved - next <= BLOCK / 2 {
             let bound = next.checked_add(BLOCK).ok_or(Errno(libc::EOVERFLOW))?;
-            b.replace_file(&self.path, render(bound).as_bytes())?;
+            self.store(b, bound)?;
             self.range().reserved = bound;
         }
         Ok(())
+    }
+
+    /// Succeeds if one directory has the bound, so that a full or dead drive stops no producer.
+    fn store<I: Io>(&self, b: &mut BlockingFs<'_, I>, bound: i64) -> Result<(), Errno> {
+        let (path, content) = (self.dirs[0].join(FILE_NAME), render(bound).into_bytes());
+        let original = b.replace_file(&path, &content).and_then(|()| b.stat(&path));
+        let modified_ms = original.as_ref().map_or(-1, |stat| stat.modified_ms);
+        let mut copy = FileCopy { modified_ms, is_beside_original: true, content };
+        let write = |stored: Result<(), Errno>, dir: &PathBuf| {
+            copy.is_beside_original = *dir == self.dirs[0];
+            copy.write(b, dir, FILE_NAME).or(stored)
+        };
+        self.dirs.iter().fold(original.map(drop), write)
     }
 
     /// Returns a new id, after reserving it durably.
@@ -134,7 +165,7 @@ impl ProducerIds {
 
     pub fn allocate<I: Io>(&self, b: &mut BlockingFs<'_, I>) -> AdminResult<i64> {
         self.take(b).map_err(|errno| {
-            let why = format!("reserving producer ids in {}: {errno}", self.path.display());
+            let why = format!("reserving producer ids in {}: {errno}", self.dirs[0].display());
             tracing::error!("{why}");
             storage_error(why)
         })
@@ -163,11 +194,6 @@ impl ProducerIds {
     }
 }
 
-/// Reads the reservation file of the first data directory, if it has one.
-pub(super) fn read<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<Option<Vec<u8>>, Errno> {
-    b.read_file(&dir.join(FILE_NAME), FILE_BYTES_MAX)
-}
-
 /// Renders the reservation file, given the first unreserved id.
 pub(super) fn render(next: i64) -> String {
     format!("next = {next}\n")
@@ -191,7 +217,7 @@ mod tests {
         for _ in 0..3 {
             let mut io = world.engine();
             let mut b = BlockingFs::new(&mut io, Pool::new(1 << 20));
-            let Ok(ids) = ProducerIds::load(&mut b, Path::new("/d")) else { return };
+            let Ok(ids) = ProducerIds::load(&mut b, &[Path::new("/d")], false) else { return };
             for _ in 0..BLOCK + 2 {
                 let Ok(id) = ids.take(&mut b) else { return };
                 handed_out.push(id);
@@ -237,12 +263,12 @@ mod tests {
             }
             let mut io = world.engine();
             let mut b = BlockingFs::new(&mut io, Pool::new(1 << 20));
-            let ids = ProducerIds::load(&mut b, Path::new("/d")).unwrap();
+            let ids = ProducerIds::load(&mut b, &[Path::new("/d")], false).unwrap();
             ids.found(5000);
             let id = ids.take(&mut b).unwrap();
             assert!(id >= FIRST, "{file:?}: {id}");
             assert!(ids.was_handed_out(2999), "a producer from before the move keeps its id");
-            let again = ProducerIds::load(&mut b, Path::new("/d")).unwrap();
+            let again = ProducerIds::load(&mut b, &[Path::new("/d")], false).unwrap();
             assert_eq!(again.take(&mut b), Ok(id + BLOCK), "behind what was reserved");
         }
     }
@@ -253,7 +279,7 @@ mod tests {
         world.make_dir_durably("/d");
         let mut io = world.engine();
         let mut b = BlockingFs::new(&mut io, Pool::new(1 << 20));
-        let ids = ProducerIds::load(&mut b, Path::new("/d")).unwrap();
+        let ids = ProducerIds::load(&mut b, &[Path::new("/d")], false).unwrap();
         let first = ids.take(&mut b).unwrap();
         ids.found(first + 4000);
         assert_eq!(ids.take(&mut b), Ok(first + 4001));
@@ -263,7 +289,7 @@ mod tests {
         ids.range().next = i64::MAX;
         assert!(ids.take(&mut b).is_err(), "none is left");
         world.write_file_durably("/d/ringlog-producer-ids.toml", "next = -3\n");
-        let error = ProducerIds::load(&mut b, Path::new("/d")).unwrap_err().to_string();
+        let error = ProducerIds::load(&mut b, &[Path::new("/d")], false).unwrap_err().to_string();
         assert!(error.contains("ringlog-producer-ids.toml") && error.contains("-3"), "{error}");
     }
 }

@@ -46,6 +46,8 @@ use crate::types::AckLevel;
 
 /// Retry delay for a checkpoint that failed for lack of file descriptors or memory.
 const CHECKPOINT_RETRY: Duration = Duration::from_secs(1);
+/// The control thread looks for reports of damage this often.
+const REPORTS_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The native and the Kafka address of each shard.
 type Listeners = (Vec<SocketAddr>, Vec<SocketAddr>);
@@ -222,6 +224,19 @@ fn leave_shard_cores(config: &ServerConfig) {
     super::log_queue::start();
 }
 
+/// The times at which the control thread's periodic work is due.
+struct Timers {
+    next_checkpoint: Instant,
+    next_reports: Instant,
+}
+
+impl Timers {
+    fn new(config: &ServerConfig) -> Timers {
+        let now = Instant::now();
+        Timers { next_checkpoint: now + config.checkpoint_interval, next_reports: now }
+    }
+}
+
 /// The body of the control thread.
 fn serve(
     mut config: ServerConfig,
@@ -277,10 +292,10 @@ fn serve(
     let uploader = start_uploader(&mut control, remote, &tuning.drives, &sender, &mailboxes)?;
     let (_dispatcher, work) = start_dispatcher(&mut control, &sender, messages)?;
     let mut cleaner = None;
-    let mut next_checkpoint = Instant::now() + control.config().checkpoint_interval;
+    let mut timers = Timers::new(control.config());
     control.open_all();
     while control.phase() != Phase::Ended {
-        step(&mut control, &work, &mut next_checkpoint)?;
+        step(&mut control, &work, &mut timers)?;
         readiness.set(control.phase() == Phase::Serving);
         if control.phase() == Phase::Serving && cleaner.is_none() {
             watch_signals()?;
@@ -340,9 +355,13 @@ fn finish(control: &Control<SyscallIo>, uploader: Option<Uploader>) -> Result<()
 fn step(
     control: &mut Control<SyscallIo>,
     work: &Receiver<Work>,
-    next_checkpoint: &mut Instant,
+    Timers { next_checkpoint, next_reports }: &mut Timers,
 ) -> Result<(), RunError> {
-    let left = next_checkpoint.saturating_duration_since(Instant::now());
+    if Instant::now() >= *next_reports {
+        control.take_damage_reports();
+        *next_reports = Instant::now() + REPORTS_INTERVAL;
+    }
+    let left = next_checkpoint.saturating_duration_since(Instant::now()).min(REPORTS_INTERVAL);
     let wait = control.removal_due().map_or(left, |due| due.min(left));
     match work.recv_timeout(wait) {
         Ok(first) => control.do_all([first].into_iter().chain(work.try_iter())),

@@ -5,8 +5,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use super::drive_reader::DriveReader;
 use super::partition::{ListedCut, Listing, partition_dirs};
-use super::source;
 use super::walk::{Item, Walk};
 use crate::format::cut_name::CutReason;
 
@@ -50,7 +50,8 @@ fn summarise(cut: ListedCut) -> io::Result<SideFile> {
         offsets: None,
         path: cut.path,
     };
-    let mut walk = Walk::new(source::open(&file.path)?)?;
+    let reader = DriveReader::open(&file.path, None)?;
+    let mut walk = Walk::new(&reader)?;
     while let Some(item) = walk.next_item()? {
         let Item::Batch(batch) = item else { continue };
         if batch.fault.is_none() {

@@ -80,8 +80,8 @@ impl FindingKind {
                  them beside it in a file that `ringlog cuts` lists"
             }
             Self::Damage => {
-                "these offsets are lost: a fetch of them gets an error; the records before and \
-                 after them are served"
+                "these offsets are lost: a fetch of them gets an error once the server has listed \
+                 them; the records before and after them are served"
             }
             Self::Order => "readers may see an offset twice or out of order",
             Self::Records => "consumers that read this batch fail on it",
@@ -96,17 +96,20 @@ impl FindingKind {
             }
             Self::Epochs => "readers may miss a loss of records; the next start repairs the file",
             Self::Metadata => {
-                "a Kafka broker does not serve this partition; ringlog does, unless the file is \
-                 there and damaged"
+                "a Kafka broker does not serve this partition; ringlog does if the file is \
+                 missing, or if its topic file lists the partition here"
             }
             Self::Checkpoint => {
-                "the next start rebuilds the file if the logs have all that it says; otherwise \
-                 this data directory stays offline, and if it is the first one, the server does \
-                 not start"
+                "the next start rebuilds the file if a copy or the logs have all that it says; \
+                 otherwise this data directory stays offline, and if it is the first one, the \
+                 server does not start"
             }
             Self::DamageList => "ignored: the next start reads the whole log",
             Self::NodeFile => "none on the logs; a Kafka node may not start with it",
-            Self::OwnFile => "the server does not start",
+            Self::OwnFile => {
+                "if the drive has damaged it, the next start takes its copy; otherwise the server \
+                 does not start"
+            }
             Self::LogEnd => {
                 "records that were flushed or shown to readers are missing from the log"
             }
@@ -131,16 +134,15 @@ impl FindingKind {
     pub fn next_step(self, dir: &str) -> String {
         match self {
             Self::Manifest => {
-                "restore the file from a copy, or run `ringlog remote restore` with an empty data \
-                 directory"
-                    .to_owned()
+                format!("stop the server and run `ringlog repair --remote URL {dir}`")
             }
             Self::TornTail => {
                 "if a server is running here, it may be writing this batch: run this again; if \
                  not, start the server, then see `ringlog cuts list`"
                     .to_owned()
             }
-            Self::Damage | Self::Records => {
+            Self::Damage => format!("stop the server and run `ringlog repair {dir}`"),
+            Self::Records => {
                 "restore the file from a copy, or let consumers skip these offsets".to_owned()
             }
             Self::Order => {
@@ -177,7 +179,9 @@ impl FindingKind {
                  running, it cannot write them, and its log says why. Never remove the journal"
                     .to_owned()
             }
-            Self::JournalDamage => "check the disk, then start the server".to_owned(),
+            Self::JournalDamage => "check the disk, then start the server. If an unreadable block \
+                 prevents that, run `ringlog repair` on the data directory"
+                .to_owned(),
             Self::Foreign => "move it out of the directory".to_owned(),
             Self::Unreadable => "check its permissions and the disk".to_owned(),
         }

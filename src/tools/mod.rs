@@ -1,7 +1,9 @@
 //! Offline tools behind `dump`, `explore`, `verify`, `index-rebuild` and `cuts`. They read a data
-//! directory in bounded memory, even while a server runs. Only `rebuild` and `cuts` change files.
+//! directory in bounded memory, even while a server runs. Only `rebuild` and `cuts` change files,
+//! and `verify::reports` adds some.
 
 pub mod cuts;
+pub(crate) mod drive_reader;
 pub mod explore;
 pub mod findings;
 mod flushed;

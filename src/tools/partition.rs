@@ -118,6 +118,9 @@ impl Listing {
         if metadata.is_dir() {
             return self.foreign.push(path);
         }
+        if damage::Suspect::parse(name).is_some() {
+            return;
+        }
         if let Some(origin) = CutFile::parse(name) {
             let modified = metadata.modified().ok();
             return self.cuts.push(ListedCut { path, origin, bytes, modified });

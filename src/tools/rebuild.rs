@@ -6,6 +6,7 @@ use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
+use super::drive_reader::is_read_error;
 use super::findings::{Finding, FindingKind, Reporter};
 use super::flushed::derived_offset_max;
 use super::partition::{Listing, read_small};
@@ -62,6 +63,17 @@ impl Reporter for InvalidFiles {
     fn progress(&mut self, _: u64) {}
 }
 
+/// A reporter for a caller that shows neither notes nor progress.
+pub(crate) struct Unreported;
+
+impl Reporter for Unreported {
+    fn finding(&mut self, _: Finding) {}
+
+    fn note(&mut self, _: &Path, _: String) {}
+
+    fn progress(&mut self, _: u64) {}
+}
+
 /// Rebuilds the derived files of one partition. Returns the changes, in the order of the files.
 /// The files of segments that a crash may have left unflushed are left to recovery, with a note.
 pub fn run(
@@ -89,7 +101,14 @@ pub fn run(
     let mut end = None;
     for base in listing.log_bases() {
         rebuild.snapshot(base, end.is_some())?;
-        end = Some(rebuild.segment(base, reporter)?);
+        let named = |error: io::Error| {
+            let advice = if is_read_error(&error) { ": run `ringlog repair` first" } else { "" };
+            io::Error::new(
+                error.kind(),
+                format!("{}: {error}{advice}", listing.path(base, FileKind::Log).display()),
+            )
+        };
+        end = Some(rebuild.segment(base, reporter).map_err(named)?);
     }
     if let Some(end) = end {
         rebuild.snapshot(end, true)?;
@@ -111,7 +130,7 @@ pub fn run(
 fn producers_before(listing: &Listing) -> io::Result<Producers> {
     let first = listing.segments.keys().next().copied().unwrap_or(0);
     let path = listing.path(first, FileKind::Snapshot);
-    let entries = read_small(&path)?.and_then(|bytes| snapshot::parse(&bytes).ok());
+    let entries = read_derived(&path)?.and_then(|bytes| snapshot::parse(&bytes).ok());
     Ok(entries.map(Producers::from_snapshot).unwrap_or_default())
 }
 
@@ -183,7 +202,7 @@ impl Rebuild<'_> {
 
     /// The readable entries of a segment's `.txnindex`, by the offsets of their markers.
     fn stored_aborted(&self, base: i64) -> io::Result<BTreeMap<i64, AbortedTxn>> {
-        let bytes = read_small(&self.listing.path(base, FileKind::TxnIndex))?.unwrap_or_default();
+        let bytes = read_derived(&self.listing.path(base, FileKind::TxnIndex))?.unwrap_or_default();
         Ok(txn_index::entries(&bytes).flatten().map(|txn| (txn.last_offset, txn)).collect())
     }
 
@@ -215,8 +234,9 @@ impl Rebuild<'_> {
         if !self.options.all && !self.invalid.contains(&path) {
             return Ok(());
         }
-        let before = read_small(&path)?;
-        if before == bytes {
+        let before = read_derived(&path)?;
+        let bytes_before = fs::metadata(&path).ok().map(|found| found.len());
+        if before == bytes && before.is_some() == bytes_before.is_some() {
             return Ok(());
         }
         if offset > self.offset_max {
@@ -229,11 +249,15 @@ impl Rebuild<'_> {
                 None => fs::remove_file(&path)?,
             }
         }
-        let len = |bytes: &Vec<u8>| bytes.len() as u64;
-        let (bytes_before, bytes) = (before.as_ref().map(len), bytes.as_ref().map(len));
+        let bytes = bytes.map(|bytes| bytes.len() as u64);
         self.changes.push(Change { path, bytes_before, bytes });
         Ok(())
     }
+}
+
+/// An unreadable file counts as missing, because it is about to be replaced.
+fn read_derived(path: &Path) -> io::Result<Option<Vec<u8>>> {
+    read_small(path).or_else(|error| if is_read_error(&error) { Ok(None) } else { Err(error) })
 }
 
 /// Replaces a file atomically. The caller syncs the directory.

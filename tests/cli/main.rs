@@ -30,6 +30,7 @@ mod pipes;
 mod produce;
 mod rebuild;
 mod remote;
+mod repair;
 mod requirements;
 mod reset;
 mod server;

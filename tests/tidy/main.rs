@@ -61,7 +61,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "tools",
         ],
     ),
-    ("tools", &["types", "errors", "format"]),
+    ("tools", &["types", "errors", "format", "io"]),
     (
         "cli",
         &[
@@ -265,6 +265,7 @@ const METHODS_STAND_IN: &[(&str, &str, &[&str])] = &[
             "engine/src/log/partition/rollback.rs",
             "engine/src/log/partition/close.rs",
             "engine/src/log/partition/compacted.rs",
+            "engine/src/log/partition/inspected.rs",
             "engine/src/log/partition/journaled.rs",
             "engine/src/log/partition/tiered.rs",
             "engine/src/log/partition/transactions.rs",

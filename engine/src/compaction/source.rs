@@ -11,7 +11,7 @@ use crate::format::name::{FileKind, file_name};
 use crate::format::stored;
 use crate::io::blocking::BlockingFs;
 use crate::io::op::OpenHow;
-use crate::io::{FileId, Io};
+use crate::io::{Errno, FileId, Io};
 
 /// A larger batch length is treated as corruption, without allocating for it.
 const BATCH_BYTES_MAX: usize = 1 << 29;
@@ -114,6 +114,10 @@ impl SegmentReader {
             self.window.resize(len.min(have + CHUNK_BYTES), 0);
             let into = self.window.get_mut(have..).unwrap_or_default();
             let read = b.read_once_at(self.file, self.at + have as u64, into);
+            if read == Err(Errno::EIO) {
+                let (path, pos) = (self.path.clone(), self.at + have as u64);
+                return Err(Error::Damaged { path, pos, why: Errno::EIO.to_string() });
+            }
             let read = read.map_err(Error::io("reading", &self.path))?;
             self.window.truncate(have + read);
             if read == 0 {

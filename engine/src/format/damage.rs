@@ -8,13 +8,28 @@
 //! 1                                                  number of rows
 //! <base> <pos> <end pos> <first> <next> <reason>     one row for each damaged part
 //! ```
+//!
+//! The reason is a name of [`CutReason`], or `unreadable`.
 
 use std::fmt::Write;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
 
 use super::checkpoint::{TextError, columns, parse_rows, rows_head};
 use super::cut_name::CutReason;
+use super::name::{FileKind, SegmentFile};
 
 pub const FILE_NAME: &str = "ringlog-damage";
+
+/// The reason of a row whose bytes the drive does not deliver. [`CutReason`] is released and can
+/// get no variant, and a missing segment has no row.
+#[doc(hidden)]
+pub const UNREADABLE: CutReason = CutReason::Missing;
+const UNREADABLE_NAME: &str = "unreadable";
+
+/// The empty file in a data directory that tells its server to look for [`Suspect`] files.
+#[doc(hidden)]
+pub const SUSPECTS_FLAG: &str = "ringlog-suspects";
 
 /// One damaged part of the log: the bytes `pos..end_pos` of the segment with base offset `base`.
 /// They held the offsets `first..next`.
@@ -38,7 +53,7 @@ pub fn parse(bytes: &[u8]) -> Result<Vec<DamageRow>, TextError> {
             end_pos: end_pos.parse().ok()?,
             first: first.parse().ok()?,
             next: next.parse().ok()?,
-            reason: CutReason::parse(reason)?,
+            reason: if reason == UNREADABLE_NAME { UNREADABLE } else { CutReason::parse(reason)? },
         };
         let sound = row.base >= 0 && row.base <= row.first && row.first <= row.next;
         (sound && row.pos < row.end_pos).then_some(row)
@@ -48,10 +63,57 @@ pub fn parse(bytes: &[u8]) -> Result<Vec<DamageRow>, TextError> {
 pub fn render(rows: &[DamageRow]) -> String {
     let mut text = rows_head(rows.len());
     for DamageRow { base, pos, end_pos, first, next, reason } in rows {
-        let reason = reason.name();
+        let reason = reason_name(*reason);
         let _ = writeln!(text, "{base} {pos} {end_pos} {first} {next} {reason}");
     }
     text
+}
+
+/// The word for a row's reason in the file.
+#[doc(hidden)]
+pub fn reason_name(reason: CutReason) -> &'static str {
+    if reason == UNREADABLE { UNREADABLE_NAME } else { reason.name() }
+}
+
+/// A row's reason in words, for messages.
+#[doc(hidden)]
+pub fn reason_meaning(reason: CutReason) -> &'static str {
+    if reason == UNREADABLE { "the drive cannot read it" } else { reason.meaning() }
+}
+
+/// Bytes of a segment in which a reader has met damage. The server reads them itself, and lists
+/// what it finds. Another process reports them by an empty file `suspect-<base>-<pos>-<end pos>`.
+#[doc(hidden)]
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Suspect {
+    pub base: i64,
+    pub bytes: Range<u64>,
+}
+
+impl Suspect {
+    /// Parses a file name.
+    pub fn parse(name: &str) -> Option<Suspect> {
+        let numbers = name.strip_prefix("suspect-")?.split('-').map(|word| word.parse().ok());
+        let [base, pos, end_pos] = numbers.collect::<Option<Vec<u64>>>()?.try_into().ok()?;
+        let suspect = Suspect { base: i64::try_from(base).ok()?, bytes: pos..end_pos };
+        (pos < end_pos && suspect.file_name() == name).then_some(suspect)
+    }
+
+    /// Returns `None` unless `path` is a segment's `.log`.
+    pub fn in_file(path: &Path, bytes: Range<u64>) -> Option<Suspect> {
+        let file = SegmentFile::parse(path.file_name()?.to_str()?)?;
+        let base = file.offset;
+        (file == SegmentFile::live(base, FileKind::Log)).then_some(Suspect { base, bytes })
+    }
+
+    pub fn file_name(&self) -> String {
+        format!("suspect-{:020}-{}-{}", self.base, self.bytes.start, self.bytes.end)
+    }
+
+    /// The empty files to create, in this order, for a segment in the partition directory `dir`.
+    pub fn report_files(&self, dir: &Path) -> [PathBuf; 2] {
+        [dir.join(self.file_name()), dir.with_file_name(SUSPECTS_FLAG)]
+    }
 }
 
 #[cfg(test)]

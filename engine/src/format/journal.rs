@@ -271,6 +271,28 @@ impl CommitEnd {
     }
 }
 
+/// Returns true if the unreadable block at `pos`, for which `bytes` has zeros, may belong to a
+/// commit that is not valid without it.
+#[doc(hidden)]
+pub fn may_hide_commit(bytes: &[u8], pos: u64) -> bool {
+    let file = JournalFile::parse(bytes).unwrap_or_default();
+    let end = file.end.pos.max(BLOCK_BYTES as u64);
+    let next_len = claimed_len(bytes, end as usize, file.end.salt) + COMMIT_HEAD_BYTES;
+    let is_in_valid = |commit: &Commit<'_>| {
+        let len: usize = commit.entries.iter().map(|it| ENTRY_HEAD_BYTES + it.batches.len()).sum();
+        (commit.pos..commit.pos + (COMMIT_HEAD_BYTES + len) as u64).contains(&pos)
+    };
+    (BLOCK_BYTES as u64..end + next_len as u64).contains(&pos)
+        && !file.commits.iter().any(is_in_valid)
+}
+
+/// Spoils the magic of a file's header. A replay then reports damage, and applies its valid
+/// commits.
+#[doc(hidden)]
+pub fn mark_damaged(bytes: &mut [u8]) {
+    bytes.iter_mut().take(MAGIC.len()).for_each(|byte| *byte = b'!');
+}
+
 /// The number of bytes whose checksum [`Commit::parse`] computes at `pos`.
 fn claimed_len(file: &[u8], pos: usize, salt: u64) -> usize {
     let rest = &mut file.get(pos..).unwrap_or_default();

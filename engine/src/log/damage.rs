@@ -1,8 +1,10 @@
 //! Damaged byte ranges. They are reported and never truncated, and readers still get the records
-//! around them. `recovery::damage` and `lookup::damage` find them.
+//! around them. Recovery, lookups and the inspections of `suspects.rs` find them.
+
+use std::ops::Range;
 
 use crate::format::cut_name::CutReason;
-use crate::format::damage::DamageRow;
+use crate::format::damage::{DamageRow, UNREADABLE};
 use crate::types::Offset;
 
 /// A damaged byte range, found by recovery or by a reader.
@@ -16,6 +18,17 @@ pub struct Damage {
     /// The first offset after the lost ones.
     pub next: Offset,
     pub reason: CutReason,
+}
+
+impl Damage {
+    /// Returns true if the drive has failed to read these bytes. That may pass.
+    pub fn is_unreadable(&self) -> bool {
+        self.reason == UNREADABLE && self.pos < self.end_pos
+    }
+
+    pub(super) fn overlaps(&self, bytes: &Range<u64>) -> bool {
+        self.pos < bytes.end && bytes.start < self.end_pos
+    }
 }
 
 /// The known damage of one segment.
@@ -67,6 +80,23 @@ impl SegmentDamage {
             self.ranges.insert(at, damage);
         }
         is_new
+    }
+
+    /// Takes the result of an inspection of `bytes`. Unreadable ranges in them are replaced.
+    /// Corrupt ones stay until a restart, because the producers' state may have been built without
+    /// them.
+    pub fn replace(&mut self, bytes: &Range<u64>, found: &[Damage]) {
+        let is_inside = |old: &Damage| bytes.start <= old.pos && old.end_pos <= bytes.end;
+        self.ranges.retain(|old| !(old.is_unreadable() && is_inside(old)));
+        for mut new in found.iter().copied() {
+            let bytes = new.pos..new.end_pos;
+            for old in self.ranges.extract_if(.., |old| old.overlaps(&bytes)) {
+                (new.pos, new.first) = (new.pos, new.first).min((old.pos, old.first));
+                (new.end_pos, new.next) = (new.end_pos, new.next).max((old.end_pos, old.next));
+                new.reason = if old.is_unreadable() { new.reason } else { old.reason };
+            }
+            self.insert(new);
+        }
     }
 
     /// Marks the index as corrupt. Returns false if it already was.

@@ -35,7 +35,7 @@ const TEXT_BYTES_MAX: usize = 64 << 20;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DataDirError {
-    #[error("{what} {}: {errno}", path.display())]
+    #[error("{what} {}: {errno}{}", path.display(), advice(what, path, *errno))]
     Io { what: &'static str, path: PathBuf, errno: Errno },
     #[error(
         "{}: {error}, but it holds a partition's files: restore its original name, or move it out \
@@ -293,8 +293,20 @@ impl DataDir {
     ) -> Result<CheckpointOffsets, DataDirError> {
         let path = self.path.join(which.file_name());
         let bytes = b.read_file(&path, TEXT_BYTES_MAX).map_err(io("reading", &path))?;
-        let rows = parse_offsets(&bytes.unwrap_or_default())
-            .map_err(|error| DataDirError::Text { path, error, remedy: which.remedy() })?;
+        self.parse_checkpoint(which, &bytes.unwrap_or_default())
+    }
+
+    pub fn parse_checkpoint(
+        &self,
+        which: Checkpoint,
+        bytes: &[u8],
+    ) -> Result<CheckpointOffsets, DataDirError> {
+        let path = self.path.join(which.file_name());
+        let rows = parse_offsets(bytes).map_err(|error| DataDirError::Text {
+            path,
+            error,
+            remedy: which.remedy(),
+        })?;
         let row = |row: OffsetRow| Some(((row.topic, row.partition), Offset::new(row.offset)?));
         Ok(rows.into_iter().filter_map(row).collect())
     }
@@ -323,16 +335,8 @@ impl DataDir {
         which: Checkpoint,
         offsets: &CheckpointOffsets,
     ) -> Result<(), DataDirError> {
-        let rows: Vec<OffsetRow> = offsets
-            .iter()
-            .map(|((topic, partition), offset)| OffsetRow {
-                topic: topic.clone(),
-                partition: *partition,
-                offset: offset.get(),
-            })
-            .collect();
         let path = self.path.join(which.file_name());
-        b.replace_file(&path, render_offsets(&rows).as_bytes()).map_err(io("writing", &path))
+        b.replace_file(&path, render_checkpoint(offsets).as_bytes()).map_err(io("writing", &path))
     }
 
     /// Reads `meta.properties`. Returns `None` for a new directory.
@@ -356,6 +360,31 @@ impl DataDir {
     ) -> Result<(), DataDirError> {
         let path = self.path.join(META);
         b.replace_file(&path, meta.render(comment).as_bytes()).map_err(io("writing", &path))
+    }
+}
+
+pub fn render_checkpoint(offsets: &CheckpointOffsets) -> String {
+    let row = |((topic, partition), offset): (&(String, i32), &Offset)| OffsetRow {
+        topic: topic.clone(),
+        partition: *partition,
+        offset: offset.get(),
+    };
+    render_offsets(&Vec::from_iter(offsets.iter().map(row)))
+}
+
+/// The way on after a read error in a checkpoint or a journal file.
+fn advice(what: &str, path: &Path, errno: Errno) -> String {
+    let checkpoint = Checkpoint::ALL.into_iter().find(|which| path.ends_with(which.file_name()));
+    let journal = path.parent().filter(|dir| dir.ends_with(journal::DIR_NAME));
+    match (checkpoint, journal.and_then(Path::parent)) {
+        _ if what != "reading" || errno != Errno::EIO => String::new(),
+        (Some(which), _) => format!("; {}", which.remedy()),
+        (_, Some(dir)) => format!(
+            "; the unreadable block may have acked records. The next start tries again. If the \
+             error lasts, give them up with `ringlog repair {}`",
+            dir.display()
+        ),
+        _ => String::new(),
     }
 }
 

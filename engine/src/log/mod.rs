@@ -86,7 +86,9 @@ pub use partition::{CopiedEnd, SegmentPrefix, TAKEOVER_EPOCHS};
 pub use partition::{CopyState, LocalSegment};
 pub use producers::PRODUCER_WINDOW_MAX;
 pub(crate) use producers::rejected::FirstBatch;
+pub use recovery::inspect::{Findings, Inspection};
 pub(crate) use recovery::open_after;
+pub use recovery::repair;
 pub use recovery::{
     DamagedFile, Fault, OpenError, OpenParams, OpenReport, RecoveryCut, Visibility, open,
     open_with_visibility,

@@ -35,6 +35,8 @@ pub(crate) struct SwapGate {
     /// The cleaner has not been told yet that its copy of the topic's settings may be outdated.
     has_new_settings: bool,
     is_uploading: bool,
+    /// The cleaner skips this log until the next restart.
+    is_given_up: bool,
     /// The number of swaps that have begun, by which the upload thread notices them.
     swaps: u64,
     /// They have replaced no record at or after this offset.
@@ -44,6 +46,14 @@ pub(crate) struct SwapGate {
 impl SwapGate {
     pub fn note_new_settings(&mut self) {
         self.has_new_settings = true;
+    }
+
+    pub fn give_up(&mut self) {
+        self.is_given_up = true;
+    }
+
+    pub fn is_given_up(&self) -> bool {
+        self.is_given_up
     }
 
     pub fn set_uploading(&mut self, is_uploading: bool) {

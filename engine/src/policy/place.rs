@@ -167,6 +167,19 @@ fn fnv1a(bytes: &[u8]) -> u64 {
     (hash ^ (hash >> 32)) & 0xffff_ffff
 }
 
+/// With less free space than this, a directory gets no new partitions while another has twice as
+/// much. One segment takes a quarter of it by default.
+const NEARLY_FULL_BYTES: u64 = 4 << 30;
+
+/// Returns the directories that are not nearly full. Each comes with its free bytes, if known.
+pub fn with_space(dirs: Vec<(usize, Option<u64>)>) -> Vec<usize> {
+    let free = |bytes: &Option<u64>| bytes.unwrap_or(u64::MAX);
+    let most = dirs.iter().map(|(_, bytes)| free(bytes)).max().unwrap_or(0);
+    let has_space =
+        |(_, bytes): &&(usize, Option<u64>)| free(bytes) >= NEARLY_FULL_BYTES.min(most / 2);
+    dirs.iter().filter(has_space).map(|(at, _)| *at).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

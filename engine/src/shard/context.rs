@@ -9,6 +9,7 @@ use super::event_loop::EventLoop;
 use super::mailbox::ControlBox;
 use super::metrics::ShardMetrics;
 use super::work::{Offload, WorkBudget};
+use crate::io::FileId;
 use crate::io::Io;
 use crate::io::buffers::Pool;
 
@@ -22,4 +23,13 @@ pub(super) struct Context<'a, I: Io> {
     pub config: &'a ShardConfig,
     pub pool: &'a Pool,
     pub catalogue: &'a Arc<Catalogue>,
+}
+
+impl<I: Io> Context<'_, I> {
+    /// Counts a read that has failed with `EIO`, and confines later failures to their own pages.
+    #[cold]
+    pub fn note_read_error(&mut self, file: FileId) {
+        self.metrics.count(|sum| sum.read_errors += 1);
+        self.events.io().advise_random(file);
+    }
 }

@@ -352,4 +352,8 @@ counters! {
     drive_budget_waits: Total,
     /// Flushes that a drive's budget has asked for before the topic's flush policy would.
     paced_write_backs: Total,
+    /// Reads of records or indexes that the drive has failed with EIO.
+    read_errors: Total,
+    /// Partitions of compacted topics that are not compacted, because of damage or a lasting error.
+    uncleanable_partitions: Now,
 }

@@ -146,6 +146,16 @@ impl<I: Io> Shard<I> {
                 let read = InternalRead::new(handle, offset, batch_bytes_max);
                 parts.internal.read(refs, read, reply);
             }
+            InternalRequest::Suspect { handle, suspect } => {
+                refs.partitions.with(handle, |open| open.log_mut().suspect(suspect));
+                reply.send(Ok(InternalReply::Done));
+            }
+            InternalRequest::Inspected { handle, base, result } => {
+                refs.partitions.with(handle, |open| open.log_mut().inspected(base, result));
+            }
+            InternalRequest::Uncleanable(handle) => {
+                refs.partitions.with(handle, |open| open.log_mut().give_up_compaction());
+            }
             InternalRequest::Grant(grants) => {
                 markers::grant(refs, &grants);
                 reply.send(Ok(InternalReply::Done));

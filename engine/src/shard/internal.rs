@@ -11,8 +11,10 @@ use super::coordinator::call::ReturnAddress;
 use super::coordinator::reply::CallReply;
 use super::error::RequestError;
 use crate::errors::ErrorCode;
-use crate::log::Waiter;
-use crate::types::Handle;
+use crate::format::damage::Suspect;
+use crate::io::Errno;
+use crate::log::{Findings, Waiter};
+use crate::types::{Handle, Offset};
 
 #[derive(Debug)]
 pub enum InternalRequest {
@@ -21,6 +23,12 @@ pub enum InternalRequest {
     /// Reads from the batch that holds `offset`, or from the start of the log if that is later. A
     /// batch above `batch_bytes_max` is refused with `MessageTooLarge`.
     Read { handle: Handle, offset: i64, batch_bytes_max: usize },
+    /// Reports bytes of a log that have a wrong checksum, or that could not be read.
+    Suspect { handle: Handle, suspect: Suspect },
+    /// Delivers the result of an inspection of the segment at `base`.
+    Inspected { handle: Handle, base: Offset, result: Result<Findings, Errno> },
+    /// The cleaner skips this log until the next restart.
+    Uncleanable(Handle),
     /// Asks for the offsets at which these leader epochs end.
     EpochEnds(Vec<PartitionEpoch>),
     /// Lets producers begin their transactions in partitions. The reply comes at once.
@@ -70,6 +78,8 @@ pub enum InternalReply {
     Batches {
         bytes: Vec<u8>,
         end: i64,
+        /// The place of the bytes, for a report of damage.
+        place: Suspect,
     },
     /// The log is damaged here, and can be read again from `next` on.
     Damaged {
@@ -119,7 +129,7 @@ impl InternalCall {
     }
 
     /// A request whose sender needs no reply.
-    pub(super) fn one_way(request: InternalRequest) -> Box<InternalCall> {
+    pub fn one_way(request: InternalRequest) -> Box<InternalCall> {
         Box::new(InternalCall { request, reply: ReplySender(None) })
     }
 }

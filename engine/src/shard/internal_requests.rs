@@ -12,6 +12,7 @@ use super::produce::{Append, Produce, ProduceOutcome};
 use super::refusals::code_of_failure;
 use super::response::Response;
 use crate::errors::ErrorCode;
+use crate::format::damage::Suspect;
 use crate::io::buffers::{DIRECT_BLOCK, Slice, Window, blocks_around};
 use crate::io::{Completion, Errno, Io, Op, Outcome};
 use crate::log::{
@@ -179,6 +180,9 @@ impl InternalRead {
         if self.range.is_some() {
             return self.range_read(refs, done.expect("a range has a read in flight"));
         }
+        if let Some(Completion { op: Op::Read { file, .. }, result: Err(Errno::EIO), .. }) = done {
+            cx.note_read_error(file);
+        }
         let step = refs.partitions.with(handle, |open| self.look_up(open.log_mut(), done));
         let op = match step.expect("the partition is open")? {
             LookupStep::Ready(located) => return self.located(refs, located),
@@ -220,6 +224,8 @@ impl InternalRead {
             (Op::Open { .. }, Err(errno)) => lookup.opened(log, Err(errno)),
             (Op::Read { into, .. }, Ok(_)) => return Ok(lookup.step(log, Some(into.bytes()))),
             (Op::Read { .. }, Err(errno)) if errno.is_transient() => {}
+            (Op::Read { pos, max, .. }, Err(Errno::EIO))
+                if lookup.read_failed(log, pos..pos + u64::from(max)) => {}
             (_, result) => return Err(read_failed(result)),
         }
         Ok(lookup.step(log, None))
@@ -233,7 +239,13 @@ impl InternalRead {
         let mut range = match located {
             Located::Range(range) => range,
             Located::AtEnd => return Poll::Ready(Ok(InternalReply::EndOfLog)),
-            Located::Corrupt { next, .. } => {
+            Located::Corrupt { first, next, .. } => {
+                // A loader gives up for good what it skips, so a read error gets time to pass.
+                let may_pass =
+                    |log: &Partition| log.is_unreadable_at(first) && !log.are_read_errors_lasting();
+                if refs.partitions.with(self.handle, |open| may_pass(open.log())) == Some(true) {
+                    return Poll::Ready(Err(read_failed(Err(Errno::EIO))));
+                }
                 return Poll::Ready(Ok(InternalReply::Damaged { next: next.get() }));
             }
             Located::OutOfRange { .. } | Located::NoRoom => {
@@ -252,7 +264,11 @@ impl InternalRead {
         if range.len == 0 {
             let pieces = unwritten.iter().flatten();
             let bytes = pieces.flat_map(|piece| piece.iter().copied()).collect();
-            return Poll::Ready(Ok(InternalReply::Batches { bytes, end: self.end }));
+            return Poll::Ready(Ok(InternalReply::Batches {
+                bytes,
+                end: self.end,
+                place: place(&range),
+            }));
         }
         let into = refs.cx.pool.window_past_bound(span(&range).1 as usize);
         submit_rest(refs, &range, into);
@@ -272,6 +288,7 @@ impl InternalRead {
             return Poll::Ready(Ok(InternalReply::Batches {
                 bytes: bytes.to_vec(),
                 end: self.end,
+                place: place(range),
             }));
         }
         // With O_DIRECT, only the end of the file yields a partial block.
@@ -279,11 +296,23 @@ impl InternalRead {
         match done.result {
             Ok(Outcome::Bytes(1..)) if !is_cut => {}
             Err(errno) if errno.is_transient() => {}
-            result => return Poll::Ready(Err(read_failed(result))),
+            result => {
+                if matches!(result, Err(Errno::EIO)) {
+                    let (base, bytes) = (range.segment, place(range).bytes);
+                    refs.cx.note_read_error(range.file.id());
+                    refs.partitions
+                        .with(self.handle, |open| open.log_mut().read_failed(base, bytes));
+                }
+                return Poll::Ready(Err(read_failed(result)));
+            }
         }
         submit_rest(refs, range, into);
         Poll::Pending
     }
+}
+
+fn place(range: &FileRange) -> Suspect {
+    Suspect { base: range.segment.get(), bytes: range.pos..range.pos + range.len }
 }
 
 /// The position and the length of the bytes to read for a range. O_DIRECT reads whole blocks.

@@ -167,6 +167,10 @@ impl<I: Io> Shard<I> {
             Label::Receive(id) => refs.connections.received(cx, id, done),
             Label::Send(id) => {
                 let Some(cut) = refs.connections.sent(cx, id, done) else { return };
+                if let Some(len) = cut.unreadable_len {
+                    let bytes = cut.pos..cut.pos + u64::from(len);
+                    return parts.fetches.send_failed(refs, cut.file, bytes);
+                }
                 let why = refs.partitions.file_ended(cut.file, cut.pos);
                 let why = why
                     .unwrap_or_else(|| format!("a sealed segment's file ends at byte {}", cut.pos));

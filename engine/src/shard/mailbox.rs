@@ -23,6 +23,7 @@ use crate::io::Io;
 use crate::io::blocking::BlockingFs;
 use crate::io::op::Waker;
 use crate::io::send_path::SendRates;
+use crate::log::Inspection;
 use crate::log::{ClosedSegments, DetachedLog, LogConfig, OpenParams, PreviousRun, Visibility};
 use crate::policy::compaction::CompactionConfig;
 use crate::policy::flush::FlushMethod;
@@ -192,6 +193,8 @@ pub enum ControlRequest {
     Inventory { known: u64, to: oneshot::Sender<Inventory> },
     /// A cleaner has reported the last pass of its round, so their offsets may be checkpointed.
     CompactionRoundEnded,
+    /// A log has suspect bytes. The result goes to its shard.
+    Inspect { shard: ShardId, handle: Handle, inspection: Box<Inspection> },
     /// The control thread has ended.
     EndDispatcher,
 }

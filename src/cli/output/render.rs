@@ -5,6 +5,8 @@
 use comfy_table::presets::NOTHING;
 use comfy_table::{CellAlignment, ContentArrangement, Table};
 
+use crate::text::wrap;
+
 /// An empty table for numbers: the first column is left-aligned, all others are right-aligned.
 pub fn table(header: &[&str]) -> Table {
     let mut table = left_table(header);
@@ -68,6 +70,14 @@ pub fn ranges(numbers: &[u32]) -> String {
 pub fn ratio(part: u64, whole: u64) -> String {
     let quotient = part as f64 / whole as f64;
     if quotient >= 100.0 { format!("{quotient:.0}") } else { format!("{quotient:.2}") }
+}
+
+/// Formats a labelled paragraph, wrapped to 80 columns. Empty text yields no line.
+pub fn paragraph(name: &str, text: &str) -> String {
+    match text {
+        "" => String::new(),
+        text => wrap(text, 80, &format!("  {name:8}"), &" ".repeat(10)),
+    }
 }
 
 #[cfg(test)]

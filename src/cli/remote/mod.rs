@@ -53,7 +53,10 @@ pub fn run(args: &RemoteArgs) -> Result<(), Failure> {
 }
 
 /// Runs `work` on the store that the flags name.
-fn with_store<T>(args: &StoreArgs, work: impl AsyncFnOnce(&Store) -> T) -> Result<T, Failure> {
+pub(super) fn with_store<T>(
+    args: &StoreArgs,
+    work: impl AsyncFnOnce(&Store) -> T,
+) -> Result<T, Failure> {
     let location = args.location()?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async { Ok(work(&Store::open(&location, Arc::default())?).await) })

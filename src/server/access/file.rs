@@ -5,7 +5,7 @@
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind, Read, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -14,9 +14,13 @@ use serde::{Deserialize, Serialize};
 use crate::access::{AccessData, AclBinding, Operation, PatternType, Permission, ResourcePattern};
 use crate::access::{AccessRules, ResourceType, ScramHash, ScramVerifier, check_user_name};
 use crate::format::checksum::crc32c;
+use crate::io::blocking::BlockingFs;
+use crate::io::buffers::Pool;
+use crate::io::syscall::{SyscallIo, SyscallOptions};
+use crate::server::copies;
 use crate::server::error::{ControlError, path_error};
 
-pub(crate) const ACCESS_FILE_NAME: &str = "ringlog-access.toml";
+pub(crate) const ACCESS_FILE_NAME: &str = copies::ACCESS_FILE;
 /// This bounds the memory of the rules too. It holds about 100,000 ACLs.
 pub(in crate::server) const FILE_BYTES_MAX: usize = 16 << 20;
 const VERSION: u32 = 1;
@@ -88,8 +92,9 @@ pub(in crate::server) fn rules_of_file(bytes: &[u8]) -> Option<AccessRules> {
     parse(bytes).ok().map(|data| AccessRules::new(data, u64::MAX - u64::from(crc32c(bytes))))
 }
 
-/// Replaces the file atomically and durably.
-pub(super) fn save(dir: &Path, data: &AccessData) -> Result<(), ControlError> {
+/// Replaces the file in the first of `dirs` atomically and durably, and then its copies.
+pub(super) fn save(dirs: &[PathBuf], data: &AccessData) -> Result<(), ControlError> {
+    let dir = &dirs[0];
     let (path, text) = (dir.join(ACCESS_FILE_NAME), render(data));
     if text.len() > FILE_BYTES_MAX {
         let why = format!("it would exceed {FILE_BYTES_MAX} bytes: use prefixes in ACLs");
@@ -102,7 +107,13 @@ pub(super) fn save(dir: &Path, data: &AccessData) -> Result<(), ControlError> {
     replaced.map_err(|error| {
         let _may_be_absent = fs::remove_file(&temporary);
         path_error(&path, error)
-    })
+    })?;
+    let mut io =
+        SyscallIo::new(SyscallOptions::inline()).map_err(|error| path_error(&path, error))?;
+    let dirs = Vec::from_iter(dirs.iter().map(PathBuf::as_path));
+    let b = &mut BlockingFs::with_retries(&mut io, Pool::new(1 << 20));
+    copies::write_all(b, &dirs, ACCESS_FILE_NAME, text.as_bytes());
+    Ok(())
 }
 
 pub(in crate::server) fn write_private(path: &Path, bytes: &[u8]) -> io::Result<()> {

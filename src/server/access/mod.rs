@@ -16,6 +16,9 @@ use ringlog_kafka::{Code, Request, Response};
 use super::dirs::DataDirs;
 use super::error::{ControlError, path_error};
 use crate::access::{AccessData, AccessRules, AclBinding, Principal, SharedRules};
+use crate::format::identity::{MetaProperties, render_uuid};
+use crate::log::datadir::META;
+use crate::server::topic_file::{self, Directory, TopicFile, absolute};
 use crate::shard::guard::access::access_failure;
 use crate::shard::kafka::Call;
 use crate::shard::mailbox::{ShardBox, ToShard};
@@ -27,7 +30,8 @@ pub(super) use file::{FILE_BYTES_MAX as ACCESS_BYTES_MAX, rules_of_file, write_p
 /// The users and ACLs of a data directory, whose lock the owner holds. The command line uses it on
 /// a stopped server.
 pub(crate) struct AccessStore {
-    dir: PathBuf,
+    /// The directory of the file, and then the others that get a copy.
+    dirs: Vec<PathBuf>,
     rules: Arc<AccessRules>,
 }
 
@@ -35,7 +39,10 @@ impl AccessStore {
     /// A directory without the file has no users, and allows nothing.
     pub(crate) fn open(dir: &Path) -> Result<AccessStore, ControlError> {
         let data = file::load(dir)?.unwrap_or_default();
-        Ok(AccessStore { dir: dir.to_path_buf(), rules: Arc::new(AccessRules::new(data, 1)) })
+        Ok(AccessStore {
+            dirs: [dir.to_path_buf()].into_iter().chain(dirs_with_copies(dir)).collect(),
+            rules: Arc::new(AccessRules::new(data, 1)),
+        })
     }
 
     /// Serves a request for which `is_about_access` holds.
@@ -66,7 +73,7 @@ impl AccessStore {
     ) -> Result<Response, ControlError> {
         let mut data = self.rules.data().clone();
         let response = edit(&mut data);
-        file::save(&self.dir, &data)?;
+        file::save(&self.dirs, &data)?;
         if data != *self.rules.data() {
             self.rules = Arc::new(AccessRules::new(data, self.rules.generation() + 1));
         }
@@ -100,7 +107,12 @@ pub(super) fn open_for_start(
     }
     let first = dirs[0].display();
     if let Some((_, path)) = found.find(|(at, _)| *at > 0) {
-        let why = format!("users and ACLs belong in the first --data-dir: move it to {first}");
+        let remedy = if dirs[0].join(ACCESS_FILE_NAME).exists() {
+            format!("{first} has such a file too, so keep the right one there")
+        } else {
+            format!("move it to {first}")
+        };
+        let why = format!("users and ACLs belong in the first --data-dir: {remedy}");
         return Err(path_error(&path, why));
     }
     let (store, mut warnings) = (AccessStore::open(dirs[0])?, Vec::new());
@@ -137,12 +149,13 @@ impl AccessService {
         shared: SharedRules,
         shards: &[ShardBox],
     ) -> Result<AccessService, ControlError> {
-        let dirs: Vec<&Path> = dirs.dirs().iter().map(|dir| dir.path.as_path()).collect();
-        let AccessAtStart { store, warnings } = open_for_start(login, &dirs)?;
+        let all: Vec<&Path> = dirs.dirs().iter().map(|dir| dir.path.as_path()).collect();
+        let AccessAtStart { mut store, warnings } = open_for_start(login, &all)?;
         for warning in warnings {
             tracing::warn!("{warning}");
         }
-        if let Some(store) = &store {
+        if let Some(store) = &mut store {
+            store.dirs = dirs.online_paths().into_iter().map(PathBuf::from).collect();
             publish(&store.rules, &shared, shards);
         }
         Ok(AccessService { store, shared })
@@ -174,4 +187,24 @@ impl AccessService {
 fn publish(rules: &Arc<AccessRules>, shared: &SharedRules, shards: &[ShardBox]) {
     shared.publish(Arc::clone(rules));
     shards.iter().for_each(|shard| shard.send(ToShard::Access(Arc::clone(rules))));
+}
+
+/// The server's other data directories that are mounted, as far as the topic file in `first` tells.
+fn dirs_with_copies(first: &Path) -> Vec<PathBuf> {
+    let text = std::fs::read(first.join(topic_file::FILE_NAME)).unwrap_or_default();
+    let listed = TopicFile::parse(&text).map(|file| file.directories).unwrap_or_default();
+    let id_in = |dir: &Path| {
+        let meta = MetaProperties::parse(&std::fs::read(dir.join(META)).ok()?).ok()?;
+        meta.directory_id.map(render_uuid)
+    };
+    // A backup of the first directory lists the paths of the live server.
+    let own = id_in(first);
+    let is_in_place =
+        |dir: &Directory| dir.path == absolute(first) && Some(&dir.id) == own.as_ref();
+    if !listed.iter().any(is_in_place) {
+        return Vec::new();
+    }
+    let is_other =
+        |dir: &Directory| !is_in_place(dir) && id_in(&dir.path).as_ref() == Some(&dir.id);
+    listed.into_iter().filter(is_other).map(|dir| dir.path).collect()
 }

@@ -3,6 +3,7 @@
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, TrySendError, sync_channel};
 use std::time::Duration;
 
+use crate::shard::internal::{InternalCall, InternalRequest};
 use crate::shard::mailbox::{
     CompactionOrder, FromShard, LogToCompact, ShardBox, ToCompact, ToShard,
 };
@@ -53,6 +54,13 @@ impl Link<'_> {
     pub fn order(&self, log: &ToCompact, order: CompactionOrder) {
         if let Some(shard) = self.mailboxes.shards.get(usize::from(log.shard.0)) {
             shard.send(ToShard::Compact(log.handle, Box::new(order)));
+        }
+    }
+
+    /// Sends a log's shard a request that has no reply.
+    pub fn tell(&self, log: &ToCompact, request: InternalRequest) {
+        if let Some(shard) = self.mailboxes.shards.get(usize::from(log.shard.0)) {
+            shard.send(ToShard::Internal(InternalCall::one_way(request)));
         }
     }
 

@@ -4,7 +4,7 @@
 //! faster than it is compacted therefore cannot starve the others.
 
 use std::cmp::Reverse;
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::sync::mpsc::SyncSender;
@@ -14,6 +14,7 @@ use super::link::{Link, Mailboxes};
 use super::pass::{self, DueLog, Resources};
 use crate::compaction::{Error, PassResult};
 use crate::format::batch::HEADER_LEN;
+use crate::format::damage::Suspect;
 use crate::format::name::{FileKind, file_name};
 use crate::format::stored;
 use crate::io::Io;
@@ -24,6 +25,7 @@ use crate::policy::compaction::{Cleanable, CleanerOffsets, CleanerSegment, clean
 use crate::server::config::ServerConfig;
 use crate::shard::DriveSetup;
 use crate::shard::catalogue::handle_index;
+use crate::shard::internal::InternalRequest;
 use crate::shard::mailbox::{
     CompactionOrder, ControlRequest, FromShard, LogToCompact, ShardBox, ToCompact,
 };
@@ -33,6 +35,11 @@ use crate::types::Handle;
 const POOL_BYTES: usize = 2 << 20;
 /// The key map of a log with large batches shrinks by this factor.
 const SMALL_KEY_MAP_FACTOR: usize = 16;
+
+/// The bytes from the position of a pass's error on that its cause may lie in.
+const SUSPECT_BYTES: u64 = 1 << 20;
+/// A log is given up after this many passes in a row whose damage no inspection has confirmed.
+const SUSPICIONS_MAX: u32 = 3;
 
 /// One thread's part of the logs.
 pub(super) struct CleanerShare {
@@ -67,6 +74,8 @@ pub struct Rounds {
 struct Failures {
     /// Logs with a batch that did not fit into memory next to a full-size key map.
     large_batches: HashSet<Handle>,
+    /// The passes in a row that have ended at damage, by log.
+    suspicions: HashMap<Handle, u32>,
     /// Logs that are skipped until the next restart.
     uncleanable: HashSet<Handle>,
 }
@@ -127,10 +136,11 @@ impl Rounds {
             self.share.passes.fetch_sub(1, Relaxed);
             has_progress |= match result {
                 Ok(done) => {
+                    self.failures.suspicions.remove(&log.handle);
                     report(link, &log, done);
                     true
                 }
-                Err(error) => self.failures.note(&log, &error),
+                Err(error) => self.failures.note(link, &log, &error),
             };
         }
         if has_progress {
@@ -142,14 +152,26 @@ impl Rounds {
 
 impl Failures {
     /// Records a failed pass. Returns true if an immediate retry may succeed.
-    fn note(&mut self, log: &ToCompact, error: &Error) -> bool {
-        let name = &log.name;
+    fn note(&mut self, link: &Link<'_>, log: &ToCompact, error: &Error) -> bool {
+        let (name, handle) = (&log.name, log.handle);
+        // Listed damage bars the log by itself, and only for as long as it lasts.
+        if let Error::Damaged { path, pos, .. } = error
+            && let Some(suspect) = Suspect::in_file(path, *pos..pos + SUSPECT_BYTES)
+            && let suspicions = self.suspicions.entry(handle).or_default()
+            && *suspicions < SUSPICIONS_MAX
+        {
+            *suspicions += 1;
+            tracing::error!("{name} is not compacted this time: {error}");
+            link.tell(log, InternalRequest::Suspect { handle, suspect });
+            return false;
+        }
         match error {
             Error::Stopped | Error::Changed => {}
             Error::NoRoom { .. } if self.large_batches.insert(log.handle) => return true,
             _ if error.may_pass() => tracing::warn!("{name} is not compacted this time: {error}"),
             _ => {
                 self.uncleanable.insert(log.handle);
+                link.tell(log, InternalRequest::Uncleanable(handle));
                 tracing::error!(
                     "{name} is not compacted any more until the server restarts: {error}"
                 );

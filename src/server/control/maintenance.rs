@@ -1,14 +1,18 @@
-//! The control thread's background work: checkpoints, file removal, and clean-shutdown markers.
+//! The control thread's background work: checkpoints, file removal, clean-shutdown markers, and the
+//! inspection of damage.
 
 use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
 use super::{Control, Phase};
+use crate::format::damage::{SUSPECTS_FLAG, Suspect};
 use crate::io::Io;
+use crate::log::{Damage, Inspection};
 use crate::server::dirs::{CheckpointRow, DirFailure, LogStart};
 use crate::shard::catalogue::PartitionEntry;
+use crate::shard::internal::{InternalCall, InternalRequest};
 use crate::shard::mailbox::ToShard;
-use crate::types::{Handle, Micros, Offset};
+use crate::types::{Handle, Micros, Offset, ShardId};
 
 impl<I: Io> Control<I> {
     /// Checkpoints the recovery points, from which crash recovery scans each log. Returns false if
@@ -78,7 +82,9 @@ impl<I: Io> Control<I> {
     /// Reserves ids before a producer needs them. After an error the first one to need an id tries
     /// again, and is told.
     pub(super) fn reserve_producer_ids(&mut self) {
-        if let Err(errno) = self.cx.producer_ids.reserve(&mut self.cx.disk.blocking()) {
+        if let Err(errno) =
+            self.cx.producer_ids.reserve(&mut self.cx.disk.blocking().with_spare_reserve())
+        {
             tracing::debug!("cannot reserve producer ids: {errno}");
         }
     }
@@ -147,5 +153,46 @@ impl<I: Io> Control<I> {
         }
         let errors = dirs.write_clean_markers(&mut self.cx.disk.blocking(), |at| unclean[at] == 0);
         errors.iter().for_each(|(_, error)| tracing::error!("clean marker: {error}"));
+    }
+    /// Delimits the damage in the suspect bytes of a log, whose shard must not wait for the drive.
+    pub(super) fn inspect(&mut self, shard: ShardId, handle: Handle, inspection: Inspection) {
+        let base = inspection.base;
+        let result = inspection.run(&mut self.cx.disk.blocking());
+        // If the whole drive has failed, its partitions go offline, and no range is listed.
+        let is_readable = |damage: &[Damage]| !damage.iter().any(Damage::is_unreadable);
+        if !result.as_ref().is_ok_and(|found| is_readable(&found.damage)) {
+            self.test_dir_of(handle);
+        }
+        let request = InternalRequest::Inspected { handle, base, result };
+        self.cx.send(shard, ToShard::Internal(InternalCall::one_way(request)));
+    }
+
+    /// Passes the ranges that `ringlog verify` and the uploader have reported to their logs.
+    /// Without a report, it costs one `stat` for each data directory.
+    #[doc(hidden)]
+    pub fn take_damage_reports(&mut self) {
+        if self.phase() != Phase::Serving {
+            return;
+        }
+        let (dirs, b) = (&self.cx.dirs, &mut self.cx.disk.without_retries());
+        for (at, dir) in (0..dirs.dirs().len()).filter_map(|at| Some((at, dirs.online(at)?))) {
+            let flag = dir.path().join(SUSPECTS_FLAG);
+            if b.stat(&flag).is_err() || b.unlink(&flag).is_err() {
+                continue;
+            }
+            let open = self.topics.partitions().filter(|(_, one)| one.marks.if_open().is_some());
+            for (topic, one) in open.filter(|(topic, one)| dirs.place(topic, one.index) == Some(at))
+            {
+                let dir = dir.log_dir(topic, one.index);
+                for entry in b.list(&dir).unwrap_or_default() {
+                    let Some(suspect) = Suspect::parse(&entry.name) else { continue };
+                    let request = InternalRequest::Suspect { handle: one.handle, suspect };
+                    let message = ToShard::Internal(InternalCall::one_way(request));
+                    self.cx.shards[usize::from(one.shard.0)].send(message);
+                    // A report that stays is only inspected once more.
+                    let _ = b.unlink(&dir.join(entry.name));
+                }
+            }
+        }
     }
 }

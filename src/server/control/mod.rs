@@ -3,7 +3,7 @@
 //! appends and fetches never reach it, and the dispatcher answers what else must not wait.
 //!
 //! [`Control`] holds the parts and passes each message to the one that owns its state. `requests`
-//! has the admin requests, `maintenance` the background work.
+//! has the admin requests, and `maintenance` the background work.
 
 mod lifecycle;
 mod maintenance;
@@ -73,7 +73,11 @@ impl<I: Io> Control<I> {
     ) -> Result<Control<I>, ControlError> {
         let (lifecycle, published) = (Lifecycle::new(), Published::new(&dirs, shards.len() as u16));
         let (mut disk, removals) = (Disk::new(io), Removals::default());
-        let producer_ids = ProducerIds::load(&mut disk.blocking(), dirs.first())?;
+        let producer_ids = ProducerIds::load(
+            &mut disk.blocking(),
+            &dirs.online_paths(),
+            !dirs.are_all_online(&file),
+        )?;
         let mut cx = Context { config, disk, dirs, removals, producer_ids, published, shards };
         let topics = Topics::recover(&mut cx, file)?;
         let (requests, kafka_jobs, access, log_start_requests, descriptors) = Default::default();
@@ -209,7 +213,10 @@ impl<I: Io> Control<I> {
             Work::Request(request) => self.requests.push_back(request),
             Work::ReserveIds(None) => self.reserve_producer_ids(),
             Work::ReserveIds(Some((request, _ticket))) => {
-                let id = self.cx.producer_ids.allocate(&mut self.cx.disk.blocking());
+                let id = self
+                    .cx
+                    .producer_ids
+                    .allocate(&mut self.cx.disk.blocking().with_spare_reserve());
                 request.respond(&self.cx.shards, id);
             }
         }
@@ -273,6 +280,9 @@ impl<I: Io> Control<I> {
             }
             ControlRequest::OffsetsDeleted(ids) => self.topics.on_offsets_deleted(ids),
             ControlRequest::CompactionRoundEnded => self.checkpoint_compacted(),
+            ControlRequest::Inspect { shard, handle, inspection } => {
+                self.inspect(shard, handle, *inspection)
+            }
             request => unreachable!("the dispatcher handles {request:?}"),
         }
     }

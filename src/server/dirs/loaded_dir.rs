@@ -2,11 +2,13 @@
 //! The file formats are in `log::datadir`.
 
 use std::collections::HashSet;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use uuid::Uuid;
 
 use super::DirResult;
+use super::arrival_name::Arrival;
 use crate::format::identity::{
     MetaProperties, parse_partition_metadata, render_partition_metadata,
 };
@@ -16,7 +18,9 @@ use crate::io::{Errno, Io};
 use crate::log::datadir::{
     Checkpoint, CheckpointOffsets, DataDir, DataDirError, PartitionPath, holds_log, io,
 };
+use crate::log::datadir::{META, render_checkpoint};
 use crate::log::{METADATA_NAME, is_incomplete_dir};
+use crate::server::copies::{self, CheckedContent};
 use crate::server::topic_file::random_id;
 use crate::types::Offset;
 
@@ -72,6 +76,14 @@ pub(super) struct PartitionRecord {
     was_clean: bool,
 }
 
+impl PartitionRecord {
+    /// The record of a log that has these offsets, all flushed, and needs a recovery.
+    pub(super) fn of_restored(offsets: &Range<i64>) -> PartitionRecord {
+        let (start, end) = (Offset::new(offsets.start), Offset::new(offsets.end));
+        PartitionRecord { offsets: [end, start, None, None], was_clean: false }
+    }
+}
+
 /// The rows of one checkpoint file. `is_written` is true if they match the file on disk.
 #[derive(Debug, Default)]
 struct Rows {
@@ -79,7 +91,57 @@ struct Rows {
     is_written: bool,
 }
 
+/// A wrong digit in one of these would delete records, bring deleted ones back, or hide a torn
+/// tail. So they have a copy.
+fn has_copy(which: Checkpoint) -> bool {
+    !matches!(which, Checkpoint::Replication)
+}
+
 impl Rows {
+    fn read<I: Io>(
+        b: &mut BlockingFs<'_, I>,
+        dir: &DataDir,
+        which: Checkpoint,
+        was_clean: bool,
+    ) -> DirResult<Rows> {
+        let checked =
+            has_copy(which).then(|| copies::read_checked(b, &[dir.path()], which.file_name()));
+        if let Some(Ok(Some(CheckedContent { content, is_from_copy: true }))) = checked {
+            return Ok(Rows { offsets: dir.parse_checkpoint(which, &content)?, is_written: false });
+        }
+        match dir.read_checkpoint(b, which) {
+            Ok(offsets) => Ok(Rows { offsets, is_written: true }),
+            Err(
+                error @ (DataDirError::Text { .. } | DataDirError::Io { errno: Errno::EIO, .. }),
+            ) if which.is_derived(was_clean) => {
+                let fault = error.to_string();
+                tracing::warn!(
+                    "{}; rebuilt from the logs",
+                    fault.split("; ").next().unwrap_or(&fault)
+                );
+                Ok(Rows::default())
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    fn write_if_changed<I: Io>(
+        &mut self,
+        b: &mut BlockingFs<'_, I>,
+        dir: &DataDir,
+        which: Checkpoint,
+    ) -> DirResult {
+        if !self.is_written {
+            dir.replace_checkpoint(b, which, &self.offsets)?;
+            if has_copy(which) {
+                let text = render_checkpoint(&self.offsets);
+                copies::write_all(b, &[dir.path()], which.file_name(), text.as_bytes());
+            }
+            self.is_written = true;
+        }
+        Ok(())
+    }
+
     fn set(&mut self, key: (String, i32), offset: Offset) {
         self.is_written &= self.offsets.insert(key, offset) == Some(offset);
     }
@@ -98,6 +160,7 @@ pub struct LoadedDir {
     partitions: Vec<FoundPartition>,
     /// Directories of deleted partitions that await removal.
     leftovers: Vec<PathBuf>,
+    arrivals: Vec<Arrival>,
     /// Indexed like [`Checkpoint::ALL`].
     rows: [Rows; 4],
 }
@@ -109,16 +172,10 @@ impl LoadedDir {
         let mut rows: [Rows; 4] = Default::default();
         let was_clean = dir.has_clean_marker(b);
         for (rows, which) in rows.iter_mut().zip(Checkpoint::ALL) {
-            match dir.read_checkpoint(b, which) {
-                Ok(offsets) => *rows = Rows { offsets, is_written: true },
-                Err(DataDirError::Text { path, error, .. }) if which.is_derived(was_clean) => {
-                    tracing::warn!("{}: {error}; rebuilt from the logs", path.display());
-                }
-                Err(error) => return Err(error),
-            }
+            *rows = Rows::read(b, &dir, which, was_clean)?;
         }
-        let (partitions, leftovers) = Default::default();
-        let mut loaded = LoadedDir { dir, id, was_clean, partitions, leftovers, rows };
+        let (partitions, leftovers, arrivals) = Default::default();
+        let mut loaded = LoadedDir { dir, id, was_clean, partitions, leftovers, arrivals, rows };
         loaded.find(b)?;
         Ok(loaded)
     }
@@ -136,8 +193,11 @@ impl LoadedDir {
             }
             match state {
                 DirState::Delete => self.leftovers.push(path),
+                DirState::Future if let Some(arrival) = Arrival::parse(&path) => {
+                    self.arrivals.push(arrival)
+                }
                 DirState::Future => ignore(&path, "a broker was moving a partition here"),
-                DirState::Stray => ignore(&path, "a broker set it aside as stray"),
+                DirState::Stray => ignore(&path, "it was set aside as stray"),
                 DirState::Current if check_topic(&topic).is_err() => {
                     tracing::warn!("{} is not served: its topic name is illegal", path.display());
                 }
@@ -221,6 +281,14 @@ impl LoadedDir {
         // A full disk must not abort startup: existing records can still be read.
         let made = self.dir.make_checkpoints(b).and_then(|()| self.write_changed(b));
         self.ignore_enospc(made)?;
+        for which in Checkpoint::ALL.into_iter().filter(|which| has_copy(*which)) {
+            // A broker or an older version has left no copy. An error shows at the next write.
+            if !self.rows(which).is_empty()
+                || b.stat(&copies::path_of(self.path(), which.file_name())).is_ok()
+            {
+                let _ = copies::refresh(b, &[self.path()], which.file_name());
+            }
+        }
         self.was_clean &= self.dir.take_clean_marker(b)?;
         Ok(())
     }
@@ -254,6 +322,39 @@ impl LoadedDir {
     /// Takes the directories of deleted partitions, for the caller to remove.
     pub fn take_leftovers(&mut self) -> Vec<PathBuf> {
         std::mem::take(&mut self.leftovers)
+    }
+
+    /// Returns true if it has this partition, unless that belongs to a topic with another id.
+    pub(super) fn holds(&self, topic: &str, id: Uuid, index: u32) -> bool {
+        self.partitions.iter().any(|found| {
+            (found.topic.as_str(), found.index) == (topic, index)
+                && !matches!(found.topic_id, Ok(Some(own)) if own != id)
+        })
+    }
+
+    pub(super) fn has_arrivals(&self) -> bool {
+        !self.arrivals.is_empty()
+    }
+
+    pub(super) fn take_arrivals(&mut self) -> Vec<Arrival> {
+        std::mem::take(&mut self.arrivals)
+    }
+
+    /// Durably gives a copy its final name as a partition of `topic`, or else discards it.
+    pub(super) fn end_arrival<I: Io>(
+        &mut self,
+        b: &mut BlockingFs<'_, I>,
+        Arrival { topic_id, index, path }: Arrival,
+        topic: Option<&str>,
+    ) -> DirResult {
+        if let Some(topic) = topic {
+            b.rename(&path, &self.log_dir(topic, index)).map_err(io("renaming", &path))?;
+            let (topic, topic_id) = (topic.to_owned(), Ok(Some(topic_id)));
+            self.partitions.push(FoundPartition { topic, index, topic_id, is_unfinished: false });
+        } else {
+            self.leftovers.push(self.dir.set_aside(b, "unmoved", index as i32, &path)?);
+        }
+        self.dir.sync(b)
     }
 
     /// Returns true if the last shutdown was clean.
@@ -396,13 +497,8 @@ impl LoadedDir {
     }
 
     pub(super) fn write_changed<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) -> DirResult {
-        for (rows, which) in self.rows.iter_mut().zip(Checkpoint::ALL) {
-            if !rows.is_written {
-                self.dir.replace_checkpoint(b, which, &rows.offsets)?;
-                rows.is_written = true;
-            }
-        }
-        Ok(())
+        let mut all = self.rows.iter_mut().zip(Checkpoint::ALL);
+        all.try_for_each(|(rows, which)| rows.write_if_changed(b, &self.dir, which))
     }
 
     /// Tests that the directory is writable by rewriting a checkpoint. `ENOSPC` is not an error.
@@ -422,11 +518,7 @@ impl LoadedDir {
         for start in starts {
             rows.set(key(&start.topic, start.index), start.offset);
         }
-        if !rows.is_written {
-            self.dir.replace_checkpoint(b, Checkpoint::LogStart, &rows.offsets)?;
-            rows.is_written = true;
-        }
-        Ok(())
+        rows.write_if_changed(b, &self.dir, Checkpoint::LogStart)
     }
 
     /// Writes the clean-shutdown marker. This must be the last write: the next startup skips
@@ -484,6 +576,7 @@ pub(super) fn ensure_meta<I: Io>(
         directory_id: Some(id),
     };
     DataDir::new(path).write_meta(b, &meta, "written by ringlog")?;
+    let _best_effort = copies::refresh(b, &[path], META);
     Ok(id)
 }
 

@@ -3,14 +3,19 @@
 //!
 //! A directory is identified by its index in `--data-dir` order, called `at`.
 
+mod arrival_name;
+mod arrivals;
 mod creation;
 mod describe;
 mod journal_replay;
 mod loaded_dir;
 mod moves;
 mod open_dirs;
+pub(crate) mod relocation;
 mod removal;
-mod reserve;
+pub(crate) mod repair;
+pub(super) mod reserve;
+mod topic_list;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::path::{Path, PathBuf};
@@ -22,7 +27,7 @@ use crate::io::blocking::BlockingFs;
 use crate::io::process::lock::DirLock;
 use crate::io::{Errno, Io};
 use crate::log::datadir::{DataDirError, io};
-use crate::policy::place::PartitionCounts;
+use crate::policy::place::{PartitionCounts, with_space};
 use crate::types::Offset;
 
 pub(super) use creation::{CreationSyncs, NewPartition, syncfs_pays};
@@ -93,6 +98,12 @@ impl DataDirs {
         &self.dirs[0].path
     }
 
+    /// The first directory, and the others that are online.
+    pub(super) fn online_paths(&self) -> Vec<&Path> {
+        let online = self.dirs.iter().enumerate().filter(|(at, _)| *at == 0 || self.is_online(*at));
+        online.map(|(_, dir)| dir.path.as_path()).collect()
+    }
+
     pub fn cluster_id(&self) -> &str {
         &self.cluster_id
     }
@@ -159,7 +170,7 @@ impl DataDirs {
     pub fn why_missing(&self, file: &TopicFile, topic: &StoredTopic, index: u32) -> String {
         let Some(known) = file.place_of(topic, index) else {
             let why = "it is in no data directory. If another broker or disk has it, copy its \
-                       directory here and restart";
+                       directory here and restart. If it is lost, see `ringlog dirs remove --help`";
             return why.to_string();
         };
         let path = known.path.display();
@@ -168,29 +179,35 @@ impl DataDirs {
                 format!("its data directory {path} is offline: {why}")
             }
             Some(dir) => format!(
-                "it was in {}, which no longer holds it: restore its directory and restart, or \
-                 delete the topic",
+                "it was in {0}, which no longer holds it: restore its directory and restart, or \
+                 give it up with `ringlog dirs remove {0}`",
                 dir.path.display()
             ),
-            None => format!("its data directory {path} is not named by --data-dir"),
+            None => format!(
+                "its data directory {path} is not named by --data-dir: add it, or give it up with \
+                 `ringlog dirs remove {path}`"
+            ),
         }
     }
 
     /// Chooses directories for the `count` partitions of a new topic. Returns `None` if all are
     /// offline.
     pub fn choose(&self, count: u32) -> Option<Vec<usize>> {
-        self.choose_for([("", count as usize)].into_iter())
+        self.choose_for([("", count as usize)].into_iter(), |_| None)
     }
 
-    /// Like [`DataDirs::choose`] for several topics, each with its number of new partitions.
+    /// Like [`DataDirs::choose`] for several topics, each with its number of new partitions. It
+    /// passes over the directories that are nearly full, by their `free_bytes`.
     pub(super) fn choose_for<'a>(
         &self,
         topics: impl Iterator<Item = (&'a str, usize)>,
+        free_bytes: impl Fn(usize) -> Option<u64>,
     ) -> Option<Vec<usize>> {
         if self.all_failed() {
             return None;
         }
-        let online = Vec::from_iter((0..self.dirs.len()).filter(|at| self.is_online(*at)));
+        let online = (0..self.dirs.len()).filter(|at| self.is_online(*at));
+        let online = with_space(online.map(|at| (at, free_bytes(at))).collect());
         let counts = online.iter().map(|at| self.dirs[*at].partition_count);
         let mut counts = PartitionCounts::from(Vec::from_iter(counts));
         let chosen = topics.flat_map(|(topic, count)| {

@@ -7,7 +7,7 @@
 use std::collections::HashMap;
 
 use super::DataDirs;
-use crate::server::topic_file::{NOWHERE, StoredTopic, TopicFile};
+use crate::server::topic_file::TopicFile;
 
 /// A partition that is not in the directory that the topic file lists for it.
 struct MovedPartition {
@@ -57,7 +57,7 @@ impl DataDirs {
         let mut moves = Vec::new();
         for topic in &file.topics {
             for (&index, &to) in self.placement.get(&topic.name).into_iter().flatten() {
-                let listed = listed_number(file, topic, index);
+                let listed = file.listed_number(topic, index);
                 let Some(from) = listed.filter(|from| Some(*from) != self.number(to)) else {
                     continue;
                 };
@@ -81,19 +81,9 @@ impl DataDirs {
             let Some(loaded) = dir.online_mut() else { continue };
             loaded.retain_rows(|topic, index| {
                 let place = self.placement.get(topic).and_then(|places| places.get(&index));
-                let listed = by_name.get(topic).and_then(|one| listed_number(file, one, index));
+                let listed = by_name.get(topic).and_then(|one| file.listed_number(one, index));
                 place == Some(&at) || listed == number
             });
         }
     }
-}
-
-/// The number of the directory that the topic file lists for a partition.
-fn listed_number(file: &TopicFile, topic: &StoredTopic, index: u32) -> Option<u16> {
-    let number = match topic.dirs.get(index as usize) {
-        Some(number) => *number,
-        None if topic.dirs.is_empty() => file.directories.first()?.number,
-        None => NOWHERE,
-    };
-    (index < topic.partitions && number != NOWHERE).then_some(number)
 }

@@ -18,15 +18,18 @@ use uuid::Uuid;
 
 use super::loaded_dir::{self, LoadedDir};
 use super::{DataDirs, Dir, FoundPartition};
+use super::{arrivals, topic_list};
 use crate::format::identity::{MetaProperties, parse_uuid, render_uuid};
 use crate::io::blocking::BlockingFs;
-use crate::io::op::OpenHow;
+use crate::log::datadir::META;
+use crate::server::copies::{self, ACCESS_FILE, OWNER_FILE};
+
 use crate::io::process::lock::{DirLock, LockError, WithoutLocks};
 use crate::io::{Errno, Io};
 use crate::log::datadir::{DataDir, DataDirError, UNFINISHED_MARKER};
 use crate::server::config::ServerConfig;
 use crate::server::error::{ControlError, path_error};
-use crate::server::topic_file::{self, TopicFile, change_log, random_id};
+use crate::server::topic_file::{self, TopicFile, random_id};
 
 /// Locks a directory. Returns `None` if locks are unavailable, as in the simulator.
 pub type Locker<'l> = &'l mut dyn FnMut(&Path) -> Result<Option<DirLock>, LockError>;
@@ -74,10 +77,12 @@ impl DataDirs {
         let (first, others) = paths.split_first().expect("the settings have a directory");
         let candidate = lock_and_read_meta(b, first, false, lock)?;
         if let MetaState::Failed(why) = &candidate.meta_state {
-            let why = format!("{why} (this directory holds the topic file)");
+            let advice =
+                if others.is_empty() { String::new() } else { format!(". {}", if_lost(first)) };
+            let why = format!("{why} (this directory holds the topic file){advice}");
             return Err(path_error(first, why));
         }
-        let read = read_topics(b, first)?;
+        let read = topic_list::read(b, &Vec::from_iter(paths.iter().map(PathBuf::as_path)))?;
         let mut file = read.clone().unwrap_or_default();
         let mut found = vec![candidate];
         for path in others {
@@ -86,6 +91,18 @@ impl DataDirs {
         }
         check_order(b, &found, read.is_none())?;
         let (cluster_id, node_id) = identity(&found)?;
+        let mut ids = found.iter().map(|one| match &one.meta_state {
+            MetaState::Known(meta) => Some((one.path.as_path(), meta.directory_id?)),
+            _ => None,
+        });
+        if let Some(first) = ids.next().flatten() {
+            topic_list::check_not_replaced(b, first, &file, &Vec::from_iter(ids.flatten()))?;
+        }
+        if read.is_none()
+            && let Some(promoted) = promote_copy(b, &found)?
+        {
+            file = promoted;
+        }
         let (dirs, placement, moves, last_failure) = Default::default();
         let mut data_dirs = DataDirs { dirs, cluster_id, node_id, placement, moves, last_failure };
         for candidate in found {
@@ -93,10 +110,16 @@ impl DataDirs {
             data_dirs.dirs.push(dir);
         }
         let deleted = file.deleted.iter().filter_map(|one| parse_uuid(&one.id)).collect();
+        let mut online = Vec::from_iter(data_dirs.dirs.iter_mut().filter_map(Dir::online_mut));
+        arrivals::settle(b, &mut online, &file).map_err(|error| path_error(first, error))?;
         data_dirs.index_partitions(&deleted)?;
         data_dirs.follow_moves(&mut file);
         data_dirs.drop_stale_rows(&file);
         data_dirs.prepare(b, &deleted)?;
+        for name in [ACCESS_FILE, OWNER_FILE] {
+            // Whoever needs the file reports an error in it.
+            let _ = copies::refresh(b, &data_dirs.online_paths(), name);
+        }
         Ok((data_dirs, file))
     }
 
@@ -224,6 +247,8 @@ fn lock_and_read_meta<I: Io>(
         let why = "a restore into it is unfinished: run `ringlog remote restore` again";
         return Err(path_error(path, why));
     }
+    // The next read reports any other error.
+    copies::refresh(b, &[path], META).or_else(|errno| abort_on_resource_error(path, errno))?;
     let meta_state = match DataDir::new(path).read_meta(b) {
         Ok(Some(meta)) => MetaState::Known(meta),
         Ok(None) if remembered => {
@@ -244,49 +269,38 @@ fn abort_on_resource_error(path: &Path, errno: Errno) -> OpenResult {
 }
 
 fn not_mounted(path: &Path) -> String {
+    format!("is its file system mounted? Mount it and start again. {}", if_lost(path))
+}
+
+fn if_lost(path: &Path) -> String {
     let path = topic_file::absolute(path);
     format!(
-        "is its file system mounted? Mount it and start again. If its data is lost, remove the \
-         [[directory]] with path {path:?} from {}",
-        topic_file::FILE_NAME
+        "If its data is lost, stop the server and run `ringlog dirs remove {}` with its --data-dir \
+         flags",
+        path.display()
     )
 }
 
-fn read_topics<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> OpenResult<Option<TopicFile>> {
-    let path = dir.join(topic_file::FILE_NAME);
-    let bytes = b.read_file(&path, topic_file::FILE_BYTES_MAX).map_err(|e| path_error(&path, e))?;
-    let Some(bytes) = bytes else { return Ok(None) };
-    let mut file = TopicFile::parse(&bytes).map_err(|why| {
-        let remedy = "restore the file, or move it away: the server then finds the topics by their \
-                      directories, without their settings";
-        path_error(&path, format!("{why}; {remedy}"))
-    })?;
-    let path = dir.join(change_log::FILE_NAME);
-    let changes =
-        b.read_file(&path, topic_file::FILE_BYTES_MAX).map_err(|e| path_error(&path, e))?;
-    if changes.is_none() && file.change_log.is_some() {
-        let why = format!(
-            "it is missing, and may hold the latest changes of topics. Restore it. To start \
-             without those changes, remove the line change_log from {}",
-            topic_file::FILE_NAME
-        );
-        return Err(path_error(&path, why));
+/// Lets the first directory take over from one that is gone, if only copies of the topic file are
+/// left. A file that an operator has removed from its own directory stays removed.
+fn promote_copy<I: Io>(
+    b: &mut BlockingFs<'_, I>,
+    found: &[Candidate],
+) -> OpenResult<Option<TopicFile>> {
+    let known = found.iter().filter(|one| matches!(one.meta_state, MetaState::Known(_)));
+    let known = Vec::from_iter(known.map(|one| one.path.as_path()));
+    if known.first() != Some(&found[0].path.as_path()) || topic_list::was_first(b, known[0]) {
+        return Ok(None);
     }
-    change_log::replay(&mut file, &changes.unwrap_or_default()).map_err(|why| {
-        let remedy = "remove that line, start the server, and check the settings of the topics \
-                      that were changed in the minute before it stopped";
-        path_error(&path, format!("{why}; {remedy}"))
-    })?;
-    // Startup completes these deletions and creations, so they must be durable first. After a
-    // `kill -9` they may be in the page cache only.
-    if !file.deleted.is_empty() || file.topics.iter().any(|topic| topic.making) {
-        if let Ok(log) = b.open(&path, OpenHow::default()) {
-            let flushed = b.fdatasync(log);
-            flushed.and(b.close(log)).map_err(|errno| path_error(&path, errno))?;
-        }
-        b.sync_dir(dir).map_err(|errno| path_error(dir, errno))?;
-    }
-    Ok(Some(file))
+    let Some((source, mut file)) = topic_list::newest_copy(b, &known) else { return Ok(None) };
+    tracing::warn!(
+        "{} is now the first data directory, and gets the topics, users and ACLs from the copies \
+         in {}. The partitions of a directory that is gone stay offline until `ringlog dirs \
+         remove` gives them up",
+        known[0].display(),
+        source.display()
+    );
+    topic_list::promote(b, source, &known, &mut file).map(|()| Some(file))
 }
 
 /// Checks the order of the directories: only the first may hold the topic file, and the first must
@@ -303,8 +317,9 @@ fn check_order<I: Io>(
         if matches!(first.meta_state, MetaState::New) {
             let why = format!(
                 "it is new, but {} is in use already. Keep the original first --data-dir first (is \
-                 its file system mounted?), and list new directories last",
-                path.display()
+                 its file system mounted?), and list new directories last. {}",
+                path.display(),
+                if_lost(&first.path)
             );
             return Err(path_error(&first.path, why));
         }
@@ -312,12 +327,27 @@ fn check_order<I: Io>(
             let why = if has_none {
                 format!("list {} first: it holds the topic file", path.display())
             } else {
-                format!("{} also has a topic file: move the older one away", first.path.display())
+                two_lists(b, &first.path, path)
             };
             return Err(path_error(&topics, why));
         }
     }
     Ok(())
+}
+
+/// Says what to do if two directories have a topic file, as after a start without the first one.
+fn two_lists<I: Io>(b: &mut BlockingFs<'_, I>, first: &Path, other: &Path) -> String {
+    let mut modified =
+        |dir: &Path| b.stat(&dir.join(topic_file::FILE_NAME)).ok().map(|it| it.modified_ms);
+    let (older, newer) =
+        if modified(first) < modified(other) { (first, other) } else { (other, first) };
+    format!(
+        "{} also has a topic file: move the older one away, which is in {}, with any {ACCESS_FILE} \
+         beside it, and list {} first",
+        first.display(),
+        older.display(),
+        newer.display()
+    )
 }
 
 /// Returns the cluster id and node id, on which all directories must agree.

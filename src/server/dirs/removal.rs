@@ -25,9 +25,15 @@ pub(crate) struct Removals {
     /// A stack of the remaining steps for the current directory.
     steps: Vec<Step>,
     full_until: Micros,
+    is_quiet: bool,
 }
 
 impl Removals {
+    /// For a command, whose output has no log lines.
+    pub fn quiet() -> Removals {
+        Removals { is_quiet: true, ..Removals::default() }
+    }
+
     /// Schedules directories for removal. The delay is skipped while the disk is full.
     pub fn schedule(&mut self, paths: Vec<PathBuf>, now: Micros, delay_ms: i64) {
         let delay_ms = if self.is_disk_full(now) { 0 } else { delay_ms };
@@ -61,7 +67,9 @@ impl Removals {
             && self.due() <= b.io.now()
             && let Some(Reverse((_, path))) = self.waiting.pop()
         {
-            tracing::info!("removing {}", path.display());
+            if !self.is_quiet {
+                tracing::info!("removing {}", path.display());
+            }
             self.steps.push(Step::List(path));
         }
         let Some(step) = self.steps.pop() else { return };

@@ -16,7 +16,7 @@ use crate::server::topic_file;
 const STEP_BYTES: u64 = 64 << 10;
 
 /// Creates missing reserve files, and grows them to twice the largest file they may replace.
-pub(super) fn refill<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<(), Errno> {
+pub(in crate::server) fn refill<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<(), Errno> {
     let names =
         Checkpoint::ALL.iter().map(|which| which.file_name()).chain([topic_file::FILE_NAME]);
     let lengths = names.filter_map(|name| b.stat(&dir.join(name)).ok()).map(|stat| stat.len);

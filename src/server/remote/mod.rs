@@ -11,6 +11,7 @@ mod extents;
 mod host;
 mod lease;
 mod reader;
+pub(crate) mod repair;
 pub(crate) mod restore;
 mod role;
 #[cfg(feature = "unstable-internals")]

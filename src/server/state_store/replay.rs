@@ -51,8 +51,10 @@ pub(super) fn replay(
         let reply = transport.exchange(vec![(partition.shard, request)]).remove(0)?;
         offset = offset.max(partition.marks.now().start) + 1;
         match reply {
-            InternalReply::Batches { bytes, end } => {
+            InternalReply::Batches { bytes, end, place } => {
+                let mut is_damaged = false;
                 for batch in scan(&bytes) {
+                    is_damaged |= !batch.crc_ok();
                     if !batch.crc_ok() {
                         // A corrupt batch's offsets are unreliable, so they do not advance the
                         // read.
@@ -61,6 +63,10 @@ pub(super) fn replay(
                         replay.batch(&batch)?;
                         offset = offset.max(batch.header.next_offset());
                     }
+                }
+                if is_damaged {
+                    let request = InternalRequest::Suspect { handle, suspect: place };
+                    transport.exchange(vec![(partition.shard, request)]);
                 }
             }
             InternalReply::Damaged { next } => {

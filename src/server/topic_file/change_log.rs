@@ -4,18 +4,22 @@
 //! topic's new state as JSON, or an array of states if several topics change at once. The next
 //! checkpoint rewrites the topic file. Each version of that file has a random log id, and lines
 //! with another id are ignored. A clean shutdown leaves neither a log nor an id.
+//!
+//! Each data directory has a copy of both files, which gets every change after the originals.
 
 use std::collections::{HashMap, HashSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
 use super::placement::TopicPlacement;
-use super::{Deleted, StoredTopic, TopicFile, checked_line, random_id};
+use super::{Deleted, StoredTopic, TopicFile, random_id};
 use crate::format::identity::render_uuid;
 use crate::io::blocking::BlockingFs;
 use crate::io::op::OpenHow;
 use crate::io::{Errno, Io};
+use crate::server::checked_line;
+use crate::server::copies;
 
 pub(crate) const FILE_NAME: &str = "ringlog-topics.changes";
 
@@ -43,24 +47,38 @@ pub(crate) struct TopicWriter {
     /// Zero forces a rewrite of the topic file: at startup, and after an error that left the files
     /// in an unknown state.
     log_bytes_max: u64,
+    /// The directories whose copies are up to date.
+    copies: Vec<PathBuf>,
 }
 
 impl TopicWriter {
-    /// Rewrites the topic file, which invalidates the log. If `is_final`, no new log is started.
+    pub fn copies(&self) -> usize {
+        self.copies.len()
+    }
+
+    /// Rewrites the topic file in the first of `dirs`, which invalidates the log, and copies it to
+    /// all of them. If `is_final`, no new log is started.
     pub fn rewrite<I: Io>(
         &mut self,
         b: &mut BlockingFs<'_, I>,
-        dir: &Path,
+        dirs: &[&Path],
         file: &mut TopicFile,
         is_final: bool,
     ) -> Result<(), Errno> {
         *self = TopicWriter::default();
         // The topic file refers to a log only if that exists, so that startup can detect its loss.
-        let log = dir.join(FILE_NAME);
+        let (dir, log) = (dirs[0], dirs[0].join(FILE_NAME));
         let has_log = !is_final && create(b, &log).and_then(|()| b.sync_dir(dir)).is_ok();
         file.change_log = has_log.then(|| render_uuid(random_id()));
         let text = file.render();
         b.replace_file(&dir.join(super::FILE_NAME), text.as_bytes())?;
+        for dir in dirs.iter().filter(|_| has_log) {
+            // The copy of the topic file syncs this name. The first change reports an error.
+            let how = OpenHow { write: true, create: true, ..OpenHow::default() };
+            let _ = b.open(&copies::path_of(dir, FILE_NAME), how).and_then(|log| b.close(log));
+        }
+        let copies = copies::write_all(b, dirs, super::FILE_NAME, text.as_bytes());
+        self.copies = copies.into_iter().map(Path::to_path_buf).collect();
         let listed: HashSet<&String> = file.topics.iter().map(|topic| &topic.id).collect();
         file.placements.retain(|id, _| listed.contains(id));
         if has_log {
@@ -68,6 +86,7 @@ impl TopicWriter {
         } else {
             // A leftover log is ignored.
             let _ = b.unlink(&log);
+            dirs.iter().for_each(|dir| _ = b.unlink(&copies::path_of(dir, FILE_NAME)));
         }
         Ok(())
     }
@@ -88,9 +107,17 @@ impl TopicWriter {
         };
         let line = checked_line::render(&json.expect("strings, numbers and maps always render"));
         let end = self.log_bytes + line.len() as u64;
-        if end > self.log_bytes_max || self.write(b, dir, line.as_bytes()).is_err() {
+        if end > self.log_bytes_max || self.write(b, &dir.join(FILE_NAME), &line, true).is_err() {
             self.log_bytes_max = 0;
             return false;
+        }
+        // Nothing is acked before the end of a creation, whose line flushes this one too.
+        let is_begun = names.first().and_then(|name| file.find(name)).is_some_and(|it| it.making);
+        for dir in std::mem::take(&mut self.copies) {
+            match self.write(b, &copies::path_of(&dir, FILE_NAME), &line, !is_begun) {
+                Ok(()) => self.copies.push(dir),
+                Err(errno) => copies::withdraw(b, &dir, super::FILE_NAME, errno),
+            }
         }
         self.log_bytes = end;
         true
@@ -99,12 +126,15 @@ impl TopicWriter {
     fn write<I: Io>(
         &self,
         b: &mut BlockingFs<'_, I>,
-        dir: &Path,
-        line: &[u8],
+        path: &Path,
+        line: &str,
+        is_flushed: bool,
     ) -> Result<(), Errno> {
         let how = OpenHow { write: true, truncate: self.log_bytes == 0, ..OpenHow::default() };
-        let log = b.open(&dir.join(FILE_NAME), how)?;
-        let written = b.write_at(log, self.log_bytes, line).and_then(|()| b.fdatasync(log));
+        let log = b.open(path, how)?;
+        let written = b
+            .write_at(log, self.log_bytes, line.as_bytes())
+            .and_then(|()| if is_flushed { b.fdatasync(log) } else { Ok(()) });
         written.and(b.close(log))
     }
 }
@@ -144,11 +174,16 @@ fn create<I: Io>(b: &mut BlockingFs<'_, I>, path: &Path) -> Result<(), Errno> {
     flushed.and(b.close(log))
 }
 
-/// Applies a change log to its topic file.
+/// Returns the number of changes that a log has for this topic file, unless it is corrupt.
+pub(crate) fn count(file: &TopicFile, bytes: &[u8]) -> Option<usize> {
+    parse(file, bytes).ok().map(|changes| changes.len())
+}
+
+/// Parses the changes that belong to this topic file.
 ///
 /// Each line was flushed before the next was written, so only the last can be torn, and that change
 /// was never acked. An invalid line before a valid one is corruption.
-pub(crate) fn replay(file: &mut TopicFile, bytes: &[u8]) -> Result<(), String> {
+fn parse(file: &TopicFile, bytes: &[u8]) -> Result<Vec<Change>, String> {
     let (mut changes, mut invalid) = (Vec::new(), None);
     for (number, line) in (1..).zip(bytes.split(|byte| *byte == b'\n')) {
         let Some(json) = checked_line::parse(line) else {
@@ -169,6 +204,12 @@ pub(crate) fn replay(file: &mut TopicFile, bytes: &[u8]) -> Result<(), String> {
         }
         changes.append(&mut line);
     }
+    Ok(changes)
+}
+
+/// Applies a change log to its topic file.
+pub(crate) fn replay(file: &mut TopicFile, bytes: &[u8]) -> Result<(), String> {
+    let changes = parse(file, bytes)?;
     let names = file.topics.iter().enumerate().map(|(at, topic)| (topic.name.clone(), at));
     let mut slot_of: HashMap<String, usize> = names.collect();
     let mut slots: Vec<Option<StoredTopic>> = file.topics.drain(..).map(Some).collect();

@@ -5,7 +5,7 @@
 //! It is a plain file because Kafka brokers ignore unknown files but refuse unknown directories.
 
 pub(crate) mod change_log;
-mod checked_line;
+
 pub(crate) mod placement;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -37,7 +37,7 @@ pub struct TopicFile {
     /// Ids of adopted topics that are not compacted until an operator sets `cleanup.policy`.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) compaction_paused: BTreeSet<String>,
-    /// Every data directory ever used. Entries are removed only by hand.
+    /// Every data directory that was used, and that `ringlog dirs remove` has not removed.
     #[serde(default, rename = "directory", skip_serializing_if = "Vec::is_empty")]
     pub directories: Vec<Directory>,
     /// Deleted topics whose partition directories or committed offsets may still exist.
@@ -110,7 +110,7 @@ pub(crate) fn topic_id(text: &str) -> Uuid {
 }
 
 /// Makes a path independent of the working directory.
-pub(super) fn absolute(path: &Path) -> PathBuf {
+pub(crate) fn absolute(path: &Path) -> PathBuf {
     std::path::absolute(path).unwrap_or_else(|_| path.to_path_buf())
 }
 
@@ -189,6 +189,16 @@ impl TopicFile {
     /// Returns [`StoredTopic::dirs`] for a new topic.
     pub fn numbers_of(&self, numbers: impl Iterator<Item = u16>) -> Vec<u16> {
         if self.directories.len() < 2 { Vec::new() } else { numbers.collect() }
+    }
+
+    /// The number of the directory that this file lists for a partition, which may be unknown.
+    pub(crate) fn listed_number(&self, topic: &StoredTopic, index: u32) -> Option<u16> {
+        let number = match topic.dirs.get(index as usize) {
+            Some(number) => *number,
+            None if topic.dirs.is_empty() => self.directories.first()?.number,
+            None => NOWHERE,
+        };
+        (index < topic.partitions && number != NOWHERE).then_some(number)
     }
 
     /// The directory that holds a partition, according to this file.

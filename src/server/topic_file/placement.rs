@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::checked_line;
+use crate::server::checked_line;
 
 const PREFIX: &str = "#placement ";
 

@@ -146,16 +146,26 @@ impl Topics {
 
     /// Does the disk work of one step, and has the shards open its partitions.
     fn add<I: Io>(&mut self, cx: &mut Context<I>, mut step: Vec<Addition>) {
-        let wanted = step.iter().map(|it| (it.topic.name.as_str(), it.new_indexes().len()));
-        let results = match cx.dirs.choose_for(wanted) {
-            _ if self.is_stopping => {
-                Err((ErrorCode::ShuttingDown, "the server is stopping".into()))
+        let (mut results, mut full) = (vec![Ok(()); step.len()], Vec::new());
+        let mut pending = Vec::from_iter(0..step.len());
+        // A directory may be full although its file system has space, as under a quota.
+        while !pending.is_empty() {
+            let mut attempt = Vec::from_iter(pending.iter().map(|at| step[*at].clone()));
+            let full_before = full.len();
+            let tried = self.try_adding(cx, &mut attempt, &mut full);
+            let tried = tried.unwrap_or_else(|error| vec![Err(error); attempt.len()]);
+            let may_retry = full.len() > full_before && full.len() < cx.dirs.online_paths().len();
+            for (at, (addition, result)) in
+                std::mem::take(&mut pending).into_iter().zip(attempt.into_iter().zip(tried))
+            {
+                if result.is_err() && may_retry && addition.existing.is_none() {
+                    step[at].topic.id = render_uuid(random_id());
+                    pending.push(at);
+                } else {
+                    (step[at], results[at]) = (addition, result);
+                }
             }
-            None => Err(storage_error("every data directory is offline")),
-            Some(dirs) if step[0].existing.is_none() => self.create_durably(cx, &mut step, &dirs),
-            Some(dirs) => self.grow_durably(cx, &mut step, &dirs),
-        };
-        let results = results.unwrap_or_else(|error| vec![Err(error); step.len()]);
+        }
         let mut opening = Opening::new(cx.shards.len());
         for (Addition { reply_to, topic, existing, shards, notices }, result) in
             step.into_iter().zip(results)
@@ -174,12 +184,36 @@ impl Topics {
         self.opening.push(opening);
     }
 
+    /// Creates the partitions outside the `full` directories, and adds those that turn out to be.
+    fn try_adding<I: Io>(
+        &mut self,
+        cx: &mut Context<I>,
+        step: &mut [Addition],
+        full: &mut Vec<usize>,
+    ) -> AdminResult<Vec<AdminResult>> {
+        let wanted = step.iter().map(|it| (it.topic.name.as_str(), it.new_indexes().len()));
+        let (dirs, disk) = (&cx.dirs, cx.disk.blocking());
+        let free = |at: usize| {
+            if full.contains(&at) { Some(0) } else { disk.io.usable_bytes(&dirs.dirs()[at].path) }
+        };
+        let chosen = dirs.choose_for(wanted, free);
+        match chosen {
+            _ if self.is_stopping => {
+                Err((ErrorCode::ShuttingDown, "the server is stopping".into()))
+            }
+            None => Err(storage_error("every data directory is offline")),
+            Some(dirs) if step[0].existing.is_none() => self.create_durably(cx, step, &dirs, full),
+            Some(dirs) => self.grow_durably(cx, step, &dirs),
+        }
+    }
+
     /// Creates each topic, or rolls it back. `dirs` has the data directory of each new partition.
     fn create_durably<I: Io>(
         &mut self,
         cx: &mut Context<I>,
         step: &mut [Addition],
         dirs: &[usize],
+        full: &mut Vec<usize>,
     ) -> AdminResult<Vec<AdminResult>> {
         let topics = self.place(cx, step, dirs);
         self.store.begin_create(&mut cx.disk, &topics).map_err(storage_error)?;
@@ -188,6 +222,10 @@ impl Topics {
         let failed = topics.iter().zip(&created).filter(|(_, created)| created.is_err());
         let failed = failed.map(|(topic, _)| (&*topic.name, topic_id(&topic.id).into_bytes(), 0));
         self.delete_dirs(cx, &Vec::from_iter(failed));
+        let errors = created.iter().filter_map(|created| created.as_ref().err());
+        full.extend(errors.filter(|(_, error)| error.is_no_space()).map(|(at, _)| *at));
+        full.sort_unstable();
+        full.dedup();
         Ok(self.report(cx, &topics, created))
     }
 

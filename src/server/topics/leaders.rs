@@ -11,7 +11,7 @@ use crate::io::Io;
 use crate::log::LastLeader;
 use crate::policy::place::{ShardWish, fit_to_shards};
 use crate::server::context::Context;
-use crate::server::producer_ids;
+
 use crate::server::topic_file::TopicFile;
 use crate::server::topic_file::placement::TopicPlacement;
 use crate::shard::catalogue::{Catalogue, PartitionEntry};
@@ -35,7 +35,7 @@ pub(super) fn choose<I: Io>(
     let stored =
         Vec::from_iter(file.topics.iter().map(|it| file.placements.get(&it.id).unwrap_or(&none)));
     let mut released = were_listed.then(|| ReleasedPlacement::detect(cx, file)).flatten();
-    let was_brokers = !were_listed && !has_served(cx);
+    let was_brokers = !were_listed && cx.producer_ids.stored().is_none();
     let wishes = file.topics.iter().zip(&stored).map(|(topic, stored)| {
         let wish = |index| match (&mut released, stored.moves.get(&index).map(|to| (*to).into())) {
             (Some(released), _) => ShardWish::Stored(released.next(topic, index, shard_count)),
@@ -66,11 +66,6 @@ pub(super) fn choose<I: Io>(
         (0..).zip(shards).map(|(index, shard)| leader(at, index, shard as u16)).collect()
     };
     placed.into_iter().enumerate().map(of_topic).collect()
-}
-
-/// Returns false if ringlog has never served these directories, since each start reserves ids.
-fn has_served<I: Io>(cx: &mut Context<I>) -> bool {
-    producer_ids::read(&mut cx.disk.blocking(), cx.dirs.first()) != Ok(None)
 }
 
 /// Stores the shards and epochs. Call it after recovery, and before any client is served.

@@ -108,7 +108,7 @@ impl Topics {
         let were_listed = !file.topics.is_empty();
         let mut unservable = startup::reconcile(cx, &mut file, &defaults)?;
         let leaders = leaders::choose(cx, &file, were_listed);
-        let mut store = TopicStore::open(&mut cx.disk, cx.dirs.first(), file)?;
+        let mut store = TopicStore::open(&mut cx.disk, &cx.dirs.online_paths(), file)?;
         startup::replay_journals(cx, &mut store, &mut unservable)?;
         let (queue, opening, deleting, finished, is_stopping) = Default::default();
         let table = PartitionTable::new(unservable, cx.shards.len());
@@ -190,6 +190,7 @@ impl Topics {
     ) {
         for (at, error) in errors {
             if let Some(why) = cx.dirs.on_error(at, &error) {
+                self.store.leave_out(&cx.dirs.dirs()[at].path);
                 self.publish_opening(cx);
                 self.table.take_dir_offline(cx, at, &why);
             }

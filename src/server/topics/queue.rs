@@ -13,6 +13,7 @@ use crate::types::ShardId;
 const STEP_PARTITIONS: usize = 128;
 
 /// A validated request for a new topic, or for more partitions.
+#[derive(Clone)]
 pub(super) struct Addition {
     pub reply_to: ReplyTo,
     /// The topic as it will be, but without the directories of the new partitions.

@@ -43,9 +43,9 @@ impl ReleasedPlacement {
 /// No file names the version that has written it, so the producer ids have to tell.
 fn has_old_reservation<I: Io>(cx: &mut Context<I>) -> bool {
     let b = &mut cx.disk.blocking();
-    let bytes = producer_ids::read(b, cx.dirs.first()).ok().flatten().unwrap_or_default();
+
     // Version 0.1.0 counted from 0.
-    let Ok(bound @ producer_ids::FIRST..) = producer_ids::parse(&bytes) else { return true };
+    let Some(bound @ producer_ids::FIRST..) = cx.producer_ids.stored() else { return true };
     let producers = |(at, found): (usize, &FoundPartition)| {
         let dir = cx.dirs.loaded(at)?.log_dir(&found.topic, found.index);
         let newest = b.list(&dir).ok()?.into_iter().rfind(|it| it.name.ends_with(".snapshot"))?;

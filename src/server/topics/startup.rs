@@ -5,12 +5,15 @@ use std::collections::{HashMap, HashSet};
 use std::path::Path;
 
 use ringlog_kafka::stored::OFFSETS_TOPIC;
+use uuid::Uuid;
 
 use super::adoption;
 use super::store::TopicStore;
 use crate::format::identity::render_uuid;
 use crate::format::remote::SAVED_MANIFEST_FILE;
+use crate::io::Errno;
 use crate::io::Io;
+use crate::log::METADATA_NAME;
 use crate::log::datadir::DataDirError;
 use crate::log::store_with_evicted;
 use crate::server::config::ServerConfig;
@@ -117,6 +120,13 @@ fn adopt_partitions<I: Io>(
             cx.dirs.on_error(at, &error);
         }
         let id = topic_id(&topic.id);
+        let topic = &file.topics[position];
+        // The topic file vouches for a partition that is where it lists it.
+        let is_vouched = position < listed.len()
+            && file.listed_number(topic, index) == cx.dirs.number(at)
+            && !file.deleted.iter().any(|deleted| deleted.name == name);
+        let is_renewed = is_vouched && has_damaged_id(cx, at, (&name, index), &own_id, id);
+        let own_id = if is_renewed { Ok(None) } else { own_id };
         match own_id {
             Ok(Some(own_id)) if own_id == id => {}
             Ok(Some(own_id)) => {
@@ -138,6 +148,34 @@ fn adopt_partitions<I: Io>(
         }
     }
     unservable
+}
+
+/// Returns true, and warns, if a drive has damaged the `partition.metadata` that should have `id`.
+fn has_damaged_id<I: Io>(
+    cx: &mut Context<I>,
+    at: usize,
+    (name, index): (&str, u32),
+    found: &Result<Option<Uuid>, String>,
+    id: Uuid,
+) -> bool {
+    let is_damaged = match found {
+        Ok(found) => found.is_some_and(|found| is_one_flip_apart(found, id)),
+        // Another error, such as a wrong owner, is no damage.
+        Err(_) => cx.dirs.loaded(at).is_some_and(|dir| {
+            let path = dir.log_dir(name, index).join(METADATA_NAME);
+            matches!(cx.disk.blocking().read_file(&path, 4096), Ok(_) | Err(Errno::EIO))
+        }),
+    };
+    if is_damaged {
+        tracing::warn!("{name}-{index}: its {METADATA_NAME} is damaged, and is written again");
+    }
+    is_damaged
+}
+
+/// Returns true if the texts of two ids differ in one character, which random ids never do.
+fn is_one_flip_apart(one: Uuid, other: Uuid) -> bool {
+    let (one, other) = (render_uuid(one), render_uuid(other));
+    one.chars().zip(other.chars()).filter(|(one, other)| one != other).count() == 1
 }
 
 /// Creates the missing partitions of an unfinished topic. Returns true if all exist afterwards.

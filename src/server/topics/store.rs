@@ -9,6 +9,7 @@ use ringlog_kafka::TopicId;
 use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, Io};
 use crate::server::context::Disk;
+use crate::server::dirs::reserve;
 use crate::server::error::{ControlError, path_error};
 use crate::server::topic_file::change_log::TopicWriter;
 use crate::server::topic_file::placement::{Placements, TopicPlacement};
@@ -19,12 +20,15 @@ use crate::server::topic_file::{Deleted, FILE_NAME, StoredTopic, TopicFile, topi
 enum IfFull {
     Fail,
     UseReserve,
+    /// The change is for another directory, which has space.
+    UseSpareReserve,
 }
 
 type Saved = Result<(), ControlError>;
 
 pub(super) struct TopicStore {
-    dir: PathBuf,
+    /// The directory of the file, and then the others that get a copy.
+    dirs: Vec<PathBuf>,
     file: TopicFile,
     writer: TopicWriter,
     /// The file on disk lacks changes, so the next checkpoint rewrites it.
@@ -36,12 +40,12 @@ impl TopicStore {
     /// Begins a new generation of partition handles, and rewrites the file.
     pub fn open<I: Io>(
         disk: &mut Disk<I>,
-        dir: &Path,
+        dirs: &[&Path],
         mut file: TopicFile,
     ) -> Result<Self, ControlError> {
         file.generation = file.generation.wrapping_add(1);
-        let (dir, writer) = (dir.to_path_buf(), TopicWriter::default());
-        let mut store = TopicStore { dir, file, writer, is_dirty: true, is_closed: false };
+        let (dirs, writer) = (dirs.iter().map(PathBuf::from).collect(), TopicWriter::default());
+        let mut store = TopicStore { dirs, file, writer, is_dirty: true, is_closed: false };
         match store.rewrite(disk.blocking()) {
             // A full disk must not abort startup: records can still be read, and the next change
             // writes the file. A restart before that reuses the handles, for the same topics.
@@ -92,7 +96,8 @@ impl TopicStore {
     pub fn begin_create<I: Io>(&mut self, disk: &mut Disk<I>, topics: &[StoredTopic]) -> Saved {
         let before = self.file.topics.len();
         self.file.topics.extend_from_slice(topics);
-        self.commit(disk, topics, IfFull::Fail).inspect_err(|_| self.file.topics.truncate(before))
+        self.commit(disk, topics, self.if_full_for(topics))
+            .inspect_err(|_| self.file.topics.truncate(before))
     }
 
     /// Marks each topic of `begin_create` as complete, or else as deleted.
@@ -105,7 +110,7 @@ impl TopicStore {
                 self.file.deleted.push(Deleted { name: topic.name, id: topic.id });
             }
         }
-        let Err(error) = self.commit(disk, &begun, IfFull::Fail) else { return };
+        let Err(error) = self.commit(disk, &begun, self.if_full_for(&begun)) else { return };
         match begun.iter().zip(are_complete).find(|(_, is_complete)| !**is_complete) {
             None => tracing::warn!("{error}; the next checkpoint records the new topics"),
             Some((StoredTopic { name, .. }, _)) => tracing::error!(
@@ -117,7 +122,15 @@ impl TopicStore {
 
     /// Replaces topics that have gained partitions.
     pub fn grow<I: Io>(&mut self, disk: &mut Disk<I>, topics: &[StoredTopic]) -> Saved {
-        self.replace(disk, topics, IfFull::Fail)
+        self.replace(disk, topics, self.if_full_for(topics))
+    }
+
+    /// A full first directory must not prevent partitions in the others.
+    fn if_full_for(&self, topics: &[StoredTopic]) -> IfFull {
+        let first = self.file.directory_at(&self.dirs[0]).map(|dir| dir.number);
+        let is_elsewhere =
+            |topic: &StoredTopic| topic.dirs.last().is_some_and(|it| Some(*it) != first);
+        if topics.iter().all(is_elsewhere) { IfFull::UseSpareReserve } else { IfFull::Fail }
     }
 
     /// Replaces topics whose settings have changed. Those with the ids `resumed` may be compacted.
@@ -192,6 +205,12 @@ impl TopicStore {
         }
     }
 
+    /// Stops copying the file to a directory that has failed.
+    pub fn leave_out(&mut self, failed: &Path) {
+        let others = self.dirs.split_off(1).into_iter();
+        self.dirs.extend(others.filter(|dir| dir != failed));
+    }
+
     pub fn close(&mut self) {
         (self.is_dirty, self.is_closed) = (true, true);
     }
@@ -205,21 +224,30 @@ impl TopicStore {
     ) -> Saved {
         self.is_dirty = true;
         let names: Vec<&str> = topics.iter().map(|topic| topic.name.as_str()).collect();
-        if self.writer.append(&mut disk.blocking(), &self.dir, &self.file, &names) {
+        if self.writer.append(&mut disk.blocking(), &self.dirs[0], &self.file, &names) {
             return Ok(());
         }
-        let b = disk.blocking();
-        let b = if if_full == IfFull::UseReserve { b.with_reserve() } else { b };
-        self.rewrite(b).map_err(|errno| self.error(errno))
+        let written = match if_full {
+            IfFull::Fail => self.rewrite(disk.blocking()),
+            IfFull::UseReserve => self.rewrite(disk.blocking().with_reserve()),
+            IfFull::UseSpareReserve => {
+                let written = self.rewrite(disk.blocking().with_spare_reserve());
+                // The rewrite has freed as much as it has taken, and appends must not get that.
+                let _ = reserve::refill(&mut disk.blocking(), &self.dirs[0]);
+                written
+            }
+        };
+        written.map_err(|errno| self.error(errno))
     }
 
     fn rewrite<I: Io>(&mut self, mut b: BlockingFs<'_, I>) -> Result<(), Errno> {
-        let written = self.writer.rewrite(&mut b, &self.dir, &mut self.file, self.is_closed);
-        self.is_dirty = written.is_err();
+        let dirs = Vec::from_iter(self.dirs.iter().map(PathBuf::as_path));
+        let written = self.writer.rewrite(&mut b, &dirs, &mut self.file, self.is_closed);
+        self.is_dirty = written.is_err() || self.writer.copies() < dirs.len();
         written
     }
 
     fn error(&self, errno: Errno) -> ControlError {
-        path_error(&self.dir.join(FILE_NAME), errno)
+        path_error(&self.dirs[0].join(FILE_NAME), errno)
     }
 }

@@ -6,10 +6,13 @@ use std::path::{Path, PathBuf};
 
 use crate::format::identity::parse_partition_metadata;
 use crate::format::journal::{DIR_NAME, EXTENSION, JournalEntry, JournalFile, PartitionKey};
+use crate::format::journal::{FILE_BYTES_MAX, may_hide_commit};
 use crate::format::name::{FileKind, PartitionDir, file_name};
+use crate::tools::drive_reader::DriveReader;
 use crate::tools::findings::{Finding, FindingKind, Reporter};
 use crate::tools::partition::{Listing, read_small};
 use crate::tools::source;
+use crate::tools::source::ReadAt;
 
 /// Journal entries, each by its partition, segment and position.
 pub(super) type EntryPlaces = HashSet<(PartitionKey, i64, u32)>;
@@ -36,7 +39,19 @@ pub(super) fn check(
     let (mut missing_bytes, mut ends, mut named) = (0, Vec::new(), Vec::new());
     for path in paths {
         // A running server may have removed the file meanwhile.
-        let Some(bytes) = read_small(&path)? else { continue };
+        let Some((bytes, unreadable)) = read(&path)? else { continue };
+        for pos in unreadable {
+            let (kind, fault) = match may_hide_commit(&bytes, pos) {
+                true => (
+                    FindingKind::JournalDamage,
+                    "the drive cannot read a block that may have a commit",
+                ),
+                false => {
+                    (FindingKind::Unreadable, "the drive cannot read a block; no commit is in it")
+                }
+            };
+            reporter.finding(Finding::new(kind, &path, fault).at(pos));
+        }
         let file = match JournalFile::parse(&bytes) {
             Ok(file) => file,
             Err(error) => {
@@ -70,7 +85,7 @@ pub(super) fn check(
     for (path, end) in ends {
         // A running server may have added the commits since the file was read.
         if named.iter().any(|named| end.is_short_of(*named))
-            && let Some(bytes) = read_small(&path)?
+            && let Some((bytes, _)) = read(&path)?
             && JournalFile::parse(&bytes).is_ok_and(|file| file.end == end)
         {
             let fault = "its last commits are not valid, but those of the next file are";
@@ -86,6 +101,18 @@ pub(super) fn check(
         reporter.note(&dir, note.to_owned());
     }
     Ok(())
+}
+
+/// Returns a file's bytes and the positions of its unreadable blocks, or `None` if it is gone.
+fn read(path: &Path) -> io::Result<Option<(Vec<u8>, Vec<u64>)>> {
+    let file = match DriveReader::open(path, None) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+        opened => opened?,
+    };
+    let mut bytes = vec![0; (&file).size()?.min(FILE_BYTES_MAX as u64) as usize];
+    let len = source::read_full(&&file, &mut bytes, 0)?;
+    bytes.truncate(len);
+    Ok(Some((bytes, file.unreadable_blocks())))
 }
 
 fn key_of(dir: &Path) -> Option<PartitionKey> {

@@ -1,20 +1,24 @@
-//! Verifies a data directory or a partition, read-only: checksums, offset order, and every derived
+//! Verifies a data directory or a partition: checksums, offset order, and every derived
 //! file against the log. Only one batch is in memory at a time.
 //!
 //! `partition` checks one directory, `segment` one `.log`, and `indexes`, `epochs` and `journal`
-//! compare those files with the batches. `second_scan` confirms findings while a server runs.
+//! compare those files with the batches. `second_scan` confirms findings while a server runs,
+//! and `reports` tells it of damage.
 
 mod epochs;
 mod indexes;
 mod journal;
 mod partition;
 mod remote;
+pub(crate) mod reports;
 mod second_scan;
 mod segment;
 
 use std::io;
+use std::num::NonZeroU64;
 use std::path::{Path, PathBuf};
 
+use super::drive_reader::is_read_error;
 use super::findings::{Finding, FindingKind, Reporter};
 use super::partition::{
     CHECKPOINTS, CLEAN_MARKER, Checkpoints, Listing, is_data_dir, partition_dirs, read_small,
@@ -66,14 +70,15 @@ pub fn log_bytes(dir: &Path) -> io::Result<u64> {
 
 /// Checks a data directory, or the directory of one partition.
 pub fn run(dir: &Path, reporter: &mut dyn Reporter) -> io::Result<Totals> {
-    run_with(dir, reporter, &mut SecondScan::new(false))
+    run_with(dir, reporter, &mut SecondScan::new(false), None)
 }
 
-/// Like [`run`], for a directory that a server may be using.
+/// Like [`run`], for a directory that a server may be using, at up to `rate` bytes a second.
 pub(crate) fn run_with(
     dir: &Path,
     reporter: &mut dyn Reporter,
     scans: &mut SecondScan,
+    rate: Option<NonZeroU64>,
 ) -> io::Result<Totals> {
     let (partitions, mut lacking) = (kept_dirs(dir)?, None);
     scans.run(reporter, |reporter| {
@@ -90,7 +95,7 @@ pub(crate) fn run_with(
     for dir in partitions {
         totals = scans.run(reporter, |reporter| {
             let mut totals = Totals { partitions: totals.partitions + 1, ..totals };
-            match partition::check(&dir, &mut checkpoints, reporter, &mut totals) {
+            match partition::check(&dir, &mut checkpoints, rate, reporter, &mut totals) {
                 // Its topic was deleted meanwhile.
                 Err(error) if error.kind() == io::ErrorKind::NotFound && !dir.exists() => {}
                 Err(error) => reporter.finding(Finding::new(FindingKind::Unreadable, &dir, error)),
@@ -106,7 +111,7 @@ pub(crate) fn run_with(
 pub fn partition(dir: &Path, reporter: &mut dyn Reporter) -> io::Result<Totals> {
     let mut totals = Totals { partitions: 1, ..Totals::default() };
     enclosing_data_dir(dir, &mut None, reporter)?;
-    partition::check(dir, &mut Checkpoints::default(), reporter, &mut totals)?;
+    partition::check(dir, &mut Checkpoints::default(), None, reporter, &mut totals)?;
     Ok(totals)
 }
 
@@ -207,6 +212,7 @@ pub fn text(
             }
         }
         Ok(None) => {}
+        Err(error) if is_read_error(&error) => reporter.finding(Finding::new(kind, path, error)),
         Err(error) => reporter.finding(Finding::new(FindingKind::Unreadable, path, error)),
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 use std::io;
+use std::num::NonZeroU64;
 use std::path::Path;
 
 use super::epochs::Epochs;
@@ -17,6 +18,7 @@ use crate::tools::partition::{CheckpointedState, Checkpoints, Listing, METADATA,
 pub(super) fn check(
     dir: &Path,
     cache: &mut Checkpoints,
+    rate: Option<NonZeroU64>,
     reporter: &mut dyn Reporter,
     totals: &mut Totals,
 ) -> io::Result<()> {
@@ -43,6 +45,7 @@ pub(super) fn check(
             next_base: bases.get(i + 1).copied(),
             state: &state,
             expected,
+            rate,
         };
         match segment::check(&listing, &context, &mut epochs, &mut open, reporter, totals) {
             Ok(end) => expected = end,
@@ -85,7 +88,10 @@ fn names(listing: &Listing, reporter: &mut dyn Reporter) {
         reporter.note(path, "being written, or left over; the next start removes it".to_owned());
     }
     for cut in &listing.cuts {
-        let text = format!("{} bytes that recovery cut; see `ringlog cuts list`", cut.bytes);
+        let text = format!(
+            "{} bytes that recovery cut or a repair set aside; see `ringlog cuts list`",
+            cut.bytes
+        );
         reporter.note(&cut.path, text);
     }
     for (path, _) in &listing.deleted {

@@ -8,6 +8,7 @@ use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use super::reports::DamageReports;
 use crate::tools::findings::{Finding, FindingKind, Reporter};
 
 /// Twice the longest time for which write-behind holds records back.
@@ -67,7 +68,7 @@ impl Reporter for Scan<'_> {
         if !self.is_second {
             self.suspects.insert(place);
         } else if self.suspects.contains(&place) {
-            self.reporter.finding(finding);
+            self.reporter.finding(DamageReports::ask_server(finding));
         }
     }
 

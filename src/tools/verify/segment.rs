@@ -2,7 +2,8 @@
 
 use std::collections::HashSet;
 use std::io;
-use std::path::PathBuf;
+use std::num::NonZeroU64;
+use std::path::{Path, PathBuf};
 
 use super::Totals;
 use super::epochs::Epochs;
@@ -11,6 +12,7 @@ use crate::format::batch::BatchError;
 use crate::format::index;
 use crate::format::journal::BLOCK_BYTES;
 use crate::format::name::FileKind;
+use crate::tools::drive_reader::{DriveReader, is_read_error};
 use crate::tools::findings::{Finding, FindingKind, Reporter};
 use crate::tools::partition::{CheckpointedState, Listing, SegmentFiles};
 use crate::tools::records::RecordReader;
@@ -29,6 +31,8 @@ pub(super) struct SegmentContext<'a> {
     pub state: &'a CheckpointedState,
     /// The offset at which the segments before this one end.
     pub expected: i64,
+    /// The most bytes to read in a second.
+    pub rate: Option<NonZeroU64>,
 }
 
 /// An invalid byte range that may still grow.
@@ -43,6 +47,9 @@ struct SuspectRange {
 struct SegmentCheck<'a> {
     context: &'a SegmentContext<'a>,
     path: PathBuf,
+    file: &'a DriveReader,
+    /// The unreadable blocks that no finding has named yet begin at or after this position.
+    reported_to: u64,
     base_offset: i64,
     /// The least offset that may come next.
     expected: i64,
@@ -66,14 +73,16 @@ pub(super) fn check(
 ) -> io::Result<i64> {
     let base_offset = context.files.base_offset;
     let path = listing.path(base_offset, FileKind::Log);
-    let derived = |extension: &str| path.with_extension(extension);
-    let mut indexes = Indexes::open(base_offset, derived)?;
-    for (kind, extension) in indexes.missing().filter(|_| context.is_closed) {
-        reporter.finding(Finding::new(kind, derived(extension), "it is missing"));
+    let (mut indexes, file) =
+        (open_indexes(&path, context, reporter)?, DriveReader::open(&path, context.rate)?);
+    if indexes.is_none() {
+        open.clear();
     }
     let mut check = SegmentCheck {
         context,
         path: path.clone(),
+        file: &file,
+        reported_to: 0,
         base_offset,
         expected: context.expected.max(base_offset),
         expected_before: base_offset,
@@ -85,13 +94,13 @@ pub(super) fn check(
     if context.expected > base_offset {
         check.overlap();
     }
-    let mut walk = Walk::new(source::open(&path)?)?;
+    let mut walk = Walk::new(&file)?;
     loop {
         let from = walk.pos();
         match walk.next_item()? {
             None => break,
             Some(Item::Bad(bad)) => {
-                indexes.skip(bad.pos + bad.len)?;
+                indexes.iter_mut().try_for_each(|it| it.skip(bad.pos + bad.len))?;
                 check.suspect(bad.pos, bad.pos + bad.len, bad.why, bad.zeros);
             }
             Some(Item::Batch(batch)) => {
@@ -99,10 +108,10 @@ pub(super) fn check(
                 totals.records += u64::try_from(batch.header.records_count).unwrap_or(0);
                 if let Some(why) = batch.fault {
                     let end_pos = batch.pos + batch.bytes.len() as u64;
-                    indexes.skip(end_pos)?;
+                    indexes.iter_mut().try_for_each(|it| it.skip(end_pos))?;
                     check.suspect(batch.pos, end_pos, why, false);
                 } else {
-                    indexes.check_batch(&batch, open)?;
+                    indexes.iter_mut().try_for_each(|it| it.check_batch(&batch, open))?;
                     epochs.check_batch(batch.header.leader_epoch, batch.header.base_offset);
                     check.valid_batch(&batch);
                 }
@@ -113,8 +122,41 @@ pub(super) fn check(
         check.reporter.progress(bytes);
     }
     check.finish();
-    indexes.close(walk.pos(), context.is_closed, check.reporter)?;
+    check.report_unreadable(u64::MAX);
+    indexes
+        .into_iter()
+        .try_for_each(|it| it.close(walk.pos(), context.is_closed, check.reporter))?;
     Ok(check.expected)
+}
+
+/// Returns `None` if one of the segment's indexes is unreadable, which is a finding of that file.
+fn open_indexes(
+    log: &Path,
+    context: &SegmentContext<'_>,
+    reporter: &mut dyn Reporter,
+) -> io::Result<Option<Indexes>> {
+    let derived = |extension: &str| log.with_extension(extension);
+    let kinds = [
+        (FindingKind::Index, "index"),
+        (FindingKind::TimeIndex, "timeindex"),
+        (FindingKind::TxnIndex, "txnindex"),
+    ];
+    let mut are_readable = true;
+    for (kind, extension) in kinds {
+        let read = source::open(derived(extension))
+            .and_then(|mut file| io::copy(&mut file, &mut io::sink()));
+        if let Some(error) = read.err().filter(is_read_error) {
+            reporter.finding(Finding::new(kind, derived(extension), error));
+            are_readable = false;
+        }
+    }
+    let indexes =
+        are_readable.then(|| Indexes::open(context.files.base_offset, derived)).transpose()?;
+    for (kind, extension) in indexes.iter().flat_map(Indexes::missing).filter(|_| context.is_closed)
+    {
+        reporter.finding(Finding::new(kind, derived(extension), "it is missing"));
+    }
+    Ok(indexes)
 }
 
 impl SegmentCheck<'_> {
@@ -206,9 +248,23 @@ impl SegmentCheck<'_> {
 
     fn damage(&mut self, pending: &SuspectRange, next: Option<i64>) {
         let bytes = pending.end_pos - pending.pos;
-        let fault = format!("{bytes} bytes are not a valid batch: {}", pending.why);
+        self.report_unreadable(pending.pos);
+        self.reported_to = pending.end_pos;
+        let fault = match self.file.first_unreadable(pending.pos..pending.end_pos) {
+            Some(pos) => format!("{bytes} bytes are lost while the drive cannot read byte {pos}"),
+            None => format!("{bytes} bytes are not a valid batch: {}", pending.why),
+        };
         let finding = Finding::new(FindingKind::Damage, &self.path, fault).at(pending.pos);
         self.reporter.finding(finding.offsets(pending.first, next));
+    }
+
+    /// Reports an unreadable block before `end` that is in no invalid batch: it held only zeros.
+    fn report_unreadable(&mut self, end: u64) {
+        if let Some(pos) = self.file.first_unreadable(self.reported_to..end) {
+            let finding =
+                Finding::new(FindingKind::Unreadable, &self.path, "the drive cannot read it");
+            self.reporter.finding(finding.at(pos));
+        }
     }
 
     /// Reports an invalid range at the end of the file.
@@ -222,7 +278,9 @@ impl SegmentCheck<'_> {
         let bytes = pending.end_pos - pending.pos;
         let closed = self.context.is_closed;
         let flushed = self.context.state.recovery_point.is_some_and(|point| pending.first < point);
-        if closed || flushed {
+        // Behind readable zeros, the log has ended before any unreadable block.
+        let suspect = pending.pos..if pending.zeros { pending.pos + 1 } else { pending.end_pos };
+        if closed || flushed || self.file.first_unreadable(suspect).is_some() {
             return self.damage(&pending, self.context.next_base);
         }
         if pending.zeros {

@@ -3,6 +3,7 @@
 mod acks;
 mod bucket;
 mod divergence;
+mod drives;
 mod fencing;
 mod history;
 mod journal;

@@ -132,7 +132,7 @@ impl Simulation {
 fn read_committed_equals_the_model_when_markers_go_through_the_journal() {
     const MIN_REPLAYS: u64 = 8;
     let (first, mut replays) = (env_number("RINGLOG_SEED").unwrap_or(0), 0);
-    let end = first + env_number("RINGLOG_SEEDS").unwrap_or(16);
+    let end = first + env_number("RINGLOG_SEEDS").unwrap_or(24);
     // A replay is rare. The default seeds have enough, but a chosen range may need extending.
     let extension = if env_number("RINGLOG_SEED").is_some() { 100 } else { 0 };
     for seed in first..end + extension {

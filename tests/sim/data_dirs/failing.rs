@@ -268,13 +268,25 @@ fn each_directory_has_a_clean_marker_of_its_own() {
 }
 
 #[test]
+fn a_creation_that_finds_one_directory_full_takes_the_other() {
+    let world = two_dirs(11);
+    let mut server = Server::start(&world, &AB).unwrap();
+    world.faults(|faults| faults.fail_write("/b/new-1", 1, Errno::ENOSPC));
+    server.create("new", 3, &[]).unwrap();
+    server.remove_all();
+    let count = |dir: &str| world.list(dir).into_iter().filter(|n| n.starts_with("new")).count();
+    assert_eq!((count("/a"), count("/b")), (3, 0));
+}
+
+#[test]
 fn a_creation_that_fails_half_way_leaves_nothing() {
     let world = two_dirs(11);
     let mut server = Server::start(&world, &AB).unwrap();
     world.faults(|faults| faults.fail_write("/b/half-1", 1, Errno::ENOSPC));
+    world.faults(|faults| faults.fail_write("/a/half-1", 1, Errno::ENOSPC));
     let (code, why) = server.create("half", 3, &[]).unwrap_err();
     assert_eq!(code, ErrorCode::KafkaStorageError);
-    assert!(why.contains("/b/half-1"), "{why}");
+    assert!(why.contains("/a/half-1"), "{why}");
     assert!(server.topic("half").is_none());
     server.remove_all();
     let left = |dir: &str| world.list(dir).into_iter().filter(|n| n.starts_with("half")).count();

@@ -221,8 +221,10 @@ fn a_partition_without_an_id_is_adopted_and_a_foreign_one_is_not_served() {
     let server = Server::start(&world, &["/a"]).unwrap();
     assert_eq!(server.topic("old").unwrap().id, id);
     assert_eq!(server.why_offline("old", 0), None);
-    let garbled = server.why_offline("old", 1).expect("garbled");
-    assert!(garbled.contains("/a/old-1/partition.metadata") && garbled.contains("line 2"));
+    // The topic file lists that partition in this directory, so its id is known.
+    assert_eq!(server.why_offline("old", 1), None);
+    let metadata = |index| world.read_file(format!("/a/old-{index}/partition.metadata"));
+    assert_eq!(metadata(1), metadata(0));
     let foreign = server.why_offline("old", 2).expect("of another topic");
     assert!(foreign.contains("another topic of this name"), "{foreign}");
 }

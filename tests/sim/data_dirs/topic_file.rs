@@ -103,6 +103,8 @@ fn a_damaged_change_is_reported_and_a_torn_last_one_is_not() {
     let mut damaged = whole.clone();
     damaged[20] ^= 1;
     world.write_file_durably(CHANGES, damaged);
+    assert_eq!(segment_ms(&started(&world.copy(0)), "t"), "2000", "the copy stands in");
+    world.write_file_durably("/a/ringlog-copy.topics.changes", []);
     let error = Server::start(&world, &["/a"]).err().unwrap();
     assert!(error.contains(CHANGES) && error.contains("line 1 is damaged"), "{error}");
 

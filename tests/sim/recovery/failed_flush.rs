@@ -85,10 +85,13 @@ fn a_read_error_of_the_disk_cuts_nothing() {
     for seed in 0..10 {
         let world = after_failed_flush(seed);
         let files = world.list(log_dir());
-        world.faults(|faults| faults.plan(On::Read, LOG, 1, FaultEffect::Fail(Errno::EIO)));
+        let error = FaultEffect::Fail(Errno::EIO);
+        world.faults(|faults| (0..100).for_each(|_| faults.plan(On::Read, LOG, 1, error)));
         let why = Driver::start(&world, LogConfig::default()).err().expect("offline").to_string();
         assert!(why.contains(LOG) && why.contains("check the disk"), "{why}");
-        assert_eq!(world.list(log_dir()), files);
+        let is_report = |name: &String| name.starts_with("suspect-");
+        assert!(world.list(log_dir()).into_iter().filter(|name| !is_report(name)).eq(files));
+        world.faults(|faults| faults.forget_plans());
         let mut driver = Driver::start(&world, LogConfig::default()).unwrap();
         assert_eq!(values(&mut driver)[0], b"acked");
     }

@@ -246,10 +246,12 @@ fn cold_consumers_all_finish_in_a_small_pool() {
 fn a_failed_or_short_direct_read_fails_its_fetch_and_is_not_cached() {
     let mut server = cold(&direct(1), 20, || 50_000);
     let mut consumer = Consumer::new(&mut server);
-    // The first read is the lookup's.
-    server.world.faults(|faults| faults.plan(On::Read, ".log", 2, FaultEffect::Fail(Errno::EIO)));
+    // The first read is the lookup's. `EIO` would start an inspection instead.
+    server
+        .world
+        .faults(|faults| faults.plan(On::Read, ".log", 2, FaultEffect::Fail(Errno::EINVAL)));
     consumer.ask(200_000);
-    assert!(server.response(&mut consumer.wire).message().contains("Input/output error"));
+    assert!(server.response(&mut consumer.wire).message().contains("Invalid argument"));
     consumer.fetch(&mut server, 200_000);
     assert!(consumer.has_reached(3));
 

@@ -5,6 +5,7 @@
 //! shorter than it was, or inconsistent, is therefore damaged. The lookup then fails, because
 //! readers would take aborted records for committed ones.
 
+use std::ops::Range;
 use std::path::PathBuf;
 
 use crate::format::name::{FileKind, file_name};
@@ -69,6 +70,13 @@ impl AbortedLookup {
     pub fn opened(&mut self, partition: &mut Partition, result: Result<FileId, Errno>) {
         let log = partition.log_ref();
         self.opened = Some(result.map(|file| log.files.adopt_temporary(file, log.wake)));
+    }
+
+    /// Handles `EIO` from the last read. The next step reports the file as lost.
+    pub(crate) fn read_failed(&mut self, partition: &mut Partition, _: Range<u64>) -> bool {
+        self.opened(partition, Err(Errno::ENOENT));
+        partition.log_ref().wake.soon();
+        true
     }
 
     /// Advances the lookup. `bytes` is the result of the read that the last step requested.

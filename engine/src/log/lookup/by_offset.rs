@@ -3,6 +3,7 @@
 //! The positions of the newest batches are cached. For older ones, the sparse index yields a
 //! position at or before the batch, and a few headers are scanned from there.
 
+use std::ops::Range;
 use std::path::PathBuf;
 
 use super::LogRef;
@@ -102,6 +103,11 @@ impl OffsetLookup {
     pub fn opened(&mut self, partition: &mut Partition, result: Result<FileId, Errno>) {
         let State::Segment(number) = self.state else { unreachable!("no open was asked for") };
         self.reader.opened(&mut partition.log_ref(), number, self.generation, result);
+    }
+
+    /// Handles `EIO` from the read of `bytes`. Returns true if the lookup can continue.
+    pub(crate) fn read_failed(&mut self, partition: &mut Partition, bytes: Range<u64>) -> bool {
+        self.reader.read_failed(&mut partition.log_ref(), self.generation, bytes)
     }
 
     /// Advances the lookup. `bytes` is the result of the read that the last step requested.

@@ -6,6 +6,8 @@
 //! If the first segment's newest record is before the log start offset, nothing in memory tells
 //! which remaining record is the newest. A search for the maximum then scans that segment first.
 
+use std::ops::Range;
+
 use super::LogRef;
 use super::record_search::{
     DECODED_BYTES_MIN, RecordSearch, SearchResult, TimeMatch, UnreadableBatch,
@@ -116,6 +118,11 @@ impl TimeLookup {
     pub fn opened(&mut self, partition: &mut Partition, result: Result<FileId, Errno>) {
         let State::Segment(number) = self.state else { unreachable!("no open was asked for") };
         self.reader.opened(&mut partition.log_ref(), number, self.generation, result);
+    }
+
+    /// Handles `EIO` from the read of `bytes`. Returns true if the lookup can continue.
+    pub(crate) fn read_failed(&mut self, partition: &mut Partition, bytes: Range<u64>) -> bool {
+        self.reader.read_failed(&mut partition.log_ref(), self.generation, bytes)
     }
 
     /// Advances the lookup. `bytes` is the result of the read that the last step requested.

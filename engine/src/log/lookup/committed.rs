@@ -8,6 +8,8 @@
 //! Transactions that begin after the range are dropped from the list. As in a Kafka broker, the
 //! offset index tells where the range ends, so those up to its next entry stay.
 
+use std::ops::Range;
+
 use super::aborted::{AbortedLookup, LostIndex};
 use super::by_offset::{FileRange, Located, OffsetLookup};
 use super::isolation::View;
@@ -72,6 +74,17 @@ impl CommittedLookup {
             | Stage::Limit { lookup, .. }
             | Stage::Trim(lookup, _) => lookup.opened(partition, result),
             Stage::Transactions(lookup) => lookup.opened(partition, result),
+        }
+    }
+
+    /// Handles `EIO` from the read of `bytes`. Returns true if the lookup can continue.
+    pub(crate) fn read_failed(&mut self, partition: &mut Partition, bytes: Range<u64>) -> bool {
+        match &mut self.stage {
+            Stage::Records(lookup)
+            | Stage::End(lookup, _)
+            | Stage::Limit { lookup, .. }
+            | Stage::Trim(lookup, _) => lookup.read_failed(partition, bytes),
+            Stage::Transactions(lookup) => lookup.read_failed(partition, bytes),
         }
     }
 

@@ -1,13 +1,18 @@
 //! Records the damage that lookups find, in the segment and in the damage list that recovery reads.
 
+use std::ops::Range;
+use std::path::Path;
+
 use super::LogRef;
-use crate::format::damage::{FILE_NAME, render};
-use crate::io::{Errno, Outcome};
+use crate::format::damage::{FILE_NAME, reason_meaning, render};
+use crate::format::name::{FileKind, file_name};
+use crate::io::{Errno, Op, Outcome};
 use crate::log::context::{CloseState, Context};
 use crate::log::damage::{Damage, rows};
 use crate::log::files::replacement::FileReplacement;
 use crate::log::op_sink::Task;
 use crate::log::segments::Segments;
+use crate::log::segments::segment::Segment;
 use crate::throttle::log_seldom;
 use crate::types::Offset;
 
@@ -19,6 +24,8 @@ pub(in crate::log) struct DamageList {
     /// The file lacks damage that the segments know of.
     is_outdated: bool,
     file: Option<FileReplacement>,
+    /// The sync of the directory, which follows the file's rename, is in flight.
+    is_syncing: bool,
     /// The segment and position of an unexpected end of file.
     early_eof: Option<(u32, u64)>,
 }
@@ -27,7 +34,7 @@ impl DamageList {
     pub fn new(segments: &Segments) -> DamageList {
         let damaged = segments.iter().filter(|one| one.damage().first_offsets().count() > 0);
         let segments = damaged.map(|segment| segment.base()).collect();
-        DamageList { segments, is_outdated: false, file: None, early_eof: None }
+        DamageList { segments, is_outdated: false, file: None, is_syncing: false, early_eof: None }
     }
 
     pub fn is_empty(&self) -> bool {
@@ -38,26 +45,44 @@ impl DamageList {
         &self.segments
     }
 
+    /// Notes that the ranges of a segment have changed.
+    pub fn note_change(&mut self, segment: &Segment) {
+        let is_damaged = segment.damage().first_offsets().next().is_some();
+        match self.segments.binary_search(&segment.base()) {
+            Err(at) if is_damaged => self.segments.insert(at, segment.base()),
+            Ok(at) if !is_damaged => drop(self.segments.remove(at)),
+            _ => {}
+        }
+        self.is_outdated = true;
+    }
+
     pub fn take_early_eof(&mut self) -> Option<(u32, u64)> {
         self.early_eof.take()
     }
 
-    /// Rewrites the file if it is outdated. A failure is harmless: readers find the damage again.
+    /// Rewrites the file if it is outdated. After a failure, the damage has to be found again.
     pub fn plan(&mut self, segments: &Segments, cx: &mut Context<'_>) {
         let may_begin = matches!(cx.closing, CloseState::Open | CloseState::Flushing);
-        if self.is_outdated && self.file.is_none() && may_begin {
+        if self.is_outdated && self.file.is_none() && !self.is_syncing && may_begin {
             let known = segments.iter().map(|one| (one.base(), one.damage().ranges()));
             let bytes = render(&rows(known)).into();
             self.file = Some(FileReplacement::checkpoint(cx.dir.join(FILE_NAME), bytes));
             self.is_outdated = false;
         }
+        let was_writing = self.file.is_some();
         if let Err(errno) = FileReplacement::drive(&mut self.file, Task::DamageList, cx) {
             log_seldom!(warn, dir = %cx.dir.display(), %errno, "damage list not written");
+        } else if was_writing && self.file.is_none() {
+            // No reader would notice a wrong checksum again, so the list must outlast a power cut.
+            cx.out.push(Task::DamageList, Op::SyncDir { path: cx.dir.to_path_buf() });
+            self.is_syncing = true;
         }
     }
 
     pub fn on_step(&mut self, result: Result<Outcome, Errno>) {
-        self.file.as_mut().expect("a completion belongs to a file").on_done(result);
+        if !std::mem::take(&mut self.is_syncing) {
+            self.file.as_mut().expect("a completion belongs to a file").on_done(result);
+        }
     }
 }
 
@@ -98,20 +123,29 @@ impl LogRef<'_> {
             return;
         }
         let Some(segment) = self.segments.get_mut(number) else { return };
-        let base = segment.base();
-        if !segment.damage_mut().insert(damage) {
-            return;
+        if segment.damage_mut().insert(damage) {
+            log_new_damage(self.dir, segment.base(), damage);
+            self.lookup.damage.note_change(segment);
+            self.wake.soon();
         }
-        let Damage { pos, end_pos, first, next, reason } = damage;
-        tracing::error!(
-            path = %self.log_path(base).display(), pos, end_pos, %first, %next, %reason,
-            "damage found while reading: these offsets are lost, all others are served"
-        );
-        let list = &mut self.lookup.damage;
-        if let Err(at) = list.segments.binary_search(&base) {
-            list.segments.insert(at, base);
-        }
-        list.is_outdated = true;
+    }
+
+    /// Reports that a read of a segment has failed with `EIO`.
+    pub fn read_failed(&mut self, base: Offset, bytes: Range<u64>) {
+        let (path, Range { start: pos, end: end_pos }) = (self.log_path(base), bytes.clone());
+        let path = path.display();
+        log_seldom!(warn, %path, pos, end_pos, "a read has failed: {}", Errno::EIO);
+        self.lookup.suspects.add(base, bytes);
         self.wake.soon();
     }
+}
+
+pub(in crate::log) fn log_new_damage(dir: &Path, base: Offset, damage: Damage) {
+    let Damage { pos, end_pos, first, next, reason } = damage;
+    let (path, reason) = (dir.join(file_name(base.get(), FileKind::Log)), reason_meaning(reason));
+    tracing::error!(
+        path = %path.display(), pos, end_pos, %first, %next, %reason,
+        "damage found while reading: these offsets are not served, all others are; see `ringlog \
+         repair`"
+    );
 }

@@ -12,6 +12,7 @@ pub(super) mod isolation;
 pub(super) mod reader;
 pub(super) mod recent;
 pub(super) mod record_search;
+pub(super) mod suspects;
 mod walk;
 
 use std::path::{Path, PathBuf};
@@ -27,6 +28,8 @@ use super::segments::segment::Segment;
 use crate::format::name::{FileKind, file_name};
 use crate::io::Errno;
 use crate::io::buffers::Pool;
+use crate::log::context::Context;
+use crate::log::lookup::suspects::Suspects;
 use crate::types::Offset;
 use damage::DamageList;
 use isolation::View;
@@ -40,6 +43,7 @@ pub(super) struct Lookup {
     /// A last stable offset whose position a lookup had to search for.
     stable: Option<(Offset, BatchPosition)>,
     damage: DamageList,
+    suspects: Suspects,
     /// A consumer has read or awaited records since the log was opened.
     has_readers: bool,
 }
@@ -51,6 +55,7 @@ impl Lookup {
             stable: None,
             has_readers: false,
             damage: DamageList::new(segments),
+            suspects: Suspects::new(),
         }
     }
 
@@ -82,6 +87,23 @@ impl Lookup {
 
     pub fn damage(&mut self) -> &mut DamageList {
         &mut self.damage
+    }
+
+    #[inline]
+    pub fn suspects(&self) -> &Suspects {
+        &self.suspects
+    }
+
+    pub fn suspects_mut(&mut self) -> &mut Suspects {
+        &mut self.suspects
+    }
+
+    /// Stores the damage list if it has changed, and retries unreadable ranges when that is due.
+    pub fn plan(&mut self, segments: &Segments, cx: &mut Context<'_>) {
+        self.damage.plan(segments, cx);
+        if self.has_damage() {
+            self.suspects.plan(segments, self.damage.segments(), cx);
+        }
     }
 
     pub fn note_reader(&mut self) {

@@ -1,5 +1,6 @@
 //! Prepares a segment for a lookup: opens its file and loads its indexes.
 
+use std::ops::Range;
 use std::path::PathBuf;
 
 use super::LogRef;
@@ -68,6 +69,7 @@ pub(super) struct Reader {
     /// Both index files are read. They are kept here until the segment's file is open: a shard that
     /// lacks memory and descriptors could otherwise take each away while the other is loaded.
     has_indexes: bool,
+    is_index_unreadable: bool,
     failed: Option<Errno>,
     /// The segment's file, kept open during the scan.
     held: Option<SharedFile>,
@@ -153,6 +155,27 @@ impl Reader {
         }
     }
 
+    /// Handles `EIO` from the last read. Returns true if the lookup can continue, because it has
+    /// only failed to read an index. A segment's bytes become suspect instead.
+    pub fn read_failed(
+        &mut self,
+        log: &mut LogRef<'_>,
+        generation: u32,
+        bytes: Range<u64>,
+    ) -> bool {
+        self.asked = None;
+        if let Loading::Reading(..) = self.loading {
+            self.is_index_unreadable = true;
+            self.next(FileKind::TimeIndex);
+            log.wake.soon();
+            return true;
+        }
+        if log.segments.still_has(self.number, generation) {
+            log.read_failed(log.segment(self.number).base(), bytes);
+        }
+        false
+    }
+
     /// Returns the segment's file once it is ready. `bytes` is the result of the last index read.
     pub fn step(
         &mut self,
@@ -172,11 +195,12 @@ impl Reader {
         }
         if self.has_indexes && log.segment(number).open_file().is_some() {
             self.has_indexes = false;
-            log.keep_index(
-                number,
-                std::mem::take(&mut self.offset),
-                std::mem::take(&mut self.time),
-            );
+            let (offset, time) = (std::mem::take(&mut self.offset), std::mem::take(&mut self.time));
+            if std::mem::take(&mut self.is_index_unreadable) {
+                log.reject_index(number, "it is unreadable");
+            } else {
+                log.keep_index(number, offset, time);
+            }
         }
         let segment = log.segment(number);
         let path = |kind| log.dir.join(file_name(segment.base().get(), kind));
@@ -231,13 +255,17 @@ impl LogRef<'_> {
         let newer = is_newer.then(|| "its last timestamp exceeds the segment's maximum".into());
         match validity.err().or(newer) {
             None => segment.keep_entries(offset, time),
-            Some(fault) => {
-                let (dir, base) = (self.dir.display(), segment.base());
-                tracing::warn!(%dir, %base, %fault, "invalid index ignored and rebuilt");
-                segment.keep_entries(Vec::new(), Vec::new());
-                self.reindexer.enqueue(self.segments, number, self.wake);
-            }
+            Some(fault) => self.reject_index(number, &fault),
         }
         self.segments.trim_indexes(self.config.index_cache_bytes_max, number);
+    }
+
+    /// Has lookups scan a segment from its start, until its indexes are rebuilt.
+    fn reject_index(&mut self, number: u32, fault: &str) {
+        let Some(segment) = self.segments.get_mut(number) else { return };
+        let (dir, base) = (self.dir.display(), segment.base());
+        tracing::warn!(%dir, %base, %fault, "invalid index ignored and rebuilt");
+        segment.keep_entries(Vec::new(), Vec::new());
+        self.reindexer.enqueue(self.segments, number, self.wake);
     }
 }

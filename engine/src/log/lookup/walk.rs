@@ -263,7 +263,9 @@ impl LogRef<'_> {
         bytes: Option<&'b [u8]>,
     ) -> Result<&'b [u8], Option<LookupStep<T>>> {
         let segment = self.segment(number);
-        let end = self.readable_end(number, pos, segment.progress().visible().pos)?;
+        // A read that reached into the next damage would fail, if that is unreadable.
+        let end = segment.damage().next_or(pos, segment.progress().visible().pos);
+        let end = self.readable_end(number, pos, end)?;
         let (base, left) = (segment.base(), end - pos);
         let max = u32::try_from(left).unwrap_or(u32::MAX).min(SCAN_BYTES);
         match bytes {

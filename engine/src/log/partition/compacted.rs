@@ -66,9 +66,20 @@ impl Partition {
     /// Evicted segments rule compaction out: it could remove a tombstone and not the older value.
     fn may_compact(&self) -> bool {
         self.health.is_open()
-            && !self.lookup.has_damage()
+            && self.damage().0 == 0
+            && self.lookup.suspects().is_empty()
             && !self.swap_gate.is_interrupted()
             && !self.remote.has_evicted(self.log_start())
+    }
+
+    /// Returns true if the topic is compacted, but this log cannot be without an operator.
+    pub(crate) fn is_uncleanable(&self) -> bool {
+        self.common.config.compacted && (self.swap_gate.is_given_up() || self.damage().0 > 0)
+    }
+
+    pub(crate) fn give_up_compaction(&mut self) {
+        self.swap_gate.give_up();
+        self.common.wake.soon();
     }
 
     pub(crate) fn swap_gate(&self) -> &SwapGate {

@@ -8,6 +8,7 @@ mod accessors;
 mod append;
 mod close;
 mod compacted;
+mod inspected;
 mod journaled;
 mod requests;
 mod rollback;
@@ -202,7 +203,7 @@ impl Partition {
             retention.plan(segments, files, remote, decision, durable.high(), cx);
         }
         if health.is_writable() {
-            self.lookup.damage().plan(segments, cx);
+            self.lookup.plan(segments, cx);
         }
         if health.is_writable() && health.allows_io() {
             files.plan(segments, prealloc, cx);

@@ -10,6 +10,7 @@ use std::path::Path;
 
 use super::cursor::FileCursor;
 use super::listing::LogFiles;
+use super::read_derived;
 use super::resync::next_batch;
 use super::snapshots::{Replay, SNAPSHOT_BYTES_MAX};
 use super::{INDEX_BYTES_MAX, MARKER_BYTES_MAX, OpenError, path_of, remove_file, with_file};
@@ -43,8 +44,7 @@ impl AbortedCheck {
     pub fn load<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<AbortedCheck, OpenError> {
         let mut check = AbortedCheck::default();
         let path = dir.join(CHECKSUMS_FILE);
-        let stored =
-            b.read_file(&path, INDEX_BYTES_MAX).map_err(OpenError::io("reading", &path))?;
+        let stored = read_derived(b, &path, INDEX_BYTES_MAX)?;
         if let Some(bytes) = stored {
             // A corrupt file only costs the search of all segments.
             check.checksums = txn_index::parse_checksums(&bytes).unwrap_or_default();
@@ -190,7 +190,7 @@ fn read_snapshot<I: Io>(
     b: &mut BlockingFs<'_, I>,
     path: &Path,
 ) -> Result<Option<Vec<ProducerEntry>>, OpenError> {
-    let bytes = b.read_file(path, SNAPSHOT_BYTES_MAX).map_err(OpenError::io("reading", path))?;
+    let bytes = read_derived(b, path, SNAPSHOT_BYTES_MAX)?;
     Ok(bytes.and_then(|bytes| snapshot::parse(&bytes).ok()))
 }
 
@@ -230,7 +230,7 @@ fn read<I: Io>(
     base: Offset,
 ) -> Result<Option<Vec<AbortedTxn>>, OpenError> {
     let path = path_of(dir, base, FileKind::TxnIndex);
-    let bytes = b.read_file(&path, INDEX_BYTES_MAX).map_err(OpenError::io("reading", &path))?;
+    let bytes = read_derived(b, &path, INDEX_BYTES_MAX)?;
     let bytes = bytes.unwrap_or_default();
     let entries = txn_index::entries(&bytes).collect::<Result<Vec<_>, _>>().ok();
     let is_valid = |entries: &Vec<AbortedTxn>| {
@@ -258,7 +258,7 @@ fn write<I: Io>(
     aborted: &[AbortedTxn],
 ) -> Result<(), OpenError> {
     let path = path_of(dir, base, FileKind::TxnIndex);
-    let stored = b.read_file(&path, INDEX_BYTES_MAX).map_err(OpenError::io("reading", &path))?;
+    let stored = read_derived(b, &path, INDEX_BYTES_MAX)?;
     let bytes = txn_index::render(aborted);
     match stored {
         stored if stored.as_deref().unwrap_or_default() == bytes => Ok(()),

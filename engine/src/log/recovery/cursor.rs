@@ -1,10 +1,13 @@
 //! Reads a file's batches through one bounded buffer, whatever length their headers claim.
 
+use std::ops::Range;
+
 use super::Fault;
 use crate::format::batch::{BatchError, BatchHeader, HEADER_LEN, counts_possible};
 use crate::format::stored::{self, Checksum};
 use crate::io::blocking::BlockingFs;
 use crate::io::buffers::DIRECT_BLOCK;
+use crate::io::unreadable::UnreadableBlocks;
 use crate::io::{Errno, FileId, Io};
 use crate::types::Micros;
 
@@ -30,6 +33,8 @@ pub(super) struct FileCursor {
     pub newest_magic: i8,
     /// Only zeros follow this position.
     used: u64,
+    /// With this, unreadable blocks are noted and read as zeros. Otherwise they are an error.
+    unreadable: Option<UnreadableBlocks>,
 }
 
 impl FileCursor {
@@ -44,7 +49,18 @@ impl FileCursor {
             log_at: None,
             newest_magic: 0,
             used: len,
+            unreadable: None,
         }
+    }
+
+    /// Creates a cursor for which a batch with an unreadable block is invalid, and no error.
+    pub fn tolerant(file: FileId, len: u64, unreadable: UnreadableBlocks) -> FileCursor {
+        FileCursor { unreadable: Some(unreadable), ..FileCursor::new(file, len) }
+    }
+
+    /// The position of the first block in `bytes` that was found unreadable.
+    pub fn first_unreadable(&self, bytes: Range<u64>) -> Option<u64> {
+        self.unreadable.as_ref()?.first_in(bytes.start..bytes.end.min(self.len))
     }
 
     /// Creates a cursor with small reads, for a walk over the headers.
@@ -96,10 +112,13 @@ impl FileCursor {
         if pos < self.at || end > self.at + self.window.len() as u64 {
             let len = (self.len.saturating_sub(pos)).min(self.window_max as u64) as usize;
             self.window.resize(len, 0);
-            let read = b.read_at(self.file, pos, &mut self.window)?;
-            self.window.truncate(read);
+            let read = match &mut self.unreadable {
+                Some(unreadable) => unreadable.read_at(b, self.file, pos, &mut self.window),
+                None => b.read_at(self.file, pos, &mut self.window),
+            };
+            self.window.truncate(read.unwrap_or(0));
             self.at = pos;
-            self.read += read as u64;
+            self.read += read? as u64;
             self.log_progress(b.io.now());
         }
         let skip = usize::try_from(pos - self.at).expect("inside the window");
@@ -121,7 +140,11 @@ impl FileCursor {
         pos: u64,
     ) -> Result<Result<BatchHeader, Fault>, Errno> {
         let left = self.len.saturating_sub(pos);
-        let header = match stored::parse_header(self.bytes(b, pos, HEADER_LEN)?) {
+        let parsed = stored::parse_header(self.bytes(b, pos, HEADER_LEN)?);
+        if self.first_unreadable(pos..pos + HEADER_LEN as u64).is_some() {
+            return Ok(Err(Fault::UNREADABLE));
+        }
+        let header = match parsed {
             Ok(header) => header,
             Err(BatchError::NeedMore { need, .. }) => {
                 return Ok(Err(Fault::CutShort { have: left, need: need as u64 }));
@@ -154,6 +177,9 @@ impl FileCursor {
             let Some(bytes) = bytes.get(..want) else { return Err(Errno::EIO) };
             crc.update(bytes);
             at += want as u64;
+        }
+        if self.first_unreadable(pos..end).is_some() {
+            return Ok(Err(Fault::UNREADABLE));
         }
         let (stored, computed) = (header.crc, crc.value());
         if stored != computed {

@@ -10,11 +10,10 @@ use super::{OpenError, path_of, remove_file};
 use crate::format::cut_name::{CutFile, CutReason};
 use crate::format::name::FileKind;
 use crate::io::blocking::BlockingFs;
-use crate::io::op::OpenHow;
+use crate::io::unreadable::{NewFile, UnreadableBlocks};
 use crate::io::{Errno, FileId, Io};
 use crate::types::Offset;
 
-const STEP_BYTES: u64 = 1 << 20;
 /// The limit on side files for one position. More would mean that a cut repeats endlessly.
 const SIDE_FILES_MAX: u32 = 100;
 
@@ -74,38 +73,18 @@ pub(super) fn cut_tail<I: Io>(
 ) -> Result<PathBuf, OpenError> {
     let log = path_of(dir, at.base, FileKind::Log);
     let side = side_path(b, dir, at).map_err(OpenError::io("setting aside", &log))?;
-    if let Err(errno) = copy(b, file, at.pos, len, &side) {
-        remove_file(b, &side)?;
-        return Err(OpenError::io("writing", side)(errno));
-    }
+    copy(b, file, at.pos, len, &side).map_err(OpenError::io("writing", &side))?;
     b.sync_dir(dir).map_err(OpenError::io("syncing", dir))?;
     b.truncate(file, at.pos).map_err(OpenError::io("truncating", log))?;
     Ok(side)
 }
 
-fn copy<I: Io>(
+pub(super) fn copy<I: Io>(
     b: &mut BlockingFs<'_, I>,
     from: FileId,
     pos: u64,
     len: u64,
     side: &Path,
 ) -> Result<(), Errno> {
-    let how = OpenHow { write: true, create: true, truncate: true, ..OpenHow::default() };
-    let into = b.open(side, how)?;
-    let mut copy_and_sync = || {
-        let (mut at, mut bytes) = (pos, Vec::new());
-        while at < len {
-            bytes.resize((len - at).min(STEP_BYTES) as usize, 0);
-            let read = b.read_at(from, at, &mut bytes)?;
-            if read == 0 {
-                break;
-            }
-            b.write_at(into, at - pos, &bytes[..read])?;
-            at += read as u64;
-        }
-        b.fdatasync(into)
-    };
-    let copied = copy_and_sync();
-    b.close(into)?;
-    copied
+    NewFile::write(b, side, |b, into| UnreadableBlocks::default().copy(b, from, pos..len, into))
 }

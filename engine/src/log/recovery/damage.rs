@@ -2,21 +2,17 @@
 
 use std::path::Path;
 
-use super::cursor::FileCursor;
+use super::inspect::{Findings, Inspection};
 use super::listing::LogFiles;
-use super::resync::{first_offset, next_batch};
-use super::{OpenError, path_of, remove_file, with_file};
-use crate::format::batch::BatchHeader;
-use crate::format::damage::{self, DamageRow, FILE_NAME};
-use crate::format::name::FileKind;
+use super::{OpenError, read_derived, remove_file};
+use crate::format::damage::{self, DamageRow, FILE_NAME, Suspect};
 use crate::io::blocking::BlockingFs;
-use crate::io::{Errno, FileId, Io};
-use crate::log::damage::{Damage, rows};
+use crate::io::unreadable::NewFile;
+use crate::io::{Errno, Io};
+use crate::log::damage::{Damage, SegmentDamage, rows};
 use crate::types::Offset;
 
 const BYTES_MAX: usize = 16 << 20;
-/// The number of valid batches that are tried as the end of a recorded range.
-const CANDIDATES_MAX: usize = 16;
 
 /// Reads the list. Returns `None` if it is corrupt, which forces a scan of all segments.
 pub(super) fn read<I: Io>(
@@ -24,7 +20,7 @@ pub(super) fn read<I: Io>(
     dir: &Path,
 ) -> Result<Option<Vec<DamageRow>>, OpenError> {
     let path = dir.join(FILE_NAME);
-    let bytes = b.read_file(&path, BYTES_MAX).map_err(OpenError::io("reading", &path))?;
+    let bytes = read_derived(b, &path, BYTES_MAX)?;
     Ok(match damage::parse(&bytes.unwrap_or_default()) {
         Ok(rows) => Some(rows),
         Err(error) => {
@@ -62,73 +58,42 @@ pub(super) fn flushed(rows: &[DamageRow], logs: &[LogFiles]) -> Option<Offset> {
     rows.iter().filter(fits).filter_map(|row| Offset::new(row.next)).max()
 }
 
-/// Rechecks the recorded damage of a segment that is not scanned. A range is dropped if it does not
-/// fit the file, or is valid again because the file was restored. A range that a reader has found
-/// extends to the next index entry; the bytewise search here may shorten it.
-pub(super) fn recheck_damage<I: Io>(
+/// Inspects the listed and the suspect ranges of a segment that is not scanned, and ends at `end`.
+/// A listed range is valid again if the file was restored, or a read error has passed.
+pub(super) fn recheck<I: Io>(
     b: &mut BlockingFs<'_, I>,
     dir: &Path,
     log: &LogFiles,
+    end: Offset,
     rows: &[DamageRow],
+    suspects: &[Suspect],
 ) -> Result<Vec<Damage>, Errno> {
-    let mut found = Vec::new();
-    for row in rows.iter().filter(|row| row.base == log.base.get() && row.end_pos <= log.len) {
-        let (Some(first), Some(next)) = (Offset::new(row.first), Offset::new(row.next)) else {
-            continue;
-        };
-        let path = path_of(dir, log.base, FileKind::Log);
-        match with_file(b, &path, |b, file| recheck_range(b, file, log.len, row, first, next))? {
-            Some(damage) => found.push(damage),
-            None => {
-                let dir = dir.display();
-                tracing::info!(%dir, base = row.base, pos = row.pos, "damage is repaired");
-            }
+    let (base, end_pos) = (log.base, log.len);
+    let suspects = suspects.iter().filter(|one| one.base == base.get());
+    let listed = rows.iter().map(|row| row.pos..row.end_pos);
+    let mut all = SegmentDamage::new(Vec::new(), None);
+    for bytes in listed.chain(suspects.map(|one| one.bytes.clone())) {
+        let inspection =
+            Inspection { dir: dir.to_path_buf(), base, end, end_pos, bytes, index: None };
+        let Findings { bytes, damage } = inspection.run(b)?;
+        all.replace(&bytes, &damage);
+    }
+    for row in rows {
+        if !all.ranges().iter().any(|damage| damage.overlaps(&(row.pos..row.end_pos))) {
+            let dir = dir.display();
+            tracing::info!(%dir, base = row.base, pos = row.pos, "damage is repaired");
         }
     }
-    Ok(found)
+    Ok(all.ranges().to_vec())
 }
 
-/// Returns the part of a recorded range that is still damaged.
-fn recheck_range<I: Io>(
-    b: &mut BlockingFs<'_, I>,
-    file: FileId,
-    len: u64,
-    row: &DamageRow,
-    first: Offset,
-    next: Offset,
-) -> Result<Option<Damage>, Errno> {
-    let (pos, end_pos, reason) = (row.pos, row.end_pos, row.reason);
-    let listed = Damage { pos, end_pos, first, next, reason };
-    // The checksum does not cover the base offset.
-    let fits =
-        |header: &BatchHeader| header.base_offset >= row.first && header.next_offset() <= row.next;
-    if FileCursor::new(file, len).verify(b, pos)?.is_ok_and(|header| fits(&header)) {
-        return Ok(None);
+/// Leaves a report for `ringlog repair` if a recovery has failed to read a segment.
+pub(super) fn report_unreadable<I: Io>(b: &mut BlockingFs<'_, I>, error: &OpenError) {
+    if let OpenError::Io { what: "reading", path, errno: Errno::EIO } = error
+        && let Some(suspect) = Suspect::in_file(path, 0..1)
+    {
+        // A repair of this one partition finds the segment without the report too.
+        let written = NewFile::write(b, &path.with_file_name(suspect.file_name()), |_, _| Ok(()));
+        let _ = written.and_then(|()| b.sync_dir(path.parent().unwrap_or(path)));
     }
-    let mut cursor = FileCursor::new(file, end_pos);
-    let mut from = pos;
-    for _ in 0..CANDIDATES_MAX {
-        let Some((at, header)) = next_batch(b, &mut cursor, from, first)? else { break };
-        if fits(&header) && is_contiguous(b, &mut cursor, at)? {
-            let next = first_offset(b, &mut cursor, at, &header, first)?.min(next);
-            return Ok(Some(Damage { end_pos: at, next, ..listed }));
-        }
-        from = at;
-    }
-    Ok(Some(listed))
-}
-
-/// Returns true if batches are contiguous from `pos` to the end of the range. If not, the batch at
-/// `pos` is only the payload of some record.
-fn is_contiguous<I: Io>(
-    b: &mut BlockingFs<'_, I>,
-    cursor: &mut FileCursor,
-    pos: u64,
-) -> Result<bool, Errno> {
-    let mut at = pos;
-    while at < cursor.len {
-        let Ok(header) = cursor.header(b, at)? else { return Ok(false) };
-        at += header.total_len() as u64;
-    }
-    Ok(true)
 }

@@ -6,6 +6,7 @@ use std::ops::Range;
 use std::path::Path;
 
 use super::cursor::FileCursor;
+use super::read_derived;
 use super::{LastLeader, OpenError, path_of, with_file};
 use crate::format::batch::BatchHeader;
 use crate::format::checkpoint::{EpochCache, EpochStart};
@@ -25,7 +26,7 @@ pub(super) fn read<I: Io>(
     log_bytes: u64,
 ) -> Result<Option<EpochCache>, OpenError> {
     let path = dir.join(FILE_NAME);
-    let bytes = b.read_file(&path, BYTES_MAX).map_err(OpenError::io("reading", &path))?;
+    let bytes = read_derived(b, &path, BYTES_MAX)?;
     Ok(match EpochCache::parse(&bytes.unwrap_or_default()) {
         Ok(epochs) if !epochs.entries().is_empty() => Some(epochs),
         Ok(_) => {

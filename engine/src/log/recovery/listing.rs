@@ -4,6 +4,7 @@ use std::path::Path;
 
 use super::{OpenError, remove_file, swap};
 use crate::format::cut_name::CutFile;
+use crate::format::damage::{Suspect, UNREADABLE};
 use crate::format::name::{FileKind, FileState, SegmentFile};
 use crate::io::Io;
 use crate::io::blocking::BlockingFs;
@@ -34,6 +35,8 @@ pub(super) struct DirListing {
     pub snapshots: Vec<i64>,
     /// Index files without a `.log`.
     pub orphans: Vec<(Offset, FileKind)>,
+    /// The reports of damage that no server has taken yet.
+    pub suspects: Vec<Suspect>,
     /// The total size of the side files of earlier recoveries.
     pub side_file_bytes: u64,
     /// An interrupted compaction was completed or undone. An old segment after the new one's last
@@ -47,15 +50,22 @@ fn list<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<Vec<SegmentFile>
     Ok(files.filter_map(|entry| SegmentFile::parse(&entry.name)).collect())
 }
 
-fn side_file_bytes<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<u64, OpenError> {
-    let mut bytes = 0;
+/// Returns a listing with only the side files and the reports of damage.
+pub(super) fn side_files<I: Io>(
+    b: &mut BlockingFs<'_, I>,
+    dir: &Path,
+) -> Result<DirListing, OpenError> {
+    let mut listing = DirListing::default();
     for entry in b.list(dir).map_err(OpenError::io("listing", dir))? {
-        if CutFile::parse(&entry.name).is_some() {
+        listing.suspects.extend(Suspect::parse(&entry.name));
+        // A repair keeps a whole unreadable segment, which would use up the limit for torn tails.
+        if CutFile::parse(&entry.name).is_some_and(|cut| cut.reason != UNREADABLE) {
             let path = dir.join(&entry.name);
-            bytes += b.stat(&path).map_err(OpenError::io("looking at", &path))?.len;
+            listing.side_file_bytes +=
+                b.stat(&path).map_err(OpenError::io("looking at", &path))?.len;
         }
     }
-    Ok(bytes)
+    Ok(listing)
 }
 
 /// Removes `.deleted` files, completes or undoes an interrupted compaction, and lists the rest.
@@ -69,11 +79,7 @@ pub(super) fn find<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<DirLi
         files = list(b, dir)?;
     }
     files.retain(|file| file.state == FileState::Live);
-    let mut listing = DirListing {
-        side_file_bytes: side_file_bytes(b, dir)?,
-        was_compacting,
-        ..DirListing::default()
-    };
+    let mut listing = DirListing { was_compacting, ..side_files(b, dir)? };
     let has = |base: i64, kind| files.contains(&SegmentFile::live(base, kind));
     for file in &files {
         let path = dir.join(file.to_string());

@@ -11,7 +11,7 @@ use super::index_check::{HeaderReader, IndexCheck, IndexEnds, IndexMismatch};
 use super::listing::LogFiles;
 use super::order::is_shifted;
 use super::{INDEX_BYTES_MAX, OpenParams, path_of, with_file};
-use crate::format::damage::DamageRow;
+use crate::format::damage::{DamageRow, Suspect};
 use crate::format::index::{self, IndexBuilder, IndexFault, OFFSET_ENTRY_LEN, TIME_ENTRY_LEN};
 use crate::format::name::FileKind;
 use crate::io::blocking::BlockingFs;
@@ -29,6 +29,8 @@ const LAST_ENTRIES: usize = 64;
 pub(super) enum ScanReason {
     #[error("a file is missing")]
     Missing,
+    #[error("a file is unreadable")]
+    Unreadable,
     #[error(transparent)]
     Fault(#[from] IndexFault),
     #[error(transparent)]
@@ -67,7 +69,7 @@ pub(super) fn sealed<I: Io>(
     next_base: Offset,
     params: &OpenParams,
     damage: &[DamageRow],
-    now: WallMs,
+    suspects: &mut Vec<Suspect>,
 ) -> Result<Result<(SegmentInit, IndexCheck), ScanReason>, Errno> {
     if !log.has_index || !log.has_time_index {
         return Ok(Err(ScanReason::Missing));
@@ -79,7 +81,7 @@ pub(super) fn sealed<I: Io>(
     let time = entries::<TIME_ENTRY_LEN, I>(b, &time, entries_max)?;
     let (mut offset, time) = match (offset, time) {
         (Ok(offset), Ok(time)) => (offset, time),
-        (Err(fault), _) | (_, Err(fault)) => return Ok(Err(fault.into())),
+        (Err(why), _) | (_, Err(why)) => return Ok(Err(why)),
     };
     let newest = index::time_entries(&time.bytes).next_back();
     if !offset.are_all::<OFFSET_ENTRY_LEN>()
@@ -90,7 +92,7 @@ pub(super) fn sealed<I: Io>(
         // The newest record is far from the end, so finding its position needs the whole index.
         match entries::<OFFSET_ENTRY_LEN, I>(b, &offset_path, usize::MAX)? {
             Ok(all) => offset = all,
-            Err(fault) => return Ok(Err(fault.into())),
+            Err(why) => return Ok(Err(why)),
         }
     }
     let validity = index::check_offset_index(&offset.bytes, log.len)
@@ -114,6 +116,9 @@ pub(super) fn sealed<I: Io>(
         Err(errno) => {
             let path = path_of(dir, log.base, FileKind::Log);
             tracing::warn!(path = %path.display(), %errno, "the end of this segment is unreadable");
+            let last = index::offset_entries(&offset.bytes).next_back();
+            let bytes = last.map_or(0, |entry| entry.pos.into())..log.len;
+            suspects.push(Suspect { base: log.base.get(), bytes });
             IndexCheck {
                 is_max_timestamp_verified: false,
                 epoch: -1,
@@ -124,7 +129,7 @@ pub(super) fn sealed<I: Io>(
     };
     let end = Mark { end: next_base, pos: log.len };
     let index = index.with_last_plain(check.last_plain);
-    let mut segment = SegmentInit::sealed(log.base, end, index, now);
+    let mut segment = SegmentInit::sealed(log.base, end, index, b.io.wall_ms());
     segment.is_max_timestamp_verified = check.is_max_timestamp_verified;
     Ok(Ok((segment, check)))
 }
@@ -150,20 +155,24 @@ fn entries<const N: usize, I: Io>(
     b: &mut BlockingFs<'_, I>,
     path: &Path,
     entries_max: usize,
-) -> Result<Result<Entries, IndexFault>, Errno> {
-    let (len, bytes) = with_file(b, path, |b, file| {
+) -> Result<Result<Entries, ScanReason>, Errno> {
+    let read = with_file(b, path, |b, file| {
         let len = b.len(file)?;
         let want = len.min(INDEX_BYTES_MAX.min(entries_max.saturating_mul(N)) as u64);
         let mut bytes = vec![0; want as usize];
         let read = b.read_at(file, len - want, &mut bytes)?;
         bytes.truncate(read);
         Ok((len, bytes))
-    })?;
+    });
+    if read == Err(Errno::EIO) {
+        return Ok(Err(ScanReason::Unreadable));
+    }
+    let (len, bytes) = read?;
     let len = usize::try_from(len).unwrap_or(usize::MAX);
     Ok(if len.is_multiple_of(N) && len <= INDEX_BYTES_MAX {
         Ok(Entries { bytes, count: len / N })
     } else {
-        Err(IndexFault::Length { len, entry_len: N })
+        Err(IndexFault::Length { len, entry_len: N }.into())
     })
 }
 
@@ -187,8 +196,11 @@ pub(super) fn active<I: Io>(
     params: &OpenParams,
 ) -> Result<Result<ActiveSegment, ScanReason>, Errno> {
     let config = &params.config;
-    let offset = b.read_file(&path_of(dir, log.base, FileKind::OffsetIndex), INDEX_BYTES_MAX)?;
-    let time = b.read_file(&path_of(dir, log.base, FileKind::TimeIndex), INDEX_BYTES_MAX)?;
+    let mut read = |kind| b.read_file(&path_of(dir, log.base, kind), INDEX_BYTES_MAX);
+    let (offset, time) = match (read(FileKind::OffsetIndex), read(FileKind::TimeIndex)) {
+        (Err(Errno::EIO), _) | (_, Err(Errno::EIO)) => return Ok(Err(ScanReason::Unreadable)),
+        (offset, time) => (offset?, time?),
+    };
     let (Some(offset), Some(time)) = (offset, time) else { return Ok(Err(ScanReason::Missing)) };
     let validity =
         index::check_offset_index(&offset, log.len).and_then(|()| index::check_time_index(&time));

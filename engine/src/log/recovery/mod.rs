@@ -18,6 +18,8 @@
 //! | `resync.rs`      | finds the next valid batch after an invalid one             |
 //! | `cut.rs`         | moves invalid bytes to side files                           |
 //! | `damage.rs`      | persists damaged ranges across restarts                     |
+//! | `inspect.rs`     | delimits the damage in a part of a segment                  |
+//! | `repair/`        | rewrites the damaged segments of a stopped log              |
 //! | `missing.rs`     | detects segments whose `.log` file is missing               |
 //! | `epochs.rs`      | restores the leader epochs, and starts a new one if needed  |
 //! | `snapshots.rs`   | restores the producer state                                 |
@@ -34,6 +36,7 @@ mod entry;
 pub(super) mod epochs;
 mod gaps;
 mod index_check;
+pub(super) mod inspect;
 mod journaled;
 mod listing;
 mod load;
@@ -41,6 +44,7 @@ mod missing;
 mod open;
 mod order;
 mod remote;
+pub mod repair;
 mod report;
 mod resync;
 mod scan;
@@ -53,7 +57,9 @@ use super::config::LogConfig;
 use super::damage::Damage;
 use crate::format::batch::BatchError;
 use crate::format::cut_name::CutReason;
+use crate::format::damage::{UNREADABLE, reason_meaning};
 use crate::format::name::{FileKind, file_name};
+use crate::format::txn_index::TXN_ENTRY_LEN;
 use crate::io::blocking::BlockingFs;
 use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId, Io};
@@ -67,6 +73,8 @@ pub use remote::store_with_evicted;
 
 /// The size up to which an index file is read. A larger offset or time index is rebuilt.
 const INDEX_BYTES_MAX: usize = 64 << 20;
+/// Stands for the content of an unreadable file. No format of a derived file accepts it.
+const UNREADABLE_FILE: [u8; TXN_ENTRY_LEN] = [0xff; TXN_ENTRY_LEN];
 /// A transaction marker has a few dozen bytes, so a larger control batch is not one.
 const MARKER_BYTES_MAX: usize = 4096;
 
@@ -148,11 +156,14 @@ pub enum Fault {
     Stray,
     #[error("the file is missing, but its index and the neighbouring segments exist")]
     Missing,
-    #[error("found by an earlier start: {0}")]
+    #[error("found earlier: {}", reason_meaning(*.0))]
     Recorded(CutReason),
 }
 
 impl Fault {
+    /// A block of the batch is unreadable. This type is released, and can get no variant.
+    pub(super) const UNREADABLE: Fault = Fault::Recorded(UNREADABLE);
+
     /// The fault as one word, for the names of side files and for the damage list.
     pub(super) fn reason(self) -> CutReason {
         match self {
@@ -217,7 +228,7 @@ pub struct OpenReport {
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum OpenError {
-    #[error("{what} {}: {errno}{}", path.display(), advice(*errno))]
+    #[error("{what} {}: {errno}{}", path.display(), advice(what, path, *errno))]
     Io { what: &'static str, path: PathBuf, errno: Errno },
     #[error(
         "{}, position {pos}: {fault}; this compacted segment was to replace others, which are \
@@ -226,8 +237,8 @@ pub enum OpenError {
     )]
     Swap { path: PathBuf, pos: u64, fault: Fault },
     #[error(
-        "{}: {why}; it lists the segments that are only in the object store: restore a valid copy, \
-         or run `ringlog remote restore` with an empty data directory",
+        "{}: {why}; it lists the segments that are only in the object store: stop the server, and \
+         run `ringlog repair --remote URL` on this partition",
         path.display()
     )]
     Manifest { path: PathBuf, why: String },
@@ -250,13 +261,34 @@ impl OpenError {
     }
 }
 
-fn advice(errno: Errno) -> &'static str {
-    match errno {
-        Errno::EIO => {
+fn advice(what: &str, path: &Path, errno: Errno) -> String {
+    match (errno, what, path.parent()) {
+        (Errno::EIO, "reading", Some(dir)) => format!(
+            "; check the disk. The next start tries again. If the error lasts, stop the server and \
+             run `ringlog repair {}`",
+            dir.display()
+        ),
+        (Errno::EIO, ..) => {
             "; check the disk. If it is healthy again after failed writes, remount its file system \
              and restart"
+                .to_owned()
         }
-        _ => "",
+        _ => String::new(),
+    }
+}
+
+/// Reads a file that can be rebuilt. An unreadable one is logged, and counts as corrupt.
+fn read_derived<I: Io>(
+    b: &mut BlockingFs<'_, I>,
+    path: &Path,
+    bytes_max: usize,
+) -> Result<Option<Vec<u8>>, OpenError> {
+    match b.read_file(path, bytes_max) {
+        Err(Errno::EIO) => {
+            tracing::warn!(path = %path.display(), "unreadable, and rebuilt from the log");
+            Ok(Some(UNREADABLE_FILE.to_vec()))
+        }
+        read => read.map_err(OpenError::io("reading", path)),
     }
 }
 

@@ -19,11 +19,12 @@ use super::{DamagedFile, Fault, OpenError, OpenParams, OpenReport, Visibility};
 use super::{LastLeader, PreviousRun};
 use super::{aborted, damage, epochs, listing, load, missing, path_of, remove_file};
 use crate::format::checkpoint::EpochCache;
-use crate::format::damage::DamageRow;
+use crate::format::damage::{DamageRow, Suspect};
 use crate::format::index;
 use crate::format::name::FileKind;
 use crate::io::blocking::BlockingFs;
 use crate::io::op::OpenHow;
+use crate::io::unreadable::UnreadableBlocks;
 use crate::io::{FileId, Io};
 use crate::log::damage::Damage;
 use crate::log::partition::Recovered;
@@ -64,6 +65,7 @@ pub(super) fn recover<I: Io>(
         keep_closed: false,
         side_file_bytes: 0,
         damage: None,
+        suspects: std::mem::take(&mut listing.suspects),
         flushed: Offset::ZERO,
         gaps: GapEvidence::new(&listing, &params, visibility),
         producers: Replay::new(&mut listing, wall, started, config),
@@ -72,7 +74,8 @@ pub(super) fn recover<I: Io>(
         remote,
         params,
     };
-    let recovered = recovery.run(listing, active_file)?;
+    let recovered = recovery.run(listing, active_file);
+    let recovered = recovered.inspect_err(|error| damage::report_unreadable(recovery.b, error))?;
     let mut report = recovery.report;
     report.segments = recovered.segments.len();
     report.took = b.io.now().since(started);
@@ -111,6 +114,7 @@ struct Recovery<'b, 'a, I: Io> {
     side_file_bytes: u64,
     /// The stored damage list, or `None` if it is corrupt.
     damage: Option<Vec<DamageRow>>,
+    suspects: Vec<Suspect>,
     /// Invalid bytes below this offset are damage. It is the recovery point, or later if the damage
     /// list proves that more was flushed.
     flushed: Offset,
@@ -222,12 +226,13 @@ impl<I: Io> Recovery<'_, '_, I> {
         let log = &listing.logs[at];
         self.close_last()?;
         let (aborted, rows) = (self.aborted.read(self.b, self.dir, log)?, self.damage_of(log));
-        let loaded = load::sealed(self.b, self.dir, log, next, &self.params, &rows, self.wall);
+        let (params, suspects) = (&self.params, &mut self.suspects);
+        let loaded = load::sealed(self.b, self.dir, log, next, params, &rows, suspects);
         let path = path_of(self.dir, log.base, FileKind::OffsetIndex);
         match (loaded.map_err(OpenError::io("reading", &path))?, aborted) {
             (Ok((mut segment, check)), Some(aborted)) => {
                 segment.note_aborted(&aborted);
-                segment.damage = self.recheck_damage(log)?;
+                segment.damage = self.recheck_damage(log, next)?;
                 self.note_checked(check);
                 self.push(segment);
                 return Ok(true);
@@ -255,10 +260,10 @@ impl<I: Io> Recovery<'_, '_, I> {
         rows.iter().filter(|row| row.base == log.base.get()).copied().collect()
     }
 
-    fn recheck_damage(&mut self, log: &LogFiles) -> Result<Vec<Damage>, OpenError> {
+    fn recheck_damage(&mut self, log: &LogFiles, end: Offset) -> Result<Vec<Damage>, OpenError> {
         let path = path_of(self.dir, log.base, FileKind::Log);
-        let rows = self.damage.as_deref().unwrap_or_default();
-        let ranges = damage::recheck_damage(self.b, self.dir, log, rows);
+        let rows = self.damage_of(log);
+        let ranges = damage::recheck(self.b, self.dir, log, end, &rows, &self.suspects);
         let ranges = ranges.map_err(OpenError::io("reading", &path))?;
         self.report.damage.extend(ranges.iter().map(|damage| DamagedFile {
             path: path.clone(),
@@ -274,7 +279,7 @@ impl<I: Io> Recovery<'_, '_, I> {
         let path = path_of(self.dir, log.base, FileKind::Log);
         self.close_last()?;
         let file = self.open_log(&path)?;
-        let mut cursor = FileCursor::new(file, log.len);
+        let mut cursor = FileCursor::tolerant(file, log.len, UnreadableBlocks::default());
         let rows = self.damage_of(log);
         let loaded = load::active(self.b, self.dir, log, &mut cursor, &rows, &self.params);
         let loaded = loaded.map_err(OpenError::io("reading", &path))?;
@@ -297,7 +302,7 @@ impl<I: Io> Recovery<'_, '_, I> {
         segment.is_max_timestamp_verified = active.check.is_max_timestamp_verified;
         self.note_checked(active.check);
         segment.file = Some(file);
-        segment.damage = self.recheck_damage(log)?;
+        segment.damage = self.recheck_damage(log, segment.end.end)?;
         self.push(segment);
         Ok(true)
     }
@@ -404,10 +409,13 @@ impl<I: Io> Recovery<'_, '_, I> {
         // scan must bypass it. `POSIX_FADV_DONTNEED` only drops clean pages, hence the sync first.
         self.b.fdatasync(file).map_err(OpenError::io("flushing", path))?;
         self.b.drop_cache(file).map_err(OpenError::io("dropping the cache of", path))?;
-        let mut cursor = FileCursor::new(file, log.len);
+        let mut cursor = FileCursor::tolerant(file, log.len, UnreadableBlocks::default());
         let index = path_of(self.dir, log.base, FileKind::OffsetIndex);
         let known = ScanInput { order, damage: self.damage_of(log), index };
         let scanned = scan(self.b, &mut cursor, &known, &self.params, &mut self.producers);
+        if let Some(pos) = cursor.first_unreadable(0..log.len) {
+            tracing::error!(path = %path.display(), pos, "the drive cannot read this block");
+        }
         let scanned = scanned.map_err(OpenError::io("reading", path))?;
         self.report.scanned_bytes += cursor.covered();
         let last = scanned.end.end.get() - 1;
@@ -554,7 +562,10 @@ impl<I: Io> Recovery<'_, '_, I> {
         if !self.report.read_only {
             let found = self.segments.iter().map(|segment| (segment.base, &segment.damage[..]));
             let written = damage::write(self.b, self.dir, self.damage.as_deref(), found);
-            self.unless_full(written)?;
+            if self.unless_full(written)?.is_some() {
+                let mut reports = self.suspects.iter().map(|one| self.dir.join(one.file_name()));
+                reports.try_for_each(|path| remove_file(self.b, &path))?;
+            }
         }
         if self.needs_new_epoch && latest.is_some_and(|latest| epoch > latest) {
             self.report.epoch_rose = Some(epoch);

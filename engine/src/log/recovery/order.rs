@@ -9,6 +9,7 @@ use crate::format::batch::BatchHeader;
 use crate::format::index;
 use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, Io};
+use crate::log::durable::marks::Mark;
 use crate::types::Offset;
 
 /// The number of batches examined after one whose base offset may be too high. Accepting such an
@@ -180,6 +181,40 @@ impl IndexHints {
         IndexHints { order, path, entries: None }
     }
 
+    /// Uses these entries instead of the file's.
+    pub fn with_entries(self, entries: Option<Vec<u8>>) -> IndexHints {
+        IndexHints { entries, ..self }
+    }
+
+    fn entries<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) -> &[u8] {
+        // An unreadable index yields no hints, and is rebuilt anyway.
+        let read = || b.read_file(&self.path, INDEX_BYTES_MAX).ok().flatten().unwrap_or_default();
+        self.entries.get_or_insert_with(read)
+    }
+
+    /// Finds a valid batch before `pos` that matches its entry, or else the start of the segment.
+    pub fn batch_before<I: Io>(
+        &mut self,
+        b: &mut BlockingFs<'_, I>,
+        cursor: &mut FileCursor,
+        pos: u64,
+    ) -> Result<Mark, Errno> {
+        let base = self.order.base;
+        let before =
+            index::offset_entries(self.entries(b)).rev().filter(|it| u64::from(it.pos) < pos);
+        for entry in before.take(HINTS_MAX) {
+            let (pos, last) =
+                (u64::from(entry.pos), base.checked_add(entry.relative_offset.into()));
+            if let Ok(header) = cursor.verify(b, pos)?
+                && Offset::new(header.last_offset()) == last
+                && let Some(end) = Offset::new(header.base_offset)
+            {
+                return Ok(Mark { end, pos });
+            }
+        }
+        Ok(Mark { end: base, pos: 0 })
+    }
+
     /// Finds the next valid batch after `pos` that does not contradict a later indexed one. Records
     /// may contain whole batches, for example a copy of another log, and resuming at one of those
     /// would lose all later batches with lower offsets.
@@ -214,15 +249,14 @@ impl IndexHints {
         pos: u64,
         next: Offset,
     ) -> Result<Option<(u64, BatchHeader)>, Errno> {
-        // An unreadable index yields no hints, and is rebuilt anyway.
-        let read = || b.read_file(&self.path, INDEX_BYTES_MAX).ok().flatten().unwrap_or_default();
-        let entries = self.entries.get_or_insert_with(read);
+        let order = self.order;
+        let entries = self.entries(b);
         let after = index::offset_entries(entries).filter(|entry| u64::from(entry.pos) > pos);
         for entry in after.take(HINTS_MAX) {
             let at = u64::from(entry.pos);
-            let last = self.order.base.get().saturating_add(i64::from(entry.relative_offset));
+            let last = order.base.get().saturating_add(i64::from(entry.relative_offset));
             // Kafka may index several batches of one append with a single entry.
-            let found = self.order.verify_after_damage(b, cursor, at, next)?;
+            let found = order.verify_after_damage(b, cursor, at, next)?;
             if let Some(header) = found.filter(|header| header.last_offset() <= last) {
                 return Ok(Some((at, header)));
             }

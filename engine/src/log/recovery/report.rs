@@ -21,7 +21,7 @@ impl OpenReport {
             let (pos, first, next) = (damage.pos, damage.first, damage.next);
             tracing::error!(
                 %path, pos, %first, %next, %fault,
-                "damage: these offsets are lost, all others are served; run `ringlog verify`"
+                "damage: these offsets are not served, all others are; see `ringlog repair`"
             );
         }
         let dir = dir.display();

@@ -86,7 +86,16 @@ pub(super) fn scan<I: Io>(
                 scanned.take(&header);
             }
             Err(fault) => {
-                if !scanned.on_invalid(b, cursor, fault, input, params.unflushed_max, &mut hints)? {
+                let (pos, max) = (scanned.end.pos, params.unflushed_max);
+                let continues = fault != Fault::UNREADABLE
+                    && scanned.on_invalid(b, cursor, fault, input, max, &mut hints)?;
+                // The error may pass, so neither the log's end nor the state of its producers may
+                // depend on it. It is harmless only behind a torn tail, or in unused space.
+                let lost = cursor.first_unreadable(pos..scanned.end.pos);
+                if fault == Fault::UNREADABLE || lost.is_some() {
+                    return Err(Errno::EIO);
+                }
+                if !continues {
                     break;
                 }
             }

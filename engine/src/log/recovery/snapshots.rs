@@ -8,6 +8,7 @@ use std::path::Path;
 
 use super::cursor::FileCursor;
 use super::listing::{DirListing, LogFiles};
+use super::read_derived;
 use super::resync::next_batch;
 use super::{Fault, MARKER_BYTES_MAX, OpenError, path_of, remove_file, with_file};
 use crate::format::batch::{BatchError, BatchHeader, RECORDS};
@@ -195,8 +196,7 @@ impl Replay {
             return Ok(());
         }
         let path = path_of(dir, at, FileKind::Snapshot);
-        let bytes =
-            b.read_file(&path, SNAPSHOT_BYTES_MAX).map_err(OpenError::io("reading", &path))?;
+        let bytes = read_derived(b, &path, SNAPSHOT_BYTES_MAX)?;
         if let Some(Ok(entries)) = bytes.map(|bytes| snapshot::parse(&bytes)) {
             self.state.end_transactions_except(&entries);
         }
@@ -219,8 +219,7 @@ impl Replay {
             }
             let base = Offset::new(from).unwrap_or_default();
             let path = path_of(dir, base, FileKind::Snapshot);
-            let bytes =
-                b.read_file(&path, SNAPSHOT_BYTES_MAX).map_err(OpenError::io("reading", &path))?;
+            let bytes = read_derived(b, &path, SNAPSHOT_BYTES_MAX)?;
             match snapshot::parse(&bytes.unwrap_or_default()) {
                 Ok(entries) => {
                     let written_ms = |offset| written_ms(&self.written, offset, self.has_store);
@@ -398,7 +397,7 @@ fn written_ms(written: &[(i64, WallMs)], offset: i64, has_store: bool) -> WallMs
 
 /// Returns true if the snapshot at `path` has the same entries as `bytes`, in any order.
 fn holds<I: Io>(b: &mut BlockingFs<'_, I>, path: &Path, bytes: &[u8]) -> Result<bool, OpenError> {
-    let there = b.read_file(path, SNAPSHOT_BYTES_MAX).map_err(OpenError::io("reading", path))?;
+    let there = read_derived(b, path, SNAPSHOT_BYTES_MAX)?;
     let sorted = |bytes: &[u8]| {
         let mut entries = snapshot::parse(bytes).ok()?;
         entries.sort_unstable_by_key(|entry| entry.producer_id);

@@ -14,6 +14,7 @@ use super::{Fault, OpenError, remove_file, with_file};
 use crate::format::name::{FileKind, FileState, SegmentFile};
 use crate::io::Io;
 use crate::io::blocking::BlockingFs;
+use crate::io::unreadable::UnreadableBlocks;
 
 /// Resolves the `.cleaned` and `.swap` files. Returns true if the directory has changed.
 pub(super) fn resolve<I: Io>(
@@ -95,7 +96,7 @@ fn finish<I: Io>(
 /// replaces are about to be removed.
 fn end_of<I: Io>(b: &mut BlockingFs<'_, I>, path: &Path, base: i64) -> Result<i64, OpenError> {
     let read = with_file(b, path, |b, file| {
-        let mut cursor = FileCursor::new(file, b.len(file)?);
+        let mut cursor = FileCursor::tolerant(file, b.len(file)?, UnreadableBlocks::default());
         let (mut pos, mut next) = (0, base);
         while pos < cursor.len {
             let header = match cursor.verify(b, pos)? {

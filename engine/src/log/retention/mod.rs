@@ -134,6 +134,10 @@ impl Retention {
         let mut evict = 0;
         if remote.may_evict(cx.config) {
             evict = self.judge(&[], segments, &cx.config.tiering.local_limits(), &log, cx)?.count();
+            // The copy may have the same damage, and only a local segment is listed and repaired.
+            let is_corrupt =
+                |one: &Segment| one.damage().ranges().iter().any(|it| !it.is_unreadable());
+            evict = segments.iter().take(evict).position(is_corrupt).unwrap_or(evict);
         }
         self.pass = None;
         Some(Decision { delete, evicted: evicted.len(), evict, wall })

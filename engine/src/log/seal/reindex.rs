@@ -93,7 +93,13 @@ impl Reindexer {
                 let Some(into) = cx.pool.window(READ_BYTES as usize) else {
                     return cx.wake.at(cx.now.plus(Micros(POOL_RETRY_US)));
                 };
-                Op::ReadOnce { file: file.id(), pos: job.pos, max: READ_BYTES, into }
+                let damage = segments.get(job.segment).map(Segment::damage);
+                let known = damage.and_then(|damage| damage.at(job.pos));
+                job.pos = known.map_or(job.pos, |known| known.end_pos);
+                let end = job.pos + u64::from(READ_BYTES);
+                let max =
+                    (damage.map_or(end, |damage| damage.next_or(job.pos, end)) - job.pos) as u32;
+                Op::ReadOnce { file: file.id(), pos: job.pos, max, into }
             }
         };
         job.in_flight = true;

@@ -7,10 +7,12 @@ use crate::shard::context::Context;
 use crate::shard::ids::ConnId;
 use crate::shard::label::Label;
 
-/// A file that ended while it was being sent, because it was truncated from outside.
+/// A response that was cut off at `pos` of a file. Its connection is closed.
 pub(crate) struct TruncatedSend {
     pub file: FileId,
     pub pos: u64,
+    /// A read of this many bytes has failed with `EIO`. Otherwise the file was truncated.
+    pub unreadable_len: Option<u32>,
     pub peer: String,
 }
 
@@ -92,17 +94,19 @@ impl Connections {
         &mut self,
         cx: &mut Context<'_, I>,
         id: ConnId,
-        file: FileId,
+        (file, pos, max): (FileId, u64, u32),
         read: Result<Window, Errno>,
     ) -> Option<TruncatedSend> {
         cx.drives.end_read(id);
         let connection = find(&mut self.slots, id)?;
         connection.transport_mut().end_operation();
         match read.map(|bytes| connection.transport_mut().finish_read(bytes, cx.events.now())) {
-            Ok(Err(pos)) => {
-                let peer = connection.peer().to_owned();
+            failed @ (Ok(Err(_)) | Err(Errno::EIO)) => {
+                let (peer, unreadable_len) =
+                    (connection.peer().to_owned(), failed.err().and(Some(max)));
+                let pos = failed.ok().and_then(Result::err).unwrap_or(pos);
                 self.close(cx, id);
-                return Some(TruncatedSend { file, pos, peer });
+                return Some(TruncatedSend { file, pos, unreadable_len, peer });
             }
             _ if connection.is_closing() => self.close(cx, id),
             Err(Errno::EBADF) => self.close_because(cx, id, "its partition closed during a fetch"),
@@ -121,8 +125,8 @@ impl Connections {
         id: ConnId,
         done: Completion,
     ) -> Option<TruncatedSend> {
-        if let Op::Read { file, into, .. } | Op::ReadOnce { file, into, .. } = done.op {
-            return self.refilled(cx, id, file, done.result.map(|_| into));
+        if let Op::Read { file, pos, max, into } | Op::ReadOnce { file, pos, max, into } = done.op {
+            return self.refilled(cx, id, (file, pos, max), done.result.map(|_| into));
         }
         let (connection, now) = (find(&mut self.slots, id)?, cx.events.now());
         let bytes = match done.result {
@@ -131,8 +135,17 @@ impl Connections {
             ended => {
                 connection.transport_mut().end_operation();
                 let truncated = match (done.op, ended) {
-                    (Op::Sendfile { file, pos, .. } | Op::Splice { file, pos, .. }, Ok(_)) => {
-                        Some(TruncatedSend { file, pos, peer: connection.peer().to_owned() })
+                    (
+                        Op::Sendfile { file, pos, len, .. } | Op::Splice { file, pos, len, .. },
+                        ended @ (Ok(_) | Err(Errno::EIO)),
+                    ) => {
+                        let unreadable_len = ended.err().and(Some(len));
+                        Some(TruncatedSend {
+                            file,
+                            pos,
+                            unreadable_len,
+                            peer: connection.peer().to_owned(),
+                        })
                     }
                     _ => None,
                 };

@@ -41,8 +41,10 @@ pub(in crate::shard) struct Load {
     result: OnceCell<Result<SharedSlice, Option<Errno>>>,
 }
 
-/// The reason why a direct load lacks bytes.
+/// The reason why a load lacks bytes.
 pub(super) enum LoadError {
+    /// The drive has failed to read some of these bytes.
+    Unreadable(Range<u64>),
     FileEndsAt(u64),
     Failed(Errno),
 }
@@ -54,6 +56,14 @@ impl Load {
 
     pub(super) fn wake_on_end(&self, fetch: u32) {
         self.waiters.borrow_mut().push(fetch);
+    }
+
+    /// Fails if the load has ended with `EIO`.
+    pub(super) fn check_readable(&self) -> Result<(), LoadError> {
+        match self.result.get() {
+            Some(Err(Some(Errno::EIO))) => Err(LoadError::Unreadable(self.range.clone())),
+            _ => Ok(()),
+        }
     }
 
     /// A part of the bytes of a direct load that has ended.

@@ -5,7 +5,7 @@ use std::task::{Poll, ready};
 
 use super::Fetches;
 use super::disk_reads::DiskReads;
-use super::lookup::{lost_index_error, poll_lookup_unless};
+use super::lookup::{lost_index_error, poll_lookup_unless, read_error};
 use super::part::{PartResult, Source};
 use super::remote::by_offset::{RemoteLookup, RemoteQuery};
 use super::remote::cache::{ChunkCache, ChunkReader, Unavailable};
@@ -28,8 +28,9 @@ use crate::shard::work::cost;
 use crate::throttle::log_seldom;
 use crate::types::{Micros, Offset};
 
-const CONFIRMATION_TIMEOUT: Micros = Micros(10_000_000);
-const CONFIRMATION_POLL_INTERVAL: Micros = Micros(20_000);
+/// A part waits this long for the bucket's confirmation or for an inspection, and then fails.
+pub(super) const HOLD_TIMEOUT: Micros = Micros(10_000_000);
+const HOLD_POLL_INTERVAL: Micros = Micros(20_000);
 
 impl Fetches {
     pub(super) fn poll_fetch<I: Io>(
@@ -142,22 +143,26 @@ pub(super) fn poll_part<I: Io>(
         }
     }
     let polled = refs.partitions.with(handle, |open| {
-        let remote = match chunks {
-            Some(cache) => ready!(poll_remote(cx, cache, fetch, next, open.log_mut(), &mut done)),
-            None => RemoteOutcome::IsLocal,
+        let log = open.log_mut();
+        let outcome = match chunks {
+            _ if fetch.unreadable.contains(&handle) => PartOutcome::Finished(Err(read_error(log))),
+            Some(cache) => ready!(poll_remote(cx, cache, fetch, next, log, &mut done)),
+            None => PartOutcome::IsLocal,
         };
-        let located = match remote {
-            RemoteOutcome::IsLocal => {
-                ready!(poll_log(cx, reads, fetch, next, open.log_mut(), done))
+        let outcome = match outcome {
+            PartOutcome::IsLocal => ready!(poll_local(cx, reads, fetch, next, log, done)),
+            outcome => outcome,
+        };
+        Poll::Ready(match outcome {
+            PartOutcome::IsLocal => unreachable!("the log has answered"),
+            PartOutcome::Finished(located) => {
+                part_result(located, next.part, log, fetch.envelope.kafka().is_some())
             }
-            RemoteOutcome::Finished(located) => located,
-            RemoteOutcome::Downloading { retry_at } => {
+            PartOutcome::Held { retry_at } => {
                 fetch.await_download(retry_at, cx.events.now());
-                let offsets = LogOffsets::of(open.log());
-                return Poll::Ready(PartResult::Empty { offsets, limited: false });
+                PartResult::Empty { offsets: LogOffsets::of(log), limited: false }
             }
-        };
-        Poll::Ready(part_result(located, next.part, LogOffsets::of(open.log())))
+        })
     });
     if let Some(Poll::Ready(PartResult::Error { error, .. })) = &polled {
         log_wrong_position(refs, fetch, next.part, error);
@@ -207,12 +212,12 @@ fn is_valid_position(partitions: &Partitions, part: &FetchPart, offsets: LogOffs
         && partitions.has_history(part.handle, part.offset, part.last_epoch)
 }
 
-enum RemoteOutcome {
+enum PartOutcome {
     /// The offset is not in a remote segment.
     IsLocal,
     Finished(Result<Located, RequestError>),
-    /// The part stays empty until its chunk is cached, so that it delays no other part.
-    Downloading {
+    /// The part stays empty for now, so that it delays no other part.
+    Held {
         retry_at: Micros,
     },
 }
@@ -226,7 +231,7 @@ fn poll_remote<I: Io>(
     NextPart { part, max_bytes, whole_first }: NextPart,
     log: &mut Partition,
     done: &mut Option<Completion>,
-) -> Poll<RemoteOutcome> {
+) -> Poll<PartOutcome> {
     if log.is_unconfirmed() && matches!(fetch.lookup, PartLookup::None) {
         return Poll::Ready(await_confirmation(fetch.arrived, cx.events.now()));
     }
@@ -236,11 +241,11 @@ fn poll_remote<I: Io>(
         if matches!(fetch.lookup, PartLookup::Remote(_)) {
             (fetch.lookup, *done) = (PartLookup::None, None);
         }
-        return Poll::Ready(RemoteOutcome::IsLocal);
+        return Poll::Ready(PartOutcome::IsLocal);
     };
     let view = fetch.spec.view;
     if offset >= log.end_for(view) {
-        return Poll::Ready(RemoteOutcome::Finished(Ok(Located::AtEnd)));
+        return Poll::Ready(PartOutcome::Finished(Ok(Located::AtEnd)));
     }
     let kafka = fetch.envelope.kafka_mut().filter(|_| view == View::Committed);
     if !matches!(fetch.lookup, PartLookup::Remote(_)) {
@@ -256,26 +261,51 @@ fn poll_remote<I: Io>(
             if let Some(kafka) = kafka.filter(|_| fetch.phase == Phase::Locating) {
                 kafka.add_aborted(fetch.results.len(), lookup.aborted());
             }
-            RemoteOutcome::Finished(Ok(located))
+            PartOutcome::Finished(Ok(located))
         }
         Ok(None) => {
             (fetch.lookup, fetch.after_gap) = (PartLookup::None, Some(log.local_start()));
-            RemoteOutcome::IsLocal
+            PartOutcome::IsLocal
         }
-        Err(Unavailable::Pending(retry_at)) => RemoteOutcome::Downloading { retry_at },
-        Err(Unavailable::Failed(error)) => RemoteOutcome::Finished(Err(error)),
+        Err(Unavailable::Pending(retry_at)) => PartOutcome::Held { retry_at },
+        Err(Unavailable::Failed(error)) => PartOutcome::Finished(Err(error)),
     })
 }
 
 /// After a start, a log with `remote.acks` is read only once the bucket has all its records: a
 /// standby may have taken over without some of them.
-fn await_confirmation(since: Micros, now: Micros) -> RemoteOutcome {
-    if now.since(since) < CONFIRMATION_TIMEOUT {
-        return RemoteOutcome::Downloading { retry_at: now.plus(CONFIRMATION_POLL_INTERVAL) };
+fn await_confirmation(since: Micros, now: Micros) -> PartOutcome {
+    if now.since(since) < HOLD_TIMEOUT {
+        return PartOutcome::Held { retry_at: now.plus(HOLD_POLL_INTERVAL) };
     }
     let why = "the topic has remote.acks, and the bucket has not confirmed its records since the \
                server's start: see `ringlog remote status`";
-    RemoteOutcome::Finished(Err(RequestError::storage(why)))
+    PartOutcome::Finished(Err(RequestError::storage(why)))
+}
+
+/// Looks up a part in the local segments. It is held while bytes that it may need are suspect: the
+/// inspection tells which of them may be served.
+#[inline]
+fn poll_local<I: Io>(
+    cx: &mut Context<'_, I>,
+    reads: &mut DiskReads,
+    fetch: &mut Fetch,
+    next: NextPart,
+    log: &mut Partition,
+    done: Option<Completion>,
+) -> Poll<PartOutcome> {
+    if !matches!(fetch.lookup, PartLookup::None) || !log.is_suspect_from(next.part.offset) {
+        let located = ready!(poll_log(cx, reads, fetch, next, log, done));
+        if located.is_ok() || !log.is_suspect_from(next.part.offset) {
+            return Poll::Ready(PartOutcome::Finished(located));
+        }
+    }
+    let now = cx.events.now();
+    Poll::Ready(if now.since(fetch.arrived) < HOLD_TIMEOUT {
+        PartOutcome::Held { retry_at: now.plus(HOLD_POLL_INTERVAL) }
+    } else {
+        PartOutcome::Finished(Err(read_error(log)))
+    })
 }
 
 fn poll_log<I: Io>(
@@ -324,8 +354,10 @@ fn poll_log<I: Io>(
 fn part_result(
     located: Result<Located, RequestError>,
     part: FetchPart,
-    offsets: LogOffsets,
+    log: &Partition,
+    is_kafka: bool,
 ) -> PartResult {
+    let offsets = LogOffsets::of(log);
     match located {
         Ok(Located::Range(range)) => {
             let (limited, source) = (!range.at_end, Source::CopyFromCache);
@@ -335,11 +367,17 @@ fn part_result(
         Ok(Located::NoRoom) => PartResult::Empty { offsets, limited: true },
         Ok(Located::OutOfRange { .. }) => PartResult::error(out_of_range(part, offsets), offsets),
         Ok(Located::Corrupt { path, pos, first, next }) => {
+            let is_unreadable = log.is_unreadable_at(first);
+            let state = if is_unreadable { "unreadable" } else { "lost" };
             let message = format!(
-                "{}: damaged at byte {pos}: offsets {first} to {next} (exclusive) are lost; \
+                "{}: damaged at byte {pos}: offsets {first} to {next} (exclusive) are {state}; \
                  `ringlog verify` says more, reading can continue at {next}",
                 path.display()
             );
+            // The error may pass, and CORRUPT_MESSAGE would end a Java consumer's other partitions.
+            if is_unreadable && is_kafka {
+                return PartResult::error(RequestError::storage(message), offsets);
+            }
             let detail = Detail::Damage { first: first.get(), next: next.get() };
             let error = RequestError::new(ErrorCode::CorruptMessage, message);
             PartResult::error(error.with_detail(detail), offsets)

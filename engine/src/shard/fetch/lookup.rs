@@ -4,7 +4,7 @@
 use std::ops::Range;
 use std::task::Poll;
 
-use crate::io::{Completion, FileId, Io, Op};
+use crate::io::{Completion, Errno, FileId, Io, Op};
 use crate::log::{
     AbortedList, AbortedLookup, CommittedLookup, Located, LookupStep, LostIndex, OffsetLookup,
     Partition, TimeLookup, TimeProgress,
@@ -22,6 +22,9 @@ const CACHED_READS_MAX: usize = 8;
 pub(super) trait Lookup {
     type Output;
     fn step(&mut self, log: &mut Partition, bytes: Option<&[u8]>) -> LookupStep<Self::Output>;
+
+    /// Handles `EIO` from the read of `bytes`. Returns true if the lookup can continue.
+    fn read_failed(&mut self, log: &mut Partition, bytes: Range<u64>) -> bool;
 }
 
 macro_rules! impl_lookup {
@@ -31,6 +34,10 @@ macro_rules! impl_lookup {
 
             fn step(&mut self, log: &mut Partition, bytes: Option<&[u8]>) -> LookupStep<$output> {
                 <$lookup>::step(self, log, bytes)
+            }
+
+            fn read_failed(&mut self, log: &mut Partition, bytes: Range<u64>) -> bool {
+                <$lookup>::read_failed(self, log, bytes)
             }
         }
     };
@@ -45,6 +52,10 @@ impl Lookup for TimeLookup {
 
     fn step(&mut self, log: &mut Partition, bytes: Option<&[u8]>) -> LookupStep<TimeProgress> {
         self.step_to_batch(log, bytes)
+    }
+
+    fn read_failed(&mut self, log: &mut Partition, bytes: Range<u64>) -> bool {
+        TimeLookup::read_failed(self, log, bytes)
     }
 }
 
@@ -77,6 +88,16 @@ pub(super) fn poll_lookup_unless<I: Io, L: Lookup>(
             lookup.step(log, Some(into.bytes()))
         }
         Some((Op::Read { .. } | Op::ReadOnce { .. }, Err(errno))) if errno.is_transient() => {
+            lookup.step(log, None)
+        }
+        Some((
+            Op::Read { file, pos, max, .. } | Op::ReadOnce { file, pos, max, .. },
+            Err(Errno::EIO),
+        )) => {
+            cx.note_read_error(file);
+            if !lookup.read_failed(log, pos..pos + u64::from(max)) {
+                return Poll::Ready(Err(read_error(log)));
+            }
             lookup.step(log, None)
         }
         Some((op, result)) => return failed(format!("{op:?}: {result:?}")),
@@ -121,10 +142,17 @@ pub(super) fn poll_lookup_unless<I: Io, L: Lookup>(
 pub(super) fn lost_index_error(lost: LostIndex) -> RequestError {
     let dir = lost.path.parent().unwrap_or(&lost.path).display();
     let why = format!(
-        "{}: this list of aborted transactions is missing or damaged; to rebuild it, stop the \
-         server and run `ringlog index-rebuild --all {dir}`",
+        "{}: this list of aborted transactions is missing, damaged or unreadable; to rebuild it, \
+         stop the server and run `ringlog index-rebuild --all {dir}`, or, if its segment is only \
+         in the bucket, `ringlog repair --remote URL {dir}`",
         lost.path.display()
     );
     log_seldom!(error, "{why}");
     RequestError::storage(why)
+}
+
+/// The retriable error for a read that has failed, and whose damage is not listed.
+pub(super) fn read_error(log: &Partition) -> RequestError {
+    let dir = log.dir().display();
+    RequestError::storage(format!("{dir}: the drive has failed a read; the server's log says more"))
 }

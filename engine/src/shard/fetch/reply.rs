@@ -2,17 +2,19 @@
 //!
 //! The shard's thread never blocks on a disk. `connections/send.rs` sends the finished pieces.
 
+use std::ops::Range;
 use std::task::{Poll, ready};
 
 use super::Fetches;
 use super::disk_reads::{LoadError, STEP_BYTES};
+use super::locate::HOLD_TIMEOUT;
 use super::part::Source;
 use super::request::{Fetch, Phase};
 use super::source::{NotLoaded, cache_or_disk, note_sent, stream_if_large};
 use super::tasks::Task;
 use crate::io::buffers::{SharedSlice, Window};
 use crate::io::send_path::SendPath;
-use crate::io::{Completion, Errno, Io, Op, Outcome};
+use crate::io::{Completion, Errno, FileId, Io, Op, Outcome};
 use crate::shard::histograms::Stage;
 use crate::shard::label::Label;
 use crate::shard::response::{Piece, Response, UnreadRange};
@@ -23,6 +25,9 @@ use crate::types::Micros;
 
 /// A shortage that lasts is reported this often, so that stalled connections get closed.
 const SHORTAGE_CHECK_EVERY: Micros = Micros(2_000);
+
+/// From this many read errors on, a fetch gives up the partitions that have them.
+const READ_ERRORS_MAX: u32 = 4;
 
 /// A short piece of the block cache is copied, or a slow consumer would pin its whole chunk.
 fn is_copied(piece: &SharedSlice) -> bool {
@@ -48,7 +53,7 @@ impl Fetches {
                 Ok(()) => stream_if_large(fetch, refs.cx.pool, self.chunks.as_deref()),
                 Err(NotLoaded::LacksMemory) => return self.await_memory(refs, fetch),
                 Err(NotLoaded::Failed { at, error }) => {
-                    return Poll::Ready(load_failed(refs, fetch, at, &error));
+                    return self.load_failed(refs, fetch, at, error);
                 }
             }
         }
@@ -254,14 +259,17 @@ impl Fetches {
         done: Completion,
     ) -> Poll<Response> {
         let (
-            Op::Read { pos, into, .. } | Op::ReadOnce { pos, into, .. },
+            Op::Read { pos, max, into, .. } | Op::ReadOnce { pos, max, into, .. },
             Phase::Reading { at, have },
         ) = (done.op, fetch.phase)
         else {
             unreachable!("only reads fill a response");
         };
 
-        if matches!(done.result, Ok(Outcome::Bytes(0)) | Err(Errno::EIO))
+        if matches!(done.result, Err(Errno::EIO)) {
+            return self.retry_around(refs, fetch, at, pos..pos + u64::from(max));
+        }
+        if matches!(done.result, Ok(Outcome::Bytes(0)))
             && let Some(cache) = &mut self.chunks
             && cache.discard(&mut refs.cx, fetch.records(at).0.file.id())
         {
@@ -280,18 +288,64 @@ impl Fetches {
         }
         self.assemble(refs, fetch, into, at + 1)
     }
-}
 
-fn load_failed<I: Io>(
-    refs: &mut ShardRefs<'_, I>,
-    fetch: &Fetch,
-    at: usize,
-    error: &LoadError,
-) -> Response {
-    match error {
-        LoadError::FileEndsAt(pos) => file_ended(refs, fetch, at, *pos),
-        LoadError::Failed(errno) => {
-            read_failed(fetch, at, fetch.records(at).0.pos, &errno.to_string())
+    fn load_failed<I: Io>(
+        &mut self,
+        refs: &mut ShardRefs<'_, I>,
+        fetch: &mut Fetch,
+        at: usize,
+        error: LoadError,
+    ) -> Poll<Response> {
+        Poll::Ready(match error {
+            LoadError::Unreadable(bytes) => return self.retry_around(refs, fetch, at, bytes),
+            LoadError::FileEndsAt(pos) => file_ended(refs, fetch, at, pos),
+            LoadError::Failed(errno) => {
+                read_failed(fetch, at, fetch.records(at).0.pos, &errno.to_string())
+            }
+        })
+    }
+
+    /// Starts a fetch again after `EIO` in the records of a part. That part then waits for its
+    /// log's inspection, or for a new download, and the others are served.
+    #[cold]
+    fn retry_around<I: Io>(
+        &mut self,
+        refs: &mut ShardRefs<'_, I>,
+        fetch: &mut Fetch,
+        at: usize,
+        bytes: Range<u64>,
+    ) -> Poll<Response> {
+        let (range, handle) = (fetch.records(at).0, fetch.spec.parts[at].handle);
+        if !self.discard_chunk(refs, range.file.id()) {
+            refs.partitions.with(handle, |open| open.log_mut().read_failed(range.segment, bytes));
+        }
+        fetch.read_errors += 1;
+        let now = refs.cx.events.now();
+        if fetch.read_errors >= READ_ERRORS_MAX || now.since(fetch.arrived) >= HOLD_TIMEOUT {
+            fetch.unreadable.push(handle);
+        }
+        fetch.clear_results();
+        fetch.restart(now);
+        self.poll_fetch(refs, fetch, None)
+    }
+
+    /// Counts a read error. Returns true if the file is a cached chunk, which is then dropped.
+    fn discard_chunk<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, file: FileId) -> bool {
+        refs.cx.note_read_error(file);
+        self.chunks.as_mut().is_some_and(|cache| cache.discard(&mut refs.cx, file))
+    }
+
+    /// Reports `EIO` in the records of a response that had begun. Its connection is closed, and
+    /// the client's next fetch is served around the damage.
+    #[cold]
+    pub fn send_failed<I: Io>(
+        &mut self,
+        refs: &mut ShardRefs<'_, I>,
+        file: FileId,
+        bytes: Range<u64>,
+    ) {
+        if !self.discard_chunk(refs, file) {
+            refs.partitions.read_failed(file, bytes);
         }
     }
 }

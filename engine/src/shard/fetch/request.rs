@@ -19,7 +19,8 @@
 //! ```
 //!
 //! A fetch that lacks a remote chunk waits like a long poll, but for its [`RemoteWait`] instead of
-//! its deadline.
+//! its deadline. So does one whose log is being inspected. After a read error, a fetch starts again
+//! with `Locating`.
 //!
 //! `locate.rs` runs `Locating`, `wait.rs` the long poll, and `reply.rs` the rest.
 
@@ -174,6 +175,9 @@ pub(super) struct Fetch {
     pub remote_wait: Option<RemoteWait>,
     /// The load whose end resumes the fetch. Nothing else does until then.
     pub awaited: Option<Rc<Load>>,
+    pub read_errors: u32,
+    /// The partitions whose reads keep failing. They get an error, and the others their records.
+    pub unreadable: Vec<Handle>,
     /// The backlog will resume the fetch.
     pub is_suspended: bool,
     pub wait: LongPoll,
@@ -202,6 +206,8 @@ impl Fetch {
             after_gap: None,
             remote_wait: None,
             awaited: None,
+            read_errors: 0,
+            unreadable: Vec::new(),
             is_suspended: false,
             wait: LongPoll::default(),
             draft: Draft::default(),

@@ -120,6 +120,7 @@ impl Fetches {
         // Beyond the written bytes a file changes, and only the page cache would notice.
         let unknown_end = if range.at_end || file.is_direct() { end } else { u64::MAX };
         let file_end = log.and_then(|log| log.written_pos(range)).unwrap_or(unknown_end);
+        let file_end = log.map_or(file_end, |log| file_end.min(log.damage_after(range)));
         let (connection_bytes, available_bytes) = if file.is_direct() {
             // Queued direct loads hold their buffers, which are not evictable.
             let queued_max = pool.cache().read_ahead_bytes_max(refs.cx.events.now());
@@ -174,6 +175,10 @@ impl Fetches {
         }
         fetch.draft.has_cold_parts = false;
         for (at, parts) in std::mem::take(&mut fetch.draft.cold_parts) {
+            for part in &parts {
+                let RangePart::Loading(load, _) = part else { continue };
+                load.check_readable().map_err(|error| NotLoaded::Failed { at, error })?;
+            }
             let source = if fetch.records(at).0.file.is_direct() {
                 let bytes = |part| match part {
                     RangePart::Cached(bytes) => Ok(bytes),

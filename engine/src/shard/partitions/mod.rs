@@ -421,6 +421,17 @@ impl Partitions {
         why
     }
 
+    /// Reports `EIO` in these bytes of a file that was being sent.
+    pub fn read_failed(&mut self, file: FileId, bytes: std::ops::Range<u64>) {
+        for slot in self.slots_in_use() {
+            let log = self.get(slot).expect("it was just listed").log_mut();
+            if let Some(base) = log.segment_of(file) {
+                log.read_failed(base, bytes);
+                return self.schedule(slot);
+            }
+        }
+    }
+
     pub fn recovered(&self) -> Recovered {
         self.recovered
     }

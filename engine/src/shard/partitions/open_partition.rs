@@ -16,6 +16,7 @@ use crate::log::{
 };
 use crate::shard::catalogue::{Marks, MarksNow, STATE_POISONED};
 use crate::shard::context::Context;
+use crate::shard::mailbox::ControlRequest;
 use crate::shard::mailbox::{FromShard, PartitionSpec, TopicSettings};
 use crate::types::{Handle, Micros, Offset};
 
@@ -420,6 +421,10 @@ impl OpenPartition {
         // The control thread reads the log start offset from the marks, which were published above.
         if self.log.start_to_save(cx.events.now()).is_some() {
             cx.control.send(FromShard::SaveStart { shard: cx.config.id, handle });
+        }
+        if let Some(inspection) = self.log.next_inspection(cx.events.wall()) {
+            let (shard, inspection) = (cx.config.id, Box::new(inspection));
+            cx.control.send(ControlRequest::Inspect { shard, handle, inspection }.into());
         }
     }
 

@@ -174,9 +174,9 @@ impl Partitions {
             return;
         }
         self.submit_planned(cx, slot);
+        self.report(cx, slot, log_events);
         // A plan may leave work that no completion will trigger.
         self.schedule_if_work(slot);
-        self.report(cx, slot, log_events);
         self.begin_reopen(cx, slot);
         self.step_closing(cx, slot, log_events);
     }

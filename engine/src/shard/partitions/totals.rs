@@ -34,6 +34,7 @@ struct Gauges {
     records_unflushed: u64,
     files_open: u64,
     damaged_ranges: u64,
+    is_uncleanable: bool,
     producers_known: u64,
     index_bytes: usize,
 }
@@ -64,6 +65,7 @@ impl PartitionTotals {
             records_unflushed: (written - partition.durable_end().get()) as u64,
             files_open: partition.open_files() as u64,
             damaged_ranges: partition.damage().0,
+            is_uncleanable: partition.is_uncleanable(),
             producers_known: partition.producers_known() as u64,
             index_bytes: partition.index_bytes(),
         };
@@ -95,6 +97,7 @@ impl PartitionTotals {
             records_unflushed: now.records_unflushed,
             files_open: now.files_open,
             damaged_ranges: now.damaged_ranges,
+            uncleanable_partitions: now.is_uncleanable.into(),
             producers_known: now.producers_known,
             ..ShardCounters::default()
         }

@@ -2,10 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
+use crate::format::journal;
 use crate::format::journal::JournalFile;
 use crate::format::journal::{COMMIT_BYTES_MAX, DIR_NAME, EXTENSION, FILE_BYTES_MAX, GUARD_NAME};
 use crate::io::blocking::BlockingFs;
 use crate::io::op::OpenHow;
+use crate::io::unreadable::UnreadableBlocks;
 use crate::io::{Errno, FileId, Io};
 use crate::log::datadir::io;
 use crate::server::dirs::DirResult;
@@ -16,7 +18,7 @@ pub(super) fn read<I: Io>(
     path: &Path,
     bytes_max: usize,
 ) -> DirResult<Vec<u8>> {
-    read_while(b, path, |_| bytes_max)
+    read_while(b, path, |_| bytes_max).and_then(|read| read.unless_incomplete(path))
 }
 
 /// Reads the commits of a file, and as much behind them as the largest commit has: after a damaged
@@ -32,7 +34,43 @@ pub(super) fn read_live<I: Io>(b: &mut BlockingFs<'_, I>, path: &Path) -> DirRes
             if has_commit { FILE_BYTES_MAX } else { end.pos as usize + BEHIND_BYTES }
         }
         _ => FILE_BYTES_MAX,
-    })
+    })?
+    .unless_incomplete(path)
+}
+
+/// The bytes of a journal file, with zeros for the unreadable blocks.
+#[derive(Default)]
+pub(in crate::server::dirs) struct JournalBytes {
+    pub bytes: Vec<u8>,
+    unreadable: UnreadableBlocks,
+}
+
+impl JournalBytes {
+    pub fn read<I: Io>(b: &mut BlockingFs<'_, I>, path: &Path) -> DirResult<JournalBytes> {
+        read_while(b, path, |_| FILE_BYTES_MAX)
+    }
+
+    /// The position of the first unreadable block that may be part of a commit.
+    pub fn hiding_block(&self) -> Option<u64> {
+        self.unreadable
+            .ranges()
+            .map(|block| block.start)
+            .find(|pos| journal::may_hide_commit(&self.bytes, *pos))
+    }
+
+    /// The error may pass, so no replay gives up a commit for it.
+    fn unless_incomplete(self, path: &Path) -> DirResult<Vec<u8>> {
+        if self.hiding_block().is_some() {
+            return Err(io("reading", path)(Errno::EIO));
+        }
+        if let Some(pos) = self.unreadable.first_in(0..u64::MAX) {
+            tracing::warn!(
+                "{}: byte {pos} is unreadable, but in no commit: check the drive",
+                path.display()
+            );
+        }
+        Ok(self.bytes)
+    }
 }
 
 /// One commit may be damaged, and the next must be read whole to be found valid.
@@ -43,9 +81,9 @@ fn read_while<I: Io>(
     b: &mut BlockingFs<'_, I>,
     path: &Path,
     wanted: impl Fn(&[u8]) -> usize,
-) -> DirResult<Vec<u8>> {
+) -> DirResult<JournalBytes> {
     let file = match b.open(path, OpenHow::default()) {
-        Err(Errno::ENOENT) => return Ok(Vec::new()),
+        Err(Errno::ENOENT) => return Ok(JournalBytes::default()),
         opened => opened.map_err(io("reading", path))?,
     };
     let bytes = read_open(b, file, wanted);
@@ -56,7 +94,8 @@ fn read_open<I: Io>(
     b: &mut BlockingFs<'_, I>,
     file: FileId,
     wanted: impl Fn(&[u8]) -> usize,
-) -> Result<Vec<u8>, Errno> {
+) -> Result<JournalBytes, Errno> {
+    let mut unreadable = UnreadableBlocks::default();
     let len = usize::try_from(b.len(file)?).ok().filter(|len| *len <= FILE_BYTES_MAX);
     let (len, mut bytes) = (len.ok_or(Errno(libc::EFBIG))?, Vec::new());
     while bytes.len() < len {
@@ -66,17 +105,17 @@ fn read_open<I: Io>(
         }
         bytes.reserve_exact(until - from);
         bytes.resize(until, 0);
-        let read = b.read_at(file, from as u64, &mut bytes[from..])?;
+        let read = unreadable.read_at(b, file, from as u64, &mut bytes[from..])?;
         if from + read < until {
             bytes.truncate(from + read);
             break;
         }
     }
-    Ok(bytes)
+    Ok(JournalBytes { bytes, unreadable })
 }
 
 /// Lists the journal files. Returns `None` if `dir` does not exist.
-pub(super) fn list<I: Io>(
+pub(in crate::server::dirs) fn list<I: Io>(
     b: &mut BlockingFs<'_, I>,
     dir: &Path,
 ) -> DirResult<Option<Vec<PathBuf>>> {

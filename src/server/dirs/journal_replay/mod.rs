@@ -25,10 +25,10 @@ use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::log::datadir::io;
 use crate::server::topic_file::{StoredTopic, TopicFile, topic_id};
 use crate::types::Offset;
-use files::{list, read_live};
+use files::read_live;
 use segments::{Replay, Replayed, Resolver, Target};
 
-pub(super) use files::remove_if_empty;
+pub(super) use files::{JournalBytes, list, remove_if_empty};
 
 /// The threads that a replay may use. They take the place and the memory of the idle shards.
 pub(crate) struct ReplayThreads {
@@ -137,8 +137,10 @@ impl ReplayedJournal {
                 Err(why) => {
                     let why = format!(
                         "{} has acked records for it that could not be written: {why}. Fix that \
-                         and restart, or delete the topic",
-                        dir.display()
+                         and restart, or delete the topic. For a bad sector, stop the server and \
+                         run `ringlog repair {}`",
+                        dir.display(),
+                        data_dir.display()
                     );
                     unservable.insert((topic, index), why);
                 }

@@ -22,6 +22,7 @@ use super::coordinator::Coordinator;
 use super::round::{Clocks, Round};
 use super::worker::TOPIC;
 use crate::format::batch;
+use crate::format::damage::Suspect;
 use crate::format::stored::scan;
 use crate::server::config::{Flags, ServerConfig};
 use crate::server::state_store::{StateStore, StoreLimits, StoreTransport};
@@ -84,7 +85,8 @@ impl MemoryLog {
         let at = ends.partition_point(|(end, _)| *end <= offset);
         let Some(&(end, to)) = ends.get(at) else { return InternalReply::EndOfLog };
         let from = at.checked_sub(1).map_or(0, |before| ends[before].1);
-        InternalReply::Batches { bytes: self.bytes.borrow()[from..to].to_vec(), end }
+        let place = Suspect { base: 0, bytes: from as u64..to as u64 };
+        InternalReply::Batches { bytes: self.bytes.borrow()[from..to].to_vec(), end, place }
     }
 }
 

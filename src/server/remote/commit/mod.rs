@@ -27,6 +27,7 @@ use crate::format::remote::{
     BucketState, Document, FENCE, Manifest, PartitionPrefix, ROOT_KEY, UploadId, sequence_of_key,
     tick_key, upload_of_key,
 };
+use crate::server::{copies, topic_file};
 use ownership::{Ownership, foreign_cluster};
 
 pub(crate) use error::CommitError;
@@ -48,6 +49,8 @@ type CommitResult<T> = Result<T, CommitError>;
 pub(crate) struct Committer {
     store: Store,
     data_dir: PathBuf,
+    /// The directories that get a copy of the ownership file.
+    copy_dirs: Vec<PathBuf>,
     ownership: Ownership,
     fenced: Option<String>,
     /// Until its first root is known, the directory may be an old backup of the owner.
@@ -80,6 +83,15 @@ impl Committer {
             _ => Ownership { url: url.to_string(), ..Ownership::default() },
         };
         Ok(Committer::new(store, data_dir, ownership))
+    }
+
+    /// Copies the ownership file to those of `dirs` that have a copy of the topic file. The others
+    /// are not mounted.
+    pub(crate) fn copy_state_to(&mut self, dirs: &[PathBuf]) {
+        let is_in_use = |dir: &&PathBuf| {
+            host().modified_ms(&copies::path_of(dir, topic_file::FILE_NAME)).is_ok()
+        };
+        self.copy_dirs = dirs.iter().filter(is_in_use).cloned().collect();
     }
 
     /// Fails if `data_dir` has committed to a prefix: a forgotten `--remote` must not end the copy.
@@ -117,7 +129,7 @@ impl Committer {
             leader_epoch: seen.journal.leader_epoch,
             is_paired: false,
         };
-        ownership.save(data_dir)?;
+        ownership.save(data_dir, &[])?;
         let mut committer = Committer::new(store, data_dir, ownership);
         committer.manifests.clone_from(known);
         if tag.is_some()
@@ -148,7 +160,7 @@ impl Committer {
 
     pub(crate) fn finish_restore(&mut self) -> CommitResult<()> {
         self.ownership.is_restoring = false;
-        Ok(self.ownership.save(&self.data_dir)?)
+        Ok(self.ownership.save(&self.data_dir, &self.copy_dirs)?)
     }
 
     fn new(store: Store, data_dir: &Path, ownership: Ownership) -> Committer {
@@ -156,6 +168,7 @@ impl Committer {
             fenced: ownership.fenced_by.map(|by| fenced_message(store.url(), by)),
             store,
             data_dir: data_dir.to_path_buf(),
+            copy_dirs: Vec::new(),
             ownership,
             may_be_backup: false,
             tag: None,
@@ -220,7 +233,7 @@ impl Committer {
         let (epoch, ownership) = (root.journal.leader_epoch, &mut self.ownership);
         if (ownership.leader_epoch, ownership.fenced_by) != (epoch, None) {
             (ownership.leader_epoch, ownership.fenced_by, self.fenced) = (epoch, None, None);
-            ownership.save(&self.data_dir)?;
+            ownership.save(&self.data_dir, &self.copy_dirs)?;
         }
         Ok(())
     }
@@ -360,7 +373,7 @@ impl Committer {
         let root = stamped(root);
         let (pending, leader_epoch) = (Some(root.clone()), root.journal.leader_epoch);
         let ownership = Ownership { pending, leader_epoch, ..self.ownership.clone() };
-        ownership.save(&self.data_dir)?;
+        ownership.save(&self.data_dir, &self.copy_dirs)?;
         self.ownership = ownership;
         Ok(root)
     }
@@ -376,7 +389,7 @@ impl Committer {
         };
         if self.ownership.committed.is_none() {
             // From now on, a missing root is an error and not a first start.
-            ownership.save(&self.data_dir)?;
+            ownership.save(&self.data_dir, &self.copy_dirs)?;
         }
         self.dropped.extend(dropped_keys(&self.manifests, &manifests));
         self.dropped.truncate(DROPPED_MAX);
@@ -413,7 +426,7 @@ impl Committer {
         }
         // A standby has named its subdirectory after the first successor.
         let found = *self.ownership.fenced_by.get_or_insert(found.root.commit);
-        if let Err(error) = self.ownership.save(&self.data_dir) {
+        if let Err(error) = self.ownership.save(&self.data_dir, &self.copy_dirs) {
             tracing::error!("after a restart, only the store can tell that it is fenced: {error}");
         }
         CommitError::Fenced(self.fenced.insert(fenced_message(url, found)).clone())

@@ -1,6 +1,6 @@
 //! The file by which a data directory recognizes its own root in the bucket.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
@@ -8,11 +8,13 @@ use super::error::CommitError;
 use crate::format::identity::MetaProperties;
 use crate::format::remote::{BucketState, DOCUMENT_BYTES_MAX, Document, RootTopic, UploadId};
 use crate::log::datadir::META;
+use crate::server::copies::{self, FileCopy};
 use crate::server::remote::host::host;
 use crate::server::remote::store::{StoreError, StoreErrorKind};
+use crate::throttle::log_seldom;
 
 /// The file's name in the first data directory.
-pub(crate) const STATE_FILE: &str = "ringlog-remote-owner.json";
+pub(crate) const STATE_FILE: &str = copies::OWNER_FILE;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Ownership {
@@ -79,9 +81,25 @@ impl Ownership {
 
     /// Replaces the file durably. A full disk must not prevent the commit that frees it, so this
     /// may use the directory's reserve.
-    pub(super) fn save(&self, data_dir: &Path) -> Result<(), StoreError> {
-        let path = data_dir.join(STATE_FILE);
-        host().save(&path, &self.render()).map_err(|why| inaccessible(&path, &why))
+    /// Each of `copy_dirs` then gets a copy, or has none.
+    pub(super) fn save(&self, data_dir: &Path, copy_dirs: &[PathBuf]) -> Result<(), StoreError> {
+        let (path, content) = (data_dir.join(STATE_FILE), self.render());
+        host().save(&path, &content).map_err(|why| inaccessible(&path, &why))?;
+        let modified_ms = host().modified_ms(&path).unwrap_or(-1);
+        let mut copy = FileCopy { modified_ms, is_beside_original: true, content };
+        for dir in copy_dirs {
+            copy.is_beside_original = dir == data_dir;
+            let path = copies::path_of(dir, STATE_FILE);
+            if let Err(why) = host().save(&path, &copy.render()) {
+                log_seldom!(
+                    warn,
+                    "writing {}: {why}; this directory has no copy for now",
+                    path.display()
+                );
+                let _ = host().remove(&path).and_then(|()| host().open_dir(dir)?.sync());
+            }
+        }
+        Ok(())
     }
 }
 

@@ -103,14 +103,22 @@ pub(super) fn write_logs(
     Ok(report)
 }
 
-fn write_active(log: &ReplicaLog, batches: Vec<Vec<u8>>, epoch: i32) -> Result<(), StoreError> {
+pub(super) fn write_active(
+    log: &ReplicaLog,
+    batches: Vec<Vec<u8>>,
+    epoch: i32,
+) -> Result<(), StoreError> {
     let end = log.offsets().end;
     log.write(&file_name(end, FileKind::Log), segment_of(batches, end, epoch))
 }
 
 /// Lets `epoch` start at the restored end. The group coordinator lowers committed offsets to that
 /// point, as after any truncation.
-fn write_epochs(log: &ReplicaLog, older: &[EpochStart], epoch: i32) -> Result<(), StoreError> {
+pub(super) fn write_epochs(
+    log: &ReplicaLog,
+    older: &[EpochStart],
+    epoch: i32,
+) -> Result<(), StoreError> {
     let mut epochs = EpochCache::new();
     for start in older {
         epochs.assign(start.epoch, start.start_offset);

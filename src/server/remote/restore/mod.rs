@@ -8,6 +8,7 @@
 mod downloads;
 mod error;
 mod layout;
+mod lost;
 mod metadata;
 mod replica;
 mod replica_log;
@@ -30,6 +31,7 @@ use crate::io::process::lock::{DirLock, LOCK_FILE, WithoutLocks};
 use crate::log::datadir::UNFINISHED_MARKER;
 
 pub(super) use error::{DamagePolicy, failed};
+pub(crate) use lost::find_copies;
 pub(crate) use metadata::RestoreReport;
 pub(super) use replica::Replica;
 pub(super) use takeover::{Takeover, read_access};

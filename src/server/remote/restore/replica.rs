@@ -3,7 +3,7 @@
 //! What it has is known only in memory, and nothing in it counts before the restore has finished.
 //! So an update may fail at any request and be repeated, but a new process starts from nothing.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use super::downloads;
@@ -28,6 +28,8 @@ pub(crate) struct Replica {
     /// `syncfs` only reports write-back errors that occur after its descriptor was opened.
     handle: Box<dyn LocalDir>,
     logs: BTreeMap<PartitionPrefix, ReplicaLog>,
+    /// With this, the other logs are left out.
+    only: Option<BTreeSet<PartitionPrefix>>,
     downloaded_bytes: u64,
     synced_bytes: u64,
 }
@@ -60,9 +62,18 @@ impl Replica {
             dir: dir.into(),
             handle,
             logs: BTreeMap::new(),
+            only: None,
             downloaded_bytes: 0,
             synced_bytes: 0,
         })
+    }
+
+    pub(super) fn only(self, logs: BTreeSet<PartitionPrefix>) -> Replica {
+        Replica { only: Some(logs), ..self }
+    }
+
+    pub(super) fn find(&mut self, prefix: &PartitionPrefix) -> Option<&mut ReplicaLog> {
+        self.logs.get_mut(prefix)
     }
 
     pub fn dir(&self) -> &Path {
@@ -114,7 +125,7 @@ impl Replica {
         removed.map_err(failed("removing", &self.dir.join(UNFINISHED_MARKER)))
     }
 
-    fn aim_at(&mut self, view: &BucketView) -> Result<(), StoreError> {
+    pub(super) fn aim_at(&mut self, view: &BucketView) -> Result<(), StoreError> {
         let mut wanted = BTreeMap::new();
         for topic in &view.head.root.topics {
             let layout = TopicLayout::of(topic, &view.head);
@@ -122,6 +133,7 @@ impl Replica {
                 wanted.insert(topic.prefix(index), (topic, index, layout, *upload));
             }
         }
+        wanted.retain(|prefix, _| self.only.as_ref().is_none_or(|only| only.contains(prefix)));
         // A deleted topic goes first, because a new one may have its name.
         let mut deleted = self.logs.extract_if(.., |prefix, _| !wanted.contains_key(prefix));
         deleted.try_for_each(|(_, log)| log.remove())?;

@@ -45,6 +45,11 @@ impl SimulatedBucket {
         SimulatedBucket { line: Arc::default(), ..self.clone() }
     }
 
+    /// Returns another bucket with the same objects.
+    pub fn copy(&self) -> SimulatedBucket {
+        SimulatedBucket { objects: Arc::new(self.objects.fork()), ..SimulatedBucket::default() }
+    }
+
     /// Sets the time that a write takes for each KiB.
     pub fn slow_uploads(&self, us_per_kib: u32) {
         self.line.upload_us_per_kib.store(us_per_kib, Ordering::Relaxed);

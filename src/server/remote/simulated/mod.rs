@@ -3,6 +3,7 @@
 
 mod bucket;
 mod machine;
+mod operator;
 mod standby;
 
 use std::rc::Rc;
@@ -26,6 +27,7 @@ use crate::shard::upload::Inventory;
 use machine::SimulatedHost;
 
 pub use bucket::SimulatedBucket;
+pub use operator::SimulatedOperator;
 pub use standby::SimulatedStandby;
 
 pub struct SimulatedTiering {

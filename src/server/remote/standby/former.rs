@@ -7,12 +7,14 @@ use std::time::Duration;
 
 use super::fenced::FencedDir;
 use super::{POLL_MAX, Standby};
+use crate::format::damage::SUSPECTS_FLAG;
 use crate::format::journal;
 use crate::format::name::{PartitionDir, is_of_system};
 use crate::format::remote::{BucketState, Lease, LeaseState, UploadId};
 use crate::io::blocking::RESERVE_NAME;
 use crate::log::datadir::{CLEAN_MARKER, FENCED_PREFIX, META, REMOTE_CACHE_DIR, UNFINISHED_MARKER};
 use crate::server::access::ACCESS_FILE_NAME;
+use crate::server::copies;
 use crate::server::producer_ids;
 use crate::server::remote::commit::{CommitError, Committer, STATE_FILE, probe};
 use crate::server::remote::host::{host, if_found, now, sleep};
@@ -25,7 +27,7 @@ use crate::server::tuning::calibration;
 use crate::throttle::log_seldom;
 
 /// The beginnings of the names in a data directory, other than those of partitions and checkpoints.
-const OWN_NAMES: [&str; 11] = [
+const OWN_NAMES: [&str; 13] = [
     ACCESS_FILE_NAME,
     CLEAN_MARKER,
     META,
@@ -34,6 +36,8 @@ const OWN_NAMES: [&str; 11] = [
     UNFINISHED_MARKER,
     calibration::FILE_NAME,
     change_log::FILE_NAME,
+    copies::PREFIX,
+    SUSPECTS_FLAG,
     journal::DIR_NAME,
     producer_ids::FILE_NAME,
     topic_file::FILE_NAME,

@@ -155,6 +155,7 @@ impl UploadThread {
             params;
         let mut committer = Committer::open(store.clone(), first_dir).map_err(|e| e.to_string())?;
         committer.set_paired(config.is_standby);
+        committer.copy_state_to(dirs);
         if dirs.iter().any(|dir| divergence::has_replace_request(dir)) {
             committer.allow_backup();
         }

@@ -3,7 +3,7 @@
 
 use std::io;
 use std::ops::Range;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,6 +11,7 @@ use bytes::Bytes;
 
 use crate::format::batch::{BatchHeader, NO_TIMESTAMP};
 use crate::format::checksum::Crc32c;
+use crate::format::damage::Suspect;
 use crate::format::remote::{CHUNK_BYTES, ChunkRow};
 use crate::io::drive_budget::{DriveBudget, POLL_INTERVAL};
 use crate::server::remote::host::{LocalFile, host};
@@ -42,6 +43,7 @@ pub(super) struct ScannedRange {
 /// A file up to `end`, whose reads keep to its drive's budget.
 #[derive(Copy, Clone)]
 struct FilePrefix<'a> {
+    path: &'a Path,
     file: &'a dyn LocalFile,
     end: u64,
     budget: Option<&'a Arc<DriveBudget>>,
@@ -55,7 +57,8 @@ impl ReadAt for FilePrefix<'_> {
         {
             std::thread::sleep(Duration::from_micros(POLL_INTERVAL.0));
         }
-        self.file.read_at(into, pos)
+        let bytes = pos..pos + into.len() as u64;
+        self.file.read_at(into, pos).inspect_err(|error| report_read_error(self.path, bytes, error))
     }
 
     fn size(&self) -> io::Result<u64> {
@@ -77,13 +80,37 @@ pub(super) fn scan(
     drop_cache()?;
     let mut cutter = Cutter::new(range, emit);
     let budget = range.path.parent().and_then(|dir| DriveSetup::budget_of(drives, dir));
-    let source = FilePrefix { file: &*file, end: range.bytes.end, budget: budget.as_ref() };
+    let source = FilePrefix {
+        path: &range.path,
+        file: &*file,
+        end: range.bytes.end,
+        budget: budget.as_ref(),
+    };
     let walked = walk(source, range, &mut cutter);
     drop_cache()?;
     walked?;
     cutter.emit_part()?;
+    for row in cutter.rows.iter().filter(|row| row.is_damaged) {
+        let pos = range.bytes.start + row.position;
+        report_damage(&range.path, pos..pos + 1);
+    }
     let is_uncompacted = cutter.untouched_records == range.offsets.end - range.offsets.start;
     Ok(ScannedRange { rows: cutter.rows, crc: cutter.crc.value(), modified_ms, is_uncompacted })
+}
+
+/// Has the server inspect these bytes of a segment. The upload reports its own failure, so an error
+/// here is ignored.
+fn report_damage(path: &Path, bytes: Range<u64>) {
+    let report = Suspect::in_file(path, bytes).zip(path.parent());
+    for path in report.iter().flat_map(|(suspect, dir)| suspect.report_files(dir)) {
+        let _ = host().write(&path, &[]);
+    }
+}
+
+pub(super) fn report_read_error(path: &Path, bytes: Range<u64>, error: &io::Error) {
+    if error.raw_os_error() == Some(libc::EIO) {
+        report_damage(path, bytes);
+    }
 }
 
 fn walk(

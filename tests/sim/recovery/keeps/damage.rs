@@ -28,9 +28,9 @@ fn damage_is_reported_after_every_restart() {
         let (mut driver, said) = warnings(|| open(&world, params));
         assert!(driver.report.scanned_bytes < 200, "the damaged segment is not scanned");
         assert_eq!(lost(&mut driver), [2, 3]);
-        let told = with(&said, "damage: these offsets are lost");
+        let told = with(&said, "damage: these offsets are not served");
         assert_eq!(told.len(), 1, "said at each start: {said:#?}");
-        assert!(told[0].contains("`ringlog verify`"), "{}", told[0]);
+        assert!(told[0].contains("`ringlog repair`"), "{}", told[0]);
         driver.settle().unwrap();
         driver.stop().unwrap();
     }

@@ -269,7 +269,8 @@ fn records_of_a_response_that_a_failed_read_emptied_come_with_the_next() {
     keys.iter().for_each(|key| broker.append(*key, 10));
     broker.served.world.faults(|faults| {
         faults.is_resident = false;
-        faults.plan(On::Read, "t-1", 1, FaultEffect::Fail(Errno::EIO));
+        // After `EIO`, the fetch would try again by itself.
+        faults.plan(On::Read, "t-1", 1, FaultEffect::Fail(Errno::EINVAL));
     });
     let reply = consumer.fetch(&mut broker);
     assert_eq!(reply.errors(), [(0, Code::NONE), (1, Code::KAFKA_STORAGE_ERROR)]);

@@ -97,6 +97,11 @@ impl Lookup for SpanRead {
         }
         LookupStep::Read { file: self.chunk.file.id(), pos, max: (self.range.end - pos) as u32 }
     }
+
+    /// The caller drops the chunk, which is then downloaded again.
+    fn read_failed(&mut self, _: &mut Partition, _: Range<u64>) -> bool {
+        false
+    }
 }
 
 impl RemoteCursor {

@@ -14,6 +14,7 @@ use crate::format::remote::{TICK_OBJECT_BYTES, TickExtent};
 use crate::format::stored;
 use crate::server::remote::host::{blocking, host};
 use crate::server::remote::store::{StoreError, StoreErrorKind};
+use crate::server::remote::upload::scan::report_read_error;
 use crate::server::remote::upload::shared::UploadContext;
 use crate::shard::catalogue::{Marks, STATE_POISONED};
 use crate::shard::upload::UnwrittenRange;
@@ -158,7 +159,9 @@ impl ExtentRead {
         // A buffered read that races with a direct write can leave a stale page in the cache.
         let drop_cache = || if self.is_direct { file.drop_cache() } else { Ok(()) };
         drop_cache()?;
-        let read = read_full(&file, into, self.extent.position);
+        let bytes = self.extent.position..self.extent.position + into.len() as u64;
+        let read = read_full(&file, into, bytes.start);
+        let read = read.inspect_err(|error| report_read_error(&self.path, bytes, error));
         drop_cache()?;
         if read? < into.len() { Err(io::ErrorKind::UnexpectedEof.into()) } else { Ok(()) }
     }

@@ -1,0 +1,121 @@
+//! Delimits the damage in a part of a segment: for an open log whose reader has met some, for the
+//! listed ranges at a start, and for a repair. It reads what the drive has, and changes nothing.
+
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+
+use super::cursor::FileCursor;
+use super::order::{IndexHints, OffsetBounds};
+use super::resync::first_offset;
+use super::{Fault, path_of, with_file};
+use crate::format::batch::BatchHeader;
+use crate::format::damage::UNREADABLE;
+use crate::format::name::FileKind;
+use crate::io::blocking::BlockingFs;
+use crate::io::unreadable::UnreadableBlocks;
+use crate::io::{Errno, Io};
+use crate::log::Damage;
+use crate::log::durable::marks::Mark;
+use crate::types::Offset;
+
+/// An inspection gives up after 16 MiB of unreadable blocks: that drive is dead, and not worn.
+const UNREADABLE_BLOCKS_MAX: usize = 4096;
+
+/// A part of a segment that is to be inspected.
+#[derive(Debug)]
+pub struct Inspection {
+    pub(in crate::log) dir: PathBuf,
+    pub base: Offset,
+    /// The offset and the position up to which the segment is flushed.
+    pub(in crate::log) end: Offset,
+    pub(in crate::log) end_pos: u64,
+    pub(in crate::log) bytes: Range<u64>,
+    /// The offset index, if its file may lack entries.
+    pub(in crate::log) index: Option<Vec<u8>>,
+}
+
+#[derive(Debug)]
+pub struct Findings {
+    /// The bytes that were inspected, which are whole batches.
+    pub bytes: Range<u64>,
+    pub damage: Vec<Damage>,
+}
+
+impl Inspection {
+    pub fn run<I: Io>(self, b: &mut BlockingFs<'_, I>) -> Result<Findings, Errno> {
+        let Inspection { dir, base, end, end_pos, bytes, index } = self;
+        with_file(b, &path_of(&dir, base, FileKind::Log), |b, file| {
+            // The page cache may have a good copy of bad bytes, or a failed folio around good ones.
+            b.drop_cache(file)?;
+            b.io.advise_random(file);
+            let unreadable = UnreadableBlocks::at_most(UNREADABLE_BLOCKS_MAX);
+            let cursor = FileCursor::tolerant(file, end_pos, unreadable);
+            let order = OffsetBounds { base, next_base: Some(end), flushed: end };
+            let mut scan = DamageScan::new(&dir, cursor, order);
+            scan.hints = scan.hints.with_entries(index);
+            scan.at = scan.hints.batch_before(b, &mut scan.cursor, bytes.start.min(end_pos))?;
+            let (from, mut damage) = (scan.at.pos, Vec::new());
+            while scan.at.pos < bytes.end {
+                match scan.next(b)? {
+                    Some(ScanItem::Damage(found)) => damage.push(found),
+                    Some(ScanItem::Batch { .. }) => {}
+                    None => break,
+                }
+            }
+            Ok(Findings { bytes: from..scan.at.pos, damage })
+        })
+    }
+}
+
+pub(super) enum ScanItem {
+    Batch { pos: u64, header: BatchHeader },
+    Damage(Damage),
+}
+
+/// Divides a segment into valid batches and damage.
+pub(super) struct DamageScan {
+    pub cursor: FileCursor,
+    /// The end of the last item.
+    pub at: Mark,
+    order: OffsetBounds,
+    hints: IndexHints,
+}
+
+impl DamageScan {
+    pub fn new(dir: &Path, cursor: FileCursor, order: OffsetBounds) -> DamageScan {
+        let hints = IndexHints::new(order, path_of(dir, order.base, FileKind::OffsetIndex));
+        DamageScan { cursor, at: Mark { end: order.base, pos: 0 }, order, hints }
+    }
+
+    /// Returns `None` at the end of the file, and at readable bytes that may be a torn tail.
+    pub fn next<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) -> Result<Option<ScanItem>, Errno> {
+        let (Mark { end: first, pos }, DamageScan { cursor, order, .. }) = (self.at, &mut *self);
+        if pos >= cursor.len {
+            return Ok(None);
+        }
+        let fault = match order.verify(b, cursor, pos, first, false)? {
+            Ok(header) => {
+                let end = Offset::new(header.next_offset()).expect("it is above the expected one");
+                self.at = Mark { end, pos: pos + header.total_len() as u64 };
+                return Ok(Some(ScanItem::Batch { pos, header }));
+            }
+            Err(fault) => fault,
+        };
+        if first >= order.flushed && !order.is_sealed() && fault != Fault::UNREADABLE {
+            return Ok(None);
+        }
+        self.at = match self.hints.next_batch(b, &mut self.cursor, pos, first)? {
+            Some((pos, header)) => {
+                Mark { end: first_offset(b, &mut self.cursor, pos, &header, first)?, pos }
+            }
+            None => {
+                let end = self.order.next_base.unwrap_or(self.order.flushed);
+                Mark { end: end.max(first), pos: self.cursor.len }
+            }
+        };
+        let Mark { end: next, pos: end_pos } = self.at;
+        let reason =
+            self.cursor.first_unreadable(pos..end_pos).map_or(fault.reason(), |_| UNREADABLE);
+        Ok(Some(ScanItem::Damage(Damage { pos, end_pos, first, next, reason })))
+    }
+}

@@ -1,0 +1,211 @@
+//! Replaces a damaged segment. The new file is written as `.log.cleaned`, which a start removes,
+//! and one rename commits it. The side files are durable before that, and the indexes are absent
+//! across it, so a crash leaves the old or the new segment, and at worst a scan for the next start.
+
+use std::path::{Path, PathBuf};
+
+use super::{DamagedRange, DamagedSegment, StoppedLog, filler, transaction_losses};
+use crate::format::checkpoint::EpochCache;
+use crate::format::cut_name::CutReason;
+use crate::format::damage::{self as damage_file, DamageRow, UNREADABLE};
+use crate::format::index::IndexBuilder;
+use crate::format::name::{FileKind, FileState, SegmentFile};
+use crate::format::remote::{
+    COMPACTED_FILE, DOCUMENT_BYTES_MAX, Document, SAVED_MANIFEST_FILE, SavedManifest,
+};
+use crate::io::blocking::BlockingFs;
+use crate::io::unreadable::{NewFile, UnreadableBlocks};
+use crate::io::{Errno, Io};
+use crate::log::Damage;
+use crate::log::recovery::cursor::FileCursor;
+use crate::log::recovery::cut::{self, CutPoint};
+use crate::log::recovery::inspect::{DamageScan, ScanItem};
+use crate::log::recovery::order::OffsetBounds;
+use crate::log::recovery::{OpenError, damage, epochs, listing, path_of, remove_file, with_file};
+
+const INDEXES: [FileKind; 2] = [FileKind::OffsetIndex, FileKind::TimeIndex];
+
+/// Gives up the segment's lost ranges, and restores the others. Returns the side files.
+pub fn rewrite_segment<I: Io>(
+    b: &mut BlockingFs<'_, I>,
+    log: &StoppedLog,
+    segment: &DamagedSegment,
+) -> Result<Vec<PathBuf>, OpenError> {
+    let (dir, base) = (&log.dir, segment.base);
+    let path = path_of(dir, base, FileKind::Log);
+    let new = SegmentFile { offset: base.get(), kind: FileKind::Log, state: FileState::Cleaned };
+    let new = dir.join(new.to_string());
+    let stored_epochs = epochs::read(b, dir, 0)?.unwrap_or_default();
+    write_log(b, log, segment, &stored_epochs, &new).map_err(OpenError::io("writing", &new))?;
+    let indexes = build_indexes(b, log, segment, &new).map_err(OpenError::io("checking", &new))?;
+    let side_files = set_aside(b, dir, segment).map_err(OpenError::io("setting aside", &path))?;
+    begin_epoch_if_needed(b, dir, segment, stored_epochs)?;
+    note_change_for_uploader(b, dir, segment)?;
+    if segment.is_journaled {
+        update_list(b, dir, segment)?;
+    }
+    let index_paths = INDEXES.map(|kind| path_of(dir, base, kind));
+    // A new index would tell recovery that the segments before it were flushed.
+    let had_indexes = index_paths.iter().any(|path| b.stat(path).is_ok());
+    // The indexes of a missing segment are its only trace, until its file is back.
+    if segment.len.is_some() {
+        index_paths.iter().try_for_each(|path| remove_file(b, path))?;
+    }
+    b.sync_dir(dir).map_err(OpenError::io("syncing", dir))?;
+    b.rename(&new, &path).map_err(OpenError::io("renaming", &new))?;
+    b.sync_dir(dir).map_err(OpenError::io("syncing", dir))?;
+    for (path, bytes) in index_paths.iter().zip(indexes).filter(|_| had_indexes) {
+        b.replace_file(path, &bytes).map_err(OpenError::io("writing", path))?;
+    }
+    update_list(b, dir, segment).map(|()| side_files)
+}
+
+fn write_log<I: Io>(
+    b: &mut BlockingFs<'_, I>,
+    log: &StoppedLog,
+    segment: &DamagedSegment,
+    epochs: &EpochCache,
+    new: &Path,
+) -> Result<(), Errno> {
+    let markers = transaction_losses(b, log, segment).markers;
+    let replacement = |range: &DamagedRange| {
+        let lost = range.lost().filter(|_| !segment.is_journaled).unwrap_or_default();
+        [range.copy.clone(), filler::batches(lost, &markers, epochs.entries(), range.timestamp)]
+            .concat()
+    };
+    let old = path_of(&log.dir, segment.base, FileKind::Log);
+    NewFile::write(b, new, |b, into| {
+        if segment.len.is_none() {
+            return segment.ranges.iter().try_for_each(|range| into.append(b, &replacement(range)));
+        }
+        with_file(b, &old, |b, file| {
+            let (mut pos, mut unreadable) = (0, UnreadableBlocks::default());
+            for range in &segment.ranges {
+                unreadable.copy(b, file, pos..range.damage.pos, into)?;
+                into.append(b, &replacement(range))?;
+                let copy_end = range.damage.pos + range.copy.len() as u64;
+                pos = if segment.is_journaled { copy_end } else { range.damage.end_pos };
+            }
+            unreadable.copy(b, file, pos..segment.kept_len, into)
+        })?;
+        // Retention goes by this time too.
+        let modified_ms = b.stat(&old)?.modified_ms;
+        b.io.set_modified(new, modified_ms)
+    })
+}
+
+/// Reads the new file back, and returns its indexes. Fails if it has damage that the survey has not
+/// seen, because a further sector has become unreadable since.
+fn build_indexes<I: Io>(
+    b: &mut BlockingFs<'_, I>,
+    log: &StoppedLog,
+    segment: &DamagedSegment,
+    new: &Path,
+) -> Result<[Vec<u8>; 2], Errno> {
+    let end = segment.ranges.iter().map(|range| range.copy_end).fold(segment.end, Ord::max);
+    let order = OffsetBounds { base: segment.base, next_base: segment.next_base, flushed: end };
+    let is_known = |found: Damage| {
+        let mut known = segment.ranges.iter().filter(|_| segment.is_journaled);
+        known.any(|range| range.damage.pos <= found.pos && found.end_pos <= range.damage.end_pos)
+    };
+    with_file(b, new, |b, file| {
+        let mut scan = DamageScan::new(&log.dir, FileCursor::new(file, b.len(file)?), order);
+        let mut builder = IndexBuilder::new(segment.base.get(), log.limits);
+        let (mut offsets, mut times) = (Vec::new(), Vec::new());
+        while let Some(item) = scan.next(b)? {
+            let entries = match item {
+                ScanItem::Batch { pos, header } => {
+                    builder.on_batch(pos, header.last_offset(), header.max_timestamp)
+                }
+                ScanItem::Damage(found) if is_known(found) => None,
+                ScanItem::Damage(_) => return Err(Errno::EIO),
+            };
+            if let Some((entry, time)) = entries {
+                offsets.extend(entry.encode());
+                times.extend(time.into_iter().flat_map(|time| time.encode()));
+            }
+        }
+        times.extend(builder.close().into_iter().flat_map(|time| time.encode()));
+        Ok([offsets, times])
+    })
+}
+
+/// Saves the damaged bytes. Unreadable ones cannot be copied, so the whole old file gets a second
+/// name then, which also keeps its bad sectors from being used again.
+fn set_aside<I: Io>(
+    b: &mut BlockingFs<'_, I>,
+    dir: &Path,
+    segment: &DamagedSegment,
+) -> Result<Vec<PathBuf>, Errno> {
+    let (base, old) = (segment.base, path_of(dir, segment.base, FileKind::Log));
+    if segment.ranges.iter().any(|range| range.damage.is_unreadable()) {
+        let side = cut::side_path(b, dir, CutPoint { base, pos: 0, reason: UNREADABLE })?;
+        return b.io.link(&old, &side).map(|()| vec![side]);
+    }
+    let save = |range: &DamagedRange| {
+        let Damage { pos, end_pos, reason, .. } = range.damage;
+        let side = cut::side_path(b, dir, CutPoint { base, pos, reason })?;
+        with_file(b, &old, |b, file| cut::copy(b, file, pos, end_pos, &side)).map(|()| side)
+    };
+    segment.ranges.iter().filter(|_| segment.len.is_some()).map(save).collect()
+}
+
+/// Begins a leader epoch if the log may use lost offsets again, so that consumers notice.
+fn begin_epoch_if_needed<I: Io>(
+    b: &mut BlockingFs<'_, I>,
+    dir: &Path,
+    segment: &DamagedSegment,
+    mut cache: EpochCache,
+) -> Result<(), OpenError> {
+    let lost =
+        segment.ranges.iter().filter(|range| range.is_open_ended).find_map(DamagedRange::lost);
+    // Without the file, the start raises the epoch itself.
+    let Some((lost, latest)) = lost.zip(cache.latest()) else { return Ok(()) };
+    cache.truncate_end(lost.end);
+    cache.assign(latest.epoch.saturating_add(1), lost.end);
+    epochs::write(b, dir, &cache)
+}
+
+/// Lets the uploader replace the bucket's copy, as after compaction. It has the same damage.
+fn note_change_for_uploader<I: Io>(
+    b: &mut BlockingFs<'_, I>,
+    dir: &Path,
+    segment: &DamagedSegment,
+) -> Result<(), OpenError> {
+    let mut read = |name| b.read_file(&dir.join(name), DOCUMENT_BYTES_MAX).ok().flatten();
+    let saved = read(SAVED_MANIFEST_FILE).and_then(|bytes| SavedManifest::parse(&bytes).ok());
+    let mut rows = saved.iter().flat_map(|saved| &saved.manifest.segments);
+    let Some(row) = rows.find(|row| row.base == segment.base.get() && segment.has_loss()) else {
+        return Ok(());
+    };
+    let known = read(COMPACTED_FILE).and_then(|bytes| String::from_utf8(bytes).ok()?.parse().ok());
+    let (path, end) = (dir.join(COMPACTED_FILE), row.end.max(known.unwrap_or(0)));
+    b.replace_file(&path, end.to_string().as_bytes()).map_err(OpenError::io("writing", path))
+}
+
+/// Replaces the segment's rows and reports. Damage that stays is listed, or recovery would take it
+/// for a torn tail and cut all that follows.
+fn update_list<I: Io>(
+    b: &mut BlockingFs<'_, I>,
+    dir: &Path,
+    segment: &DamagedSegment,
+) -> Result<(), OpenError> {
+    let (base, path) = (segment.base.get(), dir.join(damage_file::FILE_NAME));
+    let mut rows = damage::read(b, dir)?.unwrap_or_default();
+    rows.retain(|row| row.base != base);
+    rows.extend(segment.ranges.iter().filter(|_| segment.is_journaled).filter_map(|range| {
+        let (lost, pos) = (range.lost()?, range.damage.pos + range.copy.len() as u64);
+        let (end_pos, reason) = (range.damage.end_pos, CutReason::Checksum);
+        Some(DamageRow { base, pos, end_pos, first: lost.start, next: lost.end, reason })
+    }));
+    rows.sort_by_key(|row| (row.base, row.pos));
+    if rows.is_empty() {
+        remove_file(b, &path)?;
+    } else {
+        let text = damage_file::render(&rows);
+        b.replace_file(&path, text.as_bytes()).map_err(OpenError::io("writing", path))?;
+    }
+    let reports = listing::side_files(b, dir)?.suspects.into_iter().filter(|one| one.base == base);
+    reports.into_iter().try_for_each(|one| remove_file(b, &dir.join(one.file_name())))?;
+    b.sync_dir(dir).map_err(OpenError::io("syncing", dir))
+}

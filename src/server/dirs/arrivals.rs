@@ -1,0 +1,34 @@
+//! Completes or undoes the moves that an interrupted `ringlog dirs` has left.
+//!
+//! A move copies its partition to a `-future` directory, which has that name only once it is whole.
+//! Then the topic file lists the new place, the source is removed, and the copy gets its final
+//! name. So a source that still exists wins, and no start ever deletes one.
+
+use super::DirResult;
+use super::loaded_dir::LoadedDir;
+use crate::format::identity::render_uuid;
+use crate::io::Io;
+use crate::io::blocking::BlockingFs;
+use crate::server::topic_file::{TopicFile, topic_id};
+
+pub(super) fn settle<I: Io>(
+    b: &mut BlockingFs<'_, I>,
+    dirs: &mut [&mut LoadedDir],
+    file: &TopicFile,
+) -> DirResult {
+    for at in 0..dirs.len() {
+        let id = render_uuid(dirs[at].id());
+        let number = file.directories.iter().find(|dir| dir.id == id).map(|dir| dir.number);
+        for arrival in dirs[at].take_arrivals() {
+            let index = arrival.index;
+            let topic = file.topics.iter().find(|topic| topic_id(&topic.id) == arrival.topic_id);
+            let topic = topic.filter(|topic| {
+                number.is_some()
+                    && file.listed_number(topic, index) == number
+                    && !dirs.iter().any(|dir| dir.holds(&topic.name, arrival.topic_id, index))
+            });
+            dirs[at].end_arrival(b, arrival, topic.map(|topic| topic.name.as_str()))?;
+        }
+    }
+    Ok(())
+}

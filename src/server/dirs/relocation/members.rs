@@ -1,0 +1,249 @@
+//! Locks and reads the directories of a relocation, and finds the newest list of topics in them.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use crate::format::identity::{MetaProperties, render_uuid};
+use crate::io::Io;
+use crate::io::blocking::BlockingFs;
+use crate::io::process::lock::{DirLock, LockError};
+use crate::log::datadir::{DataDir, META, UNFINISHED_MARKER};
+use crate::server::copies;
+use crate::server::dirs::loaded_dir::{FoundPartition, LoadedDir};
+use crate::server::dirs::open_dirs::Locker;
+use crate::server::dirs::{arrivals, topic_list};
+use crate::server::topic_file::{Directory, FILE_NAME, TopicFile, absolute, topic_id};
+
+pub(super) struct Member {
+    pub path: PathBuf,
+    pub is_leaving: bool,
+    /// `None` for a new directory, and for a leaving one that cannot be read.
+    pub loaded: Option<LoadedDir>,
+    meta: Option<MetaProperties>,
+    failure: Option<String>,
+    _lock: Option<DirLock>,
+}
+
+pub(super) struct Members {
+    /// The staying directories in their order, and then the leaving ones.
+    pub all: Vec<Member>,
+    pub file: TopicFile,
+    /// The directory from which `file` is.
+    pub file_dir: PathBuf,
+    /// An earlier command has left something to finish.
+    pub was_interrupted: bool,
+    /// The paths that the operator wants removed.
+    named: Vec<PathBuf>,
+}
+
+impl Members {
+    pub fn open<I: Io>(
+        b: &mut BlockingFs<'_, I>,
+        staying: &[PathBuf],
+        leaving: &[PathBuf],
+        lock: Locker<'_>,
+    ) -> Result<Members, String> {
+        let (mut all, named) =
+            (Vec::<Member>::new(), Vec::from_iter(leaving.iter().map(|it| absolute(it))));
+        let paths = staying.iter().map(|path| (absolute(path), false));
+        for (path, is_leaving) in paths.chain(named.iter().map(|path| (path.clone(), true))) {
+            if !all.iter().any(|one| one.path == path) {
+                all.push(Member::open(b, path, is_leaving, lock)?);
+            }
+        }
+        let (file_dir, file) = newest_list(b, &all)?;
+        let has_list = |one: &&Member| b.stat(&one.path.join(FILE_NAME)).is_ok();
+        let was_interrupted = all.iter().filter(has_list).count() > 1
+            || all.iter().any(|one| one.loaded.as_ref().is_some_and(LoadedDir::has_arrivals));
+        let mut members = Members { all, file, file_dir, was_interrupted, named };
+        members.check(b)?;
+        let mut loaded =
+            Vec::from_iter(members.all.iter_mut().filter_map(|one| one.loaded.as_mut()));
+        arrivals::settle(b, &mut loaded, &members.file).map_err(|error| error.to_string())?;
+        Ok(members)
+    }
+
+    fn check<I: Io>(&self, b: &mut BlockingFs<'_, I>) -> Result<(), String> {
+        let ids = BTreeSet::from_iter(
+            self.all.iter().filter_map(|one| one.meta.as_ref()?.cluster_id.as_ref()),
+        );
+        if ids.len() > 1 {
+            return Err(
+                "these directories have different cluster ids: name only those of one server"
+                    .into(),
+            );
+        }
+        for one in
+            self.staying().filter(|one| one.meta.is_none() && !self.named.contains(&one.path))
+        {
+            if self.file.directory_at(&one.path).is_some() {
+                let path = one.path.display();
+                return Err(format!(
+                    "{path} was in use, and is empty now: mount it, or remove it too"
+                ));
+            }
+        }
+        let is_absent = |dir: &&Directory| !self.has(dir) && !self.named.contains(&dir.path);
+        if let Some(absent) = self.file.directories.iter().find(is_absent) {
+            return Err(format!(
+                "the server also has {}: give it with --data-dir, or else remove it by `ringlog \
+                 dirs remove`",
+                absent.path.display()
+            ));
+        }
+        let ids =
+            self.all.iter().filter_map(|one| Some((&*one.path, one.meta.as_ref()?.directory_id?)));
+        let (own, others): (Vec<_>, Vec<_>) = ids.partition(|(path, _)| *path == self.file_dir);
+        for first in own {
+            topic_list::check_not_replaced(b, first, &self.file, &others)
+                .map_err(|error| error.to_string())?;
+        }
+        let has_original = b.stat(&self.file_dir.join(FILE_NAME)).is_ok();
+        if self.named.is_empty() && !(has_original && self.file_dir == self.all[0].path) {
+            return Err(
+                "the first --data-dir has no topic file: give them in the server's order".into()
+            );
+        }
+        Ok(())
+    }
+
+    pub fn staying(&self) -> impl Iterator<Item = &Member> {
+        self.all.iter().filter(|one| !one.is_leaving)
+    }
+
+    fn has(&self, dir: &Directory) -> bool {
+        self.all.iter().any(|one| one.is(dir))
+    }
+
+    /// The numbers of the listed directories that the operator has named, by path or by content.
+    pub fn named_numbers(&self) -> BTreeSet<u16> {
+        let is_named = |dir: &&Directory| match self.all.iter().find(|one| one.is(dir)) {
+            Some(found) => self.named.contains(&found.path),
+            None => self.named.contains(&dir.path),
+        };
+        self.file.directories.iter().filter(is_named).map(|dir| dir.number).collect()
+    }
+
+    /// Those of them that do not stay. One that stays only gives up the partitions that it lacks.
+    pub fn removed_numbers(&self) -> BTreeSet<u16> {
+        let stays = |number: &u16| {
+            self.file.directory(*number).is_some_and(|dir| self.staying().any(|one| one.is(dir)))
+        };
+        self.named_numbers().into_iter().filter(|number| !stays(number)).collect()
+    }
+
+    /// The directory that has this partition of a listed topic, and a staying one if possible.
+    pub fn holder(&self, topic: &str, index: u32) -> Option<&Member> {
+        let id = topic_id(&self.file.find(topic).filter(|it| index < it.partitions)?.id);
+        self.all
+            .iter()
+            .find(|one| one.loaded.as_ref().is_some_and(|dir| dir.holds(topic, id, index)))
+    }
+
+    /// Returns false for a directory that is new, or was given up earlier.
+    pub fn is_listed(&self, member: &Member) -> bool {
+        self.file.directories.iter().any(|dir| member.is(dir))
+    }
+
+    pub fn meta(&self) -> Option<&MetaProperties> {
+        self.all.iter().find_map(|one| one.meta.as_ref())
+    }
+
+    pub fn notes(&self) -> Vec<String> {
+        let mut notes = Vec::new();
+        for one in self.all.iter().filter(|one| one.is_leaving) {
+            let path = one.path.display();
+            notes.extend(one.failure.as_ref().map(|why| format!("{path} cannot be read: {why}")));
+            for FoundPartition { topic, index, .. } in
+                one.loaded.iter().flat_map(LoadedDir::partitions)
+            {
+                if self.holder(topic, *index).is_none_or(|holder| holder.path != one.path) {
+                    notes.push(format!(
+                        "{topic}-{index} is left in {path}: it is outdated, or of no listed topic"
+                    ));
+                }
+            }
+        }
+        notes
+    }
+}
+
+impl Member {
+    fn open<I: Io>(
+        b: &mut BlockingFs<'_, I>,
+        path: PathBuf,
+        is_leaving: bool,
+        lock: Locker<'_>,
+    ) -> Result<Member, String> {
+        // A mistyped path must not send a drive's data to the root file system.
+        if !is_leaving && let Err(errno) = b.stat(&path) {
+            return Err(format!(
+                "{}: {errno}; mount or create a new directory first",
+                path.display()
+            ));
+        }
+        let _lock = match lock(&path) {
+            // A drive that has failed may be read-only, or gone.
+            Err(LockError::Failed { .. }) if is_leaving => None,
+            locked => locked.map_err(|error| format!("{error}; stop the server first"))?,
+        };
+        let mut member =
+            Member { path, is_leaving, loaded: None, meta: None, failure: None, _lock };
+        match member.read(b) {
+            Err(why) if !is_leaving => return Err(why),
+            Ok(()) if is_leaving && member.meta.is_none() => {
+                member.failure = Some(format!("it has no {META}"))
+            }
+            read => member.failure = read.err(),
+        }
+        Ok(member)
+    }
+
+    fn read<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) -> Result<(), String> {
+        let path = &self.path;
+        if b.stat(&path.join(UNFINISHED_MARKER)).is_ok() {
+            return Err(format!(
+                "{} belongs to a standby or an unfinished restore",
+                path.display()
+            ));
+        }
+        let _read_reports_errors = copies::refresh(b, &[path], META);
+        self.meta = DataDir::new(path).read_meta(b).map_err(|error| error.to_string())?;
+        let Some(meta) = &self.meta else { return Ok(()) };
+        let id = meta.directory_id.ok_or_else(|| {
+            format!("{} has no directory.id: start the server on it once", path.display())
+        })?;
+        self.loaded = Some(LoadedDir::read(b, path, id).map_err(|error| error.to_string())?);
+        Ok(())
+    }
+
+    fn is(&self, dir: &Directory) -> bool {
+        self.meta
+            .as_ref()
+            .and_then(|meta| meta.directory_id)
+            .is_some_and(|id| render_uuid(id) == dir.id)
+    }
+}
+
+/// Returns the newest topic file, or else the newest copy, with its directory.
+fn newest_list<I: Io>(
+    b: &mut BlockingFs<'_, I>,
+    all: &[Member],
+) -> Result<(PathBuf, TopicFile), String> {
+    let (known, mut lists) =
+        (Vec::from_iter(all.iter().filter(|one| one.meta.is_some())), Vec::new());
+    for one in &known {
+        match topic_list::read(b, &[&one.path]) {
+            Err(error) if !one.is_leaving => return Err(error.to_string()),
+            read => lists.extend(read.ok().flatten().map(|file| (one.path.clone(), file))),
+        }
+    }
+    let paths: Vec<&Path> = known.iter().map(|one| one.path.as_path()).collect();
+    let copy = || topic_list::newest_copy(b, &paths).map(|(dir, file)| (dir.to_path_buf(), file));
+    lists.into_iter().max_by_key(|(_, file)| file.generation).or_else(copy).ok_or_else(|| {
+        "none of these directories has the topic file or a copy of it: name all that the server \
+         keeps with --data-dir. If the only list is lost, start the server with the others, and it \
+         finds their topics without the settings"
+            .to_owned()
+    })
+}
