@@ -13,7 +13,7 @@ use super::audit::audit;
 use super::writer::{Habits, run_writer};
 use super::{
     COMPACT_EAGERLY, KEPT, KEYS, LOGS, PLAIN, Scene, Simulation, disk, pressure, reassignments,
-    remote_acks, standbys, topic_batches,
+    remote_acks, standbys, topic_batches, wear,
 };
 use crate::settings::values::{Change, TIERED, random_changes, random_tiering_changes};
 use crate::support::kafka::frame;
@@ -45,6 +45,8 @@ const ACTIONS: &[(u64, Action)] = &[
     (4, |it, _| it.spawn_alone(Role::Mover, reassignments::move_one)),
     (2, plan_fault),
     (2, fill_disk),
+    (3, wear::spoil_for_a_while),
+    (1, wear::kill_dir),
     (1, |it, _| it.spawn_alone(Role::SlowDisk, disk::slow_down)),
     (4, pressure::hold_buffers),
     (1, disturb_store),

@@ -10,7 +10,7 @@ use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 
 use super::ledger::Found;
-use super::{LOGS, Scene, reassignments};
+use super::{LOGS, Scene, reassignments, wear};
 use crate::support::kafka::{fetch, fetched, frame};
 use crate::transactions::client::{Client, is_retriable};
 use crate::transactions::consumer::log_start;
@@ -27,21 +27,20 @@ pub async fn audit(scene: Rc<Scene>, log: usize) {
 }
 
 async fn try_audit(scene: &Scene, client: &mut Client, log: usize) -> Option<()> {
-    let name @ (topic, index) = LOGS[log];
+    let name = LOGS[log];
     let due = scene.ledger().due(log);
     let damaged = scene.ledger().damaged(log).to_vec();
     let (mut position, mut found) = (0, BTreeMap::new());
     loop {
         // Damage may cost its own batch, and nothing before or after it.
         while let Some(lost) = damaged.iter().find(|offsets| offsets.contains(&position)) {
+            probe(scene, client, log, position).await?;
+            scene.ledger().is_current(&due).then_some(())?;
             position = lost.end;
             scene.count("reads around damage");
         }
-        let mut request = FetchRequest { max_bytes: 1 << 20, ..fetch(&[(index, position)]) };
-        request.topics[0].topic = topic.into();
         let shard = scene.network.leader(name);
-        client.send(shard, &frame(FETCH_VERSION, request, &[])).await;
-        let (batches, head) = fetched(FETCH_VERSION, &client.receive(shard).await?).remove(0);
+        let (batches, head) = fetch_at(client, name, position).await?;
         scene.ledger().is_current(&due).then_some(())?;
         if head.error_code == Code::OFFSET_OUT_OF_RANGE {
             let start = log_start(client, name).await;
@@ -80,6 +79,35 @@ async fn try_audit(scene: &Scene, client: &mut Client, log: usize) -> Option<()>
             return Some(());
         }
     }
+}
+
+async fn fetch_at(
+    client: &mut Client,
+    name: (&str, i32),
+    position: i64,
+) -> Option<(Vec<u8>, FetchedPartition)> {
+    let mut request = FetchRequest { max_bytes: 1 << 20, ..fetch(&[(name.1, position)]) };
+    request.topics[0].topic = name.0.into();
+    let shard = client.network.leader(name);
+    client.send(shard, &frame(FETCH_VERSION, request, &[])).await;
+    Some(fetched(FETCH_VERSION, &client.receive(shard).await?).remove(0))
+}
+
+/// Fetches damaged offsets. They must not be served as they are once they are listed.
+async fn probe(scene: &Scene, client: &mut Client, log: usize, position: i64) -> Option<()> {
+    let is_listed =
+        || wear::listed(&scene.network.world, log).iter().any(|it| it.contains(&position));
+    let was_listed = is_listed();
+    let (batches, head) = fetch_at(client, LOGS[log], position).await?;
+    if head.error_code.0 == ErrorCode::CorruptMessage.code()
+        || head.error_code == Code::KAFKA_STORAGE_ERROR
+    {
+        scene.refused.borrow_mut().push((log, position));
+    }
+    let is_damage = scan(&batches).next().is_some_and(|batch| !batch.crc_ok());
+    assert!(!(is_damage && was_listed && is_listed()), "{:?} serves {position}", LOGS[log]);
+    scene.count_if(was_listed, "fetches of listed damage");
+    Some(())
 }
 
 /// Adds the records from `position` on that are outside transactions, and returns the next

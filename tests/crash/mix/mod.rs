@@ -3,7 +3,8 @@
 //! and the uploader copies. Disks fail, fill up, slow down and rot. The server is stopped, killed
 //! or loses the power, also while it starts. With `standbys`, the topics have `remote.acks`, and
 //! the same promises must outlast the machine. Odd seeds create `plain` without that setting, and
-//! `remote_acks` switches it. `pressure` gives most processes tiny limits.
+//! `remote_acks` switches it. `pressure` gives most processes tiny limits. `wear` damages
+//! the files, and `maintenance` repairs and moves them.
 //!
 //! | Topic   | Has                                                                              |
 //! |---------|----------------------------------------------------------------------------------|
@@ -20,13 +21,16 @@ mod actions;
 mod audit;
 mod consumers;
 mod disk;
+mod final_check;
 mod ledger;
+mod maintenance;
 mod member;
 mod pressure;
 mod reassignments;
 mod remote_acks;
 mod standbys;
 mod topic_batches;
+mod wear;
 mod writer;
 
 use std::cell::{Cell, RefCell, RefMut};
@@ -43,8 +47,6 @@ use ringlog::internals::simulation::SimulatedBucket;
 use ringlog::io::host::kernel::Version;
 use ringlog::io::sim::{Prng, World};
 use ringlog::log::datadir::META;
-use ringlog::protocol::api::Message;
-use ringlog::protocol::stats::{RemoteRequest, RemoteResponse};
 use ringlog::server::config::{Flags, FlushMethodFlag, IoFlag, PreallocFlag};
 use ringlog::server::control::Phase;
 use ringlog::shard::JournalConfig;
@@ -55,13 +57,9 @@ use tracing::{Level, info};
 use crate::settings::values::{Change, TIERED};
 use crate::support::log_capture::{capture, with};
 use crate::support::seeds::seeds;
-use crate::support::simulated::{
-    Crashed, Options, Patience, Server, files, on_ext4_of, tiny_journal,
-};
-use crate::transactions::client::{Network, Role, Tasks, outwait, until};
-use crate::transactions::consumer::read_everything;
+use crate::support::simulated::{Crashed, Options, Server, files, on_ext4_of, tiny_journal};
+use crate::transactions::client::{Network, Role, Tasks, until};
 use crate::transactions::history::{History, Outcome};
-use crate::transactions::producer::LONG_TIMEOUT;
 use ledger::Ledger;
 use standbys::Standbys;
 
@@ -69,6 +67,7 @@ use standbys::Standbys;
 const SITUATIONS: &[&str] = &[
     "alterations in a transaction",
     "audits of compacted records",
+    "bad sectors outside segments",
     "changes of many topics",
     "changes of protocol",
     "checkpoints during recovery",
@@ -78,23 +77,31 @@ const SITUATIONS: &[&str] = &[
     "crashes in a commit",
     "crashes in a start",
     "crowds",
+    "cuts in a repair or a move",
+    "dead directories",
     "deletions of records",
     "evictions in a transaction",
     "failed appends",
     "failed syncfs calls",
     "fenced producers",
+    "fetches of listed damage",
+    "flips outside segments",
     "flushes by syncfs",
     "forgotten duplicates",
     "forgotten producers",
+    "full directories",
     "full disks",
     "journals with a short pool",
     "journals without descriptors",
+    "lasting read errors",
     "log starts in a transaction",
     "markers read from the bucket",
+    "moves between directories",
     "offloaded jobs",
     "offset commits",
     "partitions on another shard",
     "passes of internal topics",
+    "passing read errors",
     "power cuts after a syncfs",
     "processes with a full control mailbox",
     "processes with a full coordinator mailbox",
@@ -103,7 +110,9 @@ const SITUATIONS: &[&str] = &[
     "rolls for index memory",
     "re-created topics",
     "reads of moved partitions",
+    "repairs",
     "resumed steps",
+    "retired directories",
     "waits for a drive",
     "paced write-backs",
     "reads around damage",
@@ -171,6 +180,8 @@ struct Scene {
     topic_batches: topic_batches::Expectations,
     writer_gate: pressure::WriterGate,
     coverage: RefCell<Coverage>,
+    /// The logs and offsets of the damage at which a fetch has failed.
+    refused: RefCell<Vec<(usize, i64)>>,
     /// A failed flush is planned in this process.
     may_fail_a_flush: Cell<bool>,
     has_remote_acks: bool,
@@ -213,11 +224,12 @@ struct Simulation {
     world: World,
     tasks: Tasks,
     prng: Prng,
-    /// The seed chooses these six, so that no kind of trouble is in every run.
-    dirs: usize,
+    /// The seed chooses these seven, so that no kind of trouble is in every run.
+    dirs: Vec<&'static str>,
     bucket: Option<SimulatedBucket>,
     has_io_errors: bool,
     has_full_disks: bool,
+    is_worn: bool,
     has_limits: bool,
     crowds_left: u64,
     /// The running process has a small table of producers.
@@ -228,6 +240,9 @@ struct Simulation {
     has_used_syncfs: bool,
     /// A server may hold a lease, and so stop by itself.
     may_lease: bool,
+    /// A sector of "plain" has become unreadable for good, so no sector heals any more.
+    has_lasting_errors: bool,
+    has_dead_dir: bool,
 }
 
 impl Simulation {
@@ -248,6 +263,7 @@ impl Simulation {
                 topic_batches: Default::default(),
                 writer_gate: Default::default(),
                 coverage,
+                refused: RefCell::default(),
                 may_fail_a_flush,
                 has_remote_acks,
                 is_plain_asynchronous: has_remote_acks && seed % 2 == 1,
@@ -255,16 +271,19 @@ impl Simulation {
             }),
             world,
             tasks: Tasks::default(),
-            dirs: 1 + prng.below(DIRS.len() as u64) as usize,
+            dirs: DIRS[..=prng.below(DIRS.len() as u64) as usize].to_vec(),
             bucket: (has_remote_acks || seed % 3 == 1).then(SimulatedBucket::default),
             has_io_errors: prng.coin(),
             has_full_disks: seed % 4 < 3,
             crowds_left: u64::from(seed.is_multiple_of(2)),
+            is_worn: seed % 5 < 3,
             has_limits: !seed.is_multiple_of(6),
             limits_producers: false,
             first_id: 0,
             has_used_syncfs: false,
             may_lease: false,
+            has_lasting_errors: false,
+            has_dead_dir: false,
             prng,
         }
     }
@@ -290,13 +309,17 @@ impl Simulation {
         }
     }
 
+    fn has_disk_faults(&self) -> bool {
+        self.has_io_errors || self.has_full_disks || self.is_worn
+    }
+
     fn is_fenced(&self) -> bool {
         self.scene.standbys.borrow().as_ref().is_some_and(|it| it.has_fenced(&self.world))
     }
 
     fn options(&self) -> Options {
         Options {
-            dirs: DIRS[..self.dirs].iter().map(|dir| dir.trim_end_matches('/').into()).collect(),
+            dirs: self.dirs.iter().map(|dir| dir.trim_end_matches('/').into()).collect(),
             bucket: self.bucket.clone(),
             ..self.tasks.options(&self.scene.network)
         }
@@ -326,7 +349,7 @@ impl Simulation {
         let storage = on_ext4_of(Version::new(6, minor), flags);
         let options = Options {
             journal,
-            syncfs_by: storage.flushes_together().then(|| Path::new(DIRS[0]).join(META)),
+            syncfs_by: storage.flushes_together().then(|| Path::new(self.dirs[0]).join(META)),
             // A shard here has only a few logs, which the usual minimum keeps from `syncfs`.
             syncfs_min: self.pick(&[journal.map_or(Some(1), |_| None), Some(1), Some(1), Some(2)]),
             stop_syncfs_min: self.pick(&[None, Some(1), Some(1), Some(3)]),
@@ -346,7 +369,18 @@ impl Simulation {
             options.limits
         );
         self.scene.placement.borrow_mut().is_starting = true;
-        let mut server = Server::spawn_or_crash(&self.world, &options)?;
+        let mut server = match Server::spawn(&self.world, &options) {
+            Ok(server) => server,
+            // An unreadable journal may hide a commit. The error passes, and has cost nothing.
+            Err(why) if why.contains(".journal") && why.contains("repair") && self.world.heal() => {
+                self.world.kill();
+                Server::spawn_or_crash(&self.world, &options)?
+            }
+            Err(why) => {
+                assert!(self.world.stopped(), "{why}");
+                return Err(Crashed);
+            }
+        };
         let recovered = server.recover();
         self.scene.add("checkpoints during recovery", server.checkpoints_in_recovery);
         recovered.inspect_err(|Crashed| self.note_end(&server))?;
@@ -391,20 +425,23 @@ impl Simulation {
         let is_start_cut = self.prng.below(4) == 0;
         let interval_ms = if is_start_cut { 1 } else { self.pick(&[300, 5000]) };
         if is_start_cut {
-            self.world.cut_after(self.prng.below(40 + 30 * self.dirs as u64));
+            self.world.cut_after(self.prng.below(40 + 30 * self.dirs.len() as u64));
         }
         let started = self.start(Micros::from_ms(interval_ms));
         self.scene.count_if(started.is_err(), "crashes in a start");
+        let has_started = started.is_ok();
         let stopped = started.and_then(|mut server| {
             let served = self.serve(&mut server, is_start_cut);
             self.note_end(&server);
             served.map(|()| server.exits_with_success())
         });
-        let is_all_flushed = stopped.is_ok() && !self.has_io_errors && !self.has_full_disks;
+        let is_all_flushed = stopped.is_ok() && !self.has_disk_faults();
         self.tasks.kill(Role::PowerCut);
         self.tasks.kill(Role::Soloist);
         self.count_downloaded_markers();
         self.world.faults(|faults| faults.forget_plans());
+        self.world.faults(|faults| faults.set_dead_dir(None));
+        let had_dead_dir = std::mem::take(&mut self.has_dead_dir);
         let in_doubt = self.scene.network.history.borrow().count(Outcome::InDoubt);
         self.scene.count_if(self.world.stopped() && in_doubt > 0, "crashes in a commit");
         let is_in_batch = self.world.stopped() && self.scene.topic_batches.is_changing();
@@ -438,8 +475,18 @@ impl Simulation {
                     remote_acks::excuse_uncopied(&self.scene);
                 }
             }
-        } else if is_cut && self.prng.below(3) > 0 {
-            disk::damage_a_byte(&self.scene, &mut self.prng);
+            return;
+        }
+        maintenance::maybe_work(self);
+        if is_cut && self.prng.below(3) > 0 {
+            wear::damage_a_byte(&self.scene, &mut self.prng);
+        }
+        if self.is_worn && is_cut && self.prng.coin() {
+            (0..4).find_map(|_| wear::spoil_a_page(self));
+        }
+        // A start renews what is damaged, so no file and its copy are damaged together.
+        if self.is_worn && has_started && !had_dead_dir && self.tasks.count(Role::BadSector) == 0 {
+            wear::damage_another_file(self, matches!(stopped, Ok(true)));
         }
     }
 
@@ -483,7 +530,7 @@ impl Simulation {
     }
 
     fn count_downloaded_markers(&self) {
-        for chunk in files(&self.world, &Path::new(DIRS[0]).join(CACHE_DIR)).values() {
+        for chunk in files(&self.world, &Path::new(self.dirs[0]).join(CACHE_DIR)).values() {
             let markers = scan(chunk).filter(|batch| batch.header.is_control());
             self.scene.add("markers read from the bucket", markers.count() as u64);
         }
@@ -522,65 +569,8 @@ impl Simulation {
             return Err(Crashed);
         }
         let failures = with(&lines, "not compacted");
-        assert!(failures.is_empty() || self.has_io_errors || self.has_full_disks, "{failures:#?}");
+        assert!(failures.is_empty() || self.has_disk_faults(), "{failures:#?}");
         Ok(())
-    }
-
-    /// Ends all trouble, lets all transactions time out, compacts, and reads everything.
-    fn check(&mut self) {
-        self.tasks.kill_all_but(&[Role::Janitor, Role::Operator]);
-        disk::repair(&self.world);
-        actions::repair_store(self);
-        let (mut server, scene) =
-            (self.start(Micros::from_ms(5000)).unwrap(), Rc::clone(&self.scene));
-        self.tasks.spawn(Role::Janitor, outwait(Rc::clone(&scene.network), LONG_TIMEOUT));
-        self.tasks.finish(&mut server, Role::Janitor).unwrap();
-        self.tasks.finish(&mut server, Role::Operator).unwrap();
-        if !scene.has_remote_acks {
-            server.cleaner()(&mut |pause| {
-                self.world.advance(Micros(pause.as_micros() as u64));
-                server.step().is_err()
-            });
-        }
-        self.tasks.spawn(Role::Auditor, topic_batches::check(Rc::clone(&scene)));
-        self.tasks.spawn(Role::Auditor, read_everything(Rc::clone(&scene.network)));
-        self.tasks.spawn(Role::Auditor, member::check_offset(Rc::clone(&scene)));
-        self.tasks.spawn(Role::Auditor, consumers::check_convergence(Rc::clone(&scene)));
-        for log in 0..LOGS.len() {
-            self.tasks.spawn(Role::Auditor, audit::audit(Rc::clone(&scene), log));
-        }
-        self.tasks.finish(&mut server, Role::Auditor).unwrap();
-        if self.bucket.is_some() {
-            self.count_downloaded_markers();
-            self.check_copy(&mut server);
-        }
-        let history = scene.network.history.borrow();
-        let mut unread = history.unplaced[KEPT].iter();
-        assert_eq!(unread.find(|it| history.outcome(it.transaction) == Outcome::Committed), None);
-        scene.add("commits", history.count(Outcome::Committed));
-        scene.add("aborts", history.count(Outcome::Aborted));
-        scene.add("fenced producers", history.fenced);
-        scene.add("aborts by a switch of remote.acks", history.released);
-        scene.add("transaction timeouts", history.timeouts);
-        scene.add("compacted commits", history.compacted);
-    }
-
-    /// The uploader must catch up. Only damage may halt a partition's copy.
-    fn check_copy(&self, server: &mut Server) {
-        let is_damaged = PLAIN.iter().any(|log| !self.scene.ledger().damaged(*log).is_empty());
-        let mut patience = Patience::default();
-        loop {
-            let body = server.call_control(&RemoteRequest { topic: "" }).unwrap().ok().unwrap();
-            let status = RemoteResponse::parse(&body).unwrap();
-            let mut rows =
-                status.partitions.iter().filter(|row| !is_damaged || row.topic != "plain");
-            let is_copied = rows.all(|row| row.error.is_empty() && row.pending_bytes == 0);
-            if is_copied && (status.state == "ok" || is_damaged && status.state == "failed") {
-                break;
-            }
-            assert!(!patience.is_over(), "the copy does not catch up: {status:#?}");
-            patience.wait(&self.world);
-        }
     }
 }
 

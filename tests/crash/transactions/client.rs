@@ -75,8 +75,12 @@ pub struct Network {
 
 impl Network {
     pub fn new(seed: u64, history: History) -> Rc<Network> {
+        Network::of(World::new(seed), history)
+    }
+
+    pub fn of(world: World, history: History) -> Rc<Network> {
         let (listeners, catalogue, responses, cut_at_response) = Default::default();
-        let (world, history) = (World::new(seed), RefCell::new(history));
+        let history = RefCell::new(history);
         Rc::new(Network { world, listeners, catalogue, responses, cut_at_response, history })
     }
 
@@ -142,7 +146,8 @@ pub enum Role {
     Operator,
     /// It moves a partition to another shard.
     Mover,
-    /// These two end a state of the disk after a while.
+    /// These three end a state of the disk after a while.
+    BadSector,
     FullDisk,
     SlowDisk,
     /// It holds buffers of a shard for a while.

@@ -31,7 +31,7 @@ pub struct Consumer {
     unpacker: Unpacker,
 }
 
-fn committed_fetch((topic, index): (&str, i32), offset: i64, max_bytes: i32) -> FetchRequest {
+pub fn committed_fetch((topic, index): (&str, i32), offset: i64, max_bytes: i32) -> FetchRequest {
     let mut request = FetchRequest { isolation_level: 1, max_bytes, ..fetch(&[(index, offset)]) };
     request.topics[0].topic = topic.into();
     request

@@ -21,7 +21,7 @@ use std::rc::Rc;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use ringlog::internals::simulation::{SimulatedBucket, seed_ids};
+use ringlog::internals::simulation::{SimulatedBucket, SimulatedOperator, seed_ids};
 use ringlog::io::host::kernel::Version;
 use ringlog::io::probe::DirFacts;
 use ringlog::io::sim::World;
@@ -113,6 +113,13 @@ impl Options {
         let mut config = flags.resolve(&[0]).unwrap();
         config.storage = self.storage;
         config
+    }
+
+    /// An operator of the stopped server, who has given no `--accept-loss`.
+    pub fn operator(&self, world: &World) -> SimulatedOperator {
+        seed_ids(!world.now().0);
+        let (world, server, bucket) = (world.clone(), self.config(), self.bucket.clone());
+        SimulatedOperator { world, server, bucket, accepts_loss: false }
     }
 }
 

@@ -426,6 +426,7 @@ impl Threads {
             let is_recovering = matches!(control.phase(), Phase::Opening { .. });
             self.checkpoints_in_recovery += u64::from(is_recovering);
             control.checkpoint();
+            control.take_damage_reports();
             self.next_checkpoint = world.now().plus(interval);
         } else if control.removal_due().is_some_and(|due| due.is_zero()) {
             control.remove_some();
