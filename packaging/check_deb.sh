@@ -86,7 +86,7 @@ ctl() { timeout 60 systemctl --user "$@"; }
 # Starts a systemd that knows only the installed unit.
 start_systemd() {
   mkdir -p /run/systemd/system "$WORK"/{units/ringlog.service.d,none}
-  cp $unit "$WORK/units"
+  cp $unit ${unit%.service}-verify@.* "$WORK/units"
   for target in basic default; do echo '[Unit]' >"$WORK/units/$target.target"; done
   # A forbidden system call now kills the server with SIGSYS (31), instead of failing unnoticed.
   cat >"$WORK/units/ringlog.service.d/check.conf" <<END
@@ -147,6 +147,24 @@ check_service() { # SETTING...
   [ "$(ctl show ringlog -P Result)" = success ] || fail "unclean stop: $(cat "$WORK/log")"
 }
 
+# The timer's service must report a flipped bit to the server, from inside its sandbox.
+check_verify() {
+  echo "== the weekly check"
+  start_service
+  local name log=$data/worn-0/00000000000000000000.log
+  name=ringlog-verify@$(systemd-escape --path $data)
+  ctl start "$name.timer" || fail "the timer does not start"
+  ringlog topic create worn &>/dev/null
+  echo amount=100 | ringlog produce worn &>/dev/null
+  ringlog topic roll worn >/dev/null
+  ctl start "$name.service" || fail "the check fails on intact data"
+  printf 9 | dd of=$log bs=1 seek=74 conv=notrunc,fsync status=none
+  ! ctl start "$name.service" || fail "the check misses damage"
+  ringlog topic describe worn | grep -q 'damaged: 1' || fail "the server does not know the damage"
+  ctl stop "$name.timer" ringlog
+  ringlog repair $data --accept-loss >/dev/null || fail "root cannot repair the service's data"
+}
+
 # The commands of the page run as they are written. The first block makes the certificate.
 check_tls() {
   echo "== the service with TLS, by docs/security.md"
@@ -186,6 +204,7 @@ inside() {
   check_service RINGLOG_ENGINE=uring RINGLOG_IO=direct
   check_service RINGLOG_ENGINE=uring RINGLOG_FETCH_PATH=splice
   check_service RINGLOG_ENGINE=syscall RINGLOG_RECALIBRATE=true
+  check_verify
   check_tls
   rm -r /run/systemd/system
 

@@ -151,6 +151,10 @@ tests:
         values: 2x9
       - series: ringlog_damaged_ranges{shard="0"}
         values: 1x9
+      - series: ringlog_read_errors_total{shard="0"}
+        values: 0x4 1x4
+      - series: ringlog_uncleanable_partitions{shard="0"}
+        values: 2x9
       - series: ringlog_journal_failures_total{shard="0"}
         values: 1x9
       - series: ringlog_produce_errors_total{shard="0",reason="poisoned"}
@@ -181,7 +185,19 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical}
             exp_annotations:
-              summary: "Records are corrupt on disk. Run ringlog verify."
+              summary: "Records are corrupt or unreadable on disk. See ringlog repair."
+      - eval_time: 8m
+        alertname: RinglogReadErrors
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: "A drive has failed a read. The server's log names the file."
+      - eval_time: 8m
+        alertname: RinglogCompactionStopped
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: "Partitions that cannot be compacted: 2. The server's log says why."
       - eval_time: 8m
         alertname: RinglogJournalFailed
         exp_alerts:

@@ -27,7 +27,20 @@ groups:
         expr: sum without (shard) (ringlog_damaged_ranges) > 0
         labels: {severity: critical}
         annotations:
-          summary: Records are corrupt on disk. Run ringlog verify.
+          summary: Records are corrupt or unreadable on disk. See ringlog repair.
+
+      - alert: RinglogReadErrors
+        expr: sum without (shard) (increase(ringlog_read_errors_total[1h])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: A drive has failed a read. The server's log names the file.
+
+      - alert: RinglogCompactionStopped
+        expr: sum without (shard) (ringlog_uncleanable_partitions) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Partitions that cannot be compacted: {{ $value }}. The server's log says why."
 
       - alert: RinglogJournalFailed
         expr: sum without (shard) (ringlog_journal_failures_total) > 0
