@@ -82,25 +82,32 @@ impl FileCopy {
         copy
     }
 
-    /// Replaces the copy in `dir`. A full disk has no space for a second file, so it is overwritten
-    /// there. If a crash tears it, its checksum tells.
+    /// Replaces the copy in `dir`. If a crash on a full disk tears it, its checksum tells.
     pub fn write<I: Io>(
         &self,
         b: &mut BlockingFs<'_, I>,
         dir: &Path,
         name: &str,
     ) -> Result<(), Errno> {
-        let (path, bytes) = (path_of(dir, name), self.render());
-        match replace_privately(b, &path, &bytes) {
-            Err(errno) if errno.is_no_space() => {
-                let file =
-                    b.open(&path, OpenHow { write: true, ..OpenHow::default() }).or(Err(errno))?;
-                let written =
-                    b.write_at(file, 0, &bytes).and_then(|()| b.truncate(file, bytes.len() as u64));
-                written.and_then(|()| b.fdatasync(file)).and(b.close(file))
-            }
-            replaced => replaced,
+        replace_or_overwrite(b, &path_of(dir, name), &self.render())
+    }
+}
+
+/// A full disk has no space for a second file, so the file is overwritten there.
+fn replace_or_overwrite<I: Io>(
+    b: &mut BlockingFs<'_, I>,
+    path: &Path,
+    bytes: &[u8],
+) -> Result<(), Errno> {
+    match replace_privately(b, path, bytes) {
+        Err(errno) if errno.is_no_space() => {
+            let file =
+                b.open(path, OpenHow { write: true, ..OpenHow::default() }).or(Err(errno))?;
+            let written =
+                b.write_at(file, 0, bytes).and_then(|()| b.truncate(file, bytes.len() as u64));
+            written.and_then(|()| b.fdatasync(file)).and(b.close(file))
         }
+        replaced => replaced,
     }
 }
 
@@ -189,7 +196,7 @@ pub(crate) fn refresh<I: Io>(
         return Ok(());
     };
     if checked.is_from_copy {
-        replace_privately(b, &path, &checked.content)?;
+        replace_or_overwrite(b, &path, &checked.content)?;
     }
     let modified_ms = b.stat(&path)?.modified_ms;
     let is_current = |dir: &&Path| {

@@ -12,7 +12,9 @@ use super::arrival_name::Arrival;
 use crate::format::identity::{
     MetaProperties, parse_partition_metadata, render_partition_metadata,
 };
-use crate::format::name::{DirState, FileKind, SegmentFile, check_topic, is_of_system};
+use crate::format::name::{
+    DirState, FileKind, SegmentFile, check_topic, is_of_system, marked_dir_name,
+};
 use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, Io};
 use crate::log::datadir::{
@@ -324,10 +326,12 @@ impl LoadedDir {
         std::mem::take(&mut self.leftovers)
     }
 
-    /// Returns true if it has this partition, unless that belongs to a topic with another id.
+    /// Returns true if it has this partition, unless that is unfinished or belongs to a topic with
+    /// another id.
     pub(super) fn holds(&self, topic: &str, id: Uuid, index: u32) -> bool {
         self.partitions.iter().any(|found| {
             (found.topic.as_str(), found.index) == (topic, index)
+                && !found.is_unfinished
                 && !matches!(found.topic_id, Ok(Some(own)) if own != id)
         })
     }
@@ -348,6 +352,15 @@ impl LoadedDir {
         topic: Option<&str>,
     ) -> DirResult {
         if let Some(topic) = topic {
+            // An earlier topic of this name may have left its partition here.
+            let is_namesake = |it: &FoundPartition| (it.topic.as_str(), it.index) == (topic, index);
+            if let Some(at) = self.partitions.iter().position(is_namesake) {
+                let old = self.log_dir(topic, index);
+                let name =
+                    marked_dir_name(topic, index as i32, random_id().as_u128(), DirState::Stray);
+                b.rename(&old, &self.path().join(name)).map_err(io("renaming", &old))?;
+                self.partitions.remove(at);
+            }
             b.rename(&path, &self.log_dir(topic, index)).map_err(io("renaming", &path))?;
             let (topic, topic_id) = (topic.to_owned(), Ok(Some(topic_id)));
             self.partitions.push(FoundPartition { topic, index, topic_id, is_unfinished: false });

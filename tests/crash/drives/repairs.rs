@@ -5,10 +5,13 @@ use std::rc::Rc;
 
 use ringlog::format::batch::scan;
 use ringlog::format::damage::Suspect;
+use ringlog::protocol::api::Message;
+use ringlog::protocol::stats::{RemoteRequest, RemoteResponse};
 use ringlog::types::Micros;
 
 use super::contents::{BatchName, Contents, batches_in};
 use super::site::{Ending, Site, write};
+use crate::support::simulated::Patience;
 
 fn repair(site: &Site, partition: &str, accepts_loss: bool) -> Result<bool, String> {
     site.operator(accepts_loss).repair(&site.dir_of(partition), Some(partition))
@@ -131,11 +134,31 @@ fn a_corrupt_segment_is_not_evicted_and_so_can_be_repaired() {
 fn a_repair_moves_no_batch_that_the_journal_of_another_directory_will_write() {
     let (site, _) = Site::filled(false, Ending::Kill);
     let site = site.copy(0);
-    let to = site.dirs.iter().find(|dir| **dir != site.dir_of("t-1")).unwrap();
-    site.operator(false).move_partitions(&["t-1".into()], to).unwrap();
-    let (path, _) = site.segments("t-1").pop().unwrap();
-    assert!(site.world.flip(&path, 100, 1));
-    let damaged = site.world.read_file(&path);
-    assert_eq!(repair(&site, "t-1", true), Ok(true));
-    assert!(site.world.read_file(&path) == damaged);
+    let to = site.dirs.iter().find(|dir| **dir != site.dir_of("t-0")).unwrap();
+    site.operator(false).move_partitions(&["t-0".into()], to).unwrap();
+    let (path, intact) = site.segments("t-0").pop().unwrap();
+    assert!(site.world.spoil(&path, 0));
+    assert_eq!(repair(&site, "t-0", true), Ok(true));
+    assert_eq!(site.world.read_file(&path).unwrap().len(), intact.len());
+}
+
+#[test]
+fn an_unreadable_segment_does_not_stop_the_copy_of_other_partitions() {
+    let site = Site::filled(true, Ending::Stop).0.copy(0);
+    let (bucket, mut server) = (site.bucket.as_ref().unwrap(), site.start().unwrap());
+    site.wait(&mut server, Micros::from_ms(300));
+    bucket.refuse_writes(true);
+    site.run(&mut server, write(Rc::clone(&site.network), 2, 30));
+    site.wait(&mut server, Micros::from_ms(300));
+    assert!(site.world.spoil(site.segments("kept-0").into_iter().nth_back(1).unwrap().0, 0));
+    bucket.refuse_writes(false);
+    let mut patience = Patience::default();
+    loop {
+        let body = server.call_control(&RemoteRequest { topic: "" }).unwrap().ok().unwrap();
+        let rows = RemoteResponse::parse(&body).unwrap().partitions;
+        if rows.iter().all(|row| (row.copied_end == row.end) == (row.topic != "kept")) {
+            return assert!(rows.len() > 1);
+        }
+        patience.wait(&site.world);
+    }
 }

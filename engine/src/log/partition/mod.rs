@@ -192,7 +192,12 @@ impl Partition {
         // Retention also runs on a read-only log, because it may free the missing space.
         let may_change_closed = self.swap_gate.is_idle();
         if !health.is_poisoned() && may_change_closed {
-            let decision = retention.decide(segments, remote, durable.high(), cx);
+            let mut decision = retention.decide(segments, remote, durable.high(), cx);
+            if let Some(decision) = &mut decision
+                && self.lookup.suspects().any_from(Offset::default())
+            {
+                decision.evict_nothing();
+            }
             if let Some(wall) = decision.and_then(|decision| decision.roll_time(segments))
                 && health.check_accepts_appends().is_ok()
             {

@@ -55,6 +55,11 @@ pub(super) struct Decision {
 }
 
 impl Decision {
+    /// Keeps all local segments that are only due for eviction, because one may be corrupt.
+    pub fn evict_nothing(&mut self) {
+        self.evict = 0;
+    }
+
     /// Returns the wall-clock time for a roll, which is needed if all segments are to be deleted.
     pub fn roll_time(self, segments: &Segments) -> Option<WallMs> {
         (self.delete.count() == self.evicted + segments.len()).then_some(self.wall)

@@ -9,6 +9,7 @@ use super::rewritten;
 use super::shared::UploadContext;
 use super::tracked::{Tracked, conflict, explain};
 use super::transfer::UploadRoute;
+use crate::format::damage::Suspect;
 use crate::format::remote::{Document, Manifest, UploadId};
 use crate::policy::tiering::TieringMode;
 use crate::server::remote::host::now;
@@ -199,7 +200,13 @@ impl UploadJob<'_> {
         for segment in &plan.segments {
             let (row, damaged) = transfers.segment(route, segment, self.new_id()).await?;
             manifest.segments.push(row);
-            damage.extend(damaged);
+            if let Some((offset, pos)) = damaged {
+                // The shard must know of it before the commit lets it evict the segment.
+                self.cx
+                    .link
+                    .suspect(&id.entry, Suspect { base: segment.base, bytes: pos..pos + 1 });
+                damage.push(offset);
+            }
         }
         Ok(())
     }

@@ -10,8 +10,10 @@ use std::sync::mpsc::{Receiver, SyncSender, channel};
 use futures_util::future::{Either, join_all, select};
 use tokio::sync::{Notify, oneshot};
 
+use crate::format::damage::Suspect;
 use crate::log::CopiedEnd;
 use crate::shard::catalogue::PartitionEntry;
+use crate::shard::internal::{InternalCall, InternalRequest};
 use crate::shard::lease::LeaseGate;
 use crate::shard::mailbox::{ControlRequest, FromShard, ShardBox, ToShard};
 use crate::shard::upload::{
@@ -117,6 +119,11 @@ impl UploadLink {
 
     pub fn order(&self, log: &PartitionEntry, order: LogOrder) {
         send(self.shard(log.shard), UploadOrder::Log(log.handle, order));
+    }
+
+    pub fn suspect(&self, log: &PartitionEntry, suspect: Suspect) {
+        let request = InternalRequest::Suspect { handle: log.handle, suspect };
+        self.shard(log.shard).send(ToShard::Internal(InternalCall::one_way(request)));
     }
 
     /// Returns `None` if the log is not open.

@@ -4,7 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use ringlog_kafka::stored::is_internal_topic;
 
@@ -66,6 +66,8 @@ pub(super) struct Tracked {
     /// The latest view; `None` if the log is not open or was not surveyed.
     pub view: RefCell<Option<Rc<LogView>>>,
     pub progress: RefCell<CopyProgress>,
+    /// The time since which ticks fail to read its records.
+    pub unreadable_since: Cell<Option<Instant>>,
 }
 
 impl Tracked {
@@ -75,6 +77,7 @@ impl Tracked {
             mode: Cell::default(),
             view: RefCell::default(),
             progress: RefCell::default(),
+            unreadable_since: Cell::default(),
         }
     }
 

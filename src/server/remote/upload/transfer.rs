@@ -74,13 +74,13 @@ impl Transfers {
         .await
     }
 
-    /// Returns the segment's row, and the offset of its first damage.
+    /// Returns the segment's row, and the offset and position of its first damage.
     pub async fn segment(
         &self,
         route: UploadRoute<'_>,
         segment: &LocalSegment,
         upload: UploadId,
-    ) -> Result<(RemoteSegment, Option<i64>), StoreError> {
+    ) -> Result<(RemoteSegment, Option<(i64, u64)>), StoreError> {
         let &LocalSegment { base, end, bytes, max_timestamp, .. } = segment;
         let aborted = u32::try_from(segment.aborted).unwrap_or(u32::MAX);
         let mut row = RemoteSegment {
@@ -96,8 +96,12 @@ impl Transfers {
         let range =
             LogRange { path, bytes: 0..bytes, offsets: base..end, is_direct: route.is_direct };
         let scanned = self.range(row.key(route.prefix, FileKind::Log), range).await?;
-        let damage = scanned.rows.iter().find(|row| row.is_damaged).map(|row| row.first_offset);
-        if let Some(offset) = damage {
+        let damage = scanned
+            .rows
+            .iter()
+            .find(|row| row.is_damaged)
+            .map(|row| (row.first_offset, row.position));
+        if let Some((offset, _)) = damage {
             let dir = route.dir.display();
             tracing::warn!("{dir}: segment {base} is uploaded with damage at offset {offset}");
         }

@@ -137,7 +137,7 @@ fn draft(
 }
 
 /// Fails if a tick without this offline log could tear a transaction that has remote acks.
-fn allow_exclusion(cx: &UploadContext, id: &Identity) -> Result<(), StoreError> {
+pub(super) fn allow_exclusion(cx: &UploadContext, id: &Identity) -> Result<(), StoreError> {
     let has_remote_acks = |id: &Identity| id.entry.marks.remote_acks.load(Relaxed);
     let is_needed = has_remote_acks(id)
         || is_internal_topic(&id.topic.name)

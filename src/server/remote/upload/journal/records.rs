@@ -3,19 +3,22 @@
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 
 use super::TickError;
-use super::cut::Draft;
+use super::cut::{Draft, allow_exclusion};
 use crate::format::checksum::crc32c;
 use crate::format::name::{FileKind, file_name};
 use crate::format::remote::{TICK_OBJECT_BYTES, TickExtent};
 use crate::format::stored;
-use crate::server::remote::host::{blocking, host};
+use crate::server::remote::host::{blocking, host, now};
 use crate::server::remote::store::{StoreError, StoreErrorKind};
+use crate::server::remote::upload::progress::CatchUpGoal;
 use crate::server::remote::upload::scan::report_read_error;
 use crate::server::remote::upload::shared::UploadContext;
+use crate::server::remote::upload::tracked::Tracked;
 use crate::shard::catalogue::{Marks, STATE_POISONED};
 use crate::shard::upload::UnwrittenRange;
 use crate::tools::source::read_full;
@@ -67,6 +70,9 @@ pub(super) fn pack(drafts: &mut [Draft]) -> Vec<PackedObject> {
     objects
 }
 
+/// A log's read errors hold up the ticks of all others for this long.
+const READ_ERRORS_LASTING: Duration = Duration::from_secs(10);
+
 /// All that a blocking thread needs to read an extent.
 struct ExtentRead {
     index: ExtentIndex,
@@ -114,21 +120,52 @@ pub(super) async fn read(
     let len = object.bytes as usize;
     let work = move || {
         let mut bytes = vec![0; len];
-        let checksums = reads.iter().map(|one| Ok((one.index, one.run(&mut bytes)?)));
-        let checksums = checksums.collect::<Result<_, StoreError>>()?;
-        Ok::<_, StoreError>(ReadObject { bytes: bytes.into(), checksums })
+        let mut run = |one: &ExtentRead| {
+            one.run(&mut bytes).map_err(|error| (one.index, one.path.clone(), error))
+        };
+        let checksums = reads.iter().map(|one| Ok((one.index, run(one)?)));
+        let checksums = checksums.collect::<Result<_, (ExtentIndex, PathBuf, io::Error)>>()?;
+        Ok(ReadObject { bytes: bytes.into(), checksums })
     };
     let read = blocking(work).await.map_err(|_| TickError::Outdated)?;
     if read.is_err() && cx.refresh().await && !all().all(|(_, draft, _)| cx.knows(&draft.partition))
     {
         return Err(TickError::Outdated);
     }
-    Ok(read?)
+    let ((draft, extent), path, error) = match read {
+        Ok(read) => {
+            all().for_each(|(_, draft, _)| draft.partition.unreadable_since.set(None));
+            return Ok(read);
+        }
+        Err(failure) => failure,
+    };
+    let Draft { partition, change, .. } = &drafts[draft];
+    if error.raw_os_error() == Some(libc::EIO) {
+        leave_if_lasting(cx, partition, change.extents[extent].end);
+    }
+    let why = format!(
+        "{}: {error}. The bucket stays at its last consistent cut; to continue without this topic, \
+         set its remote.log.copy.disable=true",
+        path.display()
+    );
+    Err(StoreError::new(StoreErrorKind::Local, why).into())
+}
+
+/// Takes a log whose read errors last out of the ticks, if an offline one could leave them too. It
+/// returns once its segments up to `end` are copied.
+fn leave_if_lasting(cx: &UploadContext, partition: &Tracked, end: i64) {
+    let since = partition.unreadable_since.get().unwrap_or_else(now);
+    partition.unreadable_since.set(Some(since));
+    if now() - since >= READ_ERRORS_LASTING && allow_exclusion(cx, &partition.id).is_ok() {
+        let progress = &mut *partition.progress.borrow_mut();
+        progress.leave_cut();
+        progress.set_goal(Some(CatchUpGoal { end, backlog_bytes: 0 }));
+    }
 }
 
 impl ExtentRead {
     /// Fills the extent's place in `object`, and returns its checksum.
-    fn run(&self, object: &mut [u8]) -> Result<Option<u32>, StoreError> {
+    fn run(&self, object: &mut [u8]) -> io::Result<Option<u32>> {
         let bytes = &mut object[self.extent.at as usize..][..self.extent.bytes as usize];
         let (written, unwritten) = bytes.split_at_mut(bytes.len() - self.unwritten.len());
         unwritten.copy_from_slice(&self.unwritten);
@@ -144,14 +181,7 @@ impl ExtentRead {
             read =
                 Err(io::Error::other("a failed flush may have left it incomplete until a restart"));
         }
-        read.map(|()| Some(crc32c(bytes))).map_err(|error| {
-            let why = format!(
-                "{}: {error}. The bucket stays at its last consistent cut; to continue without \
-                 this topic, set its remote.log.copy.disable=true",
-                self.path.display()
-            );
-            StoreError::new(StoreErrorKind::Local, why)
-        })
+        read.map(|()| Some(crc32c(bytes)))
     }
 
     fn read_file(&self, into: &mut [u8]) -> io::Result<()> {
