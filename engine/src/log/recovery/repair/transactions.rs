@@ -76,7 +76,7 @@ impl EventLog {
     }
 }
 
-/// What the lost ranges of one segment mean for transactions.
+/// The effects of one segment's lost ranges on transactions.
 #[derive(Debug, Default)]
 pub struct TransactionLosses {
     /// The lost markers that are written again, by offset.
