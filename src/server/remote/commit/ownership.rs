@@ -47,7 +47,21 @@ impl Document for Ownership {
 }
 
 impl Ownership {
+    /// A standby reads the file before any start has restored it, so its copy stands in for damage.
     pub(super) fn load(data_dir: &Path) -> Result<Option<Ownership>, CommitError> {
+        Self::load_original(data_dir)
+            .or_else(|error| Self::load_copy(data_dir).map(Some).ok_or(error))
+    }
+
+    /// Returns `None` unless the copy is of the file's present version.
+    fn load_copy(data_dir: &Path) -> Option<Ownership> {
+        let bytes = host().load(&copies::path_of(data_dir, STATE_FILE), DOCUMENT_BYTES_MAX);
+        let copy = FileCopy::parse(&bytes.ok()??)?;
+        let modified_ms = host().modified_ms(&data_dir.join(STATE_FILE)).ok()?;
+        Ownership::parse(&copy.content).ok().filter(|_| copy.modified_ms == modified_ms)
+    }
+
+    fn load_original(data_dir: &Path) -> Result<Option<Ownership>, CommitError> {
         let path = data_dir.join(STATE_FILE);
         let bytes =
             host().load(&path, DOCUMENT_BYTES_MAX).map_err(|why| inaccessible(&path, &why))?;
