@@ -9,6 +9,7 @@ use uuid::Uuid;
 
 use super::DirResult;
 use super::arrival_name::Arrival;
+use super::checkpoint_rows::{CheckpointRows, has_copy};
 use crate::format::identity::{
     MetaProperties, parse_partition_metadata, render_partition_metadata,
 };
@@ -18,11 +19,10 @@ use crate::format::name::{
 use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, Io};
 use crate::log::datadir::{
-    Checkpoint, CheckpointOffsets, DataDir, DataDirError, PartitionPath, holds_log, io,
+    Checkpoint, CheckpointOffsets, DataDir, DataDirError, META, PartitionPath, holds_log, io,
 };
-use crate::log::datadir::{META, render_checkpoint};
 use crate::log::{METADATA_NAME, is_incomplete_dir};
-use crate::server::copies::{self, CheckedContent};
+use crate::server::copies;
 use crate::server::topic_file::random_id;
 use crate::types::Offset;
 
@@ -86,73 +86,6 @@ impl PartitionRecord {
     }
 }
 
-/// The rows of one checkpoint file. `is_written` is true if they match the file on disk.
-#[derive(Debug, Default)]
-struct Rows {
-    offsets: CheckpointOffsets,
-    is_written: bool,
-}
-
-/// A wrong digit in one of these would delete records, bring deleted ones back, or hide a torn
-/// tail. So they have a copy.
-fn has_copy(which: Checkpoint) -> bool {
-    !matches!(which, Checkpoint::Replication)
-}
-
-impl Rows {
-    fn read<I: Io>(
-        b: &mut BlockingFs<'_, I>,
-        dir: &DataDir,
-        which: Checkpoint,
-        was_clean: bool,
-    ) -> DirResult<Rows> {
-        let checked =
-            has_copy(which).then(|| copies::read_checked(b, &[dir.path()], which.file_name()));
-        if let Some(Ok(Some(CheckedContent { content, is_from_copy: true }))) = checked {
-            return Ok(Rows { offsets: dir.parse_checkpoint(which, &content)?, is_written: false });
-        }
-        match dir.read_checkpoint(b, which) {
-            Ok(offsets) => Ok(Rows { offsets, is_written: true }),
-            Err(
-                error @ (DataDirError::Text { .. } | DataDirError::Io { errno: Errno::EIO, .. }),
-            ) if which.is_derived(was_clean) => {
-                let fault = error.to_string();
-                tracing::warn!(
-                    "{}; rebuilt from the logs",
-                    fault.split("; ").next().unwrap_or(&fault)
-                );
-                Ok(Rows::default())
-            }
-            Err(error) => Err(error),
-        }
-    }
-
-    fn write_if_changed<I: Io>(
-        &mut self,
-        b: &mut BlockingFs<'_, I>,
-        dir: &DataDir,
-        which: Checkpoint,
-    ) -> DirResult {
-        if !self.is_written {
-            dir.replace_checkpoint(b, which, &self.offsets)?;
-            if has_copy(which) {
-                let text = render_checkpoint(&self.offsets);
-                copies::write_all(b, &[dir.path()], which.file_name(), text.as_bytes());
-            }
-            self.is_written = true;
-        }
-        Ok(())
-    }
-
-    fn set(&mut self, key: (String, i32), offset: Offset) {
-        self.is_written &= self.offsets.insert(key, offset) == Some(offset);
-    }
-
-    fn remove(&mut self, key: &(String, i32)) {
-        self.is_written &= self.offsets.remove(key).is_none();
-    }
-}
-
 /// The in-memory state of a locked data directory.
 #[derive(Debug)]
 pub struct LoadedDir {
@@ -164,17 +97,17 @@ pub struct LoadedDir {
     leftovers: Vec<PathBuf>,
     arrivals: Vec<Arrival>,
     /// Indexed like [`Checkpoint::ALL`].
-    rows: [Rows; 4],
+    rows: [CheckpointRows; 4],
 }
 
 impl LoadedDir {
     /// Reads a locked directory without modifying it.
     pub fn read<I: Io>(b: &mut BlockingFs<'_, I>, path: &Path, id: Uuid) -> DirResult<LoadedDir> {
         let dir = DataDir::new(path);
-        let mut rows: [Rows; 4] = Default::default();
+        let mut rows: [CheckpointRows; 4] = Default::default();
         let was_clean = dir.has_clean_marker(b);
         for (rows, which) in rows.iter_mut().zip(Checkpoint::ALL) {
-            *rows = Rows::read(b, &dir, which, was_clean)?;
+            *rows = CheckpointRows::read(b, &dir, which, was_clean)?;
         }
         let (partitions, leftovers, arrivals) = Default::default();
         let mut loaded = LoadedDir { dir, id, was_clean, partitions, leftovers, arrivals, rows };
@@ -422,7 +355,7 @@ impl LoadedDir {
         index: u32,
         id: Uuid,
     ) -> DirResult {
-        // Rows of a deleted topic with the same name must leave the disk first, or the next startup
+        // CheckpointRows of a deleted topic with the same name must leave the disk first, or the next startup
         // would apply them to the new partition.
         self.write_changed(b)?;
         Ok(crate::log::create(b, &self.log_dir(topic, index), id, 0)?)

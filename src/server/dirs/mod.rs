@@ -5,6 +5,7 @@
 
 mod arrival_name;
 mod arrivals;
+mod checkpoint_rows;
 mod creation;
 mod describe;
 mod journal_replay;
