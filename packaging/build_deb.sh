@@ -33,7 +33,7 @@ generate ringlog serve --print-config |
 # the links into and out of it follow them. Results that begin with a date are the builder's own.
 cp -r --parents ./*.md docs results/[!0-9]* client/README.md bench/experiments \
   scripts/{README.md,kafka_clients,prepare_device.sh} \
-  packaging/{grafana,prometheus,haproxy.cfg,ringlog.service} "$stage/doc"
+  packaging/{container,grafana,prometheus,haproxy.cfg,ringlog.service} "$stage/doc"
 (
   cd "$stage/doc"
   sed -i 's#](\.\./#](#g' docs/*.md
