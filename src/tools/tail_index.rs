@@ -10,12 +10,10 @@ use super::walk::{Item, Walk};
 use crate::format::checksum::crc32c;
 use crate::format::index::{IndexBuilder, IndexLimits};
 use crate::format::name::{FileKind, file_name};
-use crate::format::remote::EARLIER_BATCHES_FILE;
-use crate::format::snapshot::{ProducerEntry, render};
+use crate::format::snapshot::{
+    EARLIER_BATCHES_MAX, ProducerEntry, earlier_of, render_with_earlier,
+};
 use crate::format::txn_index::{CHECKSUMS_FILE, TxnIndexChecksum, render_checksums};
-
-/// Kafka's producers have five batches in flight, and a snapshot has only the last.
-const EARLIER_BATCHES_MAX: usize = 4;
 
 struct IndexedSegment {
     base: i64,
@@ -41,11 +39,18 @@ pub(crate) struct TailIndexer {
 }
 
 impl TailIndexer {
-    /// `producers` is the state before the first segment.
+    /// `producers` has all entries of the snapshot before the first segment.
     pub fn new(limits: IndexLimits, producers: Vec<ProducerEntry>) -> TailIndexer {
-        let producers = Producers::from_snapshot(producers);
-        let (earlier, segments, snapshots) = Default::default();
+        let runs = producers.chunk_by(|a, b| a.producer_id == b.producer_id);
+        let earlier = runs.map(|run| (run[0].producer_id, earlier_of(run).to_vec())).collect();
+        let (producers, segments, snapshots) =
+            (Producers::from_snapshot(producers), Vec::new(), Vec::new());
         TailIndexer { limits, producers, earlier, segments, snapshots }
+    }
+
+    fn snapshot(&self) -> Vec<u8> {
+        let entries = Vec::from_iter(self.producers.entries().copied());
+        render_with_earlier(&entries, |id| self.earlier.get(&id).into_iter().flatten().copied())
     }
 
     /// The number of a segment's bytes that have been read.
@@ -57,8 +62,7 @@ impl TailIndexer {
     pub fn read(&mut self, base: i64, file: impl ReadAt) -> io::Result<()> {
         if self.segments.last().is_none_or(|last| last.base != base) {
             if !self.segments.is_empty() {
-                self.snapshots
-                    .push((file_name(base, FileKind::Snapshot), self.producers.snapshot()));
+                self.snapshots.push((file_name(base, FileKind::Snapshot), self.snapshot()));
             }
             let (offsets, times, aborted, is_damaged) = Default::default();
             let builder = IndexBuilder::new(base, self.limits);
@@ -110,14 +114,9 @@ impl TailIndexer {
     /// The names and contents of the files that make the segments sealed ones, of which the last
     /// ends at `end`. A damaged one gets no indexes, so that recovery scans it.
     pub fn into_files(self, end: i64) -> Vec<(String, Vec<u8>)> {
+        let last = (!self.segments.is_empty()).then(|| self.snapshot());
         let (mut files, mut checksums) = (self.snapshots, Vec::new());
-        if !self.segments.is_empty() {
-            files.push((file_name(end, FileKind::Snapshot), self.producers.snapshot()));
-        }
-        if !self.earlier.is_empty() {
-            let batches: Vec<_> = self.earlier.into_values().flatten().collect();
-            files.push((EARLIER_BATCHES_FILE.into(), render(&batches)));
-        }
+        files.extend(last.map(|bytes| (file_name(end, FileKind::Snapshot), bytes)));
         for mut segment in self.segments.into_iter().filter(|it| !it.is_damaged) {
             let (base, log_bytes) = (segment.base, segment.bytes);
             segment

@@ -1,5 +1,9 @@
 //! Producer state snapshots (`.snapshot`): a partition's idempotent producers up to an offset.
 //! Recovery loads the newest one and replays only the later batches.
+//!
+//! Kafka stores only a producer's last batch, although five may be unacked. ringlog adds an entry
+//! for each of the earlier ones, newest first, between two equal entries of the last. Of several
+//! entries of one producer, Kafka keeps the last, and ringlog up to 0.5.0 the first.
 
 use super::checksum::crc32c;
 use super::sequence::sequence_sub;
@@ -11,6 +15,12 @@ const PREFIX_LEN: usize = 10;
 /// The CRC covers the file from this position to its end.
 const CRC_FROM: usize = 6;
 const ENTRY_LEN: usize = 46;
+/// Kafka's producers have up to five batches in flight.
+#[doc(hidden)]
+pub const EARLIER_BATCHES_MAX: usize = 4;
+/// Only this many producers, those that wrote last, keep their earlier batches. That adds at most
+/// 2.3 MB to a file.
+const PRODUCERS_WITH_EARLIER_MAX: usize = 10_000;
 
 /// The last batch of one producer in this partition, and its open transaction.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -84,7 +94,29 @@ pub enum SnapshotError {
     Short { len: usize },
 }
 
+/// Returns each producer's entry, without its earlier batches.
 pub fn parse(bytes: &[u8]) -> Result<Vec<ProducerEntry>, SnapshotError> {
+    parse_all(bytes).map(|all| without_earlier(&all))
+}
+
+#[doc(hidden)]
+pub fn without_earlier(all: &[ProducerEntry]) -> Vec<ProducerEntry> {
+    let runs = all.chunk_by(|a, b| a.producer_id == b.producer_id);
+    runs.flat_map(|run| if earlier_of(run).is_empty() { run } else { &run[..1] }).copied().collect()
+}
+
+/// Returns the earlier batches among the entries of one producer.
+#[doc(hidden)]
+pub fn earlier_of(run: &[ProducerEntry]) -> &[ProducerEntry] {
+    match run {
+        [first, earlier @ .., last] if first == last => earlier,
+        _ => &[],
+    }
+}
+
+/// Returns all entries, as Kafka reads them.
+#[doc(hidden)]
+pub fn parse_all(bytes: &[u8]) -> Result<Vec<ProducerEntry>, SnapshotError> {
     let len = bytes.len();
     let (prefix, body) =
         bytes.split_first_chunk::<PREFIX_LEN>().ok_or(SnapshotError::Short { len })?;
@@ -118,6 +150,37 @@ pub fn render(entries: &[ProducerEntry]) -> Vec<u8> {
     bytes
 }
 
+/// Encodes a snapshot with the `earlier` batches of each producer, which come newest first.
+#[doc(hidden)]
+pub fn render_with_earlier<E: Iterator<Item = ProducerEntry>>(
+    entries: &[ProducerEntry],
+    earlier: impl Fn(i64) -> E,
+) -> Vec<u8> {
+    let offset_min = entries.len().checked_sub(PRODUCERS_WITH_EARLIER_MAX).map_or(0, |others| {
+        let mut offsets = Vec::from_iter(entries.iter().map(|entry| entry.last_offset));
+        (*offsets.select_nth_unstable(others).1).max(0)
+    });
+    let mut all = Vec::with_capacity(entries.len());
+    for last in entries {
+        all.push(*last);
+        if last.last_offset < offset_min {
+            continue;
+        }
+        let (before, batches) = (all.len(), earlier(last.producer_id).take(EARLIER_BATCHES_MAX));
+        let batches =
+            batches.filter(|it| it.producer_epoch == last.producer_epoch && it.last_offset >= 0);
+        all.extend(batches.map(|it| ProducerEntry {
+            // Kafka skips expired entries, so none may outlive the last one.
+            timestamp: it.timestamp.min(last.timestamp),
+            coordinator_epoch: last.coordinator_epoch,
+            current_txn_first_offset: last.current_txn_first_offset,
+            ..it
+        }));
+        all.extend((all.len() > before).then_some(*last));
+    }
+    render(&all)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -144,6 +207,27 @@ mod tests {
         assert_eq!(hex, KAFKAS);
         assert_eq!(parse(&bytes), Ok(vec![entry]));
         assert_eq!((entry.first_sequence(), entry.first_offset()), (10, 100));
+    }
+
+    #[test]
+    fn earlier_batches_hide_the_last_one_from_no_reader() {
+        let batch = |producer_id, last_offset| ProducerEntry {
+            producer_id,
+            producer_epoch: 0,
+            last_sequence: last_offset as i32,
+            last_offset,
+            offset_delta: 0,
+            timestamp: 0,
+            coordinator_epoch: -1,
+            current_txn_first_offset: -1,
+        };
+        let last =
+            Vec::from_iter((0..=PRODUCERS_WITH_EARLIER_MAX as i64).map(|id| batch(id, id + 9)));
+        let bytes = render_with_earlier(&last, |id| (0..id + 9).rev().map(move |at| batch(id, at)));
+        assert_eq!(parse(&bytes).unwrap(), last);
+        // The producer that wrote first is beyond the limit.
+        let offsets = parse_all(&bytes).unwrap().into_iter().map(|it| it.last_offset).take(8);
+        assert_eq!(Vec::from_iter(offsets), [9, 10, 9, 8, 7, 6, 10, 11]);
     }
 
     #[test]
@@ -175,7 +259,7 @@ mod tests {
                 current_txn_first_offset: wide ^ 1,
             }).collect();
             let mut bytes = render(&entries);
-            prop_assert_eq!(parse(&bytes), Ok(entries));
+            prop_assert_eq!(parse_all(&bytes), Ok(entries));
             let at = at.index(bytes.len());
             bytes[at] ^= 1u8 << bit;
             prop_assert!(parse(&bytes).is_err());

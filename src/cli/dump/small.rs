@@ -67,7 +67,7 @@ pub fn read(path: &Path) -> Result<Vec<u8>, String> {
 }
 
 fn snapshot(bytes: &[u8], json: bool, out: &mut StdoutWriter) -> Result<(), String> {
-    for entry in snapshot::parse(bytes).map_err(|error| error.to_string())? {
+    for entry in snapshot::parse_all(bytes).map_err(|error| error.to_string())? {
         if json {
             json::producer(out, &entry)
         } else {

@@ -136,3 +136,24 @@ fn a_producer_with_old_timestamps_is_remembered_once_its_segment_is_only_in_the_
     assert_eq!(send(&address, 0, "a"), Code::NONE);
     assert_eq!(read(&server, ReadUncommitted), "a");
 }
+
+#[test]
+fn five_retries_are_recognized_after_a_stop_without_a_bucket_and_from_a_sealed_segment() {
+    let (site, address) = (Site::new(), free_address());
+    let assert_known = |server: &Server| {
+        (2..7).for_each(|sequence| assert_eq!(send(&address, sequence, "b"), Code::NONE));
+        assert_eq!(read(server, ReadUncommitted), "a a a a a a a");
+    };
+    let mut server = site.serve_local("a", &["--kafka", &address]);
+    server.client().create_topic("t", 1, &[("retention.ms", "-1")]).unwrap();
+    (0..7).for_each(|sequence| assert_eq!(send(&address, sequence, "a"), Code::NONE));
+    assert!(server.stop().success());
+    let mut server = site.serve("a", &["--kafka", &address]);
+    assert_known(&server);
+    server.client().alter_topic("t", &[("remote.storage.enable", Some("true"))]).unwrap();
+    roll(&server);
+    wait_for(&server, "the segment is copied", |it| it.segments_end == 7);
+    assert!(server.stop().success());
+    assert_eq!(restore(&site, "b", &[]).0, 0);
+    assert_known(&site.serve("b", &["--kafka", &address]));
+}

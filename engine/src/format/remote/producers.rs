@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::format::snapshot::ProducerEntry;
 
-/// A restore writes this file into a partition's directory. It has the format of a producer
+/// A restore of 0.5.0 wrote this file into a partition's directory. It has the format of a producer
 /// snapshot, with up to four entries for each producer: the batches before its last one, newest
 /// first.
 pub const EARLIER_BATCHES_FILE: &str = "ringlog-remote.batches";

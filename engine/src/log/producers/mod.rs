@@ -21,7 +21,7 @@ use crate::compaction::filter::LastBatch;
 use crate::format::batch::{BatchHeader, NO_SEQUENCE};
 use crate::format::marker::Marker;
 use crate::format::sequence::sequence_add;
-use crate::format::snapshot::{ProducerEntry, render};
+use crate::format::snapshot::{ProducerEntry, render_with_earlier};
 use crate::format::txn_index::AbortedTxn;
 use crate::log::batches::BatchSummary;
 use crate::log::context::Context;
@@ -522,7 +522,7 @@ impl Producers {
 
     /// Encodes the state, including staged batches, as a `.snapshot` file.
     pub fn snapshot(&self) -> Vec<u8> {
-        render(&self.entries())
+        render_with_earlier(&self.entries(), |id| self.known[&id].earlier_entries(id))
     }
 
     pub fn entries(&self) -> Vec<ProducerEntry> {

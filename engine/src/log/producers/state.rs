@@ -105,6 +105,15 @@ impl ProducerState {
         }
     }
 
+    /// The batches before the last one, newest first.
+    pub fn earlier_entries(&self, producer_id: i64) -> impl Iterator<Item = ProducerEntry> + '_ {
+        let last = self.entry(producer_id);
+        self.window.iter().rev().skip(1).map(move |batch| {
+            let &BatchEntry { last_sequence, offset_delta, last_offset, timestamp } = batch;
+            ProducerEntry { last_sequence, offset_delta, last_offset, timestamp, ..last }
+        })
+    }
+
     pub fn shrink_window(&mut self) {
         self.deep = false;
         let surplus = self.window.len().saturating_sub(WINDOW_MIN);

@@ -220,12 +220,14 @@ impl Replay {
             let base = Offset::new(from).unwrap_or_default();
             let path = path_of(dir, base, FileKind::Snapshot);
             let bytes = read_derived(b, &path, SNAPSHOT_BYTES_MAX)?;
-            match snapshot::parse(&bytes.unwrap_or_default()) {
-                Ok(entries) => {
+            match snapshot::parse_all(&bytes.unwrap_or_default()) {
+                Ok(all) => {
+                    let entries = snapshot::without_earlier(&all);
                     let written_ms = |offset| written_ms(&self.written, offset, self.has_store);
                     let (wall, now, expiration_ms) = (self.wall, self.now, self.expiration_ms);
                     self.state =
                         Producers::from_snapshot(&entries, written_ms, wall, now, expiration_ms);
+                    self.state.extend_windows(&all);
                     (self.end, self.loaded) = (from, from);
                     self.load_earlier_batches(b, dir);
                     return Ok(());
@@ -240,14 +242,15 @@ impl Replay {
         Ok(())
     }
 
-    /// Without the file, only the offsets in the acks of some retries are missing.
+    /// A restore of 0.5.0 wrote this file. Without it, only the offsets in the acks of some retries
+    /// are missing.
     fn load_earlier_batches<I: Io>(&mut self, b: &mut BlockingFs<'_, I>, dir: &Path) {
         if self.has_store
             && self.state.len() > 0
             && let Ok(Some(bytes)) =
                 b.read_file(&dir.join(EARLIER_BATCHES_FILE), SNAPSHOT_BYTES_MAX)
         {
-            self.state.extend_windows(&snapshot::parse(&bytes).unwrap_or_default());
+            self.state.extend_windows(&snapshot::parse_all(&bytes).unwrap_or_default());
         }
     }
 

@@ -195,7 +195,7 @@ impl ReplicaLog {
         let Some(offset) = self.sealed.snapshot else { return Ok(self.deleted.clone()) };
         let path = self.dir.join(file_name(offset, FileKind::Snapshot));
         let bytes = host().load(&path, DOCUMENT_BYTES_MAX).map_err(std::io::Error::other);
-        snapshot::parse(&bytes.map_err(failed("reading", &path))?.unwrap_or_default()).or_else(
+        snapshot::parse_all(&bytes.map_err(failed("reading", &path))?.unwrap_or_default()).or_else(
             |why| {
                 let why = format!("the producer snapshot {} is corrupt: {why}", path.display());
                 damage.on_error(StoreError::new(StoreErrorKind::Invalid, why)).map(|()| Vec::new())
