@@ -15,7 +15,7 @@ use super::output::{StdoutWriter, eprint_line};
 use super::{Failure, interrupt};
 use crate::io::process::lock::is_held_by_ringlog;
 use crate::policy::units::parse_size;
-use crate::server::remote::standby::promotion::is_standby_dir;
+use crate::server::remote::socket::is_standby_dir;
 use crate::server::topic_file::change_log;
 use crate::server::topics::{self, TopicFile};
 use crate::server::{preflight, producer_ids};

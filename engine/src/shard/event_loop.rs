@@ -6,6 +6,7 @@
 use std::collections::VecDeque;
 
 use super::counters::ShardCounters;
+use super::disk_requests::DiskRequests;
 use super::label::Label;
 use super::stalls::{Activity, StallDetector};
 use crate::io::blocking::BlockingFs;
@@ -44,6 +45,8 @@ pub(super) struct EventLoop<I: Io> {
     /// A buffer allocation failed in this iteration.
     pool_exhausted: bool,
     syncs: SubmittedSyncs,
+    /// `None` until the first roll call of a lease.
+    disk_requests: Option<DiskRequests>,
     stalls: StallDetector,
     /// The start and the end of the last run of long iterations.
     last_stall: Option<(Micros, Micros)>,
@@ -60,6 +63,7 @@ impl<I: Io> EventLoop<I> {
             has_work: false,
             pool_exhausted: false,
             syncs: SubmittedSyncs::default(),
+            disk_requests: None,
             stalls: StallDetector::default(),
             last_stall: None,
         }
@@ -92,6 +96,7 @@ impl<I: Io> EventLoop<I> {
             _ => {}
         }
         let tag = label.to_tag();
+        let tag = self.disk_requests.as_mut().map_or(tag, |it| it.on_submit(&op, tag));
         if !self.backlog.is_empty() {
             self.backlog.push_back((op, tag));
             return;
@@ -136,6 +141,9 @@ impl<I: Io> EventLoop<I> {
         // A busy iteration reads the clock once; one that sleeps can afford a second read.
         let asleep_since = (!matches!(wait, Wait::No)).then(|| self.io.now());
         self.io.reap(wait, &mut self.done)?;
+        if let Some(requests) = &mut self.disk_requests {
+            self.done.iter_mut().for_each(|done| requests.on_completion(done));
+        }
         let began = std::mem::replace(&mut self.now, self.io.now());
         self.wall = self.io.wall_ms();
         let ended = asleep_since.unwrap_or(self.now);
@@ -163,6 +171,11 @@ impl<I: Io> EventLoop<I> {
     #[inline(never)]
     pub fn end_step(&mut self, activity: Activity) {
         self.stalls.end_step(activity, self.now, self.io.now());
+    }
+
+    /// Returns true if the disk has completed all that was submitted before this roll call.
+    pub fn has_disk_answered(&mut self, roll_call: u64) -> bool {
+        self.disk_requests.get_or_insert_default().are_done_before(roll_call)
     }
 
     pub fn stalls(&mut self) -> &mut StallDetector {

@@ -37,6 +37,9 @@ impl<I: Io> Shard<I> {
         }
         self.partitions.take_cut_if_due();
         self.dispatch_completions();
+        if self.connections.withholds_responses() {
+            self.close_if_lease_lapsed();
+        }
         self.read_inbox();
         self.step_snapshot();
         self.wake_due();
@@ -105,18 +108,31 @@ impl<I: Io> Shard<I> {
         Ok(())
     }
 
-    /// Withholds all responses while the lease has run out, and answers its roll call. This follows
-    /// the reap, so whatever an iteration answers was received before a standby could take over.
+    /// Holds all requests and responses back while the lease has run out, and answers its roll
+    /// call. This follows the reap, so whatever an iteration answers was received before a standby
+    /// could take over.
     #[inline(never)]
     fn check_lease(&mut self) {
         let Some(gate) = self.partitions.lease() else { return };
         self.connections.withhold_responses(self.events.io().boot_time() >= gate.valid_until());
-        if !matches!(self.lifecycle, Lifecycle::Opening) {
+        if !matches!(self.lifecycle, Lifecycle::Opening)
+            && let Some(roll_call) = gate.open_roll_call(self.config.id)
+            && self.events.has_disk_answered(roll_call)
+        {
             // A takeover would cost a server that is stopping its last tick.
             let is_stopping = !matches!(self.lifecycle, Lifecycle::Serving);
-            gate.answer(self.config.id, || {
-                is_stopping || !self.partitions.has_lost_a_copied_one(&self.catalogue)
-            });
+            let is_fit = is_stopping || !self.partitions.has_lost_a_copied_one(&self.catalogue);
+            gate.answer(self.config.id, roll_call, is_fit);
+        }
+    }
+
+    /// Clients stay with a server that still has their connections, so only this sends them to a
+    /// successor. It also closes those that were just accepted.
+    #[cold]
+    fn close_if_lease_lapsed(&mut self) {
+        if self.partitions.lease().is_some_and(|gate| gate.is_lapsed()) {
+            let (refs, _) = &mut self.split();
+            refs.connections.close_finished(&mut refs.cx, true);
         }
     }
 

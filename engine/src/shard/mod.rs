@@ -29,7 +29,8 @@
 //! | messages of other threads                          | `inbox.rs`, `mailbox.rs`  |
 //! | appends and reads for internal topics              | `internal_requests.rs`    |
 //! | responses that wait for the bucket                 | `remote_acks.rs`          |
-//! | responses that wait for the lease                  | `lease.rs`                |
+//! | requests and responses that wait for the lease     | `lease.rs`                |
+//! | the detection of a hung drive                      | `disk_requests.rs`        |
 //! | what a shard is given at its start                 | `thread.rs`               |
 //! | a shard for simulators and fuzzers                 | `simulated.rs`            |
 //! | counters and latencies                             | `histograms.rs`           |
@@ -59,6 +60,7 @@ mod config;
 mod connections;
 mod context;
 mod coordinator;
+mod disk_requests;
 mod drives;
 mod error;
 mod event_loop;

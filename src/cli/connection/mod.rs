@@ -30,9 +30,9 @@ const FAILOVER_TIMEOUT: Duration = Duration::from_secs(300);
 
 const SERVER_FLAG_HINT: &str = "Name another server with --server or RINGLOG_SERVER.";
 const CLOSED: &str = "It accepted the connection and closed it without an answer. A ringlog server \
-                      does so when it has too many connections, and on the ports of --kafka. \
-                      Other programs do so, too, for example a Kafka broker, or a forwarder \
-                      during a failover.";
+                      does so when it has too many connections, on the ports of --kafka, and as a \
+                      pair's owner without its lease. Other programs do so, too, for example a \
+                      Kafka broker, or a forwarder during a failover.";
 const TLS_HINT: &str = "If the server has TLS, give --tls-ca FILE or --tls.";
 const LOGIN_HINT: &str = "Log in with --user, and RINGLOG_PASSWORD or --password-file.";
 const PASSWORD_FILE_HINT: &str =

@@ -6,7 +6,7 @@ use clap::Args;
 
 use crate::cli::Failure;
 use crate::cli::output::print_line;
-use crate::server::remote::standby::promotion::promote;
+use crate::server::remote::socket::promote;
 
 #[derive(Args, Debug)]
 #[command(after_help = "\
@@ -16,7 +16,8 @@ Examples:
 Run it on the machine of `ringlog serve --standby`, as its user or as root. The
 standby fences the owner of the bucket, and starts to serve. To lose nothing,
 stop the owner first. It refuses while the owner seems alive, or while a topic
-has no current copy, because that topic would lose its records.")]
+may lose records: it has no current copy, or the owner has not stopped cleanly
+and the topic lacks remote.acks.")]
 pub(super) struct RemotePromoteArgs {
     /// The standby's first data directory.
     #[arg(long, value_name = "DIR")]

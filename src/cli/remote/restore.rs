@@ -28,9 +28,9 @@ next tick on. Topics, settings, group offsets, transactions, users and ACLs
 return. Sealed segments stay in the bucket, except those of compacted topics.
 Topics that were not copied return empty. If it is interrupted, run it again.")]
 pub struct RemoteRestoreArgs {
-    /// The new data directory. It must be empty or not exist.
-    #[arg(long, value_name = "DIR")]
-    data_dir: PathBuf,
+    /// A new data directory, which must be empty or not exist. Repeat it for each drive.
+    #[arg(long, value_name = "DIR", required = true)]
+    data_dir: Vec<PathBuf>,
     /// Restore although the last commit is less than two intervals old.
     #[arg(long)]
     force: bool,
@@ -46,10 +46,12 @@ pub struct RemoteRestoreArgs {
 
 pub fn run(args: &RemoteRestoreArgs) -> Result<(), Failure> {
     interrupt::abort_with(|| "the restore is unfinished: run it again".into());
-    let RemoteRestoreArgs { data_dir, force, accept_damage, .. } = args;
-    let options = RestoreOptions { data_dir, force: *force, accept_damage: *accept_damage };
-    warn_of_list(data_dir);
-    switch_to_owner(data_dir, args.store.location()?.credentials.file().as_slice())?;
+    let RemoteRestoreArgs { data_dir: data_dirs, force, accept_damage, .. } = args;
+    let options = RestoreOptions { data_dirs, force: *force, accept_damage: *accept_damage };
+    data_dirs.iter().for_each(|dir| warn_of_list(dir));
+    let (data_dir, location) = (&data_dirs[0], args.store.location()?);
+    let inputs = data_dirs[1..].iter().map(PathBuf::as_path).chain(location.credentials.file());
+    switch_to_owner(data_dir, &Vec::from_iter(inputs))?;
     let report = with_store(&args.store, async |store| restore(store, &options).await)??;
     for damage in &report.damage {
         eprint_line(&format!("ringlog: accepted: {}", escaped(damage)));
@@ -96,7 +98,7 @@ pub fn run(args: &RemoteRestoreArgs) -> Result<(), Failure> {
         "{}\nDownloaded {} into {}. Start the server on it with the same --remote.",
         lines(&rows),
         bytes(report.downloaded_bytes),
-        data_dir.display()
+        Vec::from_iter(data_dirs.iter().map(|dir| dir.display().to_string())).join(", ")
     ))
 }
 

@@ -1,15 +1,17 @@
 //! `ringlog remote salvage`: lists or prints the records that a failover has lost.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 
 use crate::cli::Failure;
 use crate::cli::output::render::{escaped, lines, table};
 use crate::cli::output::{StdoutWriter, eprint_line, print_line};
+use crate::format::batch::BatchHeader;
 use crate::format::marker::Marker;
+use crate::format::unpack::Unpacked;
 use crate::server::remote::standby::fenced::{FencedDir, FencedLog};
 use crate::tools::records::RecordReader;
 
@@ -23,7 +25,9 @@ Examples:
 A replaced owner that starts again as a standby keeps what its successor lacks
 in a directory named ringlog-fenced.ID. Without --topic, this lists the offsets
 there. The last of them may not have been acked, and then their producers have
-sent them again. Records of transactions are printed only if they committed.")]
+sent them again. Records of transactions are printed only if they committed,
+deleted ones never, and in a compacted topic not those of keys that the
+successor has written since.")]
 pub(super) struct RemoteSalvageArgs {
     /// Directories named ringlog-fenced.ID. Each data directory has its own.
     #[arg(value_name = "DIR", required = true)]
@@ -58,7 +62,10 @@ pub(super) fn run(args: &RemoteSalvageArgs) -> Result<(), Failure> {
                 if args.topic.is_some() && has_remote_acks && !args.unacked {
                     return Err(Failure(UNACKED.to_owned()));
                 } else if args.topic.is_some() {
-                    print_records(log, &mut out).map_err(failed)?;
+                    let is_compacted = dir.compacted_topics.contains(&log.topic);
+                    let outdated = is_compacted.then(|| outdated_keys(log, path)).transpose();
+                    let outdated = outdated.map_err(failed)?.unwrap_or_default();
+                    print_records(log, &outdated, &mut out).map_err(failed)?;
                 }
             }
         }
@@ -74,8 +81,58 @@ pub(super) fn run(args: &RemoteSalvageArgs) -> Result<(), Failure> {
     }
 }
 
-fn print_records(log: &FencedLog, out: &mut StdoutWriter) -> io::Result<()> {
-    let mut markers = BTreeMap::new();
+/// Returns the keys of lost records for which the successor has a later one. Produced again, the
+/// lost value would replace that. This machine's replica or server has the successor's log.
+fn outdated_keys(log: &FencedLog, fenced_dir: &Path) -> io::Result<HashSet<Vec<u8>>> {
+    let (mut lost, mut epoch, mut outdated) = (HashSet::new(), -1, HashSet::new());
+    each_record(log, &mut |header, it| {
+        lost.extend(it.record.key.map(<[u8]>::to_vec));
+        epoch = epoch.max(header.leader_epoch);
+    })?;
+    let mut live = FencedDir::open_live(fenced_dir).into_iter().flat_map(|dir| dir.logs);
+    let successor = live.find(|it| {
+        it.name() == log.name() && it.topic_id.is_none_or(|id| Some(id) == log.topic_id)
+    });
+    let compared = successor.ok_or(io::ErrorKind::NotFound.into()).and_then(|successor| {
+        each_record(&successor, &mut |header, it| {
+            let key = it.record.key.filter(|_| header.leader_epoch > epoch);
+            outdated.extend(key.and_then(|key| lost.take(key)));
+        })
+    });
+    let name = escaped(&log.name());
+    eprint_line(&match compared {
+        Ok(()) => format!(
+            "{name} is compacted, so the keys that the successor has written since are left out: \
+             {}. Pause its producers meanwhile, or a lost value may still replace a newer one",
+            outdated.len()
+        ),
+        Err(error) => format!(
+            "{name} is compacted, and the successor's log cannot be read on this machine \
+             ({error}). Produced again, these records replace any newer values of their keys"
+        ),
+    });
+    Ok(outdated)
+}
+
+fn print_records(
+    log: &FencedLog,
+    outdated: &HashSet<Vec<u8>>,
+    out: &mut StdoutWriter,
+) -> io::Result<()> {
+    each_record(log, &mut |_, it| {
+        if it.record.key.is_none_or(|key| !outdated.contains(key)) {
+            out.json_record(log.partition, &it.record);
+            out.bytes(b"\n");
+        }
+    })
+}
+
+/// Visits the records that count, unless their transaction has not committed.
+fn each_record(
+    log: &FencedLog,
+    visit: &mut dyn FnMut(&BatchHeader, &Unpacked<'_>),
+) -> io::Result<()> {
+    let (mut markers, start) = (BTreeMap::new(), log.lost()?.start);
     log.each_lost_batch(|batch| {
         if let Some((marker, _)) = Marker::decode(&batch.header, batch.payload()) {
             markers.insert((marker.producer_id, batch.header.base_offset), marker.commit);
@@ -88,8 +145,10 @@ fn print_records(log: &FencedLog, out: &mut StdoutWriter) -> io::Result<()> {
         let is_shown = !batch.header.is_transactional() || is_committed().is_some_and(|it| *it.1);
         if is_shown && !batch.header.is_control() {
             let printed = reader.each(batch, &mut |it| {
-                out.json_record(log.partition, &it.record);
-                out.bytes(b"\n");
+                // The log start offset may lie within a batch.
+                if it.record.offset >= start {
+                    visit(&batch.header, it);
+                }
             });
             fault = fault.take().or(printed.err().map(|why| format!("offset {offset}: {why}")));
         }

@@ -12,7 +12,8 @@ use crate::cli::connection::ServerArgs;
 use crate::cli::output::print_line;
 use crate::cli::output::render::{bytes, escaped, lines, table};
 use crate::protocol::stats::{CopiedPartition, RemoteRequest, RemoteResponse};
-use crate::server::remote::standby::promotion::{self, StandbyReport};
+use crate::server::remote::salvage_advice;
+use crate::server::remote::socket::{self, RoleReport};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// A server renews its status about once a second, so a new topic is missing for that long.
@@ -35,7 +36,7 @@ pub struct RemoteStatusArgs {
     /// List only this topic's partitions.
     #[arg(value_name = "TOPIC")]
     topic: Option<String>,
-    /// Ask the standby that runs on this data directory, which refuses connections.
+    /// Ask the standby, or the owner without a lease, that runs on this data directory.
     #[arg(long, value_name = "DIR", conflicts_with = "topic")]
     data_dir: Option<PathBuf>,
     /// Print a JSON object.
@@ -47,8 +48,10 @@ pub struct RemoteStatusArgs {
 
 pub fn run(args: &RemoteStatusArgs) -> Result<(), Failure> {
     if let Some(dir) = &args.data_dir {
-        let report = promotion::status(dir)?;
-        print_line(&if args.json { json!(report).to_string() } else { standby_text(&report) })?;
+        let report = socket::status(dir)?;
+        let salvage = salvage_advice(&report.salvage_dirs).map(|it| format!("\n{}", escaped(&it)));
+        let text = role_text(&report) + &salvage.unwrap_or_default();
+        print_line(&if args.json { json!(report).to_string() } else { text })?;
         let is_current = report.is_following && report.stale_ms.is_none();
         return if is_current { Ok(()) } else { Err(Failure::told()) };
     }
@@ -77,9 +80,12 @@ pub fn run(args: &RemoteStatusArgs) -> Result<(), Failure> {
     if is_working && !has_failed_upload { Ok(()) } else { Err(Failure::told()) }
 }
 
-fn standby_text(report: &StandbyReport) -> String {
+fn role_text(report: &RoleReport) -> String {
     let url = escaped(&report.url);
-    if !report.is_following {
+    if report.is_of_owner() {
+        let why = report.error.as_deref().unwrap_or("it is starting, and waits for the store");
+        return format!("{url}: owner, but {}", escaped(why));
+    } else if !report.is_following {
         let why = report.error.as_deref().unwrap_or("it is starting, or downloading the bucket");
         return format!("{url}: standby, but not following: {}", escaped(why));
     }

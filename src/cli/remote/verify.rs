@@ -61,7 +61,7 @@ pub fn run(args: &RemoteVerifyArgs) -> Result<(), Failure> {
         0 => Ok(()),
         _ => Err(Failure(
             "the bucket is damaged: see above. Put those objects back from its earlier versions \
-             or a copy; the server does not upload them again"
+             or a copy; a start of the server uploads only those segments again that its disk has"
                 .into(),
         )),
     }

@@ -7,7 +7,7 @@ use prometheus_client::collector::Collector;
 use prometheus_client::encoding::DescriptorEncoder;
 
 use super::family::{counter, counters, gauge, gauges};
-use crate::server::remote::{RemoteMonitor, RemoteState, StandbyStatus};
+use crate::server::remote::{LeaseStatus, RemoteMonitor, RemoteState, StandbyStatus};
 
 /// All metrics of a standby, which has no shards.
 #[derive(Debug)]
@@ -26,9 +26,12 @@ impl Collector for StandbyPage {
         gauge(encoder, "standby_lag_seconds", help, status.caught_up_at.elapsed().as_secs_f64())?;
         let help = "Time since the standby last saw a write of the owner.";
         gauge(encoder, "standby_silence_seconds", help, status.heard_at.elapsed().as_secs_f64())?;
+        let help = "Age of the owner's last tick if the next one is long overdue, and otherwise 0.";
+        let stale = status.stale_since.map_or(0.0, |since| since.elapsed().as_secs_f64());
+        gauge(encoder, "standby_stale_seconds", help, stale)?;
         let help = "Partitions that have no copy, or whose copy ends before the last tick.";
         gauge(encoder, "standby_unprotected_partitions", help, status.unprotected as u64)?;
-        encode_requests(encoder, monitor)
+        encode_for_both_roles(encoder, monitor)
     }
 }
 
@@ -50,13 +53,20 @@ pub(super) fn encode(
         "Ticks of the remote journal, and commits of the root.",
         status.commits,
     )?;
-    encode_requests(encoder, monitor)
+    if let Some(lease) = monitor.lease_status() {
+        let states =
+            LeaseStatus::NAMES.map(|state| ([("state", state)], u64::from(state == lease.name())));
+        gauges(encoder, "lease_state", "1 for the current state of the owner's lease.", states)?;
+    }
+    encode_for_both_roles(encoder, monitor)
 }
 
-fn encode_requests(
+fn encode_for_both_roles(
     encoder: &mut DescriptorEncoder<'_>,
     monitor: &RemoteMonitor,
 ) -> std::fmt::Result {
+    let help = "Directories with acked records that a failover has lost, and that await salvage.";
+    gauge(encoder, "remote_salvage_dirs", help, monitor.salvage_dirs().len() as u64)?;
     let (mut requests, mut bytes) = (Vec::new(), BTreeMap::<_, u64>::new());
     for row in monitor.counters().rows() {
         requests.push(([("operation", row.operation), ("result", row.result)], row.requests));

@@ -16,6 +16,7 @@ pub(crate) mod restore;
 mod role;
 #[cfg(feature = "unstable-internals")]
 pub(crate) mod simulated;
+pub(crate) mod socket;
 pub(crate) mod standby;
 mod status;
 mod step_down;
@@ -23,5 +24,7 @@ pub(crate) mod store;
 pub(super) mod upload;
 pub(crate) mod verify;
 
+pub(super) use lease::LeaseStatus;
 pub(super) use role::StandbyStatus;
+pub(crate) use status::salvage_advice;
 pub(super) use status::{RemoteMonitor, RemoteState};

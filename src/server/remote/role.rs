@@ -9,9 +9,12 @@
 //! ```
 //!
 //! Only an owner writes ticks. It has put a fence behind its predecessor's, and a server that was
-//! replaced never becomes one again, which upholds invariant 15.
+//! replaced never becomes one again, which upholds invariant 15. An owner stays one without its
+//! lease, whose states are in `lease::owner`.
 
 use std::time::Instant;
+
+use super::lease::LeaseStatus;
 
 #[derive(Clone, Debug)]
 pub(crate) struct StandbyStatus {
@@ -28,6 +31,8 @@ pub(crate) struct StandbyStatus {
     pub is_following: bool,
     /// The last reason why it was not following, if there was an error.
     pub error: Option<String>,
+    /// The directories have owned the bucket, and the store has yet to tell whether they still do.
+    pub was_owner: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -43,38 +48,14 @@ enum State {
     Unprotected,
 }
 
-/// The reason why a server with `--standby` stops by itself.
-#[derive(Clone, Debug)]
-pub(super) enum Resignation {
-    /// A successor has the lease or the root.
-    Replaced,
-    /// The lease has run out, with this error of the store.
-    CutOff(String),
-    /// The lease has run out, because no tick can be made from the logs.
-    CopyStuck,
-}
-
-impl Resignation {
-    pub fn explain(&self, url: &str) -> String {
-        match self {
-            Resignation::Replaced => format!("another server has taken {url} over"),
-            Resignation::CutOff(error) => format!(
-                "the lease on {url} was not renewed for --standby-after ({error}), so a standby \
-                 may have taken over"
-            ),
-            Resignation::CopyStuck => {
-                format!("the logs cannot be copied to {url}, so a failover would lose ever more")
-            }
-        }
-    }
-}
-
 #[derive(Clone, Debug, Default)]
 pub(super) struct Role {
     state: State,
     /// The ticks fail because of this machine, and not because of the store.
     is_copy_stuck: bool,
-    resignation: Option<Resignation>,
+    /// A server with `--standby` has seen a successor's lease or root, and stops.
+    has_resigned: bool,
+    lease: LeaseStatus,
 }
 
 impl Role {
@@ -101,6 +82,7 @@ impl Role {
                 unprotected_topics: Vec::new(),
                 is_following: false,
                 error: None,
+                was_owner: false,
             });
         }
         if let State::Standby(status) = &mut self.state {
@@ -143,20 +125,21 @@ impl Role {
         self.is_copy_stuck
     }
 
-    /// Returns true if a renewal of the lease may let the shards respond for longer.
-    pub fn may_ack(&self) -> bool {
-        !self.is_fenced() && !self.is_copy_stuck && self.resignation.is_none()
+    /// Returns true the first time.
+    pub fn resign(&mut self) -> bool {
+        !std::mem::replace(&mut self.has_resigned, true)
     }
 
-    /// Returns true for the first reason, which is the one that is kept.
-    pub fn resign(&mut self, resignation: Resignation) -> bool {
-        let is_first = self.resignation.is_none();
-        self.resignation.get_or_insert(resignation);
-        is_first
+    pub fn has_resigned(&self) -> bool {
+        self.has_resigned
     }
 
-    pub fn resignation(&self) -> Option<&Resignation> {
-        self.resignation.as_ref()
+    pub fn lease_status(&self) -> &LeaseStatus {
+        &self.lease
+    }
+
+    pub fn replace_lease_status(&mut self, status: LeaseStatus) -> LeaseStatus {
+        std::mem::replace(&mut self.lease, status)
     }
 }
 

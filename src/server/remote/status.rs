@@ -1,10 +1,13 @@
 //! The state of tiered storage, which the upload thread publishes for Stats requests and metrics.
 
 use std::cmp::Reverse;
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::{Duration, Instant};
 
 use super::host::{host, now};
-use super::role::{Resignation, Role, StandbyStatus};
+use super::lease::LeaseStatus;
+use super::role::{Role, StandbyStatus};
 use super::store::StoreCounters;
 use crate::access::{Operation, Resource};
 use crate::protocol::stats::{CopiedPartition, PARTITIONS_MAX, RemoteResponse};
@@ -12,6 +15,9 @@ use crate::shard::catalogue::TopicEntry;
 use crate::shard::guard::Rights;
 use crate::shard::lease::LeaseGate;
 use crate::types::Micros;
+
+/// A status that is overdue by more than this says that its thread hangs.
+const OVERDUE_MAX: Duration = Duration::from_secs(10);
 
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) enum RemoteState {
@@ -34,15 +40,17 @@ impl RemoteState {
     }
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct RemoteStatus {
     pub state: RemoteState,
     pub error: String,
     pub commits: u64,
     pub partitions: Vec<PartitionStatus>,
+    /// The time at which the next status is due.
+    pub next_at: Option<Instant>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct PartitionStatus {
     pub topic: Arc<TopicEntry>,
     pub error: String,
@@ -97,6 +105,8 @@ pub(crate) struct RemoteMonitor {
     role: Arc<Mutex<Role>>,
     /// This is set before the shards of a server with `--standby-after` serve.
     lease: Arc<OnceLock<Arc<LeaseGate>>>,
+    /// The fenced directories that had acked records at the start.
+    salvage_dirs: Arc<Mutex<Vec<PathBuf>>>,
 }
 
 impl RemoteMonitor {
@@ -107,6 +117,7 @@ impl RemoteMonitor {
             counters: Arc::default(),
             role: Arc::default(),
             lease: Arc::default(),
+            salvage_dirs: Arc::default(),
         }
     }
 
@@ -114,8 +125,44 @@ impl RemoteMonitor {
         &self.url
     }
 
+    /// Returns the last status, with the troubles that the upload thread cannot know or report.
     pub fn status(&self) -> Arc<RemoteStatus> {
-        Arc::clone(&self.status.lock().unwrap_or_else(PoisonError::into_inner))
+        let mut status = Arc::clone(&self.status.lock().unwrap_or_else(PoisonError::into_inner));
+        let overdue = status.next_at.map(|at| at.elapsed()).filter(|it| *it > OVERDUE_MAX);
+        let stall = overdue.map(|time| {
+            let rows = Arc::make_mut(&mut status).partitions.iter_mut();
+            rows.for_each(|one| one.row.lag_ms += time.as_millis() as u64);
+            let seconds = time.as_secs();
+            format!("nothing was copied for {seconds} s, because a drive or a thread hangs")
+        });
+        // An unfit owner's own error says more.
+        let lease_trouble =
+            self.role().lease_status().trouble().filter(|_| status.error.is_empty());
+        if let Some(error) = stall.or(lease_trouble) {
+            let status = Arc::make_mut(&mut status);
+            (status.state, status.error) = (RemoteState::Failed, error);
+        }
+        if let Some(advice) =
+            salvage_advice(&self.salvage_dirs()).filter(|_| status.error.is_empty())
+        {
+            Arc::make_mut(&mut status).error = advice;
+        }
+        status
+    }
+
+    pub(super) fn set_salvage_dirs(&self, dirs: Vec<PathBuf>) {
+        *self.salvage_dirs.lock().unwrap_or_else(PoisonError::into_inner) = dirs;
+    }
+
+    /// The fenced directories with acked records that the operator has not removed yet.
+    pub fn salvage_dirs(&self) -> Vec<PathBuf> {
+        let dirs = self.salvage_dirs.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        dirs.into_iter().filter(|dir| dir.exists()).collect()
+    }
+
+    /// Returns `None` without `--standby-after`.
+    pub fn lease_status(&self) -> Option<LeaseStatus> {
+        self.lease.get().map(|_| self.role().lease_status().clone())
     }
 
     pub fn publish(&self, status: RemoteStatus) {
@@ -137,9 +184,9 @@ impl RemoteMonitor {
     }
 
     /// Ends the lease for the shards. Returns false if the server has resigned before.
-    pub(super) fn resign(&self, resignation: Resignation) -> bool {
-        let is_first = self.role().resign(resignation);
-        self.lease.get().inspect(|gate| gate.set_valid_until(Micros(0)));
+    pub(super) fn resign(&self) -> bool {
+        let is_first = self.role().resign();
+        self.lease.get().inspect(|gate| _ = gate.set(Micros(0), true));
         is_first
     }
 
@@ -167,6 +214,14 @@ impl RemoteMonitor {
     pub fn counters(&self) -> &Arc<StoreCounters> {
         &self.counters
     }
+}
+
+/// Returns `None` for no directories.
+pub(crate) fn salvage_advice(dirs: &[PathBuf]) -> Option<String> {
+    let shown = Vec::from_iter(dirs.iter().map(|dir| dir.display().to_string())).join(" ");
+    (!dirs.is_empty()).then(|| {
+        format!("Records that a failover has lost await salvage: ringlog remote salvage {shown}")
+    })
 }
 
 impl std::fmt::Debug for RemoteMonitor {

@@ -225,3 +225,44 @@ fn a_standby_does_not_call_a_copy_current_while_only_the_lease_is_renewed() {
     });
     assert_eq!(standby.lines("because"), [""; 0]);
 }
+
+#[test]
+fn promote_asks_for_force_if_the_owner_may_have_acked_more_than_the_bucket_has() {
+    let site = Site::new();
+    let owner = site.serve("a", &[]);
+    create(&owner, &[]);
+    append(&owner, "t", "a1");
+    wait_for_copy(&site, &owner);
+    let standby = following(&site, "b", ANY_PORT, &[]);
+    owner.kill();
+    let is_refused = || promote(&site, "b", &[]).unwrap_err().contains("last upload: t.");
+    wait_until(&standby, "the owner counts as dead", is_refused);
+}
+
+#[test]
+fn a_standby_and_a_restore_spread_the_partitions_over_their_directories() {
+    let site = Site::new();
+    let mut owner = site.serve("a", &[]);
+    owner.client().create_topic("wide", 8, &[("remote.storage.enable", "true")]).unwrap();
+    create(&owner, &[]);
+    append(&owner, "t", "a1");
+    assert!(owner.stop().success());
+    let second = |name: &str| format!("--data-dir={}2", site.path(name).display());
+    let assert_spread = |name: &str, mut server: Server| {
+        let count = |dir: String| {
+            let names = std::fs::read_dir(site.path(&dir)).unwrap().flatten();
+            names.filter(|it| it.file_name().to_string_lossy().starts_with("wide-")).count()
+        };
+        assert_eq!([count(name.into()), count(format!("{name}2"))], [4, 4]);
+        assert_eq!(read(&server, ReadUncommitted), "a1");
+        assert!(server.stop().success());
+    };
+    // A restarted standby takes its second directory for its own.
+    following(&site, "b", ANY_PORT, &[&second("b")]).kill();
+    let standby = following(&site, "b", ANY_PORT, &[&second("b")]);
+    promote(&site, "b2", &[]).unwrap();
+    assert_spread("b", serving(standby));
+    let last = format!("--data-dir={}", site.path("c").display());
+    assert_eq!(restore(&site, "c2", &[&last]).0, 0);
+    assert_spread("c", site.serve("c", &[&second("c")]));
+}

@@ -9,10 +9,13 @@ use ringlog_client::blocking::Client;
 
 use super::acks::{REMOTE_ACKS, append};
 use super::restore::{restore, wait_for_copy};
-use super::site::Site;
-use super::standby::{ANY_PORT, await_line, first_owner, following, promote, serving};
+use super::site::{Site, wait_until};
+use super::standby::{
+    ANY_PORT, await_line, first_owner, following, get, promote, role_status, serving,
+};
 use super::stored::FENCE;
-use super::upload::{create, fill, wait_for};
+use super::stores::segment_key;
+use super::upload::{alter, copied_site, create, fill, try_put, wait_for};
 use crate::aborted::{read, send};
 use crate::support::ports::free_address;
 use crate::support::process::Server;
@@ -133,6 +136,7 @@ fn records_that_have_waited_for_a_remote_ack_in_vain_are_printed_only_on_request
     let _returned = following(&site, "a", ANY_PORT, &[]);
     let (code, printed, error) = salvage(&site, &["--topic", "t"]);
     assert!(code == 1 && printed.is_empty() && error.contains("add --unacked"), "{error}");
+    assert!(!role_status(&site, "a").contains("await salvage"));
     assert_eq!(values(&salvage(&site, &["--topic", "t", "--unacked"]).1), ["unacked"]);
 }
 
@@ -198,4 +202,61 @@ fn a_replaced_owner_removes_nothing_that_its_successor_may_lack() {
         assert_eq!(following(&site, "a", ANY_PORT, &[]).lines("kept whole").len(), 1);
         assert_eq!(site.local_segments(&format!("{}/t-0", fenced_dirs(&site, "a")[0])), [0]);
     }
+}
+
+#[test]
+fn acked_records_await_salvage_in_the_status_whatever_the_successor_sets() {
+    let (site, metrics) = (Site::new(), free_address());
+    let owner = first_owner(&site, ANY_PORT, &[]);
+    create(&owner, &[]);
+    let mut successor = lose(&site, owner, |owner| append(owner, "t", "acked"));
+    alter(&successor, &[REMOTE_ACKS]);
+    append(&successor, "t", "later");
+    let returned = following(&site, "a", ANY_PORT, &["--metrics", &metrics]);
+    assert_eq!(values(&salvage(&site, &["--topic", "t"]).1), ["acked"]);
+    assert!(role_status(&site, "a").contains("await salvage"));
+    assert!(get(&metrics, "/metrics").contains("\nringlog_remote_salvage_dirs 1\n"));
+
+    assert!(successor.stop().success());
+    promote(&site, "a", &[]).unwrap();
+    let returned = serving(returned);
+    let server = format!("--server={}", returned.addresses[0]);
+    let status = || crate::run(&["remote", "status", &server]).1;
+    wait_until(&returned, "the owner tells too", || status().contains("await salvage"));
+    std::fs::remove_dir_all(&fenced_dirs(&site, "a")[0]).unwrap();
+    assert!(!status().contains("await salvage"));
+}
+
+#[test]
+fn salvage_brings_back_no_deleted_record_and_no_value_that_a_later_one_has_replaced() {
+    let site = Site::new();
+    let owner = first_owner(&site, ANY_PORT, &[]);
+    create(&owner, &[("cleanup.policy", "compact")]);
+    owner.client().create_topic("uncopied", 1, &[]).unwrap();
+    append(&owner, "uncopied", "x y z");
+    let server = format!("--server={}", owner.addresses[0]);
+    let delete = ["topic", "delete-records", "uncopied", "--partition=0", "--before=2", &server];
+    assert_eq!(crate::run(&delete).0, 0);
+    let put = |server: &Server, key, value: &str| try_put(server, key, Some(value.as_bytes()));
+    put(&owner, "stock", "copied").unwrap();
+    let successor = lose(&site, owner, |owner| {
+        put(owner, "price", "old").and_then(|()| put(owner, "stock", "lost")).unwrap();
+        wait_for(owner, "the records are flushed", |it| it.end == 3);
+    });
+    put(&successor, "price", "new").unwrap();
+    wait_for_copy(&site, &successor);
+    let _returned = following(&site, "a", ANY_PORT, &[]);
+    assert_eq!(values(&salvage(&site, &["--topic", "uncopied"]).1), ["z"]);
+    let (_, printed, warning) = salvage(&site, &["--topic", "t"]);
+    assert!(values(&printed) == ["lost"] && warning.contains("left out: 1."), "{warning}");
+}
+
+#[test]
+fn a_segment_that_the_bucket_has_lost_stays_on_the_disk_of_a_replaced_owner() {
+    let site = copied_site(&[], "ab|c");
+    site.s3.remove(&segment_key(&site));
+    assert_eq!(restore(&site, "b", &[]).0, 0);
+    let returned = following(&site, "a", ANY_PORT, &[]);
+    assert_eq!(returned.lines("because the bucket has lost segments of t-0").len(), 1);
+    assert_eq!(site.local_segments(&format!("{}/t-0", fenced_dirs(&site, "a")[0])), [0, 2]);
 }

@@ -43,6 +43,10 @@ pub(super) fn promote(site: &Site, name: &str, flags: &[&str]) -> Result<(), Str
     if code == 0 { Ok(()) } else { Err(error) }
 }
 
+pub(super) fn role_status(site: &Site, name: &str) -> String {
+    crate::run(&["remote", "status", "--data-dir", site.path(name).to_str().unwrap()]).1
+}
+
 /// Begins a cluster as a pair of machines with the same flags does.
 pub(super) fn first_owner(site: &Site, address: &str, args: &[&str]) -> Server {
     let owner = site.stand_by("a", address, args);
@@ -135,25 +139,53 @@ fn a_restart_of_the_owner_does_not_cost_the_topics_without_a_copy() {
 }
 
 #[test]
-fn an_outage_stops_the_owner_but_is_no_reason_for_a_takeover() {
-    let site = Site::new();
-    let mut owner = first_owner(&site, ANY_PORT, &SOON);
-    create(&owner, &[]);
-    let standby = following(&site, "b", ANY_PORT, &SOON);
-    site.s3.inject(|_| Some(Fault::Status(403)));
-    append(&owner, "t", "a1");
-    await_line(&owner, "Start this server again");
-    owner.child.wait().unwrap();
-    let owner = site.stand_by("a", ANY_PORT, &SOON);
-    await_line(&owner, "waiting for the store");
-    site.s3.heal();
-    let owner = serving(owner);
-    wait_for_copy(&site, &owner);
-    assert_eq!((read(&owner, ReadUncommitted), standby.lines("because")), ("a1".into(), vec![]));
+fn an_outage_stops_the_owners_acks_but_is_no_reason_for_its_exit_or_a_takeover() {
+    for fault in [Fault::Status(403), Fault::Hang] {
+        let (site, metrics) = (Site::new(), free_address());
+        let owner = first_owner(&site, ANY_PORT, &[&SOON[..], &["--metrics", &metrics]].concat());
+        create(&owner, &[]);
+        let standby = following(&site, "b", ANY_PORT, &SOON);
+        let mut idle = TcpStream::connect(&owner.addresses[0]).unwrap();
+        site.s3.inject(move |_| Some(fault));
+        append(&owner, "t", "a1");
+        await_line(&owner, "has no lease");
+        assert_eq!(idle.read(&mut [0]).unwrap_or(0), 0);
+        assert!(get(&metrics, "/readyz").contains("no lease"));
+        assert!(get(&metrics, "/metrics").contains("ringlog_lease_state{state=\"lapsed\"} 1\n"));
+        assert!(role_status(&site, "a").contains(": owner, but this server has no lease"));
+        assert!(promote(&site, "a", &["--force"]).unwrap_err().contains("without --standby"));
+        site.s3.heal();
+        await_line(&owner, "holds the lease again");
+        wait_for_copy(&site, &owner);
+        assert_eq!(read(&owner, ReadUncommitted), "a1");
+        assert_eq!(standby.lines("because"), [""; 0]);
+    }
 }
 
 #[test]
-fn an_offline_partition_with_remote_acks_stops_the_owner_at_a_consistent_cut() {
+fn an_owner_that_starts_during_an_outage_says_that_it_is_the_owner_and_names_the_way_out() {
+    let site = Site::new();
+    let owner = first_owner(&site, ANY_PORT, &SOON);
+    create(&owner, &[REMOTE_ACKS]);
+    site.s3.inject(|_| Some(Fault::Hang));
+    owner.kill();
+    let mut owner = site.stand_by("a", ANY_PORT, &SOON);
+    await_line(&owner, "waiting for the store");
+    assert!(promote(&site, "a", &["--force"]).unwrap_err().contains("without --standby"));
+    assert!(role_status(&site, "a").contains(": owner, but"));
+    assert!(owner.stop().success());
+    let owner = site.serve("a", &[]);
+    alter(&owner, &[("remote.acks", "false")]);
+    append(&owner, "t", "a1");
+    owner.kill();
+    site.s3.heal();
+    let owner = serving(site.stand_by("a", ANY_PORT, &SOON));
+    wait_for_copy(&site, &owner);
+    assert_eq!(read(&owner, ReadUncommitted), "a1");
+}
+
+#[test]
+fn an_offline_partition_with_remote_acks_stops_the_owners_acks_at_a_consistent_cut() {
     let site = Site::new();
     let owner = site.serve("a", &[]);
     create(&owner, &[REMOTE_ACKS]);
@@ -162,8 +194,8 @@ fn an_offline_partition_with_remote_acks_stops_the_owner_at_a_consistent_cut() {
     let unreadable = site.path("a/t-0/partition.metadata");
     std::fs::remove_file(&unreadable).and_then(|()| std::fs::create_dir(&unreadable)).unwrap();
     let mut owner = site.stand_by("a", ANY_PORT, &SOON);
-    await_line(&owner, "Start this server again");
-    owner.child.wait().unwrap();
+    await_line(&owner, "refuses all clients: the logs cannot be read for their copy");
+    owner.stop();
     let owner = site.serve("a", &[]);
     await_line(&owner, "t-0 is offline, so the bucket stays at its last consistent cut");
     assert!(BucketCopy::last(&site).is_in_cut);
@@ -208,6 +240,7 @@ fn only_the_owner_is_ready_and_a_standby_has_metrics() {
         get(&b, "/metrics").contains("\nringlog_standby_unprotected_partitions 3\n")
     });
     assert!(get(&b, "/metrics").contains("\nringlog_standby_lag_seconds "));
+    assert!(get(&b, "/metrics").contains("\nringlog_standby_stale_seconds "));
     assert!(restore(&site, "b", &["--force"]).2.contains("is in use"));
     promote(&site, "b", &["--force"]).unwrap();
     let standby = serving(standby);

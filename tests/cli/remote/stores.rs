@@ -6,12 +6,24 @@ use super::acks::{REMOTE_ACKS, append};
 use super::history::{remote_state, wait_for_state};
 use super::restore::{restore, wait_for_copy};
 use super::site::{Site, wait_until};
-use super::standby::{await_line, get};
+use super::standby::{ANY_PORT, SOON, await_line, first_owner, get};
 use super::stored::has_records;
-use super::upload::{create, roll, wait_for};
+use super::upload::{alter, copied_site, create, roll, wait_for};
 use crate::aborted::read;
 use crate::support::ports::free_address;
 use crate::support::s3::{Fault, Request};
+
+const OVER_QUOTA: Fault =
+    Fault::Answer(400, "<Error><Code>XMinioAdminBucketQuotaExceeded</Code></Error>");
+
+/// The key of the records of the first segment of "t".
+pub(super) fn segment_key(site: &Site) -> String {
+    site.s3.keys().into_iter().find(|key| is_first_segment(key)).unwrap()
+}
+
+fn is_first_segment(key: &str) -> bool {
+    key.starts_with("prefix/t-") && key.ends_with("/00000000000000000000.log")
+}
 
 fn assert_copies(site: &Site) {
     let mut server = site.serve("a", &[]);
@@ -133,4 +145,105 @@ fn no_tick_releases_remote_acks_while_the_root_is_missing() {
     assert!(site.s3.ticks() <= ticks + 1, "ticks continue");
     site.s3.put("prefix/root", root);
     append(&server, "t", "a2");
+}
+
+#[test]
+fn retention_frees_a_bucket_that_refuses_ticks() {
+    let site = Site::new();
+    let server = site.serve("a", &[]);
+    create(&server, &[]);
+    server.client().create_topic("other", 1, &[("remote.storage.enable", "true")]).unwrap();
+    append(&server, "t", "sealed");
+    roll(&server);
+    append(&server, "t", "journaled");
+    wait_for(&server, "both are copied", |it| (it.segments_end, it.copied_end) == (1, 2));
+    site.s3.inject(|it| (it.is_tick() && has_records(&it.body, "other")).then_some(OVER_QUOTA));
+    append(&server, "other", "b1");
+    wait_for_state(&server, "denied");
+    alter(&server, &[("retention.ms", "1")]);
+    wait_until(&server, "the expired records are deleted", || {
+        let has_them = |bytes: &[u8]| {
+            ["sealed", "journaled"].map(|it| bytes.windows(it.len()).any(|at| at == it.as_bytes()))
+        };
+        site.s3.objects().values().all(|bytes| has_them(bytes) == [false; 2])
+    });
+    site.s3.heal();
+    alter(&server, &[("retention.ms", "-1")]);
+    append(&server, "t", "a3");
+    wait_for_copy(&site, &server);
+    assert_eq!(restore(&site, "b", &["--force"]).0, 0);
+    assert_eq!(read(&site.serve("b", &[]), ReadUncommitted), "a3");
+}
+
+#[test]
+fn an_owner_serves_in_a_bucket_that_refuses_every_write_and_names_the_remedy() {
+    let site = Site::new();
+    let owner = first_owner(&site, ANY_PORT, &["--standby-after", "4s"]);
+    create(&owner, &[]);
+    site.s3.inject(|it| (it.method == "PUT").then_some(OVER_QUOTA));
+    let challenges =
+        || site.s3.count(|it| it.request.method == "GET" && it.request.key.contains("/probe-"));
+    wait_until(&owner, "the last lease has run out", || challenges() > 16);
+    append(&owner, "t", "a1");
+    let status = crate::run(&["remote", "status", &format!("--server={}", owner.addresses[0])]).1;
+    assert!(status.contains(": denied;") && status.contains("raise the quota"), "{status}");
+}
+
+#[test]
+fn an_error_is_classed_by_the_stores_answer_and_not_by_the_key() {
+    let site = Site::new();
+    let server = site.serve("a", &[]);
+    create(&server, &[]);
+    server.client().create_topic("AccessDenied", 1, &[("remote.storage.enable", "true")]).unwrap();
+    site.s3.inject(|it| it.key.contains("/AccessDenied-").then_some(Fault::Status(503)));
+    append(&server, "AccessDenied", "a1");
+    server.client().roll("AccessDenied", 0).unwrap();
+    wait_for_state(&server, "unreachable");
+}
+
+#[test]
+fn a_restore_outlasts_lost_answers_to_its_probe() {
+    let (site, mut lost) = (copied_site(&[], "a"), 0);
+    site.s3.inject(move |it| {
+        lost += u32::from(it.method == "PUT");
+        (it.method == "PUT" && lost <= 4).then_some(Fault::ApplyAndDrop)
+    });
+    assert_eq!(restore(&site, "b", &[]).0, 0);
+}
+
+#[test]
+fn a_segment_that_the_bucket_has_lost_is_uploaded_again() {
+    let site = copied_site(&[], "ab|c");
+    site.s3.remove(&segment_key(&site));
+    let server = site.serve("a", &[]);
+    await_line(&server, "t-0: the bucket has lost objects of 1 segments");
+    wait_until(&server, "the bucket is whole", || site.run(&["remote", "verify"]).0 == 0);
+}
+
+#[test]
+fn deletions_that_keep_failing_show_in_the_status_until_they_work() {
+    let site = copied_site(&[], "ab|c");
+    let server = site.serve("a", &[]);
+    site.s3.inject(|it| (it.method == "POST").then_some(Fault::Answer(200, "<Unknown>")));
+    server.client().delete_topic("t").unwrap();
+    let status = || crate::run(&["remote", "status", &format!("--server={}", server.addresses[0])]);
+    wait_until(&server, "the status tells", || status().1.contains("deleting them fails"));
+    site.s3.heal();
+    wait_for_state(&server, "ok");
+    assert!(!site.s3.keys().iter().any(|key| is_first_segment(key)));
+}
+
+#[test]
+fn renewals_of_the_lease_do_not_prolong_a_stop_whose_last_tick_hangs() {
+    let site = Site::new();
+    let mut owner = first_owner(&site, ANY_PORT, &SOON);
+    create(&owner, &[]);
+    site.s3.inject(|it| it.is_tick().then_some(Fault::Hang));
+    append(&owner, "t", "a1");
+    let renewals =
+        || site.s3.count(|it| it.request.is_write() && it.request.key.ends_with("/lease"));
+    let before = renewals();
+    assert_eq!(owner.stop().code(), Some(1));
+    // The documented 8 s have 16 renewals, and the tick's own deadline has 60.
+    assert!(renewals() < before + 40);
 }

@@ -103,7 +103,7 @@ pub(super) struct Connections {
     past_bound: Option<ConnId>,
     /// Connections with responses to send, without duplicates.
     to_send: VecDeque<ConnId>,
-    /// The lease has run out, so those connections stay in the queue.
+    /// The lease has run out, so those connections stay in the queue, and no request is read.
     withholds_responses: bool,
     encoder: Encoder,
     /// The tasks of closed connections.

@@ -57,7 +57,7 @@ impl Connections {
             }
             return None;
         }
-        if !self.is_serving || connection.is_suspended() {
+        if !self.is_serving || self.withholds_responses || connection.is_suspended() {
             return None;
         }
         if connection.is_blocked() {

@@ -23,7 +23,9 @@ impl Connections {
     }
 
     pub fn withhold_responses(&mut self, is_on: bool) {
-        self.withholds_responses = is_on;
+        if std::mem::replace(&mut self.withholds_responses, is_on) && !is_on {
+            self.to_read.extend(self.slots.iter().flatten().map(|connection| connection.id()));
+        }
     }
 
     pub fn withholds_responses(&self) -> bool {

@@ -32,7 +32,7 @@ use ownership::{Ownership, foreign_cluster};
 
 pub(crate) use error::CommitError;
 pub(crate) use ownership::{STATE_FILE, check_state_file, is_paired};
-pub(crate) use probe::{is_probe_key, probe, test_write};
+pub(crate) use probe::{has_test_write, is_probe_key, probe, test_write};
 
 /// Manifests that are uploaded at once.
 const MANIFESTS_IN_FLIGHT: usize = 16;
@@ -199,6 +199,15 @@ impl Committer {
 
     pub(crate) fn leader_epoch(&self) -> i32 {
         self.ownership.leader_epoch
+    }
+
+    pub(crate) fn store(&self) -> &Store {
+        &self.store
+    }
+
+    /// The last root that this directory has sent, as far as its file tells.
+    pub(crate) fn last_sent_root(&self) -> Option<&BucketState> {
+        self.ownership.pending.as_ref()
     }
 
     pub(crate) fn manifests(&self) -> &Manifests {

@@ -5,10 +5,16 @@ use futures_util::future::{join, join_all};
 
 use super::error::CommitError;
 use crate::format::remote::UploadId;
-use crate::server::remote::store::{ETag, Store, StoreError, StoreErrorKind};
+use crate::server::remote::host::{now, sleep};
+use crate::server::remote::store::{ETag, OUTAGE_PAUSE, Store, StoreError, StoreErrorKind};
 
 const KEY_START: &str = "probe-";
 const RACERS: usize = 3;
+/// A test write is larger than a lease, so that no quota admits only the test.
+const TEST_BYTES: usize = 512;
+/// A write whose answer is lost may be repeated by the library, and then meets its own object. So a
+/// race without a winner counts only if it happens this often.
+const RACES_WITHOUT_WINNER_MAX: u32 = 3;
 
 /// Returns true for an object that an interrupted probe may have left.
 pub(crate) fn is_probe_key(key: &str) -> bool {
@@ -16,16 +22,37 @@ pub(crate) fn is_probe_key(key: &str) -> bool {
 }
 
 /// Tells whether the store takes writes at the moment. The owner's sweep removes the object.
-pub(crate) async fn test_write(store: &Store) -> Result<(), StoreError> {
-    let key = format!("{KEY_START}{}", UploadId::random());
-    store.put(&key, key.clone().into()).await
+pub(crate) async fn test_write(store: &Store, id: UploadId) -> Result<(), StoreError> {
+    store.put(&format!("{KEY_START}{id}"), vec![b'\n'; TEST_BYTES].into()).await
+}
+
+/// Returns true if the bucket has the object of a test write with this id.
+pub(crate) async fn has_test_write(store: &Store, id: UploadId) -> Result<bool, StoreError> {
+    Ok(store.get_tagged(&format!("{KEY_START}{id}")).await?.is_some())
 }
 
 /// Does nothing if this process has probed the store before.
 pub(crate) async fn probe(store: &Store) -> Result<(), CommitError> {
-    if store.counters().has_passed_probe() {
-        return Ok(());
+    let (began, mut without_winner) = (now(), 0);
+    while !store.counters().has_passed_probe() {
+        let error = match probe_once(&store.for_probe()).await {
+            Err(CommitError::Store(error)) => error,
+            decided => return decided,
+        };
+        match error.kind {
+            StoreErrorKind::Precondition if without_winner + 1 < RACES_WITHOUT_WINNER_MAX => {
+                without_winner += 1;
+            }
+            StoreErrorKind::Unreachable | StoreErrorKind::Throttled if store.is_patient(began) => {
+                sleep(OUTAGE_PAUSE).await;
+            }
+            _ => return Err(error.into()),
+        }
     }
+    Ok(())
+}
+
+async fn probe_once(store: &Store) -> Result<(), CommitError> {
     let [new, old] = [(); 2].map(|()| format!("{KEY_START}{}", UploadId::random()));
     let replace = async {
         let created = store.put_if(&old, old.clone().into(), None).await?;
@@ -55,7 +82,7 @@ pub(crate) async fn probe(store: &Store) -> Result<(), CommitError> {
     };
     if !matches!(probed, Err(CommitError::Store(_))) {
         // The sweep removes the objects if this fails.
-        let _ = store.delete(vec![new, old]).await;
+        let _ = store.delete(&mut [new, old].into()).await;
     }
     probed.inspect(|()| store.counters().note_passed_probe())
 }

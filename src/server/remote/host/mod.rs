@@ -55,6 +55,9 @@ pub(super) trait Host: Sync {
 
     fn create_dir(&self, path: &Path) -> io::Result<()>;
 
+    /// The free space on the file system of a directory, if that is known.
+    fn usable_bytes(&self, dir: &Path) -> Option<u64>;
+
     /// The names in a directory.
     fn list(&self, path: &Path) -> io::Result<Vec<String>>;
 

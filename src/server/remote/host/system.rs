@@ -93,6 +93,10 @@ impl Host for System {
         std::fs::create_dir(path)
     }
 
+    fn usable_bytes(&self, dir: &Path) -> Option<u64> {
+        crate::io::host::volume::space(dir).ok().map(|space| space.usable_bytes)
+    }
+
     fn list(&self, path: &Path) -> io::Result<Vec<String>> {
         std::fs::read_dir(path)?
             .map(|it| Ok(it?.file_name().to_string_lossy().into_owned()))

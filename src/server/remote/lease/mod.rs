@@ -2,13 +2,19 @@
 //!
 //! | File      | Job                                                                       |
 //! |-----------|---------------------------------------------------------------------------|
-//! | `renewal` | the owner's thread: renews the lease, and stops a server that has lost it |
-//! | `watch`   | another server's view: decides, without I/O, when the lease may be taken  |
+//! | `owner`   | the owner's half: decides, without I/O, what to write and when to serve   |
+//! | `renewal` | the owner's thread, which sends those writes and calls the roll           |
+//! | `watch`   | another server's half: decides, without I/O, when the lease may be taken  |
 //!
 //! The owner counts a lease from the moment at which it *sent* the write, and the others from the
 //! moment at which they *saw* it. So it has run out for the owner before it has for anyone else,
 //! and nobody reads another machine's clock. The shards enforce it (`shard::lease`).
+//!
+//! A full store refuses the lease too. The owner then serves for a *grace period* after each read
+//! that finds its lease unchanged and not *challenged*. A standby challenges a silent owner's lease
+//! by a test write with that lease's id, and claims it no sooner than a grace period later.
 
+mod owner;
 mod renewal;
 mod watch;
 
@@ -17,11 +23,14 @@ use std::time::Duration;
 use super::store::{ETag, Store, StoreError};
 use crate::format::remote::{Document, LEASE_KEY, Lease, LeaseState};
 
+pub(in crate::server) use owner::LeaseStatus;
 pub(super) use renewal::{LeaseHolder, LeaseThread};
 pub(super) use watch::{BucketFacts, OwnerWatch, TakeoverReason};
 
 /// A lease is renewed this often within its duration.
 const RENEWALS: u32 = 4;
+/// The grace period is this part (1/n) of the lease's duration.
+const GRACE_PART: u32 = 4;
 
 /// Returns `None` if there is no lease. A damaged one counts as released, so it is replaced.
 pub(super) async fn read(store: &Store) -> Result<Option<(Lease, ETag)>, StoreError> {
@@ -49,3 +58,6 @@ pub(super) async fn revoke(store: &Store, leader_epoch: i32) -> Result<(), Store
 pub(super) async fn overwrite(store: &Store, lease: Lease) -> Result<(), StoreError> {
     store.put(LEASE_KEY, lease.render().into()).await
 }
+
+#[cfg(test)]
+mod tests;

@@ -1,20 +1,25 @@
-//! Renews the owner's lease. It has a thread and a connection of its own, so it waits for no
+//! Drives the [`OwnerLease`]. It has a thread and a connection of its own, so it waits for no
 //! upload, no disk and not for the control thread.
 
 use std::cell::Cell;
+use std::path::Path;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::mpsc::SyncSender;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use futures_util::future::select;
+use futures_util::StreamExt;
+use futures_util::future::{Either, pending, select};
+use futures_util::stream::FuturesUnordered;
 use tokio::sync::oneshot;
 
-use super::{RENEWALS, read, replace};
+use super::owner::{LeaseStatus, LeaseTerms, OwnerLease, RollCall};
+use super::{read, replace};
 use crate::format::remote::{Lease, LeaseState};
+use crate::server::remote::commit::has_test_write;
 use crate::server::remote::host::{host, sleep, timeout};
-use crate::server::remote::role::Resignation;
+use crate::server::remote::socket::RoleSocket;
 use crate::server::remote::status::RemoteMonitor;
 use crate::server::remote::step_down::step_down;
 use crate::server::remote::store::{ETag, Store, StoreError, StoreErrorKind};
@@ -23,14 +28,8 @@ use crate::shard::mailbox::{FromShard, ShardBox};
 use crate::throttle::log_seldom;
 use crate::types::Micros;
 
-/// The owner gives up this part (1/n) of each lease, because two clocks differ in their rates.
-const DRIFT_PART: u64 = 16;
-/// A shard hangs if it has not answered for this many whole periods between renewals. They are
-/// counted and not timed, so that a pause of the whole process is no hang.
-const SILENT_PERIODS_MAX: u32 = 2;
-/// A failed renewal is repeated after this part (1/n) of the period, or sooner.
-const RETRY_PART: u32 = 4;
-const RETRY_MAX: Duration = Duration::from_secs(1);
+/// An attempt is given up after the lease's duration, or after this time.
+const ATTEMPT_TIME_MAX: Duration = Duration::from_secs(30);
 /// A server that exits waits this long for the release of its lease.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(1);
 const RELEASE_POLL_INTERVAL: Duration = Duration::from_millis(2);
@@ -49,18 +48,22 @@ pub(in crate::server::remote) struct LeaseHolder {
 pub(in crate::server::remote) struct LeaseThread {
     end: Option<oneshot::Sender<()>>,
     thread: Option<JoinHandle<()>>,
+    _socket: Option<RoleSocket>,
 }
 
 impl LeaseThread {
-    pub fn start(holder: LeaseHolder, store: Store) -> std::io::Result<LeaseThread> {
+    /// The thread also answers `ringlog remote status` in `dir`, which works without a lease.
+    pub fn start(holder: LeaseHolder, store: Store, dir: &Path) -> std::io::Result<LeaseThread> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        let socket = runtime.block_on(async { RoleSocket::of_owner(dir, holder.monitor.clone()) });
+        let _socket = socket.inspect_err(|why| tracing::warn!("{why}")).ok();
         let (end, ended) = oneshot::channel();
         let body = move || {
             runtime.block_on(holder.run(store, ended));
             runtime.shutdown_background();
         };
         let thread = std::thread::Builder::new().name("lease".into()).spawn(body)?;
-        Ok(LeaseThread { end: Some(end), thread: Some(thread) })
+        Ok(LeaseThread { end: Some(end), thread: Some(thread), _socket })
     }
 }
 
@@ -70,6 +73,19 @@ impl Drop for LeaseThread {
         // The thread has already reported any panic, and the lease then ran out.
         let _ = self.thread.take().map(JoinHandle::join);
     }
+}
+
+enum AttemptOutcome {
+    Written {
+        sent_at: Micros,
+        tag: ETag,
+    },
+    Successor,
+    /// With `confirmed_at`, a read of that time has found the lease ours and unchallenged.
+    Failed {
+        error: StoreError,
+        confirmed_at: Option<Micros>,
+    },
 }
 
 impl LeaseHolder {
@@ -85,8 +101,7 @@ impl LeaseHolder {
             };
             timeout(RELEASE_TIMEOUT, release).await;
         };
-        let mut renewals = Renewals { holder: &self, store, tag: None, silent_periods: 0 };
-        select(pin!(renewals.run(&owes_release)), pin!(exit)).await;
+        select(pin!(self.renew(&store, &owes_release)), pin!(exit)).await;
     }
 
     async fn await_attendance(&self, is_enough: impl Fn(Attendance) -> bool) {
@@ -95,136 +110,142 @@ impl LeaseHolder {
         }
     }
 
-    fn wake_shards(&self) {
-        self.shards.iter().for_each(ShardBox::wake);
-    }
-}
-
-struct Renewals<'a> {
-    holder: &'a LeaseHolder,
-    store: Store,
-    /// The version of our last write. `None` while it is uncertain which lease the bucket has.
-    tag: Option<ETag>,
-    silent_periods: u32,
-}
-
-impl Renewals<'_> {
-    async fn run(&mut self, owes_release: &Cell<bool>) {
-        let LeaseHolder { duration, gate, control, monitor, .. } = self.holder;
-        self.holder.await_attendance(|it| it != Attendance::Incomplete).await;
+    /// Returns only if the server has been replaced.
+    async fn renew(&self, store: &Store, owes_release: &Cell<bool>) {
+        self.await_attendance(|it| it != Attendance::Incomplete).await;
         // A server that has never served must not look alive.
-        if gate.attendance() == Attendance::Ended {
+        if self.gate.attendance() == Attendance::Ended {
             return;
         }
-        let (period, mut ends_at) = (*duration / RENEWALS, after(host().boot_time(), *duration));
-        while !monitor.is_fenced() {
-            let began = host().boot_time();
-            let state = self.take_roll_call(period).await;
-            owes_release.set(true);
-            let renewed = self.renew_in_time(state, period, &mut ends_at).await;
-            let is_released = state == LeaseState::Released;
-            owes_release.set(!is_released);
-            let resignation = match renewed {
-                Ok(false) if is_released => return,
-                Ok(false) => Resignation::Replaced,
-                Ok(true) if began >= ends_at && !is_released => Resignation::CopyStuck,
-                Err(error) if began >= ends_at && !is_released => {
-                    Resignation::CutOff(error.message)
+        let mut lease = OwnerLease::new(self.duration, host().boot_time());
+        // The tag is the version of our last write, unless another may have followed it.
+        let (mut attempts, mut tag, mut shards) = (FuturesUnordered::new(), None, None);
+        while !self.monitor.is_fenced() {
+            let (now, attendance) = (host().boot_time(), self.gate.attendance());
+            let has_just_ended = attendance == Attendance::Ended && shards != Some(attendance);
+            if now >= lease.check_at() || has_just_ended || shards.is_none() {
+                let call = self.call_roll();
+                shards = Some(call.shards);
+                if lease.on_check(call, now) {
+                    attempts.clear();
                 }
-                _ => {
-                    let spent = Duration::from_micros(host().boot_time().since(began).0);
-                    let ended =
-                        self.holder.await_attendance(|it| it == Attendance::Ended && !is_released);
-                    timeout(period.saturating_sub(spent), ended).await;
-                    continue;
+            }
+            if let Some(terms) = lease.begin_attempt(now) {
+                attempts.push(self.attempt_in_time(store, terms, tag.take()));
+            }
+            self.publish(&lease, now);
+            owes_release.set(lease.owes_release());
+            let news = async {
+                let end = self.await_attendance(|it| it == Attendance::Ended && shards != Some(it));
+                let next = async {
+                    if attempts.is_empty() { pending().await } else { attempts.next().await }
+                };
+                match select(pin!(next), pin!(end)).await {
+                    Either::Left((done, _)) => done,
+                    Either::Right(_) => None,
                 }
             };
-            return step_down(monitor, control, resignation).await;
-        }
-    }
-
-    /// Returns what the next lease is to say.
-    async fn take_roll_call(&mut self, period: Duration) -> LeaseState {
-        let LeaseHolder { gate, monitor, .. } = self.holder;
-        if gate.attendance() == Attendance::Incomplete {
-            self.silent_periods += 1;
-        } else {
-            self.silent_periods = 0;
-            gate.begin_roll_call();
-            self.holder.wake_shards();
-            let answers = self.holder.await_attendance(|it| it != Attendance::Incomplete);
-            timeout(RETRY_MAX.min(period / RETRY_PART), answers).await;
-        }
-        let why = match gate.attendance() {
-            Attendance::Ended => return LeaseState::Released,
-            Attendance::Degraded => "a copied partition is offline",
-            Attendance::Incomplete if self.silent_periods >= SILENT_PERIODS_MAX => "a shard hangs",
-            _ if monitor.role().is_copy_stuck() => "the logs cannot be read for their copy",
-            _ => return LeaseState::Serving,
-        };
-        log_seldom!(error, "{why}, so this server asks a standby to take over");
-        LeaseState::Unfit
-    }
-
-    /// Repeats a failed renewal for one period. An error means that the last attempt has failed.
-    /// Returns false if a successor has the lease.
-    async fn renew_in_time(
-        &mut self,
-        state: LeaseState,
-        period: Duration,
-        ends_at: &mut Micros,
-    ) -> Result<bool, StoreError> {
-        let until = after(host().boot_time(), period);
-        loop {
-            let began = host().boot_time();
-            // A request that stalls must leave time for another.
-            let patience = Duration::from_micros(ends_at.since(began).0).clamp(period, 2 * period);
-            let error = match timeout(patience, self.renew(state, ends_at)).await {
-                Some(Ok(is_ours)) => return Ok(is_ours),
-                Some(Err(error)) => error,
-                None => StoreError::new(StoreErrorKind::Unreachable, "the store does not answer"),
-            };
-            log_seldom!(warn, "the lease is not renewed: {error}");
-            if host().boot_time() >= until {
-                return Err(error);
-            }
-            sleep(RETRY_MAX.min(period / RETRY_PART)).await;
-        }
-    }
-
-    async fn renew(&mut self, state: LeaseState, ends_at: &mut Micros) -> Result<bool, StoreError> {
-        let LeaseHolder { leader_epoch, gate, monitor, .. } = self.holder;
-        // A shorter lease lets a standby take over sooner.
-        let duration = self.holder.duration / if state == LeaseState::Unfit { 2 } else { 1 };
-        let (mut current, mut is_read) = (self.tag.take(), false);
-        loop {
-            if current.is_none() {
-                let found = read(&self.store).await?;
-                if found.as_ref().is_some_and(|(lease, _)| lease.excludes(*leader_epoch)) {
-                    return Ok(false);
+            let wait = Duration::from_micros(lease.deadline(now).since(now).0);
+            match timeout(wait, news).await.flatten() {
+                None => {}
+                Some((AttemptOutcome::Written { sent_at, tag: new }, _)) => {
+                    attempts.clear();
+                    tag = Some(new);
+                    lease.on_written(sent_at);
                 }
-                (current, is_read) = (found.map(|(_, tag)| tag), true);
+                Some((AttemptOutcome::Failed { error, confirmed_at }, began)) => {
+                    log_seldom!(warn, "the lease is not renewed: {error}");
+                    lease.on_failure(error.message, began);
+                    confirmed_at.into_iter().for_each(|at| lease.on_confirmed(at));
+                }
+                Some((AttemptOutcome::Successor, _)) if shards == Some(Attendance::Ended) => return,
+                Some((AttemptOutcome::Successor, _)) => break,
             }
-            let end = after(host().boot_time(), duration);
-            gate.set_valid_until(gate.valid_until().min(end));
-            let lease = Lease::new(state, *leader_epoch, duration);
-            match replace(&self.store, lease, current.take().as_ref()).await {
+        }
+        owes_release.set(false);
+        self.gate.set(Micros(0), true);
+        self.shards.iter().for_each(ShardBox::wake);
+        if self.gate.attendance() != Attendance::Ended {
+            step_down(&self.monitor, &self.control).await;
+        }
+    }
+
+    /// Reads the answers to the last roll call, and begins the next one if they are complete.
+    fn call_roll(&self) -> RollCall {
+        let (shards, is_copy_stuck) = (self.gate.attendance(), self.monitor.role().is_copy_stuck());
+        let is_complete = shards != Attendance::Incomplete && self.gate.has_upload_answer();
+        if is_complete {
+            self.gate.begin_roll_call();
+            self.shards.iter().for_each(ShardBox::wake);
+        }
+        RollCall { shards, is_complete, is_copy_stuck }
+    }
+
+    /// Tells the shards until when they may serve, and the operator why they may not.
+    fn publish(&self, lease: &OwnerLease, now: Micros) {
+        let (status, mut role) = (lease.status(now), self.monitor.role());
+        // The upload thread closes the gate after it has changed the role.
+        let is_lapsed = matches!(status, LeaseStatus::Lapsed(_));
+        let has_changed = !role.has_resigned() && self.gate.set(lease.valid_until(), is_lapsed);
+        let (trouble, name) = (status.trouble(), status.name());
+        let before = role.replace_lease_status(status);
+        drop(role);
+        if has_changed {
+            self.shards.iter().for_each(ShardBox::wake);
+        }
+        match trouble {
+            Some(trouble) if before.name() != name => tracing::error!("{trouble}"),
+            None if before.trouble().is_some() => {
+                tracing::info!("this server holds the lease again, and is fit to serve")
+            }
+            _ => {}
+        }
+    }
+
+    /// Also returns the time at which the attempt began.
+    async fn attempt_in_time(
+        &self,
+        store: &Store,
+        terms: LeaseTerms,
+        tag: Option<ETag>,
+    ) -> (AttemptOutcome, Micros) {
+        let (began, time) = (host().boot_time(), self.duration.min(ATTEMPT_TIME_MAX));
+        let silence = || StoreError::new(StoreErrorKind::Unreachable, "the store does not answer");
+        let outcome = timeout(time, self.attempt(store, terms, tag)).await.ok_or_else(silence);
+        let failed = |error| AttemptOutcome::Failed { error, confirmed_at: None };
+        (outcome.flatten().unwrap_or_else(failed), began)
+    }
+
+    async fn attempt(
+        &self,
+        store: &Store,
+        LeaseTerms { state, duration }: LeaseTerms,
+        mut tag: Option<ETag>,
+    ) -> Result<AttemptOutcome, StoreError> {
+        loop {
+            let (read_at, is_read, mut found) = (host().boot_time(), tag.is_none(), None);
+            if is_read {
+                (found, tag) = read(store).await?.unzip();
+            }
+            if found.is_some_and(|it: Lease| it.excludes(self.leader_epoch)) {
+                return Ok(AttemptOutcome::Successor);
+            }
+            let (sent_at, lease) =
+                (host().boot_time(), Lease::new(state, self.leader_epoch, duration));
+            let error = match replace(store, lease, tag.take().as_ref()).await {
+                Ok(tag) => return Ok(AttemptOutcome::Written { sent_at, tag }),
                 Err(error) if error.kind == StoreErrorKind::Precondition && !is_read => continue,
-                written => self.tag = Some(written?),
-            }
-            // Acks would widen the loss of a failover for as long as no standby comes.
-            if monitor.role().may_ack() {
-                *ends_at = end;
-                gate.set_valid_until(end);
-                self.holder.wake_shards();
-            }
-            return Ok(true);
+                Err(error) => error,
+            };
+            let is_ours = |it: &Lease| {
+                it.state == LeaseState::Serving && it.leader_epoch == self.leader_epoch
+            };
+            let is_confirmed = match found.filter(|it| is_ours(it) && error.is_refusal()) {
+                Some(own) => has_test_write(store, own.id).await.is_ok_and(|is_there| !is_there),
+                None => false,
+            };
+            let confirmed_at = is_confirmed.then_some(read_at);
+            return Ok(AttemptOutcome::Failed { error, confirmed_at });
         }
     }
-}
-
-/// The end, for its holder, of a lease that is sent at `sent_at`.
-fn after(sent_at: Micros, duration: Duration) -> Micros {
-    let micros = duration.as_micros() as u64;
-    sent_at.plus(Micros(micros - micros / DRIFT_PART))
 }

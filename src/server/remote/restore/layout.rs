@@ -52,6 +52,10 @@ pub(super) fn has_coordinator(state: &BucketState) -> bool {
     })
 }
 
+pub(crate) fn has_remote_acks(topic: &RootTopic) -> bool {
+    topic.settings.get("remote.acks").is_some_and(|it| it == "true")
+}
+
 /// Returns true for the names that a replica creates in a partition's directory.
 pub(super) fn is_log_file(name: &str) -> bool {
     let is_numbered = name.split_once('.').is_some_and(|(base, _)| base.parse::<i64>().is_ok());

@@ -36,7 +36,8 @@ pub(crate) async fn find_copies(
     let lost = relocation.moves.iter().filter(|one| one.source == PartitionSource::Lost);
     let wanted = lost.map(prefix).filter(has_copy).collect();
     host().create_dir(&dir).map_err(failed("creating", &dir))?;
-    let (mut replica, damage) = (Replica::begin(&dir)?.only(wanted), &mut DamagePolicy::default());
+    let (mut replica, damage) =
+        (Replica::begin(std::slice::from_ref(&dir))?.only(wanted), &mut DamagePolicy::default());
     if downloads {
         replica.update(store, &view, damage).await?
     } else {

@@ -1,19 +1,20 @@
-//! Writes the files that turn a replica into a data directory. Nothing here is flushed: the restore
-//! ends with one `syncfs`.
+//! Writes the files that turn a replica into data directories. Nothing here is flushed: the restore
+//! ends with a `syncfs` of each.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::Path;
 
 use ringlog_kafka::stored::{TRANSACTIONS_TOPIC, is_internal_topic};
+use uuid::Uuid;
 
 use super::error::{DamagePolicy, failed};
-use super::layout::{EPOCHS_FILE, epochs, has_coordinator};
+use super::layout::{EPOCHS_FILE, epochs, has_coordinator, has_remote_acks};
 use super::replica::Replica;
 use super::replica_log::ReplicaLog;
 use super::transactions::{abort_marker, segment_of, takeover_record};
 use crate::format::checkpoint::{EpochCache, EpochStart, OffsetRow, render_offsets};
-use crate::format::identity::{MetaProperties, render_partition_metadata};
+use crate::format::identity::{MetaProperties, render_partition_metadata, render_uuid};
 use crate::format::name::{FileKind, file_name};
 use crate::format::remote::{
     BucketState, Document, LogTail, Manifest, RootTopic, SAVED_MANIFEST_FILE, SavedManifest,
@@ -64,7 +65,7 @@ pub(super) fn write_logs(
     let mut partial_topics = Vec::new();
     for topic in &state.root.topics {
         let (mut partitions, outside_before) = (Vec::new(), report.outside_cut);
-        let has_remote_acks = topic.settings.get("remote.acks").is_some_and(|it| it == "true");
+        let has_remote_acks = has_remote_acks(topic);
         for prefix in (0..topic.partitions.len() as u32).map(|index| topic.prefix(index)) {
             let (manifest, tail) = (view.manifest(&prefix)?, state.journal.tails.get(&prefix));
             let (log, is_in_cut) = (replica.log(&prefix), tail.is_some_and(|tail| tail.is_in_cut));
@@ -127,33 +128,49 @@ pub(super) fn write_epochs(
     log.write(EPOCHS_FILE, epochs.render())
 }
 
-pub(super) fn write_server_files(
-    dir: &Path,
-    state @ BucketState { root, journal }: &BucketState,
+/// Writes the checkpoints and the identity of the replica's directory `at`. Returns its id.
+fn write_dir_files(
+    replica: &Replica,
+    (at, dir): (usize, &Path),
+    BucketState { root, journal }: &BucketState,
     report: &RestoreReport,
-    access: Option<&[u8]>,
-    defaults: Option<&TopicDefaults>,
-) -> Result<(), StoreError> {
+) -> Result<Uuid, StoreError> {
     let (mut starts, mut ends) = (Vec::new(), Vec::new());
-    for topic in &report.topics {
-        for (partition, offsets) in (0..).zip(&topic.partitions) {
+    for (topic, restored) in root.topics.iter().zip(&report.topics) {
+        for (partition, offsets) in (0..).zip(&restored.partitions) {
+            let is_here = replica.place_of(&topic.prefix(partition as u32)) == at;
+            let Some(offsets) = offsets.as_ref().filter(|_| is_here) else { continue };
             let row = |offset| OffsetRow { topic: topic.name.clone(), partition, offset };
-            starts.extend(offsets.as_ref().map(|it| row(it.start)));
-            ends.extend(offsets.as_ref().map(|it| row(it.end)));
+            starts.push(row(offsets.start));
+            ends.push(row(offsets.end));
         }
     }
     write_file(&dir.join(Checkpoint::LogStart.file_name()), render_offsets(&starts))?;
     // Below the recovery point, invalid bytes count as damage, and never as a torn tail to cut.
     write_file(&dir.join(Checkpoint::RecoveryPoint.file_name()), render_offsets(&ends))?;
+    let id = random_id();
     let meta = MetaProperties {
         version: 1,
         node_id: Some(journal.node.id),
         cluster_id: Some(root.cluster_id.clone()),
-        directory_id: Some(random_id()),
+        directory_id: Some(id),
     };
-    write_file(&dir.join(META), meta.render("written by ringlog"))?;
+    write_file(&dir.join(META), meta.render("written by ringlog")).map(|()| id)
+}
+
+pub(super) fn write_server_files(
+    replica: &Replica,
+    state @ BucketState { root, journal }: &BucketState,
+    report: &RestoreReport,
+    access: Option<&[u8]>,
+    defaults: Option<&TopicDefaults>,
+) -> Result<(), StoreError> {
+    let (dir, mut file, mut numbers) = (replica.first_dir(), TopicFile::default(), Vec::new());
+    for (at, path) in replica.dirs().enumerate() {
+        let id = write_dir_files(replica, (at, path), state, report)?;
+        numbers.push(file.number_of(&render_uuid(id), path));
+    }
     write_file(&dir.join(producer_ids::FILE_NAME), producer_ids::render(root.next_producer_id))?;
-    let mut file = TopicFile::default();
     file.generation = journal.node.generation;
     file.topics = root
         .topics
@@ -161,7 +178,9 @@ pub(super) fn write_server_files(
         .map(|topic| {
             let own = defaults.zip(journal.overrides.get(&topic.name));
             let kept = own.and_then(|(defaults, own)| least_overrides(topic, own, defaults));
-            stored_topic(topic, kept.unwrap_or_else(|| all_overrides(topic)))
+            let logs = (0..topic.partitions.len() as u32).map(|index| topic.prefix(index));
+            let dirs = file.numbers_of(logs.map(|log| numbers[replica.place_of(&log)]));
+            stored_topic(topic, kept.unwrap_or_else(|| all_overrides(topic)), dirs)
         })
         .collect();
     file.placements = root.topics.iter().filter_map(|topic| placement(topic, state)).collect();
@@ -226,13 +245,17 @@ fn all_overrides(topic: &RootTopic) -> BTreeMap<String, String> {
     configs
 }
 
-fn stored_topic(topic: &RootTopic, configs: BTreeMap<String, String>) -> StoredTopic {
+fn stored_topic(
+    topic: &RootTopic,
+    configs: BTreeMap<String, String>,
+    dirs: Vec<u16>,
+) -> StoredTopic {
     StoredTopic {
         name: topic.name.clone(),
         id: topic.id.clone(),
         partitions: topic.partitions.len() as u32,
         making: false,
-        dirs: Vec::new(),
+        dirs,
         configs,
         unflushed_bytes: Some(0),
         shows_durable: true,

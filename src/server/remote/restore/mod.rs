@@ -1,4 +1,4 @@
-//! Builds a data directory from a bucket alone, for a server that replaces a lost one.
+//! Builds data directories from a bucket alone, for a server that replaces a lost one.
 //!
 //! A `replica` downloads the files that the `layout` asks for. Its `takeover` then fences the old
 //! server, and writes the `metadata`. A standby has the same two steps, but repeats the first.
@@ -15,7 +15,7 @@ mod replica_log;
 mod takeover;
 mod transactions;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use futures_util::future::join;
@@ -25,12 +25,15 @@ use super::host::host;
 use super::lease;
 use super::reader::BucketView;
 use super::store::{Store, StoreError, StoreErrorKind};
+use crate::format::identity::{MetaProperties, render_uuid};
 use crate::format::name::is_of_system;
 use crate::format::remote::{BucketState, ROOT_KEY};
 use crate::io::process::lock::{DirLock, LOCK_FILE, WithoutLocks};
-use crate::log::datadir::UNFINISHED_MARKER;
+use crate::log::datadir::{META, UNFINISHED_MARKER};
+use crate::server::topic_file::{self, TopicFile};
 
 pub(super) use error::{DamagePolicy, failed};
+pub(super) use layout::has_remote_acks;
 pub(crate) use lost::find_copies;
 pub(crate) use metadata::RestoreReport;
 pub(super) use replica::Replica;
@@ -43,7 +46,7 @@ pub(super) const TAKEOVERS_MAX: usize = 20;
 const OUTAGE_MAX: Duration = Duration::from_secs(20);
 
 pub(crate) struct RestoreOptions<'a> {
-    pub data_dir: &'a Path,
+    pub data_dirs: &'a [PathBuf],
     /// Take the prefix over even if its owner seems alive.
     pub force: bool,
     /// Continue past missing and corrupt records.
@@ -55,9 +58,9 @@ pub(crate) async fn restore(
     store: &Store,
     options: &RestoreOptions<'_>,
 ) -> Result<RestoreReport, String> {
-    let (dir, store) = (options.data_dir, &store.with_patience(OUTAGE_MAX));
-    let _lock = lock_empty(dir)?;
-    let own_roots = Committer::unfinished_restore(dir).map_err(|error| error.to_string())?;
+    let (dirs, store) = (options.data_dirs, &store.with_patience(OUTAGE_MAX));
+    let _locks = dirs.iter().map(|dir| lock_empty(dir, &dirs[0])).collect::<Result<Vec<_>, _>>()?;
+    let own_roots = Committer::unfinished_restore(&dirs[0]).map_err(|error| error.to_string())?;
     let refresh = async |view: &mut BucketView| {
         let before = (!view.head.root.cluster_id.is_empty()).then(|| view.position());
         let read =
@@ -75,7 +78,7 @@ pub(crate) async fn restore(
     };
     let (mut view, mut last_refusal) = (BucketView::default(), String::new());
     refresh(&mut view).await?;
-    let mut replica = Replica::begin(dir).map_err(|error| error.to_string())?;
+    let mut replica = Replica::begin(dirs).map_err(|error| error.to_string())?;
     let unfinished = |error: CommitError| {
         format!(
             "{error}\nThe restore is unfinished, and may have fenced the old server: run it again"
@@ -104,20 +107,33 @@ pub(crate) async fn restore(
     Err(last_refusal)
 }
 
-fn lock_empty(dir: &Path) -> Result<DirLock, String> {
+fn lock_empty(dir: &Path, first: &Path) -> Result<DirLock, String> {
     std::fs::create_dir_all(dir).map_err(|error| failed("creating", dir)(error).message)?;
-    require_empty(dir)?;
+    require_empty(dir, first)?;
     let lock = DirLock::acquire(dir, WithoutLocks::Proceed).map_err(|error| error.to_string())?;
-    require_empty(dir).map(|()| lock)
+    require_empty(dir, first).map(|()| lock)
+}
+
+/// Returns true if `dir` holds a part of an unfinished restore or replica, whose first directory is
+/// `first`. A takeover removes the markers just before it ends, but has listed the directories
+/// then.
+pub(super) fn is_unfinished(dir: &Path, first: &Path) -> bool {
+    let load = |path: PathBuf| host().load(&path, topic_file::FILE_BYTES_MAX).ok().flatten();
+    let is_listed = || {
+        let id = render_uuid(MetaProperties::parse(&load(dir.join(META))?).ok()?.directory_id?);
+        let file = TopicFile::parse(&load(first.join(topic_file::FILE_NAME))?).ok()?;
+        Some(file.directories.iter().any(|listed| listed.id == id))
+    };
+    host().modified_ms(&dir.join(UNFINISHED_MARKER)).is_ok()
+        || Committer::unfinished_restore(first).is_ok_and(|roots| !roots.is_empty())
+            && (dir == first || is_listed() == Some(true))
 }
 
 /// Fails unless `dir` is empty or holds an unfinished restore.
-fn require_empty(dir: &Path) -> Result<(), String> {
+fn require_empty(dir: &Path, first: &Path) -> Result<(), String> {
     let names = host().list(dir).map_err(|error| failed("listing", dir)(error).message)?;
     let found = names.iter().find(|name| *name != LOCK_FILE && !is_of_system(name));
-    let is_unfinished = names.iter().any(|name| name == UNFINISHED_MARKER)
-        || Committer::unfinished_restore(dir).is_ok_and(|roots| !roots.is_empty());
-    match found.filter(|_| !is_unfinished) {
+    match found.filter(|_| !is_unfinished(dir, first)) {
         Some(name) => Err(format!(
             "{} is not empty (it holds {name:?}): restore into a new directory, or, if this one \
              has no records that you need, stop its server and remove it",

@@ -1,4 +1,4 @@
-//! Makes a replica the owner of its bucket: fences the old server, and completes the directory.
+//! Makes a replica the owner of its bucket: fences the old server, and completes the directories.
 
 use super::error::DamagePolicy;
 use super::metadata::{self, RestoreReport};
@@ -37,7 +37,7 @@ impl Takeover {
         let latest = if is_forced { store.get_versioned(ROOT_KEY).await? } else { None };
         let seen =
             latest.as_ref().map_or((&view.checkpoint, None), |(root, tag)| (root, Some(tag)));
-        let (dir, known) = (replica.dir(), &view.manifests);
+        let (dir, known) = (replica.first_dir(), &view.manifests);
         let mut committer = Committer::take_over(store.clone(), dir, seen, known).await?;
         let mut head = committer.fence(&mut view.ticks).await?;
         // The confirmation gives up the ticks after a damaged one.
@@ -78,7 +78,7 @@ impl Takeover {
     ) -> Result<RestoreReport, CommitError> {
         let mut report = metadata::write_logs(&mut replica, store.url(), view, &mut damage)?;
         metadata::write_server_files(
-            replica.dir(),
+            &replica,
             &view.head,
             &report,
             self.access.as_deref(),

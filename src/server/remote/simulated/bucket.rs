@@ -21,6 +21,8 @@ use crate::server::remote::host::sleep;
 
 /// The greatest one-way latency of a request or a response.
 const DELAY_US_MAX: u64 = 600;
+const OVER_QUOTA: &str = "Server returned non-2xx status code: 400 Bad Request: \
+                          <Error><Code>XMinioAdminBucketQuotaExceeded</Code></Error>";
 
 /// A bucket that outlives the simulated servers. Clones share it.
 #[derive(Clone, Debug, Default)]
@@ -37,6 +39,8 @@ struct Line {
     losses_per_mille: AtomicU32,
     upload_us_per_kib: AtomicU32,
     refuses_writes: AtomicBool,
+    is_full: AtomicBool,
+    is_silent: AtomicBool,
 }
 
 impl SimulatedBucket {
@@ -55,8 +59,19 @@ impl SimulatedBucket {
         self.line.upload_us_per_kib.store(us_per_kib, Ordering::Relaxed);
     }
 
+    /// Resets the connection of each write, so that its sender cannot tell whether it was applied.
     pub fn refuse_writes(&self, is_on: bool) {
         self.line.refuses_writes.store(is_on, Ordering::Relaxed);
+    }
+
+    /// Answers each write as MinIO does beyond a quota. Reads and deletions work.
+    pub fn set_full(&self, is_on: bool) {
+        self.line.is_full.store(is_on, Ordering::Relaxed);
+    }
+
+    /// The requests that are on their way meanwhile get no answer, ever. Half of them are applied.
+    pub fn set_silent(&self, is_on: bool) {
+        self.line.is_silent.store(is_on, Ordering::Relaxed);
     }
 
     /// Sets the probability of each fault: a lost request or response, a conflict, a late write.
@@ -103,8 +118,16 @@ impl SimulatedBucket {
     }
 
     async fn round_trip<T>(&self, request: impl Future<Output = Result<T>>) -> Result<T> {
+        let is_silent = || self.line.is_silent.load(Ordering::Relaxed);
         self.travel().await?;
+        let is_swallowed = is_silent();
+        if is_swallowed && draw(2) == 0 {
+            return std::future::pending().await;
+        }
         let response = request.await;
+        if is_swallowed || is_silent() {
+            return std::future::pending().await;
+        }
         self.travel().await.and(response)
     }
 
@@ -147,6 +170,9 @@ impl ObjectStore for SimulatedBucket {
             }
             if self.line.refuses_writes.load(Ordering::Relaxed) {
                 return Err(connection_reset());
+            }
+            if self.line.is_full.load(Ordering::Relaxed) {
+                return Err(Error::Generic { store: "simulated", source: OVER_QUOTA.into() });
             }
             // S3 may refuse a conditional write with 409, although no other one succeeds.
             if options.mode != PutMode::Overwrite && self.is_unlucky() {

@@ -16,7 +16,7 @@ use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
 use crate::io::op::OpenHow;
 use crate::io::sim::{Prng, SimIo, World};
-use crate::io::{Errno, FileId};
+use crate::io::{Errno, FileId, Io};
 use crate::server::remote::host::{Host, INJECTED, LocalDir, LocalFile};
 use crate::tools::source::ReadAt;
 use crate::types::{Micros, WallMs};
@@ -195,6 +195,10 @@ impl Host for Entered {
 
     fn create_dir(&self, path: &Path) -> io::Result<()> {
         with_fs(|fs| fs.create_dir(path))
+    }
+
+    fn usable_bytes(&self, dir: &Path) -> Option<u64> {
+        entered().io.borrow().usable_bytes(dir)
     }
 
     fn list(&self, path: &Path) -> io::Result<Vec<String>> {

@@ -32,6 +32,9 @@ pub use standby::SimulatedStandby;
 
 pub struct SimulatedTiering {
     tasks: LocalSet,
+    /// The lease has a thread of its own, which runs while the upload thread hangs.
+    lease_tasks: Option<LocalSet>,
+    do_uploads_hang: bool,
     runtime: Runtime,
     host: Rc<SimulatedHost>,
     link: DownloadLink,
@@ -54,7 +57,9 @@ impl SimulatedTiering {
         control.set_remote_monitor(Some(monitor.clone()));
         let (config, first_dir) = (control.config(), control.first_dir());
         let counters = Arc::clone(monitor.counters());
-        let store = Store::over(Arc::new(bucket.clone()), &remote.location, counters);
+        let location = remote.location.clone();
+        let open = || Store::over(Arc::new(bucket.clone()), &location, Arc::clone(&counters));
+        let store = open();
         let runtime = Builder::new_current_thread().build().map_err(|error| error.to_string())?;
         let (host, tasks) = (SimulatedHost::new(world), LocalSet::new());
         let (link, serving) = host.enter(|| download::prepare(config, &remote, first_dir, &store));
@@ -70,9 +75,15 @@ impl SimulatedTiering {
             control,
             shards,
         };
-        let (mut thread, stop) = host.enter(|| UploadThread::new(params, store.clone()))?;
+        let (mut thread, stop) = host.enter(|| UploadThread::new(params, store))?;
         let (end_lease, ended) = oneshot::channel();
-        let lease = thread.take_lease_holder().map(|it| tasks.spawn_local(it.run(store, ended)));
+        let (lease, lease_tasks) = thread
+            .take_lease_holder()
+            .map(|holder| {
+                let tasks = LocalSet::new();
+                (tasks.spawn_local(holder.run(open(), ended)), tasks)
+            })
+            .unzip();
         let uploads = tasks.spawn_local(async {
             let drained = thread.run().await;
             drop(end_lease);
@@ -82,7 +93,17 @@ impl SimulatedTiering {
             drained
         });
         let downloads = runtime.spawn(serving);
-        Ok(SimulatedTiering { tasks, runtime, host, link, downloads, uploads, stop: Some(stop) })
+        Ok(SimulatedTiering {
+            tasks,
+            lease_tasks,
+            do_uploads_hang: false,
+            runtime,
+            host,
+            link,
+            downloads,
+            uploads,
+            stop: Some(stop),
+        })
     }
 
     /// The link for each shard.
@@ -93,7 +114,14 @@ impl SimulatedTiering {
     /// Polls the tasks that are awake.
     pub fn step(&mut self) {
         self.host.wake_due();
-        self.host.enter(|| self.tasks.block_on(&self.runtime, yield_now()));
+        for tasks in self.lease_tasks.iter().chain((!self.do_uploads_hang).then_some(&self.tasks)) {
+            self.host.enter(|| tasks.block_on(&self.runtime, yield_now()));
+        }
+    }
+
+    /// The upload thread stays in a system call from now on.
+    pub fn hang_uploads(&mut self) {
+        self.do_uploads_hang = true;
     }
 
     /// Begins the shutdown, after the shards have exited.

@@ -33,6 +33,7 @@ impl SimulatedStandby {
     ) -> SimulatedStandby {
         let (config, dirs) = (server.remote().expect("it has --remote"), server.data_dirs.clone());
         let store = Store::over(Arc::new(bucket.clone()), &config.location, Arc::default());
+        let store = store.for_role(config.standby_after);
         let (monitor, rules) = (RemoteMonitor::new(store.url()), SharedRules::default());
         let topic_defaults = server.resolve_topic_defaults().expect("they were checked");
         let standby = Standby { store, config, dirs, monitor, rules, topic_defaults };

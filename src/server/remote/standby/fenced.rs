@@ -12,38 +12,42 @@ use ringlog_kafka::stored::is_internal_topic;
 use uuid::Uuid;
 
 use crate::format::batch::scan;
-use crate::format::checkpoint::{OffsetRow, parse_offsets, render_offsets};
+use crate::format::checkpoint::{OffsetRow, parse_offsets};
 use crate::format::identity::parse_partition_metadata;
 use crate::format::journal::{self, JournalFile, PartitionKey};
 use crate::format::name::{DirState, FileKind, FileState, PartitionDir, SegmentFile, file_name};
-use crate::format::remote::{BucketState, DOCUMENT_BYTES_MAX, RootTopic};
-use crate::log::datadir::REMOTE_CACHE_DIR;
+use crate::format::remote::DOCUMENT_BYTES_MAX;
+use crate::log::datadir::{Checkpoint, FENCED_PREFIX};
 use crate::server::remote::host::{host, if_found};
 use crate::tools::partition::METADATA;
 use crate::tools::walk::{Item, ScannedBatch, Walk};
 
 /// The first lost offset of each partition that has one, in the format of Kafka's checkpoints.
-const LOST_OFFSETS_FILE: &str = "lost-offset-checkpoint";
-/// The names of the topics that have `remote.acks`, one on each line.
-const REMOTE_ACKS_FILE: &str = "remote-acks-topics";
+pub(super) const LOST_OFFSETS_FILE: &str = "lost-offset-checkpoint";
+/// The names of the topics that had `remote.acks`, one on each line.
+pub(super) const REMOTE_ACKS_FILE: &str = "remote-acks-topics";
+/// The same for the compacted topics, and for the paths of the server's data directories.
+pub(super) const COMPACTED_FILE: &str = "compacted-topics";
+pub(super) const DATA_DIRS_FILE: &str = "data-dirs";
 
 pub(crate) struct FencedDir {
     /// The internal topics are left out, because nobody can produce their records again.
     pub logs: Vec<FencedLog>,
     /// A reason why it may hold records that `logs` does not show.
     pub doubt: Option<String>,
-    /// The lost records of these topics have got no remote ack, unless the setting was off then.
+    /// The lost records of these topics have got no durable ack.
     pub remote_acks_topics: HashSet<String>,
+    pub compacted_topics: HashSet<String>,
 }
 
 pub(crate) struct FencedLog {
     pub topic: String,
     pub partition: u32,
+    pub topic_id: Option<Uuid>,
     dir: PathBuf,
-    topic_id: Option<Uuid>,
     /// The base offsets of the segments, in order.
     bases: Vec<i64>,
-    /// The successor has all records before this offset.
+    /// The records before this offset were deleted, or the successor has them.
     lost_from: i64,
     /// The journal's entries from there on, by their next offset.
     journaled: BTreeMap<i64, Vec<u8>>,
@@ -52,7 +56,7 @@ pub(crate) struct FencedLog {
 }
 
 impl FencedDir {
-    /// Opens a directory for reading. If [`FencedDir::trim`] has not run, all counts as lost.
+    /// Opens a directory for reading. If it was not trimmed, all counts as lost.
     pub fn open(path: &Path) -> io::Result<FencedDir> {
         let Some(bytes) = load(&path.join(LOST_OFFSETS_FILE))? else {
             let doubt = "it does not say which records the successor has, so all are shown";
@@ -60,69 +64,32 @@ impl FencedDir {
         };
         let rows = parse_offsets(&bytes)
             .map_err(|why| io::Error::other(format!("{LOST_OFFSETS_FILE}: {why}")))?;
-        let rows: HashMap<_, _> =
-            rows.iter().map(|row| ((&row.topic[..], row.partition), row.offset)).collect();
+        let rows = by_partition(&rows);
         let offset = |log: &FencedLog| rows.get(&(&log.topic[..], log.partition as i32)).copied();
-        let names = load(&path.join(REMOTE_ACKS_FILE))?.unwrap_or_default();
-        let remote_acks_topics = String::from_utf8_lossy(&names).lines().map(Into::into).collect();
-        let dir = FencedDir::read(path, |log| offset(log).unwrap_or(i64::MAX))?;
-        Ok(FencedDir { remote_acks_topics, ..dir })
+        FencedDir::read(path, |log| offset(log).unwrap_or(i64::MAX))
     }
 
-    /// Logs what the successor lacks, and removes the rest. Returns false if nothing is left.
-    /// `leader_epoch` is the one with which this server has owned the bucket. Only what the
-    /// takeover itself has recorded counts as evidence that the successor has a record.
-    pub(super) fn trim(path: &Path, head: &BucketState, leader_epoch: i32) -> io::Result<bool> {
-        if load(&path.join(LOST_OFFSETS_FILE))?.is_some() {
-            return Ok(true);
-        } else if head.journal.replaced_epoch != Some(leader_epoch) {
-            let why = "the takeover has accepted damage, was not the last, or was one of 0.4.0";
-            return Err(io::Error::other(why));
-        }
-        let topics: HashMap<_, _> = head.root.topics.iter().map(|it| (it.uuid(), it)).collect();
-        let taken_at = |log: &FencedLog| {
-            head.journal.tails.get(&topics.get(&log.topic_id?)?.prefix(log.partition))?.taken_at
-        };
-        let mut dir = FencedDir::read(path, |log| taken_at(log).unwrap_or(0))?;
-        let mut rows = Vec::new();
-        for log in &mut dir.logs {
-            // A log that ends before its copy was cut, and may have used those offsets again.
-            if log.lost()?.end < log.lost_from {
-                log.lost_from = 0;
-                dir.doubt = Some(format!("{} ends before its copy", log.name()));
-            }
-            let (Range { start, end }, topic) = (log.lost()?, log.topic.clone());
-            if start < end {
-                tracing::warn!(
-                    "{}: the successor lacks offsets {start} to {}",
-                    log.name(),
-                    end - 1
-                );
-                rows.push(OffsetRow { topic, partition: log.partition as i32, offset: start });
-            }
-        }
-        if rows.is_empty() && dir.doubt.is_none() {
-            return host().remove_dir_all(path).map(|()| false);
-        }
-        let has_remote_acks =
-            |it: &&RootTopic| it.settings.get("remote.acks").is_some_and(|it| it == "true");
-        let names = head.root.topics.iter().filter(has_remote_acks);
-        let names: String = names.flat_map(|topic| [&topic.name, "\n"]).collect();
-        for (name, text) in [(REMOTE_ACKS_FILE, names), (LOST_OFFSETS_FILE, render_offsets(&rows))]
-        {
-            host().save(&path.join(name), text.as_bytes()).map_err(io::Error::other)?;
-        }
-        if let Some(doubt) = &dir.doubt {
-            tracing::warn!("{} is kept whole, because {doubt}", path.display());
-            return Ok(true);
-        }
-        dir.logs.iter().try_for_each(FencedLog::remove_copied)?;
-        if_found(host().remove_dir_all(&path.join(REMOTE_CACHE_DIR))).map(|_| true)
+    /// Opens the data directories beside a fenced one, as far as they can be read. Their replica or
+    /// their server has the successor's records.
+    pub fn open_live(path: &Path) -> Vec<FencedDir> {
+        let mut dirs =
+            Vec::from_iter(lines_of(path, DATA_DIRS_FILE).into_iter().map(PathBuf::from));
+        dirs.push(path.join(".."));
+        dirs.iter().filter_map(|dir| FencedDir::read(dir, |_| 0).ok()).collect()
     }
 
-    fn read(path: &Path, lost_from: impl Fn(&FencedLog) -> i64) -> io::Result<FencedDir> {
+    /// `lost_from` returns the offset before which a log's records do not count.
+    pub(super) fn read(
+        path: &Path,
+        lost_from: impl Fn(&FencedLog) -> i64,
+    ) -> io::Result<FencedDir> {
+        let (remote_acks_topics, compacted_topics) =
+            (lines_of(path, REMOTE_ACKS_FILE), lines_of(path, COMPACTED_FILE));
         let mut dir =
-            FencedDir { logs: Vec::new(), doubt: None, remote_acks_topics: HashSet::new() };
+            FencedDir { logs: Vec::new(), doubt: None, remote_acks_topics, compacted_topics };
+        let starts = load(&path.join(Checkpoint::LogStart.file_name()))?;
+        let starts = starts.and_then(|bytes| parse_offsets(&bytes).ok()).unwrap_or_default();
+        let starts = by_partition(&starts);
         for name in host().list(path)? {
             let Ok(parsed) = PartitionDir::parse(&name) else { continue };
             if parsed.state == DirState::Current {
@@ -133,7 +100,9 @@ impl FencedDir {
                         Some(format!("{name} has records in the .swap files of a compaction"));
                 }
                 let mut log = FencedLog::read(path.join(&name), parsed, &files)?;
-                log.lost_from = if log.is_internal() { i64::MAX } else { lost_from(&log) };
+                let start = starts.get(&(&log.topic[..], log.partition as i32)).copied();
+                let from = lost_from(&log).max(start.unwrap_or(0));
+                log.lost_from = if log.is_internal() { i64::MAX } else { from };
                 dir.logs.push(log);
             } else if parsed.state != DirState::Delete {
                 dir.doubt = Some(format!("it has the directory {name}"));
@@ -202,6 +171,18 @@ impl FencedLog {
 
     fn is_internal(&self) -> bool {
         is_internal_topic(&self.topic)
+    }
+
+    /// Returns true if the log ends before the offset from which its records count. It was cut
+    /// then, and may have used those offsets again, so all records count from now on.
+    pub(super) fn widen_if_cut(&mut self) -> io::Result<bool> {
+        let is_cut = self.lost()?.end < self.lost_from;
+        self.lost_from = if is_cut { 0 } else { self.lost_from };
+        Ok(is_cut)
+    }
+
+    pub(super) fn has_offsets_before(&self, end: i64) -> bool {
+        self.bases.first().is_some_and(|first| *first < end)
     }
 
     /// The offsets that the successor lacks. The range is empty if there are none.
@@ -279,7 +260,7 @@ impl FencedLog {
         self.bases.partition_point(|base| *base <= self.lost_from).saturating_sub(1)
     }
 
-    fn remove_copied(&self) -> io::Result<()> {
+    pub(super) fn remove_copied(&self) -> io::Result<()> {
         if self.lost()?.is_empty() {
             return host().remove_dir_all(&self.dir);
         }
@@ -293,6 +274,31 @@ impl FencedLog {
     }
 }
 
-fn load(path: &Path) -> io::Result<Option<Vec<u8>>> {
+/// Returns the fenced directories in `data_dirs` that may have acked records. One that cannot be
+/// read counts.
+pub(in crate::server::remote) fn dirs_to_salvage(data_dirs: &[PathBuf]) -> Vec<PathBuf> {
+    let has_only_unacked = |path: &Path| {
+        let rows = parse_offsets(&load(&path.join(LOST_OFFSETS_FILE)).ok()??).ok()?;
+        let unacked = lines_of(path, REMOTE_ACKS_FILE);
+        Some(!rows.is_empty() && rows.iter().all(|row| unacked.contains(&row.topic)))
+    };
+    let fenced = data_dirs.iter().flat_map(|dir| {
+        let names = host().list(dir).unwrap_or_default().into_iter();
+        names.filter(|name| name.starts_with(FENCED_PREFIX)).map(|name| dir.join(name))
+    });
+    fenced.filter(|path| has_only_unacked(path) != Some(true)).collect()
+}
+
+fn by_partition(rows: &[OffsetRow]) -> HashMap<(&str, i32), i64> {
+    rows.iter().map(|row| ((&row.topic[..], row.partition), row.offset)).collect()
+}
+
+/// A file that is missing or unreadable has no lines.
+fn lines_of(dir: &Path, name: &str) -> HashSet<String> {
+    let bytes = load(&dir.join(name)).ok().flatten().unwrap_or_default();
+    String::from_utf8_lossy(&bytes).lines().map(Into::into).collect()
+}
+
+pub(super) fn load(path: &Path) -> io::Result<Option<Vec<u8>>> {
     host().load(path, DOCUMENT_BYTES_MAX).map_err(io::Error::other)
 }

@@ -4,10 +4,10 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use ringlog_kafka::stored::is_internal_topic;
 use tokio::sync::mpsc::Receiver;
 
 use super::former::{claim_first_root, clear_blank, has_topics};
-use super::promotion::Promotion;
 use super::{POLL_MAX, Standby};
 use crate::format::remote::{AccessCopy, BucketState, UploadId};
 use crate::server::access::rules_of_file;
@@ -17,9 +17,10 @@ use crate::server::remote::host::{now, timeout};
 use crate::server::remote::lease::{self, BucketFacts, OwnerWatch, TakeoverReason};
 use crate::server::remote::reader::BucketView;
 use crate::server::remote::restore::{
-    DamagePolicy, Replica, TAKEOVERS_MAX, Takeover, read_access, require_silent_owner,
-    require_topics,
+    DamagePolicy, Replica, TAKEOVERS_MAX, Takeover, has_remote_acks, read_access,
+    require_silent_owner, require_topics,
 };
+use crate::server::remote::socket::Promotion;
 use crate::server::remote::store::{ETag, StoreError, StoreErrorKind};
 use crate::throttle::log_seldom;
 
@@ -123,7 +124,7 @@ impl<'a> Follower<'a> {
     }
 
     fn was_slow(&self, began: Instant) -> bool {
-        self.silence_max().is_some_and(|most| now() > began + most / 2)
+        self.silence_max().is_some() && now() >= began + self.standby.store.deadline()
     }
 
     fn deadline(&self) -> Option<Instant> {
@@ -193,7 +194,17 @@ impl<'a> Follower<'a> {
                  all the same"
             )));
         }
-        Ok(())
+        let lagging = head.root.topics.iter().filter(|topic| {
+            !head.is_handed_over() && !is_internal_topic(&topic.name) && !has_remote_acks(topic)
+        });
+        let Some(topics) = listed(&Vec::from_iter(lagging.map(|topic| topic.name.clone()))) else {
+            return Ok(());
+        };
+        Err(CommitError::Refused(format!(
+            "the owner has not handed over, so these topics lack what it has acked since its last \
+             upload: {topics}. Start it again, and stop it once it exits with 0; or take over with \
+             --force, and salvage those records later"
+        )))
     }
 
     async fn claim_lease(&mut self, reason: TakeoverReason) -> Result<(), CommitError> {
@@ -244,7 +255,7 @@ impl<'a> Follower<'a> {
             self.watch.on_lease(lease, now());
         }
         if let Some(after) = after.filter(|after| self.watch.is_write_test_due(now(), *after)) {
-            test_write(store).await?;
+            test_write(store, self.watch.write_test_id()).await?;
             self.watch.on_write_test_passed(now(), after);
         }
         if self.was_slow(began) {
@@ -263,7 +274,7 @@ impl<'a> Follower<'a> {
                 // A failover is too late to learn that these keys may not write.
                 probe(store).await?;
                 dirs.iter().try_for_each(|dir| clear_blank(dir))?;
-                none.insert(Replica::begin(&dirs[0])?)
+                none.insert(Replica::begin(dirs)?)
             }
         };
         replica.update(store, &self.view, &mut DamagePolicy::default()).await?;

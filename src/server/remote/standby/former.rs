@@ -5,12 +5,14 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::fenced::FencedDir;
+use tokio::sync::mpsc::Receiver;
+
+use super::trim::Succession;
 use super::{POLL_MAX, Standby};
 use crate::format::damage::SUSPECTS_FLAG;
 use crate::format::journal;
 use crate::format::name::{PartitionDir, is_of_system};
-use crate::format::remote::{BucketState, Lease, LeaseState, UploadId};
+use crate::format::remote::{Lease, LeaseState, UploadId};
 use crate::io::blocking::RESERVE_NAME;
 use crate::log::datadir::{CLEAN_MARKER, FENCED_PREFIX, META, REMOTE_CACHE_DIR, UNFINISHED_MARKER};
 use crate::server::access::ACCESS_FILE_NAME;
@@ -19,8 +21,8 @@ use crate::server::producer_ids;
 use crate::server::remote::commit::{CommitError, Committer, STATE_FILE, probe};
 use crate::server::remote::host::{host, if_found, now, sleep};
 use crate::server::remote::lease::{self, OwnerWatch};
-use crate::server::remote::reader::BucketView;
-use crate::server::remote::restore::failed;
+use crate::server::remote::restore::{failed, is_unfinished};
+use crate::server::remote::socket::{Promotion, WITHOUT_STORE};
 use crate::server::remote::store::{Store, StoreError, StoreErrorKind};
 use crate::server::topic_file::{self, TopicFile, change_log};
 use crate::server::tuning::calibration;
@@ -44,36 +46,52 @@ const OWN_NAMES: [&str; 13] = [
 ];
 
 /// Returns true if the directories own the bucket. Otherwise they are free for a replica.
-pub(super) async fn reclaim(standby: &Standby) -> Result<bool, String> {
+pub(super) async fn reclaim(
+    standby: &Standby,
+    promotions: &mut Receiver<Promotion>,
+) -> Result<bool, String> {
     let mut watch = OwnerWatch::new(now());
     loop {
+        let began = now();
         match try_reclaim(standby, &mut watch).await {
             Ok(Some(is_owner)) => return Ok(is_owner),
             Ok(None) => log_seldom!(warn, "a standby has begun to take over; waiting for it"),
             Err(CommitError::Store(error)) if error.kind != StoreErrorKind::Local => {
                 log_seldom!(warn, "waiting for the store to tell who owns it: {error}");
-                standby.report_error(&error);
+                let mut why = error.message;
+                if standby.monitor.standby().is_some_and(|status| status.was_owner) {
+                    why = format!(
+                        "it waits for the store to tell whether it was replaced: {why}. \
+                         {WITHOUT_STORE}"
+                    );
+                }
+                standby.report_error(&why);
+                let refusal = format!("this server cannot take over: {why}");
+                promotions.try_recv().into_iter().for_each(|it| it.answer(Some(&refusal)));
             }
             Err(error) => return Err(error.to_string()),
         }
-        sleep(POLL_MAX.min(standby.config.interval)).await;
+        let next = began + POLL_MAX.min(standby.config.interval);
+        sleep(next.saturating_duration_since(now())).await;
     }
 }
 
 /// Returns `None` while it is undecided.
 async fn try_reclaim(
-    Standby { store, dirs, .. }: &Standby,
+    standby @ Standby { store, dirs, monitor, .. }: &Standby,
     watch: &mut OwnerWatch,
 ) -> Result<Option<bool>, CommitError> {
-    let names = contents(&dirs[0])?;
-    let is_replica = names.iter().any(|name| name == UNFINISHED_MARKER)
+    let is_replica = contents(&dirs[0])?.iter().any(|name| name == UNFINISHED_MARKER)
         || !Committer::unfinished_restore(&dirs[0])?.is_empty();
     let is_unused = !has_topics(&dirs[0])? && Committer::require_no_prefix(&dirs[0]).is_ok();
     if is_replica || is_unused {
-        let used = dirs[1..].iter().find(|dir| has_topics(dir).unwrap_or(true));
-        return used.map_or(Ok(Some(false)), |dir| Err(not_empty(dir)));
+        let is_used =
+            |dir: &&PathBuf| !is_unfinished(dir, &dirs[0]) && has_topics(dir).unwrap_or(true);
+        return dirs[1..].iter().find(is_used).map_or(Ok(Some(false)), |dir| Err(not_empty(dir)));
     }
     let mut committer = Committer::open(store.clone(), &dirs[0])?;
+    let was_owner = committer.has_committed() && committer.fenced_by().is_none();
+    monitor.update_standby(|status| status.was_owner = was_owner);
     if !committer.has_committed() {
         return match claim_first_root(store, &mut committer).await {
             Err(CommitError::Occupied(_)) => Err(not_empty(&dirs[0])),
@@ -89,12 +107,13 @@ async fn try_reclaim(
                 .then_some(true));
         }
     };
-    let mut view = BucketView::default();
-    view.refresh(store).await?;
+    monitor.update_standby(|status| status.was_owner = false);
+    let topics = listed_topics(&dirs[0]).unwrap_or_default();
+    let succession = Succession::read(standby, &committer, &topics).await?;
     // The first directory has the file that tells a restart to continue this.
     for dir in dirs.iter().rev() {
         if let Some(aside) = set_aside(dir, fenced_by)? {
-            keep_lost_records(store, &aside, &view.head, committer.leader_epoch());
+            succession.keep_lost_records(&aside, store.url());
         }
     }
     Ok(Some(false))
@@ -143,14 +162,15 @@ pub(super) fn has_topics(dir: &Path) -> Result<bool, StoreError> {
     let names = contents(dir)?;
     let is_data = |name: &String| name == UNFINISHED_MARKER || PartitionDir::parse(name).is_ok();
     // The partitions may all be on another disk, which is missing.
+    Ok(names.iter().any(is_data) || listed_topics(dir).map_or(true, |it| !it.topics.is_empty()))
+}
+
+fn listed_topics(dir: &Path) -> Result<TopicFile, String> {
     let load = |name| host().load(&dir.join(name), topic_file::FILE_BYTES_MAX);
-    let listed = || {
-        let mut file = load(topic_file::FILE_NAME)?
-            .map_or_else(|| Ok(TopicFile::default()), |it| TopicFile::parse(&it))?;
-        change_log::replay(&mut file, &load(change_log::FILE_NAME)?.unwrap_or_default())?;
-        Ok::<_, String>(!file.topics.is_empty())
-    };
-    Ok(names.iter().any(is_data) || listed().unwrap_or(true))
+    let mut file = load(topic_file::FILE_NAME)?
+        .map_or_else(|| Ok(TopicFile::default()), |it| TopicFile::parse(&it))?;
+    change_log::replay(&mut file, &load(change_log::FILE_NAME)?.unwrap_or_default())?;
+    Ok(file)
 }
 
 /// Removes what a server has left in a blank directory, whose cluster id would stop the next one.
@@ -200,21 +220,4 @@ fn set_aside(dir: &Path, fenced_by: UploadId) -> Result<Option<PathBuf>, StoreEr
         handle.sync_fs().map(|()| Some(path.clone()))
     };
     move_all().map_err(failed("moving the data to", &path))
-}
-
-/// A failure here must not keep the machine from being a standby.
-fn keep_lost_records(store: &Store, aside: &Path, head: &BucketState, leader_epoch: i32) {
-    let (trimmed, url, aside) =
-        (FencedDir::trim(aside, head, leader_epoch), store.url(), aside.display());
-    match trimmed {
-        Ok(false) => tracing::info!("another server has taken {url} over, with all records"),
-        Ok(true) => tracing::warn!(
-            "another server has taken {url} over. What it lacks is now in {aside}: `ringlog \
-             remote salvage` prints that. Remove the directory when you no longer need it"
-        ),
-        Err(error) => tracing::warn!(
-            "another server has taken {url} over. What it may lack is now in {aside}, which is \
-             kept whole: {error}. Remove it when you no longer need it"
-        ),
-    }
 }

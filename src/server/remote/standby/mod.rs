@@ -3,14 +3,14 @@
 //! | File        | Job                                                                       |
 //! |-------------|---------------------------------------------------------------------------|
 //! | `former`    | lets a used directory serve again, or else sets its data aside            |
-//! | `fenced`    | finds and reads the records in that data which the successor lacks        |
+//! | `trim`      | finds the records in that data which the successor lacks, removes others  |
+//! | `fenced`    | reads those records                                                       |
 //! | `follower`  | keeps a replica up to date, and takes over                                |
-//! | `promotion` | the Unix socket of `ringlog remote promote` and `status`                  |
 
 pub(crate) mod fenced;
 mod follower;
 mod former;
-pub(crate) mod promotion;
+mod trim;
 
 use std::path::PathBuf;
 use std::pin::pin;
@@ -21,8 +21,10 @@ use futures_util::future::{Either, select};
 use tokio::sync::mpsc::{Receiver, channel};
 
 use super::RemoteMonitor;
+use super::commit::STATE_FILE;
 use super::host::sleep;
 use super::restore::failed;
+use super::socket::{Promotion, RoleSocket};
 use super::store::Store;
 use crate::access::SharedRules;
 use crate::io::process::lock::{DirLock, WithoutLocks};
@@ -30,7 +32,6 @@ use crate::server::config::ServerConfig;
 use crate::server::config::remote::RemoteConfig;
 use crate::server::topic_config::TopicDefaults;
 use follower::Follower;
-use promotion::{Promotion, PromotionSocket};
 
 const STOP_POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The greatest time between two looks at the bucket.
@@ -39,7 +40,6 @@ const POLL_MAX: Duration = Duration::from_secs(1);
 pub(super) struct Standby {
     pub store: Store,
     pub config: RemoteConfig,
-    /// The replica is in the first one.
     pub dirs: Vec<PathBuf>,
     pub monitor: RemoteMonitor,
     /// The owner's users and ACLs guard the metrics page.
@@ -49,9 +49,12 @@ pub(super) struct Standby {
 
 impl Standby {
     /// Returns when the directories own the bucket.
-    pub async fn run(&self, promotions: Receiver<Promotion>) -> Result<(), String> {
+    pub async fn run(&self, mut promotions: Receiver<Promotion>) -> Result<(), String> {
         self.monitor.update_standby(|_| {});
-        if !former::reclaim(self).await? {
+        self.monitor.set_salvage_dirs(fenced::dirs_to_salvage(&self.dirs));
+        if !former::reclaim(self, &mut promotions).await? {
+            self.monitor.set_salvage_dirs(fenced::dirs_to_salvage(&self.dirs));
+            self.monitor.update_standby(|status| (status.was_owner, status.error) = (false, None));
             Follower::new(self).run(promotions).await?;
         }
         self.monitor.role().end_standby();
@@ -77,6 +80,12 @@ pub(in crate::server) fn stand_by(
         Store::open(&config.location, Arc::clone(monitor.counters())).map_err(|e| e.to_string())?;
     std::fs::create_dir_all(&dirs[0])
         .map_err(|error| failed("creating", &dirs[0])(error).message)?;
+    // An owner's directory that is missing is probably not mounted, so nothing is created there.
+    // The replica reports one that it lacks, and does without it.
+    if !dirs[0].join(STATE_FILE).exists() {
+        dirs[1..].iter().for_each(|dir| _ = std::fs::create_dir_all(dir));
+    }
+    let store = store.for_role(config.standby_after);
     let without_locks =
         if server.allow_unlocked { WithoutLocks::Proceed } else { WithoutLocks::Refuse };
     let locks =
@@ -91,7 +100,7 @@ pub(in crate::server) fn stand_by(
     let (to_follower, promotions) = channel(1);
     runtime.block_on(async {
         let _socket =
-            PromotionSocket::listen(&standby.dirs[0], to_follower, standby.monitor.clone())?;
+            RoleSocket::of_standby(&standby.dirs[0], to_follower, standby.monitor.clone())?;
         let stopped = async {
             while !is_stopped() {
                 sleep(STOP_POLL_INTERVAL).await;

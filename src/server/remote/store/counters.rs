@@ -52,7 +52,7 @@ impl StoreCounters {
         let result = match failure {
             None => 0,
             Some(StoreErrorKind::Unreachable | StoreErrorKind::Throttled) => 1,
-            Some(StoreErrorKind::Denied) => 2,
+            Some(StoreErrorKind::Denied | StoreErrorKind::Full) => 2,
             Some(StoreErrorKind::NotFound | StoreErrorKind::Unusable) => 3,
             Some(StoreErrorKind::Precondition) => 4,
             Some(StoreErrorKind::Invalid | StoreErrorKind::Local) => 5,
@@ -71,10 +71,6 @@ impl StoreCounters {
 
     pub(super) fn in_flight_bytes(&self) -> u64 {
         self.in_flight_bytes.load(Relaxed)
-    }
-
-    pub(crate) fn uploaded_bytes(&self) -> u64 {
-        self.bytes[StoreOperation::Put as usize].load(Relaxed)
     }
 
     /// Notes that the bucket has versioning. Returns true the first time.

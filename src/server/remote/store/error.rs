@@ -4,19 +4,11 @@ use object_store::Error;
 
 /// Length limit for a message, which may quote the body of a response.
 const MESSAGE_CHARS_MAX: usize = 600;
-/// Signs of a denial in errors that `object_store` leaves unclassed: those of listings, and S3's
-/// status 400 for an expired token.
-const DENIALS: [&str; 6] =
-    ["code: 401", "code: 403", "AccessDenied", "ExpiredToken", "InvalidToken", "TokenRefresh"];
-/// Signs of an error that only an operator can remove, each with its remedy.
-const MISCONFIGURATIONS: [(&str, &str); 5] = [
-    ("<Code>NoSuchBucket<", "create the bucket, or correct --remote or --remote-endpoint"),
-    ("code: 501", "ringlog needs conditional writes and CRC-64 checksums, so use another store"),
-    ("<Code>AuthorizationHeaderMalformed<", WRONG_REGION),
-    ("<Code>PermanentRedirect<", WRONG_REGION),
-    ("incorrectly configured region", WRONG_REGION),
-];
-const WRONG_REGION: &str = "correct --remote-region";
+/// `object_store` keeps its type for a response private, and prints it with one of these starts.
+const STATUS_START: &str = "Server returned non-2xx status code: ";
+const BODY_START: &str = "Server returned error response: ";
+const REDIRECT_START: &str = "Received redirect without LOCATION";
+const FAILED_KEY_START: &str = "DeleteObjects request failed for key ";
 /// XML's escapes. `&amp;` is last, so that nothing is unescaped twice.
 const ENTITIES: [(&str, &str); 7] = [
     ("&lt;", "<"),
@@ -33,6 +25,8 @@ pub(crate) enum StoreErrorKind {
     /// No answer, or a server error. A write may have been applied.
     Unreachable,
     Denied,
+    /// The store has refused a write for lack of space, or because of a quota.
+    Full,
     NotFound,
     /// The bucket does not exist, is in another region, or the store lacks a feature. That says
     /// nothing about an object, and no retry helps.
@@ -60,6 +54,70 @@ impl StoreError {
         let chars = message.as_ref().chars().take(MESSAGE_CHARS_MAX);
         StoreError { kind, message: chars.map(|c| if c.is_control() { ' ' } else { c }).collect() }
     }
+
+    /// Returns true if the store has answered that it will not apply the request.
+    pub(crate) fn is_refusal(&self) -> bool {
+        matches!(self.kind, StoreErrorKind::Denied | StoreErrorKind::Full)
+    }
+}
+
+/// The HTTP status, and the code and the message of S3's error document, as far as they are known.
+#[derive(Default)]
+struct ErrorResponse<'a> {
+    status: Option<u16>,
+    code: Option<&'a str>,
+    text: Option<&'a str>,
+}
+
+impl<'a> ErrorResponse<'a> {
+    /// Reads the innermost cause of an error. The outer ones quote the key, which may be any text.
+    fn parse(cause: &'a str) -> ErrorResponse<'a> {
+        let of_body = |status, body| {
+            let (code, text) = (element(body, "Code"), element(body, "Message"));
+            ErrorResponse { status, code, text }
+        };
+        if let Some(rest) = cause.strip_prefix(STATUS_START) {
+            of_body(rest.get(..3).and_then(|digits| digits.parse().ok()), rest)
+        } else if let Some(body) = cause.strip_prefix(BODY_START) {
+            of_body(None, body)
+        } else if let Some(rest) = cause.strip_prefix(FAILED_KEY_START) {
+            let code = rest.rsplit_once("(code: ").and_then(|(_, code)| code.strip_suffix(')'));
+            ErrorResponse { code, ..ErrorResponse::default() }
+        } else {
+            let status = cause.starts_with(REDIRECT_START).then_some(301);
+            ErrorResponse { status, ..ErrorResponse::default() }
+        }
+    }
+
+    /// Returns the class and the remedy, unless the library's own class is good enough.
+    fn classify(&self) -> Option<(StoreErrorKind, &'static str)> {
+        use StoreErrorKind::{Denied, Full, Throttled, Unusable};
+        Some(match (self.status.unwrap_or(0), self.code.unwrap_or("")) {
+            (_, "NoSuchBucket") => {
+                (Unusable, "; create the bucket, or correct --remote or --remote-endpoint")
+            }
+            (301, _) | (_, "AuthorizationHeaderMalformed" | "PermanentRedirect") => {
+                (Unusable, "; correct --remote-region")
+            }
+            (501, _) => (
+                Unusable,
+                "; ringlog needs conditional writes and CRC-64 checksums, so use another store",
+            ),
+            (_, "QuotaExceeded" | "XMinioAdminBucketQuotaExceeded") => {
+                (Full, "; raise the quota of the bucket")
+            }
+            (507, _) => (Full, "; give the store more space"),
+            (_, "MaxVersionsExceeded") => {
+                (Full, "; turn versioning off, and expire the noncurrent versions")
+            }
+            (429, _) => (Throttled, ""),
+            (401 | 403, _)
+            | (_, "AccessDenied" | "ExpiredToken" | "InvalidToken" | "TokenRefreshRequired") => {
+                (Denied, "")
+            }
+            _ => return None,
+        })
+    }
 }
 
 impl From<Error> for StoreError {
@@ -67,35 +125,26 @@ impl From<Error> for StoreError {
         let mut message = error.to_string();
         // Only the innermost cause says "connection refused" or "invalid certificate".
         let causes = std::iter::successors(std::error::Error::source(&error), |it| it.source());
-        let cause = causes.last().map(ToString::to_string);
-        if let Some(cause) = cause.filter(|cause| !message.contains(cause)) {
+        let cause = causes.last().map(ToString::to_string).unwrap_or_default();
+        if !message.contains(&cause) {
             message = format!("{message}: {cause}");
         }
-        let code = element(&message, "Code");
-        let advice =
-            MISCONFIGURATIONS.iter().find(|(sign, _)| message.contains(sign)).map(|it| it.1);
-        let kind = match error {
-            _ if advice.is_some() => StoreErrorKind::Unusable,
-            _ if message.contains("code: 429") => StoreErrorKind::Throttled,
-            Error::NotFound { .. } => StoreErrorKind::NotFound,
+        let response = ErrorResponse::parse(&cause);
+        let (kind, advice) = response.classify().unwrap_or(match error {
+            Error::NotFound { .. } => (StoreErrorKind::NotFound, ""),
             Error::Precondition { .. } | Error::AlreadyExists { .. } => {
-                StoreErrorKind::Precondition
+                (StoreErrorKind::Precondition, "")
             }
-            Error::PermissionDenied { .. } | Error::Unauthenticated { .. } => {
-                StoreErrorKind::Denied
-            }
-            _ if DENIALS.iter().any(|sign| message.contains(sign)) => StoreErrorKind::Denied,
-            _ => StoreErrorKind::Unreachable,
-        };
-        let advice = advice.map_or(String::new(), |advice| format!("; {advice}"));
-        let Some(code) = code else { return StoreError::new(kind, message + &advice) };
+            _ => (StoreErrorKind::Unreachable, ""),
+        });
+        let Some(code) = response.code else { return StoreError::new(kind, message + advice) };
         let mut answer = format!("the store answers {code}");
-        if let Some(text) = element(&message, "Message") {
+        if let Some(text) = response.text {
             let text =
                 ENTITIES.iter().fold(text.to_owned(), |text, (from, to)| text.replace(from, to));
             answer = format!("{answer}: {}", text.trim_end_matches('.'));
         }
-        StoreError::new(kind, answer + &advice)
+        StoreError::new(kind, answer + advice)
     }
 }
 

@@ -4,13 +4,16 @@ use std::pin::pin;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
-use futures_util::future::select;
+use futures_util::future::{Either, select};
 
-use crate::server::remote::host::{now, timeout};
+use crate::server::remote::host::{now, sleep, timeout};
 
 const DELAY_MIN: Duration = Duration::from_secs(1);
 /// A request is repeated after this multiple of the usual time, so that a slow line is not flooded.
 const DELAY_FACTOR: u32 = 4;
+/// A repetition gets at least this long before the next one replaces it. An outage swallows all
+/// that is sent during it, so this is how soon its end is noticed.
+const REPETITION_TIME_MIN: Duration = Duration::from_secs(3);
 
 /// The timing of one kind of request.
 #[derive(Debug, Default)]
@@ -20,17 +23,24 @@ pub(crate) struct Hedge {
 }
 
 impl Hedge {
-    /// Sends an idempotent request, and again if it is late. Returns the first result.
+    /// Sends an idempotent request, and again while it is late. Returns the first result.
     pub(crate) async fn run<F: Future>(&self, request: impl Fn() -> F) -> F::Output {
         let usual = Duration::from_micros(self.usual_us.load(Relaxed));
         let timed = || async {
             let began = now();
             (request().await, now() - began)
         };
-        let mut first = pin!(timed());
-        let (result, took) = match timeout(DELAY_MIN.max(usual * DELAY_FACTOR), &mut first).await {
-            Some(done) => done,
-            None => select(first, pin!(timed())).await.factor_first().0,
+        let delay = DELAY_MIN.max(usual * DELAY_FACTOR);
+        let repetitions = async {
+            sleep(delay).await;
+            loop {
+                if let Some(done) = timeout(delay.max(REPETITION_TIME_MIN), timed()).await {
+                    return done;
+                }
+            }
+        };
+        let (result, took) = match select(pin!(timed()), pin!(repetitions)).await {
+            Either::Left((done, _)) | Either::Right((done, _)) => done,
         };
         self.usual_us.store(took.max(usual * 7 / 8).as_micros() as u64, Relaxed);
         result

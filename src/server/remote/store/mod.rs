@@ -8,16 +8,21 @@ mod counters;
 mod error;
 mod hedge;
 
+use std::collections::BTreeSet;
 use std::io;
 use std::ops::Range;
 use std::pin::pin;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use futures_util::future::poll_immediate;
 use futures_util::{Stream, StreamExt, TryStreamExt, stream};
 use object_store::path::Path;
-use object_store::{GetOptions, MultipartUpload, ObjectStore, PutMode, PutPayload, UpdateVersion};
+use object_store::{
+    Error, GetOptions, MultipartUpload, ObjectStore, PutMode, PutPayload, UpdateVersion,
+};
 
 use super::host::{now, sleep, timeout};
 use crate::format::remote::{DOCUMENT_BYTES_MAX, Document};
@@ -34,6 +39,9 @@ pub(crate) const PART_BYTES: usize = 8 << 20;
 const PARTS_IN_FLIGHT: usize = 2;
 /// Time limit for a request with all its attempts, on an idle line.
 const DEADLINE: Duration = Duration::from_secs(30);
+/// A probe's writes and a listing's pages get this multiple of a shorter deadline. A store may hold
+/// the losers of a race for seconds.
+const SLOW_REQUEST_FACTOR: u32 = 4;
 /// All requests share the line, and the library reports no progress. So a deadline is extended by
 /// the time that the bytes in flight take at this rate, 1 Mbit/s.
 const BYTES_PER_SECOND_MIN: u64 = 125_000;
@@ -46,7 +54,7 @@ const DELETE_KEYS_MAX: usize = 1000;
 const THROTTLED_PAUSE: Duration = Duration::from_millis(1100);
 const THROTTLED_RETRIES: u32 = 3;
 /// A patient store repeats a failed request after this pause.
-const OUTAGE_PAUSE: Duration = Duration::from_millis(500);
+pub(super) const OUTAGE_PAUSE: Duration = Duration::from_millis(500);
 
 type StoreResult<T> = Result<T, StoreError>;
 
@@ -68,6 +76,9 @@ pub(crate) struct Store {
     counters: Arc<StoreCounters>,
     /// A read or write is repeated for this long while the store fails, if it has answered before.
     patience: Duration,
+    deadline: Duration,
+    /// The bytes that this store and its clones have written.
+    uploaded_bytes: Arc<AtomicU64>,
 }
 
 impl Store {
@@ -85,7 +96,33 @@ impl Store {
         counters: Arc<StoreCounters>,
     ) -> Store {
         let client = Arc::new(Mutex::new(Some(client)));
-        Store { location: Arc::new(location.clone()), client, counters, patience: Duration::ZERO }
+        let (location, uploaded_bytes) = (Arc::new(location.clone()), Arc::default());
+        let (patience, deadline) = (Duration::ZERO, DEADLINE);
+        Store { location, client, counters, patience, deadline, uploaded_bytes }
+    }
+
+    /// Returns the same store for the requests on which a role in a pair depends. One that an
+    /// outage has swallowed must leave time for another before `--standby-after` has passed.
+    pub(crate) fn for_role(&self, standby_after: Option<Duration>) -> Store {
+        let deadline = standby_after.map_or(DEADLINE, |after| DEADLINE.min(after / 2));
+        Store { deadline, ..self.clone() }
+    }
+
+    /// Returns the same store for a probe, which repeats itself only as a whole.
+    pub(super) fn for_probe(&self) -> Store {
+        Store { deadline: self.slow_deadline(), patience: Duration::ZERO, ..self.clone() }
+    }
+
+    fn slow_deadline(&self) -> Duration {
+        DEADLINE.min(self.deadline * SLOW_REQUEST_FACTOR)
+    }
+
+    pub(crate) fn deadline(&self) -> Duration {
+        self.deadline
+    }
+
+    pub(crate) fn uploaded_bytes(&self) -> u64 {
+        self.uploaded_bytes.load(Relaxed)
     }
 
     /// Returns the same store for a command, which would end at the first error.
@@ -211,17 +248,42 @@ impl Store {
             let key = object.location.as_ref().strip_prefix(&start).map(str::to_string);
             std::future::ready(Ok(key.map(|key| ListedObject { key, bytes: object.size })))
         });
-        self.request_within(LIST_DEADLINE, StoreOperation::List, "", objects.try_collect()).await
+        let (mut objects, mut listed) = (pin!(objects), Vec::new());
+        let pages = async {
+            let silence = || Error::Generic { store: "S3", source: "a page has not come".into() };
+            loop {
+                // The objects of a page come at once, and need no timer each.
+                let next = match poll_immediate(objects.try_next()).await {
+                    Some(next) => next,
+                    None => timeout(self.slow_deadline(), objects.try_next())
+                        .await
+                        .ok_or_else(silence)?,
+                };
+                let Some(object) = next? else { return Ok(listed) };
+                listed.push(object);
+            }
+        };
+        self.request_within(LIST_DEADLINE, StoreOperation::List, "", pages).await
     }
 
-    /// Deletes objects. One that does not exist counts as deleted.
-    pub(crate) async fn delete(&self, keys: Vec<String>) -> StoreResult<()> {
-        for keys in keys.chunks(DELETE_KEYS_MAX) {
-            let paths: Vec<_> = keys.iter().map(|key| Ok(self.path(key))).collect();
+    /// Deletes objects, and takes their keys out of the set. One that does not exist counts as
+    /// deleted. A batch that fails does not hold up the others. MinIO cannot answer a repeated key.
+    pub(crate) async fn delete(&self, keys: &mut BTreeSet<String>) -> StoreResult<()> {
+        let mut result = Ok(());
+        for batch in Vec::from_iter(keys.iter().cloned()).chunks(DELETE_KEYS_MAX) {
+            let paths: Vec<_> = batch.iter().map(|key| Ok(self.path(key))).collect();
             let deleted = self.client()?.delete_stream(stream::iter(paths).boxed());
-            self.request(StoreOperation::Delete, "", deleted.try_collect::<Vec<_>>()).await?;
+            match self.request(StoreOperation::Delete, "", deleted.try_collect::<Vec<_>>()).await {
+                Ok(_) => batch.iter().for_each(|key| _ = keys.remove(key)),
+                Err(error) => result = result.and(Err(error)),
+            }
         }
-        Ok(())
+        result
+    }
+
+    /// Returns true if a request that was first sent at `since` is to be repeated.
+    pub(super) fn is_patient(&self, since: Instant) -> bool {
+        now() < since + self.patience && self.counters.has_answered()
     }
 
     /// Repeats a request that was throttled and, with patience, one that has got no answer.
@@ -229,10 +291,10 @@ impl Store {
     where
         F: Future<Output = StoreResult<T>>,
     {
-        let (gives_up_at, mut throttled) = (now() + self.patience, 0);
+        let (began, mut throttled) = (now(), 0);
         loop {
             let result = attempt().await;
-            let is_patient = || now() < gives_up_at && self.counters.has_answered();
+            let is_patient = || self.is_patient(began);
             let pause = match result.as_ref().map_err(|error| error.kind) {
                 Err(StoreErrorKind::Throttled) if throttled < THROTTLED_RETRIES || is_patient() => {
                     throttled += 1;
@@ -277,11 +339,11 @@ impl Store {
         let download = async {
             let response = client.get_opts(&path, options).await?;
             let tag = response.meta.e_tag.clone();
-            let expected = (expected as u64).min(response.meta.size) as usize;
+            let size = response.meta.size.min(bytes_max) as usize;
             let mut body = response.into_stream();
             bytes.clear();
-            bytes.reserve_exact(expected);
-            let _transfer = self.counters.begin_transfer(expected);
+            bytes.reserve_exact(expected.min(size));
+            let _transfer = self.counters.begin_transfer(size.min(PART_BYTES));
             while bytes.len() as u64 <= bytes_max {
                 let Some(piece) = body.try_next().await? else { break };
                 bytes.extend_from_slice(&piece);
@@ -306,7 +368,7 @@ impl Store {
         let _transfer = self.counters.begin_transfer(len);
         let put = client.put_opts(&path, bytes, mode.into());
         let written = self.request(StoreOperation::Put, key, put).await?;
-        self.counters.count_bytes(StoreOperation::Put, len);
+        self.count_upload(len);
         if written.version.is_some_and(|id| id != "null") && self.counters.note_versioning() {
             tracing::warn!(
                 "the bucket of {} has versioning, so it keeps all that ringlog deletes, unless a \
@@ -328,12 +390,17 @@ impl Store {
             async move {
                 let _transfer = self.counters.begin_transfer(len);
                 self.request(StoreOperation::Put, key, put).await?;
-                self.counters.count_bytes(StoreOperation::Put, len);
+                self.count_upload(len);
                 Ok(())
             }
         });
         requests.try_buffer_unordered(PARTS_IN_FLIGHT).try_collect::<()>().await?;
         self.request(StoreOperation::Put, key, upload.complete()).await.map(drop)
+    }
+
+    fn count_upload(&self, bytes: usize) {
+        self.counters.count_bytes(StoreOperation::Put, bytes);
+        self.uploaded_bytes.fetch_add(bytes as u64, Relaxed);
     }
 
     async fn request<T>(
@@ -342,7 +409,7 @@ impl Store {
         key: &str,
         request: impl Future<Output = object_store::Result<T>>,
     ) -> StoreResult<T> {
-        self.request_within(DEADLINE, operation, key, request).await
+        self.request_within(self.deadline, operation, key, request).await
     }
 
     /// Runs a request with a deadline, counts it, and names the object in its error.
@@ -356,13 +423,14 @@ impl Store {
         let (mut request, mut extension) = (pin!(request), Duration::ZERO);
         let mut answer = timeout(deadline, &mut request).await;
         if answer.is_none() {
-            extension = Duration::from_secs(self.counters.in_flight_bytes() / BYTES_PER_SECOND_MIN);
+            let in_flight = self.counters.in_flight_bytes();
+            extension = Duration::from_millis(in_flight * 1000 / BYTES_PER_SECOND_MIN);
             answer = timeout(extension, request).await;
         }
         let result = match answer {
             Some(result) => result.map_err(StoreError::from),
             None => {
-                let why = format!("no answer within {} s", (deadline + extension).as_secs());
+                let why = format!("no answer within {:.1} s", (deadline + extension).as_secs_f64());
                 Err(StoreError::new(StoreErrorKind::Unreachable, why))
             }
         };

@@ -19,7 +19,6 @@ use crate::format::remote::{BucketState, Manifest};
 use crate::server::remote::commit::{CommitError, Committer, probe};
 use crate::server::remote::host::{now, sleep, timeout};
 use crate::server::remote::reader::TickReader;
-use crate::server::remote::role::Resignation;
 use crate::server::remote::status::RemoteState;
 use crate::server::remote::step_down::step_down;
 use crate::server::remote::store::StoreErrorKind;
@@ -81,7 +80,7 @@ pub(super) async fn run(cx: Rc<UploadContext>, committer: Committer) {
         }
     }
     if cx.steps_down {
-        step_down(&cx.monitor, cx.link.control(), Resignation::Replaced).await;
+        step_down(&cx.monitor, cx.link.control()).await;
     }
 }
 
@@ -133,7 +132,7 @@ impl CommitLoop {
         // ETags. A server that was replaced learns that first, because a probe takes seconds.
         match &synced {
             Err(CommitError::Store(error)) if error.kind != StoreErrorKind::Precondition => {}
-            Ok(()) | Err(CommitError::Store(_)) => probe(self.cx.transfers.store()).await?,
+            Ok(()) | Err(CommitError::Store(_)) => probe(self.committer.store()).await?,
             Err(_) => {}
         }
         synced?;

@@ -24,8 +24,8 @@ pub(super) async fn run(
 ) -> Result<(), String> {
     cx.partitions().iter().for_each(|partition| partition.progress.borrow_mut().end_pause());
     cx.wake_commits.notify_one();
-    let (began, counters) = (now(), cx.monitor.counters());
-    let (mut progress_at, mut uploaded) = (began, counters.uploaded_bytes());
+    let (began, store) = (now(), cx.transfers.store());
+    let (mut progress_at, mut uploaded) = (began, store.uploaded_bytes());
     let is_hopeless =
         || cx.monitor.is_fenced() || !cx.is_owner() && cx.health().state == RemoteState::Failed;
     while !has_ended() && !is_hopeless() && now() < progress_at + STALL_TIMEOUT {
@@ -38,9 +38,7 @@ pub(super) async fn run(
         }
         sleep(POLL_INTERVAL).await;
         // Before the journal is ours, only attempts to get it are uploaded.
-        if std::mem::replace(&mut uploaded, counters.uploaded_bytes()) != uploaded
-            && cx.may_upload()
-        {
+        if std::mem::replace(&mut uploaded, store.uploaded_bytes()) != uploaded && cx.may_upload() {
             progress_at = now();
         }
     }

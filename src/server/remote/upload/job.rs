@@ -70,6 +70,21 @@ pub(super) fn start_if_due(
     }
 }
 
+/// Stages a manifest without the expired segments, while nothing may be uploaded. In a full bucket,
+/// only their deletion makes room for the next tick.
+pub(super) fn stage_expiry(cx: &UploadContext, partition: &Tracked) {
+    let (mut progress, view) = (partition.progress.borrow_mut(), partition.view.borrow());
+    let Some((copy, view)) = progress.committed().cloned().zip(view.as_ref()) else { return };
+    let tail_end = cx.head.borrow().journal.tails.get(&partition.id.prefix).map(|tail| tail.end);
+    let log_start = view.state.log_start.min(tail_end.unwrap_or(copy.end()));
+    if progress.is_idle() && copy.segments.first().is_some_and(|first| first.end <= log_start) {
+        let manifest = Arc::new(trimmed(Manifest::clone(&copy), log_start));
+        progress.begin_job();
+        progress.end_job(JobOutcome::Uploaded { manifest, needs_end: 0 }, now());
+        cx.wake_commits.notify_one();
+    }
+}
+
 /// An append-only job that meets a segment swap is discarded. The rewrite that follows pins the
 /// segments, so that the copy advances however often the cleaner runs.
 async fn run(cx: Rc<UploadContext>, partition: Rc<Tracked>, pins: bool) {

@@ -15,6 +15,7 @@ mod commits;
 mod deletions;
 mod divergence;
 mod drain;
+mod exclusion;
 mod garbage;
 mod job;
 mod journal;
@@ -43,12 +44,14 @@ use tokio::sync::{Notify, Semaphore, oneshot};
 use tokio::task::{LocalSet, spawn_local};
 
 use super::commit::Committer;
+use super::host::sleep;
 use super::lease::{LeaseHolder, LeaseThread};
-use super::role::Resignation;
+use super::standby::fenced::dirs_to_salvage;
 use super::status::{RemoteMonitor, RemoteState};
 use super::store::Store;
 use crate::server::config::remote::RemoteConfig;
 use crate::shard::DriveSetup;
+use crate::shard::lease::{Attendance, LeaseGate};
 use crate::shard::mailbox::{FromShard, ShardBox};
 use crate::shard::upload::Inventory;
 use crate::types::Micros;
@@ -95,10 +98,12 @@ impl Uploader {
         let lease_store = params.config.standby_after.map(|_| open()).transpose();
         let stores = open().and_then(|store| Ok((store, lease_store?)));
         let (store, lease_store) = stores.map_err(|error| error.to_string())?;
+        params.monitor.set_salvage_dirs(dirs_to_salvage(params.dirs));
+        let first_dir = params.first_dir;
         let (mut work, stop) = UploadThread::new(params, store)?;
         let failed = |error| format!("starting the upload thread: {error}");
         let lease = work.take_lease_holder().zip(lease_store);
-        let lease = lease.map(|(holder, store)| LeaseThread::start(holder, store));
+        let lease = lease.map(|(holder, store)| LeaseThread::start(holder, store, first_dir));
         let _lease = lease.transpose().map_err(failed)?;
         let mut runtime = tokio::runtime::Builder::new_current_thread();
         let runtime = runtime.thread_name("upload-disk").enable_all().build().map_err(failed)?;
@@ -142,6 +147,7 @@ pub(super) struct UploadThread {
     first_dir: PathBuf,
     health: Health,
     lease_holder: Option<LeaseHolder>,
+    gate: Option<Arc<LeaseGate>>,
     stopped: oneshot::Receiver<Inventory>,
 }
 
@@ -153,7 +159,8 @@ impl UploadThread {
     ) -> Result<(UploadThread, oneshot::Sender<Inventory>), String> {
         let UploadParams { config, first_dir, dirs, drives, large_max, monitor, control, shards } =
             params;
-        let mut committer = Committer::open(store.clone(), first_dir).map_err(|e| e.to_string())?;
+        let for_role = store.for_role(config.standby_after);
+        let mut committer = Committer::open(for_role, first_dir).map_err(|e| e.to_string())?;
         committer.set_paired(config.is_standby);
         committer.copy_state_to(dirs);
         if dirs.iter().any(|dir| divergence::has_replace_request(dir)) {
@@ -170,8 +177,8 @@ impl UploadThread {
             control: control.clone(),
             monitor: monitor.clone(),
         });
-        let gate = lease_holder.as_ref().map(|holder| &holder.gate);
-        let mailboxes = UploadMailboxes::attach(control, shards, lag_max, gate);
+        let gate = lease_holder.as_ref().map(|holder| Arc::clone(&holder.gate));
+        let mailboxes = UploadMailboxes::attach(control, shards, lag_max, gate.as_ref());
         let mut health = Health::default();
         if let Some(why) = committer.fenced() {
             tracing::error!("{why}");
@@ -191,6 +198,7 @@ impl UploadThread {
             first_dir: first_dir.into(),
             health,
             lease_holder,
+            gate,
             stopped,
         };
         Ok((thread, stop))
@@ -220,7 +228,20 @@ impl UploadThread {
             proofs: RefCell::default(),
             garbage: RefCell::default(),
         };
-        run(Rc::new(cx), self.committer, self.stopped).await
+        let cx = Rc::new(cx);
+        let _answers = self.gate.map(|gate| spawn_local(answer_roll_calls(Rc::clone(&cx), gate)));
+        run(cx, self.committer, self.stopped).await
+    }
+}
+
+/// Shows that this thread is not stuck in a system call. Between the end of the shards and the last
+/// tick it waits for the control thread, which may be, so it does not answer then.
+async fn answer_roll_calls(cx: Rc<UploadContext>, gate: Arc<LeaseGate>) {
+    loop {
+        gate.answer_for_uploads().await;
+        while gate.attendance() == Attendance::Ended && !cx.link.is_closed() {
+            sleep(cx.poll).await;
+        }
     }
 }
 
@@ -238,19 +259,18 @@ async fn run(
     spawn_local(commits::run(Rc::clone(&cx), committer));
     let journal = spawn_local(journal::run(Rc::clone(&cx)));
     let Ok(last) = stopped.await else { return Ok(()) };
-    let resignation = || cx.monitor.role().resignation().cloned();
     background.iter().for_each(|task| task.abort());
-    // A successor that has only the lease so far waits for the last tick.
-    let mut drained = Ok(());
-    if resignation().is_none_or(|it| matches!(it, Resignation::Replaced)) {
-        cx.link.close();
-        cx.update(last);
-        drained = drain::run(&cx, || journal.is_finished()).await;
+    // Even a successor waits for the last tick, while it has only the lease.
+    cx.link.close();
+    cx.update(last);
+    let drained = drain::run(&cx, || journal.is_finished()).await;
+    if !cx.monitor.role().has_resigned() {
+        return drained;
     }
-    let Some(resignation) = resignation() else { return drained };
     let loss = drained.err().map_or(String::new(), |error| format!("; {error}"));
     Err(format!(
-        "{}{loss}. Start this server again: it becomes the standby if it has been replaced",
-        resignation.explain(&cx.url)
+        "another server has taken {} over{loss}. Start this server again: it becomes the standby \
+         if it has been replaced",
+        cx.url
     ))
 }

@@ -77,8 +77,11 @@ pub(super) fn plan<'a>(
     let is_reindexed = |row: &RemoteSegment| {
         sealed_at(log, row.base).is_some_and(|local| local.aborted != u64::from(row.aborted))
     };
+    let is_missing = |row: &RemoteSegment| {
+        id.missing.borrow().contains(&row.upload) && sealed_at(log, row.base).is_some()
+    };
     let rows_before = kept.segments.len();
-    kept.segments.retain(|row| stays(row) && !is_reindexed(row));
+    kept.segments.retain(|row| stays(row) && !is_reindexed(row) && !is_missing(row));
     let is_rewrite = kept.segments.len() < rows_before;
     let fits = |last: &TailPiece| {
         last.segment_base == log.tail.base && last.position + last.bytes <= log.tail.bytes

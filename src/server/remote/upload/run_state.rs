@@ -17,7 +17,7 @@ impl Health {
     pub fn of(error: &StoreError) -> Health {
         let state = match error.kind {
             StoreErrorKind::Unreachable | StoreErrorKind::Throttled => RemoteState::Unreachable,
-            StoreErrorKind::Denied => RemoteState::Denied,
+            StoreErrorKind::Denied | StoreErrorKind::Full => RemoteState::Denied,
             _ => RemoteState::Failed,
         };
         Health { state, error: error.to_string() }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::catch_up;
 use super::divergence::{self, Continuity};
+use super::exclusion::{FAILED_CHECKS_MAX, allow_exclusion};
 use super::plan::first_local;
 use super::progress::Membership;
 use super::shared::UploadContext;
@@ -13,9 +14,6 @@ use crate::format::remote::{Manifest, SAVED_MANIFEST_FILE, SavedManifest};
 use crate::policy::tiering::TieringMode;
 use crate::server::remote::store::{StoreError, StoreErrorKind};
 use crate::shard::upload::{LogOrder, LogView};
-
-/// Ticks wait for the comparison, so a log whose files cannot be read this often is halted.
-const FAILED_CHECKS_MAX: u32 = 4;
 
 /// `committed` is an error if the bucket has lost the manifest.
 pub(super) async fn settle(
@@ -63,7 +61,8 @@ async fn check(
         Ok(committed) => compare(cx, partition, view, committed.as_deref()).await,
         Err(error) => divergence::check_lost(&partition.id, view, error).await,
     };
-    let is_hopeless = partition.progress.borrow().failures() >= FAILED_CHECKS_MAX;
+    let is_hopeless = partition.progress.borrow().failures() >= FAILED_CHECKS_MAX
+        && allow_exclusion(cx, &partition.id).is_ok();
     let error = match continuity {
         Ok(Continuity::Continues) => return Ok(true),
         Ok(Continuity::Unknown) => return Ok(false),

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashSet};
 use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use ringlog_kafka::stored::is_internal_topic;
 use tokio::sync::{Notify, Semaphore};
@@ -24,6 +24,9 @@ use crate::policy::tiering::TieringMode;
 use crate::server::remote::status::{RemoteMonitor, RemoteState, RemoteStatus};
 use crate::shard::upload::{Inventory, LogOrder, WrittenTick};
 use crate::types::Offset;
+
+/// A survey delays the ticks by its CPU time, so a large one is repeated less often.
+const SURVEY_PAUSE_PER_LOG: Duration = Duration::from_micros(250);
 
 pub(super) struct UploadContext {
     pub url: String,
@@ -61,6 +64,10 @@ pub(super) struct KnownTopics {
 impl UploadContext {
     pub fn may_upload(&self) -> bool {
         self.state.borrow().may_upload()
+    }
+
+    pub fn survey_pause(&self) -> Duration {
+        self.poll.max(SURVEY_PAUSE_PER_LOG * self.topics.borrow().partitions.len() as u32)
     }
 
     pub fn is_owner(&self) -> bool {
@@ -102,6 +109,18 @@ impl UploadContext {
             overrides: journal.overrides.clone(),
             placement: journal.placement.clone(),
         })
+    }
+
+    /// Returns true if the journal has a topic that was deleted since, or records that have
+    /// expired.
+    pub fn has_deletions(&self) -> bool {
+        let has_expired = |partition: &Rc<Tracked>| {
+            let (head, view) = (self.head.borrow(), partition.view.borrow());
+            let tail = head.journal.tails.get(&partition.id.prefix).filter(|tail| tail.is_in_cut);
+            tail.zip(view.as_ref())
+                .is_some_and(|(tail, view)| tail.log_start < view.state.log_start.min(tail.end))
+        };
+        self.catalogue_without_deleted().is_some() || self.partitions().iter().any(has_expired)
     }
 
     /// A log that is younger than this run or the last tick is in the cut from its first record on.
@@ -183,7 +202,8 @@ impl UploadContext {
                 let partition = before.remove(&prefix).unwrap_or_else(|| {
                     let (topic, entry) = (Arc::clone(&topic.entry), entry.clone());
                     let (prefix, dir) = (prefix.clone(), dir.unwrap_or_default());
-                    let id = Identity { topic, entry, prefix, dir, is_new, compacted_to: 0.into() };
+                    let (compacted_to, missing) = Default::default();
+                    let id = Identity { topic, entry, prefix, dir, is_new, compacted_to, missing };
                     Rc::new(Tracked::new(id))
                 });
                 partition.mode.set(partition.id.mode(topic.mode));
@@ -243,6 +263,8 @@ impl UploadContext {
         }
         let rows = all.iter().filter_map(|one| one.status(head.journal.tails.get(&one.id.prefix)));
         let (Health { state, error }, commits) = (health, self.state.borrow().writes());
-        self.monitor.publish(RemoteStatus { state, error, commits, partitions: rows.collect() });
+        // Its readers are other threads, which have only the system's clock.
+        let (partitions, next_at) = (rows.collect(), Some(Instant::now() + self.survey_pause()));
+        self.monitor.publish(RemoteStatus { state, error, commits, partitions, next_at });
     }
 }

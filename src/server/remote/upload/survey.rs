@@ -2,16 +2,12 @@
 //! store, so a hung request shows as a growing lag.
 
 use std::rc::Rc;
-use std::time::Duration;
 
 use super::shared::UploadContext;
 use super::tracked::Tracked;
 use super::{catch_up, job};
 use crate::policy::tiering::TieringMode;
 use crate::server::remote::host::{now, sleep};
-
-/// A survey delays the ticks by its CPU time, so a large one is repeated less often.
-const PAUSE_PER_LOG: Duration = Duration::from_micros(250);
 
 pub(super) async fn run(cx: Rc<UploadContext>) {
     let mut due_at = now();
@@ -25,8 +21,7 @@ pub(super) async fn run(cx: Rc<UploadContext>) {
             cx.link.signal().request_tick();
         }
         survey(&cx, are_rewrites_due).await;
-        let pause = cx.poll.max(PAUSE_PER_LOG * cx.topics.borrow().partitions.len() as u32);
-        sleep(pause.min(due_at.saturating_duration_since(now()))).await;
+        sleep(cx.survey_pause().min(due_at.saturating_duration_since(now()))).await;
     }
 }
 
@@ -47,6 +42,8 @@ pub(super) async fn survey(cx: &Rc<UploadContext>, are_rewrites_due: bool) {
         partition.view.replace(view);
         if are_checked && cx.may_upload() {
             job::start_if_due(cx, partition, are_rewrites_due);
+        } else if are_checked && cx.state.borrow().do_commits_succeed() {
+            job::stage_expiry(cx, partition);
         }
     }
     cx.publish();

@@ -1,6 +1,7 @@
 //! What the upload thread knows of one partition: its names, its log, and its copy's `progress`.
 
 use std::cell::{Cell, RefCell};
+use std::collections::HashSet;
 use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -11,7 +12,7 @@ use ringlog_kafka::stored::is_internal_topic;
 use super::progress::{CopyProgress, Membership};
 use super::saved;
 use super::transfer::on_disk;
-use crate::format::remote::{LogTail, Manifest, PartitionPrefix, SavedManifest};
+use crate::format::remote::{LogTail, Manifest, PartitionPrefix, SavedManifest, UploadId};
 use crate::policy::tiering::TieringMode;
 use crate::protocol::stats::CopiedPartition;
 use crate::server::remote::host::now;
@@ -23,7 +24,7 @@ use crate::shard::upload::LogView;
 /// The file in a partition's directory by which an operator lets the log replace its copy.
 pub(super) const REPLACE_FILE: &str = "ringlog-remote.replace";
 
-/// A partition's names. They never change.
+/// A partition's names, which never change, and the facts that a plan needs besides its log.
 pub(super) struct Identity {
     pub topic: Arc<TopicEntry>,
     pub entry: PartitionEntry,
@@ -35,6 +36,8 @@ pub(super) struct Identity {
     /// Passes of earlier runs may have changed the segments before this offset. It is read once,
     /// before the log is first compared with its copy.
     pub compacted_to: Cell<i64>,
+    /// The committed segments of which the last sweep has not found all objects.
+    pub missing: RefCell<HashSet<UploadId>>,
 }
 
 impl Identity {

@@ -1,17 +1,15 @@
 //! Takes a consistent cut, and compares each log's part of it with its tail in the bucket.
 
 use std::rc::Rc;
-use std::sync::atomic::Ordering::Relaxed;
-
-use ringlog_kafka::stored::is_internal_topic;
 
 use super::TickError;
 use crate::format::remote::{CutStatus, LogTail, TailChange, TickExtent};
 use crate::policy::tiering::TieringMode;
 use crate::server::remote::store::{StoreError, StoreErrorKind};
+use crate::server::remote::upload::exclusion::{allow_exclusion, unreadable_at_start};
 use crate::server::remote::upload::progress::Membership;
 use crate::server::remote::upload::shared::UploadContext;
-use crate::server::remote::upload::tracked::{Identity, Tracked, conflict, explain};
+use crate::server::remote::upload::tracked::{Tracked, conflict, explain};
 use crate::shard::upload::{CopiedOffsets, LogCut};
 
 /// A log's change, whose extents have no place in an object and no checksum yet.
@@ -29,8 +27,15 @@ struct Candidate {
     copied: CopiedOffsets,
 }
 
+#[derive(Copy, Clone)]
+pub(super) enum CutPart {
+    All,
+    /// Only the log start offsets advance, and no record is added.
+    Expiries,
+}
+
 /// Returns the logs that have changed.
-pub(super) async fn take(cx: &UploadContext) -> Result<Vec<Draft>, TickError> {
+pub(super) async fn take(cx: &UploadContext, part: CutPart) -> Result<Vec<Draft>, TickError> {
     let was_closed = cx.link.is_closed();
     cx.partitions().iter().for_each(|partition| partition.progress.borrow_mut().on_cut_begun());
     cx.link.signal().begin_cut();
@@ -49,7 +54,10 @@ pub(super) async fn take(cx: &UploadContext) -> Result<Vec<Draft>, TickError> {
     }
     let mut drafts = Vec::new();
     for (candidate, cut) in candidates.into_iter().zip(cuts) {
-        drafts.extend(draft(cx, candidate, cut)?);
+        drafts.extend(match part {
+            CutPart::All => draft(cx, candidate, cut)?,
+            CutPart::Expiries => cut.and_then(|cut| expiry(cx, candidate, cut)),
+        });
     }
     Ok(drafts)
 }
@@ -59,7 +67,9 @@ fn candidate(cx: &UploadContext, partition: Rc<Tracked>) -> Result<Option<Candid
     let (head, mut progress) = (cx.head.borrow(), partition.progress.borrow_mut());
     let tail = head.journal.tails.get(&partition.id.prefix);
     match (progress.membership(), tail) {
-        _ if progress.blocks_ticks(tail) => return Err(TickError::Outdated),
+        _ if progress.blocks_ticks(tail) => {
+            return Err(unreadable_at_start(&progress).map_or(TickError::Outdated, Into::into));
+        }
         (Membership::Unchecked, _) => return Ok(None),
         (Membership::Dropping, None) => progress.on_tail_dropped(),
         _ => {}
@@ -136,21 +146,29 @@ fn draft(
     Ok((!tail.includes(&change)).then_some(Draft { partition, change, has_unwritten, is_direct }))
 }
 
-/// Fails if a tick without this offline log could tear a transaction that has remote acks.
-pub(super) fn allow_exclusion(cx: &UploadContext, id: &Identity) -> Result<(), StoreError> {
-    let has_remote_acks = |id: &Identity| id.entry.marks.remote_acks.load(Relaxed);
-    let is_needed = has_remote_acks(id)
-        || is_internal_topic(&id.topic.name)
-            && cx.partitions().iter().any(|it| has_remote_acks(&it.id));
-    if !is_needed {
-        return Ok(());
+/// Returns the change by which a tail drops its expired records, and keeps its end.
+fn expiry(cx: &UploadContext, candidate: Candidate, cut: LogCut) -> Option<Draft> {
+    let (Candidate { partition, membership, .. }, head) = (candidate, cx.head.borrow());
+    let tail = head.journal.tails.get(&partition.id.prefix).filter(|tail| tail.is_in_cut)?;
+    let log_start = cut.log_start.min(tail.end);
+    // A successor must not take a batch for stored that no tick has had.
+    let is_ahead =
+        cut.deleted.iter().flat_map(|it| &it.batches).any(|it| it.last_offset >= tail.end);
+    if membership != Membership::Inside || log_start <= tail.log_start || is_ahead {
+        return None;
     }
-    let why = format!(
-        "{} is offline, so the bucket stays at its last consistent cut. Fail over, or repair it \
-         and restart; to continue without it, set remote.acks=false on all topics",
-        id.dir.display()
-    );
-    Err(StoreError::new(StoreErrorKind::Local, why))
+    let continued = cut.earlier.iter().find(|segment| segment.end > cut.log_start);
+    let change = TailChange {
+        log: partition.id.prefix.clone(),
+        status: CutStatus::Included,
+        log_start,
+        end: tail.end,
+        active: continued.unwrap_or(&cut.last).base,
+        epochs: Vec::new(),
+        extents: Vec::new(),
+        deleted: cut.deleted.filter(|it| it.before > tail.deleted_before()),
+    };
+    Some(Draft { partition, change, has_unwritten: false, is_direct: cut.is_direct })
 }
 
 /// Adds the cut's new bytes. If the files do not continue the copy, the log stays excluded, and

@@ -26,7 +26,7 @@ use crate::format::remote::{AccessCopy, CutStatus, Document, Tick, TickCatalogue
 use crate::server::access::{ACCESS_BYTES_MAX, ACCESS_FILE_NAME};
 use crate::server::remote::host::{host, now, sleep, timeout};
 use crate::server::remote::store::{StoreError, StoreErrorKind};
-use cut::Draft;
+use cut::{CutPart, Draft};
 use put::JournalPuts;
 
 /// The least time from one tick's start to the next, which bounds the rate of PUTs.
@@ -67,7 +67,7 @@ pub(super) async fn run(cx: Rc<UploadContext>) {
     let (puts, due_at) = (JournalPuts::new(&cx), now());
     let mut writer =
         JournalWriter { cx: &cx, puts, due_at, is_flushed: false, access_generation: None };
-    let mut failures = 0;
+    let mut failures = 0u32;
     loop {
         let (began, is_closed) = (now(), cx.link.is_closed());
         let may_write = cx.is_owner() && !cx.state.borrow().has_lost_root();
@@ -80,8 +80,12 @@ pub(super) async fn run(cx: Rc<UploadContext>) {
                 writer.wait().await;
             }
             Err(TickError::Outdated) => {}
-            // The next tick meets any error again.
-            Err(TickError::Refused) => drop(writer.write_deletions().await),
+            Err(TickError::Refused) => {
+                // The next tick meets any error again, but it reads all pending records for that.
+                let has_failed = writer.write_deletions().await.is_err() || cx.has_deletions();
+                failures = if has_failed { failures.saturating_add(1) } else { 0 };
+                sleep(backoff(cx.poll / 4, failures)).await;
+            }
             Err(TickError::Failed(error)) => {
                 cx.report_journal(Health::of(&error));
                 let is_stuck =
@@ -123,7 +127,7 @@ impl JournalWriter<'_> {
         let (cx, began) = (self.cx, now());
         // Uploads that end during the shutdown may still let their logs join.
         let is_last = cx.link.is_closed() && cx.state.borrow().has_drained();
-        let mut drafts = cut::take(cx).await?;
+        let mut drafts = cut::take(cx, CutPart::All).await?;
         let (revision, mut tick) =
             (cx.topics.borrow().revision, Tick { is_last, ..self.empty_tick() });
         if cx.state.borrow().journaled() != Some(revision) {
@@ -159,11 +163,12 @@ impl JournalWriter<'_> {
         }
     }
 
-    /// Writes a tick that only deletes topics, and commits it, which frees their objects. It stays
-    /// at the last cut, so it releases no ack.
+    /// Writes a tick that only deletes topics and expired records, and commits it, which frees
+    /// their objects. It stays at the last cut, so it releases no ack.
     async fn write_deletions(&self) -> Result<(), TickError> {
+        let mut drafts = cut::take(self.cx, CutPart::Expiries).await?;
         let mut tick = Tick { catalogue: self.cx.catalogue_without_deleted(), ..self.empty_tick() };
-        self.upload(&mut tick, &mut []).await?;
+        self.upload(&mut tick, &mut drafts).await?;
         self.cx.prove_ownership().await;
         Ok(())
     }

@@ -57,7 +57,7 @@ impl<'a> JournalPuts<'a> {
         }
     }
 
-    /// Gives up only for a deleted topic, and only if the store has clearly refused every attempt.
+    /// Gives up only for a deletion, and only if the store has clearly refused every attempt.
     async fn until_done<T, F>(&self, attempt: impl Fn() -> F) -> Result<T, TickError>
     where
         F: Future<Output = Result<T, StoreError>>,
@@ -66,7 +66,7 @@ impl<'a> JournalPuts<'a> {
         let counted = || async {
             unclear.update(|count| count + 1);
             let result = attempt().await;
-            let is_refused = result.as_ref().is_err_and(|it| it.kind == StoreErrorKind::Denied);
+            let is_refused = result.as_ref().is_err_and(StoreError::is_refusal);
             unclear.update(|count| count - u32::from(is_refused));
             result
         };
@@ -75,7 +75,7 @@ impl<'a> JournalPuts<'a> {
                 Ok(done) => return Ok(done),
                 Err(error) => self.cx.report_journal(Health::of(&error)),
             }
-            if unclear.get() == 0 && self.cx.catalogue_without_deleted().is_some() {
+            if unclear.get() == 0 && self.cx.has_deletions() {
                 return Err(TickError::Refused);
             }
             // Acks may wait for this, so the pause stays short.

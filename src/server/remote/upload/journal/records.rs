@@ -8,13 +8,14 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use super::TickError;
-use super::cut::{Draft, allow_exclusion};
+use super::cut::Draft;
 use crate::format::checksum::crc32c;
 use crate::format::name::{FileKind, file_name};
 use crate::format::remote::{TICK_OBJECT_BYTES, TickExtent};
 use crate::format::stored;
 use crate::server::remote::host::{blocking, host, now};
 use crate::server::remote::store::{StoreError, StoreErrorKind};
+use crate::server::remote::upload::exclusion::allow_exclusion;
 use crate::server::remote::upload::progress::CatchUpGoal;
 use crate::server::remote::upload::scan::report_read_error;
 use crate::server::remote::upload::shared::UploadContext;

@@ -1,0 +1,169 @@
+//! Reduces a replaced owner's data to what its successor lacks. A record counts as the successor's
+//! only if the takeover itself has recorded that, and a listing shows the segment in the bucket.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::io;
+use std::ops::Range;
+use std::path::Path;
+
+use super::Standby;
+use super::fenced::{
+    COMPACTED_FILE, DATA_DIRS_FILE, FencedDir, FencedLog, LOST_OFFSETS_FILE, REMOTE_ACKS_FILE, load,
+};
+use crate::format::checkpoint::{OffsetRow, render_offsets};
+use crate::format::remote::{BucketState, PartitionPrefix, RemoteSegment};
+use crate::log::datadir::REMOTE_CACHE_DIR;
+use crate::server::remote::commit::Committer;
+use crate::server::remote::host::{host, if_found};
+use crate::server::remote::reader::BucketView;
+use crate::server::remote::restore::has_remote_acks;
+use crate::server::remote::store::{Store, StoreError};
+use crate::server::topic_file::{TopicFile, absolute};
+
+/// What a replaced owner knows of its successor, and of its own topics.
+pub(super) struct Succession {
+    head: BucketState,
+    /// The leader epoch with which this server has owned the bucket.
+    leader_epoch: i32,
+    /// For each log, the end offset of its last segment that the bucket has lost.
+    missing_ends: BTreeMap<PartitionPrefix, i64>,
+    /// The topics that had `remote.acks` both in this server's last root, and when it ended. The
+    /// successor's setting says nothing about what was acked here.
+    remote_acks_topics: BTreeSet<String>,
+    compacted_topics: BTreeSet<String>,
+    data_dirs: Vec<String>,
+}
+
+impl Succession {
+    pub async fn read(
+        Standby { store, dirs, topic_defaults, .. }: &Standby,
+        committer: &Committer,
+        own: &TopicFile,
+    ) -> Result<Succession, StoreError> {
+        let mut view = BucketView::default();
+        let missing_ends = find_missing(store, &mut view).await?;
+        let compacts = |settings: &BTreeMap<String, String>| {
+            settings.get("cleanup.policy").is_some_and(|policy| policy.contains("compact"))
+        };
+        let compacted = view.head.root.topics.iter().filter(|topic| compacts(&topic.settings));
+        let mut compacted_topics = BTreeSet::from_iter(compacted.map(|topic| topic.name.clone()));
+        let last_root = committer.last_sent_root().into_iter().flat_map(|it| &it.root.topics);
+        let with_remote_acks: HashSet<_> =
+            last_root.filter(|topic| has_remote_acks(topic)).map(|topic| &topic.id).collect();
+        let mut remote_acks_topics = BTreeSet::new();
+        for topic in &own.topics {
+            let settings = topic_defaults.resolve_lenient(&topic.configs).to_restore();
+            let has_them = settings.get("remote.acks").is_some_and(|it| it == "true");
+            if has_them && with_remote_acks.contains(&topic.id) {
+                remote_acks_topics.insert(topic.name.clone());
+            }
+            compacted_topics.extend(compacts(&settings).then(|| topic.name.clone()));
+        }
+        Ok(Succession {
+            head: view.head,
+            leader_epoch: committer.leader_epoch(),
+            missing_ends,
+            remote_acks_topics,
+            compacted_topics,
+            data_dirs: dirs.iter().map(|dir| absolute(dir).display().to_string()).collect(),
+        })
+    }
+
+    /// A failure here must not keep the machine from being a standby.
+    pub fn keep_lost_records(&self, aside: &Path, url: &str) {
+        let (trimmed, aside) = (self.trim(aside), aside.display());
+        match trimmed {
+            Ok(false) => tracing::info!("another server has taken {url} over, with all records"),
+            Ok(true) => tracing::warn!(
+                "another server has taken {url} over. What it lacks is now in {aside}: `ringlog \
+                 remote salvage` prints that. Remove the directory when you no longer need it"
+            ),
+            Err(error) => tracing::warn!(
+                "another server has taken {url} over. What it may lack is now in {aside}, which \
+                 is kept whole: {error}. Remove it when you no longer need it"
+            ),
+        }
+    }
+
+    /// Logs what the successor lacks, and removes the rest. Returns false if nothing is left.
+    fn trim(&self, path: &Path) -> io::Result<bool> {
+        if load(&path.join(LOST_OFFSETS_FILE))?.is_some() {
+            return Ok(true);
+        }
+        if !self.compacted_topics.is_empty() {
+            save_lines(&path.join(COMPACTED_FILE), &self.compacted_topics)?;
+            save_lines(&path.join(DATA_DIRS_FILE), &self.data_dirs)?;
+        }
+        let BucketState { root, journal } = &self.head;
+        if journal.replaced_epoch != Some(self.leader_epoch) {
+            let why = "the takeover has accepted damage, was not the last, or was one of 0.4.0";
+            return Err(io::Error::other(why));
+        }
+        let topics: HashMap<_, _> = root.topics.iter().map(|it| (it.uuid(), it)).collect();
+        let prefix = |log: &FencedLog| Some(topics.get(&log.topic_id?)?.prefix(log.partition));
+        let taken_at = |log: &FencedLog| journal.tails.get(&prefix(log)?)?.taken_at;
+        let mut dir = FencedDir::read(path, |log| taken_at(log).unwrap_or(0))?;
+        let (mut rows, mut unacked) = (Vec::new(), self.remote_acks_topics.clone());
+        for log in &mut dir.logs {
+            let (name, missing_end) =
+                (log.name(), prefix(log).and_then(|it| self.missing_ends.get(&it)));
+            if log.widen_if_cut()? {
+                dir.doubt = Some(format!("{name} ends before its copy"));
+            } else if missing_end.is_some_and(|end| log.has_offsets_before(*end)) {
+                let advice = "`ringlog remote verify` names them";
+                dir.doubt = Some(format!("the bucket has lost segments of {name}: {advice}"));
+            }
+            let (Range { start, end }, topic) = (log.lost()?, log.topic.clone());
+            if start < end {
+                tracing::warn!("{name}: the successor lacks offsets {start} to {}", end - 1);
+                // A log outside the cut may lack records from before it had remote acks.
+                unacked.retain(|it| *it != topic || taken_at(log).is_some());
+                rows.push(OffsetRow { topic, partition: log.partition as i32, offset: start });
+            }
+        }
+        if rows.is_empty() && dir.doubt.is_none() {
+            return host().remove_dir_all(path).map(|()| false);
+        }
+        // In doubt, records count as acked.
+        save_lines(&path.join(REMOTE_ACKS_FILE), unacked.iter().filter(|_| dir.doubt.is_none()))?;
+        let offsets = render_offsets(&rows);
+        host().save(&path.join(LOST_OFFSETS_FILE), offsets.as_bytes()).map_err(io::Error::other)?;
+        if let Some(doubt) = &dir.doubt {
+            tracing::warn!("{} is kept whole, because {doubt}", path.display());
+            return Ok(true);
+        }
+        dir.logs.iter().try_for_each(FencedLog::remove_copied)?;
+        if_found(host().remove_dir_all(&path.join(REMOTE_CACHE_DIR))).map(|_| true)
+    }
+}
+
+/// Brings the view up to date, and returns the end of each log's last segment that the bucket
+/// lacks. The successor uploads and deletes meanwhile, so a segment counts only if the root names
+/// it both before and after the listing. A lost manifest stands for all segments of its log.
+async fn find_missing(
+    store: &Store,
+    view: &mut BucketView,
+) -> Result<BTreeMap<PartitionPrefix, i64>, StoreError> {
+    view.refresh(store).await?;
+    let copies = view.manifests.values().flat_map(|stored| &stored.manifest);
+    let before: HashSet<_> = copies.flat_map(|copy| copy.uploads()).collect();
+    let listed: HashSet<_> = store.list("").await?.into_iter().map(|object| object.key).collect();
+    view.refresh(store).await?;
+    let ends = view.manifests.iter().filter_map(|(prefix, stored)| {
+        let is_missing = |segment: &&RemoteSegment| {
+            before.contains(&segment.upload)
+                && !segment.keys(prefix).iter().all(|key| listed.contains(key))
+        };
+        let end = match &stored.manifest {
+            Ok(copy) => copy.segments.iter().rfind(is_missing)?.end,
+            Err(_) => i64::MAX,
+        };
+        Some((prefix.clone(), end))
+    });
+    Ok(ends.collect())
+}
+
+fn save_lines<'a>(path: &Path, lines: impl IntoIterator<Item = &'a String>) -> io::Result<()> {
+    let text: String = lines.into_iter().flat_map(|line| [line, "\n"]).collect();
+    host().save(path, text.as_bytes()).map_err(io::Error::other)
+}

@@ -1,0 +1,36 @@
+//! Decides whether the ticks may continue without a log that is offline or unreadable.
+
+use std::sync::atomic::Ordering::Relaxed;
+
+use ringlog_kafka::stored::is_internal_topic;
+
+use super::progress::CopyProgress;
+use super::shared::UploadContext;
+use super::tracked::Identity;
+use crate::server::remote::store::{StoreError, StoreErrorKind};
+
+/// Ticks wait until a log has been compared with its copy. One whose files cannot be read this
+/// often is halted, if they may continue without it.
+pub(super) const FAILED_CHECKS_MAX: u32 = 4;
+const STAYS_AT_CUT: &str = "so the bucket stays at its last consistent cut. Fail over, or repair \
+    it and restart; to continue without it, set remote.acks=false on all topics";
+
+/// Fails if a tick without this log could tear a transaction that has remote acks.
+pub(super) fn allow_exclusion(cx: &UploadContext, id: &Identity) -> Result<(), StoreError> {
+    let has_remote_acks = |id: &Identity| id.entry.marks.remote_acks.load(Relaxed);
+    let is_needed = has_remote_acks(id)
+        || is_internal_topic(&id.topic.name)
+            && cx.partitions().iter().any(|it| has_remote_acks(&it.id));
+    if !is_needed {
+        return Ok(());
+    }
+    let why = format!("{} is offline, {STAYS_AT_CUT}", id.dir.display());
+    Err(StoreError::new(StoreErrorKind::Local, why))
+}
+
+/// Returns the error of a log that is still not compared, because the ticks need it.
+pub(super) fn unreadable_at_start(progress: &CopyProgress) -> Option<StoreError> {
+    let error = progress.error().filter(|error| error.kind == StoreErrorKind::Local)?;
+    (progress.failures() > FAILED_CHECKS_MAX)
+        .then(|| StoreError::new(StoreErrorKind::Local, format!("{error}, {STAYS_AT_CUT}")))
+}
