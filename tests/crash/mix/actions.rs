@@ -358,7 +358,11 @@ fn fill_disk(it: &mut Simulation, _: &mut Server) {
 fn disturb_store(it: &mut Simulation, _: &mut Server) {
     let per_mille = it.pick(&[0, 0, 0, 30, 300]);
     let us_per_kib = it.pick(&[0, 0, 0, 5000]);
+    let state = it.pick(&["", "", "", "", "", "", "full buckets", "full buckets", "silent stores"]);
     if let Some(bucket) = &it.bucket {
+        bucket.set_full(state == "full buckets");
+        bucket.set_silent(state == "silent stores");
+        it.scene.count_if(!state.is_empty(), state);
         bucket.set_losses(per_mille);
         bucket.slow_uploads(us_per_kib);
         it.scene.count_if(us_per_kib > 0, "slow lines");
@@ -367,6 +371,8 @@ fn disturb_store(it: &mut Simulation, _: &mut Server) {
 
 pub fn repair_store(it: &Simulation) {
     if let Some(bucket) = &it.bucket {
+        bucket.set_full(false);
+        bucket.set_silent(false);
         bucket.set_losses(0);
         bucket.slow_uploads(0);
     }

@@ -134,6 +134,8 @@ const FAILOVER_SITUATIONS: &[&str] = &[
     "failovers",
     "failovers with switched remote acks",
     "slow lines",
+    "full buckets",
+    "silent stores",
     "fenced servers",
     "flushes by syncfs",
     "offloaded jobs",

@@ -50,7 +50,7 @@ impl Standbys {
             world.kill()
         }
         world.set_wall_ms(world.wall_ms() + self.prng.below(6000) as i64 - 3000);
-        world.make_dir_durably(&self.options.dirs[0]);
+        self.options.dirs.iter().for_each(|dir| world.make_dir_durably(dir));
         self.options.standby_after = Some(["60ms", "100ms", "300ms"][self.prng.below(3) as usize]);
         let process = Some(SimulatedStandby::start(&world, &self.bucket, &self.options.config()));
         Machine { world, process, paused_until: Micros(0) }
@@ -109,6 +109,8 @@ impl Standbys {
     pub fn fail_over(&mut self, scene: &Scene) {
         let server = &scene.network.world;
         let began = server.now();
+        self.bucket.set_full(false);
+        self.bucket.set_silent(false);
         self.bucket.set_losses(self.prng.below(2) as u32 * 5);
         let winner = loop {
             match self.machines.iter().position(|machine| machine.process.is_none()) {

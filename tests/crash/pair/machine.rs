@@ -1,7 +1,8 @@
 //! One machine of a pair, with its own disk, clock and line to the bucket. A supervisor restarts
-//! its server, which begins as a standby, and a producer appends to it whenever it serves.
+//! its server, which begins as a standby, and a native producer appends to it whenever it serves.
 
 use std::collections::VecDeque;
+use std::rc::Rc;
 
 use ringlog::format::batch::Codec;
 use ringlog::format::builder::BatchBuilder;
@@ -12,8 +13,8 @@ use ringlog::server::control::Phase;
 use ringlog::types::{AckLevel, Handle, Micros};
 use tracing::info;
 
-use super::{STANDBY_AFTER_FLAG, TOPICS};
-use crate::support::simulated::{Connection, DATA_DIR, Options, Server};
+use super::{DIRS, NATIVE_TOPICS, STANDBY_AFTER_FLAG, TOPICS};
+use crate::support::simulated::{Connection, Options, Server};
 
 /// The supervisor's pause before a restart.
 const RESTART_PAUSE: Micros = Micros(30_000);
@@ -51,6 +52,8 @@ pub struct Machine {
     clock: (Micros, u64),
     process: Process,
     links: Vec<Link>,
+    /// The number of its processes that have ended.
+    pub exits: u64,
     /// All threads stand still until this true time. Its sockets still take requests.
     pub paused_until: Micros,
     /// Until this true time, each server dies while it opens its partitions.
@@ -63,13 +66,14 @@ pub struct Machine {
 impl Machine {
     pub fn new(bucket: &SimulatedBucket, prng: &mut Prng) -> Machine {
         let world = World::new(prng.draw());
-        world.make_dir_durably(DATA_DIR);
+        DIRS.into_iter().for_each(|dir| world.make_dir_durably(dir));
         Machine {
             world,
             line: bucket.over_another_line(),
             clock: (Micros(prng.below(1 << 36)), 980 + prng.below(41)),
             process: Process::Down { until: Micros(0) },
             links: Vec::new(),
+            exits: 0,
             paused_until: Micros(0),
             crashes_until: Micros(0),
             has_slow_disk: false,
@@ -79,7 +83,8 @@ impl Machine {
 
     fn options(&self) -> Options {
         let (bucket, standby_after) = (Some(self.line.clone()), Some(STANDBY_AFTER_FLAG));
-        Options { shards: 2, bucket, standby_after, ..Options::default() }
+        let (dirs, clients) = (DIRS.map(Into::into).into(), Some(Rc::new(|_: &_, _: &_| ()) as _));
+        Options { shards: 2, dirs, clients, bucket, standby_after, ..Options::default() }
     }
 
     pub fn start_server(&mut self) {
@@ -102,11 +107,12 @@ impl Machine {
         self.world.faults(|faults| faults.forget_plans());
         self.process = Process::Down { until };
         self.links.clear();
+        self.exits += 1;
     }
 
     /// Sends a record, if the server serves.
     pub fn append(&mut self, append: Append, bytes: usize) {
-        if self.links.is_empty() {
+        if self.links.is_empty() || self.links.iter().any(|link| link.connection.is_lost()) {
             self.links = self.connect().unwrap_or_default();
         }
         let link = self.links.get_mut(append.topic);
@@ -129,7 +135,7 @@ impl Machine {
             let connection = Connection::open(&server.world, listener);
             Some(Link { connection, handle: partition.handle, in_flight: VecDeque::new() })
         };
-        TOPICS.into_iter().map(link).collect()
+        TOPICS[..NATIVE_TOPICS].iter().copied().map(link).collect()
     }
 
     /// Lets the process run until the true time `now`, and returns the appends that it has acked.

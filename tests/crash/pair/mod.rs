@@ -1,42 +1,48 @@
 //! An owner and a standby, each on a simulated machine of its own, meet one kind of trouble after
 //! the other. The `mix` checks what a failover keeps; this checks *when* one happens:
 //!
-//! - A fit owner that can reach the store is never replaced.
+//! - A fit owner is never replaced if it can reach the store, or if the standby cannot either. It
+//!   does not even exit.
 //! - An unfit one is replaced within twice `--standby-after`.
 //! - A replaced owner acks no request that was sent after the takeover.
 //! - No remote ack is lost, and other acks only from shortly before the trouble on. The
 //!   replaced owner keeps those.
+//! - No idempotent or transactional producer fails, and none of their records is stored twice.
 //!
 //! `RINGLOG_SEED=n` runs one seed, and `RINGLOG_SEEDS=n` runs n of them.
 
+mod audit;
 mod machine;
+mod producer;
+mod troubles;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::Path;
 
-use ringlog::format::batch::scan;
-use ringlog::format::record::records;
 use ringlog::internals::simulation::SimulatedBucket;
 use ringlog::io::Errno;
-use ringlog::io::sim::{Faults, Prng};
-use ringlog::protocol::api::Message;
-use ringlog::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
+use ringlog::io::sim::{FaultEffect, Faults, On, Prng};
 use ringlog::protocol::topics::{AlterRequest, CreateRequest};
-use ringlog::shard::mailbox::FromShard;
 use ringlog::types::Micros;
 use tracing::{Level, info};
 
 use crate::support::log_capture::capture;
 use crate::support::seeds::seeds;
-use crate::support::simulated::{Connection, DATA_DIR, Patience, REMOTE_INTERVAL, Server};
+use crate::support::simulated::{DATA_DIR, REMOTE_INTERVAL, Server};
 use machine::{Append, Machine};
+use producer::Producer;
+use troubles::{Outcome, TROUBLES, Trouble};
 
+const DIRS: [&str; 2] = [DATA_DIR, "/second"];
 const STANDBY_AFTER_FLAG: &str = "400ms";
 const STANDBY_AFTER_MS: u64 = 400;
-/// The first has `remote.acks`. The second has a copy, and that setting is switched for it.
-const TOPICS: [&str; 2] = ["remote", "local"];
+/// All have a copy, and the first and the last have `remote.acks`. That is switched for the second.
+const TOPICS: [&str; 4] = ["remote", "local", "copied", "ledger"];
+const HAS_REMOTE_ACKS: [bool; 4] = [true, false, false, true];
+/// The native producer writes to this many of them, and each of Kafka's producers to these.
+const NATIVE_TOPICS: usize = 2;
+const KAFKA_TOPICS: [&[usize]; 3] = [&[0], &[2], &[0, 3]];
 const STEP: Micros = Micros(1000);
 const APPEND_EVERY_MS: u64 = 25;
 /// A record reaches the bucket within two intervals. A tick's steps take one more here.
@@ -45,73 +51,12 @@ const COPY_LAG_MAX: Micros = Micros(3 * REMOTE_INTERVAL.0);
 const ID_MARK: [u8; 4] = *b"\xd1key";
 const TROUBLES_PER_SEED: usize = 12;
 
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-enum Outcome {
-    Stays,
-    IsReplaced,
-    /// It is replaced without any loss.
-    HandsOver,
-}
-
-/// The function begins the trouble, and returns the milliseconds after which it is repaired.
-type Trouble = (&'static str, Outcome, fn(&mut Pair) -> u64);
-
-const TROUBLES: [Trouble; 15] = [
-    ("a burst on a slow line", Outcome::Stays, Pair::burst),
-    ("a short pause", Outcome::Stays, |it| it.pause(it.owner, 0..STANDBY_AFTER_MS / 2)),
-    ("a paused standby", Outcome::Stays, |it| it.pause(1 - it.owner, 0..3 * STANDBY_AFTER_MS)),
-    ("a quick restart", Outcome::Stays, |it| it.kill(it.owner, 0..STANDBY_AFTER_MS / 4)),
-    ("a restarted standby", Outcome::Stays, |it| it.kill(1 - it.owner, 0..STANDBY_AFTER_MS)),
-    ("a slow disk", Outcome::Stays, |it| {
-        it.machines[it.owner].has_slow_disk = true;
-        2 * STANDBY_AFTER_MS
-    }),
-    ("an outage of the store", Outcome::Stays, |it| {
-        it.machines.iter().for_each(|machine| machine.line.set_losses(1000));
-        it.prng.below(3 * STANDBY_AFTER_MS)
-    }),
-    ("a store that refuses writes", Outcome::Stays, |it| {
-        it.machines.iter().for_each(|machine| machine.line.refuse_writes(true));
-        it.prng.below(3 * STANDBY_AFTER_MS)
-    }),
-    ("a power cut", Outcome::IsReplaced, |it| {
-        it.machines[it.owner].world.power_cut();
-        it.kill(it.owner, LONG_MS)
-    }),
-    ("a long pause", Outcome::IsReplaced, |it| it.pause(it.owner, LONG_MS)),
-    ("a cut line", Outcome::IsReplaced, |it| {
-        it.machines[it.owner].line.set_losses(1000);
-        LONG_MS.start
-    }),
-    ("a crash loop", Outcome::IsReplaced, |it| {
-        it.machines[it.owner].crashes_until = it.now.plus(Micros::from_ms(LONG_MS.start));
-        LONG_MS.start
-    }),
-    ("a dead disk", Outcome::IsReplaced, |it| {
-        let path = format!("/{}-0/", TOPICS[it.prng.below(2) as usize]);
-        let fail = |faults: &mut Faults, nth| faults.fail_fdatasync(&path, nth, Errno::EIO);
-        it.machines[it.owner].world.faults(|faults| (1..20).for_each(|nth| fail(faults, nth)));
-        0
-    }),
-    ("a hung shard", Outcome::IsReplaced, |it| {
-        let shard = it.prng.below(2) as usize;
-        it.server().hang_shard(shard);
-        it.has_hung_shard = true;
-        0
-    }),
-    ("a clean stop", Outcome::HandsOver, |it| {
-        it.server().control.handle(FromShard::StopAsked);
-        it.has_stopped = true;
-        0
-    }),
-];
-const LONG_MS: Range<u64> = 2 * STANDBY_AFTER_MS..3 * STANDBY_AFTER_MS;
-
 #[derive(Debug)]
 struct Ack {
     append: Append,
     received_at: Micros,
     is_remote: bool,
+    offset: Option<i64>,
 }
 
 struct Pair {
@@ -124,13 +69,17 @@ struct Pair {
     owner: usize,
     taken_over_at: Micros,
     leader_epoch: String,
+    producers: [Producer; 3],
+    /// The machine to which the proxy sends those, and its number of exits.
+    route: (usize, u64),
     next_id: u64,
     acks: Vec<Ack>,
     /// The second topic has had `remote.acks` since this time.
     switched_on_at: Micros,
     /// A record without `remote.acks` may be lost if it was in flight in one of these times.
     losses: Vec<Range<Micros>>,
-    has_hung_shard: bool,
+    trouble_began_at: Micros,
+    has_hung_thread: bool,
     /// An operator has stopped the owner, so its supervisor leaves it alone.
     has_stopped: bool,
 }
@@ -150,15 +99,19 @@ impl Pair {
             owner: 0,
             taken_over_at: Micros(0),
             leader_epoch: "0".into(),
+            producers: KAFKA_TOPICS.map(Producer::new),
+            route: (0, 0),
             next_id: u64::from(u32::from_be_bytes(ID_MARK)) << 32,
             acks: Vec::new(),
             switched_on_at: Micros::NEVER,
             losses: Vec::new(),
-            has_hung_shard: false,
+            trouble_began_at: Micros(0),
+            has_hung_thread: false,
             has_stopped: false,
         };
         pair.run_until("the first start", |it| it.machines[0].serving().is_some());
-        for (name, key) in TOPICS.into_iter().zip(["remote.acks", "remote.storage.enable"]) {
+        for (name, has_remote_acks) in TOPICS.into_iter().zip(HAS_REMOTE_ACKS) {
+            let key = if has_remote_acks { "remote.acks" } else { "remote.storage.enable" };
             let configs = vec![(key, "true"), ("retention.ms", "-1"), ("segment.bytes", "100000")];
             let request = CreateRequest { name, partitions: 1, configs };
             pair.server().call_control(&request).unwrap().ok().unwrap();
@@ -170,28 +123,8 @@ impl Pair {
         self.machines[self.owner].serving().expect("the owner serves")
     }
 
-    fn draw_ms(&mut self, range: Range<u64>) -> (u64, Micros) {
-        let ms = range.start + self.prng.below(range.end - range.start);
-        (ms, self.now.plus(Micros::from_ms(ms)))
-    }
-
-    fn pause(&mut self, machine: usize, ms: Range<u64>) -> u64 {
-        let (ms, until) = self.draw_ms(ms);
-        self.machines[machine].paused_until = until;
-        ms
-    }
-
-    fn kill(&mut self, machine: usize, ms: Range<u64>) -> u64 {
-        let (ms, until) = self.draw_ms(ms);
-        self.machines[machine].kill(until);
-        ms
-    }
-
-    /// One tick takes longer than twice `--standby-after`.
-    fn burst(&mut self) -> u64 {
-        self.machines[self.owner].line.slow_uploads(20_000);
-        self.append(1, 48 << 10);
-        3 * STANDBY_AFTER_MS
+    fn transactor(&mut self) -> &mut Producer {
+        &mut self.producers[2]
     }
 
     fn append(&mut self, topic: usize, bytes: usize) {
@@ -203,21 +136,41 @@ impl Pair {
 
     fn step(&mut self) {
         self.now = self.now.plus(STEP);
-        if (self.now.0 / 1000).is_multiple_of(APPEND_EVERY_MS) {
-            (0..TOPICS.len()).for_each(|topic| self.append(topic, 10));
+        let are_appends_due = (self.now.0 / 1000).is_multiple_of(APPEND_EVERY_MS);
+        if are_appends_due {
+            (0..NATIVE_TOPICS).for_each(|topic| self.append(topic, 10));
         }
+        self.step_producers(are_appends_due);
         for at in 0..2 {
             let was_standby = self.machines[at].is_standby();
             for ack in self.machines[at].step(self.now) {
                 let is_late = at != self.owner && ack.sent_at > self.taken_over_at;
                 assert!(!is_late, "a replaced owner has acked {ack:?}");
                 let is_remote = ack.topic == 0 || ack.sent_at > self.switched_on_at;
-                self.acks.push(Ack { append: ack, received_at: self.now, is_remote });
+                self.acks.push(Ack { append: ack, received_at: self.now, is_remote, offset: None });
             }
             if self.has_stopped && at == self.owner && self.machines[at].is_standby() {
                 self.machines[at].kill(Micros::NEVER);
             } else if was_standby && !self.machines[at].is_standby() {
                 self.note_takeover(at);
+            }
+        }
+    }
+
+    fn step_producers(&mut self, are_appends_due: bool) {
+        let route = (self.owner, self.machines[self.owner].exits);
+        if std::mem::replace(&mut self.route, route) != route {
+            self.producers.iter_mut().for_each(Producer::disconnect);
+        }
+        let Some(server) = self.machines[self.owner].serving() else { return };
+        for producer in &mut self.producers {
+            if are_appends_due {
+                self.next_id += 1;
+                producer.advance(server, self.next_id, self.now);
+            }
+            for (append, offset) in producer.exchange(server, self.now) {
+                let (is_remote, offset) = (HAS_REMOTE_ACKS[append.topic], Some(offset));
+                self.acks.push(Ack { append, received_at: self.now, is_remote, offset });
             }
         }
     }
@@ -228,6 +181,7 @@ impl Pair {
         if std::mem::replace(&mut self.leader_epoch, epoch.into()) != epoch {
             info!("machine {machine} has taken over at {:?}", self.now);
             (self.owner, self.taken_over_at, self.has_stopped) = (machine, self.now, false);
+            self.transactor().has_met_takeover = true;
             // The bucket may not have had the switch.
             self.switched_on_at = Micros::NEVER;
         }
@@ -252,7 +206,7 @@ impl Pair {
         for _ in 0..3 {
             let since = self.now;
             self.run_until("the wait for a remote ack", |it| {
-                let mut recent = it.acks.iter().rev().take(8);
+                let mut recent = it.acks.iter().rev().take(16);
                 recent.any(|ack| ack.append.topic == 0 && ack.append.sent_at > since)
             });
         }
@@ -281,8 +235,10 @@ impl Pair {
             let is_on = self.prng.below(3) == 0;
             self.switch_remote_acks(is_on);
         }
-        let (began, former) = (self.now, self.owner);
-        let repaired_at = began.plus(Micros::from_ms(begin(self)));
+        self.trouble_began_at = self.now;
+        let (former, ms) = (self.owner, begin(self));
+        let (began, exits) = (self.trouble_began_at, self.machines[former].exits);
+        let repaired_at = began.plus(Micros::from_ms(ms));
         if outcome != Outcome::Stays {
             self.run_until(name, |it| it.owner != former);
             let took = self.now.since(began);
@@ -292,7 +248,7 @@ impl Pair {
             self.losses.push(began.since(COPY_LAG_MAX)..self.now.plus(STEP));
         }
         self.run_for(repaired_at.since(self.now));
-        if std::mem::take(&mut self.has_hung_shard) || outcome == Outcome::HandsOver {
+        if std::mem::take(&mut self.has_hung_thread) || outcome == Outcome::HandsOver {
             self.machines[former].kill(self.now);
         }
         for machine in &mut self.machines {
@@ -301,76 +257,16 @@ impl Pair {
             machine.line.set_losses(0);
             machine.line.slow_uploads(0);
             machine.line.refuse_writes(false);
+            machine.line.set_full(false);
+            machine.line.set_silent(false);
         }
+        self.transactor().is_paused = false;
         let taken_over_at = self.taken_over_at;
         self.settle();
         assert_eq!(self.taken_over_at, taken_over_at, "{name}: a fit owner is replaced");
         assert_eq!(taken_over_at <= began, outcome == Outcome::Stays, "{name}");
-    }
-
-    fn check_acks(&mut self) {
-        let stored = TOPICS.map(|topic| read_ids(self.server(), topic));
-        let kept = self.fenced_ids();
-        for ack in self.acks.iter().filter(|it| !stored[it.append.topic].contains(&it.append.id)) {
-            let is_in_flight = |time: &Range<Micros>| {
-                ack.append.sent_at < time.end && ack.received_at >= time.start
-            };
-            assert!(!ack.is_remote && self.losses.iter().any(is_in_flight), "{ack:?} is lost");
-            assert!(kept.contains(&ack.append.id), "{ack:?} cannot be salvaged");
-        }
-    }
-
-    /// The records in the directories that replaced owners have set aside.
-    fn fenced_ids(&self) -> BTreeSet<u64> {
-        let mut ids = BTreeSet::new();
-        for Machine { world, .. } in &self.machines {
-            let list = |dir: &Path| Vec::from_iter(world.list(dir).iter().map(|it| dir.join(it)));
-            let mut fenced = list(Path::new(DATA_DIR));
-            fenced.retain(|it| it.to_string_lossy().contains("ringlog-fenced."));
-            let dirs =
-                fenced.iter().flat_map(|it| ["local-0", "ringlog-journal"].map(|d| it.join(d)));
-            for bytes in dirs.flat_map(|it| list(&it)).filter_map(|it| world.read_file(it)) {
-                let keys = bytes.array_windows().filter(|it| it.starts_with(&ID_MARK));
-                ids.extend(keys.map(|key| u64::from_be_bytes(*key)));
-            }
-        }
-        ids
-    }
-}
-
-fn read_ids(server: &mut Server, topic: &str) -> BTreeSet<u64> {
-    let partition = server.partition(topic, 0).unwrap().clone();
-    let listener = server.listeners[usize::from(partition.shard.0)].native;
-    let mut connection = Connection::open(&server.world, listener);
-    let (mut ids, mut offset, mut patience) = (BTreeSet::new(), 0, Patience::default());
-    loop {
-        let (handle, max_bytes) = (partition.handle, 1 << 20);
-        let parts = [FetchPart { handle, offset, last_epoch: -1, max_bytes }];
-        let (isolation, parts) = (Isolation::ReadUncommitted, Parts::List(&parts));
-        connection.send_request(&FetchRequest {
-            max_bytes,
-            min_bytes: 0,
-            max_wait_ms: 0,
-            isolation,
-            parts,
-        });
-        let body = loop {
-            patience.wait(&server.world);
-            server.step().unwrap();
-            if let Some(response) = connection.next_response() {
-                break response.ok().unwrap();
-            }
-        };
-        let part = FetchResponse::parse(&body).unwrap().parts[0];
-        assert_eq!(part.head.error, 0, "{}", String::from_utf8_lossy(part.bytes));
-        for batch in scan(part.bytes) {
-            let record = records(batch.payload(), &batch.header).next().unwrap().unwrap();
-            ids.insert(u64::from_be_bytes(record.key.unwrap().try_into().unwrap()));
-            offset = batch.header.next_offset();
-        }
-        if offset >= part.head.high_watermark {
-            return ids;
-        }
+        let has_exited = self.machines[former].exits > exits;
+        assert!(outcome != Outcome::Stays || !has_exited, "{name}: the owner has exited");
     }
 }
 
@@ -381,18 +277,48 @@ fn an_owner_is_replaced_exactly_when_it_is_unfit_and_acks_nothing_afterwards() {
         let run = AssertUnwindSafe(|| {
             let mut pair = Pair::new(seed);
             pair.settle();
-            for _ in 0..TROUBLES_PER_SEED {
-                let trouble @ (name, outcome, _) =
-                    TROUBLES[pair.prng.below(TROUBLES.len() as u64) as usize];
+            for round in 0..TROUBLES_PER_SEED {
+                // Each seed also has its turn of the list, so that a few seeds meet all kinds.
+                let turn = (seed as usize * TROUBLES_PER_SEED + round) / 2;
+                let at = if round % 2 == 0 { turn } else { pair.prng.below(1 << 16) as usize };
+                let trouble @ (name, outcome, _) = TROUBLES[at % TROUBLES.len()];
                 pair.meet(trouble);
                 *counts.entry(name).or_default() += 1;
                 *counts.entry("failovers").or_default() += u64::from(outcome != Outcome::Stays);
             }
-            pair.check_acks();
+            pair.audit();
         });
         let (done, lines) = capture(Level::INFO, || catch_unwind(run));
         assert!(done.is_ok(), "seed {seed} fails, after this log:\n{}", lines.join("\n"));
     }
     println!("{counts:#?}");
     assert!(counts.len() > TROUBLES.len() || seeds.count() < 10, "these runs test little");
+}
+
+#[test]
+fn an_owner_keeps_serving_while_a_full_store_refuses_even_its_lease() {
+    let mut pair = Pair::new(0);
+    pair.settle();
+    pair.machines.iter().for_each(|machine| machine.line.set_full(true));
+    for _ in 0..5 * STANDBY_AFTER_MS / APPEND_EVERY_MS {
+        pair.run_for(Micros::from_ms(APPEND_EVERY_MS));
+        let last = pair.acks.iter().rfind(|ack| ack.append.topic == 1).unwrap();
+        assert!(pair.now.since(last.received_at) < Micros::from_ms(2 * APPEND_EVERY_MS));
+    }
+}
+
+#[test]
+fn read_errors_that_pass_after_a_start_take_no_log_with_remote_acks_out_of_the_ticks() {
+    let mut pair = Pair::new(0);
+    pair.settle();
+    pair.machines[1].kill(Micros::NEVER);
+    pair.machines[0].kill(pair.now);
+    pair.run_until("the restart", |it| it.machines[0].serving().is_some());
+    pair.machines[0].world.faults(|faults| {
+        (0..6).for_each(|_| faults.plan(On::Open, "/remote-0/0", 1, FaultEffect::Fail(Errno::EIO)));
+    });
+    let since = pair.now;
+    pair.run_until("the wait for a remote ack", |it| {
+        it.acks.last().is_some_and(|ack| ack.append.topic == 0 && ack.append.sent_at > since)
+    });
 }

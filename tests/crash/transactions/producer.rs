@@ -24,7 +24,7 @@ pub const SHORT_TIMEOUT: Micros = Micros(1_000_000);
 pub const LONG_TIMEOUT: Micros = Micros(600_000_000);
 
 /// The errors for a transaction of which a failover has lost a part, or might.
-const OUTDATED: [Code; 4] = [
+pub const OUTDATED: [Code; 4] = [
     Code::UNKNOWN_PRODUCER_ID,
     Code::OUT_OF_ORDER_SEQUENCE_NUMBER,
     Code::TRANSACTION_ABORTABLE,

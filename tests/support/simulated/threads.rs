@@ -280,6 +280,10 @@ impl Threads {
         self.shards[shard].stalled_steps = u64::MAX;
     }
 
+    pub fn hang_uploads(&mut self) {
+        self.tiering.as_mut().expect("the server has a bucket").hang_uploads();
+    }
+
     pub fn partition(&self, topic: &str, index: usize) -> Option<&PartitionEntry> {
         self.catalogue.topic(topic)?.partitions.get(index)
     }
