@@ -6,17 +6,24 @@
 # that was repeated after a failover. No transaction may tear, and every client must continue
 # without a restart.
 #
-# The servers have eight shards, behind packaging/haproxy.cfg. The clients have their defaults,
-# except for librdkafka's producer that sends offsets, and must be back within 10 s of a takeover.
+# The servers have eight shards and two data directories, behind packaging/haproxy.cfg. The clients
+# have their defaults, except that librdkafka's producers are idempotent, and that the one that sends
+# offsets has a setting. They must be back within 10 s of a takeover.
 # With FRONT=none they get both addresses instead, and the settings that they need then.
 #
 # The rounds take these kinds in turn. Then the standby is cut off, which must cause no takeover.
 #   kill       SIGKILL
 #   pause      SIGSTOP, and SIGCONT after the takeover
 #   wipe       SIGKILL, and the data directory is deleted
-#   cut        the owner loses the store
+#   cut        the owner loses the store until the clients have left
 #   handover   SIGTERM, which must lose nothing
 #   freeze     SIGSTOP until the clients have left; with FRONT=none that is slow, so only by KINDS
+# In these three, which run only by KINDS, the store fails for both servers. The outages grow from 5 s
+# in the first round to OUTAGE_S_MAX (60) in the last. The owner must stay, nothing may be lost, and
+# the clients must be back within 10 s of the store.
+#   refused    it refuses connections
+#   silent     it takes requests, and never answers them
+#   busy       it answers 503
 #
 # Variables: KINDS, PATIENCE_S (the longest wait), RDKAFKA_VERSION, JAVA_SETTINGS and
 # RDKAFKA_SETTINGS (KEY=VALUE words; empty for the clients' defaults). REMOTE_ACKS=false must make
@@ -80,7 +87,8 @@ start() { # SIDE
   local log=server$1.log
   [ ! -e "$log" ] || cat "$log" >>"server$1.earlier.log"
   : >"$log"
-  "$program" serve --data-dir "data$1" --shards "$shards" --autotune off --busy-poll off \
+  "$program" serve --data-dir "data$1" --data-dir "second$1" \
+    --shards "$shards" --autotune off --busy-poll off \
     --kafka "127.0.0.1:${kafka_ports[$1]}" --listen "127.0.0.1:$((kafka_ports[$1] + native_after))" \
     --metrics "127.0.0.1:$((port + $1))" "${advertised[@]}" \
     --standby --standby-after 3s --remote s3://ringlog/test \
@@ -155,7 +163,7 @@ fail_over() { # KIND
   resumed_at=$fault_at
   case $1 in
     kill) kill_trees "$pid" ;;
-    wipe) kill_trees "$pid"; rm -r "data$owner" ;;
+    wipe) kill_trees "$pid"; rm -r "data$owner" "second$owner" ;;
     pause | freeze) kill -STOP "$pid" ;;
     cut) kill -USR1 "${proxies[owner]}" ;;
     handover) kill -TERM "$pid" ;;
@@ -165,15 +173,30 @@ fail_over() { # KIND
   takeover_at=$(now_ms)
   case $1 in
     pause) resumed_at=$(now_ms); kill -CONT "$pid"; await_exit "$owner" 1 ;;
-    cut) await_exit "$owner" 1; kill -USR2 "${proxies[owner]}" ;;
     handover) await_exit "$owner" 0 ;;
   esac
   settled_at=$(now_ms)
   await_clients "$settled_at"
-  [ "$1" != freeze ] || { kill -CONT "$pid"; await_exit "$owner" 1; }
+  case $1 in
+    freeze) kill -CONT "$pid"; await_exit "$owner" 1 ;;
+    cut) kill -USR2 "${proxies[owner]}"; await_exit "$owner" 1 ;;
+  esac
   echo "$1 $fault_at $takeover_at $settled_at $resumed_at $(now_ms)" >>rounds
   owner=$standby standby=$((1 - standby))
   start_standby
+}
+
+outlast() { # KIND SECONDS
+  local fault_at back_at
+  require_same_owner
+  fault_at=$(now_ms)
+  echo "$1" >outage
+  sleep "$2"
+  rm outage
+  back_at=$(now_ms)
+  await_clients "$back_at"
+  require_same_owner
+  echo "$1 $fault_at $back_at $back_at $fault_at $(now_ms)" >>rounds
 }
 
 cut_standby() {
@@ -236,7 +259,11 @@ for ((round = 0; round < rounds; round++)); do
   sleep "2.$RANDOM"
   kind=${kinds[round % ${#kinds[@]}]}
   printf '%4ds  round %d: %s\n' "$SECONDS" $((round + 1)) "$kind"
-  fail_over "$kind"
+  case $kind in
+    refused | silent | busy)
+      outlast "$kind" $((5 + (${OUTAGE_S_MAX:-60} - 5) * round / (rounds > 1 ? rounds - 1 : 1))) ;;
+    *) fail_over "$kind" ;;
+  esac
 done
 cut_standby
 

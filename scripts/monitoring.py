@@ -206,7 +206,9 @@ def check_page(page: str) -> None:
     # This server has no TLS. tests/server/security/tls.rs finds the metric on one that has.
     unknown.discard("ringlog_tls_certificate_expiry_seconds")
     # Only a standby has these. tests/cli/remote/standby.rs and tests/compat find them there.
-    standby = ("lag_seconds", "silence_seconds", "unprotected_partitions")
+    standby = ("lag_seconds", "silence_seconds", "stale_seconds", "unprotected_partitions")
+    # The same holds for the lease of an owner.
+    unknown.discard("ringlog_lease_state")
     unknown -= {f"ringlog_standby_{name}" for name in standby}
     require(not unknown, f"the rules use metrics that the page lacks: {unknown}")
 

@@ -320,6 +320,41 @@ tests:
           - exp_labels: {severity: warning, instance: late}
             exp_annotations:
               summary: A takeover would lose records of 3 partitions without a current copy.
+  - name: a pair alerts without its lease, with a stale copy, and until lost records are salvaged
+    interval: 1m
+    input_series:
+      - series: ringlog_lease_state{instance="cut",state="lapsed"}
+        values: 1x5
+      - series: ringlog_lease_state{instance="blip",state="lapsed"}
+        values: 0 0 1 0 0 0
+      - series: ringlog_lease_state{instance="fine",state="held"}
+        values: 1x5
+      - series: ringlog_standby_stale_seconds{instance="standby"}
+        values: 0+60x5
+      - series: ringlog_remote_salvage_dirs{instance="replaced"}
+        values: 1 1 1 0 0 0
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: RinglogLeaseNotHeld
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: cut, state: lapsed}
+            exp_annotations:
+              summary: The owner's lease is lapsed. See ringlog remote status --data-dir.
+      - eval_time: 2m
+        alertname: RinglogStandbyCopyStale
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: standby}
+            exp_annotations:
+              summary: The owner has copied nothing for 2m 0s, which a takeover would lose.
+      - eval_time: 2m
+        alertname: RinglogRecordsAwaitSalvage
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: replaced}
+            exp_annotations:
+              summary: A failover has lost acked records, which this machine still has. See ringlog remote salvage.
+      - eval_time: 4m
+        alertname: RinglogRecordsAwaitSalvage
+        exp_alerts: []
   - name: a certificate alerts in its last week
     interval: 1m
     input_series:

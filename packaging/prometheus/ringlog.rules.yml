@@ -199,6 +199,25 @@ groups:
         annotations:
           summary: "Records have waited {{ $value | humanizeDuration }} for their copy in the object store."
 
+      - alert: RinglogLeaseNotHeld
+        expr: ringlog_lease_state{state=~"unfit|lapsed"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The owner's lease is {{ $labels.state }}. See ringlog remote status --data-dir."
+
+      - alert: RinglogRecordsAwaitSalvage
+        expr: ringlog_remote_salvage_dirs > 0
+        labels: {severity: critical}
+        annotations:
+          summary: A failover has lost acked records, which this machine still has. See ringlog remote salvage.
+
+      - alert: RinglogStandbyCopyStale
+        expr: ringlog_standby_stale_seconds > 60
+        labels: {severity: critical}
+        annotations:
+          summary: "The owner has copied nothing for {{ $value | humanizeDuration }}, which a takeover would lose."
+
       - alert: RinglogStandbyLagHigh
         expr: ringlog_standby_lag_seconds > 60
         for: 2m

@@ -26,7 +26,9 @@ from statistics import median
 from typing import NamedTuple
 
 PARTITIONS = 2
-LOSSLESS_KINDS = ("handover", "cut-standby")
+# In an outage, the return of the store counts as the takeover.
+SAME_OWNER_KINDS = ("cut-standby", "refused", "silent", "busy")
+LOSSLESS_KINDS = ("handover", *SAME_OWNER_KINDS)
 
 
 class Record(NamedTuple):
@@ -56,7 +58,8 @@ class Round(NamedTuple):
 
     def may_repeat(self, at: int, value: int) -> bool:
         """True if the old owner may have stored the record that the new one has acked then."""
-        return self.kind != "cut-standby" and value <= self.takeover_at and at >= self.fault_at
+        is_takeover = self.kind not in SAME_OWNER_KINDS
+        return is_takeover and value <= self.takeover_at and at >= self.fault_at
 
 
 @cache
@@ -227,6 +230,8 @@ def report(histories: list[History], rounds: list[Round]) -> None:
     row("server", {it: it.takeover_at - it.fault_at for it in rounds})
     for history in histories:
         row(history.name, {it: ms for it in rounds if (ms := history.outage_ms(it))})
+    print("From the takeover, or the return of the store")
+    row("the last client", {it: max(one.return_ms(it) for one in histories) for it in rounds})
     print("Asynchronous loss")
     for history in histories:
         if history.role != "consume" and all(map(is_async, history.topics)):

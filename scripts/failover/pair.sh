@@ -10,14 +10,16 @@ choose_ports() {
   kafka_ports=($((port + 10)) $((port + 30)) $((port + 50)))
 }
 
-# The packaged configuration gets other addresses, and an offset from its ports to each server's.
+# The packaged configuration gets other addresses, and an offset from its ports to each server's. It
+# loses the lines that need root or a system log.
 start_haproxy() {
   local first=${kafka_ports[2]} native=$((kafka_ports[2] + native_after)) side offset edits=()
   for side in 0 1; do
     offset=$(printf %+d $((kafka_ports[side] - first)))
     edits+=(-e "s/192.0.2.$((side + 1))\$/127.0.0.1:$offset port $((port + side))/")
   done
-  sed "${edits[@]}" -e "s/:9092-9099/127.0.0.1:$first-$((first + 7))/" \
+  sed "${edits[@]}" -Ee '/^ *(log|option tcplog|chroot|stats socket|user|group)\b/d' \
+    -e "s/:9092-9099/127.0.0.1:$first-$((first + 7))/" \
     -e "s/:7440-7447/127.0.0.1:$native-$((native + 7))/" "$packaged_config" >haproxy.cfg
   haproxy -db -f haproxy.cfg >haproxy.log 2>&1 &
 }
