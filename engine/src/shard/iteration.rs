@@ -131,7 +131,8 @@ impl<I: Io> Shard<I> {
     #[cold]
     fn close_if_lease_lapsed(&mut self) {
         if self.partitions.lease().is_some_and(|gate| gate.is_lapsed()) {
-            let (refs, _) = &mut self.split();
+            let (refs, parts) = &mut self.split();
+            parts.forwarder.note_lapse();
             refs.connections.close_finished(&mut refs.cx, true);
         }
     }

@@ -89,12 +89,12 @@ fn outdated_keys(log: &FencedLog, fenced_dir: &Path) -> io::Result<HashSet<Vec<u
         lost.extend(it.record.key.map(<[u8]>::to_vec));
         epoch = epoch.max(header.leader_epoch);
     })?;
-    let mut live = FencedDir::open_live(fenced_dir).into_iter().flat_map(|dir| dir.logs);
-    let successor = live.find(|it| {
+    let is_successors = |it: &&FencedLog| {
         it.name() == log.name() && it.topic_id.is_none_or(|id| Some(id) == log.topic_id)
-    });
-    let compared = successor.ok_or(io::ErrorKind::NotFound.into()).and_then(|successor| {
-        each_record(&successor, &mut |header, it| {
+    };
+    let compared = FencedDir::live_logs(fenced_dir).and_then(|live| {
+        let successor = live.iter().find(is_successors).ok_or(io::ErrorKind::NotFound)?;
+        each_record(successor, &mut |header, it| {
             let key = it.record.key.filter(|_| header.leader_epoch > epoch);
             outdated.extend(key.and_then(|key| lost.take(key)));
         })
@@ -103,9 +103,16 @@ fn outdated_keys(log: &FencedLog, fenced_dir: &Path) -> io::Result<HashSet<Vec<u
     eprint_line(&match compared {
         Ok(()) => format!(
             "{name} is compacted, so the keys that the successor has written since are left out: \
-             {}. Pause its producers meanwhile, or a lost value may still replace a newer one",
+             {}. Its writes of the last seconds are not known here, so its producers must have \
+             been paused",
             outdated.len()
         ),
+        Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
+            return Err(io::Error::other(format!(
+                "{name} is compacted, and its newer values are not known before the standby on \
+                 this machine follows the bucket. Wait for that, or stop it to print all records"
+            )));
+        }
         Err(error) => format!(
             "{name} is compacted, and the successor's log cannot be read on this machine \
              ({error}). Produced again, these records replace any newer values of their keys"

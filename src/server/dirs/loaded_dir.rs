@@ -355,8 +355,8 @@ impl LoadedDir {
         index: u32,
         id: Uuid,
     ) -> DirResult {
-        // CheckpointRows of a deleted topic with the same name must leave the disk first, or the next startup
-        // would apply them to the new partition.
+        // CheckpointRows of a deleted topic with the same name must leave the disk first, or the
+        // next startup would apply them to the new partition.
         self.write_changed(b)?;
         Ok(crate::log::create(b, &self.log_dir(topic, index), id, 0)?)
     }

@@ -43,6 +43,14 @@ enum MetaState {
     Failed(String),
 }
 
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum DirRole {
+    First,
+    /// The topic file lists it.
+    Remembered,
+    Added,
+}
+
 /// A `--data-dir` that is locked but not loaded yet.
 struct Candidate {
     path: PathBuf,
@@ -75,7 +83,7 @@ impl DataDirs {
         lock: Locker<'_>,
     ) -> Result<(DataDirs, TopicFile), ControlError> {
         let (first, others) = paths.split_first().expect("the settings have a directory");
-        let candidate = lock_and_read_meta(b, first, false, lock)?;
+        let candidate = lock_and_read_meta(b, first, DirRole::First, lock)?;
         if let MetaState::Failed(why) = &candidate.meta_state {
             let advice =
                 if others.is_empty() { String::new() } else { format!(". {}", if_lost(first)) };
@@ -87,7 +95,8 @@ impl DataDirs {
         let mut found = vec![candidate];
         for path in others {
             let is_remembered = file.directory_at(path).is_some();
-            found.push(lock_and_read_meta(b, path, is_remembered, lock)?);
+            let role = if is_remembered { DirRole::Remembered } else { DirRole::Added };
+            found.push(lock_and_read_meta(b, path, role, lock)?);
         }
         check_order(b, &found, read.is_none())?;
         let (cluster_id, node_id) = identity(&found)?;
@@ -215,15 +224,15 @@ impl DataDirs {
     }
 }
 
-/// Locks a directory and reads its `meta.properties`. If a `remembered` directory, one that the
-/// topic file lists, is missing or empty, its file system is probably not mounted, so nothing is
-/// created there.
+/// Locks a directory and reads its `meta.properties`. If a remembered directory is missing or
+/// empty, its file system is probably not mounted, so nothing is created there.
 fn lock_and_read_meta<I: Io>(
     b: &mut BlockingFs<'_, I>,
     path: &Path,
-    remembered: bool,
+    role: DirRole,
     lock: Locker<'_>,
 ) -> OpenResult<Candidate> {
+    let remembered = role == DirRole::Remembered;
     let candidate = |lock, meta_state| Ok(Candidate { path: path.to_path_buf(), lock, meta_state });
     let failed = |why: String| candidate(None, MetaState::Failed(why));
     if remembered {
@@ -244,6 +253,11 @@ fn lock_and_read_meta<I: Io>(
         Err(error) => return Err(path_error(path, error)),
     };
     if b.stat(&path.join(UNFINISHED_MARKER)).is_ok() {
+        // A standby that has done without this directory must still start after its takeover.
+        if role == DirRole::Added {
+            let why = "it holds a part of an unfinished restore or replica: empty it, and restart";
+            return failed(why.into());
+        }
         let why = "a restore into it is unfinished: run `ringlog remote restore` again";
         return Err(path_error(path, why));
     }

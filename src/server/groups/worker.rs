@@ -180,6 +180,9 @@ impl Worker {
         let mut round = Round::new(clocks, &mut self.offsets_store);
         groups.finish_load(&mut round);
         let mut pending = transactions.begin_round(clocks);
+        if self.inbox.take_lapse() {
+            transactions.suspend_timeouts();
+        }
         for _ in 0..MAILBOX_MESSAGES_MAX {
             // Reading the catalogue after the request makes it at least as new as the client's
             // view.

@@ -23,6 +23,8 @@ use crate::throttle::log_seldom;
 
 /// The id's last transaction is still ending, so the request should be tried again after that.
 pub(super) const ENDING: Code = Code::CONCURRENT_TRANSACTIONS;
+/// Kafka's clients pause for up to 10 s between two attempts to connect.
+const RETURN_AFTER_LAPSE_MS: i64 = 15_000;
 /// The id's state is outdated. On this error, clients abort and ask for a new producer id.
 pub(super) const OUTDATED: Code = Code::UNKNOWN_PRODUCER_ID;
 /// The longest string in a record's key.
@@ -82,6 +84,8 @@ pub(super) struct Ledger {
     deciding: Vec<Decision>,
     /// When the buffered records are due, if there are any.
     sync_at: Option<MonotonicMs>,
+    /// No transaction times out before this.
+    timeouts_from: MonotonicMs,
 }
 
 pub(super) fn logged(id: &str) -> String {
@@ -103,6 +107,7 @@ impl Ledger {
             growing: BTreeSet::new(),
             deciding: Vec::new(),
             sync_at: None,
+            timeouts_from: MonotonicMs::MIN,
         }
     }
 
@@ -441,12 +446,19 @@ impl Ledger {
         left == 0
     }
 
+    /// Leaves the producers time to return to a server that has no lease at the moment. An abort
+    /// would help no consumer then, and it is fatal for librdkafka.
+    pub fn suspend_timeouts(&mut self) {
+        self.timeouts_from = self.clocks.now + RETURN_AFTER_LAPSE_MS;
+    }
+
     /// Aborts the transactions that have timed out, and forgets the ids whose retention has ended.
     pub fn expire(&mut self) {
         let now = self.clocks.now;
         for _ in 0..EXPIRED_PER_ROUND_MAX {
-            if let Some((_, id)) = self.table.first_timeout().filter(|(at, _)| *at <= now).cloned()
-            {
+            let due =
+                self.table.first_timeout().filter(|(at, _)| self.timeouts_from.max(*at) <= now);
+            if let Some((_, id)) = due.cloned() {
                 let producer = self.table.get(&id).expect("it is indexed").producer;
                 let change = self.raise(producer).unwrap_or(EpochChange::Fence);
                 self.decide(&id, false, change, true);
@@ -564,7 +576,7 @@ impl Ledger {
     }
 
     pub fn next_deadline(&self) -> Option<MonotonicMs> {
-        let timeout_at = self.table.first_timeout().map(|(at, _)| *at);
+        let timeout_at = self.table.first_timeout().map(|(at, _)| self.timeouts_from.max(*at));
         let all = [timeout_at, self.expiry_at(), self.sync_at, self.placement.load_at()];
         all.into_iter().flatten().min()
     }

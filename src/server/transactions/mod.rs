@@ -181,6 +181,10 @@ impl TransactionCoordinator {
         std::mem::take(&mut self.postponed)
     }
 
+    pub fn suspend_timeouts(&mut self) {
+        self.ledger.suspend_timeouts();
+    }
+
     /// Prepares a new request for [`TransactionCoordinator::serve`].
     pub fn admit(&self, queued: QueuedCall) -> PendingCall {
         PendingCall { queued, until: self.ledger.clocks().now + POSTPONE_MS }

@@ -2,17 +2,19 @@
 
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
+use std::time::Duration;
 
 use ringlog::format::batch::Codec;
 use ringlog::format::builder::BatchBuilder;
 use ringlog_client::Isolation::ReadUncommitted;
+use ringlog_client::blocking::Client;
 
 use super::acks::append;
 use super::restore::{restore, wait_for_copy};
 use super::site::{Site, wait_until};
 use super::standby::{ANY_PORT, SOON, await_line, first_owner, following, serving};
 use super::upload::create;
-use crate::aborted::read;
+use crate::aborted::{assert_committed, read, send};
 use crate::support::kafka::produce;
 use crate::support::ports::free_address;
 use crate::support::s3::Fault;
@@ -114,4 +116,23 @@ fn a_forced_restore_claims_the_root_before_it_seeks_the_last_tick_and_ends_the_l
     let mut ticks = log[..claim].iter().filter(|it| it.request.key.contains("/journal/"));
     assert!(ticks.all(|it| it.status != Some(404)));
     assert!(String::from_utf8(site.s3.get("prefix/lease").unwrap()).unwrap().contains("taking"));
+}
+
+#[test]
+fn a_transaction_does_not_time_out_while_its_producer_cannot_reach_the_owner() {
+    let site = Site::new();
+    let owner = first_owner(&site, ANY_PORT, &SOON);
+    create(&owner, &[]);
+    let client = Client::connect(&owner.addresses[0]).unwrap();
+    let builder = client.producer("t").transactional_id("one");
+    let mut producer = builder.transaction_timeout(Duration::from_secs(4)).open().unwrap();
+    send(&mut producer, "a1");
+    site.s3.inject(|_| Some(Fault::Hang));
+    // An owner without answers reads its lease eight times in each --standby-after.
+    let attempts = || site.s3.count(|it| it.fault.is_some() && it.request.key.ends_with("/lease"));
+    wait_until(&owner, "the transaction's time has passed", || attempts() > 20);
+    site.s3.heal();
+    await_line(&owner, "holds the lease again");
+    producer.commit().unwrap();
+    assert_committed(&owner, "a1");
 }

@@ -266,3 +266,20 @@ fn a_standby_and_a_restore_spread_the_partitions_over_their_directories() {
     assert_eq!(restore(&site, "c2", &[&last]).0, 0);
     assert_spread("c", site.serve("c", &[&second("c")]));
 }
+
+#[test]
+fn a_standby_that_has_done_without_one_of_its_directories_still_takes_over() {
+    let site = Site::new();
+    let mut owner = site.serve("a", &[]);
+    create(&owner, &[]);
+    append(&owner, "t", "a1");
+    assert!(owner.stop().success());
+    std::fs::create_dir_all(site.path("second/backup-1/mine")).unwrap();
+    std::fs::write(site.path("second/ringlog-restoring"), "").unwrap();
+    let first = format!("--data-dir={}", site.path("b").display());
+    let standby = following(&site, "second", ANY_PORT, &[&first]);
+    assert_eq!(standby.lines("gets no partitions").len(), 1);
+    promote(&site, "b", &[]).unwrap();
+    assert_eq!(read(&serving(standby), ReadUncommitted), "a1");
+    assert!(site.path("second/backup-1/mine").exists());
+}

@@ -245,10 +245,12 @@ fn salvage_brings_back_no_deleted_record_and_no_value_that_a_later_one_has_repla
     });
     put(&successor, "price", "new").unwrap();
     wait_for_copy(&site, &successor);
-    let _returned = following(&site, "a", ANY_PORT, &[]);
+    let returned = following(&site, "a", ANY_PORT, &[]);
     assert_eq!(values(&salvage(&site, &["--topic", "uncopied"]).1), ["z"]);
     let (_, printed, warning) = salvage(&site, &["--topic", "t"]);
     assert!(values(&printed) == ["lost"] && warning.contains("left out: 1."), "{warning}");
+    returned.kill();
+    assert!(salvage(&site, &["--topic", "t"]).2.contains("replace any newer values"));
 }
 
 #[test]
@@ -258,5 +260,6 @@ fn a_segment_that_the_bucket_has_lost_stays_on_the_disk_of_a_replaced_owner() {
     assert_eq!(restore(&site, "b", &[]).0, 0);
     let returned = following(&site, "a", ANY_PORT, &[]);
     assert_eq!(returned.lines("because the bucket has lost segments of t-0").len(), 1);
-    assert_eq!(site.local_segments(&format!("{}/t-0", fenced_dirs(&site, "a")[0])), [0, 2]);
+    let (_, printed, warning) = salvage(&site, &["--topic", "t"]);
+    assert!(printed.lines().count() == 3 && warning.contains("has lost segments"), "{warning}");
 }

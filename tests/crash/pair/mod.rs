@@ -200,16 +200,18 @@ impl Pair {
         self.run_until("a wait", |it| it.now >= until);
     }
 
+    fn await_remote_ack(&mut self) {
+        let since = self.now;
+        self.run_until("the wait for a remote ack", |it| {
+            let mut recent = it.acks.iter().rev().take(16);
+            recent.any(|ack| ack.append.topic == 0 && ack.append.sent_at > since)
+        });
+    }
+
     /// Waits until the bucket has all records, and the other machine follows it.
     fn settle(&mut self) {
         self.run_until("the return of the standby", |it| it.machines[1 - it.owner].is_standby());
-        for _ in 0..3 {
-            let since = self.now;
-            self.run_until("the wait for a remote ack", |it| {
-                let mut recent = it.acks.iter().rev().take(16);
-                recent.any(|ack| ack.append.topic == 0 && ack.append.sent_at > since)
-            });
-        }
+        (0..3).for_each(|_| self.await_remote_ack());
         // The next trouble meets the renewals and the polls at any point.
         let pause = Micros::from_ms(self.prng.below(STANDBY_AFTER_MS / 4));
         self.run_for(pause);
@@ -317,8 +319,16 @@ fn read_errors_that_pass_after_a_start_take_no_log_with_remote_acks_out_of_the_t
     pair.machines[0].world.faults(|faults| {
         (0..6).for_each(|_| faults.plan(On::Open, "/remote-0/0", 1, FaultEffect::Fail(Errno::EIO)));
     });
-    let since = pair.now;
-    pair.run_until("the wait for a remote ack", |it| {
-        it.acks.last().is_some_and(|ack| ack.append.topic == 0 && ack.append.sent_at > since)
-    });
+    pair.await_remote_ack();
+}
+
+#[test]
+fn remote_acks_soon_continue_after_an_outage_that_has_outlasted_a_requests_deadline() {
+    let mut pair = Pair::new(0);
+    pair.settle();
+    pair.machines[1].kill(Micros::NEVER);
+    pair.machines[0].line.set_silent(true);
+    (0..4).for_each(|_| pair.run_for(Micros::from_ms(8000)));
+    pair.machines[0].line.set_silent(false);
+    pair.await_remote_ack();
 }

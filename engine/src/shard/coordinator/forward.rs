@@ -98,6 +98,10 @@ impl Forwarder {
         self.groups.iter().for_each(GroupsMailbox::wake);
     }
 
+    pub fn note_lapse(&self) {
+        self.groups.iter().for_each(GroupsMailbox::note_lapse);
+    }
+
     /// Sends a request of the shard's own on behalf of a connection, whose next entry the response
     /// is addressed to. Returns false if the mailbox is full.
     pub fn ask<I: Io>(

@@ -2,7 +2,7 @@
 //! because a decoded request may take fifty times the bytes of its frame.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, TrySendError, sync_channel};
 use std::time::Duration;
 
@@ -20,10 +20,14 @@ pub struct GroupsMailbox {
     sender: SyncSender<Option<AnyQueuedCall>>,
     queued_bytes: Arc<AtomicUsize>,
     bytes_max: usize,
+    has_lapsed: Arc<AtomicBool>,
 }
 
 /// The receiving end.
-pub struct GroupsInbox(Receiver<Option<AnyQueuedCall>>);
+pub struct GroupsInbox {
+    receiver: Receiver<Option<AnyQueuedCall>>,
+    has_lapsed: Arc<AtomicBool>,
+}
 
 #[derive(Debug)]
 pub enum AnyQueuedCall {
@@ -60,7 +64,16 @@ impl Drop for QueueCharge {
 impl GroupsMailbox {
     pub fn new(bytes_max: usize) -> (GroupsMailbox, GroupsInbox) {
         let (sender, receiver) = sync_channel(MAILBOX_MESSAGES_MAX);
-        (GroupsMailbox { sender, queued_bytes: Arc::default(), bytes_max }, GroupsInbox(receiver))
+        let inbox = GroupsInbox { receiver, has_lapsed: Arc::default() };
+        let (queued_bytes, has_lapsed) = (Arc::default(), Arc::clone(&inbox.has_lapsed));
+        (GroupsMailbox { sender, queued_bytes, bytes_max, has_lapsed }, inbox)
+    }
+
+    /// Tells the thread that the server has no lease at the moment, so no client can reach it.
+    pub fn note_lapse(&self) {
+        if !self.has_lapsed.swap(true, Relaxed) {
+            self.wake();
+        }
     }
 
     /// Never blocks. An empty mailbox takes a request of any size, so that the thread can refuse
@@ -98,8 +111,13 @@ impl GroupsMailbox {
 }
 
 impl GroupsInbox {
+    /// Returns true if the server was without its lease since the last call.
+    pub fn take_lapse(&self) -> bool {
+        self.has_lapsed.swap(false, Relaxed)
+    }
+
     pub fn try_recv(&self) -> Option<AnyQueuedCall> {
-        self.0.try_iter().flatten().next()
+        self.receiver.try_iter().flatten().next()
     }
 
     /// `Ok(None)` stands for a wake-up without a request.
@@ -107,7 +125,7 @@ impl GroupsInbox {
         &self,
         timeout: Duration,
     ) -> Result<Option<AnyQueuedCall>, RecvTimeoutError> {
-        self.0.recv_timeout(timeout)
+        self.receiver.recv_timeout(timeout)
     }
 }
 

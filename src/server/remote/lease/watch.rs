@@ -167,8 +167,12 @@ impl OwnerWatch {
             it.end >= it.start + after / WRITABLE_PART
                 && (it.start + grace..=it.end + after / 2).contains(&facts.read_at)
         });
+        // An owner that has started again may serve on reads, although its root says that it
+        // stopped.
+        let is_over =
+            is_free && (can_write || self.lease.is_none_or(|it| it.state != LeaseState::Serving));
         // Otherwise a mere restart of the owner would cost the records that only it has.
-        if is_free && facts.is_handed_over && facts.is_complete {
+        if is_over && facts.is_handed_over && facts.is_complete {
             Some(TakeoverReason::Stopped)
         } else if is_free && can_write && facts.read_at >= self.silent_since + after {
             Some(TakeoverReason::Silent)

@@ -17,8 +17,9 @@ use crate::format::identity::parse_partition_metadata;
 use crate::format::journal::{self, JournalFile, PartitionKey};
 use crate::format::name::{DirState, FileKind, FileState, PartitionDir, SegmentFile, file_name};
 use crate::format::remote::DOCUMENT_BYTES_MAX;
-use crate::log::datadir::{Checkpoint, FENCED_PREFIX};
+use crate::log::datadir::{Checkpoint, FENCED_PREFIX, UNFINISHED_MARKER};
 use crate::server::remote::host::{host, if_found};
+use crate::server::remote::socket;
 use crate::tools::partition::METADATA;
 use crate::tools::walk::{Item, ScannedBatch, Walk};
 
@@ -29,6 +30,8 @@ pub(super) const REMOTE_ACKS_FILE: &str = "remote-acks-topics";
 /// The same for the compacted topics, and for the paths of the server's data directories.
 pub(super) const COMPACTED_FILE: &str = "compacted-topics";
 pub(super) const DATA_DIRS_FILE: &str = "data-dirs";
+/// The reason why the directory is kept whole.
+pub(super) const DOUBT_FILE: &str = "doubt";
 
 pub(crate) struct FencedDir {
     /// The internal topics are left out, because nobody can produce their records again.
@@ -66,16 +69,26 @@ impl FencedDir {
             .map_err(|why| io::Error::other(format!("{LOST_OFFSETS_FILE}: {why}")))?;
         let rows = by_partition(&rows);
         let offset = |log: &FencedLog| rows.get(&(&log.topic[..], log.partition as i32)).copied();
-        FencedDir::read(path, |log| offset(log).unwrap_or(i64::MAX))
+        let dir = FencedDir::read(path, |log| offset(log).unwrap_or(i64::MAX))?;
+        Ok(FencedDir { doubt: lines_of(path, DOUBT_FILE).into_iter().next().or(dir.doubt), ..dir })
     }
 
-    /// Opens the data directories beside a fenced one, as far as they can be read. Their replica or
-    /// their server has the successor's records.
-    pub fn open_live(path: &Path) -> Vec<FencedDir> {
+    /// Returns the logs in the data directories beside a fenced one, as far as they can be read.
+    /// Their replica or their server has the successor's records. `WouldBlock` says that a standby
+    /// has yet to download them.
+    pub fn live_logs(path: &Path) -> io::Result<Vec<FencedLog>> {
         let mut dirs =
             Vec::from_iter(lines_of(path, DATA_DIRS_FILE).into_iter().map(PathBuf::from));
         dirs.push(path.join(".."));
-        dirs.iter().filter_map(|dir| FencedDir::read(dir, |_| 0).ok()).collect()
+        let is_replica = dirs.iter().any(|dir| dir.join(UNFINISHED_MARKER).exists());
+        let standby = dirs.iter().find_map(|dir| socket::status(dir).ok());
+        match standby.filter(|report| !report.is_of_owner()) {
+            Some(report) if !report.is_following => return Err(io::ErrorKind::WouldBlock.into()),
+            None if is_replica => return Err(io::Error::other("its standby does not run")),
+            _ => {}
+        }
+        let read = dirs.iter().filter_map(|dir| FencedDir::read(dir, |_| 0).ok());
+        Ok(read.flat_map(|dir| dir.logs).collect())
     }
 
     /// `lost_from` returns the offset before which a log's records do not count.
@@ -181,8 +194,11 @@ impl FencedLog {
         Ok(is_cut)
     }
 
-    pub(super) fn has_offsets_before(&self, end: i64) -> bool {
-        self.bases.first().is_some_and(|first| *first < end)
+    /// Returns true if the log has some of these offsets, which count from now on.
+    pub(super) fn widen_to(&mut self, offsets: &Range<i64>) -> bool {
+        let has_some = self.bases.first().is_some_and(|first| *first < offsets.end);
+        self.lost_from = if has_some { self.lost_from.min(offsets.start) } else { self.lost_from };
+        has_some
     }
 
     /// The offsets that the successor lacks. The range is empty if there are none.

@@ -8,7 +8,8 @@ use std::path::Path;
 
 use super::Standby;
 use super::fenced::{
-    COMPACTED_FILE, DATA_DIRS_FILE, FencedDir, FencedLog, LOST_OFFSETS_FILE, REMOTE_ACKS_FILE, load,
+    COMPACTED_FILE, DATA_DIRS_FILE, DOUBT_FILE, FencedDir, FencedLog, LOST_OFFSETS_FILE,
+    REMOTE_ACKS_FILE, load,
 };
 use crate::format::checkpoint::{OffsetRow, render_offsets};
 use crate::format::remote::{BucketState, PartitionPrefix, RemoteSegment};
@@ -25,8 +26,8 @@ pub(super) struct Succession {
     head: BucketState,
     /// The leader epoch with which this server has owned the bucket.
     leader_epoch: i32,
-    /// For each log, the end offset of its last segment that the bucket has lost.
-    missing_ends: BTreeMap<PartitionPrefix, i64>,
+    /// For each log, the offsets from the first to the last segment that the bucket has lost.
+    missing: BTreeMap<PartitionPrefix, Range<i64>>,
     /// The topics that had `remote.acks` both in this server's last root, and when it ended. The
     /// successor's setting says nothing about what was acked here.
     remote_acks_topics: BTreeSet<String>,
@@ -41,7 +42,7 @@ impl Succession {
         own: &TopicFile,
     ) -> Result<Succession, StoreError> {
         let mut view = BucketView::default();
-        let missing_ends = find_missing(store, &mut view).await?;
+        let missing = find_missing(store, &mut view).await?;
         let compacts = |settings: &BTreeMap<String, String>| {
             settings.get("cleanup.policy").is_some_and(|policy| policy.contains("compact"))
         };
@@ -62,7 +63,7 @@ impl Succession {
         Ok(Succession {
             head: view.head,
             leader_epoch: committer.leader_epoch(),
-            missing_ends,
+            missing,
             remote_acks_topics,
             compacted_topics,
             data_dirs: dirs.iter().map(|dir| absolute(dir).display().to_string()).collect(),
@@ -105,13 +106,14 @@ impl Succession {
         let mut dir = FencedDir::read(path, |log| taken_at(log).unwrap_or(0))?;
         let (mut rows, mut unacked) = (Vec::new(), self.remote_acks_topics.clone());
         for log in &mut dir.logs {
-            let (name, missing_end) =
-                (log.name(), prefix(log).and_then(|it| self.missing_ends.get(&it)));
+            let (name, missing) = (log.name(), prefix(log).and_then(|it| self.missing.get(&it)));
             if log.widen_if_cut()? {
                 dir.doubt = Some(format!("{name} ends before its copy"));
-            } else if missing_end.is_some_and(|end| log.has_offsets_before(*end)) {
-                let advice = "`ringlog remote verify` names them";
-                dir.doubt = Some(format!("the bucket has lost segments of {name}: {advice}"));
+            } else if missing.is_some_and(|offsets| log.widen_to(offsets)) {
+                dir.doubt = Some(format!(
+                    "the bucket has lost segments of {name}, which `ringlog remote verify` names. \
+                     The successor has its other records up to the takeover"
+                ));
             }
             let (Range { start, end }, topic) = (log.lost()?, log.topic.clone());
             if start < end {
@@ -126,6 +128,7 @@ impl Succession {
         }
         // In doubt, records count as acked.
         save_lines(&path.join(REMOTE_ACKS_FILE), unacked.iter().filter(|_| dir.doubt.is_none()))?;
+        dir.doubt.iter().try_for_each(|doubt| save_lines(&path.join(DOUBT_FILE), [doubt]))?;
         let offsets = render_offsets(&rows);
         host().save(&path.join(LOST_OFFSETS_FILE), offsets.as_bytes()).map_err(io::Error::other)?;
         if let Some(doubt) = &dir.doubt {
@@ -137,30 +140,30 @@ impl Succession {
     }
 }
 
-/// Brings the view up to date, and returns the end of each log's last segment that the bucket
-/// lacks. The successor uploads and deletes meanwhile, so a segment counts only if the root names
-/// it both before and after the listing. A lost manifest stands for all segments of its log.
+/// Brings the view up to date, and returns the offsets of the segments that the bucket lacks. The
+/// successor uploads and deletes meanwhile, so a segment counts only if the root names it both
+/// before and after the listing. A lost manifest stands for all segments of its log.
 async fn find_missing(
     store: &Store,
     view: &mut BucketView,
-) -> Result<BTreeMap<PartitionPrefix, i64>, StoreError> {
+) -> Result<BTreeMap<PartitionPrefix, Range<i64>>, StoreError> {
     view.refresh(store).await?;
     let copies = view.manifests.values().flat_map(|stored| &stored.manifest);
     let before: HashSet<_> = copies.flat_map(|copy| copy.uploads()).collect();
     let listed: HashSet<_> = store.list("").await?.into_iter().map(|object| object.key).collect();
     view.refresh(store).await?;
-    let ends = view.manifests.iter().filter_map(|(prefix, stored)| {
+    let missing = view.manifests.iter().filter_map(|(prefix, stored)| {
         let is_missing = |segment: &&RemoteSegment| {
             before.contains(&segment.upload)
                 && !segment.keys(prefix).iter().all(|key| listed.contains(key))
         };
-        let end = match &stored.manifest {
-            Ok(copy) => copy.segments.iter().rfind(is_missing)?.end,
-            Err(_) => i64::MAX,
+        let offsets = match stored.manifest.as_ref().map(|copy| copy.segments.iter()) {
+            Ok(all) => all.clone().find(is_missing)?.base..all.clone().rfind(is_missing)?.end,
+            Err(_) => 0..i64::MAX,
         };
-        Some((prefix.clone(), end))
+        Some((prefix.clone(), offsets))
     });
-    Ok(ends.collect())
+    Ok(missing.collect())
 }
 
 fn save_lines<'a>(path: &Path, lines: impl IntoIterator<Item = &'a String>) -> io::Result<()> {

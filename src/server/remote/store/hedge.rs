@@ -18,13 +18,16 @@ const REPETITION_TIME_MIN: Duration = Duration::from_secs(3);
 /// The timing of one kind of request.
 #[derive(Debug, Default)]
 pub(crate) struct Hedge {
-    /// The longest recent duration. It decays by an eighth with each request.
+    /// The longest recent duration of a success. It decays by an eighth with each request.
     usual_us: AtomicU64,
 }
 
 impl Hedge {
     /// Sends an idempotent request, and again while it is late. Returns the first result.
-    pub(crate) async fn run<F: Future>(&self, request: impl Fn() -> F) -> F::Output {
+    pub(crate) async fn run<T, E, F>(&self, request: impl Fn() -> F) -> Result<T, E>
+    where
+        F: Future<Output = Result<T, E>>,
+    {
         let usual = Duration::from_micros(self.usual_us.load(Relaxed));
         let timed = || async {
             let began = now();
@@ -42,7 +45,10 @@ impl Hedge {
         let (result, took) = match select(pin!(timed()), pin!(repetitions)).await {
             Either::Left((done, _)) | Either::Right((done, _)) => done,
         };
-        self.usual_us.store(took.max(usual * 7 / 8).as_micros() as u64, Relaxed);
+        // A request that has waited for its deadline says nothing about the line's speed.
+        if result.is_ok() {
+            self.usual_us.store(took.max(usual * 7 / 8).as_micros() as u64, Relaxed);
+        }
         result
     }
 }

@@ -24,7 +24,7 @@ pub(super) fn allow_exclusion(cx: &UploadContext, id: &Identity) -> Result<(), S
     if !is_needed {
         return Ok(());
     }
-    let why = format!("{} is offline, {STAYS_AT_CUT}", id.dir.display());
+    let why = format!("{}-{} is offline, {STAYS_AT_CUT}", id.topic.name, id.entry.index);
     Err(StoreError::new(StoreErrorKind::Local, why))
 }
 

@@ -67,7 +67,7 @@ pub(super) async fn run(cx: Rc<UploadContext>) {
     let (puts, due_at) = (JournalPuts::new(&cx), now());
     let mut writer =
         JournalWriter { cx: &cx, puts, due_at, is_flushed: false, access_generation: None };
-    let mut failures = 0u32;
+    let (mut failures, mut refusals) = (0u32, 0u32);
     loop {
         let (began, is_closed) = (now(), cx.link.is_closed());
         let may_write = cx.is_owner() && !cx.state.borrow().has_lost_root();
@@ -83,8 +83,10 @@ pub(super) async fn run(cx: Rc<UploadContext>) {
             Err(TickError::Refused) => {
                 // The next tick meets any error again, but it reads all pending records for that.
                 let has_failed = writer.write_deletions().await.is_err() || cx.has_deletions();
-                failures = if has_failed { failures.saturating_add(1) } else { 0 };
-                sleep(backoff(cx.poll / 4, failures)).await;
+                refusals = if has_failed { refusals.saturating_add(1) } else { 0 };
+                failures = 0;
+                cx.monitor.role().set_copy_stuck(false);
+                sleep(backoff(cx.poll / 4, refusals)).await;
             }
             Err(TickError::Failed(error)) => {
                 cx.report_journal(Health::of(&error));
