@@ -358,7 +358,7 @@ fn fill_disk(it: &mut Simulation, _: &mut Server) {
 fn disturb_store(it: &mut Simulation, _: &mut Server) {
     let per_mille = it.pick(&[0, 0, 0, 30, 300]);
     let us_per_kib = it.pick(&[0, 0, 0, 5000]);
-    let state = it.pick(&["", "", "", "", "", "", "full buckets", "full buckets", "silent stores"]);
+    let state = it.pick(&["", "", "", "full buckets", "silent stores"]);
     if let Some(bucket) = &it.bucket {
         bucket.set_full(state == "full buckets");
         bucket.set_silent(state == "silent stores");

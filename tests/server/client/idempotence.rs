@@ -145,8 +145,8 @@ fn verdicts_have_kafkas_numbers_and_say_what_is_due() {
     server.stop().unwrap();
 }
 
-/// After a restart, the server remembers only the last batch of each producer. Earlier batches
-/// without an ack are in the log all the same, and the producer learns that.
+/// After a restart, the server knows the offsets of each producer's last five batches. Earlier
+/// batches without an ack are in the log all the same, and the producer learns that.
 #[test]
 fn a_producer_learns_that_batches_from_before_a_restart_are_stored() {
     let dir = tempfile::tempdir().unwrap();
@@ -184,8 +184,8 @@ fn a_producer_learns_that_batches_from_before_a_restart_are_stored() {
     let bases: Vec<_> =
         acks.iter().map(|(_, met)| met.as_ref().unwrap().base.map(|base| base.get())).collect();
     assert!(acks.iter().map(|(number, _)| *number).eq(0..11), "{acks:?}");
-    let forgotten = [None; 8];
-    assert_eq!(bases, [&[Some(0)], &forgotten[..], &[Some(9), Some(10)]].concat());
+    let is_known = |offset: &i64| !(1..5).contains(offset);
+    assert!(bases.iter().copied().eq((0..11).map(|at| Some(at).filter(is_known))), "{bases:?}");
     assert!(acks.iter().all(|(_, met)| met.as_ref().unwrap().level_met == AckLevel::Durable));
     let end = connect(server.addresses[0]).list_offsets("t", 0, special::LATEST).unwrap().0;
     assert_eq!(end, 11, "nothing twice");
