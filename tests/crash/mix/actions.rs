@@ -284,6 +284,7 @@ fn recreate_plain(it: &mut Simulation, _: &mut Server) {
         let (failovers, mut seen) = (|| scene.network.history.borrow().failovers, None);
         while seen.replace(failovers()) != Some(failovers()) {
             client.call(0, 5, request.clone(), error_of).await.unwrap();
+            scene.ledger().plain_deleted();
             create(&scene, "plain", PLAIN.len() as i32, &settings).await;
             await_tick(&scene).await;
         }

@@ -119,6 +119,8 @@ pub struct Ledger {
     failovers: u32,
     /// "plain" has got `remote.acks`, but no tick is known to have the setting.
     is_switch_pending: bool,
+    /// The batches before this one may have been stored in a "plain" that is deleted.
+    first_after_deletion: usize,
     producer_ids: BTreeSet<i64>,
     /// The offset of each commit that the group has sent, and the number of the last acked one.
     commits: Vec<i64>,
@@ -174,6 +176,10 @@ impl Ledger {
             (batch.promise, batch.base_min, batch.is_damaged) = (None, 0, false);
             (batch.is_copied, batch.excused) = (false, None);
         }
+    }
+
+    pub fn plain_deleted(&mut self) {
+        self.first_after_deletion = self.batches.len();
     }
 
     /// Takes the settings of a new topic, which the bucket has. It is in the cut if it is copied.
@@ -276,7 +282,10 @@ impl Ledger {
     /// Takes the ack of a batch that was sent in this `life` of its topic.
     pub fn acked(&mut self, number: usize, life: Life, promise: Promise) {
         let (log, is_remote) = (self.batches[number].log, self.is_remote(number));
-        if life != self.life(log) || !self.exists(log) {
+        // An ack without an offset says that the batch was stored, perhaps before the deletion.
+        let may_be_deleted =
+            promise.base.is_none() && PLAIN.contains(&log) && number < self.first_after_deletion;
+        if life != self.life(log) || !self.exists(log) || may_be_deleted {
             return;
         }
         let (batch, log) = (&mut self.batches[number], &mut self.logs[log]);
