@@ -37,6 +37,14 @@ pub(crate) struct TopicPlacement {
     pub is_by_name: bool,
 }
 
+impl TopicPlacement {
+    /// The leader epoch with which an added partition begins. An owner that was lost may have added
+    /// it before, on another shard. A takeover raises the other partitions above all its epochs.
+    pub fn first_epoch(&self) -> i32 {
+        self.epochs.iter().copied().filter(|epoch| *epoch >= 0).min().unwrap_or(0)
+    }
+}
+
 pub(super) fn parse(text: &str) -> Placements {
     let lines = text.lines().filter_map(|line| line.strip_prefix(PREFIX));
     let checked = lines.filter_map(|line| checked_line::parse(line.as_bytes()));

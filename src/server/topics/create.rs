@@ -11,10 +11,9 @@ use std::sync::Arc;
 use ringlog_kafka::stored::is_internal_topic;
 
 use super::alter::log_weaker_acks;
-use super::leaders::NewLeader;
 use super::opening::Opening;
 use super::queue::Addition;
-use super::{FinishedChange, ReplyTo, Topics, check_name, window};
+use super::{FinishedChange, ReplyTo, Topics, check_name, leaders, window};
 use crate::errors::ErrorCode;
 use crate::format::identity::render_uuid;
 use crate::io::Io;
@@ -176,7 +175,7 @@ impl Topics {
             }
             let (file, defaults) = (self.store.file(), &self.defaults);
             let existing = existing.as_ref().map_or(&[][..], |entry| &entry.partitions);
-            let leaders = shards.into_iter().map(|shard| NewLeader { shard, last: None }).collect();
+            let leaders = leaders::of_added(file.placements.get(&topic.id), shards);
             let assigned = self.table.assign(cx, file, defaults, &topic, Some(existing), leaders);
             opening.add(cx, reply_to, assigned, notices);
         }
@@ -259,7 +258,7 @@ impl Topics {
                 shards.extend(chosen.into_iter().map(|shard| ShardId(shard as u16)));
             }
             placement.shards.extend(shards.iter().map(|shard| shard.0));
-            placement.epochs.resize(placement.shards.len(), 0);
+            placement.epochs.resize(placement.shards.len(), placement.first_epoch());
             (placement.node, placement.shard_count) = (cx.dirs.node_id(), shard_count as u16);
             self.store.prepare_placement(&topic.id, placement);
             topic.clone()

@@ -11,7 +11,6 @@ use crate::io::Io;
 use crate::log::LastLeader;
 use crate::policy::place::{ShardWish, fit_to_shards};
 use crate::server::context::Context;
-
 use crate::server::topic_file::TopicFile;
 use crate::server::topic_file::placement::TopicPlacement;
 use crate::shard::catalogue::{Catalogue, PartitionEntry};
@@ -56,7 +55,7 @@ pub(super) fn choose<I: Io>(
         let has_changed = stored[at].node != node
             || stored[at].shards.get(index) != Some(&shard)
             || stored[at].moved_offline.contains(&(index as u32));
-        let epoch = stored[at].epochs.get(index).copied().unwrap_or(-1);
+        let epoch = stored[at].epochs.get(index).copied().unwrap_or(stored[at].first_epoch() - 1);
         // The first shard has the id of the broker whose directory this was.
         let keeps_broker = was_brokers && shard == 0;
         let last = (!keeps_broker).then_some(LastLeader { epoch, has_changed });
@@ -66,6 +65,13 @@ pub(super) fn choose<I: Io>(
         (0..).zip(shards).map(|(index, shard)| leader(at, index, shard as u16)).collect()
     };
     placed.into_iter().enumerate().map(of_topic).collect()
+}
+
+/// Returns the leaders of partitions that were just added to a topic.
+pub(super) fn of_added(placement: Option<&TopicPlacement>, shards: Vec<ShardId>) -> Vec<NewLeader> {
+    let epoch = placement.map_or(0, TopicPlacement::first_epoch);
+    let last = (epoch > 0).then_some(LastLeader { epoch: epoch - 1, has_changed: true });
+    shards.into_iter().map(|shard| NewLeader { shard, last }).collect()
 }
 
 /// Stores the shards and epochs. Call it after recovery, and before any client is served.

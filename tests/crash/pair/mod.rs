@@ -23,7 +23,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use ringlog::internals::simulation::SimulatedBucket;
 use ringlog::io::Errno;
 use ringlog::io::sim::{FaultEffect, Faults, On, Prng};
-use ringlog::protocol::topics::{AlterRequest, CreateRequest};
+use ringlog::protocol::topics::{AddPartitionsRequest, AlterRequest, CreateRequest};
 use ringlog::types::Micros;
 use tracing::{Level, info};
 
@@ -307,6 +307,24 @@ fn an_owner_keeps_serving_while_a_full_store_refuses_even_its_lease() {
         let last = pair.acks.iter().rfind(|ack| ack.append.topic == 1).unwrap();
         assert!(pair.now.since(last.received_at) < Micros::from_ms(2 * APPEND_EVERY_MS));
     }
+}
+
+#[test]
+fn a_partition_that_a_takeover_has_lost_is_added_again_with_a_newer_epoch() {
+    let add = |server: &mut Server| {
+        let request = AddPartitionsRequest { name: "copied", partitions: 2 };
+        server.call_control(&request).unwrap().ok().unwrap();
+        server.partition("copied", 1).unwrap().marks.if_open().unwrap().epoch
+    };
+    let mut pair = Pair::new(0);
+    pair.settle();
+    pair.machines[0].line.set_silent(true);
+    let lost = add(pair.server());
+    pair.machines[0].kill(Micros::NEVER);
+    pair.run_until("the takeover", |it| it.machines[1].serving().is_some());
+    let server = pair.machines[1].serving().unwrap();
+    assert!(server.partition("copied", 1).is_none());
+    assert!(add(server) > lost);
 }
 
 #[test]
