@@ -508,7 +508,7 @@ impl Coordinator {
             let has_offsets = !group.offsets.is_empty();
             let allowed = legal(&name).and(match producer {
                 Some(_) => group.members.may_commit_in_transaction(claim, version, has_offsets),
-                None => group.members.may_commit(claim, version, round.now),
+                None => group.members.may_commit(claim, version, round),
             });
             let rules = CommitRules {
                 catalogue,

@@ -161,10 +161,10 @@ impl Membership {
         &mut self,
         claim: MemberClaim<'_>,
         version: i16,
-        now: MonotonicMs,
+        round: &Round<'_>,
     ) -> Result<Option<CommitFence<'_>>, Code> {
         let Some(consumers) = self.consumers.as_ref().filter(|group| group.count() > 0) else {
-            return self.classic.may_commit(claim, now).map(|()| None);
+            return self.classic.may_commit(claim, round).map(|()| None);
         };
         let fence =
             consumers.commit_fence(claim.member, claim.generation, Code::STALE_MEMBER_EPOCH)?;

@@ -59,6 +59,8 @@ pub(super) struct RoundResult {
 pub(super) struct Round<'a> {
     pub now: MonotonicMs,
     pub wall: WallMs,
+    /// The last time at which the server was seen without its lease.
+    pub lapsed_at: Option<MonotonicMs>,
     store: &'a mut StateStore,
     /// The partition of the current group.
     partition: Option<usize>,
@@ -73,6 +75,7 @@ impl<'a> Round<'a> {
     pub fn new(Clocks { now, wall }: Clocks, store: &'a mut StateStore) -> Round<'a> {
         Round {
             now,
+            lapsed_at: None,
             wall,
             store,
             partition: None,

@@ -11,7 +11,7 @@ use ringlog_kafka::stored::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use super::SharedUpdates;
 use super::budget::{Budget, ROUND_BYTES};
 use super::coordinator::Coordinator;
-use super::round::{Round, RoundResult, not_stored};
+use super::round::{MonotonicMs, Round, RoundResult, not_stored};
 use crate::errors::ErrorCode;
 use crate::protocol::produce::BATCHES_AT;
 use crate::server::config::ServerConfig;
@@ -63,6 +63,7 @@ pub(crate) struct Worker {
     transactions: TransactionCoordinator,
     /// A request that was received but not served yet.
     next: Option<AnyQueuedCall>,
+    lapsed_at: Option<MonotonicMs>,
 }
 
 fn open_store(
@@ -111,7 +112,17 @@ impl Worker {
         let groups = new_groups(&config, &offsets_store);
         let state_store = open_store(&config, &link, STATE_TOPIC, &catalogue);
         let transactions = TransactionCoordinator::new(&config, Rc::clone(&link), state_store);
-        Worker { config, inbox, updates, link, groups, offsets_store, transactions, next: None }
+        Worker {
+            config,
+            inbox,
+            updates,
+            link,
+            groups,
+            offsets_store,
+            transactions,
+            next: None,
+            lapsed_at: None,
+        }
     }
 
     /// Serves until shutdown.
@@ -182,7 +193,9 @@ impl Worker {
         let mut pending = transactions.begin_round(clocks);
         if self.inbox.take_lapse() {
             transactions.suspend_timeouts();
+            self.lapsed_at = Some(clocks.now);
         }
+        round.lapsed_at = self.lapsed_at;
         for _ in 0..MAILBOX_MESSAGES_MAX {
             // Reading the catalogue after the request makes it at least as new as the client's
             // view.

@@ -48,6 +48,15 @@ impl Member {
         (!waits).then_some(self.last_heartbeat + i64::from(self.stored.session_timeout))
     }
 
+    /// A commit extends the session, unless the member has been silent since the lease lapsed.
+    /// librdkafka may then have given up its id, and still retries an old commit under it. Its
+    /// rebalance would wait a whole session for that id.
+    pub fn note_commit(&mut self, round: &Round<'_>) {
+        if round.lapsed_at.is_none_or(|at| at <= self.last_heartbeat) {
+            self.last_heartbeat = round.now;
+        }
+    }
+
     /// The member's heap size, including its id as a map key.
     pub fn bytes(&self) -> usize {
         let StoredMember { member_id, group_instance_id, client_id, client_host, .. } =

@@ -392,29 +392,24 @@ impl Members {
     }
 
     pub fn heartbeat(&mut self, claim: MemberClaim<'_>, now: MonotonicMs) -> Result<(), Code> {
-        self.validate_member(claim, now, State::PreparingRebalance)
+        self.check_claim(claim)?;
+        self.members.update(claim.member, |member| member.last_heartbeat = now);
+        self.refuse_in(State::PreparingRebalance)
     }
 
     /// A non-member may commit while the group is empty. A member may commit except between the end
     /// of the join phase and its new assignment.
-    pub fn may_commit(&mut self, claim: MemberClaim<'_>, now: MonotonicMs) -> Result<(), Code> {
+    pub fn may_commit(&mut self, claim: MemberClaim<'_>, round: &Round<'_>) -> Result<(), Code> {
         if claim.generation < 0 && self.state == State::Empty {
-            Ok(())
-        } else {
-            self.validate_member(claim, now, State::CompletingRebalance)
+            return Ok(());
         }
+        self.check_claim(claim)?;
+        self.members.update(claim.member, |member| member.note_commit(round));
+        self.refuse_in(State::CompletingRebalance)
     }
 
-    /// Validates a member and its generation, and extends its session.
-    fn validate_member(
-        &mut self,
-        claim: MemberClaim<'_>,
-        now: MonotonicMs,
-        refused_in: State,
-    ) -> Result<(), Code> {
-        self.check_claim(claim)?;
-        self.members.update(claim.member, |member| member.last_heartbeat = now);
-        if self.state == refused_in { Err(Code::REBALANCE_IN_PROGRESS) } else { Ok(()) }
+    fn refuse_in(&self, state: State) -> Result<(), Code> {
+        if self.state == state { Err(Code::REBALANCE_IN_PROGRESS) } else { Ok(()) }
     }
 
     pub fn check_claim(&self, claim: MemberClaim<'_>) -> Result<(), Code> {
