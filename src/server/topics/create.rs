@@ -44,8 +44,10 @@ impl Topics {
         overrides: &[(&str, &str)],
     ) -> AdminResult<TopicPlan> {
         check_name(name)?;
-        let exists = self.catalogue().topic(name).is_some();
-        if exists || self.is_adding_to(name) || self.is_deleting(name) {
+        if self.is_deleting(name) {
+            let why = format!("topic {name:?} is being deleted: create it again in a moment");
+            return Err((ErrorCode::TopicAlreadyExists, why));
+        } else if self.catalogue().topic(name).is_some() || self.is_adding_to(name) {
             return Err((ErrorCode::TopicAlreadyExists, format!("topic {name:?} exists already")));
         }
         // Groups and transactions must work even on a server that has reached `--partitions-max`.

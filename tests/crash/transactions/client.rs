@@ -345,7 +345,12 @@ impl Client {
             configs: configs.collect(),
         };
         let request = CreateTopicsRequest { topics: vec![topic], ..Default::default() };
+        let is_too_early = |why: &String| why.contains("is being deleted");
         let error_of = |response: &CreateTopicsResponse| match response.topics[0].error_code {
+            // A repeated deletion is answered before the first one has ended.
+            _ if response.topics[0].error_message.as_ref().is_some_and(is_too_early) => {
+                Code::UNKNOWN_TOPIC_OR_PARTITION
+            }
             // An attempt before a crash has succeeded.
             code if code.0 == ErrorCode::TopicAlreadyExists.code() => Code::NONE,
             code => code,
