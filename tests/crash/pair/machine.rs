@@ -18,7 +18,8 @@ use crate::support::simulated::{Connection, Options, Server};
 
 /// The supervisor's pause before a restart.
 const RESTART_PAUSE: Micros = Micros(30_000);
-const SLOW_FDATASYNC_US: u64 = 20_000;
+/// One simulated step can have twenty blocking flushes, which must not add up to a takeover.
+const SLOW_FDATASYNC_US: u64 = 10_000;
 /// Blocking I/O stops all simulated threads, although a real lease thread would run. So a slow disk
 /// is fast for this long afterwards, or a series of blocking flushes would be a long pause.
 const CATCH_UP: Micros = Micros(50_000);

@@ -50,6 +50,8 @@ const APPEND_EVERY_MS: u64 = 25;
 const COPY_LAG_MAX: Micros = Micros(3 * REMOTE_INTERVAL.0);
 /// Every record's key begins with these bytes, so that it can be found in any file.
 const ID_MARK: [u8; 4] = *b"\xd1key";
+/// The wall clocks jump around this time, but not so far that a transactional id expires.
+const WALL_MS: i64 = 1_700_000_000_000;
 const TROUBLES_PER_SEED: usize = 12;
 
 #[derive(Debug)]
@@ -89,6 +91,7 @@ impl Pair {
     fn new(seed: u64) -> Pair {
         let (bucket, mut prng) = (SimulatedBucket::default(), Prng::new(seed));
         let mut machines = [(); 2].map(|()| Machine::new(&bucket, &mut prng));
+        machines.iter().for_each(|machine| machine.world.set_wall_ms(WALL_MS));
         machines[0].step(Micros(0));
         machines[0].kill(Micros::NEVER);
         machines[0].start_server();
@@ -232,7 +235,7 @@ impl Pair {
         info!("{name} at {:?}, while machine {} is the owner", self.now, self.owner);
         // No decision may depend on the wall clocks.
         for machine in &self.machines {
-            machine.world.set_wall_ms(1_700_000_000_000 + self.prng.below(100_000) as i64);
+            machine.world.set_wall_ms(WALL_MS + self.prng.below(100_000) as i64);
         }
         if self.prng.below(3) == 0 {
             let is_on = self.prng.below(3) == 0;
