@@ -85,6 +85,18 @@ impl ProducerIds {
         Ok(ProducerIds { dirs: dirs.iter().map(PathBuf::from).collect(), stored, range })
     }
 
+    /// Gives the `staying` directories the highest bound. A full one may have missed it, and a
+    /// `leaving` one may be unreadable.
+    pub fn carry_over<I: Io>(
+        b: &mut BlockingFs<'_, I>,
+        staying: &[&Path],
+        leaving: &[&Path],
+    ) -> Result<(), ControlError> {
+        let all = ProducerIds::load(b, &[staying, leaving].concat(), true)?;
+        let ids = ProducerIds { dirs: staying.iter().map(PathBuf::from).collect(), ..all };
+        ids.store(b, ids.next()).map_err(|errno| path_error(&staying[0].join(FILE_NAME), errno))
+    }
+
     pub fn stored(&self) -> Option<i64> {
         self.stored
     }

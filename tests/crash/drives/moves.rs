@@ -3,6 +3,9 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use ringlog::protocol::api::Message;
+use ringlog::protocol::offsets::{InitProducerRequest, InitProducerResponse};
+
 use super::contents::Contents;
 use super::site::{DIRS, Ending, Site};
 use crate::support::seeds::stride;
@@ -95,6 +98,31 @@ fn either_drive_can_be_replaced_and_the_other_keeps_all_its_records() {
             after.assert_keeps(&before, &BTreeSet::new());
         });
     }
+}
+
+#[test]
+fn no_producer_id_is_reused_after_the_directory_with_the_highest_bound_is_retired() {
+    let new_id = |site: &Site| {
+        let mut server = site.start().unwrap();
+        let request = InitProducerRequest {
+            transactional_id: None,
+            timeout_ms: 0,
+            producer_id: -1,
+            epoch: -1,
+        };
+        let body = server.call_control(&request).unwrap().ok().unwrap();
+        site.stop(server);
+        InitProducerResponse::parse(&body).unwrap().producer_id
+    };
+    let mut site = Site::filled(false, Ending::Stop).0.copy(0);
+    let mut bounds = site.files();
+    bounds.retain(|path, _| path.starts_with(DIRS[0]) && path.to_str().unwrap().contains("r-ids"));
+    let given = new_id(&site);
+    // The first drive was full, and has missed that reservation.
+    bounds.into_iter().for_each(|(path, old)| site.world.write_file_durably(path, old));
+    site.dirs.truncate(1);
+    site.operator(false).remove_dir(DIRS[1].into()).unwrap();
+    assert!(new_id(&site) > given);
 }
 
 /// Replaces the first directory by "/new", and writes to the partitions that begin again.

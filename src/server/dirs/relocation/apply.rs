@@ -19,6 +19,7 @@ use crate::server::dirs::arrival_name::Arrival;
 use crate::server::dirs::journal_replay::{self, JournalBytes};
 use crate::server::dirs::loaded_dir::{self, LoadedDir, PartitionRecord};
 use crate::server::dirs::{DirResult, Removals, topic_list};
+use crate::server::producer_ids::ProducerIds;
 use crate::server::topic_file::{FILE_NAME, NOWHERE};
 use crate::types::Micros;
 
@@ -209,6 +210,11 @@ impl Relocation {
         }
         let staying = Vec::from_iter(self.members.staying().map(|one| one.path.clone()));
         let dirs = Vec::from_iter(staying.iter().map(PathBuf::as_path));
+        let leaving = self.members.all.iter().filter(|one| one.is_leaving);
+        let leaving = Vec::from_iter(leaving.map(|one| one.path.as_path()));
+        if !self.removed.is_empty() {
+            ProducerIds::carry_over(b, &dirs, &leaving).map_err(text)?;
+        }
         let (source, file) = (&self.members.file_dir, &mut self.members.file);
         file.directories.retain(|dir| !self.removed.contains(&dir.number));
         if source == dirs[0] && b.stat(&source.join(FILE_NAME)).is_ok() {
