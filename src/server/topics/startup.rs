@@ -121,10 +121,12 @@ fn adopt_partitions<I: Io>(
         }
         let id = topic_id(&topic.id);
         let topic = &file.topics[position];
-        // The topic file vouches for a partition that is where it lists it.
+        // The topic file vouches for a partition that is where it lists it, unless its id is
+        // unreadable, and may be that of a deleted topic.
+        let has_deleted_namesake = || file.deleted.iter().any(|deleted| deleted.name == name);
         let is_vouched = position < listed.len()
             && file.listed_number(topic, index) == cx.dirs.number(at)
-            && !file.deleted.iter().any(|deleted| deleted.name == name);
+            && (own_id.is_ok() || !has_deleted_namesake());
         let is_renewed = is_vouched && has_damaged_id(cx, at, (&name, index), &own_id, id);
         let own_id = if is_renewed { Ok(None) } else { own_id };
         match own_id {

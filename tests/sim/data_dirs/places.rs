@@ -229,6 +229,25 @@ fn a_partition_without_an_id_is_adopted_and_a_foreign_one_is_not_served() {
     assert!(foreign.contains("another topic of this name"), "{foreign}");
 }
 
+#[test]
+fn a_flipped_topic_id_is_restored_although_a_deleted_topic_had_that_name() {
+    let world = World::new(7);
+    Server::start(&world, &ABC[..2]).unwrap().create("t", 2, &[]).unwrap();
+    world.kill();
+    // The deletion stays listed while a directory is away.
+    let mut server = Server::start(&world, &ABC[..1]).unwrap();
+    server.delete("t").unwrap();
+    server.create("t", 1, &[]).unwrap();
+    server.stop(&[]);
+    let path = "/a/t-0/partition.metadata";
+    let intact = world.read_file(path).unwrap();
+    let (mut flipped, at) = (intact.clone(), "version: 0\ntopic_id: 12".len());
+    flipped[at] = if intact[at] == b'F' { b'N' } else { b'F' };
+    world.write_file_durably(path, flipped);
+    let server = Server::start(&world, &ABC[..1]).unwrap();
+    assert_eq!((server.why_offline("t", 0), world.read_file(path)), (None, Some(intact)));
+}
+
 /// A broker keeps the settings of its topics elsewhere, so ringlog cannot know how long their
 /// records should be kept. Its own retention deletes none of them.
 #[test]
