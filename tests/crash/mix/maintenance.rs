@@ -11,9 +11,11 @@ use super::{LOGS, PLAIN, Simulation, actions, disk, wear};
 
 pub fn maybe_work(it: &mut Simulation) {
     let is_damaged = PLAIN.iter().any(|log| !it.scene.ledger().damaged(*log).is_empty());
+    // The command takes a prefix without a root for a mistyped one.
+    let has_root = it.bucket.as_ref().is_none_or(|bucket| bucket.object("prefix/root").is_some());
     let work: fn(&mut Simulation) = match it.prng.below(6) {
         0 => move_some,
-        1 if it.dirs.len() > 1 => retire,
+        1 if it.dirs.len() > 1 && has_root => retire,
         2..=4 if is_damaged => |it| _ = repair_plain(it),
         _ => return,
     };
