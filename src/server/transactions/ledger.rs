@@ -343,6 +343,13 @@ impl Ledger {
         }
     }
 
+    pub fn refuse_abort(&mut self, id: &str) {
+        if let Some(mut known) = self.table.get(id).cloned() {
+            known.refuses_abort = true;
+            self.table.insert(id, known);
+        }
+    }
+
     /// True if the id has got a partition since the last sync.
     pub fn is_growing(&self, id: &str) -> bool {
         self.growing.contains(id)
@@ -370,6 +377,7 @@ impl Ledger {
                     Err(Code::INVALID_TXN_STATE)
                 }
                 false if raises_epoch => self.init(id, known.timeout_ms, Some(producer)),
+                false if known.refuses_abort => Err(OUTDATED),
                 false => Ok(producer),
             };
         } else if known.identify(producer)? == Claim::Predecessor {

@@ -136,7 +136,13 @@ impl ProducerRequest<'_> {
         });
         self.depend_on(id);
         self.note_topics(id);
-        let error_code = self.code(added, 2);
+        // After an error here, librdkafka aborts without EndTxn, and begins again with its old id.
+        // So the error is left to its TxnOffsetCommit and its abort. It sends version 0.
+        let is_deferred = added == Err(OUTDATED) && self.version == 0;
+        if is_deferred {
+            self.ledger.refuse_abort(id);
+        }
+        let error_code = if is_deferred { Code::NONE } else { self.code(added, 2) };
         self.respond(error_code, AddOffsetsToTxnResponse { throttle_time_ms: 0, error_code })
     }
 

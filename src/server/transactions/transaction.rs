@@ -94,6 +94,8 @@ pub(super) struct Transaction {
     pub is_outdated: bool,
     /// Its producer commits offsets of a topic with `remote.acks`. This is not logged.
     pub has_remote_offsets: bool,
+    /// Only a refused abort makes its outdated producer ask for a new id. This is not logged.
+    pub refuses_abort: bool,
     /// Its topics that have had `remote.acks` while it was open. This is not logged.
     pub remote_topics: Vec<Rc<str>>,
 }
@@ -122,6 +124,7 @@ impl Transaction {
             markers_left: 0,
             is_outdated: false,
             has_remote_offsets: false,
+            refuses_abort: false,
             remote_topics: Vec::new(),
         }
     }

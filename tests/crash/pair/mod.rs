@@ -12,7 +12,7 @@
 //! `RINGLOG_SEED=n` runs one seed, and `RINGLOG_SEEDS=n` runs n of them.
 
 mod audit;
-mod groups;
+mod coordinators;
 mod machine;
 mod producer;
 mod troubles;
