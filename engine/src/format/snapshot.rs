@@ -102,7 +102,8 @@ pub fn parse(bytes: &[u8]) -> Result<Vec<ProducerEntry>, SnapshotError> {
 #[doc(hidden)]
 pub fn without_earlier(all: &[ProducerEntry]) -> Vec<ProducerEntry> {
     let runs = all.chunk_by(|a, b| a.producer_id == b.producer_id);
-    runs.flat_map(|run| if earlier_of(run).is_empty() { run } else { &run[..1] }).copied().collect()
+    let kept = |run: &[ProducerEntry]| if earlier_of(run).is_empty() { run.len() } else { 1 };
+    runs.flat_map(|run| run.iter().take(kept(run))).copied().collect()
 }
 
 /// Returns the earlier batches among the entries of one producer.

@@ -102,7 +102,8 @@ impl Producer {
                 to_coordinator.push_back((Call::Init, frame(INIT_VERSION, request, &[])));
             }
             Some((producer_id, producer_epoch)) if self.open.len() == BATCHES_PER_TRANSACTION => {
-                let (transactional_id, committed) = (TRANSACTIONAL_ID.into(), id % 5 > 0);
+                let (transactional_id, committed) =
+                    (TRANSACTIONAL_ID.into(), !id.is_multiple_of(5));
                 let request =
                     EndTxnRequest { transactional_id, producer_id, producer_epoch, committed };
                 let call = (Call::End { commits: committed }, frame(END_VERSION, request, &[]));
