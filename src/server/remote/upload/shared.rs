@@ -117,8 +117,11 @@ impl UploadContext {
         let has_expired = |partition: &Rc<Tracked>| {
             let (head, view) = (self.head.borrow(), partition.view.borrow());
             let tail = head.journal.tails.get(&partition.id.prefix).filter(|tail| tail.is_in_cut);
-            tail.zip(view.as_ref())
-                .is_some_and(|(tail, view)| tail.log_start < view.state.log_start.min(tail.end))
+            let Some((tail, view)) = tail.zip(view.as_ref()) else { return false };
+            // A tick keeps an expired segment that retention has not rolled yet.
+            let first = tail.segments.first().filter(|first| first.end <= tail.log_start);
+            tail.log_start < view.state.log_start.min(tail.end)
+                || first.is_some_and(|first| first.base < view.state.local_start)
         };
         self.catalogue_without_deleted().is_some() || self.partitions().iter().any(has_expired)
     }

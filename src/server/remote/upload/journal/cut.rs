@@ -150,11 +150,11 @@ fn draft(
 fn expiry(cx: &UploadContext, candidate: Candidate, cut: LogCut) -> Option<Draft> {
     let (Candidate { partition, membership, .. }, head) = (candidate, cx.head.borrow());
     let tail = head.journal.tails.get(&partition.id.prefix).filter(|tail| tail.is_in_cut)?;
-    let log_start = cut.log_start.min(tail.end);
+    let log_start = cut.log_start.min(tail.end).max(tail.log_start);
     // A successor must not take a batch for stored that no tick has had.
     let is_ahead =
         cut.deleted.iter().flat_map(|it| &it.batches).any(|it| it.last_offset >= tail.end);
-    if membership != Membership::Inside || log_start <= tail.log_start || is_ahead {
+    if membership != Membership::Inside || is_ahead {
         return None;
     }
     let continued = cut.earlier.iter().find(|segment| segment.end > cut.log_start);
@@ -168,7 +168,13 @@ fn expiry(cx: &UploadContext, candidate: Candidate, cut: LogCut) -> Option<Draft
         extents: Vec::new(),
         deleted: cut.deleted.filter(|it| it.before > tail.deleted_before()),
     };
-    Some(Draft { partition, change, has_unwritten: false, is_direct: cut.is_direct })
+    let is_direct = cut.is_direct;
+    (!tail.includes(&change)).then_some(Draft {
+        partition,
+        change,
+        has_unwritten: false,
+        is_direct,
+    })
 }
 
 /// Adds the cut's new bytes. If the files do not continue the copy, the log stays excluded, and
