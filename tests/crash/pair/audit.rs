@@ -17,7 +17,7 @@ use super::machine::Machine;
 use super::{DIRS, ID_MARK, Pair, TOPICS};
 use crate::support::simulated::{Connection, Patience, Server, files};
 
-/// What a partition has of each record, by its id.
+/// A stored log holds the records that a partition has served, by their ids.
 #[derive(Default)]
 struct StoredLog {
     offsets: BTreeMap<u64, i64>,

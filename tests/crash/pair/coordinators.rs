@@ -71,8 +71,8 @@ fn a_commit_that_is_retried_after_an_outage_keeps_no_abandoned_member_in_its_gro
     assert_eq!(heartbeat_after_late_commit(true), Code::UNKNOWN_MEMBER_ID);
 }
 
-/// It does so only if AddPartitionsToTxn or EndTxn fails, and sends the latter only after a request
-/// that has succeeded.
+/// librdkafka asks for a new id only if AddPartitionsToTxn or EndTxn fails, and sends EndTxn only
+/// after a request that has succeeded.
 #[test]
 fn a_transaction_that_begins_with_offsets_makes_librdkafka_ask_for_a_new_id_after_a_takeover() {
     let pair = &mut Pair::new(0);

@@ -101,6 +101,11 @@ impl RemoteSegment {
         });
         kinds.map(|kind| self.key(prefix, kind)).chain([prefix.chunks(self.upload)]).collect()
     }
+
+    /// Returns true if a listing of the bucket has all the segment's objects.
+    pub fn is_listed(&self, prefix: &PartitionPrefix, listing: &BTreeSet<&str>) -> bool {
+        self.keys(prefix).iter().all(|key| listing.contains(key.as_str()))
+    }
 }
 
 impl TailPiece {

@@ -19,6 +19,8 @@ pub(super) fn preview(partition: &mut OpenPartition, batches: &[u8]) -> Option<F
     partition.has_remote_acks().then_some(batch)
 }
 
+/// Returns true if a refused batch is a retry of one that the log has stored and forgotten.
+///
 /// Of the batches that are deleted, and of those in a snapshot of 0.5.0, a new owner knows only a
 /// producer's last one. But with `remote.acks` a takeover usually leaves several unacked. After
 /// OUT_OF_ORDER_SEQUENCE_NUMBER, Kafka's clients would send them again under a new epoch.

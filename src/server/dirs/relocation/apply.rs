@@ -210,9 +210,9 @@ impl Relocation {
         }
         let staying = Vec::from_iter(self.members.staying().map(|one| one.path.clone()));
         let dirs = Vec::from_iter(staying.iter().map(PathBuf::as_path));
-        let leaving = self.members.all.iter().filter(|one| one.is_leaving);
-        let leaving = Vec::from_iter(leaving.map(|one| one.path.as_path()));
         if !self.removed.is_empty() {
+            let leaving = self.members.all.iter().filter(|one| one.is_leaving);
+            let leaving = Vec::from_iter(leaving.map(|one| one.path.as_path()));
             ProducerIds::carry_over(b, &dirs, &leaving).map_err(text)?;
         }
         let (source, file) = (&self.members.file_dir, &mut self.members.file);

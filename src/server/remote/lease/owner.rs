@@ -80,7 +80,7 @@ pub(super) struct RollCall {
     pub is_copy_stuck: bool,
 }
 
-/// What an attempt is to write.
+/// The terms are the contents of the lease that the next attempt writes.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) struct LeaseTerms {
     pub state: LeaseState,

@@ -52,8 +52,8 @@ pub(super) fn has_coordinator(state: &BucketState) -> bool {
     })
 }
 
-pub(crate) fn has_remote_acks(topic: &RootTopic) -> bool {
-    topic.settings.get("remote.acks").is_some_and(|it| it == "true")
+pub(crate) fn has_remote_acks(settings: &BTreeMap<String, String>) -> bool {
+    settings.get("remote.acks").is_some_and(|it| it == "true")
 }
 
 /// Returns true for the names that a replica creates in a partition's directory.

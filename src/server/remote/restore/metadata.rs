@@ -65,7 +65,7 @@ pub(super) fn write_logs(
     let mut partial_topics = Vec::new();
     for topic in &state.root.topics {
         let (mut partitions, outside_before) = (Vec::new(), report.outside_cut);
-        let has_remote_acks = has_remote_acks(topic);
+        let has_remote_acks = has_remote_acks(&topic.settings);
         for prefix in (0..topic.partitions.len() as u32).map(|index| topic.prefix(index)) {
             let (manifest, tail) = (view.manifest(&prefix)?, state.journal.tails.get(&prefix));
             let (log, is_in_cut) = (replica.log(&prefix), tail.is_some_and(|tail| tail.is_in_cut));

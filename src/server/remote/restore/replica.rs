@@ -1,8 +1,9 @@
-//! The data directories that follow a bucket. Each update downloads only what they lack.
+//! A replica is a set of data directories that follow a bucket. Each update downloads only what
+//! they lack.
 //!
-//! What they have is known only in memory, and nothing in them counts before the restore has
-//! finished. So an update may fail at any request and be repeated, but a new process starts from
-//! nothing.
+//! The replica's progress is known only in memory, and its files do not count before the restore
+//! has finished. So an update may fail at any request and be repeated, but a new process starts
+//! from nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

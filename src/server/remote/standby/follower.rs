@@ -195,7 +195,9 @@ impl<'a> Follower<'a> {
             )));
         }
         let lagging = head.root.topics.iter().filter(|topic| {
-            !head.is_handed_over() && !is_internal_topic(&topic.name) && !has_remote_acks(topic)
+            !head.is_handed_over()
+                && !is_internal_topic(&topic.name)
+                && !has_remote_acks(&topic.settings)
         });
         let Some(topics) = listed(&Vec::from_iter(lagging.map(|topic| topic.name.clone()))) else {
             return Ok(());

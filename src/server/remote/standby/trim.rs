@@ -21,7 +21,7 @@ use crate::server::remote::restore::has_remote_acks;
 use crate::server::remote::store::{Store, StoreError};
 use crate::server::topic_file::{TopicFile, absolute};
 
-/// What a replaced owner knows of its successor, and of its own topics.
+/// A succession holds the facts by which a replaced owner decides which records to keep.
 pub(super) struct Succession {
     head: BucketState,
     /// The leader epoch with which this server has owned the bucket.
@@ -50,12 +50,11 @@ impl Succession {
         let mut compacted_topics = BTreeSet::from_iter(compacted.map(|topic| topic.name.clone()));
         let last_root = committer.last_sent_root().into_iter().flat_map(|it| &it.root.topics);
         let with_remote_acks: HashSet<_> =
-            last_root.filter(|topic| has_remote_acks(topic)).map(|topic| &topic.id).collect();
+            last_root.filter(|it| has_remote_acks(&it.settings)).map(|it| &it.id).collect();
         let mut remote_acks_topics = BTreeSet::new();
         for topic in &own.topics {
             let settings = topic_defaults.resolve_lenient(&topic.configs).to_restore();
-            let has_them = settings.get("remote.acks").is_some_and(|it| it == "true");
-            if has_them && with_remote_acks.contains(&topic.id) {
+            if has_remote_acks(&settings) && with_remote_acks.contains(&topic.id) {
                 remote_acks_topics.insert(topic.name.clone());
             }
             compacted_topics.extend(compacts(&settings).then(|| topic.name.clone()));
@@ -150,12 +149,12 @@ async fn find_missing(
     view.refresh(store).await?;
     let copies = view.manifests.values().flat_map(|stored| &stored.manifest);
     let before: HashSet<_> = copies.flat_map(|copy| copy.uploads()).collect();
-    let listed: HashSet<_> = store.list("").await?.into_iter().map(|object| object.key).collect();
+    let listed = store.list("").await?;
+    let listed = BTreeSet::from_iter(listed.iter().map(|object| object.key.as_str()));
     view.refresh(store).await?;
     let missing = view.manifests.iter().filter_map(|(prefix, stored)| {
         let is_missing = |segment: &&RemoteSegment| {
-            before.contains(&segment.upload)
-                && !segment.keys(prefix).iter().all(|key| listed.contains(key))
+            before.contains(&segment.upload) && !segment.is_listed(prefix, &listed)
         };
         let offsets = match stored.manifest.as_ref().map(|copy| copy.segments.iter()) {
             Ok(all) => all.clone().find(is_missing)?.base..all.clone().rfind(is_missing)?.end,

@@ -1,7 +1,7 @@
 //! Deletes the objects that no committed root needs, after a grace period for those who still read
 //! an earlier one. It has its own task, so a slow listing delays neither ticks nor commits.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
@@ -80,7 +80,7 @@ impl Deletions<'_> {
         let copies = self.cx.partitions().into_iter().filter_map(|it| Some((it.committed()?, it)));
         let copies = Vec::from_iter(copies);
         let listed = self.cx.transfers.store().list("").await?;
-        let present = HashSet::from_iter(listed.iter().map(|object| object.key.as_str()));
+        let present = BTreeSet::from_iter(listed.iter().map(|object| object.key.as_str()));
         copies.iter().for_each(|(copy, partition)| note_missing(partition, copy, &present));
         // A standby's probe may still be running, and a deletion would falsify it.
         let keys = listed.into_iter().map(|object| object.key);
@@ -92,12 +92,11 @@ impl Deletions<'_> {
     }
 }
 
-/// The next job uploads these segments again, if the disk still has them.
-fn note_missing(partition: &Tracked, copy: &Manifest, present: &HashSet<&str>) {
+/// Marks the segments that the bucket has lost. The next job uploads those that the disk has.
+fn note_missing(partition: &Tracked, copy: &Manifest, present: &BTreeSet<&str>) {
     let id = &partition.id;
-    let missing = Vec::from_iter(copy.segments.iter().filter(|segment| {
-        !segment.keys(&id.prefix).iter().all(|key| present.contains(key.as_str()))
-    }));
+    let missing =
+        Vec::from_iter(copy.segments.iter().filter(|it| !it.is_listed(&id.prefix, present)));
     if let Some(first) = missing.first() {
         tracing::error!(
             "{}-{}: the bucket has lost objects of {} segments, from offset {} on. Those that are \

@@ -269,8 +269,7 @@ async fn run(
     }
     let loss = drained.err().map_or(String::new(), |error| format!("; {error}"));
     Err(format!(
-        "another server has taken {} over{loss}. Start this server again: it becomes the standby \
-         if it has been replaced",
+        "another server has taken {} over{loss}. Start this server again: it becomes the standby",
         cx.url
     ))
 }
