@@ -69,9 +69,10 @@ pub(crate) enum FileCall {
     Hold(std::sync::mpsc::Receiver<()>),
 }
 
-/// The iovecs of a write that runs on a worker thread.
+/// The iovecs of a write that runs on a worker thread. Those of a journal commit need no
+/// allocation.
 #[derive(Debug)]
-pub(crate) struct WriteIovecs(Vec<libc::iovec>);
+pub(crate) struct WriteIovecs(smallvec::SmallVec<[libc::iovec; 4]>);
 
 // SAFETY: the pointers refer to the op's buffers, which are immutable while it is in flight. The
 // engine keeps the op until the call has returned: it cancels only calls that have not started, and
@@ -124,9 +125,8 @@ impl FileCall {
             Op::Truncate { file, len } => FileCall::Truncate { fd: files.fd(file)?, len },
             Op::Allocate { file, pos, len } => FileCall::Allocate { fd: files.fd(file)?, pos, len },
             Op::Write { file, pos, ref bufs, how } => {
-                let mut iovecs = Vec::new();
-                sys::gather(bufs, &mut iovecs);
-                FileCall::Write { fd: files.fd(file)?, iovecs: WriteIovecs(iovecs), pos, how }
+                let iovecs = WriteIovecs(sys::iovecs(bufs).collect());
+                FileCall::Write { fd: files.fd(file)?, iovecs, pos, how }
             }
             Op::Len { file } => FileCall::Len(files.fd(file)?),
             Op::SyncDir { ref path } => FileCall::SyncDir(path.clone()),
