@@ -1,18 +1,22 @@
-//! Adds the conditions of a run to its report: the cores that it used, and the limits that cut it
-//! short.
+//! Adds the conditions of a run to its report: the cores that it used, a drive that changed or fell
+//! behind, and the limits that cut it short.
 
 use super::RunResults;
 use crate::harness::testbed::Testbed;
-use crate::harness::workload::Workload;
+use crate::harness::workload::{Case, Workload};
 use crate::machine::placement::Placement;
 use crate::report::RunReport;
+use crate::report::data::Estimate;
 use crate::sys;
-use crate::text::{counted, duration, size};
+use crate::text::{counted, duration, rounded, size};
 use crate::trials::Trial;
 use crate::trials::scheduler::TrialPlan;
 
 /// A trial that its limit cuts to less than this, and than a tenth of its time, is no result.
 const MEANINGFUL_S: f64 = 0.1;
+/// The drive has changed if its bandwidth, or its sync time, differs by more than this factor.
+const SPEED_CHANGED: f64 = 1.5;
+const SYNC_CHANGED: f64 = 2.5;
 const LIMITS: &str = "--max-write or the free space";
 
 fn is_cut(trial: &Trial, trial_bytes: u64) -> bool {
@@ -36,6 +40,9 @@ fn ended_early(run: &RunResults<'_>, trial_bytes: u64) -> Option<String> {
     let cut = run.trials.iter().filter(|it| is_cut(it, trial_bytes) || sys::is_halted());
     let seconds = cut.map(|trial| trial.row.seconds).reduce(f64::min).map(duration);
     Some(match &run.experiment.plan.cases[..] {
+        _ if run.experiment.is_stepped => {
+            sys::is_halted().then(|| format!("The run ended early: {LIMITS} was used up."))?
+        }
         [only] if only.case.workload.mixed().is_some() => return None,
         [only] => {
             let wanted = duration(only.span.seconds);
@@ -44,6 +51,48 @@ fn ended_early(run: &RunResults<'_>, trial_bytes: u64) -> Option<String> {
         _ if sys::is_halted() => format!("The run ended early: {LIMITS} was used up."),
         _ => format!("{LIMITS} cut trials to as little as {}.", seconds?),
     })
+}
+
+/// Says that the drive's own bandwidth or sync time has changed from one measurement to another.
+fn drive_changed(run: &RunResults<'_>) -> Option<String> {
+    let alone = run.searched.iter().chain(run.trials).filter(
+        |trial| matches!(&trial.case.workload, Workload::Ceiling(it) if it.shows_write_bandwidth()),
+    );
+    let speeds = alone.filter(|it| it.row.is_valid()).map(|it| it.row.rate() / 1e6);
+    let is_local = |it: &&Trial| it.case.workload.target().is_none_or(|it| it.is_managed());
+    let syncs = run.trials.iter().filter(is_local).map(|it| it.row.sentinel_us / 1e3);
+    let part = |all: Option<Estimate>, factor: f64, what: &str, unit: &str| {
+        let all = all.filter(|all| all.high > all.low * factor)?;
+        Some(format!("{what} {}-{} {unit}", rounded(all.low), rounded(all.high)))
+    };
+    let parts = [
+        part(Estimate::median(speeds), SPEED_CHANGED, "it wrote", "MB/s"),
+        part(Estimate::median(syncs.filter(|ms| *ms > 0.0)), SYNC_CHANGED, "a sync took", "ms"),
+    ];
+    let parts = parts.into_iter().flatten().reduce(|one, other| format!("{one}, {other}"))?;
+    Some(format!("The drive changed in the run: {parts}."))
+}
+
+/// Names the row that has outrun the drive most, because its rate cannot last.
+fn outran_drive(run: &RunResults<'_>) -> Option<String> {
+    let trials = run.trial_set();
+    let rates = |case: &Case| {
+        (!trials.keeps_drive_pace(case)).then_some(())?;
+        let acked = trials.median(case, |row| Some(row.rate() / 1e6))?;
+        Some((
+            case.title(),
+            acked,
+            trials.median(case, |row| Some(row.sustained().bytes_per_s / 1e6))?,
+        ))
+    };
+    let cases = run.experiment.plan.cases.iter().filter(|_| !run.experiment.pays_write_back);
+    let all = cases.filter_map(|planned| rates(&planned.case));
+    let (name, acked, sustained) = all.max_by(|a, b| (a.1 / a.2).total_cmp(&(b.1 / b.2)))?;
+    Some(format!(
+        "'{name}' had {} MB/s into the page cache, but the drive sustains only {} of them.",
+        rounded(acked),
+        rounded(sustained)
+    ))
 }
 
 pub fn add(report: &mut RunReport, testbed: &mut Testbed, run: &RunResults<'_>, trial_bytes: u64) {
@@ -68,6 +117,8 @@ pub fn add(report: &mut RunReport, testbed: &mut Testbed, run: &RunResults<'_>, 
     let dirs = testbed.device.dirs.len();
     let warnings = [
         report.disturbed.take(),
+        drive_changed(run),
+        outran_drive(run),
         shared.map(|why| format!("Oversubscribed: {why}.")),
         idle.map(|(trial, placement)| {
             let partitions = counted(trial.case.workload.partitions(), "partition");

@@ -95,13 +95,13 @@ impl LimitArgs {
 #[derive(Args, Clone, Debug, Default)]
 pub struct TimeArgs {
     /// Time for the run; it ends earlier once it is decided, and later only if one trial of each
-    /// case does not fit [default: 60s; 90s for flush and hotcold; 120s for tls and transactions]
+    /// case does not fit [default: 60s; 5min for flush and hotcold; 120s for tls and transactions]
     #[arg(long, value_parser = parse_budget, value_name = "TIME")]
     pub budget: Option<f64>,
     /// Number of trials for everything that is compared, instead of a budget
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1000))]
     pub rounds: Option<u32>,
-    /// Seconds of load in a trial [default: 1]
+    /// Seconds of load in a trial [default: 1; 2 for hotcold; for a step of flush, what fits]
     #[arg(long, value_parser = parse_seconds)]
     pub seconds: Option<f64>,
 }

@@ -25,7 +25,7 @@ pub mod validation;
 mod values;
 pub mod workloads;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use serde_json::Value;
@@ -35,7 +35,10 @@ use crate::harness::scratch_dir::{in_scratch_dirs, usable_space, with_data_dirs}
 use crate::harness::testbed::{Testbed, TestbedConfig};
 use crate::harness::threads::ThreadArgs;
 use crate::harness::workload::{Case, Workload};
+use crate::load::address::resolve;
 use crate::load::mixed::CHECK_FAILED;
+use crate::machine::listener;
+use crate::output::result_dir::RunIdentity;
 use crate::output::summary::{PairResult, RunSummary};
 use crate::output::{print_result, result_dir};
 use crate::report::RunReport;
@@ -44,7 +47,7 @@ use crate::sys;
 use crate::text::{percent, rounded, size};
 use crate::trials::Trial;
 use crate::trials::scheduler::{BlockRunner, PlannedCase, Recheck, RunSchedule, TrialPlan};
-use crate::trials::search::{SEARCH_BLOCK, SIZING, Search};
+use crate::trials::search::{SEARCH_BLOCK, Search};
 use crate::trials::trial_set::TrialSet;
 use flags::{CommonArgs, EngineArg, LimitArgs, TimeArgs};
 use sizing::Hardware;
@@ -52,7 +55,6 @@ use sizing::Hardware;
 const BUDGET_S: f64 = 60.0;
 /// Seconds of the budget reserved for stopping servers, removing files and writing the report.
 const END_S: f64 = 1.5;
-const SEARCH_SHARE: f64 = 0.45;
 const TRIAL_OVERHEAD_S: f64 = 0.2;
 /// Maximum bytes of memory that are kept resident for the page cache between trials.
 const PAGE_RESERVE_MAX: u64 = 256 << 20;
@@ -81,6 +83,10 @@ pub struct Experiment {
     pub replan: Option<Box<dyn Fn(Hardware) -> TrialPlan>>,
     /// Completes `plan` by trials before the first block.
     pub search: Option<Box<Strategy>>,
+    /// True if `search` runs all trials. The plan's spans are then each case's time in a block.
+    pub is_stepped: bool,
+    /// True if the report's rates include the write-back, so that they need no warning.
+    pub pays_write_back: bool,
     /// Raises the default of `--max-write`.
     pub usual_writes: u64,
 }
@@ -91,6 +97,7 @@ type Strategy = dyn FnOnce(&mut Search<'_>, &mut TrialPlan, Hardware);
 pub struct RunResults<'a> {
     pub experiment: &'a Experiment,
     pub trials: &'a [Trial],
+    /// The trials of the search, and those that measured the drives before it.
     pub searched: &'a [Trial],
     pub seconds: f64,
     /// The size to which larger logs were cut.
@@ -144,19 +151,16 @@ pub fn run_experiment(
     let targets = experiment.plan.cases.iter().filter_map(|it| it.case.workload.target());
     let parents = with_data_dirs(&common.dir, targets)?;
     in_scratch_dirs(&parents, common.keep, |dirs| {
-        let cases = experiment.plan.cases.iter().map(|planned| &planned.case);
-        let is_open = experiment.search.is_some() || experiment.replan.is_some();
-        let out = common.out.as_deref();
-        let earlier = out.map(|out| result_dir::create_or_resume(out, cases.collect(), is_open));
-        let (searched, earlier): (Vec<Trial>, _) = (earlier.transpose()?.into_iter().flatten())
-            .partition(|trial| trial.row.block == SEARCH_BLOCK);
         let mut testbed = open(&mut experiment, dirs, common, limits.max_write)?;
+        let out = common.out.as_deref();
+        let earlier = out.map_or(Ok(Vec::new()), |out| resume(out, &experiment, &testbed))?;
         let mut keep = |trial: &Trial| out.map_or(Ok(()), |out| result_dir::append(out, trial));
-        let deadline = experiment.schedule.budget.map(|time| began + time.mul_f64(SEARCH_SHARE));
-        let mut search = Search::new(&mut testbed, deadline, searched, &mut keep);
+        let budget = experiment.schedule.budget;
+        let mut search = Search::new(&mut testbed, began, budget, earlier, &mut keep);
         prepare(&mut experiment, &mut search, common, limits.max_write);
-        let mut searched = search.into_trials().map_err(|error| error.to_string())?;
-        searched.retain(|trial| trial.case.name != SIZING);
+        let so_far = search.into_trials().map_err(|error| error.to_string())?;
+        let (searched, earlier): (Vec<Trial>, _) =
+            so_far.into_iter().partition(|trial| trial.row.block == SEARCH_BLOCK);
         let trial_bytes =
             sizing::trial_share(&experiment, testbed.limits, testbed.bytes_for_trials());
         let cases = experiment.plan.cases.iter_mut();
@@ -164,8 +168,9 @@ pub fn run_experiment(
             planned.span.bytes_max = planned.span.bytes_max.min(trial_bytes);
         }
         let end = Duration::from_secs_f64(END_S);
-        let budget = experiment.schedule.budget.map(|budget| budget.saturating_sub(end));
-        let schedule = RunSchedule { budget, ..experiment.schedule };
+        let budget = budget.map(|budget| budget.saturating_sub(end));
+        let blocks = if experiment.is_stepped { 0 } else { experiment.schedule.blocks };
+        let schedule = RunSchedule { budget, blocks, ..experiment.schedule };
         let runner = BlockRunner::new(&mut testbed, &experiment.plan, schedule, began, earlier);
         let trials = runner.run(experiment.recheck.as_deref(), keep);
         let mut trials = trials.map_err(|error| error.to_string())?;
@@ -183,6 +188,9 @@ pub fn run_experiment(
         };
         let mut output = make(&run);
         output.report.shorten();
+        if output.report.data.0.is_empty() {
+            output.report.data = values::data(run.trial_set());
+        }
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         output.report.disturbed =
             noise_warnings(&trials, cores, testbed.env.no_disk(), experiment.shows_stalls);
@@ -191,6 +199,14 @@ pub fn run_experiment(
         ended.map_err(|error| format!("cleaning up: {error}"))?;
         exit_status(&testbed, &run, common.smoke)
     })
+}
+
+/// Returns the trials of an interrupted run in the directory of `--out`, or creates that.
+fn resume(out: &Path, experiment: &Experiment, testbed: &Testbed) -> Result<Vec<Trial>, String> {
+    let is_fixed = experiment.search.is_none() && experiment.replan.is_none();
+    let cases = experiment.plan.cases.iter().map(|planned| &planned.case);
+    let identity = RunIdentity::new(&experiment.name, &testbed.env);
+    result_dir::create_or_resume(out, &identity, is_fixed.then(|| cases.collect()))
 }
 
 /// Measures the drives, fits the experiment to them, says what it will do, and runs its search.
@@ -255,6 +271,11 @@ fn open(
         limits,
     };
     let mut testbed = Testbed::open(dirs, settings)?;
+    let running = cases.iter().map(|it| it.case.workload.target()?.running_address());
+    if let Some(addresses) = running.collect::<Option<Vec<_>>>() {
+        let is_local = |name| resolve(name).is_ok_and(|addr| listener::is_local(addr.ip()));
+        testbed.env.note_running_servers(addresses.into_iter().all(is_local));
+    }
     testbed.observe_idle(Duration::from_millis(if common.smoke { 50 } else { 300 }));
     Ok(testbed)
 }

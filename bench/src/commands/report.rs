@@ -13,8 +13,9 @@ use crate::output::result_dir::{
 };
 use crate::output::summary::RunSummary;
 use crate::output::{print, terminal};
-use crate::report::{ReportTable, RunReport, Sentence};
-use crate::text::at_path;
+use crate::report::data::Estimate;
+use crate::report::{ReportTable, RunReport, Sentence, TableCell, TableColumn, TableRow};
+use crate::text::{at_path, factor, rounded};
 use crate::trials::Trial;
 
 #[derive(Args, Clone, Debug)]
@@ -43,12 +44,8 @@ pub fn main(flags: &ReportArgs) -> Result<(), String> {
     }
     let out = flags.out.as_ref().ok_or("several results need --out FILE, the page to write")?;
     let names = names(&flags.dirs);
-    let lacks_trials =
-        |(_, trials): &(_, Vec<Trial>)| trials.iter().all(|it| it.row.timeline.is_some());
-    let stored = runs.iter().any(lacks_trials).then(|| join_reports(&names, &runs));
-    let differences = differences(&runs);
+    let (mut report, differences) = (join_reports(&names, &runs), differences(&runs));
     let (summary, trials) = side_by_side(&names, runs);
-    let mut report = stored.unwrap_or_else(|| build(&summary, &trials));
     report.sentences.insert(0, Sentence::new("Different runs, at different times", DIFFERENT));
     report
         .sentences
@@ -57,8 +54,8 @@ pub fn main(flags: &ReportArgs) -> Result<(), String> {
     print(&format!("{}{}\n", terminal::render(&report), out.display()))
 }
 
-const DIFFERENT: &str = "do not rely on a difference between them. To be sure, measure both in \
-                         one run, with ringlog-bench compare.";
+const DIFFERENT: &str = "no ratio has a confidence interval, so rely only on one that lies \
+                         beyond the ranges in parentheses.";
 
 /// Writes the page, and its charts beside it unless they would replace those of another result than
 /// `own`.
@@ -132,25 +129,20 @@ fn differences(runs: &[(RunSummary, Vec<Trial>)]) -> String {
     if all.is_empty() { "nothing that was recorded.".into() } else { all.join("; ") + "." }
 }
 
-/// Puts the finished reports one after the other, and their tables into one if they are alike.
+/// Puts the answers one after the other, and their numbers into one table.
 fn join_reports(names: &[String], runs: &[(RunSummary, Vec<Trial>)]) -> RunReport {
-    let (mut whole, mut numbered) = (RunReport::default(), Vec::new());
-    for (name, (summary, trials)) in names.iter().zip(runs) {
-        let RunReport { disturbed, asked, sentences, mut table, mut charts, .. } =
-            build(summary, trials);
+    let reports: Vec<RunReport> =
+        runs.iter().map(|(summary, trials)| build(summary, trials)).collect();
+    let mut whole = RunReport { table: compared(names, &reports), ..RunReport::default() };
+    let mut numbered = Vec::new();
+    for (name, RunReport { disturbed, asked, sentences, mut charts, .. }) in
+        names.iter().zip(reports)
+    {
         let lines = disturbed.into_iter().chain(sentences.iter().take(3).map(terminal::line));
         whole
             .sentences
             .push(Sentence::new(format!("'{name}'"), lines.collect::<Vec<_>>().join(" ")));
         whole.method.push(format!("'{name}': {asked}"));
-        table.entries.iter_mut().for_each(|entry| entry.name += &format!(" ({name})"));
-        if whole.table.entries.is_empty() {
-            whole.table = ReportTable { title: "All rows".into(), ..table };
-        } else if whole.table.columns == table.columns {
-            whole.table.entries.extend(table.entries);
-        } else {
-            whole.asked += &format!("The table leaves out '{name}', which has other columns. ");
-        }
         charts.iter_mut().for_each(|chart| *chart.title_mut() += &format!(" ({name})"));
         numbered.extend(charts.into_iter().enumerate());
     }
@@ -158,6 +150,52 @@ fn join_reports(names: &[String], runs: &[(RunSummary, Vec<Trial>)]) -> RunRepor
     numbered.sort_by_key(|(number, _)| *number);
     whole.charts = numbered.into_iter().map(|(_, chart)| chart).collect();
     whole
+}
+
+/// Shows each value once, for every result, and its ratio to that of the first one.
+fn compared(names: &[String], reports: &[RunReport]) -> ReportTable {
+    let has_data = reports.iter().all(|report| !report.data.0.is_empty());
+    let values = |report: &RunReport| -> Vec<(String, Estimate)> {
+        // The lags depend on the machine's memory, so only their charts can be compared.
+        let points = report.data.0.iter().filter(|it| it.subject.lag_gb.is_none());
+        if has_data {
+            points.map(|it| (it.name(), it.estimate)).collect()
+        } else {
+            cells(&report.table)
+        }
+    };
+    let (all, mut entries) = (Vec::from_iter(reports.iter().map(values)), Vec::new());
+    for (name, _) in all.iter().flatten() {
+        if entries.iter().any(|entry: &TableRow| entry.name == *name) {
+            continue;
+        }
+        let own = all.iter().map(|values| values.iter().find(|it| it.0 == *name).map(|it| it.1));
+        let own: Vec<Option<Estimate>> = own.collect();
+        let first = own[0].map(|it| it.value).filter(|value| *value > 0.0);
+        let ratios = own[1..].iter().map(|it| Some(factor(it.as_ref()?.value / first?)));
+        let texts = own.iter().map(|it| it.map(|it| it.text(rounded, ""))).chain(ratios);
+        let cells = texts.map(|text| TableCell::new(text.unwrap_or("-".into())));
+        entries.push(TableRow::new(name, cells.collect()));
+    }
+    let ratios = names[1..].iter().map(|name| format!("{name}/{}", names[0]));
+    let columns = names.iter().cloned().chain(ratios).map(|title| TableColumn::new(&title));
+    ReportTable { title: "All rows".into(), of: "row".into(), columns: columns.collect(), entries }
+}
+
+/// The numbers with which a table's cells begin. A result from before 0.6.0 has no other data.
+fn cells(table: &ReportTable) -> Vec<(String, Estimate)> {
+    let number = |cell: &TableCell| {
+        let digits =
+            cell.text.split(|it: char| !it.is_ascii_digit() && !".,".contains(it)).next()?;
+        digits.replace(',', "").parse::<f64>().ok()
+    };
+    let of_entry = |entry: &TableRow| {
+        let named = |(column, cell): (&TableColumn, _)| {
+            Some((format!("{}: {}", entry.name, column.title), number(cell)?.into()))
+        };
+        Vec::from_iter(table.columns.iter().zip(&entry.cells).filter_map(named))
+    };
+    table.entries.iter().flat_map(of_entry).collect()
 }
 
 /// Merges the trials of several runs, and appends the run's name to each case.

@@ -3,12 +3,14 @@
 use super::Experiment;
 use crate::harness::testbed::{RunLimits, Testbed, TrialSpan};
 use crate::harness::workload::{Case, Workload};
-use crate::machine::device::meminfo_bytes;
+use crate::machine::memory::available_bytes;
 use crate::machine::placement::{SHARDS_MAX, default_shards};
 use crate::trials::scheduler::{PlannedCase, TrialPlan};
 use crate::trials::search::{SIZING, Search};
 
 const SIZING_S: f64 = 0.4;
+/// The flags of the ceiling that shows the drives' write bandwidth.
+pub const LARGE_WRITES: &str = "--of dsync --record 65536 --batch 16 --connections 1 --window 16";
 /// The default of `--max-write` is at least this.
 const WRITES_USUAL: u64 = 16 << 30;
 /// The same with `--rounds`, which may take much longer.
@@ -19,7 +21,7 @@ pub const FULL_SPEED_MAX_S: f64 = 3600.0;
 const BLOCKS_EXPECTED: f64 = 12.0;
 /// The logs that are written for reading may take this share of `--max-write` and of the space,
 /// or less if closed loops need bytes too.
-const LOGS_SHARE: f64 = 0.6;
+pub const LOGS_SHARE: f64 = 0.6;
 const LOGS_SHARE_BESIDE_APPENDS: f64 = 0.25;
 /// The bytes per second that a shard usually moves, and that no thread exceeds.
 const SHARD_RATE: u64 = 1_000_000_000;
@@ -48,14 +50,13 @@ pub struct Hardware {
 impl Hardware {
     pub fn of(testbed: &Testbed, shards: Option<u32>, is_smoke: bool) -> Self {
         let (topology, device) = (&testbed.topology, &testbed.device);
-        let meminfo = std::fs::read_to_string("/proc/meminfo").unwrap_or_default();
         Self {
             cpus: topology.quota.unwrap_or(topology.cpus.len()) as u32,
             shards: shards.unwrap_or(default_shards(topology) as u32),
             dirs: device.dirs.len() as u32,
             drives: device.drives.len() as u32,
             space: testbed.space,
-            memory: meminfo_bytes(&meminfo, "MemAvailable").map_or(u64::MAX, |bytes| bytes / 2),
+            memory: available_bytes().map_or(u64::MAX, |bytes| bytes / 2),
             is_smoke,
             ..Self::default()
         }
@@ -70,7 +71,8 @@ impl Hardware {
             Some(_) => it.rate().is_none(),
             None => it.is_closed_append() && most > usual_writes(experiment) as f64,
         });
-        if self.is_smoke || (is_limited || !is_needed) && experiment.replan.is_none() {
+        let is_sized = experiment.replan.is_some() || experiment.is_stepped;
+        if self.is_smoke || (is_limited || !is_needed) && !is_sized {
             return;
         }
         let bytes_max = search.testbed().bytes_left().min(self.space) / 16;
@@ -80,7 +82,7 @@ impl Hardware {
             let case = Case::parse(SIZING, &format!("ceiling --threads {jobs} {words}"), None);
             search.trial(&case, &span).map_or(0, |trial| trial.row.rate() as u64)
         };
-        self.write_rate = rate("--of dsync --record 65536 --batch 16 --connections 1 --window 16");
+        self.write_rate = rate(LARGE_WRITES);
         self.read_rate = rate(&format!("--of read --depth 16 --log {log}"));
     }
 
@@ -103,6 +105,11 @@ impl Hardware {
     /// The shards that usually suffice for this many bytes per second.
     pub fn shards_for(self, rate: u64) -> u32 {
         (rate.div_ceil(SHARD_RATE).next_power_of_two() as u32).min(self.shards).max(1)
+    }
+
+    /// The bytes per second at which so many threads usually write a log.
+    pub fn fill_rate(self, threads: u32) -> u64 {
+        self.write_rate.min(u64::from(threads.min(self.shards).max(1)) * SHARD_RATE)
     }
 
     /// A log that so many threads need more than a second to read from the drives.
@@ -147,7 +154,7 @@ pub fn fit(experiment: &mut Experiment, hardware: Hardware, asked: Option<u64>) 
     // Retention bounds the space of a mixed load. The records of short trials can be deleted.
     let is_mixed = plan.cases.iter().any(|planned| planned.case.workload.mixed().is_some());
     let is_short = write_rate > 0 && write_rate as f64 * open_s <= (space / 2) as f64;
-    let is_deleted = is_short && plan.cases.len() > 1;
+    let is_deleted = is_short && plan.cases.len() > 1 || experiment.is_stepped;
     let logs = log_sizes(plan);
     let total = |bytes_max: u64| logs.iter().map(|log| bytes_max.min(*log)).sum::<u64>();
     let for_logs = (total(needed) as f64 / LOGS_SHARE_BESIDE_APPENDS) as u64;

@@ -1,8 +1,12 @@
 //! Reads a row's metrics from its trials. Sentences, tables and charts all take their values from
 //! here, so that they agree with each other.
 
+use std::cmp::Ordering;
+
 use crate::harness::workload::Case;
 use crate::metrics::row::Bottleneck;
+use crate::output::verbose::cases;
+use crate::report::data::{CPU_TIME, DataTable, Estimate, Quantity, Subject};
 use crate::report::ratio::{Ratio, noun, unit};
 use crate::report::{Bar, BarChart, ChartLine, LineChart, Sentence, TableCell};
 use crate::text::precise;
@@ -11,6 +15,7 @@ use crate::trials::trial_set::TrialSet;
 
 /// Maximum rows that a sentence about missing results names.
 const NAMES_MAX: usize = 3;
+const WITH_WRITE_BACK: Quantity = Quantity { metric: "throughput with write-back", unit: "MB/s" };
 
 pub const INCONCLUSIVE_LEGEND: &str = "'?': inconclusive.";
 /// Explains how the values of a table and their confidence intervals were computed.
@@ -30,6 +35,42 @@ pub fn value(trials: TrialSet<'_>, case: &Case, metric: Metric) -> Option<f64> {
         _ => trials.median(case, |row| metric.of(row)),
     };
     value.filter(|value| *value > 0.0)
+}
+
+/// [`value`], with the range of the single trials.
+pub fn estimate(trials: TrialSet<'_>, case: &Case, metric: Metric) -> Option<Estimate> {
+    let each = trials.valid(case).into_iter().map(|trial| TrialSet(std::slice::from_ref(trial)));
+    let each = each.filter_map(|one| value(one, case, metric));
+    Some(Estimate::new(value(trials, case, metric)?, each))
+}
+
+pub fn quantity(metric: Metric) -> Quantity {
+    let name = if metric == Metric::Cpu { CPU_TIME.metric } else { metric.name() };
+    Quantity { metric: name, unit: unit(metric) }
+}
+
+/// Every metric of every case, for a command that has no table of data of its own.
+pub fn data(trials: TrialSet<'_>) -> DataTable {
+    use Metric::{CatchingUp, Cpu, FirstAck, FirstRecord, P50, P99, Throughput};
+    let (mut data, mut cases) = (DataTable::default(), cases(trials.0));
+    cases.sort_by(|a, b| {
+        (&a.name, a.workload.rate())
+            .partial_cmp(&(&b.name, b.workload.rate()))
+            .unwrap_or(Ordering::Equal)
+    });
+    for case in cases {
+        let subject = Subject::new(&case.name, case.workload.rate());
+        for metric in [Throughput, P50, P99, Cpu, CatchingUp, FirstAck, FirstRecord] {
+            data.add(&subject, quantity(metric), estimate(trials, case, metric));
+        }
+        let sustained = trials.valid(case).into_iter().filter_map(|trial| trial.row.sustained);
+        data.add(
+            &subject,
+            WITH_WRITE_BACK,
+            Estimate::median(sustained.map(|it| it.bytes_per_s / 1e6)),
+        );
+    }
+    data
 }
 
 /// A cell of a table, with a dash for a missing value.

@@ -35,6 +35,7 @@ use crate::load::open_loop::{Arrivals, OpenLoopPlan};
 use crate::load::records::RecordSpec;
 use crate::load::threads::{ThreadShare, in_parallel};
 use crate::load::transactions::TransactionPlan;
+use crate::machine::schedstat::shard_cpus;
 use crate::metrics::row::{DataPath, RawMetrics, RowKind, RowLabel, TrialRow};
 use crate::server::Servers;
 use crate::server::instance::BenchTopic;
@@ -53,7 +54,7 @@ impl From<ConnectionArgs> for Concurrency {
     }
 }
 
-pub fn label(case: &Case, block: u32) -> RowLabel {
+pub fn label(case: &Case, block: u32, loss: Option<Loss>) -> RowLabel {
     let (arm, work) = match &case.workload {
         Workload::Ceiling(ceiling) => (RowKind::Ceiling, ceiling.of.work()),
         _ => (RowKind::Server, DataPath::Served),
@@ -64,8 +65,7 @@ pub fn label(case: &Case, block: u32) -> RowLabel {
         Some(rate) => format!("{} {rate}", case.name),
         None => case.name.clone(),
     };
-    let loss = case.workload.target().map(|target| target.loss().words().to_string());
-    RowLabel { name, arm, work, block, setup, exposure: loss }
+    RowLabel { name, arm, work, block, setup, exposure: loss.map(|it| it.words().to_string()) }
 }
 
 /// The state that a case keeps between its trials.
@@ -123,6 +123,18 @@ impl FixturePool {
     /// programs. `None` if one of them cannot be seen.
     pub fn pids(&self) -> Option<Vec<u32>> {
         self.servers.pids()
+    }
+
+    /// The CPUs of the shards of a workload's server, if that was running already on this machine.
+    pub fn running_shard_cpus(&mut self, workload: &Workload) -> Vec<Option<usize>> {
+        let target = workload.target().filter(|target| !target.is_managed());
+        let pid = target.and_then(|target| self.servers.of(target).ok()?.pid());
+        pid.map(shard_cpus).unwrap_or_default()
+    }
+
+    /// The loss that a workload's topics allow, as far as it is known.
+    pub fn loss(&self, workload: &Workload) -> Option<Loss> {
+        self.servers.loss(workload.target()?)
     }
 
     /// Forgets crashed servers, and the logs that were on them. Returns true if there were any.
@@ -238,14 +250,15 @@ impl FixturePool {
                         ProduceMode::OpenLoop(plan, warm_up)
                     }
                 };
-                let (server, drains) = (self.servers.of(target)?, target.loss() > Loss::None);
-                let batches = batches::from_spec(records)?;
-                let topic = self.topic(target, *partitions, &batches)?;
-                let appends = ProduceDriver::new(server, topic, drains, load, *logins);
+                let topic = self.topic(target, *partitions, &batches::from_spec(records)?)?;
+                let server = self.servers.of(target)?;
+                let appends = ProduceDriver::new(server, topic, target, load, *logins);
                 Fixture::Produce(Box::new(appends))
             }
             Workload::Produce(row @ ProduceWorkload { mixed: Some(load), target, .. }) => {
-                Fixture::Produce(Box::new(flows::sustained(self.servers.of(target)?, row, load)?))
+                let first = self.topic(target, row.partitions, &flows::sample(&row.records)?)?;
+                let server = self.servers.of(target)?;
+                Fixture::Produce(Box::new(flows::sustained(server, first, row, load)?))
             }
             Workload::Fetch(row) if row.as_group => {
                 let backlog = self.log(ctx, &row.target, row.into())?;
@@ -255,7 +268,7 @@ impl FixturePool {
                     live: FlowPlan { reading: Reading::of(row.timed, row.cold), ..reader },
                     beside: None,
                     backlog: Some(backlog),
-                    is_cold: row.cold,
+                    is_cold: Some(row.cold),
                     is_compacted: false,
                     awaits_checkpoints: false,
                 };
@@ -348,7 +361,7 @@ impl FixturePool {
         target: &ServerSpec,
         old: BacklogSpec,
     ) -> io::Result<Rc<Backlog>> {
-        let key = target.server();
+        let key = if old.is_appended { target.clone() } else { target.server() };
         let known = self.logs.iter().find(|(other, same, _)| *other == key && *same == old);
         if let Some((.., log)) = known {
             return Ok(log.clone());
@@ -358,8 +371,8 @@ impl FixturePool {
             None => batches::build(LOG_BATCH_BYTES),
         };
 
-        let server = self.servers.of(target)?;
-        let log = Rc::new(Backlog::write(&server, ctx, old.bytes, old.partitions, &batches, &[])?);
+        let server = (&*self.servers.of(target)?, old.is_appended.then_some(target));
+        let log = Rc::new(Backlog::write(server, ctx, old.bytes, old.partitions, &batches, &[])?);
         self.logs.push((key, old, log.clone()));
         Ok(log)
     }
@@ -429,6 +442,10 @@ impl FixturePool {
             CeilingLoop::Fdatasync => ceiling::append::fdatasync(ctx, &name, &batches.all[0], true),
             CeilingLoop::Prewritten => {
                 ceiling::append::fdatasync(ctx, &name, &batches.all[0], false)
+            }
+            CeilingLoop::Dsync if let Some(rate) = ceiling.rate => {
+                let requests_per_s = rate / batches.records_each as f64;
+                ceiling::paced::group_commit(ctx, &batches, requests_per_s)
             }
             CeilingLoop::Dsync => {
                 let depth = shape.connections * shape.window;

@@ -3,17 +3,18 @@
 use std::io;
 use std::rc::Rc;
 
-use super::workload::{BackgroundLoad, EndToEndWorkload, MixedLoad, ProduceWorkload};
+use super::workload::{BackgroundLoad, EndToEndWorkload, LAGS, MixedLoad, ProduceWorkload};
 use crate::drivers::backlog::Backlog;
 use crate::drivers::endtoend::{EndToEndDriver, FlowPlan};
 use crate::drivers::produce::{ProduceDriver, ProduceMode};
 use crate::drivers::sustained::SustainedDriver;
+use crate::load::batches::BatchSet;
 use crate::load::closed_loop::ClosedLoopClient;
 use crate::load::mixed::plan::{Production, Reading};
 use crate::load::records::{RecordSpec, SizeRange};
 use crate::load::{Concurrency, batches};
 use crate::server::instance::{BenchTopic, PartitionAddr, ServerUnderTest};
-use crate::server::target::{Loss, ServerSpec};
+use crate::server::target::ServerSpec;
 
 /// Settings that keep a topic under constant compaction while it is written.
 const COMPACTED: [(&str, &str); 3] = [
@@ -93,7 +94,10 @@ pub fn endtoend(
         (BackgroundLoad::ColdReader | BackgroundLoad::HotReader, Some(log), _) => {
             let is_cold = *beside == BackgroundLoad::ColdReader;
             let reading = Reading::of(row.timed || !is_cold, is_cold);
-            Some(FlowPlan { read_pace: *pace, reading, ..reader(log, consumers, u64::MAX) })
+            let plan = reader(log, consumers, row.lag.unwrap_or(u64::MAX));
+            let length = (log.bytes / LAGS) as f64 * log.records_per_byte;
+            let ends_behind = row.lag.map_or(0, |_| (plan.behind - length as i64).max(0));
+            Some(FlowPlan { read_pace: *pace, reading, ends_behind, ..plan })
         }
         // Only the partitions on the shards of the live records disturb those.
         (.., Some(crowd)) => {
@@ -106,7 +110,7 @@ pub fn endtoend(
     if row.same_shard {
         keep_one_shard(&mut live, background.as_mut())?;
     }
-    let is_cold = row.cold || *beside == BackgroundLoad::ColdReader;
+    let is_cold = row.lag.is_none().then_some(row.cold || *beside == BackgroundLoad::ColdReader);
     let is_compacted = *beside == BackgroundLoad::Compaction;
     let awaits_checkpoints = row.same_shard && *beside != BackgroundLoad::Partitions;
     Ok(EndToEndDriver {
@@ -150,16 +154,23 @@ fn keep_one_shard(live: &mut FlowPlan, background: Option<&mut FlowPlan>) -> io:
     Ok(())
 }
 
+/// Batches for the topic of a long run. They are never sent, but those of a codec show how far the
+/// records compress.
+pub fn sample(records: &RecordSpec) -> io::Result<BatchSet> {
+    if records.codec == "none" {
+        Ok(batches::build(CROWD_BYTES))
+    } else {
+        batches::from_spec(records)
+    }
+}
+
 pub fn sustained(
     server: Rc<ServerUnderTest>,
+    first: BenchTopic,
     row: &ProduceWorkload,
     load: &MixedLoad,
 ) -> io::Result<ProduceDriver> {
     let ProduceWorkload { records, target, partitions, shape, .. } = row;
-    // These batches are never sent. Those of a codec show how far the records compress.
-    let is_plain = records.codec == "none";
-    let sample = if is_plain { batches::build(CROWD_BYTES) } else { batches::from_spec(records)? };
-    let first = server.topic(target, "bench", *partitions, &sample, &[])?;
     let mut topics = vec![first.locations.clone()];
     for number in 1..load.topics {
         let shard = number * *partitions as usize;
@@ -171,7 +182,7 @@ pub fn sustained(
         is_poisson: row.poisson,
         linger: load.linger,
         // Without a linger, an open loop sends each request when it is due, as `produce` does.
-        window: if row.rate.is_some() && load.linger.is_none() {
+        window: if row.rate.is_some() && load.linger.is_none() && !load.is_step {
             1 << 16
         } else {
             shape.window as usize
@@ -186,5 +197,5 @@ pub fn sustained(
     let (load, is_used) = (load.clone(), false.into());
     let driver = SustainedDriver { server: server.clone(), topics, load, production, is_used };
     let mode = ProduceMode::Sustained(Rc::new(driver));
-    Ok(ProduceDriver::new(server, first, target.loss() > Loss::None, mode, None))
+    Ok(ProduceDriver::new(server, first, target, mode, None))
 }

@@ -2,21 +2,21 @@
 
 use std::io;
 use std::path::PathBuf;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use super::fixtures::{DISPOSABLE, Fixture, FixturePool, label};
 use super::scratch_dir::usable_space;
-use super::threads::{ThreadArgs, pin_shards};
+use super::threads::{ThreadArgs, beside_running, observed, pin_shards};
 use super::workload::{Case, EndToEndWorkload, ProduceWorkload, Workload};
 use super::write_limit::WriteLimit;
 use crate::ceiling::TrialContext;
 use crate::machine::device::{TestDevice, free_bytes};
 use crate::machine::env::{Cores, Env};
+use crate::machine::memory::page_reports;
 use crate::machine::meter::{self, ForeignCpu, IdleBaseline};
 use crate::machine::neighbours::Neighbours;
 use crate::machine::page_reserve::PageReserve;
 use crate::machine::placement::{Demand, Placement, place};
-use crate::machine::schedstat::ThreadTime;
 use crate::machine::stalls::{StallDetector, StallSpan, Stalls};
 use crate::machine::topology::Topology;
 use crate::metrics::row::{RawMetrics, TrialRow};
@@ -30,7 +30,7 @@ const UNLINK_WAIT: Duration = Duration::from_millis(300);
 
 /// A topic with this many partitions takes long to create and to remove, so cases that differ only
 /// in their rate share one.
-pub const MANY_PARTITIONS: u32 = 16;
+const MANY_PARTITIONS: u32 = 16;
 
 #[derive(Copy, Clone, Debug, PartialEq)]
 pub struct TrialSpan {
@@ -71,6 +71,7 @@ pub struct TestbedConfig {
 struct Noise {
     others_core: Option<f64>,
     others_written: u64,
+    page_reports: u64,
     stops: Vec<StallSpan>,
 }
 
@@ -141,15 +142,14 @@ impl Testbed {
 
     /// Such as "ext4 on vda, Linux 6.18, 16 cores (32 CPUs)".
     pub fn summary(&self) -> String {
-        let fact = |name| self.env.facts.get(name).map_or("", String::as_str);
         let (cores, cpus) = (self.topology.cores(), self.topology.cpus.len());
         let on = self.device.name().map_or(String::new(), |disk| format!(" on {disk}"));
-        let kernel = fact("kernel").split('-').next().unwrap_or_default();
+        let kernel = self.env.fact("kernel").split('-').next().unwrap_or_default();
         let smt = if cpus > cores { format!(" ({cpus} CPUs)") } else { String::new() };
         let quota = self.topology.quota.map_or(String::new(), |cpus| format!(", quota {cpus}"));
         format!(
             "{}{on}, Linux {kernel}, {}{smt}{quota}",
-            fact("file system"),
+            self.env.file_system(),
             counted(cores, "core")
         )
     }
@@ -229,13 +229,15 @@ impl Testbed {
     pub fn run_trial(&mut self, case: &Case, block: u32, span: &TrialSpan) -> TrialRow {
         let (fitted, placement) = self.fitted(case);
         self.close_other_rates(&fitted);
-        let label = label(&fitted, block);
-        let mut row = match self.measure(&fitted, &placement, span) {
-            Ok((measured, Noise { others_core, others_written, stops })) => {
+        let began = humantime::format_rfc3339_millis(SystemTime::now()).to_string();
+        let measured = self.measure(&fitted, &placement, span);
+        let label = label(&fitted, block, self.pool.loss(&fitted.workload));
+        let mut row = match measured {
+            Ok((measured, Noise { others_core, others_written, page_reports, stops })) => {
                 let stopped = measured.series.as_ref().map(|series| series.during(&stops));
                 let mut row = TrialRow::new(label, measured, &self.idle);
                 (row.others_core, row.others_written) = (others_core, others_written);
-                row.stalls = Some(Stalls::of(&stops));
+                (row.stalls, row.page_reports) = (Some(Stalls::of(&stops)), page_reports);
                 if matches!(case.workload, Workload::Produce(_)) && row.timeline.is_none() {
                     row.flags.extend(steady_state_flags(&row.slices));
                 }
@@ -256,7 +258,7 @@ impl Testbed {
                 TrialRow::left_out(label, error.to_string())
             }
         };
-        row.sentinel_us = self.flush_us;
+        (row.sentinel_us, row.began) = (self.flush_us, began);
         row.cpu_pressure = meter::pressure_some("cpu");
         row.io_pressure = meter::pressure_some("io");
         let appends =
@@ -328,6 +330,11 @@ impl Testbed {
                 self.fixtures.len() - 1
             }
         };
+        // The clients connect in their first trial, so they can still avoid a running server's
+        // CPUs.
+        let shard_cpus = self.pool.running_shard_cpus(&case.workload);
+        let placement = &beside_running(placement, &shard_cpus, &self.topology);
+        let ctx = TrialContext { placement, client_cpu: placement.clients.first().copied(), ..ctx };
         let is_filling = fills_the_cache(&case.workload);
         if is_filling {
             // A cold read fills more than is worth holding, so its pages are only touched.
@@ -338,29 +345,35 @@ impl Testbed {
         let is_remote = matches!(case.workload, Workload::Remote(_));
         let pids = self.pool.pids().filter(|_| !is_remote);
         let writers = || pids.as_deref().map(Neighbours::read).unwrap_or_default().0;
-        let shards = || pids.iter().flatten().flat_map(|pid| ThreadTime::of_shards(*pid));
-        let shards_before: Vec<ThreadTime> = shards().collect();
         let (writers_before, others) = (writers(), pids.clone().map(ForeignCpu::watch));
         self.watch.take();
+        let reports_before = page_reports();
         let measured =
             limit.enforce(device, || self.pool.run_trial(&ctx, &mut self.fixtures[at].1));
         let noise = Noise {
             others_core: others.and_then(|others| others.share()),
             stops: self.watch.take(),
-            others_written: writers().since(&writers_before).0,
+            page_reports: page_reports().saturating_sub(reports_before),
+            others_written: writers().since(&writers_before, device).0,
         };
-        let spent = shards().zip(shards_before).map(|(now, then)| now.since(then, 1.0).runnable());
-        let busiest_shard = spent.fold(0.0, f64::max);
         if is_filling {
             // Evicts the trial's pages and reserves them again, for the next buffered trial.
             self.device.evict_pages()?;
             self.pages.hold();
         }
-        Ok((RawMetrics { placement: Some(placement.clone()), busiest_shard, ..measured? }, noise))
+        let mut measured = measured?;
+        measured.placement = Some(observed(placement, &shard_cpus, &measured));
+        Ok((measured, noise))
     }
 
     pub fn failures(&self) -> &[(Case, String)] {
         &self.failed
+    }
+
+    /// Keeps a case from failing the run.
+    pub fn excuse(&mut self, case: &Case) {
+        self.failed.retain(|(other, _)| other != case);
+        self.unsupported.push(case.clone());
     }
 
     pub fn supports(&self, case: &Case) -> bool {

@@ -7,7 +7,11 @@ use serde::Serialize;
 use super::workload::{EndToEndWorkload, FetchWorkload, ProduceWorkload, Workload};
 use crate::machine::placement::{Demand, Placement, SHARDS_MAX, default_shards, place};
 use crate::machine::topology::Topology;
+use crate::metrics::row::RawMetrics;
 use crate::server::target::flag_value;
+
+/// A shard has served the load if it was busy for this share of the busiest one's time.
+const BUSY_SHARE: f64 = 0.2;
 
 // No doc comment: clap would show it as the help text of every command that takes these flags.
 #[derive(Args, Copy, Clone, Debug, Default, Serialize)]
@@ -59,11 +63,49 @@ impl ThreadArgs {
         if is_managed {
             return place(topology, &Demand { shards, clients, shard_cpus });
         }
-        // A running ringlog on this machine begins with the first CPUs, so those are left to it.
+        // This guess stands if the running server's process cannot be seen. A ringlog begins with
+        // the first CPUs, so those are left to it.
         let left = shards.min(topology.cores().saturating_sub(clients));
         let placement = place(topology, &Demand { shards: left, clients, shard_cpus });
         Placement { shards: Vec::new(), ..placement }
     }
+}
+
+/// Moves the load off the CPUs to which the shards of a running server are pinned, if others are
+/// free.
+pub fn beside_running(
+    planned: &Placement,
+    shard_cpus: &[Option<usize>],
+    topology: &Topology,
+) -> Placement {
+    let shard_cpus: Vec<usize> = shard_cpus.iter().flatten().copied().collect();
+    let demand = Demand { shards: shard_cpus.len(), clients: planned.clients.len(), shard_cpus };
+    match place(topology, &demand) {
+        Placement { clients, oversubscription: None, .. } if demand.shards > 0 => {
+            Placement { clients, ..Placement::default() }
+        }
+        _ => planned.clone(),
+    }
+}
+
+/// Adds the CPUs of a running server's shards that have served a trial, and warns if the load was
+/// on one of them.
+pub fn observed(
+    planned: &Placement,
+    shard_cpus: &[Option<usize>],
+    trial: &RawMetrics,
+) -> Placement {
+    let busiest = trial.shard_seconds.iter().copied().fold(0.0, f64::max);
+    let busy =
+        shard_cpus.iter().zip(&trial.shard_seconds).filter(|it| *it.1 > busiest * BUSY_SHARE);
+    let shards: Vec<usize> = busy.filter_map(|(cpu, _)| *cpu).collect();
+    if shards.is_empty() {
+        return planned.clone();
+    }
+    let shared = shards.iter().find(|cpu| planned.clients.contains(cpu));
+    let shared = shared.map(|cpu| format!("a shard and a load thread share CPU {cpu}"));
+    let oversubscription = shared.or(planned.oversubscription.clone());
+    Placement { shards, clients: planned.clients.clone(), oversubscription }
 }
 
 /// Adds the flags that give a server its placement, unless it has them.

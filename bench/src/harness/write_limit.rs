@@ -3,12 +3,11 @@
 //! Trials are planned to fit. Where they do not, as under a fixed rate or with tiny durable
 //! appends, a watchdog ends the run shortly before the limit, or before a disk is full.
 
-use std::fs;
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::Duration;
 
 use crate::machine::device::{TestDevice, free_bytes};
-use crate::machine::meter::process_io;
+use crate::machine::meter::own_io;
 use crate::sys;
 
 /// The watchdog acts at this share of the limit, because appends are still in flight then.
@@ -44,7 +43,7 @@ impl WriteLimit {
     pub fn spent(&self, device: &TestDevice) -> u64 {
         let now = device.counters().map(|disk| disk.written_bytes);
         let by_device = now.zip(self.device_before).map(|(now, before)| now.saturating_sub(before));
-        let counted = by_device.into_iter().chain(by_processes()).min();
+        let counted = by_device.into_iter().chain(own_io("write_bytes")).min();
         counted.unwrap_or(0).max(self.payload)
     }
 
@@ -77,14 +76,4 @@ impl WriteLimit {
             result
         })
     }
-}
-
-/// The `write_bytes` of this process and of the servers that it has started. The kernel adds those
-/// of an ended child to its parent.
-fn by_processes() -> Option<u64> {
-    let write_bytes = |pid: &str| process_io(pid, "write_bytes");
-    // Only the main thread starts servers.
-    let children = format!("/proc/self/task/{}/children", std::process::id());
-    let children = fs::read_to_string(children).ok()?;
-    Some(write_bytes("self")? + children.split_whitespace().filter_map(write_bytes).sum::<u64>())
 }

@@ -51,7 +51,7 @@ pub fn print_result(
     options: &OutputOptions,
 ) -> Result<(), String> {
     // Interrupted trials are not finalized. They are already saved, so a later run can resume.
-    let is_final = !summary.interrupted || trials.iter().any(|trial| trial.row.timeline.is_some());
+    let is_final = !summary.interrupted || trials.iter().any(Trial::is_long_run);
     let screen = terminal::render(&summary.verdict);
     print(&match options {
         OutputOptions { json: true, .. } => result_dir::json(summary, trials)?,

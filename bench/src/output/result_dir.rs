@@ -2,17 +2,19 @@
 //!
 //! Results are never overwritten, so the directory must be new or belong to an interrupted run.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
 use std::time::{Duration, SystemTime};
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::html::{self, PageContent, SvgFile};
 use super::summary::RunSummary;
 use super::{readme, to_json, verbose};
 use crate::harness::workload::Case;
+use crate::machine::env::Env;
 use crate::metrics::histogram::{LogInterval, write_log};
 use crate::report::RunReport;
 use crate::text::at_path;
@@ -22,6 +24,11 @@ use crate::trials::search::SIZING;
 const ROWS: &str = "rows.jsonl";
 const ENV: &str = "env.json";
 pub const PAGE: &str = "report.html";
+const DATA: &str = "data.csv";
+/// This file is there only until the run has ended.
+const IDENTITY: &str = "unfinished.json";
+/// Trials belong to one result only if these facts are equal.
+const MACHINE_FACTS: [&str; 5] = ["cpu", "kernel", "file system", "mount source", "drives"];
 
 #[derive(Serialize)]
 struct Document<'a, R> {
@@ -52,44 +59,66 @@ pub fn create(dir: &Path) -> Result<(), String> {
     })
 }
 
+/// A run states this before its first trial, and only an equal one may continue it.
+#[derive(Serialize, Deserialize, PartialEq)]
+pub struct RunIdentity {
+    experiment: String,
+    machine: BTreeMap<String, String>,
+}
+
+impl RunIdentity {
+    pub fn new(experiment: &str, env: &Env) -> Self {
+        let machine = MACHINE_FACTS.map(|name| (name.to_string(), env.fact(name).to_string()));
+        Self { experiment: experiment.into(), machine: machine.into() }
+    }
+
+    /// Says how an earlier run differs from this one, if it does.
+    fn difference(&self, earlier: &Self) -> Option<String> {
+        if earlier.experiment != self.experiment {
+            return Some(format!("another experiment ('{}')", earlier.experiment));
+        }
+        let mut facts = earlier.machine.iter();
+        let (name, value) = facts.find(|(name, value)| self.machine.get(*name) != Some(value))?;
+        Some(format!("another machine or drive ({name}: {value}); name a new directory"))
+    }
+}
+
 /// Creates the directory, or returns the trials of an interrupted run in it, so that this run
-/// resumes. Trials of other cases than `cases` are refused, but if trials decide the cases
-/// (`is_open`), only the name of the first one is compared.
+/// resumes. Trials of other cases than `cases` are refused, unless trials decide the cases
+/// (`None`).
 pub fn create_or_resume(
     dir: &Path,
-    cases: Vec<&Case>,
-    is_open: bool,
+    run: &RunIdentity,
+    cases: Option<Vec<&Case>>,
 ) -> Result<Vec<Trial>, String> {
-    if !has_trials(dir) || is_result(dir) {
-        return create(dir).map(|()| Vec::new());
-    }
+    let (path, identity) = (dir.join(ROWS), dir.join(IDENTITY));
+    let earlier = fs::read(&identity).ok().filter(|_| !is_result(dir));
+    let earlier: Option<RunIdentity> = earlier.and_then(|it| serde_json::from_slice(&it).ok());
+    let is_open = has_trials(dir) && !is_result(dir);
+    let text = if is_open { fs::read_to_string(&path) } else { Ok(String::new()) };
+    let text = text.map_err(at_path(&path))?;
     // The interrupted run may have left a partial last line.
-    let path = dir.join(ROWS);
-    let text = fs::read_to_string(&path).map_err(at_path(&path))?;
     let whole = text.rfind('\n').map_or("", |end| &text[..=end]);
     let trials = parse_trials(whole).map_err(at_path(&path))?;
-    // Without a whole trial, the file may be another program's.
-    if trials.is_empty() {
-        return create(dir).map(|()| Vec::new());
+    // Without a whole trial, the files may be another program's.
+    if trials.is_empty() && earlier.is_none() {
+        create(dir)?;
     }
-    let mut own = trials.iter().filter(|trial| trial.case.name != SIZING);
-    let other = if is_open {
-        own.next().filter(|first| cases.iter().all(|case| case.name != first.case.name))
-    } else {
-        own.find(|trial| !cases.contains(&&trial.case))
+    let is_other = |case: &&Case| {
+        case.name != SIZING && cases.as_ref().is_some_and(|cases| !cases.contains(case))
     };
-    match other {
-        Some(other) => Err(format!(
-            "--out {}: the directory has rows of another experiment ('{}')",
-            dir.display(),
-            other.case.name
-        )),
-        None => {
-            fs::write(&path, whole).map_err(at_path(&path))?;
-            note!("continues  after {} rows in {}", trials.len(), dir.display());
-            Ok(trials)
-        }
+    let other = trials.iter().map(|trial| &trial.case).find(is_other);
+    let other = other.map(|case| format!("another experiment ('{}')", case.name));
+    let difference = earlier.and_then(|earlier| run.difference(&earlier)).or(other);
+    if let Some(what) = difference.filter(|_| !trials.is_empty()) {
+        return Err(format!("--out {}: the directory has rows of {what}", dir.display()));
     }
+    fs::write(&identity, to_json(run)?).map_err(at_path(&identity))?;
+    fs::write(&path, whole).map_err(at_path(&path))?;
+    if !trials.is_empty() {
+        note!("continues  after {} rows in {}", trials.len(), dir.display());
+    }
+    Ok(trials)
 }
 
 /// Appends a trial as soon as it is measured, so that an interruption loses nothing.
@@ -152,13 +181,15 @@ pub fn finalize(dir: &Path, summary: &RunSummary, trials: &[Trial]) -> io::Resul
     write_histograms(trials, BufWriter::new(File::create(dir.join("latencies.hlog"))?))?;
     let report = &summary.verdict;
     write_page(summary, report, trials, &dir.join(PAGE))?;
+    fs::write(dir.join(DATA), report.data.csv())?;
     let charts = write_charts(report, dir)?;
     fs::write(dir.join("README.md"), readme::render(summary, report, &charts))?;
     for (name, content) in &summary.files {
         fs::write(dir.join(name), to_json(content).map_err(io::Error::other)?)?;
     }
     // This file comes last: if it exists, the run is complete.
-    fs::write(dir.join(ENV), to_json(summary).map_err(io::Error::other)?)
+    fs::write(dir.join(ENV), to_json(summary).map_err(io::Error::other)?)?;
+    fs::remove_file(dir.join(IDENTITY))
 }
 
 /// True if the directory has a finished result.

@@ -52,23 +52,34 @@ pub fn line(Sentence { lead, text }: &Sentence) -> String {
     }
 }
 
-/// Renders the table, and drops minor columns from the left until the remarks fit.
+/// Renders the table, and drops minor columns from the left until the remarks fit. That of the
+/// advised row only repeats the first sentence, so it goes first.
 fn table(whole: &ReportTable) -> String {
     let mut table = whole.clone();
     loop {
         let text = lines(&table);
-        let fits = |line: &str| !line.starts_with("  ") && line.chars().count() <= width_max(whole);
-        let minor = table.columns.iter().position(|column| column.is_minor);
-        let Some(at) = minor.filter(|_| !text.lines().all(fits)) else { return text };
+        if text
+            .lines()
+            .all(|line| !line.starts_with("  ") && line.chars().count() <= width_max(whole))
+        {
+            return text;
+        }
+        let is_alone = table.entries.iter().all(|entry| entry.is_best || entry.remark.is_empty());
+        if let Some(best) = table.entries.iter_mut().find(|it| is_alone && it.is_best) {
+            (best.is_best, best.remark) = (false, String::new());
+            continue;
+        }
+        let Some(at) = table.columns.iter().position(|column| column.is_minor) else { return text };
         table.columns.remove(at);
         let cells = table.entries.iter_mut().map(|entry| &mut entry.cells);
         cells.filter(|cells| at < cells.len()).for_each(|cells| drop(cells.remove(at)));
     }
 }
 
-/// A table of seven or more columns cannot fit into 80 characters, so it may take 100.
+/// A table with seven or more columns of words cannot fit into 80 characters, so it may take 100.
 fn width_max(table: &ReportTable) -> usize {
-    if table.columns.len() >= 7 { COLUMNS.max(100) } else { COLUMNS }
+    let wordy = table.columns.iter().filter(|column| column.title.starts_with(char::is_alphabetic));
+    if wordy.count() >= 7 { COLUMNS.max(100) } else { COLUMNS }
 }
 
 /// Names are aligned to the left and values to the right; remarks come last.

@@ -3,10 +3,13 @@
 //! Commands fill in these types, and `output` renders them for the terminal, as HTML and as JSON.
 //! Field and variant names are part of the JSON format.
 
+pub mod data;
 pub mod noise;
 pub mod ratio;
 
 use serde::{Deserialize, Serialize};
+
+use data::DataTable;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
@@ -26,6 +29,7 @@ pub struct RunReport {
     pub charts: Vec<Chart>,
     /// Paragraphs on the method, which the HTML page shows collapsed.
     pub method: Vec<String>,
+    pub data: DataTable,
 }
 
 impl RunReport {
@@ -165,6 +169,16 @@ pub enum AxisScale {
     Shards,
     /// Linear, in seconds from 0 on.
     Seconds,
+    /// Linear, in 10^9 bytes that were written.
+    Written,
+    /// Linear, in 10^9 bytes by which a consumer is behind.
+    Lag,
+}
+
+impl AxisScale {
+    pub fn is_linear(self) -> bool {
+        matches!(self, Self::Seconds | Self::Written | Self::Lag)
+    }
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

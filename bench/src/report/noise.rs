@@ -58,9 +58,10 @@ fn other_programs(trials: &[Trial], cores: usize) -> Option<String> {
 
 /// Warns if other programs wrote much in most trials of a case.
 fn other_writers(trials: &[&Trial]) -> Option<String> {
-    let rate = |Trial { row, .. }: &Trial| {
+    let rate = |trial: &Trial| {
+        let row = &trial.row;
         // A long run has the other writer in its verdict.
-        (row.has_other_writers() && row.timeline.is_none())
+        (row.has_other_writers() && !trial.is_long_run())
             .then(|| row.others_written as f64 / row.seconds / 1e6)
     };
     let matters = |trial: &&&Trial| {
@@ -79,8 +80,11 @@ fn host_stalls(trials: &[Trial], has_stalls: bool) -> Option<String> {
     let stopped = rows.iter().filter_map(|row| row.stopped.as_ref());
     let stopped: u64 = stopped.map(|latencies| latencies.summary().n).sum();
     let records: u64 = rows.iter().map(|row| row.latency.n).sum();
-    let share = stopped as f64 / records.max(1) as f64;
     let stalls = || rows.iter().filter_map(|row| row.stalls);
+    // A long run does not know which records a stall has delayed, so the stalls' time counts too.
+    let stalled_s = stalls().map(|stalls| stalls.total_ms / 1e3).sum::<f64>();
+    let of_time = stalled_s / rows.iter().map(|row| row.seconds).sum::<f64>();
+    let share = (stopped as f64 / records.max(1) as f64).max(of_time);
     let excluded = if has_stalls { "" } else { " Latencies exclude them." };
     let stops: u32 = stalls().map(|stalls| stalls.stops).sum();
     (share > SLOW / 10.0).then(|| {

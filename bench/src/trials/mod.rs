@@ -29,12 +29,19 @@ pub struct Trial {
 }
 
 impl Trial {
+    /// True for a soak or a workload, which has its verdict even if it ends early.
+    pub fn is_long_run(&self) -> bool {
+        self.row.timeline.is_some() && self.case.workload.mixed().is_some_and(|it| !it.is_step)
+    }
+
     pub fn kept_up(&self) -> bool {
         let Some(open) = &self.row.open else { return true };
         let p50_s = Metric::P50.of(&self.row).unwrap_or_default() / 1e6;
-        let slow = (p50_s * BEHIND_P50_MAX).min(self.row.seconds * OVERLOAD_SHARE);
-        let seconds = (self.row.seconds * BEHIND_SHARE_MAX).max(slow);
-        (open.behind as f64) < open.offered * seconds
+        // The row's time includes the wait for the last acks, which grows with an overload.
+        let offered_s = self.row.seconds.min(self.row.records as f64 / open.offered);
+        let slow = (p50_s * BEHIND_P50_MAX).min(offered_s * OVERLOAD_SHARE);
+        let seconds = (offered_s * BEHIND_SHARE_MAX).max(slow);
+        (open.behind as f64) < open.offered * seconds && !self.row.outruns_drive()
     }
 }
 
@@ -55,7 +62,8 @@ mod tests {
         let accepted = MachineUsage { wall: Duration::from_secs(1), ..MachineUsage::default() };
         let (lag, warm_up) = (LatencyPercentiles::default(), LatencyPercentiles::default());
         let open = Some(OpenLoopMetrics { offered: 10_000.0, behind, lag, warm_up });
-        let measured = RawMetrics { latencies, accepted, open, ..RawMetrics::default() };
+        let measured =
+            RawMetrics { records: 10_000, latencies, accepted, open, ..RawMetrics::default() };
         let label = RowLabel::sample("a", RowKind::Server, 1);
         let workload = Workload::parse(["produce".to_string()]).expect("a task");
         let case = Case::new("a", workload);
@@ -67,6 +75,9 @@ mod tests {
         assert!(trial(50, 500).kept_up(), "these 500 records are on their way as at any moment");
         assert!(!trial(50, 1000).kept_up());
         assert!(!trial(900, 7000).kept_up(), "a third was taken, and all of it late");
+        let mut drained_long = trial(900, 4100);
+        drained_long.row.seconds = 3.0;
+        assert!(!drained_long.kept_up(), "the time to drain is no allowance");
         assert!(trial(1, 150).kept_up() && !trial(1, 250).kept_up());
     }
 }

@@ -21,25 +21,23 @@ pub struct PlannedCase {
     pub trials_min: u32,
     /// Cases are compared within a group, so a group's trials run consecutively.
     pub group: u32,
-    /// True if the case gets no trial at all once the budget is used up.
-    pub is_optional: bool,
+    /// True if the case would disturb the others, so that its blocks follow theirs.
+    pub is_late: bool,
 }
 
 impl PlannedCase {
     pub fn new(case: Case, span: TrialSpan, trials_min: u32) -> Self {
-        Self { case, span, trials_min, group: 0, is_optional: false }
+        Self { case, span, trials_min, group: 0, is_late: false }
     }
 }
 
-/// The cases to measure, and the tests to decide: which cases differ, and which keep a latency
-/// limit. A case whose tests are decided gets no more trials, which leaves the time to the others.
+/// The cases to measure, and the comparisons to decide. A case whose comparisons are decided gets
+/// no more trials, which leaves the time to the others.
 #[derive(Clone, Debug, Default)]
 pub struct TrialPlan {
     pub cases: Vec<PlannedCase>,
     /// A case, its baseline, and the metric to compare.
     pub pairs: Vec<(Case, Case, Metric)>,
-    /// A case and its p99 limit in milliseconds.
-    pub limits: Vec<(Case, f64)>,
 }
 
 #[derive(Copy, Clone, Debug, Default)]
@@ -71,9 +69,6 @@ pub struct BlockRunner<'a> {
     took: Vec<f64>,
     /// Bytes that each case's last trial wrote.
     wrote: Vec<u64>,
-    /// Cases that had clearly kept or broken their limit at half time; `None` until then. Limits
-    /// are tested only then and at the end, because each test risks a false result.
-    settled: Option<Vec<Case>>,
 }
 
 impl<'a> BlockRunner<'a> {
@@ -87,7 +82,7 @@ impl<'a> BlockRunner<'a> {
         let took = plan.cases.iter().map(|planned| planned.span.seconds).collect();
         let bar = bar(&schedule, plan, began);
         let wrote = vec![0; plan.cases.len()];
-        Self { testbed, plan, schedule, began, trials, bar, took, wrote, settled: None }
+        Self { testbed, plan, schedule, began, trials, bar, took, wrote }
     }
 
     /// Runs all blocks, then rechecks the cases that `recheck` chooses. `keep` saves each trial
@@ -100,13 +95,18 @@ impl<'a> BlockRunner<'a> {
         if self.schedule.is_sweep {
             self.warm_up();
         }
-        for block in 1..=self.schedule.blocks {
-            let order = self.wanted(block);
-            if order.is_empty() || !self.has_bytes(&order) || sys::stopped() {
-                break;
-            }
-            if !self.block(order, block, &mut keep)? {
-                break;
+        let (budget, has_late) =
+            (self.schedule.budget, self.plan.cases.iter().any(|it| it.is_late));
+        for is_late in [false, true] {
+            let share = if has_late && !is_late { 1.0 - LATE_SHARE } else { 1.0 };
+            self.schedule.budget = budget.map(|budget| budget.mul_f64(share));
+            for block in 1..=self.schedule.blocks {
+                let mut order = self.wanted(block);
+                order.retain(|at| self.plan.cases[*at].is_late == is_late);
+                let may_run = !order.is_empty() && self.has_bytes(&order) && !sys::stopped();
+                if !may_run || !self.block(order, block, &mut keep)? {
+                    break;
+                }
             }
         }
         for _ in 0..RECHECK_BLOCKS_MAX {
@@ -140,14 +140,12 @@ impl<'a> BlockRunner<'a> {
         self.shuffle(&mut order, block);
         self.testbed.begin_block()?;
         let cases = &self.plan.cases;
-        order.sort_by_key(|at| block == 1 && cases[*at].is_optional);
         for together in order.chunk_by(|one, other| cases[*one].group == cases[*other].group) {
             if (self.schedule.is_sweep || block > 1) && !self.has_time(together) {
                 return Ok(false);
             }
             for at in together {
-                let may_skip = block > 1 || cases[*at].is_optional;
-                if sys::stopped() || may_skip && !self.has_time(&[*at]) {
+                if sys::stopped() || block > 1 && !self.has_time(&[*at]) {
                     return Ok(false);
                 }
                 self.run_trial(*at, block, keep)?;
@@ -208,7 +206,7 @@ impl<'a> BlockRunner<'a> {
         }
         // An interrupted trial is not saved, so that a resumed run repeats it. A long run is not
         // resumed, and keeps the hours that it has measured.
-        if !sys::is_interrupted() || trial.row.timeline.is_some() {
+        if !sys::is_interrupted() || trial.is_long_run() {
             keep(&trial)?;
         }
         self.trials.push(trial);
@@ -229,17 +227,12 @@ impl<'a> BlockRunner<'a> {
     }
 
     /// Indexes of the cases that need another trial.
-    fn wanted(&mut self, block: u32) -> Vec<usize> {
+    fn wanted(&self, block: u32) -> Vec<usize> {
         let all = 0..self.plan.cases.len();
-        let Some(budget) = self.schedule.budget else { return all.collect() };
-        let trial_set = TrialSet(&self.trials);
-        if self.settled.is_none() && self.began.elapsed() >= budget / 2 {
-            let limits = self.plan.limits.iter();
-            let clear = limits.filter(|(case, ms)| trial_set.within(case, *ms, false).is_some());
-            self.settled = Some(clear.map(|(case, _)| case.clone()).collect());
+        if self.schedule.budget.is_none() {
+            return all.collect();
         }
-        let settled = self.settled.as_deref().unwrap_or_default();
-        let open = self.plan.open(trial_set, settled);
+        let open = self.plan.open(TrialSet(&self.trials));
         let needs = |at: &usize| {
             let planned = &self.plan.cases[*at];
             let own = self.trials.iter().filter(|trial| trial.case == planned.case);
@@ -251,6 +244,9 @@ impl<'a> BlockRunner<'a> {
     }
 }
 
+/// The share of the budget that is left to the late cases.
+const LATE_SHARE: f64 = 0.1;
+
 /// Maximum blocks for rechecks.
 const RECHECK_BLOCKS_MAX: u32 = 8;
 
@@ -259,7 +255,7 @@ const FAILURES_MAX: usize = 2;
 
 impl TrialPlan {
     pub fn new(cases: Vec<PlannedCase>, pairs: Vec<(Case, Case, Metric)>) -> Self {
-        Self { cases, pairs, limits: Vec::new() }
+        Self { cases, pairs }
     }
 
     pub fn case(&self, name: &str) -> Option<&Case> {
@@ -273,7 +269,7 @@ impl TrialPlan {
     }
 
     /// The cases with an undecided test.
-    fn open(&self, trials: TrialSet<'_>, settled: &[Case]) -> Vec<&Case> {
+    fn open(&self, trials: TrialSet<'_>) -> Vec<&Case> {
         let mut open = Vec::new();
         for (case, against, metric) in &self.pairs {
             let comparisons = self.comparisons(case, against, *metric);
@@ -281,16 +277,12 @@ impl TrialPlan {
                 open.extend([case, against]);
             }
         }
-        open.extend(
-            self.limits.iter().map(|(case, _)| case).filter(|case| !settled.contains(case)),
-        );
         open
     }
 
     /// True if the case is in a test. Other cases get only their minimum of trials.
     pub fn asks_about(&self, case: &Case) -> bool {
         self.pairs.iter().any(|(one, other, _)| one == case || other == case)
-            || self.limits.iter().any(|(one, _)| one == case)
     }
 
     /// The number of comparisons by this metric that either case is in, whichever is larger, for
@@ -305,13 +297,17 @@ impl TrialPlan {
 }
 
 fn bar(schedule: &RunSchedule, plan: &TrialPlan, began: Instant) -> ProgressBar {
-    let (length, template) = match schedule.budget {
-        Some(budget) => (budget.as_millis() as u64, "{bar:30} {elapsed} {msg}"),
-        None => {
-            let trials = plan.cases.len() as u64 * u64::from(schedule.blocks);
-            (trials, "{bar:30} {pos}/{len} {elapsed}, {eta} left {msg}")
-        }
-    };
+    let trials = plan.cases.len() as u64 * u64::from(schedule.blocks);
+    let counted = || styled(trials, "{bar:30} {pos}/{len} {elapsed}, {eta} left {msg}", began);
+    schedule.budget.map_or_else(counted, |budget| timed_bar(budget, began))
+}
+
+/// A progress bar whose position is in milliseconds.
+pub(super) fn timed_bar(length: Duration, began: Instant) -> ProgressBar {
+    styled(length.as_millis() as u64, "{bar:30} {elapsed} {msg}", began)
+}
+
+fn styled(length: u64, template: &str, began: Instant) -> ProgressBar {
     let style = ProgressStyle::with_template(template).expect("a constant template");
     ProgressBar::new(length).with_style(style).with_elapsed(began.elapsed())
 }

@@ -13,7 +13,7 @@ use crate::metrics::row::TrialRow;
 use crate::metrics::write_path::WritePathCounts;
 use crate::stats::median;
 use crate::stats::ratio::{BlockComparison, compare};
-use crate::stats::tail::{LimitCheck, compare_p99, within};
+use crate::stats::tail::compare_p99;
 
 #[derive(Copy, Clone)]
 pub struct TrialSet<'t>(pub &'t [Trial]);
@@ -48,6 +48,12 @@ impl<'t> TrialSet<'t> {
     pub fn kept_up(self, case: &Case) -> bool {
         let trials = self.valid(case);
         trials.iter().filter(|trial| trial.kept_up()).count() * 2 > trials.len()
+    }
+
+    /// False if the acks were faster than the drive's write-back in most trials.
+    pub fn keeps_drive_pace(self, case: &Case) -> bool {
+        let trials = self.valid(case);
+        trials.iter().filter(|trial| trial.row.outruns_drive()).count() * 2 <= trials.len()
     }
 
     /// The rows of both cases, from each block in which both were measured.
@@ -87,15 +93,6 @@ impl<'t> TrialSet<'t> {
         let ratio =
             |(one, other): (&TrialRow, &TrialRow)| Some(metric.of(one)? / metric.of(other)?);
         self.blocks(case, against).into_iter().filter_map(ratio).collect()
-    }
-
-    /// Tests whether a case's measured p99 is within `ms` milliseconds. Returns `None` while more
-    /// blocks could decide it.
-    pub fn within(self, case: &Case, ms: f64, is_last: bool) -> Option<LimitCheck> {
-        let trials = self.valid(case);
-        let latencies = trials.iter().filter_map(|trial| trial.row.histogram.as_ref());
-        let slower: Vec<f64> = latencies.map(|latencies| latencies.slower_than(ms)).collect();
-        within(&slower, trials.iter().map(|trial| trial.row.latency.n).sum(), is_last)
     }
 }
 

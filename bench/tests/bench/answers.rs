@@ -254,7 +254,63 @@ fn a_published_result_stands_beside_another_with_what_differs() {
     fs::write(env, summary.to_string()).unwrap();
     let text = answer(dir.path(), "report theirs mine --out both.html");
     assert!(text.contains("kernel: 5.15.0-theirs | ") && !text.contains("cpu:"), "{text}");
-    assert!(text.contains("(theirs)") && text.contains("(mine)"), "{text}");
+    assert!(text.contains("row theirs mine mine/theirs"), "{text}");
+    assert_eq!(text.matches("produce at 2,000/s: throughput, MB/s").count(), 1, "{text}");
+}
+
+#[test]
+fn two_results_keep_their_answers_and_have_each_value_once_with_its_ratio() {
+    let dir = folder();
+    let words = "flush --rate 300 --rates 300 --p99 60s --arm=g=--flush=os --seconds 0.1 --out old";
+    measure(dir.path(), &words.split(' ').collect::<Vec<_>>());
+    let new = dir.path().join("new");
+    fs::create_dir(&new).unwrap();
+    fs::copy(dir.path().join("old/rows.jsonl"), new.join("rows.jsonl")).unwrap();
+    let mut summary: Value =
+        serde_json::from_slice(&fs::read(dir.path().join("old/env.json")).unwrap()).unwrap();
+    for point in summary["verdict"]["data"].as_array_mut().unwrap() {
+        point["value"] = json!(point["value"].as_f64().unwrap() * 3.0);
+    }
+    fs::write(new.join("env.json"), summary.to_string()).unwrap();
+    let output = bench(dir.path(), &["report", "old", "new", "--out", "both.html"]);
+    let text = String::from_utf8(output.stdout).unwrap();
+    assert_eq!(text.matches("No policy meets").count(), 2, "{text}");
+    let peaks: Vec<&str> = text.lines().filter(|it| it.starts_with("g: max rec/s")).collect();
+    assert!(matches!(peaks[..], [only] if only.ends_with(" 3.0x")), "{text}");
+}
+
+#[test]
+fn names_stay_text_in_the_csv_and_the_readme() {
+    let dir = folder();
+    let question = QUESTION.replace("\"ours\"", r#"'=1+"<b>",2'"#).replace("or theirs", "or <i>");
+    fs::write(dir.path().join("q.toml"), question).unwrap();
+    measure(dir.path(), &["run", "q.toml", "--rounds", "1", "--out", "out"]);
+    let read = |name| fs::read_to_string(dir.path().join("out").join(name)).unwrap();
+    let csv = read("data.csv");
+    assert!(csv.starts_with("row,rate,lag_gb,metric,unit,value,low,high\n"), "{csv}");
+    assert!(csv.contains(r#""'=1+""<b>"",2",1000,,"throughput","MB/s","#), "{csv}");
+    assert!(read("README.md").contains(r"ours or \<i>?"), "{}", read("README.md"));
+}
+
+#[test]
+fn a_run_is_not_continued_on_another_drive() {
+    let (dir, Some(memory)) = (folder(), needs::tmpfs_dir()) else { return };
+    let run = |on: &Path| {
+        let words = "produce --smoke --rate 200 --seconds 0.1 --out out --dir";
+        bench(dir.path(), &words.split(' ').chain(on.to_str()).collect::<Vec<_>>())
+    };
+    // A directory in the place of the page keeps the run from finishing.
+    std::thread::scope(|scope| {
+        let first = scope.spawn(|| run(memory.path()));
+        while !first.is_finished() && !dir.path().join("out/unfinished.json").exists() {
+            std::thread::yield_now();
+        }
+        fs::create_dir(dir.path().join("out/report.html")).ok();
+    });
+    if fs::remove_dir(dir.path().join("out/report.html")).is_ok() {
+        assert!(stderr(&run(dir.path())).contains("rows of another machine or drive"));
+        assert!(stderr(&run(memory.path())).contains("continues"));
+    }
 }
 
 #[test]

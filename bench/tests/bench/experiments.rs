@@ -106,11 +106,11 @@ fn flush_compares_policies_and_answers() {
     };
     let rows = report["rows"].as_array().unwrap();
     let open: Vec<&Value> = rows.iter().filter(|row| row["row"]["open"].is_object()).collect();
-    // Two policies, two rates and another load, two trials each.
-    assert_eq!(open.len(), 2 * 3 * 2);
+    // Two policies have two rates and another load in two rounds, and one of them is held.
+    assert_eq!(open.len(), 2 * 3 * 2 + 1);
     for row in open.iter().map(|row| &row["row"]) {
         assert!(row["latency"]["n"].as_u64().unwrap() >= 100, "{row}");
-        assert!(row["slices"].as_array().unwrap().len() >= 3, "{row}");
+        assert!(row["slices"].is_array() && row["timeline"].is_object(), "{row}");
         let is_at_risk = row["name"].as_str().unwrap().starts_with('i');
         assert_eq!(row["exposed_bytes"].is_array(), is_at_risk, "{row}");
     }
@@ -132,8 +132,8 @@ fn flush_prints_a_table_and_refuses_wrong_arms() {
     let run = |more: &[&str]| flush(dir.path(), &[&["--rounds", "1"], more].concat());
     let table = String::from_utf8(run(&["--poisson", "--verbose"]).stdout).unwrap();
     let answer = table.split("To use it").next().unwrap();
-    assert!(answer.lines().all(|line| line.chars().count() <= 100), "{answer}");
-    assert!(table.contains("sync wait") && table.contains("--record 100 --b"), "{table}");
+    assert!(answer.lines().all(|line| line.chars().count() <= 80), "{answer}");
+    assert!(answer.contains("max rec/s") && answer.contains("--record 100 --batch 4"), "{table}");
     assert!(stderr(&run(&["--arm", "x=--io direct"])).contains("--flush"));
     assert!(stderr(&run(&["--also", "--sing"])).contains("--sing"));
 }

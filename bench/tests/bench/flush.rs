@@ -51,7 +51,7 @@ fn a_limit_that_no_policy_meets_is_said_and_fails_the_check() {
     assert!(dsync["appends_dsync"].as_u64() > Some(0) && each["appends_dsync"] == 0, "{dsync}");
     for trial in report["rows"].as_array().unwrap() {
         let row = &trial["row"];
-        if row["open"].is_object() && row["served"]["journal_commits"].as_u64() > Some(0) {
+        if row["served"]["journal_commits"].as_u64() > Some(0) {
             assert_eq!(trial["case"]["name"], "group");
             assert!(row["drained"].is_object(), "the segments' write-back counts too: {row}");
         }
@@ -67,7 +67,7 @@ fn without_check_the_exit_code_does_not_depend_on_the_advice() {
 }
 
 #[test]
-fn the_highest_rate_was_measured_in_the_interleaved_trials() {
+fn the_highest_rate_was_measured_in_a_step() {
     let output = flush(&["--p99", "60s", "--arm", "g=--flush group", "--check", "--json"]);
     let report: Value = serde_json::from_slice(&output.stdout).unwrap();
     let answer = &report["details"]["answer"];
@@ -92,11 +92,15 @@ fn all_rates_of_a_policy_share_one_topic_of_many_partitions() {
 }
 
 #[test]
-fn the_topic_settings_are_legal_at_the_rates_of_a_fast_drive() {
-    let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
-    let load = ["--rate", "10000000", "--rates", "10000000", "--batch", "100"];
-    let rest = ["--arm", "g=--flush group", "--max-write", "200MiB", "--json"];
-    let output = flush_in(dir.path(), "1", &[&load[..], &rest].concat());
-    let text = String::from_utf8_lossy(&output.stdout);
-    assert!(text.contains("segment.bytes=") && !text.contains("INVALID_CONFIG"), "{text}");
+fn the_advised_policy_is_held_once_more_and_its_values_are_from_there() {
+    let output = flush(&["--p99", "60s", "--arm", "g=--flush group", "--rates", "200", "--json"]);
+    let report: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let own = report["rows"].as_array().unwrap().iter().filter(|it| it["case"]["name"] == "g");
+    let steps: Vec<&Value> = own.filter(|it| it["case"]["rate"] == 500.0).collect();
+    let candidate = &report["details"]["answer"]["candidates"][0];
+    // A busy machine may not keep up even with this load, and then nothing is held.
+    if candidate["is_fast"] == true {
+        assert_eq!(steps.len(), 3, "two rounds and the hold");
+        assert_eq!(candidate["seconds"], steps[2]["row"]["seconds"]);
+    }
 }

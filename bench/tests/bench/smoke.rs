@@ -45,7 +45,10 @@ fn json_holds_every_row_of_both_passes_and_nothing_stays_behind() {
         let buffered = row["name"] == "raw append 64K"
             || row["name"] == "peak os"
             || row["name"].as_str().unwrap().ends_with(" os 64K");
-        assert_eq!(row["drained"].is_object(), buffered, "{row}");
+        let is_journaled = row["served"]["journal_commits"].as_u64() > Some(0);
+        assert_eq!(row["drained"].is_object(), buffered || is_journaled, "{row}");
+        assert_eq!(row["sustained"].is_object(), buffered || is_journaled, "{row}");
+        assert!(row["shares"]["busiest_shard"].as_f64() <= Some(1.0), "{row}");
     }
     let reached = rows.iter().filter(|row| row["ceiling"]["percent"].as_f64() > Some(0.0));
     assert!(reached.count() > ROWS / 2, "rows stand beside the loops that bound them");
@@ -71,7 +74,7 @@ fn the_answer_is_short_and_says_beforehand_where_and_how_much_it_writes() {
     assert!(answer.lines().all(fits), "{answer}");
     // A busy machine adds warnings about noise before the headline.
     let lines = answer[answer.find("Durable appends reach").unwrap_or(0)..].lines().count();
-    assert!(lines <= 30 && answer.contains("limited by"), "{answer}");
+    assert!(lines <= 24 && answer.contains("limited by"), "{answer}");
     let said = stderr(&output);
     assert!(["directory", "device", "writes"].iter().all(|word| said.contains(word)), "{said}");
 }

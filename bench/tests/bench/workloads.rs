@@ -371,6 +371,8 @@ fn verdict(template: &Value, words: &str, change: impl Fn(usize, &mut Value)) ->
     };
     trial["row"]["timeline"]["intervals"] = (0..100).map(interval).collect();
     trial["row"]["timeline"]["drives_alone"] = json!(1e9);
+    // The write-back of so short a run says nothing, unless the test has set its time.
+    trial["row"]["drain_seconds"] = template["drain_seconds"].clone();
     fs::create_dir(dir.path().join("out")).unwrap();
     fs::write(dir.path().join("out/rows.jsonl"), format!("{trial}\n")).unwrap();
     measure(dir.path(), &format!("{words} --out out"))["answer"].as_str().unwrap().into()
@@ -420,6 +422,44 @@ fn a_closed_loop_that_slows_down_names_the_moment_and_the_cause() {
         &slow(5, 100, json!({"busiest_load_thread": 0.99})),
         &["after 5 s", "The load was the limit"],
     );
+}
+
+#[test]
+fn a_drive_whose_cache_runs_out_has_its_burst_and_its_steady_state() {
+    let words = "soak --duration 0.3 --space 1GiB";
+    let template = measure(folder("", "").path(), words);
+    let after_burst = |mb_per_s: fn(usize) -> usize| {
+        verdict(&template, words, |second, it| {
+            if second >= 30 {
+                it["acked"]["bytes"] = json!(mb_per_s(second) * 1_000_000);
+                (it["device_written"], it["device_busy"]) = (json!(80_000_000), json!(1.0));
+            }
+        })
+    };
+    let change = "The drive slowed down after 6.00 GB: it wrote 200 MB/s until then, and 80.0";
+    assert_has(&after_burst(|_| 40), &[change, "steady at 40.0 MB/s for 1 min 10 s"]);
+    assert_has(&after_burst(|second| 50 - second / 5), &[change, "have not settled"]);
+}
+
+#[test]
+fn a_rate_that_only_the_page_cache_takes_is_not_sustained() {
+    let words = "soak --duration 0.3 --space 1GiB --rate 1000";
+    let mut template = measure(folder("", "").path(), words);
+    template["rows"][0]["row"]["sustained"] = json!({"bytes_per_s": 1e3, "records_per_s": 1.0});
+    template["drain_seconds"] = json!(90.0);
+    let text = verdict(&template, words, |_, _| {});
+    assert_has(&text, &["Not sustained: the drive keeps up with 0.00100 of", "1 min 30 s"]);
+}
+
+#[test]
+fn a_running_server_is_asked_for_its_policy_and_not_taken_for_the_loads_machine() {
+    let dir = folder("", "");
+    let (_server, at) = serve(dir.path(), "--shards 1 --flush os", "listening on ");
+    let words = format!("produce --server {at} --rate 500 --seconds 0.1 --out out");
+    let row = &measure(dir.path(), &words)["rows"][0]["row"];
+    assert_eq!(row["exposure"], "a power cut takes what was not written back");
+    let readme = fs::read_to_string(dir.path().join("out/README.md")).unwrap();
+    assert!(readme.contains("the server ran already on this machine"), "{readme}");
 }
 
 #[test]

@@ -9,6 +9,7 @@ pub mod compact;
 pub mod direct;
 pub mod fetch;
 pub mod loopback;
+pub mod paced;
 pub mod produce;
 pub mod store;
 pub mod tokio;

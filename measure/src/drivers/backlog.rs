@@ -1,5 +1,6 @@
 //! A backlog: records that are written once, and then fetched hot or cold in many trials.
 
+use std::fs::File;
 use std::io;
 use std::ops::Range;
 use std::path::PathBuf;
@@ -12,15 +13,21 @@ use crate::load::batches::BatchSet;
 use crate::load::closed_loop::ClosedLoopClient;
 use crate::load::frames::ProduceEndpoint;
 use crate::load::threads::{ThreadShare, in_parallel};
+use crate::machine::memory::available_bytes;
 use crate::server::instance::{BenchTopic, PartitionAddr, ServerUnderTest};
 use crate::server::target::ServerSpec;
+use crate::sys;
 
 /// Size of the batches in logs that are read, and in the log of a server that is killed, in bytes.
 pub const LOG_BATCH_BYTES: usize = 64 << 10;
 /// Connections and window of the client that fills a log.
 pub const FILLING: Concurrency = Concurrency { connections: 1, window: 16 };
-/// Time after which the filling stops, even if the log is still too small.
+/// The filling stops after this time, even if the log is still too small. A large log gets the time
+/// that it needs at the rate below.
 const FILLS_WITHIN: Duration = Duration::from_secs(60);
+const FILLING_BYTES_PER_S: u64 = 150_000_000;
+/// The page cache is sampled at this many places of a log.
+const PLACES: i64 = 256;
 
 pub struct Backlog {
     pub topic: BenchTopic,
@@ -35,9 +42,9 @@ pub struct Backlog {
 
 impl Backlog {
     /// Writes about `bytes` bytes to a new topic, and waits until they are on the disk if the
-    /// server was started here.
+    /// server was started here. If live records follow, the topic gets the settings of `live`.
     pub fn write(
-        server: &ServerUnderTest,
+        (server, live): (&ServerUnderTest, Option<&ServerSpec>),
         ctx: &TrialContext<'_>,
         bytes: u64,
         partitions: u32,
@@ -47,12 +54,13 @@ impl Backlog {
         // The flush policy makes no difference to readers, so the fastest one is used. Kafka leaves
         // flushing to the kernel anyway, and rejects the setting.
         let flags = if server.is_kafka() { "" } else { "--flush os" }.to_string();
-        let topic =
-            server.topic(&ServerSpec::with_flags(flags), "old", partitions, batches, settings)?;
+        let target = live.cloned().unwrap_or(ServerSpec::with_flags(flags));
+        let topic = server.topic(&target, "old", partitions, batches, settings)?;
         let bytes_each = bytes / u64::from(partitions);
         let mut threads: Vec<_> =
             ThreadShare::each(&ctx.placement.clients, partitions as usize).collect();
-        let within = FILLS_WITHIN / partitions.div_ceil(threads.len() as u32);
+        let time = FILLS_WITHIN.max(Duration::from_secs(bytes / FILLING_BYTES_PER_S));
+        let within = time / partitions.div_ceil(threads.len() as u32);
         in_parallel(&mut threads, |(share, cpu)| {
             for location in share.of(partitions as usize).map(|at| &topic.locations[at]) {
                 let endpoint =
@@ -71,12 +79,12 @@ impl Backlog {
         let records_per_byte = batches.records_per_byte();
         let wanted = bytes;
         let bytes = (records as f64 / records_per_byte) as u64;
-        if bytes < wanted / 10 * 9 && !crate::sys::stopped() {
+        if bytes < wanted / 10 * 9 && !sys::stopped() {
             note!(
                 "only {} of {} MiB of old records: the server took no more in {} s",
                 bytes >> 20,
                 wanted >> 20,
-                FILLS_WITHIN.as_secs()
+                time.as_secs()
             );
         }
         let (records_each, bytes_each) = (batches.records_each, batches.bytes_each);
@@ -95,6 +103,38 @@ impl Backlog {
 
     pub fn files(&self) -> io::Result<Vec<PathBuf>> {
         Ok(self.segments()?.concat())
+    }
+
+    /// Finds the longest stretch that is not in the page cache, in a log that is larger than the
+    /// memory. Returns its ends, in records before the log's end. Reading it needs no eviction,
+    /// which would disturb the machine.
+    pub fn uncached(&self) -> io::Result<Option<Range<i64>>> {
+        let files = self.segments()?.into_iter().next().unwrap_or_default();
+        if files.is_empty() || available_bytes().is_none_or(|memory| self.bytes <= memory) {
+            return Ok(None);
+        }
+        // Consumers read all partitions alike, so the first one stands for them.
+        let files =
+            files.iter().map(|path| Ok((File::open(path)?, std::fs::metadata(path)?.len())));
+        let files = files.collect::<io::Result<Vec<_>>>()?;
+        let bytes: u64 = files.iter().map(|(_, len)| len).sum();
+        let is_cached = |place: &i64| {
+            let mut pos = bytes * (2 * place + 1) as u64 / (2 * PLACES) as u64;
+            let has_it =
+                |(_, len): &&(File, u64)| pos.checked_sub(*len).map(|rest| pos = rest).is_none();
+            let file = files.iter().find(has_it);
+            file.is_none_or(|(file, _)| !matches!(sys::cached_pages_from(file, pos, 1), Ok(0)))
+        };
+        let places: Vec<i64> = (0..PLACES).collect();
+        let longest =
+            places.split(is_cached).max_by_key(|stretch| stretch.len()).unwrap_or_default();
+        let records: i64 = self.ranges.iter().map(|range| range.end - range.start).sum();
+        let lag = |place: i64| records * (PLACES - place) / PLACES;
+        // The places at the two ends may be partly cached.
+        Ok(match longest {
+            [first, _, _, .., last] => Some(lag(*last)..lag(first + 1)),
+            _ => None,
+        })
     }
 
     /// The newest segment files, which hold at least each partition's share of `bytes`.

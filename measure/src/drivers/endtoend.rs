@@ -10,7 +10,7 @@ use super::fetch::COLD_SECONDS_MAX;
 use super::page_cache::CacheSetup;
 use crate::ceiling::TrialContext;
 use crate::load::mixed;
-use crate::load::mixed::plan::{Flow, Production, Reading};
+use crate::load::mixed::plan::{Flow, FlowPartition, Production, Reading};
 use crate::load::result::{LoadResult, LoadTally};
 use crate::machine::meter::MachineSnapshot;
 use crate::metrics::row::RawMetrics;
@@ -37,6 +37,8 @@ pub struct FlowPlan {
     pub consumers: usize,
     /// The consumers begin this many records before the end, over all partitions.
     pub behind: i64,
+    /// They have read all once only this many are left.
+    pub ends_behind: i64,
     /// The consumers' limit in bytes per second, over all of them.
     pub read_pace: Option<u64>,
     pub reading: Reading,
@@ -45,7 +47,10 @@ pub struct FlowPlan {
 impl FlowPlan {
     pub fn flow(&self, server: &ServerUnderTest) -> io::Result<Flow> {
         let behind = (self.consumers > 0).then(|| self.behind / self.partitions.len() as i64);
-        let topic = server.flow_topic(&self.partitions, behind)?;
+        let mut topic = server.flow_topic(&self.partitions, behind)?;
+        for FlowPartition { old, .. } in &mut topic.partitions {
+            old.end = old.start.max(old.end - self.ends_behind / self.partitions.len() as i64);
+        }
         let readers = self.consumers.clamp(1, self.partitions.len()) as u64;
         Ok(Flow {
             production: self.production.clone(),
@@ -104,6 +109,7 @@ pub fn follow(
         // Records that waited for the consumers to catch up count, but their latencies do not.
         let latencies = tally.slices.take().unwrap_or_else(|| LatencySeries::over(ctx.seconds));
         catching_up.iter().for_each(|earlier| tally.add(earlier));
+        let publish = rate.map(|_| std::mem::take(&mut tally.publish));
         let (read, client_cpu) = (tally.read, tally.load_cpu.as_secs_f64());
         let counts = LoadTally {
             requests: read.requests,
@@ -124,7 +130,7 @@ pub fn follow(
         measured.invalid_reason =
             is_starved.then(|| "the load beside it never ran".into()).or(measured.invalid_reason);
         measured.flags.extend(moved.map(|bytes| format!("{} MiB moved beside it", bytes >> 20)));
-        Ok(RawMetrics { caught_up_s, beside_bytes: moved, ..measured })
+        Ok(RawMetrics { caught_up_s, publish, beside_bytes: moved, ..measured })
     })
 }
 
@@ -149,8 +155,8 @@ pub struct EndToEndDriver {
     pub beside: Option<FlowPlan>,
     /// The log whose old records one of the two reads.
     pub backlog: Option<Rc<Backlog>>,
-    /// True if those records must not be cached.
-    pub is_cold: bool,
+    /// True if those records must not be cached. With `None` the page cache stays as it is.
+    pub is_cold: Option<bool>,
     pub is_compacted: bool,
     /// True if another row may have left the server with many logs to flush.
     pub awaits_checkpoints: bool,
@@ -162,25 +168,35 @@ impl EndToEndDriver {
         if self.awaits_checkpoints {
             await_calm(|| server.counter("journal_checkpoint_flushes"))?;
         }
-        let live = self.live.flow(server)?;
-        let beside = self.beside.as_ref().map(|plan| plan.flow(server)).transpose()?;
+        let (backlog, mut plans) =
+            (self.backlog.as_ref(), (self.live.clone(), self.beside.clone()));
+        let reader = plans.1.as_mut().unwrap_or(&mut plans.0);
+        let may_choose =
+            self.is_cold == Some(true) && reader.reading == Reading::Timed && !server.is_direct;
+        let uncached = backlog.filter(|_| may_choose).map_or(Ok(None), |log| log.uncached())?;
+        if let Some(lags) = &uncached {
+            (reader.behind, reader.ends_behind) = (lags.end, lags.start);
+        }
+        let live = plans.0.flow(server)?;
+        let beside = plans.1.map(|plan| plan.flow(server)).transpose()?;
         let records = live.backlog() + beside.as_ref().map_or(0, Flow::backlog);
-        let backlog = self.backlog.as_ref();
         let old_bytes = backlog.map_or(0, |log| (records as f64 / log.records_per_byte) as u64);
-        let cache =
-            backlog.map(|log| CacheSetup::of_log(server, self.is_cold, || log.newest(old_bytes)));
-        let cache = cache.transpose()?.flatten();
+        let cache = match backlog.zip(self.is_cold) {
+            Some(_) if uncached.is_some() => Some(CacheSetup::found_cold()),
+            Some((log, is_cold)) => CacheSetup::of_log(server, is_cold, || log.newest(old_bytes))?,
+            None => None,
+        };
         let compacted =
             || if self.is_compacted { server.counter("compaction_bytes_read") } else { Ok(0) };
-        let (before, counts, cpu) = (compacted()?, server.counts()?, server.cpu_seconds()?);
+        let (before, counts, cpu) = (compacted()?, server.counts()?, server.cpu_time()?);
         let mut measured = follow(ctx, live, beside)?;
-        measured.charge(cpu, server.cpu_seconds()?);
+        measured.charge(cpu, server.cpu_time()?);
         measured.calls = server.counts()?.zip(counts).map(|(now, then)| now.calls_since(&then));
         if self.is_compacted {
             measured.flags.push(format!("{} MiB compacted", (compacted()? - before) >> 20));
         }
         measured.engine = server.identity.engine.clone();
-        if backlog.is_some() && cache.is_none() {
+        if backlog.is_some() && !server.is_child() {
             measured.flags.push("cache state unknown: the server was running already".into());
         }
         // Live records of earlier trials are smaller than the old ones, so fewer bytes may be read.

@@ -121,14 +121,14 @@ impl FetchDriver {
         let cache = CacheSetup::of_log(server, self.is_cold, || backlog.files())?;
         let mut client = self.window.map(|window| self.connect(ctx, window)).transpose()?;
         let counts = server.counts()?;
-        let cpu = server.cpu_seconds()?;
+        let cpu = server.cpu_time()?;
         let mut measured = match &mut client {
             None if self.seeks => self.seek(ctx)?,
             None => self.fetch(ctx)?.into_metrics(),
             Some(client) => client.run_trial(ctx.device, ctx.seconds)?.into_metrics(),
         };
         let served = measured.bytes;
-        measured.charge(cpu, server.cpu_seconds()?);
+        measured.charge(cpu, server.cpu_time()?);
         measured.calls = server.counts()?.zip(counts).map(|(now, then)| now.calls_since(&then));
         measured.engine = server.identity.engine.clone();
         measured.extents = backlog.topic.dir(0).as_deref().and_then(extents_of_first);

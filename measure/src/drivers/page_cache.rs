@@ -10,6 +10,7 @@ use std::time::Instant;
 
 use serde::{Deserialize, Serialize};
 
+use crate::machine::meter::own_io;
 use crate::metrics::row::RawMetrics;
 use crate::server::instance::ServerUnderTest;
 use crate::sys;
@@ -151,6 +152,8 @@ pub enum CacheSetup {
     Cold {
         before: CacheState,
         below: Option<DirectPasses>,
+        /// The processes' own count of read bytes stands in for a drive without counters.
+        own_read: Option<u64>,
     },
     /// Hot reads were asked of a server that bypasses the page cache.
     Bypassed,
@@ -165,11 +168,16 @@ impl CacheSetup {
             let first = paths.first().ok_or_else(|| io::Error::other("no files to read"))?;
             let len = std::fs::metadata(first)?.len().min(PROBE_BYTES);
             let below = probe_below(first, len);
-            Self::Cold { before: evict(&files)?, below }
+            Self::Cold { before: evict(&files)?, below, own_read: own_io("read_bytes") }
         } else {
             // Proactive reclaim may take pages of a large log while the rest is read.
             Self::Hot { resident: warm(&files).and_then(|_| warm(&files))? }
         })
+    }
+
+    /// The state of records that the kernel has evicted by itself.
+    pub fn found_cold() -> Self {
+        Self::Cold { before: CacheState::Cold, below: None, own_read: own_io("read_bytes") }
     }
 
     /// Fails if this process cannot evict the server's files from the page cache.
@@ -211,8 +219,9 @@ impl CacheSetup {
             Self::Bypassed => {
                 measured.flags.push("not proven hot: --io direct bypasses the page cache".into());
             }
-            Self::Cold { before, below } => {
-                let read = measured.accepted.disk.map(|disk| disk.read_bytes);
+            Self::Cold { before, below, own_read } => {
+                let own = || own_io("read_bytes")?.checked_sub(own_read?);
+                let read = measured.accepted.disk.map(|disk| disk.read_bytes).or_else(own);
                 let why = invalid_reason(&before, served, read);
                 measured.invalid_reason = measured.invalid_reason.or(why);
                 let flag = match below {

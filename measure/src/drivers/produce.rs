@@ -21,6 +21,7 @@ use crate::load::transactions::{TransactionPlan, TransactionProducers};
 use crate::metrics::row::RawMetrics;
 use crate::metrics::slices::{exposed_bytes, sample_during};
 use crate::server::instance::{BenchTopic, ServerUnderTest};
+use crate::server::target::{Loss, ServerSpec};
 use crate::sys;
 
 /// Warm-up of a trial whose connections were already used.
@@ -107,10 +108,11 @@ impl ProduceDriver {
     pub fn new(
         server: Rc<ServerUnderTest>,
         topic: BenchTopic,
-        drains: bool,
+        target: &ServerSpec,
         load: ProduceMode,
         logins: Option<f64>,
     ) -> Self {
+        let drains = server.loss(target) > Some(Loss::None);
         let frames = &topic.endpoints[0].frames;
         let wire_share = (frames.plain_each != frames.bytes_each)
             .then(|| frames.bytes_each as f64 / frames.plain_each as f64);
@@ -134,7 +136,7 @@ impl ProduceDriver {
         }
         let acks = client.acks_by_endpoint(self.topic.endpoints.len());
         let counts = server.counts()?;
-        let cpu = server.cpu_seconds()?;
+        let cpu = server.cpu_time()?;
         let (measured, samples) = sample_during(sample, || self.run_load(ctx, &mut client));
         let mut measured = measured?;
         // The server may have died, and the timeline until then is the evidence.
@@ -154,10 +156,10 @@ impl ProduceDriver {
         if self.drains {
             measured.exposed_bytes = exposed_bytes(before, &samples);
         }
-        // The segments of journaled appends are written back later, which the write amplification
-        // must include. A closed loop writes enough to start that write-back by itself.
+        // The segments of journaled appends are written back later, which the rate and the write
+        // amplification must include.
         let is_journaled = measured.served.is_some_and(|served| served.journal_commits > 0);
-        if self.drains || (is_journaled && measured.open.is_some()) {
+        if self.drains || is_journaled {
             // Dirty pages would slow down the next trial on this machine's disk.
             if server.is_local() {
                 device.syncfs()?;
@@ -178,7 +180,7 @@ impl ProduceDriver {
         }
         measured.flags.extend(self.repetition(ctx));
         measured.samples = samples;
-        measured.charge(cpu, server.cpu_seconds()?);
+        measured.charge(cpu, server.cpu_time()?);
         measured.engine = server.identity.engine.clone();
         measured.server = server.identity.server.clone();
         measured.extents = self.topic.dir(0).as_deref().and_then(extents_of_first);

@@ -11,7 +11,7 @@ use crate::load::mixed::plan::Flow;
 use crate::machine::device::free_bytes;
 use crate::machine::meter::{MachineSnapshot, MachineUsage, process_io, resident_bytes};
 use crate::machine::neighbours::Neighbours;
-use crate::machine::schedstat::ThreadTime;
+use crate::machine::schedstat::{ServerTime, ThreadTime};
 use crate::machine::stalls::StallDetector;
 use crate::metrics::row::{OpenLoopMetrics, RawMetrics};
 use crate::metrics::series::LatencySeries;
@@ -53,6 +53,8 @@ pub(super) struct Recorder<'a> {
     /// The reading at the start, and at the end of the latest interval.
     first: Reading,
     last: Reading,
+    /// The machine at the last ack, which may come after the last interval.
+    ended: Option<MachineSnapshot>,
     window: Option<OpenPeriod>,
     /// The tallies of the warm-up, and of all that follows it.
     warm_up: MixedTally,
@@ -67,12 +69,13 @@ impl Reading {
         // A server whose process cannot be seen would count as another program.
         let (writers, readers) = server.pid().map(|it| Neighbours::read(&[it])).unwrap_or_default();
         let own = |name| process_io(&server.pid()?.to_string(), name);
+        let ServerTime { process: server_cpu, shards } = server.cpu_time().unwrap_or_default();
         Self {
             machine: MachineSnapshot::take(ctx.device),
-            server_cpu: server.cpu_seconds().ok().flatten(),
+            server_cpu,
             server_read: own("read_bytes"),
             server_written: own("write_bytes"),
-            shards: server.pid().map(ThreadTime::of_shards).unwrap_or_default(),
+            shards,
             writers,
             readers,
             free_bytes: if server.is_local() { free_bytes(&ctx.device.dirs) } else { 0 },
@@ -101,6 +104,7 @@ impl<'a> Recorder<'a> {
             interval: Duration::from_secs_f64(interval.unwrap_or(INTERVALS_S[0])),
             last: first.clone(),
             first,
+            ended: None,
             window: None,
             warm_up: MixedTally::default(),
             whole: MixedTally::default(),
@@ -108,6 +112,11 @@ impl<'a> Recorder<'a> {
             stalls: StallDetector::over(&watched.collect::<Vec<_>>(), ctx.server_cpu),
             timeline: Timeline::default(),
         }
+    }
+
+    /// Makes the intervals last at least a second, because more readings would show in a p99.
+    pub fn read_seldom(&mut self) {
+        self.interval = self.interval.max(Duration::from_secs(1));
     }
 
     pub fn end_early(&mut self, why: &str) {
@@ -132,9 +141,10 @@ impl<'a> Recorder<'a> {
             until = Some(until + self.interval)
                 .filter(|it| *it + self.interval / 2 < end)
                 .unwrap_or(end);
-            outcome = load.wait(until, || is_done() || sys::stopped()).and_then(|is_early| {
+            let is_over = || sys::stopped() || self.flow.acked_bytes() >= self.ctx.bytes_max;
+            outcome = load.wait(until, || is_done() || is_over()).and_then(|is_early| {
                 tally.add(&load.take()?);
-                Ok(!sys::stopped() && (is_early || until == end))
+                Ok(!is_over() && (is_early || until == end))
             });
             own.tally.add(&tally);
             self.close_interval(phase, std::mem::take(&mut tally));
@@ -147,8 +157,7 @@ impl<'a> Recorder<'a> {
     }
 
     fn has_ended(&mut self) -> bool {
-        let written = self.warm_up.acked.bytes + self.whole.acked.bytes;
-        if sys::is_halted() || written >= self.ctx.bytes_max {
+        if sys::is_halted() || self.flow.acked_bytes() >= self.ctx.bytes_max {
             self.end_early("the run reached --max-write");
         } else if sys::is_interrupted() {
             self.end_early("a signal stopped the run");
@@ -198,8 +207,8 @@ impl<'a> Recorder<'a> {
         let (end, usage) = (&self.last, MachineUsage::between(&begin.machine, &self.last.machine));
         let (seconds, cpu) = (usage.wall.as_secs_f64().max(1e-9), usage.cpu.unwrap_or_default());
         let disk = usage.disk.filter(|_| self.server.is_local()).unwrap_or_default();
-        let (others_written, other_writer) = end.writers.since(&begin.writers);
-        let (others_read, other_reader) = end.readers.since(&begin.readers);
+        let (others_written, other_writer) = end.writers.since(&begin.writers, self.ctx.device);
+        let (others_read, other_reader) = end.readers.since(&begin.readers, self.ctx.device);
         let grown = |of: fn(&Reading) -> Option<u64>| Some(of(end)?.saturating_sub(of(begin)?));
         let server_read = grown(|it| it.server_read);
         // The others may have used another drive. The server's counter charges a whole folio for
@@ -245,6 +254,7 @@ impl<'a> Recorder<'a> {
     /// Adds the records that were in flight when the time was up. They may be the slowest.
     pub fn add_last(&mut self, tally: &MixedTally) {
         self.whole.add(tally);
+        self.ended = Some(MachineSnapshot::take(self.ctx.device));
     }
 
     /// The row counts the records of the whole run, and the latencies after the warm-up.
@@ -252,7 +262,7 @@ impl<'a> Recorder<'a> {
         if let Some(window) = self.window.take() {
             self.close_window(&window);
         }
-        let Self { flow, mut whole, warm_up, mut timeline, first, last, .. } = self;
+        let Self { flow, mut whole, warm_up, mut timeline, first, last, ended, .. } = self;
         timeline.failure = outcome.err().map(|error| error.to_string());
         timeline.checked =
             (timeline.failure.is_none() && !sys::is_interrupted()).then(|| flow.acked());
@@ -274,8 +284,9 @@ impl<'a> Recorder<'a> {
             latencies,
             series: Some(self.series),
             began: Some(first.machine),
-            accepted: MachineUsage::between(&first.machine, &last.machine),
+            accepted: MachineUsage::between(&first.machine, &ended.unwrap_or(last.machine)),
             client_cpu: whole.load_cpu.as_secs_f64(),
+            busiest_client: whole.busiest.runnable(),
             flags: vec![if open.is_some() { "open loop" } else { crate::load::CLOSED_LOOP }.into()],
             open,
             invalid_reason: timeline.failure.clone(),

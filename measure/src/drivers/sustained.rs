@@ -56,6 +56,10 @@ pub struct MixedLoad {
     pub is_cold: bool,
     /// The bytes that retention keeps of all partitions together.
     pub retained: u64,
+    /// True for one step of a load that rises. Its window also binds at a fixed rate, so that an
+    /// overload ends soon, and the drives are not measured after it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_step: bool,
 }
 
 impl Default for MixedLoad {
@@ -73,6 +77,7 @@ impl Default for MixedLoad {
             drain_ratio: 1.0,
             is_cold: false,
             retained: u64::MAX,
+            is_step: false,
         }
     }
 }
@@ -105,6 +110,9 @@ impl SustainedDriver {
                     production.rate.map_or(0.0, |rate| self.records_in(load.backlog) as f64 / rate);
                 let expected_s = load.warm_up_s + ctx.seconds.as_secs_f64() + 2.0 * builds_s;
                 let mut recorder = Recorder::new(ctx, server, &flows[0], running.start, expected_s);
+                if load.is_step {
+                    recorder.read_seldom();
+                }
                 let outcome = self.phases(ctx, &flows[0], running, &mut recorder);
                 Ok(recorder.finish(outcome))
             })
@@ -126,7 +134,7 @@ impl SustainedDriver {
     /// Measures what the drives write to new blocks with as many bytes in flight as the load may
     /// have. That is done last, because a drive may have become slower during the run.
     pub fn drives_alone(&self, ctx: &TrialContext<'_>, measured: &RawMetrics) -> Option<f64> {
-        let intervals = &measured.timeline.as_ref()?.intervals;
+        let intervals = &measured.timeline.as_ref().filter(|_| !self.load.is_step)?.intervals;
         let lag = intervals.iter().map(|it| it.behind + it.backlog).max().unwrap_or(0) as f64;
         let is_limited = self.production.rate.is_none_or(|rate| lag > rate * PROBE_LAG_S);
         let written = measured.accepted.disk.map_or(0, |it| it.written_bytes).max(measured.bytes);
@@ -191,6 +199,6 @@ impl SustainedDriver {
         }
         recorder.run(running, RunPhase::Tailing, ctx.seconds.as_secs_f64(), || false)?;
         recorder.add_last(&running.finish()?);
-        running.wait(Instant::now() + AFTERMATH, || false).map(drop)
+        running.wait(Instant::now() + AFTERMATH, || load.subscriptions == 0).map(drop)
     }
 }

@@ -142,6 +142,8 @@ pub struct TestDevice {
     pub disk: Option<String>,
     /// The disks, or the members of an md or LVM volume. Their counters are read.
     pub drives: Vec<Drive>,
+    /// False if a write has left the drives' counters unchanged, as with `queue/iostats` at 0.
+    has_counters: bool,
     flush_probe: FlushProbe,
 }
 
@@ -150,7 +152,9 @@ impl TestDevice {
         let dirs = dirs.iter().map(|dir| dir.canonicalize()).collect::<io::Result<Vec<_>>>()?;
         let flush_probe = FlushProbe::create(&dirs[0].join("flush_probe"))?;
         let (names, mount, disk, drives) = Default::default();
-        let mut device = Self { dirs: dirs.clone(), names, mount, disk, drives, flush_probe };
+        let has_counters = true;
+        let mut device =
+            Self { dirs: dirs.clone(), names, mount, disk, drives, has_counters, flush_probe };
         for dir in &dirs {
             let mount = mounts::containing(&mounts::read(), dir).cloned();
             let number = device_number(dir.metadata()?.dev());
@@ -169,6 +173,10 @@ impl TestDevice {
                 device.mount = mount;
             }
         }
+        let before = device.counters();
+        device.flush_probe.overwrite()?;
+        // A first directory in memory says nothing about the drives of the others.
+        device.has_counters = device.counters() != before || device.names[0] == "none";
         Ok(device)
     }
 
@@ -181,9 +189,21 @@ impl TestDevice {
     }
 
     pub fn counters(&self) -> Option<DiskCounters> {
-        let text = fs::read_to_string("/proc/diskstats").ok()?;
-        let each = self.drives.iter().map(|drive| parse_diskstats(&text, &drive.member));
-        DiskCounters::together(&each.collect::<Option<Vec<_>>>()?)
+        let text = fs::read_to_string("/proc/diskstats").ok().filter(|_| self.has_counters)?;
+        let of = |drive: &Drive| {
+            // The kernel counts flushes only for whole disks.
+            let flushes = parse_diskstats(&text, &drive.name)?.flushes;
+            Some(DiskCounters { flushes, ..parse_diskstats(&text, &drive.member)? })
+        };
+        DiskCounters::together(&self.drives.iter().map(of).collect::<Option<Vec<_>>>()?)
+    }
+
+    /// Tells whether the file system with this device number shares a drive with the run. Returns
+    /// `None` if no block device has that number.
+    pub fn shares_drive(&self, dev: u64) -> Option<bool> {
+        let volume = block_names(Path::new("/sys/dev/block"), &device_number(dev)).1?;
+        let below = drives_below(&Path::new("/sys/class/block").join(volume));
+        Some(below.iter().any(|one| self.drives.iter().any(|own| own.name == one.name)))
     }
 
     /// The devices of all directories, each once.
@@ -334,17 +354,16 @@ impl FlushProbe {
 
     /// The median time of [`PROBE_FLUSHES`] overwrites of 4 KiB, each with its own fdatasync.
     fn median_us(&mut self) -> io::Result<f64> {
-        let block = [0x5au8; PROBE_BLOCK];
-        let mut took = Vec::with_capacity(PROBE_FLUSHES);
-        for _ in 0..PROBE_FLUSHES {
-            let pos = (self.next % PROBE_BLOCKS) * PROBE_BLOCK as u64;
-            self.next += 1;
-            let start = Instant::now();
-            self.file.write_all_at(&block, pos)?;
-            self.file.sync_data()?;
-            took.push(start.elapsed().as_secs_f64() * 1e6);
-        }
-        Ok(median(&mut took).unwrap_or(0.0))
+        let took = (0..PROBE_FLUSHES).map(|_| Ok(self.overwrite()?.as_secs_f64() * 1e6));
+        Ok(median(&mut took.collect::<io::Result<Vec<_>>>()?).unwrap_or(0.0))
+    }
+
+    fn overwrite(&mut self) -> io::Result<Duration> {
+        let pos = (self.next % PROBE_BLOCKS) * PROBE_BLOCK as u64;
+        self.next += 1;
+        let start = Instant::now();
+        self.file.write_all_at(&[0x5a; PROBE_BLOCK], pos)?;
+        self.file.sync_data().map(|()| start.elapsed())
     }
 }
 

@@ -2,14 +2,20 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
+use ringlog_engine::io::host::mounts::Mount;
+use ringlog_engine::io::probe::ext4::has_journal;
 use serde::{Deserialize, Serialize};
 
 use super::device::{TestDevice, field_of, free_bytes, read_trimmed};
 use crate::sys;
 
 const UNREADABLE: &str = "not readable";
+const NO_JOURNAL: &str = "none";
+/// This fact is there only if the run has started no server.
+const RUNNING: &str = "running server";
 /// A virtual machine with at most this many CPUs is a small one.
 const SMALL_CPUS: usize = 4;
 
@@ -68,22 +74,46 @@ impl Env {
         env
     }
 
+    /// Notes that all servers were running already, so that the facts are those of the load.
+    pub fn note_running_servers(&mut self, are_local: bool) {
+        let place = if are_local { "on this machine" } else { "on another machine" };
+        self.put(RUNNING, Some(place.into()));
+        self.put("network", Some(if are_local { "loopback" } else { "not loopback" }.into()));
+    }
+
+    /// The file system, and whether an ext4 lacks its journal, which makes `fdatasync` cheaper.
+    pub fn file_system(&self) -> String {
+        let lack = if self.fact("journal") == NO_JOURNAL { " without a journal" } else { "" };
+        format!("{}{lack}", self.fact("file system"))
+    }
+
     /// The most important facts, for the lines next to the result table.
     pub fn heading(&self) -> Vec<String> {
-        let fact = |name: &str| self.facts.get(name).map_or(UNREADABLE, String::as_str);
-        vec![
-            format!("{}, kernel {}", fact("cpu"), fact("kernel")),
-            format!("hypervisor {}, cores: {}", fact("hypervisor"), fact("cores")),
-            format!(
+        let fact = |name| self.fact(name);
+        let storage = match self.facts.get(RUNNING) {
+            Some(place) => format!(
+                "these are the load's facts, and the server ran already {place}, on a drive that \
+                 the run did not see"
+            ),
+            None => format!(
                 "{} on {} (model {}, cache {}, fua {}, scheduler {})",
-                fact("file system"),
-                fact("device"),
+                self.file_system(),
+                self.facts.get("devices").map_or(fact("device"), String::as_str),
                 fact("device model"),
                 fact("queue write_cache"),
                 fact("queue fua"),
                 selected(fact("queue scheduler"))
             ),
+        };
+        vec![
+            format!("{}, kernel {}", fact("cpu"), fact("kernel")),
+            format!("hypervisor {}, cores: {}", fact("hypervisor"), fact("cores")),
+            storage,
         ]
+    }
+
+    pub fn fact(&self, name: &str) -> &str {
+        self.facts.get(name).map_or(UNREADABLE, String::as_str)
     }
 
     fn put(&mut self, name: &str, value: Option<String>) {
@@ -173,11 +203,14 @@ impl Env {
         let options =
             mount.as_ref().map(|mount| format!("{} | {}", mount.options, mount.super_options));
         self.put("mount options", options.clone());
-        self.put("journal", mount.as_ref().map(|mount| journal(&mount.fs, &mount.super_options)));
+        let number = fs::metadata(device.dir()).map_or(0, |dir| dir.dev());
+        let journal = |it: &Mount| journal(has_journal(&it.fs, number), &it.super_options);
+        self.put("journal", mount.as_ref().map(journal));
         let discard = options.map(|all| all.split([',', ' ']).any(|one| one == "discard"));
         self.put("discard", discard.map(|on| if on { "on" } else { "off" }.to_string()));
         self.put("free space", Some(format!("{} MiB", free_bytes(&device.dirs) >> 20)));
         self.put("device", device.disk.clone());
+        self.put("devices", device.name());
         self.put("device model", device.of_each_drive(|drive| drive.model.clone()));
         self.put("device numa node", device.of_each_drive(|drive| Some(drive.node?.to_string())));
         self.put("drives", device.of_each_drive(|drive| Some(drive.name.clone())));
@@ -289,17 +322,19 @@ fn idle_states(dir: &Path) -> Option<String> {
 }
 
 /// Journal mode and commit interval from the mount options. ext4 does not list its defaults.
-fn journal(fs: &str, super_options: &str) -> String {
+/// `has_journal` is known only for an ext4.
+fn journal(has_journal: Option<bool>, super_options: &str) -> String {
     let listed: Vec<&str> = super_options
         .split(',')
         .filter(|one| {
             one.starts_with("data=") || one.starts_with("commit=") || one.contains("barrier")
         })
         .collect();
-    match (listed.is_empty(), fs) {
+    match (listed.is_empty(), has_journal) {
+        (_, Some(false)) => NO_JOURNAL.to_string(),
         (false, _) => listed.join(","),
-        (true, "ext4") => "ext4 defaults (data=ordered, commit=5)".to_string(),
-        (true, _) => "file system defaults".to_string(),
+        (true, Some(true)) => "ext4 defaults (data=ordered, commit=5)".to_string(),
+        (true, None) => "file system defaults".to_string(),
     }
 }
 
@@ -383,9 +418,10 @@ mod tests {
 
     #[test]
     fn journal_defaults_are_named_as_such() {
-        assert_eq!(journal("ext4", "rw,data=writeback,commit=30"), "data=writeback,commit=30");
-        assert!(journal("ext4", "rw,discard").contains("defaults"));
-        assert_eq!(journal("xfs", ""), "file system defaults");
+        assert_eq!(journal(Some(true), "rw,data=writeback,commit=30"), "data=writeback,commit=30");
+        assert!(journal(Some(true), "rw,discard").contains("defaults"));
+        assert_eq!(journal(Some(false), "rw,discard"), "none");
+        assert_eq!(journal(None, ""), "file system defaults");
     }
 
     #[test]

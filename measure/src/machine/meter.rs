@@ -191,6 +191,16 @@ pub fn process_io(pid: &str, name: &str) -> Option<u64> {
     field_of(&fs::read_to_string(format!("/proc/{pid}/io")).ok()?, name)?.parse().ok()
 }
 
+/// The sum of such a counter over this process and the servers that it has started. The kernel adds
+/// that of an ended child to its parent.
+pub fn own_io(name: &str) -> Option<u64> {
+    // Only the main thread starts servers.
+    let children = format!("/proc/self/task/{}/children", std::process::id());
+    let children = fs::read_to_string(children).ok()?;
+    let of_children = children.split_whitespace().filter_map(|pid| process_io(pid, name));
+    Some(process_io("self", name)? + of_children.sum::<u64>())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

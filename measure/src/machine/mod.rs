@@ -3,6 +3,7 @@
 pub mod device;
 pub mod env;
 pub mod listener;
+pub mod memory;
 pub mod meter;
 pub mod neighbours;
 pub mod page_reserve;

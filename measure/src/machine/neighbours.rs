@@ -1,11 +1,15 @@
 //! Finds other programs that use storage, by `/proc/<pid>/io`. Only root can see those of other
-//! users, and the counters do not say which device was used.
+//! users. The counters do not say which drive was used, so a program's open files decide.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::fs;
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-use super::device::{field_of, read_trimmed};
+use super::device::{TestDevice, field_of, read_trimmed};
+
+/// Only this many of a program's open files are examined.
+const FILES_MAX: usize = 256;
 
 /// The bytes that each other program has written, or read, so far.
 #[derive(Clone, Default)]
@@ -30,15 +34,29 @@ impl Neighbours {
 
     /// The bytes since `earlier`, and the program that has most of them. The count of a process
     /// that ends moves to its parent, so the sum includes short-lived ones.
-    pub fn since(&self, earlier: &Self) -> (u64, Option<String>) {
-        let bytes = self.0.values().sum::<u64>().saturating_sub(earlier.0.values().sum());
+    pub fn since(&self, earlier: &Self, device: &TestDevice) -> (u64, Option<String>) {
         let grown = |(pid, now): (&u32, &u64)| {
             (now.saturating_sub(*earlier.0.get(pid).unwrap_or(&0)), *pid)
         };
-        let name = self.0.iter().map(grown).max().filter(|_| bytes > 0).and_then(|(_, pid)| {
+        let (elsewhere, here): (Vec<_>, Vec<_>) = (self.0.iter().map(grown))
+            .partition(|(bytes, pid)| *bytes > 0 && uses_only_other_drives(*pid, device));
+        let before = earlier.0.values().chain(elsewhere.iter().map(|(bytes, _)| bytes)).sum();
+        let bytes = self.0.values().sum::<u64>().saturating_sub(before);
+        let name = here.into_iter().max().filter(|_| bytes > 0).and_then(|(_, pid)| {
             let name = read_trimmed(Path::new(&format!("/proc/{pid}/comm")))?;
             Some(format!("'{}' (process {pid})", name.replace(char::is_control, "?")))
         });
         (bytes, name)
     }
+}
+
+/// True if a process has files open on other drives, and none on the run's. Its standard streams
+/// do not count, because they often lead to a log on another drive than its data.
+fn uses_only_other_drives(pid: u32, device: &TestDevice) -> bool {
+    let open = fs::read_dir(format!("/proc/{pid}/fd")).into_iter().flatten().flatten();
+    let open = open.filter(|fd| !["0", "1", "2"].iter().any(|name| fd.file_name() == *name));
+    let files = open.take(FILES_MAX).filter_map(|fd| fs::metadata(fd.path()).ok());
+    let numbers: BTreeSet<u64> = files.filter(|it| it.is_file()).map(|it| it.dev()).collect();
+    let shared: Vec<bool> = numbers.iter().filter_map(|dev| device.shares_drive(*dev)).collect();
+    !shared.is_empty() && !shared.contains(&true)
 }

@@ -7,7 +7,7 @@
 
 use memmap2::{Advice, MmapMut};
 
-use super::device::meminfo_bytes;
+use super::memory::available_bytes;
 
 #[derive(Default)]
 pub struct PageReserve {
@@ -21,8 +21,7 @@ impl PageReserve {
     pub fn new(bytes: u64) -> Self {
         let cpuinfo = std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
         let is_virtual = cpuinfo.split_whitespace().any(|word| word == "hypervisor");
-        let meminfo = std::fs::read_to_string("/proc/meminfo").unwrap_or_default();
-        let free = meminfo_bytes(&meminfo, "MemAvailable").unwrap_or(0);
+        let free = available_bytes().unwrap_or(0);
         Self { bytes: if is_virtual { bytes.min(free / 8) } else { 0 }, held: None }
     }
 

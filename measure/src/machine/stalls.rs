@@ -46,6 +46,8 @@ pub struct Stalls {
     /// Number of stalls of the machine or of one core.
     pub stops: u32,
     pub longest_ms: f64,
+    #[serde(default)]
+    pub total_ms: f64,
 }
 
 impl Stalls {
@@ -60,10 +62,11 @@ impl Stalls {
                 _ => apart.push((from, to)),
             }
         }
-        let longest = apart.iter().map(|(from, to)| to.duration_since(*from)).max();
+        let each_ms = apart.iter().map(|(from, to)| to.duration_since(*from).as_secs_f64() * 1e3);
         Self {
             stops: apart.len() as u32,
-            longest_ms: longest.map_or(0.0, |longest| longest.as_secs_f64() * 1e3),
+            longest_ms: each_ms.clone().fold(0.0, f64::max),
+            total_ms: each_ms.fold(0.0, |sum, ms| sum + ms),
         }
     }
 }

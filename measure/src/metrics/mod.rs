@@ -6,4 +6,5 @@ pub mod row;
 pub mod series;
 pub mod slices;
 pub mod timeline;
+mod write_back;
 pub mod write_path;

@@ -10,9 +10,11 @@ use super::histogram::{Latencies, LatencyPercentiles};
 use super::series::LatencySeries;
 use super::slices::{CounterSample, TimeSlice, by_rolls, slices};
 use super::timeline::Timeline;
+use super::write_back::sustained_seconds;
 use super::write_path::WritePathCounts;
 use crate::machine::meter::{IdleBaseline, MachineSnapshot, MachineUsage};
 use crate::machine::placement::{Placement, distinct};
+use crate::machine::schedstat::ServerTime;
 use crate::machine::stalls::Stalls;
 
 /// A core or the device is the bottleneck from this utilization on.
@@ -20,6 +22,10 @@ pub const SATURATED: f64 = 0.85;
 /// CPU time from clock ticks of 10 ms is reported only from this many seconds on.
 const TICKED_CPU_MIN: f64 = 0.25;
 pub const GB: f64 = 1e9;
+/// The `syncfs` after a trial may take this many seconds even if the drive has kept up.
+const DRAIN_S_USUAL: f64 = 0.25;
+/// A load outruns the drive if that can write back less than this share of its rate.
+const SUSTAINED_SHARE_MIN: f64 = 0.92;
 
 /// Distinguishes a server's rows from the ceilings that they are compared with.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -176,6 +182,7 @@ pub struct RawMetrics {
     pub exposed_bytes: Option<[u64; 2]>,
     pub flushes: Option<Latencies>,
     pub sync_wait: Option<Latencies>,
+    pub publish: Option<Latencies>,
     pub caught_up_s: Option<f64>,
     pub beside_bytes: Option<u64>,
     pub first_record_ms: Option<f64>,
@@ -191,8 +198,8 @@ pub struct RawMetrics {
     /// CPU seconds of the server process or loop, until write-back ended.
     pub server_cpu: Option<f64>,
     pub client_cpu: f64,
-    /// Seconds for which the busiest shard, and the busiest load thread, ran or waited for a CPU.
-    pub busiest_shard: f64,
+    /// Seconds for which each shard, and the busiest load thread, ran or waited for a CPU.
+    pub shard_seconds: Vec<f64>,
     pub busiest_client: f64,
     pub placement: Option<Placement>,
     pub requests_by_shard: Vec<u64>,
@@ -206,11 +213,13 @@ pub struct RawMetrics {
 }
 
 impl RawMetrics {
-    /// Sets the server's CPU time from two readings; `None` if either is missing.
-    pub fn charge(&mut self, before: Option<f64>, after: Option<f64>) {
+    /// Sets the server's CPU time from two readings.
+    pub fn charge(&mut self, before: ServerTime, after: ServerTime) {
         // A process that has ended reports no time at all.
-        let spent = after.zip(before).map(|(after, before)| after - before);
+        let spent = after.process.zip(before.process).map(|(after, before)| after - before);
         self.server_cpu = spent.filter(|spent| *spent >= 0.0);
+        let shards = after.shards.into_iter().zip(before.shards);
+        self.shard_seconds = shards.map(|(now, then)| now.since(then, 1.0).runnable()).collect();
     }
 }
 
@@ -243,6 +252,9 @@ pub struct TrialRow {
     pub accepted: Throughput,
     /// Rate until write-back ended, if acks do not wait for the device.
     pub drained: Option<Throughput>,
+    /// Rate at which the drive keeps up with the write-back too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sustained: Option<Throughput>,
     /// Time from the last ack until write-back ended.
     pub drain_seconds: Option<f64>,
     pub latency: LatencyPercentiles,
@@ -278,6 +290,12 @@ pub struct TrialRow {
     /// Bytes that other programs wrote to storage during the row.
     #[serde(default)]
     pub others_written: u64,
+    /// Reports of free pages to the hypervisor during the row, each of which may stall the drive.
+    #[serde(default)]
+    pub page_reports: u64,
+    /// The time at which the trial began, in UTC.
+    #[serde(default)]
+    pub began: String,
     /// Host stalls, as when a hypervisor deschedules the virtual CPUs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stalls: Option<Stalls>,
@@ -295,6 +313,9 @@ pub struct TrialRow {
     /// Acked bytes that a power cut could have lost: the trial's median and maximum.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub exposed_bytes: Option<[u64; 2]>,
+    /// The latencies until the acks, in a row whose own ones end at a consumer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub publish: Option<Latencies>,
     /// Time that a lagging consumer needed to catch up.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub caught_up_s: Option<f64>,
@@ -371,6 +392,8 @@ impl TrialRow {
             placement: measured.placement.clone(),
             accepted: rate(seconds),
             drained: measured.drained.map(|window| rate(window.wall.as_secs_f64())),
+            sustained: (measured.drained)
+                .map(|window| rate(sustained_seconds(measured.bytes, &measured.accepted, &window))),
             drain_seconds: measured.drained.map(|window| window.wall.as_secs_f64() - seconds),
             latency: measured.latencies.summary(),
             ceiling: None,
@@ -392,12 +415,15 @@ impl TrialRow {
             io_pressure: None,
             others_core: None,
             others_written: 0,
+            page_reports: 0,
+            began: String::new(),
             stalls: None,
             stopped: None,
             flush_latency: flush_latency(&measured),
             sync_wait: measured.sync_wait.clone(),
             open: measured.open.clone(),
             exposed_bytes: measured.exposed_bytes,
+            publish: measured.publish.clone(),
             caught_up_s: measured.caught_up_s,
             beside_bytes: measured.beside_bytes,
             logins_per_s: measured.logins_per_s,
@@ -439,6 +465,17 @@ impl TrialRow {
     /// Payload bytes per second until the last ack. Rows are compared by this.
     pub fn rate(&self) -> f64 {
         self.accepted.bytes_per_s
+    }
+
+    /// The rate of the acks, or the lower one at which the drive keeps up with their write-back.
+    pub fn sustained(&self) -> Throughput {
+        self.sustained.unwrap_or(self.accepted)
+    }
+
+    /// True if the acks were clearly faster than the drive, so that the page cache took the rest.
+    pub fn outruns_drive(&self) -> bool {
+        self.drain_seconds > Some(DRAIN_S_USUAL)
+            && self.sustained().bytes_per_s < self.rate() * SUSTAINED_SHARE_MIN
     }
 
     pub fn flag(&mut self, flag: impl Into<String>) {
@@ -499,11 +536,12 @@ fn shares(measured: &RawMetrics, seconds: f64) -> Utilization {
     let busy = Some(measured.requests_by_shard.len()).filter(|shards| *shards > 0);
     let time_of = |cpus: &[usize]| seconds * distinct(cpus.iter().copied()).max(1) as f64;
     let server_time = time_of(&shards).min(busy.map_or(f64::MAX, |busy| busy as f64 * seconds));
+    let busiest_shard = measured.shard_seconds.iter().copied().fold(0.0, f64::max);
     Utilization {
         server_core: measured.server_cpu.map(|cpu| cpu / server_time),
         client_core: (measured.client_cpu > 0.0).then(|| measured.client_cpu / time_of(&clients)),
         device_time: measured.accepted.disk.map(|disk| disk.busy_ms as f64 / 1e3 / seconds),
-        busiest_shard: measured.busiest_shard / seconds,
+        busiest_shard: (busiest_shard / seconds).min(1.0),
         busiest_client: measured.busiest_client / seconds,
     }
 }

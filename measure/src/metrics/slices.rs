@@ -11,7 +11,7 @@ use super::series::LatencySeries;
 
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
 /// The steady-state test compares the device's write rate in this many windows of a trial.
-const WINDOWS: usize = 5;
+pub const WINDOWS: usize = 5;
 /// The largest range of those rates in a steady state, relative to their mean.
 const RANGE_MAX: f64 = 0.2;
 /// The largest drift from the first window to the last, relative to the mean.
@@ -138,8 +138,8 @@ pub fn steady_state_flags(slices: &[TimeSlice]) -> Vec<String> {
     flags
 }
 
-/// True if the rates are within [`RANGE_MAX`], and their linear regression within [`SLOPE_MAX`].
-fn is_steady(rates: &[f64]) -> bool {
+/// Applies SNIA's rule: the rates are within 20 % of their mean, and their trend within 10 %.
+pub fn is_steady(rates: &[f64]) -> bool {
     let count = rates.len() as f64;
     let mean = rates.iter().sum::<f64>() / count;
     let (low, high) = rates

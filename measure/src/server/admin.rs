@@ -14,9 +14,11 @@ use ringlog_wire::protocol::stats::{
 };
 use ringlog_wire::protocol::topics::{
     AlterRequest, AlterResponse, CreateRequest, CreateResponse, DeleteRequest, DeleteResponse,
+    DescribeRequest, DescribeResponse,
 };
 use ringlog_wire::types::{Handle, ShardId};
 
+use super::target::{Loss, ServerSpec};
 use crate::load::address::ServerAddr;
 use crate::load::kafka::{EARLIEST, LATEST};
 use crate::load::stream::ServerStream;
@@ -80,6 +82,14 @@ pub fn delete_topic(addr: ServerAddr, name: &str) -> io::Result<()> {
 pub fn alter_topic(addr: ServerAddr, name: &str, settings: &[(&str, &str)]) -> io::Result<()> {
     let changes = settings.iter().map(|(key, value)| (*key, Some(*value))).collect();
     call(addr, &AlterRequest { name, changes }, |_: AlterResponse<'_>| ())
+}
+
+/// The loss that the settings of a topic allow.
+pub fn loss_of(addr: ServerAddr, name: &str) -> io::Result<Loss> {
+    call(addr, &DescribeRequest { name }, |topic: DescribeResponse<'_>| {
+        let topic_config = topic.configs.iter().map(|it| format!("{}={}", it.key, it.value));
+        ServerSpec { topic_config: topic_config.collect(), ..ServerSpec::default() }.loss()
+    })
 }
 
 /// Fails if a server with `--remote` cannot use its store.

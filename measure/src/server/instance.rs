@@ -2,7 +2,7 @@
 //! cluster, or the baseline on tokio-uring. All have one interface for topics, offsets and
 //! counters.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::net::TcpStream;
@@ -16,7 +16,7 @@ use ringlog_wire::types::Handle;
 use super::admin::{self, CounterSnapshot, ServerIdentity, StoreTransfers};
 use super::process::{LaunchConfig, ServerProcess};
 use super::security::OwnSecurity;
-use super::target::ServerSpec;
+use super::target::{Loss, ServerSpec};
 use crate::load::address::ServerAddr;
 use crate::load::batches::BatchSet;
 use crate::load::fetch::PartitionRef;
@@ -25,6 +25,7 @@ use crate::load::kafka::{self, KafkaCluster};
 use crate::load::mixed::plan::{FlowPartition, FlowTopic};
 use crate::load::wire::ANY_HANDLE;
 use crate::machine::device::TestDevice;
+use crate::machine::schedstat::{ServerTime, ThreadTime};
 use crate::machine::{listener, stalls};
 use crate::metrics::slices::CounterSample;
 use crate::sys;
@@ -129,6 +130,8 @@ pub struct ServerUnderTest {
     data_dirs: Vec<PathBuf>,
     /// Topics created on a server that outlives the run. They are deleted at its end.
     made: RefCell<Vec<String>>,
+    /// The loss under the default policy of a ringlog that was running already.
+    default_loss: Cell<Option<Loss>>,
 }
 
 impl ServerUnderTest {
@@ -160,8 +163,20 @@ impl ServerUnderTest {
             (None, _) => listener::process_at(addr.socket()),
         };
         let data_dirs = if child.is_some() { data_dirs.to_vec() } else { Vec::new() };
-        let (is_direct, made) = (target.is_direct(), RefCell::default());
-        Ok(Self { identity, is_direct, addr, kind, pid, child, data_dirs, made })
+        let (is_direct, (made, default_loss)) = (target.is_direct(), Default::default());
+        Ok(Self { identity, is_direct, addr, kind, pid, child, data_dirs, made, default_loss })
+    }
+
+    fn has_own_policy(&self, target: &ServerSpec) -> bool {
+        let is_policy =
+            |(name, _): &(String, _)| name.starts_with("flush.") || name == "remote.acks";
+        let is_running = self.kind == ServerKind::Ringlog && self.child.is_none();
+        is_running && !target.topic_settings().iter().any(is_policy)
+    }
+
+    /// The loss that a target's topics allow. A running ringlog tells its own with the first topic.
+    pub fn loss(&self, target: &ServerSpec) -> Option<Loss> {
+        if self.has_own_policy(target) { self.default_loss.get() } else { Some(target.loss()) }
     }
 
     /// Creates a topic with the settings of `target`, and `more`.
@@ -195,6 +210,9 @@ impl ServerUnderTest {
                     self.made.borrow_mut().push(name.clone());
                 }
                 let placed = admin::create_topic(self.addr, &name, partitions, &settings)?;
+                if self.has_own_policy(target) {
+                    self.default_loss.set(admin::loss_of(self.addr, &name).ok());
+                }
                 let location = |(handle, shard): (Handle, usize)| PartitionAddr {
                     addr: self.identity.shards.get(shard).copied().unwrap_or(self.addr),
                     log: PartitionRef::Ringlog(handle),
@@ -329,10 +347,10 @@ impl ServerUnderTest {
         TcpStream::connect_timeout(&self.addr.socket(), ALIVE_WITHIN).is_ok()
     }
 
-    /// CPU seconds of the whole process so far; `None` if the process cannot be seen.
-    pub fn cpu_seconds(&self) -> io::Result<Option<f64>> {
-        let whole = |cpu: Duration| (cpu + stalls::mischarged_server_cpu()).as_secs_f64();
-        self.pid.map(|pid| sys::cpu_of(pid).map(whole)).transpose()
+    pub fn cpu_time(&self) -> io::Result<ServerTime> {
+        let Some(pid) = self.pid else { return Ok(ServerTime::default()) };
+        let process = Some((sys::cpu_of(pid)? + stalls::mischarged_server_cpu()).as_secs_f64());
+        Ok(ServerTime { process, shards: ThreadTime::of_shards(pid) })
     }
 
     pub fn counts(&self) -> io::Result<Option<CounterSnapshot>> {

@@ -85,6 +85,15 @@ impl Servers {
         Ok(server)
     }
 
+    /// The loss that a target's topics allow; `None` while its running server has not told.
+    pub fn loss(&self, target: &ServerSpec) -> Option<Loss> {
+        let key = target.server();
+        match self.running.iter().find(|(other, _)| *other == key) {
+            Some((_, server)) => server.loss(target),
+            None => target.is_managed().then(|| target.loss()),
+        }
+    }
+
     /// The data directories for another server, with the calibration of the first one.
     pub fn new_dirs(&mut self, target: &ServerSpec) -> Vec<PathBuf> {
         let name = format!("server-{}", self.started);

@@ -95,7 +95,11 @@ impl ServerSpec {
 
     /// True if the run starts the server, false if it runs already.
     pub fn is_managed(&self) -> bool {
-        self.server.is_none() && self.kafka.is_none()
+        self.running_address().is_none()
+    }
+
+    pub fn running_address(&self) -> Option<&str> {
+        self.server.as_deref().or(self.kafka.as_deref())
     }
 
     /// The flags for TLS and the login, and for a running server also their variables.

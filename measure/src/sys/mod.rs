@@ -121,13 +121,19 @@ pub fn drop_cache(file: &File) -> io::Result<()> {
     Ok(fs::fadvise(file, 0, None, Advice::DontNeed)?)
 }
 
-/// Counts the cached pages of the first `len` bytes with `mincore(2)`. Every kernel has that call,
-/// whereas `cachestat(2)` needs Linux 6.5.
+/// Counts the cached pages of the first `len` bytes.
 pub fn cached_pages(file: &File, len: u64) -> io::Result<u64> {
+    cached_pages_from(file, 0, len)
+}
+
+/// Counts the cached pages of a range with `mincore(2)`. Every kernel has that call, whereas
+/// `cachestat(2)` needs Linux 6.5.
+pub fn cached_pages_from(file: &File, pos: u64, len: u64) -> io::Result<u64> {
     if len == 0 {
         return Ok(0);
     }
-    let map = MmapOptions::new().len(len as usize).map_raw_read_only(file)?;
+    let start = pos / page_bytes() * page_bytes();
+    let map = MmapOptions::new().offset(start).len(len as usize).map_raw_read_only(file)?;
     let mut pages = vec![0u8; map.len().div_ceil(page_bytes() as usize)];
     // SAFETY: the range is the mapping, which is never accessed, and `pages` has a byte for each of
     // its pages.

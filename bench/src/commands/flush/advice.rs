@@ -1,10 +1,11 @@
 //! Chooses the policy to recommend, as a pure function of the results.
 
 use super::results::{FlushResults, PolicyResult};
-use crate::stats::ratio::compare;
 
-/// A policy is preferred for its cost if it needs less than this share of the other's CPU time.
-const CHEAPER: f64 = 2.0 / 3.0;
+/// Another policy ranks above the server's default only if its latency is below this share.
+const CLEARLY_LOWER: f64 = 0.5;
+/// At most this many policies get a long run.
+const HOLDS_MAX: usize = 2;
 
 #[derive(Copy, Clone, Debug)]
 pub enum Advice<'a> {
@@ -37,39 +38,62 @@ impl<'a> Advice<'a> {
     }
 }
 
-/// Among the policies that meet the limits, the safest wins, then the server's default, then the
-/// lowest p99. Another one wins only if it clearly needs a third less CPU time.
-///
-/// If none meets the limits, the nearest is the one with the lowest p99 among those that are safe
-/// enough, or else among the safest. An overloaded policy's p99 includes its queue.
-pub fn advise(results: &FlushResults) -> Advice<'_> {
-    let by_p99 = |one: &PolicyResult, other: &PolicyResult| {
-        one.p99.measured_ms.total_cmp(&other.p99.measured_ms)
+/// Orders the policies by their steps at the user's rate: those that are safe enough first, or else
+/// the safest, then those that keep up, then by latency. That is the p99, unless the machine
+/// decides that for all of them.
+pub fn ranking(results: &FlushResults) -> Vec<&PolicyResult> {
+    let latency = |it: &PolicyResult| {
+        let ms = if results.machine_limit.is_some() { it.steps.p50 } else { it.steps.p99 };
+        ms.value * if it.policy.is_default() { CLEARLY_LOWER } else { 1.0 }
     };
-    let rank = |it: &PolicyResult| (it.policy.loss(), !it.policy.is_default());
-    let eligible = results.candidates.iter().filter(|it| it.meets_limits());
-    let first = eligible.clone().min_by(|a, b| rank(a).cmp(&rank(b)).then(by_p99(a, b)));
-    if let Some(first) = first {
-        return Advice::Use(
-            eligible.fold(first, |best, other| if is_cheaper(other, best) { other } else { best }),
-        );
+    let class = |it: &PolicyResult| ((!it.is_safe).then(|| it.policy.loss()), !it.steps.keeps_up);
+    let mut all: Vec<&PolicyResult> = results.candidates.iter().collect();
+    all.sort_by(|a, b| class(a).cmp(&class(b)).then(latency(a).total_cmp(&latency(b))));
+    all
+}
+
+/// The policies whose steps promise to meet the limits: the safest first, then the server's
+/// default, then by their rank. One good round is enough for the default, so that chance does not
+/// replace it.
+fn promising(results: &FlushResults) -> Vec<&PolicyResult> {
+    let mut all = ranking(results);
+    all.retain(|it| {
+        let p99_ms = if it.policy.is_default() { it.steps.p99.low } else { it.steps.p99.high };
+        it.is_safe && it.steps.keeps_up && p99_ms <= it.limit_ms
+    });
+    all.sort_by_key(|it| (it.policy.loss(), !it.policy.is_default()));
+    all
+}
+
+/// The index of the policy that needs a long run next. The nearest one gets it if none is
+/// promising.
+pub fn next_to_hold(results: &FlushResults) -> Option<usize> {
+    let held = results.candidates.iter().filter(|it| it.was_held);
+    if held.clone().any(PolicyResult::meets_limits) || held.clone().count() >= HOLDS_MAX {
+        return None;
+    }
+    // The last long run goes to a policy that may lose more, if there is one, because it is
+    // likelier to succeed than another of the kind that has failed.
+    let mut waiting = promising(results);
+    waiting.retain(|it| !it.was_held);
+    waiting.sort_by_key(|it| held.clone().any(|failed| failed.policy.loss() == it.policy.loss()));
+    let nearest = ranking(results).into_iter().next();
+    let nearest = nearest.filter(|it| held.count() == 0 && it.is_safe && it.steps.keeps_up);
+    waiting.first().copied().or(nearest).map(|it| it.index)
+}
+
+/// A policy is advised if it has met the limits in its long run. If the run has ended before any,
+/// the steps decide.
+pub fn advise(results: &FlushResults) -> Advice<'_> {
+    let held: Vec<&PolicyResult> = results.candidates.iter().filter(|it| it.was_held).collect();
+    let tested = if held.is_empty() { promising(results) } else { held };
+    if let Some(best) = tested.into_iter().find(|it| it.meets_limits()) {
+        return Advice::Use(best);
     }
     if results.lacks_safe_policy() && !results.candidates.iter().any(|it| it.is_safe) {
         return Advice::NoResults;
     }
-    let distance = |it: &PolicyResult| (!it.is_safe).then(|| it.policy.loss());
-    let all = results.candidates.iter();
-    let nearest = all.min_by(|a, b| distance(a).cmp(&distance(b)).then(by_p99(a, b)));
+    // A policy without a long run may look as if it met the limits.
+    let nearest = ranking(results).into_iter().find(|it| !it.meets_limits());
     nearest.map_or(Advice::NoResults, Advice::Nearest)
-}
-
-/// Compares the CPU time block by block.
-fn is_cheaper(one: &PolicyResult, other: &PolicyResult) -> bool {
-    let ratio = |(block, cpu): &(u32, f64)| {
-        let (_, other_cpu) = other.cpu_by_block.iter().find(|(other, _)| other == block)?;
-        (*cpu > 0.0 && *other_cpu > 0.0).then(|| cpu / other_cpu)
-    };
-    let ratios: Vec<f64> = one.cpu_by_block.iter().filter_map(ratio).collect();
-    let range = compare(&ratios, 1, true).and_then(|compared| compared.range);
-    range.is_some_and(|range| range.high < CHEAPER)
 }

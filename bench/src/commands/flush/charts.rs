@@ -1,23 +1,32 @@
 //! The charts of the report. Each title states a result.
 
+use std::cmp::Reverse;
+
 use super::FlushArgs;
 use super::advice::Advice;
-use super::results::{FlushResults, PolicyResult};
+use super::cases::DRIVE_ALONE;
+use super::results::{FlushResults, MAX_RATE, PolicyResult};
 use super::sentences::load;
+use crate::report::data::{AMPLIFICATION, DataTable, P99, Subject};
 use crate::report::{AxisScale, Bar, BarChart, Chart, ChartLine, LimitLine, LineChart};
 use crate::server::target::Loss;
 use crate::text::{rounded, thousands};
 
 const RATES_MIN: usize = 2;
 
-pub fn all(flags: &FlushArgs, results: &FlushResults, advice: Advice<'_>) -> Vec<Chart> {
+pub fn all(
+    flags: &FlushArgs,
+    results: &FlushResults,
+    data: &DataTable,
+    advice: Advice<'_>,
+) -> Vec<Chart> {
     let Some(subject) = advice.subject() else { return Vec::new() };
     let mut candidates: Vec<&PolicyResult> = results.candidates.iter().collect();
     // The policy that the titles are about comes first, so that it is always drawn.
     candidates.sort_by_key(|candidate| candidate.policy != subject.policy);
-    let painter = Painter { flags, candidates, subject, advice };
-    let mut charts = vec![Chart::Curves(painter.percentiles())];
-    charts.extend(painter.by_rate().map(Chart::Curves));
+    let painter = Painter { flags, data, candidates, subject, advice };
+    let mut charts = Vec::from_iter(painter.by_rate().map(Chart::Curves));
+    charts.push(Chart::Curves(painter.percentiles()));
     charts.extend(painter.exposure().map(Chart::Bars));
     charts.extend(painter.write_amplification().map(Chart::Bars));
     charts
@@ -25,6 +34,7 @@ pub fn all(flags: &FlushArgs, results: &FlushResults, advice: Advice<'_>) -> Vec
 
 struct Painter<'a> {
     flags: &'a FlushArgs,
+    data: &'a DataTable,
     candidates: Vec<&'a PolicyResult>,
     subject: &'a PolicyResult,
     advice: Advice<'a>,
@@ -32,21 +42,13 @@ struct Painter<'a> {
 
 impl Painter<'_> {
     fn percentiles(&self) -> LineChart {
-        let (limit_ms, p99) = (self.flags.p99, self.subject.p99);
+        let (limit_ms, p99) = (self.flags.p99, self.subject.own.p99);
         let line = |it: &&PolicyResult| ChartLine::new(it.policy.label(), it.percentiles.clone());
-        let each_p99 = |it: &&PolicyResult| {
-            format!("{} {} ms", it.policy.label(), rounded(it.p99.measured_ms))
-        };
+        let each_p99 =
+            |it: &&PolicyResult| format!("{} {} ms", it.policy.label(), rounded(it.own.p99.value));
         let each_p99: Vec<String> = self.candidates.iter().map(each_p99).collect();
-        let mut title = format!(
-            "'{}' has a p99 of {} ms",
-            self.subject.policy.label(),
-            rounded(p99.measured_ms)
-        );
-        if p99.stalls_matter() {
-            let without = rounded(p99.without_stalls_ms);
-            title.push_str(&format!(", or {without} ms without host stalls"));
-        }
+        let title =
+            format!("'{}' has a p99 of {} ms", self.subject.policy.label(), rounded(p99.value));
         LineChart {
             name: "latency".into(),
             title,
@@ -69,36 +71,37 @@ impl Painter<'_> {
 
     /// Returns `None` if the policy of the title has no curve.
     fn by_rate(&self) -> Option<LineChart> {
-        let line = |candidate: &PolicyResult| {
-            let sustained = candidate.by_rate.iter().filter(|it| it.keeps_up);
-            let points: Vec<_> = sustained.map(|it| (it.rate, it.p99.measured_ms)).collect();
-            let is_beyond = |peak: &f64| points.iter().all(|(rate, _)| rate < peak);
-            let stops_at = candidate.peak_rate.filter(is_beyond);
-            ChartLine { name: candidate.policy.label(), points, has_dots: true, stops_at }
+        let line = |name: String| {
+            let points = self.data.curve(&name, P99);
+            let peak = self.data.value(&Subject::new(&name, None), MAX_RATE);
+            let stops_at =
+                peak.filter(|peak| name != DRIVE_ALONE && points.iter().all(|it| it.0 < *peak));
+            ChartLine { name, points, has_dots: true, stops_at }
         };
-        if line(self.subject).points.len() < RATES_MIN {
+        let mut lines: Vec<ChartLine> =
+            self.candidates.iter().map(|it| line(it.policy.label())).collect();
+        if lines[0].points.len() < RATES_MIN {
             return None;
         }
+        // A chart has room for six lines, so those with the fewest points come last.
+        lines[1..].sort_by_key(|line| Reverse(line.points.len()));
+        lines.insert(1, line(DRIVE_ALONE.into()));
+        lines.retain(|line| !line.points.is_empty());
         let (label, limit_ms) = (self.subject.policy.label(), self.flags.p99);
-        let max = self.subject.max_rate;
-        let title = match max.rate.map(|rate| thousands(rate as i64)) {
-            Some(rate) => {
-                let bound = if max.cutoff.is_some() { "at least " } else { "" };
-                format!("'{label}' keeps a p99 of {limit_ms} ms up to {bound}{rate} records/s")
-            }
+        let title = match self.subject.highest_within_limit().map(|rate| thousands(rate as i64)) {
+            Some(rate) => format!("'{label}' keeps a p99 of {limit_ms} ms at {rate} records/s"),
             None => format!("'{label}' breaks a p99 of {limit_ms} ms at {}", load(self.flags)),
         };
-        let lines = self.candidates.iter().map(|candidate| line(candidate));
         Some(LineChart {
             name: "by-rate".into(),
             title,
-            note: "Dots are measured. Dotted lines lead to the closed-loop throughput.".into(),
+            note: "Dots are measured. Dotted lines lead to the sustained peak.".into(),
             spoken: "p99 as the rate grows, one line for each policy.".into(),
             up: "p99 in milliseconds".into(),
             scale: AxisScale::Rates,
             limit: Some(LimitLine { value: limit_ms, name: format!("over {limit_ms} ms") }),
             asked: Some(self.flags.rate),
-            lines: lines.filter(|line| !line.points.is_empty()).collect(),
+            lines,
             ..LineChart::default()
         })
     }
@@ -106,11 +109,10 @@ impl Painter<'_> {
     /// Returns `None` if no policy can lose an acked record.
     fn exposure(&self) -> Option<BarChart> {
         let bounded = self.candidates.iter().filter(|it| it.policy.loss() == Loss::Bounded);
-        let bounded_max =
-            bounded.clone().filter_map(|it| Some(it.exposure?.records)).fold(0.0, f64::max);
+        let bounded_max = bounded.clone().filter_map(|it| it.exposed_records).fold(0.0, f64::max);
         let bar = |candidate: &&PolicyResult| {
             let loss = candidate.policy.loss();
-            let seen = candidate.exposure.map(|exposure| exposure.records);
+            let seen = candidate.exposed_records;
             // Without a flush, the records seen are all that a trial sent, however long it was.
             let (value, text) = match loss {
                 Loss::Remote | Loss::None => (0.0, "none".to_string()),
@@ -124,11 +126,11 @@ impl Painter<'_> {
         let mut note =
             format!("The most records seen written but not durable, at {}.", load(self.flags));
         for candidate in bounded {
-            let Some(exposure) = candidate.exposure else { continue };
+            let Some(records) = candidate.exposed_records else { continue };
             note.push_str(&format!(
                 " With '{}' that is {} ms of the load; its setting allows {} of acks.",
                 candidate.policy.label(),
-                rounded(exposure.ms),
+                rounded(records / self.flags.rate * 1e3),
                 Loss::most_of(candidate.policy.setting())
             ));
         }
@@ -150,7 +152,10 @@ impl Painter<'_> {
     }
 
     fn write_amplification(&self) -> Option<BarChart> {
-        let times = |it: &PolicyResult| it.write_amplification.filter(|times| *times > 0.0);
+        let times = |it: &PolicyResult| {
+            let own = Subject::new(it.policy.label(), Some(self.flags.rate));
+            self.data.value(&own, AMPLIFICATION).filter(|times| *times > 0.0)
+        };
         let bar = |it: &&PolicyResult| times(it).map(|times| self.bar(it, times, rounded(times)));
         Some(BarChart {
             title: format!(

@@ -1,23 +1,22 @@
 //! The command `flush` finds the flush policy for a load, a p99 limit and an accepted loss on a
 //! power cut.
 //!
-//! [`cases`] lists the trials, and [`search`] adds each policy's highest rate within the limit.
-//! [`results`] aggregates the trials, and [`advice`] chooses a policy. [`sentences`], [`table`] and
-//! [`charts`] show the results and the advice; they never see a trial.
+//! [`steps`] runs the loads of [`cases`] at rising rates. [`results`] aggregates the trials, and
+//! [`advice`] chooses a policy. [`sentences`], [`table`] and [`charts`] show the results and the
+//! advice; they never see a trial.
 
 mod advice;
 mod cases;
 mod charts;
-mod latency;
 mod policy;
 mod results;
-mod search;
 mod sentences;
+mod steps;
 mod table;
 #[cfg(test)]
 mod tests;
 
-use std::cell::RefCell;
+use std::cell::OnceCell;
 use std::process::ExitCode;
 use std::rc::Rc;
 
@@ -26,20 +25,24 @@ use serde_json::{Value, json};
 
 use super::bucket::BucketArgs;
 use super::flags::{CommonArgs, LimitArgs, TimeArgs};
-use super::{CommandOutput, Experiment, RunResults, run_experiment, schedule};
+use super::{CommandOutput, Experiment, run_experiment, schedule};
 use crate::harness::workload::ConnectionArgs;
 use crate::load::bucket::BenchPrefix;
 use crate::load::records::RecordSpec;
 use crate::report::RunReport;
 use crate::server::target::Loss;
+use crate::trials::Trial;
+use crate::trials::scheduler::{PlannedCase, TrialPlan};
+use crate::trials::search::SIZING;
 use crate::units::{parse_ms, parse_rate};
 use advice::{Advice, advise};
+use cases::PolicyLoad;
 use policy::Policy;
 use results::FlushResults;
-use search::RateSearch;
+use steps::Steps;
 
 const LIMITS_NOT_MET: u8 = 3;
-const BUDGET_S: f64 = 90.0;
+const BUDGET_S: f64 = 300.0;
 
 #[derive(Args, Clone, Debug)]
 pub struct FlushArgs {
@@ -67,8 +70,8 @@ pub struct FlushArgs {
     /// "--connections 64 --partitions 100"; give this flag once for each load
     #[arg(long, value_name = "FLAGS", allow_hyphen_values = true)]
     pub also: Vec<String>,
-    /// More rates to measure, in records per second, instead of a search for the highest rate
-    /// within --p99
+    /// The rates of the steps beside --rate, in records per second [default: four round ones, up to
+    /// the highest peak]
     #[arg(long, value_name = "RATE", value_delimiter = ',', value_parser = parse_rate)]
     pub rates: Vec<f64>,
     /// Send records at random times, not evenly spaced
@@ -109,15 +112,37 @@ pub fn main(flags: &FlushArgs) -> Result<ExitCode, String> {
 }
 
 pub(super) fn define(flags: &FlushArgs) -> Result<Experiment, String> {
+    let (mut plan, span) = (TrialPlan::default(), flags.limits.span(steps::round_s(flags)));
+    for policy in &cases::policies(flags) {
+        let load = PolicyLoad::new(flags, policy);
+        flags.also.iter().try_for_each(|more| load.also(more).map(drop))?;
+        plan.cases.push(PlannedCase::new(load.at(None), span, 1));
+    }
     Ok(Experiment {
         name: "flush".into(),
         question: "Which flush policy should I use on this disk, for this load?".into(),
-        plan: cases::plan(flags)?,
+        plan,
         schedule: schedule(&flags.time.or_budget(BUDGET_S), &flags.common),
         rate: Some(flags.rate),
         shows_stalls: true,
+        is_stepped: true,
+        pays_write_back: true,
         ..Experiment::default()
     })
+}
+
+/// The cases that the advice rests on: each policy at the user's rate.
+fn measured_plan(flags: &FlushArgs, steps: &Steps) -> TrialPlan {
+    let planned = |(policy, own): (&Policy, &steps::RowTrials)| {
+        let tried = own.steps.iter().find(|it| it.case.workload.rate() == Some(flags.rate));
+        let untried = || PolicyLoad::new(flags, policy).at(Some(flags.rate));
+        let case = tried.map_or_else(untried, |trial| trial.case.clone());
+        PlannedCase::new(case, flags.limits.span(steps.step_s), 1)
+    };
+    TrialPlan::new(
+        cases::policies(flags).iter().zip(&steps.policies).map(planned).collect(),
+        Vec::new(),
+    )
 }
 
 fn run(flags: &FlushArgs) -> Result<ExitCode, String> {
@@ -126,64 +151,81 @@ fn run(flags: &FlushArgs) -> Result<ExitCode, String> {
             "--max-loss remote needs an object store: add --remote s3://BUCKET/PREFIX".into()
         );
     }
-    let searches = Rc::new(RefCell::new(Vec::new()));
     let mut experiment = define(flags)?;
-    if flags.rates.is_empty() {
-        let (flags, searches) = (flags.clone(), Rc::clone(&searches));
-        experiment.search = Some(Box::new(move |trials, plan, _| {
-            searches.replace(search::run(&flags, trials, plan));
-            // The advice needs only the user's rate, so nothing else may overrun the budget.
-            plan.cases
-                .iter_mut()
-                .for_each(|it| it.is_optional = it.case.workload.rate() != Some(flags.rate));
-        }));
-    }
+    let steps = Rc::new(OnceCell::new());
+    let (own, measured, seed) = (flags.clone(), Rc::clone(&steps), experiment.schedule.seed);
+    experiment.search = Some(Box::new(move |trials, plan, hardware| {
+        *plan =
+            measured_plan(&own, measured.get_or_init(|| steps::run(&own, trials, hardware, seed)));
+    }));
     let mut meets_limits = false;
     run_experiment(experiment, &flags.common, &flags.limits, |run| {
-        let searches: &[RateSearch] = &searches.borrow();
-        let results = FlushResults::new(flags, run.trial_set(), searches);
+        let steps = steps.get().expect("the steps come first");
+        let results = FlushResults::new(flags, steps);
         let advice = advise(&results);
         meets_limits = advice.recommended().is_some();
-        let report = build(flags, &results, advice);
+        let report = build(flags, &results, steps, advice);
+        let bursts = run.searched.iter().filter(|trial| trial.case.name != SIZING);
         let details = json!({
-            "plan": plan(flags, run),
-            "search": run.searched.iter().map(search::trial_json).collect::<Vec<_>>(),
-            "answer": details(&report, &results, advice),
+            "plan": plan(flags, steps),
+            "search": bursts.map(burst_json).collect::<Vec<_>>(),
+            "answer": details(flags, &report, &results, advice),
         });
         CommandOutput { report, details, ..CommandOutput::default() }
     })?;
     Ok(if flags.check && !meets_limits { LIMITS_NOT_MET.into() } else { ExitCode::SUCCESS })
 }
 
-fn build(flags: &FlushArgs, results: &FlushResults, advice: Advice<'_>) -> RunReport {
+fn build(
+    flags: &FlushArgs,
+    results: &FlushResults,
+    steps: &Steps,
+    advice: Advice<'_>,
+) -> RunReport {
+    let data = results.data(flags);
     RunReport {
-        asked: format!("{} {}", sentences::question(flags), table::legend(results)),
-        sentences: sentences::all(flags, results, advice),
-        table: table::table(results, advice),
-        notes: sentences::write_paths(results),
-        next: sentences::command(advice).into_iter().collect(),
-        charts: charts::all(flags, results, advice),
-        method: sentences::method(flags),
+        asked: sentences::question(flags),
+        sentences: sentences::all(flags, results, steps, advice),
+        table: table::table(flags, results, &data, advice),
+        notes: sentences::notes(flags, results, steps),
+        next: sentences::command(results, advice).into_iter().collect(),
+        charts: charts::all(flags, results, &data, advice),
+        method: sentences::method(flags, results, steps),
+        data,
         ..RunReport::default()
     }
 }
 
 /// The JSON field `details.plan`.
-fn plan(flags: &FlushArgs, run: &RunResults<'_>) -> Value {
-    let arms: Vec<usize> = (0..cases::policies(flags).len()).collect();
-    let mut rates = cases::other_rates(flags);
-    rates.push(flags.rate);
-    rates.sort_by(f64::total_cmp);
-    let rounds = run.trials.iter().map(|trial| trial.row.block).max().unwrap_or(0);
+fn plan(flags: &FlushArgs, steps: &Steps) -> Value {
+    let arms: Vec<usize> = (0..steps.policies.len()).collect();
+    let rounds = steps.policies.iter().map(|own| own.peaks.len()).max().unwrap_or(0);
     json!({
-        "arms": arms, "rates": rates, "rounds": rounds, "seconds": cases::trial_seconds(flags),
+        "arms": arms, "rates": steps.rates, "rounds": rounds, "seconds": steps.step_s,
         "aside_seconds": 0.0, "left_out": [], "partitions": flags.partitions,
+    })
+}
+
+/// An element of the JSON field `details.search`.
+fn burst_json(trial @ Trial { case, row }: &Trial) -> Value {
+    json!({
+        "arm": case.name,
+        "rate": case.workload.rate(),
+        "records_per_s": row.accepted.records_per_s,
+        "p99_judged_ms": row.histogram.as_ref().map_or(0.0, |all| all.percentile_ms(0.99)),
+        "keeps_up": results::keeps_up(trial),
+        "invalid": row.invalid,
     })
 }
 
 /// The JSON field `details.answer`. Its `policy` is `group` for either flush method, and `flags`
 /// names the method.
-fn details(report: &RunReport, results: &FlushResults, advice: Advice<'_>) -> Value {
+fn details(
+    flags: &FlushArgs,
+    report: &RunReport,
+    results: &FlushResults,
+    advice: Advice<'_>,
+) -> Value {
     let text = report.sentences.iter().map(|it| format!("{}: {}", it.lead, it.text));
     let recommended = advice.recommended().map(|candidate| &candidate.policy);
     let nearest = advice.subject().filter(|_| recommended.is_none());
@@ -193,6 +235,6 @@ fn details(report: &RunReport, results: &FlushResults, advice: Advice<'_>) -> Va
         "meets_limits": recommended.is_some(),
         "nearest": nearest.map(|candidate| candidate.policy.row_name()),
         "text": text.collect::<Vec<_>>().join(" "),
-        "candidates": results.candidates.iter().map(|it| it.json()).collect::<Vec<_>>(),
+        "candidates": results.candidates.iter().map(|it| it.json(flags)).collect::<Vec<_>>(),
     })
 }

@@ -2,27 +2,48 @@
 
 use serde_json::{Value, json};
 
-use super::latency::{Percentile, keeps_up};
+use super::FlushArgs;
+use super::cases::{self, DRIVE_ALONE};
 use super::policy::Policy;
-use super::search::{Cutoff, RateSearch};
-use super::{FlushArgs, cases};
+use super::steps::{RowTrials, Steps};
 use crate::metrics::histogram::Latencies;
-use crate::metrics::row::TrialRow;
+use crate::metrics::row::{Bottleneck, TrialRow};
 use crate::metrics::write_path::WritePathCounts;
+use crate::report::data::{
+    AMPLIFICATION, CPU_TIME, DataTable, Estimate, P50, P99, Quantity, Subject,
+};
+use crate::server::target::Loss;
 use crate::stats::ratio::Certainty;
-use crate::stats::tail::{LimitCheck, within};
+use crate::stats::tail::{LimitCheck, SLOW, within};
 use crate::trials::Trial;
-use crate::trials::trial_set::TrialSet;
 
-/// A confirmed rate counts as the highest one if the limit broke within this factor above it.
-const BRACKET_MAX: f64 = 2.0;
-/// A single trial has no confidence interval, so its p99 is in doubt within this factor.
-const NEAR_LIMIT: f64 = 2.0;
+pub const MAX_RATE: Quantity = Quantity { metric: "max rec/s", unit: "rec/s" };
+const AT_RISK: Quantity = Quantity { metric: "not yet durable", unit: "records" };
+
+/// The share of a step's records that may lack an ack at its end without proving an overload.
+const BACKLOG_SHARE_MAX: f64 = 0.1;
+/// With remote acks, the records of about this many seconds always wait for a tick and its PUT.
+const REMOTE_BACKLOG_S: f64 = 0.15;
 
 #[derive(Clone, Debug, Default)]
 pub struct FlushResults {
     pub candidates: Vec<PolicyResult>,
     pub unmeasured: Vec<Unmeasured>,
+    /// The rates of the steps, ascending.
+    pub rates: Vec<f64>,
+    /// The latencies of the drive alone, and its MB/s.
+    pub drive: Vec<RateResult>,
+    pub drive_speed: Option<Estimate>,
+    /// The reason why no durable ack can keep the limit on this machine, if there is one.
+    pub machine_limit: Option<MachineLimit>,
+}
+
+#[derive(Copy, Clone, Debug, PartialEq)]
+pub enum MachineLimit {
+    /// The drive alone has this p99 in milliseconds.
+    Drive(f64),
+    /// The hypervisor paused the machine for this share of the time.
+    HostStalls(f64),
 }
 
 /// A policy without a valid trial at the user's rate.
@@ -33,107 +54,142 @@ pub struct Unmeasured {
     pub is_safe: bool,
 }
 
+/// The trials of a policy at one rate. Latencies are in milliseconds, and include host stalls.
+#[derive(Copy, Clone, Debug, PartialEq)]
+pub struct RateResult {
+    pub rate: f64,
+    pub p50: Estimate,
+    pub p99: Estimate,
+    pub keeps_up: bool,
+    pub seconds: f64,
+}
+
 /// The results of a policy, at the user's rate unless a field says otherwise.
 #[derive(Clone, Debug)]
 pub struct PolicyResult {
     pub policy: Policy,
+    /// Its place in [`cases::policies`].
+    pub index: usize,
     pub trials: usize,
-    pub p50: Percentile,
-    pub p99: Percentile,
+    /// The steps of the rounds, by which the policies are ranked.
+    pub steps: RateResult,
+    /// True if the policy has had its long run, whatever became of that.
+    pub was_held: bool,
+    /// The long run, or else the steps.
+    pub own: RateResult,
     /// The share of records over the limit.
     pub within: LimitCheck,
-    /// Whether more trials could put the p99 on the other side of the limit.
-    pub is_near_limit: bool,
-    pub keeps_up: bool,
+    pub limit_ms: f64,
     /// Whether a power cut loses no more than the user accepts.
     pub is_safe: bool,
-    pub max_rate: MaxRate,
-    /// The closed-loop throughput in records per second, at any latency.
-    pub peak_rate: Option<f64>,
+    /// The most records per second, at any latency, that the drive also writes back.
+    pub peak: Option<Estimate>,
+    /// True if the load's own CPU time has limited the peak.
+    pub is_peak_of_load: bool,
     pub syncs_per_s: Option<f64>,
     /// The sums over all trials.
     pub write_path: Option<WritePathCounts>,
     pub sync_wait_p99_ms: Option<f64>,
     pub write_amplification: Option<f64>,
+    /// The bytes per second that the drives wrote.
+    pub drive_bytes_per_s: Option<f64>,
     /// The most records that were seen written and not yet durable, where acks don't wait for that.
-    pub exposure: Option<LossWindow>,
-    /// The server's CPU seconds for 10^9 bytes: the median, and each block's number with its value.
+    pub exposed_records: Option<f64>,
     pub cpu_s_per_gb: Option<f64>,
-    pub cpu_by_block: Vec<(u32, f64)>,
-    /// The measured latencies as [`Latencies::curve`] gives them.
+    /// The latencies as [`Latencies::curve`] gives them.
     pub percentiles: Vec<(f64, f64)>,
-    /// All rates of the interleaved trials, ascending.
+    /// All rates, ascending.
     pub by_rate: Vec<RateResult>,
+    /// The loads of `--also`, each with its flags.
+    pub also: Vec<(String, RateResult)>,
 }
 
-#[derive(Copy, Clone, Debug, PartialEq)]
-pub struct LossWindow {
-    pub records: f64,
-    /// The time in which so many records are due.
-    pub ms: f64,
+/// The valid trials that have latencies.
+fn usable<'t>(all: impl IntoIterator<Item = &'t Trial>) -> Vec<&'t Trial> {
+    all.into_iter().filter(|it| it.row.is_valid() && it.row.latency.n > 0).collect()
 }
 
-#[derive(Copy, Clone, Debug, PartialEq)]
-pub struct RateResult {
-    pub rate: f64,
-    pub p99: Percentile,
-    pub keeps_up: bool,
+fn at_rate(all: &[Trial], rate: f64) -> Vec<&Trial> {
+    usable(all.iter().filter(|trial| trial.case.workload.rate() == Some(rate)))
 }
 
-/// The highest rate that kept the p99 limit in the interleaved trials.
-#[derive(Copy, Clone, Debug, PartialEq)]
-pub struct MaxRate {
-    pub rate: Option<f64>,
-    /// The lowest rate above it that broke the limit.
-    pub broke_at: Option<f64>,
-    /// With a cutoff, the rate is only a lower bound, and a missing rate is unknown.
-    pub cutoff: Option<Cutoff>,
+fn pooled<'t>(all: impl IntoIterator<Item = &'t Latencies>) -> Latencies {
+    let mut sum = Latencies::default();
+    all.into_iter().for_each(|latencies| sum.merge(latencies));
+    sum
 }
 
-impl MaxRate {
-    /// Without a search, only the rates that the user named are known.
-    pub fn new(flags: &FlushArgs, by_rate: &[RateResult], search: Option<&RateSearch>) -> Self {
-        let passes = |it: &&RateResult| it.keeps_up && it.p99.measured_ms <= flags.p99;
-        let failures = || by_rate.iter().filter(|it| !passes(it)).map(|it| it.rate);
-        // The user's rate has the most trials, so a higher one that passed did so by chance.
-        let ceiling = failures().find(|rate| *rate == flags.rate).unwrap_or(f64::MAX);
-        let rate = by_rate.iter().filter(passes).map(|it| it.rate).rfind(|rate| *rate < ceiling);
-        let broke_at = failures()
-            .chain(search.and_then(|search| search.failed))
-            .filter(|failed| *failed > rate.unwrap_or(0.0))
-            .reduce(f64::min);
-        let is_measured = |rate: &f64| by_rate.iter().any(|it| it.rate == *rate);
-        let cutoff = match (rate.zip(broke_at), search) {
-            (Some((low, high)), _) if high <= low * BRACKET_MAX => None,
-            (_, None) => Some(Cutoff::NotSearched),
-            (_, Some(search)) if search.passed <= rate && search.cutoff.is_some() => search.cutoff,
-            (None, Some(search)) if rate.is_none() && search.passed.is_none() => None,
-            (_, Some(search)) if !search.to_confirm.iter().all(is_measured) => {
-                Some(search.cutoff.unwrap_or(Cutoff::InvalidTrial))
-            }
-            _ => Some(Cutoff::Unconfirmed),
+/// True if the server and the drive kept up. One slow sync at the end of a step leaves a small
+/// backlog too, so that is left to the p99 limit.
+pub fn keeps_up(trial @ Trial { case, row }: &Trial) -> bool {
+    let is_remote = case.workload.target().is_some_and(|it| it.loss() == Loss::Remote);
+    let has_small_backlog = row.open.as_ref().is_some_and(|open| {
+        let usual = if is_remote { open.offered * REMOTE_BACKLOG_S } else { 0.0 };
+        (open.behind as f64) < row.records as f64 * BACKLOG_SHARE_MAX + usual
+    });
+    (trial.kept_up() || has_small_backlog) && !row.outruns_drive()
+}
+
+impl RateResult {
+    /// The range of a percentile is that of the trials, or of a long run's windows of ten seconds.
+    fn of(trials: &[&Trial], peak: Option<Estimate>) -> Option<Self> {
+        let rate = trials.first()?.case.workload.rate()?;
+        let each = || trials.iter().filter_map(|trial| trial.row.histogram.as_ref());
+        let windows =
+            trials.iter().filter_map(|it| it.row.timeline.as_ref()).flat_map(|it| &it.windows);
+        let percentile = |quantile: f64| {
+            let of_windows = windows.clone().filter_map(|window| window.publish.at(quantile));
+            let samples = each().map(|it| it.percentile_ms(quantile)).chain(of_windows);
+            Estimate::new(pooled(each()).percentile_ms(quantile), samples)
         };
-        Self { rate, broke_at, cutoff }
+        let kept = trials.iter().filter(|trial| keeps_up(trial)).count();
+        Some(Self {
+            rate,
+            p50: percentile(0.5),
+            p99: percentile(0.99),
+            keeps_up: kept * 2 >= trials.len() && peak.is_none_or(|peak| rate <= peak.high),
+            seconds: trials.iter().map(|trial| trial.row.seconds).sum(),
+        })
     }
 }
 
 impl FlushResults {
-    /// `searches` is empty, or has one search for each policy.
-    pub fn new(flags: &FlushArgs, trial_set: TrialSet<'_>, searches: &[RateSearch]) -> Self {
-        let mut results = Self::default();
-        for (index, policy) in cases::policies(flags).into_iter().enumerate() {
-            let case = cases::at_rate(flags, &policy, flags.rate);
-            if trial_set.valid(&case).iter().any(|trial| trial.row.latency.n > 0) {
-                results.candidates.push(candidate(flags, trial_set, policy, searches.get(index)));
+    pub fn new(flags: &FlushArgs, steps: &Steps) -> Self {
+        let alone = |rate: &f64| RateResult::of(&at_rate(&steps.drive.steps, *rate), None);
+        let mut results = Self {
+            rates: steps.rates.clone(),
+            drive: steps.rates.iter().filter_map(alone).collect(),
+            drive_speed: Estimate::median(steps.drive.peaks.iter().map(|it| it.row.rate() / 1e6)),
+            ..Self::default()
+        };
+        for (index, (policy, own)) in
+            cases::policies(flags).into_iter().zip(&steps.policies).enumerate()
+        {
+            if let Some(candidate) = PolicyResult::new(flags, (index, &policy), own, &steps.rates) {
+                results.candidates.push(candidate);
                 continue;
             }
-            let own = trial_set.0.iter().filter(|trial| trial.case == case);
-            let reason = own.flat_map(|trial| trial.row.invalid.first()).next().cloned();
-            let reason = reason.unwrap_or("the run ended before its first trial".into());
+            let reason = own.steps.iter().chain(&own.peaks).find_map(|it| it.row.invalid.first());
+            let reason = reason.cloned().unwrap_or("the run ended before its first trial".into());
             let is_safe = policy.loss() <= flags.max_loss;
             results.unmeasured.push(Unmeasured { policy, reason, is_safe });
         }
+        results.machine_limit = results.find_machine_limit(flags, steps);
         results
+    }
+
+    fn find_machine_limit(&self, flags: &FlushArgs, steps: &Steps) -> Option<MachineLimit> {
+        let alone = self.drive.iter().find(|it| it.rate == flags.rate).map(|it| it.p99.value);
+        let durable = self.candidates.iter().filter(|it| it.policy.loss() <= Loss::None);
+        let trials = durable
+            .map(|it| &steps.policies[it.index])
+            .flat_map(|own| at_rate(&own.steps, flags.rate).into_iter().chain(usable(&own.hold)));
+        let stalls = trials.clone().filter_map(|trial| trial.row.stalls);
+        let long_ms: f64 =
+            stalls.filter(|it| it.longest_ms > flags.p99).map(|it| it.total_ms).sum();
+        let share = long_ms / 1e3 / trials.map(|trial| trial.row.seconds).sum::<f64>();
+        let of_drive = alone.filter(|ms| *ms > flags.p99).map(MachineLimit::Drive);
+        of_drive.or((share > SLOW).then_some(MachineLimit::HostStalls(share)))
     }
 
     /// True if a policy that is safe enough has no result, so that it might meet the limits.
@@ -149,54 +205,164 @@ impl FlushResults {
             "No policy meets the limits"
         }
     }
+
+    /// A rate that is not kept has no latencies, because those only show how long its queue grew.
+    pub fn data(&self, flags: &FlushArgs) -> DataTable {
+        let mut data = DataTable::default();
+        let add_rates = |data: &mut DataTable, row: &str, all: &[RateResult]| {
+            for one in all.iter().filter(|one| one.keeps_up) {
+                data.add(&Subject::new(row, Some(one.rate)), P50, Some(one.p50));
+                data.add(&Subject::new(row, Some(one.rate)), P99, Some(one.p99));
+            }
+        };
+        for it in &self.candidates {
+            let label = it.policy.label();
+            add_rates(&mut data, &label, &it.by_rate);
+            data.add(&Subject::new(&label, None), MAX_RATE, it.peak);
+            let own = Subject::new(&label, Some(flags.rate));
+            data.add(&own, AMPLIFICATION, it.write_amplification);
+            data.add(&own, CPU_TIME, it.cpu_s_per_gb);
+            data.add(
+                &own,
+                AT_RISK,
+                it.exposed_records.filter(|_| it.policy.loss() == Loss::Bounded),
+            );
+            for (more, result) in &it.also {
+                add_rates(&mut data, &format!("{label} {more}"), &[*result]);
+            }
+        }
+        add_rates(&mut data, DRIVE_ALONE, &self.drive);
+        let per_mb = 1e6 / flags.records.sizes().mean().max(1.0);
+        let records =
+            |it: Estimate| Estimate::new(it.value * per_mb, [it.low * per_mb, it.high * per_mb]);
+        data.add(&Subject::new(DRIVE_ALONE, None), MAX_RATE, self.drive_speed.map(records));
+        data
+    }
 }
 
-fn candidate(
-    flags: &FlushArgs,
-    trial_set: TrialSet<'_>,
-    policy: Policy,
-    search: Option<&RateSearch>,
-) -> PolicyResult {
-    let case = cases::at_rate(flags, &policy, flags.rate);
-    let trials = trial_set.valid(&case);
-    let rows = || trials.iter().map(|trial| &trial.row);
-    let p99 = Percentile::new(trial_set, &case, 0.99);
-    let within = within_limit(&trials, p99, flags.p99);
-    let is_near_limit = match within.range {
-        Some(_) => within.certainty == Certainty::TooClose,
-        None => (1.0 / NEAR_LIMIT..NEAR_LIMIT).contains(&(p99.measured_ms / flags.p99)),
-    };
-    let by_rate = by_rate(flags, trial_set, &policy, search);
-    let syncs_per_s =
-        trial_set.median(&case, |row| Some(row.served?.write_path?.syncs() as f64 / row.seconds));
-    let mut waits = Latencies::default();
-    rows().filter_map(|row| row.sync_wait.as_ref()).for_each(|wait| waits.merge(wait));
-    let has_waits = waits.summary().n > 0 && policy.setting() != "os";
-    let closed_loop = cases::closed_loop(flags, &policy);
-    PolicyResult {
-        trials: trials.len(),
-        p50: Percentile::new(trial_set, &case, 0.5),
-        p99,
-        within,
-        is_near_limit,
-        keeps_up: keeps_up(&trials),
-        is_safe: policy.loss() <= flags.max_loss,
-        max_rate: MaxRate::new(flags, &by_rate, search),
-        peak_rate: trial_set.median(&closed_loop, |row| Some(row.accepted.records_per_s)),
-        syncs_per_s,
-        write_path: trial_set.write_path(&case),
-        sync_wait_p99_ms: has_waits.then(|| waits.percentile_ms(0.99)),
-        write_amplification: trial_set
-            .median(&case, |row| row.write_amplification.filter(|_| !row.has_other_writers())),
-        exposure: (rows().filter_map(exposed_records).reduce(f64::max))
-            .map(|records| LossWindow { records, ms: records / flags.rate * 1e3 }),
-        cpu_s_per_gb: trial_set.median(&case, |row| row.cpu_s_per_gb.server),
-        cpu_by_block: rows()
-            .filter_map(|row| Some((row.block, row.cpu_s_per_gb.server?)))
-            .collect(),
-        percentiles: trial_set.latencies_with_stalls(&case).curve(),
-        by_rate,
-        policy,
+/// The long closed loop decides if there was one, and else all of them together.
+fn peak(own: &RowTrials) -> Option<Estimate> {
+    let rates =
+        |all: Vec<&Trial>| Vec::from_iter(all.iter().map(|it| it.row.sustained().records_per_s));
+    let (short, long) = (rates(usable(&own.peaks)), rates(usable(&own.peak_hold)));
+    let value = long.first().copied().or(Estimate::median(short.clone()).map(|it| it.value))?;
+    Some(Estimate::new(value, short))
+}
+
+impl PolicyResult {
+    fn new(
+        flags: &FlushArgs,
+        (index, policy): (usize, &Policy),
+        all: &RowTrials,
+        rates: &[f64],
+    ) -> Option<Self> {
+        let (peak, short, long) = (peak(all), at_rate(&all.steps, flags.rate), usable(&all.hold));
+        let steps = RateResult::of(&short, peak)?;
+        let own = RateResult::of(&long, peak).unwrap_or(steps);
+        let result_at = |rate: &f64| {
+            if *rate == flags.rate {
+                Some(own)
+            } else {
+                RateResult::of(&at_rate(&all.steps, *rate), peak)
+            }
+        };
+        let also = |more: &String| {
+            let trials = all.also.iter().filter(|it| it.0 == *more).map(|it| &it.1);
+            Some((more.clone(), RateResult::of(&usable(trials), None)?))
+        };
+        let trials = if long.is_empty() { &short } else { &long };
+        let rows = || trials.iter().map(|trial| &trial.row);
+        let median =
+            |of: fn(&TrialRow) -> Option<f64>| Some(Estimate::median(rows().filter_map(of))?.value);
+        let waits = pooled(rows().filter_map(|row| row.sync_wait.as_ref()));
+        let has_waits = waits.summary().n > 0 && policy.setting() != "os";
+        let last_peak = all.peak_hold.as_ref().or(all.peaks.last());
+        Some(Self {
+            policy: policy.clone(),
+            index,
+            trials: short.len() + long.len(),
+            steps,
+            was_held: all.hold.is_some(),
+            own,
+            within: within_limit(&[&short[..], &long].concat(), own.p99.value, flags.p99),
+            limit_ms: flags.p99,
+            is_safe: policy.loss() <= flags.max_loss,
+            peak,
+            is_peak_of_load: last_peak.is_some_and(|it| it.row.bound == Bottleneck::ClientCpu),
+            syncs_per_s: median(|row| Some(row.served?.write_path?.syncs() as f64 / row.seconds)),
+            write_path: WritePathCounts::sum(rows().filter_map(|row| row.served?.write_path)),
+            sync_wait_p99_ms: has_waits.then(|| waits.percentile_ms(0.99)),
+            write_amplification: median(|row| {
+                row.write_amplification.filter(|_| !row.has_other_writers())
+            }),
+            drive_bytes_per_s: median(|row| {
+                Some(row.write_amplification.filter(|_| !row.has_other_writers())? * row.rate())
+            }),
+            exposed_records: rows().filter_map(exposed_records).reduce(f64::max),
+            cpu_s_per_gb: median(|row| row.cpu_s_per_gb.server),
+            percentiles: pooled(rows().filter_map(|row| row.histogram.as_ref())).curve(),
+            by_rate: rates.iter().filter_map(result_at).collect(),
+            also: flags.also.iter().filter_map(also).collect(),
+        })
+    }
+
+    /// Returns true if the policy keeps up with the user's rate, within the p99 limit.
+    pub fn is_fast(&self) -> bool {
+        self.own.keeps_up && self.own.p99.value <= self.limit_ms
+    }
+
+    pub fn meets_limits(&self) -> bool {
+        self.is_fast() && self.is_safe
+    }
+
+    /// The highest rate that kept the limit in every round. If the user's rate broke it, a higher
+    /// one kept it only by chance.
+    pub fn highest_within_limit(&self) -> Option<f64> {
+        let is_kept = |it: &&RateResult| match it.rate == self.own.rate {
+            true => self.is_fast(),
+            false => {
+                it.keeps_up
+                    && it.p99.high <= self.limit_ms
+                    && (self.is_fast() || it.rate < self.own.rate)
+            }
+        };
+        self.by_rate.iter().rfind(is_kept).map(|it| it.rate)
+    }
+
+    /// The lowest rate above that which broke the limit in every round.
+    pub fn lowest_beyond_limit(&self) -> Option<f64> {
+        let above = self.by_rate.iter().filter(|it| Some(it.rate) > self.highest_within_limit());
+        above.filter(|it| it.p99.low > self.limit_ms).map(|it| it.rate).next()
+    }
+
+    /// An element of `details.answer.candidates`.
+    pub fn json(&self, flags: &FlushArgs) -> Value {
+        let (p50_ms, p99_ms) = (self.own.p50.value, self.own.p99.value);
+        json!({
+            "arm": self.policy.row_name(),
+            "label": self.policy.label(),
+            "flags": self.policy.flags,
+            "loss": self.policy.loss(),
+            "rounds": self.trials,
+            "seconds": self.own.seconds,
+            "p50_ms": p50_ms,
+            "p50_with_stops_ms": p50_ms,
+            "p99_ms": p99_ms,
+            "p99_with_stops_ms": p99_ms,
+            "p99_judged_ms": p99_ms,
+            "cpu_s_per_gb": self.cpu_s_per_gb,
+            "device_bytes": self.write_amplification,
+            "most": self.peak.map(|peak| peak.value),
+            "max_rate": self.highest_within_limit(),
+            "max_rate_cutoff": (!flags.rates.is_empty()).then_some("not-searched"),
+            "syncs_per_s": self.syncs_per_s,
+            "write_path": self.write_path,
+            "sync_wait_p99_ms": self.sync_wait_p99_ms,
+            "exposed_records": self.exposed_records,
+            "is_fast": self.is_fast(),
+            "is_safe": self.is_safe,
+            "within": self.within,
+        })
     }
 }
 
@@ -205,80 +371,14 @@ fn exposed_records(row: &TrialRow) -> Option<f64> {
     Some(bytes_max as f64 * row.records as f64 / row.bytes.max(1) as f64)
 }
 
-fn within_limit(trials: &[&Trial], p99: Percentile, limit_ms: f64) -> LimitCheck {
+fn within_limit(trials: &[&Trial], p99_ms: f64, limit_ms: f64) -> LimitCheck {
     let latencies = trials.iter().filter_map(|trial| trial.row.histogram.as_ref());
-    let latencies: Vec<&Latencies> = latencies.filter(|it| it.summary().n > 0).collect();
-    let slower: Vec<f64> = latencies.iter().map(|it| it.slower_than(limit_ms)).collect();
-    let records = latencies.iter().map(|it| it.summary().n).sum();
-    // The p99 in the table decides. The mean of the trials' shares can differ from it by a hair.
-    let holds = p99.measured_ms <= limit_ms;
+    let slower: Vec<f64> = latencies.clone().map(|it| it.slower_than(limit_ms)).collect();
+    let records = latencies.map(|it| it.summary().n).sum();
+    // The p99 in the table decides. The mean of the trials' shares can differ from it.
+    let holds = p99_ms <= limit_ms;
     match within(&slower, records, true) {
         Some(within) => LimitCheck { holds, ..within },
         None => LimitCheck { slower: 0.0, range: None, holds, certainty: Certainty::TooClose },
-    }
-}
-
-fn by_rate(
-    flags: &FlushArgs,
-    trial_set: TrialSet<'_>,
-    policy: &Policy,
-    search: Option<&RateSearch>,
-) -> Vec<RateResult> {
-    let mut rates = cases::other_rates(flags);
-    rates.push(flags.rate);
-    rates.extend(search.iter().flat_map(|search| &search.to_confirm));
-    rates.sort_by(f64::total_cmp);
-    rates.dedup();
-    let result = |rate: f64| {
-        let case = cases::at_rate(flags, policy, rate);
-        let (p99, keeps_up) =
-            (Percentile::new(trial_set, &case, 0.99), keeps_up(&trial_set.valid(&case)));
-        (p99.measured_ms > 0.0).then_some(RateResult { rate, p99, keeps_up })
-    };
-    rates.into_iter().filter_map(result).collect()
-}
-
-impl PolicyResult {
-    /// Returns true if the policy keeps up with the user's rate, within the p99 limit.
-    pub fn is_fast(&self) -> bool {
-        self.keeps_up && self.within.holds
-    }
-
-    /// True if a safe policy's trials leave open on which side of the limit its p99 lies.
-    pub fn is_doubtful(&self) -> bool {
-        self.is_safe && self.keeps_up && self.is_near_limit
-    }
-
-    pub fn meets_limits(&self) -> bool {
-        self.is_fast() && self.is_safe
-    }
-
-    /// An element of `details.answer.candidates`, where `p50_ms` and `p99_ms` leave out host
-    /// stalls.
-    pub fn json(&self) -> Value {
-        json!({
-            "arm": self.policy.row_name(),
-            "label": self.policy.label(),
-            "flags": self.policy.flags,
-            "loss": self.policy.loss(),
-            "rounds": self.trials,
-            "p50_ms": self.p50.without_stalls_ms,
-            "p50_with_stops_ms": self.p50.measured_ms,
-            "p99_ms": self.p99.without_stalls_ms,
-            "p99_with_stops_ms": self.p99.measured_ms,
-            "p99_judged_ms": self.p99.measured_ms,
-            "cpu_s_per_gb": self.cpu_s_per_gb,
-            "device_bytes": self.write_amplification,
-            "most": self.peak_rate,
-            "max_rate": self.max_rate.rate,
-            "max_rate_cutoff": self.max_rate.cutoff,
-            "syncs_per_s": self.syncs_per_s,
-            "write_path": self.write_path,
-            "sync_wait_p99_ms": self.sync_wait_p99_ms,
-            "exposed_records": self.exposure.map(|exposure| exposure.records),
-            "is_fast": self.is_fast(),
-            "is_safe": self.is_safe,
-            "within": self.within,
-        })
     }
 }

@@ -1,21 +1,30 @@
-//! The sentences of the report: the advice, the headroom or what to change, and the method.
+//! The sentences of the report: the advice, the headroom or what to change, the wear, and the
+//! method.
 
-use super::advice::Advice;
-use super::results::{FlushResults, PolicyResult};
-use super::search::Cutoff;
+use super::advice::{Advice, ranking};
+use super::results::{FlushResults, MachineLimit, PolicyResult, RateResult};
+use super::steps::Steps;
 use super::{FlushArgs, cases};
 use crate::report::Sentence;
 use crate::server::target::Loss;
-use crate::text::{rounded, rounded_apart, thousands};
+use crate::text::{counted, duration, percent, rounded, rounded_apart, thousands};
 
-/// Another policy's highest rate is mentioned if it is higher by more than this factor.
-const CLEARLY_HIGHER: f64 = 1.5;
+const SECONDS_A_DAY: f64 = 86_400.0;
 
-pub fn all(flags: &FlushArgs, results: &FlushResults, advice: Advice<'_>) -> Vec<Sentence> {
+pub fn all(
+    flags: &FlushArgs,
+    results: &FlushResults,
+    steps: &Steps,
+    advice: Advice<'_>,
+) -> Vec<Sentence> {
     let mut sentences = match advice {
-        Advice::Use(best) => vec![recommendation(flags, best), headroom(flags, results, best)],
+        Advice::Use(best) => {
+            let first = [recommendation(flags, best), headroom(best)];
+            first.into_iter().chain(wear(results, steps, best)).collect()
+        }
         Advice::Nearest(nearest) => {
-            vec![refusal(flags, results, nearest), changes(flags, results, nearest)]
+            let first = [refusal(flags, results, nearest), changes(flags, results, nearest)];
+            first.into_iter().chain(ranks(results)).collect()
         }
         Advice::NoResults if results.candidates.is_empty() => {
             vec![Sentence::new("Nothing could be measured", "there is no advice.")]
@@ -30,22 +39,20 @@ pub fn all(flags: &FlushArgs, results: &FlushResults, advice: Advice<'_>) -> Vec
     sentences
 }
 
-/// Describes each policy's routes and syncs, over all trials at the user's rate.
-pub fn write_paths(results: &FlushResults) -> Vec<Sentence> {
-    let sentence = |it: &PolicyResult| {
-        let counts = it.write_path?.text(thousands);
-        Some(Sentence::new(format!("'{}'", it.policy.label()), format!("{counts}.")))
+/// The findings that follow the table.
+pub fn notes(flags: &FlushArgs, results: &FlushResults, steps: &Steps) -> Vec<Sentence> {
+    let of_load = |more: &String| {
+        let part = |it: &PolicyResult| {
+            let (_, RateResult { p99, keeps_up, .. }) = it.also.iter().find(|it| it.0 == *more)?;
+            let p99 = if *keeps_up { rounded(p99.value) } else { "overloaded".into() };
+            Some(format!("{} {p99}", it.policy.label()))
+        };
+        let parts: Vec<String> = results.candidates.iter().filter_map(part).collect();
+        let lead = format!("The p99 in ms with {more}");
+        (!parts.is_empty()).then(|| Sentence::new(lead, format!("{}.", parts.join(", "))))
     };
-    results.candidates.iter().filter_map(sentence).collect()
-}
-
-fn limit(flags: &FlushArgs) -> String {
-    format!("{} ms", flags.p99)
-}
-
-/// Formats a latency, with a third digit if it would look like the limit.
-fn beside_limit(flags: &FlushArgs, ms: f64) -> String {
-    rounded_apart(ms, flags.p99).0
+    let again = Sentence::new("All of this was measured after the drive had slowed down", "");
+    flags.also.iter().filter_map(of_load).chain(steps.began_again.then_some(again)).collect()
 }
 
 /// The user's load: "10,000 records/s over 200 partitions".
@@ -55,21 +62,26 @@ pub fn load(flags: &FlushArgs) -> String {
     format!("{rate} records/s over {partitions} partition{plural}")
 }
 
-/// The measured p99, and the limit.
-fn p99_and_limit(flags: &FlushArgs, candidate: &PolicyResult) -> String {
-    let p99 = beside_limit(flags, candidate.p99.measured_ms);
-    let doubt = if candidate.is_doubtful() { ", too close to be sure" } else { "" };
-    format!("a p99 of {p99} ms (limit {}{doubt})", limit(flags))
+/// Such as "a p99 of 1.9 ms (1.7-2.3) for 50 s". A p99 that would look like the limit gets a third
+/// digit.
+fn held(candidate: &PolicyResult) -> String {
+    let (RateResult { p99, seconds, .. }, limit_ms) = (candidate.own, candidate.limit_ms);
+    let text = p99.text(rounded, "ms").replacen(
+        &rounded(p99.value),
+        &rounded_apart(p99.value, limit_ms).0,
+        1,
+    );
+    format!("a p99 of {text} for {}", duration(seconds))
 }
 
 fn loss(candidate: &PolicyResult) -> String {
-    match (candidate.policy.loss(), candidate.exposure.filter(|it| it.records > 0.0)) {
+    match (candidate.policy.loss(), candidate.exposed_records.filter(|records| *records > 0.0)) {
         (Loss::Remote, _) => "nothing acked, and neither does the loss of the machine".into(),
         (Loss::None, _) => "nothing acked".into(),
-        (Loss::Bounded, Some(seen)) => format!(
+        (Loss::Bounded, Some(records)) => format!(
             "acked records: up to {} ({} ms of the load) in this run",
-            rounded(seen.records),
-            rounded(seen.ms)
+            rounded(records),
+            rounded(records / candidate.own.rate * 1e3)
         ),
         (Loss::Bounded, None) => "a bounded number of acked records".into(),
         (Loss::Unbounded, _) => "all that the kernel has not written back".into(),
@@ -77,101 +89,93 @@ fn loss(candidate: &PolicyResult) -> String {
 }
 
 fn recommendation(flags: &FlushArgs, best: &PolicyResult) -> Sentence {
-    let method = best.policy.method().map(|name| format!(", using --flush-method {name}"));
-    let text = format!(
-        "{} with {}{}. A power cut loses {}.",
-        load(flags),
-        p99_and_limit(flags, best),
-        method.unwrap_or_default(),
-        loss(best)
-    );
+    let method = best.policy.method().map_or(String::new(), |name| format!(", by {name}"));
+    let text =
+        format!("{} had {}{method}. A power cut loses {}.", load(flags), held(best), loss(best));
     Sentence::new(format!("Use '{}'", best.policy.name), text)
 }
 
-/// Says up to which rate the recommended policy keeps the limit.
-fn headroom(flags: &FlushArgs, results: &FlushResults, best: &PolicyResult) -> Sentence {
-    let rate = best.max_rate.rate.unwrap_or(flags.rate);
-    let shown = thousands(rate as i64);
-    let mut text = match (best.max_rate.cutoff, best.max_rate.broke_at) {
-        (Some(cutoff), _) => {
-            format!("it keeps the limit up to at least {shown} records/s; {}", reason(cutoff))
-        }
-        (None, broke_at) => {
-            let above = broke_at.map(|it| format!(", and broke it at {}", thousands(it as i64)));
-            format!("it keeps the limit up to {shown} records/s{}", above.unwrap_or_default())
-        }
-    };
-    let rivals = results.candidates.iter().filter(|it| it.meets_limits());
-    if let Some((rival, rival_rate)) = highest_rate(rivals)
-        && rival_rate > rate * CLEARLY_HIGHER
-    {
-        let (label, rival_rate) = (rival.policy.label(), thousands(rival_rate as i64));
-        text.push_str(&format!("; '{label}' keeps it at {rival_rate}"));
-    }
-    let lead = match best.max_rate.cutoff {
-        _ if rate > flags.rate => "Headroom",
-        Some(_) => "Headroom is unknown",
-        None => "Little headroom",
-    };
-    Sentence::new(lead, text + ".")
+fn sustains(candidate: &PolicyResult) -> Option<String> {
+    let bound = if candidate.is_peak_of_load { "at least " } else { "" };
+    Some(format!("sustains {bound}{}", candidate.peak?.text(rounded, "records/s")))
 }
 
-pub fn reason(cutoff: Cutoff) -> &'static str {
-    match cutoff {
-        Cutoff::Time => "the search ran out of time (--budget)",
-        Cutoff::Bytes => "the search ran out of bytes (--max-write)",
-        Cutoff::InvalidTrial => "other rates had no valid trial, as when the client sends late",
-        Cutoff::Unconfirmed => "repeated trials disagreed about the highest rate",
-        Cutoff::NotSearched => "only --rates were tried",
-    }
+/// Says up to which rate the recommended policy keeps the limit, and what it sustains at most.
+fn headroom(best: &PolicyResult) -> Sentence {
+    let kept = thousands(best.highest_within_limit().unwrap_or(best.own.rate) as i64);
+    let broke =
+        best.lowest_beyond_limit().map(|it| format!(", but not at {}", thousands(it as i64)));
+    let peak = sustains(best).map(|text| format!(" At any latency it {text}."));
+    let (broke, peak) = (broke.unwrap_or_default(), peak.unwrap_or_default());
+    Sentence::new("Headroom", format!("it kept the limit at {kept} records/s{broke}.{peak}"))
 }
 
-fn highest_rate<'a>(
-    all: impl Iterator<Item = &'a PolicyResult>,
-) -> Option<(&'a PolicyResult, f64)> {
-    all.filter_map(|it| Some((it, it.max_rate.rate?))).max_by(|a, b| a.1.total_cmp(&b.1))
+fn wear(results: &FlushResults, steps: &Steps, best: &PolicyResult) -> Option<Sentence> {
+    let bytes_per_s = best.drive_bytes_per_s?;
+    let daily = bytes_per_s * SECONDS_A_DAY;
+    let dwpd = steps.capacity.map(|bytes| format!(" ({} DWPD)", rounded(daily / bytes as f64)));
+    let share = results.drive_speed.map(|speed| percent(bytes_per_s / 1e6 / speed.value));
+    let share = share.map(|share| format!(", or {share} of its bandwidth"));
+    let (dwpd, share) = (dwpd.unwrap_or_default(), share.unwrap_or_default());
+    Some(Sentence::new(
+        "Wear",
+        format!("the drive writes {} TB a day{dwpd}{share}.", rounded(daily / 1e12)),
+    ))
 }
 
 fn refusal(flags: &FlushArgs, results: &FlushResults, nearest: &PolicyResult) -> Sentence {
     let (label, load) = (nearest.policy.label(), load(flags));
-    let mut text = if nearest.keeps_up {
-        format!("'{label}' is nearest, with {} at {load}.", p99_and_limit(flags, nearest))
-    } else {
-        let p99 = p99_and_limit(flags, nearest);
-        format!("'{label}' is nearest, with {p99}, but does not keep up with {load}.")
+    let mut text = match sustains(nearest) {
+        _ if nearest.own.keeps_up => {
+            format!("'{label}' is nearest, with {} at {load}.", held(nearest))
+        }
+        Some(peak) => format!("'{label}' is nearest, but does not keep up with {load}: it {peak}."),
+        None => format!("'{label}' is nearest, but does not keep up with {load}."),
     };
     if !nearest.is_safe && nearest.policy.loss() == Loss::None {
         text.push_str(" It is not safe enough: its acked records are only on this machine.");
     } else if !nearest.is_safe {
         text.push_str(&format!(" It is not safe enough: a power cut loses {}.", loss(nearest)));
     }
-    let without_stalls_ms = nearest.p99.without_stalls_ms;
-    if nearest.is_safe && nearest.keeps_up && without_stalls_ms <= flags.p99 {
-        let without = beside_limit(flags, without_stalls_ms);
-        text.push_str(&format!(" It has {without} ms without the hypervisor's pauses."));
-        return Sentence::new(format!("{} on this machine", results.refusal()), text);
-    }
-    Sentence::new(results.refusal(), text)
+    let cause = match results.machine_limit.filter(|_| nearest.is_safe && nearest.own.keeps_up) {
+        Some(MachineLimit::Drive(ms)) => {
+            format!("The drive alone has {} ms.", rounded_apart(ms, flags.p99).0)
+        }
+        Some(MachineLimit::HostStalls(share)) => {
+            format!("The hypervisor paused it for {} of the time.", percent(share))
+        }
+        None => return Sentence::new(results.refusal(), text),
+    };
+    Sentence::new(format!("{} on this machine", results.refusal()), format!("{text} {cause}"))
+}
+
+/// Lists the policies that are safe enough and keep up, if there are several.
+fn ranks(results: &FlushResults) -> Option<Sentence> {
+    let ranked = ranking(results).into_iter().filter(|it| it.is_safe && it.steps.keeps_up);
+    let labels: Vec<String> = ranked.map(|it| it.policy.label()).collect();
+    (labels.len() > 1).then(|| Sentence::new("Ranking", format!("{}.", labels.join(", "))))
 }
 
 /// Lists the changes that the results support, or else one to try.
 fn changes(flags: &FlushArgs, results: &FlushResults, nearest: &PolicyResult) -> Sentence {
     let mut options = Vec::new();
-    let safe = results.candidates.iter().filter(|it| it.is_safe);
     if cases::policies(flags).iter().all(|policy| policy.loss() > flags.max_loss) {
         options.push("add a durable policy with --arm \"group=--flush group\"".to_string());
     }
-    if let Some((candidate, rate)) = highest_rate(safe) {
-        let (label, rate) = (candidate.policy.label(), thousands(rate as i64));
-        options.push(format!("lower the rate to {rate} records/s, with '{label}'"));
+    if nearest.is_safe && nearest.own.keeps_up {
+        options.push(format!(
+            "accept a p99 above {} ms",
+            rounded_apart(nearest.own.p99.value, flags.p99).0
+        ));
     }
-    if nearest.is_safe && nearest.keeps_up {
-        let p99 = beside_limit(flags, nearest.p99.measured_ms);
-        options.push(format!("accept a p99 above {p99} ms"));
+    if let Some(rate) =
+        nearest.highest_within_limit().filter(|it| nearest.is_safe && *it < flags.rate)
+    {
+        options.push(format!("lower the rate to {} records/s", thousands(rate as i64)));
     }
     // Nobody should accept a loss while a safe policy is untried.
-    let fast = results.candidates.iter().filter(|it| it.is_fast() && !results.lacks_safe_policy());
-    if let Some(lossy) = fast.min_by_key(|it| it.policy.loss()) {
+    let lossy = results.candidates.iter().filter(|it| !it.is_safe && !results.lacks_safe_policy());
+    if let Some(lossy) = lossy.filter(|it| it.is_fast()).min_by_key(|it| it.policy.loss()) {
         let value = format!("{:?}", lossy.policy.loss()).to_lowercase();
         options.push(format!("accept --max-loss {value}, with '{}'", lossy.policy.label()));
     }
@@ -185,49 +189,55 @@ fn changes(flags: &FlushArgs, results: &FlushResults, nearest: &PolicyResult) ->
     Sentence::new("What to change", format!("{}.", options.join("; or ")))
 }
 
-/// Repeats the load and the limits.
+/// Repeats the limits, and says what the columns without a unit mean.
 pub fn question(flags: &FlushArgs) -> String {
     let loss = match flags.max_loss {
-        Loss::Remote => "no loss with the machine or",
+        Loss::Remote => "no loss with the machine",
         Loss::None => "no loss",
         Loss::Bounded => "a bounded loss",
         Loss::Unbounded => "any loss",
     };
-    let bytes = String::from(flags.records.sizes());
-    let (load, limit) = (load(flags), limit(flags));
-    format!("Asked for: {load}, {bytes} bytes each, p99 within {limit}, {loss} on a power cut.")
+    let (bytes, limit_ms) = (String::from(flags.records.sizes()), flags.p99);
+    format!(
+        "Asked for: records of {bytes} bytes, a p99 of {limit_ms} ms, {loss}. Written is the write \
+         amplification, and loss what a power cut takes."
+    )
 }
 
-pub fn command(advice: Advice<'_>) -> Option<Sentence> {
-    let flags = &advice.recommended()?.policy.flags;
+/// The flags of the advised policy. Where the machine is the limit, they are those of the nearest
+/// one.
+pub fn command(results: &FlushResults, advice: Advice<'_>) -> Option<Sentence> {
+    let is_usable =
+        |it: &&PolicyResult| it.is_safe && it.own.keeps_up && results.machine_limit.is_some();
+    let flags = &advice.recommended().or(advice.subject().filter(is_usable))?.policy.flags;
     Some(Sentence::new("To use it", format!("ringlog serve --data-dir DIR {flags}")))
 }
 
-pub fn method(flags: &FlushArgs) -> Vec<String> {
-    let seconds = cases::trial_seconds(flags);
-    let mut paragraphs = vec![
+pub fn method(flags: &FlushArgs, results: &FlushResults, steps: &Steps) -> Vec<String> {
+    let counts = |it: &PolicyResult| {
+        Some(format!("'{}': {}.", it.policy.label(), it.write_path?.text(thousands)))
+    };
+    let counts: Vec<String> = results.candidates.iter().filter_map(counts).collect();
+    let filling = flags.records.filling(flags.rate, flags.rate);
+    let paragraphs = [
         format!(
-            "The policies had trials of {seconds} s in random order, over {} connections with {} \
-             records a request. Latency counts from the moment a record was due until its ack, so \
-             it includes queueing. Percentiles are those of all trials together, and no trial was \
-             dropped for noise.",
-            flags.shape.connections, flags.records.batch
+            "In each round, every policy was held for {} at its peak and at each rate below that, \
+             over {} with {} a request. Each step ended with its write-back, and counts only if \
+             the drive kept up with that too. The first policy of the answer was then held for \
+             longer, and its values at your rate and its peak are from there.",
+            duration(steps.step_s),
+            counted(flags.shape.connections as usize, "connection"),
+            counted(flags.records.batch as usize, "record")
         ),
-        "Syncs are the system calls that the server has counted: fdatasync, fsync, syncfs and \
-         writes with RWF_DSYNC. The sync wait is timed by the server for each append, and may \
-         include the rest of an earlier sync. The loss is sampled ten times a second, and includes \
+        "Latency counts from the moment a record was due until its ack, so it includes queueing \
+         and host stalls. A range in parentheses has the lowest and the highest value of the \
+         rounds, or of windows of 10 s. The drive alone commits the same records with O_DIRECT \
+         and RWF_DSYNC, without a server. The loss is sampled ten times a second, and includes \
          written records whose acks were held back."
             .to_string(),
+        format!("The server counted this at your rate. {}", counts.join(" ")),
     ];
-    if flags.rates.is_empty() {
-        let text = "A bisection looked for each policy's highest rate within the limit. The table \
-                    has only rates that kept the limit again, in the interleaved trials. Those are \
-                    bursts: a drive may sustain less.";
-        paragraphs.push(text.into());
-    }
-    let filling = flags.records.filling(flags.rate, flags.rate);
-    if !filling.is_empty() {
-        paragraphs.push(format!("A request waits until its records are there: {filling}."));
-    }
-    paragraphs
+    let filling = (!filling.is_empty())
+        .then(|| format!("A request waits until its records are there: {filling}."));
+    paragraphs.into_iter().chain(filling).collect()
 }

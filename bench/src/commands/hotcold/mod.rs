@@ -1,9 +1,15 @@
 //! The command `hotcold` measures what a cold read costs, which other work it slows down, and how
 //! long catching up takes. Cold records come from the disk, hot ones from the page cache, and
 //! with `--remote` a third kind from an object store.
+//!
+//! If time and space allow, the cold log is larger than the memory. Readers at rising lags then
+//! find where the page cache ends, and no cold trial needs an eviction.
 
+mod lag;
 mod remote;
 mod report;
+
+use std::time::Duration;
 
 use clap::Args;
 
@@ -14,35 +20,35 @@ use super::{CommandOutput, Experiment, run_experiment, schedule};
 use crate::harness::testbed::TrialSpan;
 use crate::harness::workload::{Case, Workload};
 use crate::load::bucket::BucketSpec;
+use crate::server::target::ServerSpec;
 use crate::trials::metric::Metric;
 use crate::trials::scheduler::{PlannedCase, TrialPlan};
+use crate::trials::search::{SEARCH_BLOCK, Search};
 use crate::units::parse_log;
 use report::HotColdResults;
 
 pub const QUESTION: &str = "What does a cold read cost, what else does it slow down, and how long \
                             does catching up take?";
 
-/// The background readers have no rate limit. One that leaves the disk idle for half of the time
-/// delays half of the live records, and their p50 then jumps between the two halves.
-const BESIDE: &str = "LIVE COLD --beside cold-reader";
 const DONTCACHE: Option<&str> = Some("--cold-reads=dontcache");
-/// Each row's name, workload and server flags. [`Rows::cases`] fills in the words in capitals.
+/// Each row's name, workload and server flags. [`Rows::cases`] fills in the words in capitals. The
+/// cold readers have no rate limit: one that leaves the disk idle for half of the time delays half
+/// of the live records, and their p50 then jumps between the two halves.
 const ROWS: [(&str, &str, Option<&str>); 9] = [
     ("hot", "FETCH HOT", None),
     ("cold", "FETCH COLD --cold", None),
-    ("cold, dontcache", "FETCH COLD --cold", DONTCACHE),
+    ("cold, dontcache", "FETCH ONCE --cold", DONTCACHE),
     ("live", "LIVE", None),
     ("live, hot reader", "LIVE HOT --beside hot-reader", None),
-    ("live, cold reader", BESIDE, None),
-    ("live, dontcache", BESIDE, DONTCACHE),
+    ("live, cold reader", "LIVE COLD --beside cold-reader", None),
+    ("live, dontcache", "LIVE ONCE --beside cold-reader", DONTCACHE),
     ("behind, hot", "LIVE BEHIND", None),
     ("behind, cold", "LIVE BEHIND --cold", None),
 ];
 /// Number of trials for the cold reader's pace, and for a row that is in no open comparison.
 const TRIALS_MIN: u32 = 3;
-/// The default budgets. `--remote` more than doubles the rows.
-const BUDGET_S: f64 = 90.0;
-const REMOTE_BUDGET_S: f64 = 300.0;
+const BUDGET_S: f64 = 300.0;
+const TRIAL_S: f64 = 2.0;
 /// The default backlog with `--remote`. It is uploaded, so it does not grow with the drive's speed.
 const REMOTE_BACKLOG_BYTES: u64 = 256 << 20;
 
@@ -57,7 +63,7 @@ pub struct HotColdArgs {
 #[derive(Args, Default)]
 pub struct ReadArgs {
     /// Size of the log, which each trial then reads whole; a consumer that catches up has missed
-    /// half of it [default: more than a second of cold reading for both]
+    /// half of it [default: more than the memory, if time and space allow]
     #[arg(long, value_parser = parse_log, value_name = "BYTES")]
     log: Option<u64>,
     /// Number of consumers that share the partitions [default: 1]
@@ -82,6 +88,8 @@ pub(super) struct Rows {
     log: Option<u64>,
     flags: Option<String>,
     span: TrialSpan,
+    /// The time of the run; `None` if its rounds decide that.
+    budget_s: Option<f64>,
 }
 
 impl Rows {
@@ -103,8 +111,9 @@ impl Rows {
             return Err("--remote starts its own servers: leave out --flags".into());
         }
         let log = reads.log.or(set.common.smoke.then_some(8 << 20));
-        let span = set.limits.span(set.time.seconds.unwrap_or(1.0));
-        Ok(Self { bucket, readers, partitions, log, flags: reads.flags.clone(), span })
+        let span = set.limits.span(set.time.seconds.unwrap_or(TRIAL_S));
+        let budget_s = set.time.or_budget(BUDGET_S).budget;
+        Ok(Self { bucket, readers, partitions, log, flags: reads.flags.clone(), span, budget_s })
     }
 
     /// `pace` is the cold reader's measured speed in bytes per second. The hot reader beside the
@@ -123,7 +132,8 @@ impl Rows {
             ("FETCH", format!("fetch --connections {readers}")),
             ("LIVE", format!("endtoend {live}")),
             ("HOT", log(hardware.hot_log(readers))),
-            ("COLD", log(cold)),
+            ("COLD", log(self.large_log(hardware).unwrap_or(cold))),
+            ("ONCE", log(cold)),
             (
                 "BEHIND",
                 format!("--log {} --behind {behind}", self.log.unwrap_or(behind.max(8 << 20))),
@@ -149,8 +159,46 @@ impl Rows {
         cases
     }
 
+    /// The size of a log beyond the memory, if the run can write that.
+    fn large_log(&self, hardware: Hardware) -> Option<u64> {
+        let is_direct =
+            self.flags.as_ref().is_some_and(|it| ServerSpec::with_flags(it).is_direct());
+        let budget_s =
+            self.budget_s.filter(|_| self.log.is_none() && self.bucket.is_none() && !is_direct)?;
+        lag::log_bytes(hardware, self.readers, self.partitions, budget_s)
+    }
+
+    /// Runs the trials that come before the interleaved ones, and plans those.
+    fn search(&self, search: &mut Search<'_>, plan: &mut TrialPlan, hardware: Hardware) {
+        let Some(cold) = plan.case("live, cold reader").map(|it| it.workload.clone()) else {
+            return;
+        };
+        if self.large_log(hardware).is_some() && search.testbed().limits.log_bytes.is_none() {
+            search.show_progress(Duration::from_secs_f64(self.budget_s.unwrap_or(BUDGET_S)));
+            // These two write their logs first, which would otherwise displace the large one.
+            for case in ["cold, dontcache", "hot"].into_iter().filter_map(|name| plan.case(name)) {
+                search.hold(case, SEARCH_BLOCK, &self.span);
+            }
+            lag::measure(search, &cold, &self.span);
+        }
+        // The hot reader is the control, so it must be as fast as the cold one. A disturbance can
+        // only slow a trial down, so the best one counts.
+        let pace_in = |trial| {
+            let case = Case::new(format!("pace {trial}"), cold.clone());
+            let row =
+                search.hold(&case, SEARCH_BLOCK, &self.span).filter(|it| it.row.is_valid())?.row;
+            Some((row.beside_bytes? as f64 / row.seconds) as u64)
+        };
+        let pace = (0..TRIALS_MIN).filter_map(pace_in).max();
+        *plan = self.plan(hardware, pace.filter(|pace| *pace > 0));
+    }
+
     fn plan(&self, hardware: Hardware, pace: Option<u64>) -> TrialPlan {
-        let planned = |case| PlannedCase::new(case, self.span, TRIALS_MIN);
+        // A backlog is cold only by an eviction, which disturbs the trials after it.
+        let planned = |case: Case| PlannedCase {
+            is_late: case.name.starts_with("behind"),
+            ..PlannedCase::new(case, self.span, TRIALS_MIN)
+        };
         let cases = self.cases(hardware, pace).into_iter().map(planned).collect();
         let mut plan = TrialPlan::new(cases, Vec::new());
         plan.compare("cold", "hot", Metric::Throughput);
@@ -169,13 +217,16 @@ impl Rows {
 pub fn main(set: &ExperimentArgs, reads: &ReadArgs) -> Result<(), String> {
     let rows = Rows::new(set, reads)?;
     run_experiment(define(set, &rows), &set.common, &set.limits, |run| {
-        let report = HotColdResults { run, trials: run.trial_set(), rows: &rows }.build();
-        CommandOutput { report, ..CommandOutput::default() }
+        let results = HotColdResults::new(run, &rows);
+        CommandOutput {
+            report: results.build(),
+            details: results.details(),
+            ..CommandOutput::default()
+        }
     })
 }
 
 pub(super) fn define(set: &ExperimentArgs, rows: &Rows) -> Experiment {
-    let budget_s = if rows.bucket.is_some() { REMOTE_BUDGET_S } else { BUDGET_S };
     let [sized, paced] = [rows.clone(), rows.clone()];
     Experiment {
         name: "hotcold".into(),
@@ -185,18 +236,9 @@ pub(super) fn define(set: &ExperimentArgs, rows: &Rows) -> Experiment {
             .into(),
         plan: rows.plan(Hardware::default(), None),
         replan: Some(Box::new(move |hardware| sized.plan(hardware, None))),
-        // The hot reader is the control, so it must be as fast as the cold one. A disturbance can
-        // only slow a trial down, so the best one counts.
-        search: Some(Box::new(move |search, plan, hardware| {
-            let mut pace_in = |trial| {
-                let cold = plan.case("live, cold reader")?.workload.clone();
-                let row = search.trial(&Case::new(format!("pace {trial}"), cold), &paced.span)?.row;
-                Some((row.beside_bytes? as f64 / row.seconds) as u64)
-            };
-            let pace = (0..TRIALS_MIN).filter_map(&mut pace_in).max();
-            *plan = paced.plan(hardware, pace.filter(|pace| *pace > 0));
-        })),
-        schedule: schedule(&set.time.or_budget(budget_s), &set.common),
+        search: Some(Box::new(move |search, plan, hardware| paced.search(search, plan, hardware))),
+        schedule: schedule(&set.time.or_budget(BUDGET_S), &set.common),
+        shows_stalls: true,
         ..Experiment::default()
     }
 }

@@ -1,22 +1,36 @@
 //! The report of `hotcold`: sentences, a table and charts.
 
+use serde_json::{Value, json};
+
 use super::Rows;
+use super::lag::{self, LagResult, PRODUCER_P50, PRODUCER_P99};
 use super::remote::COMPARISONS;
 use crate::commands::RunResults;
 use crate::commands::values::{
-    INCONCLUSIVE_LEGEND, METHOD, RowPair, bars, bottleneck, cell, is_overloaded, latency_chart,
-    missing, value,
+    RowPair, bars, bottleneck, estimate, is_overloaded, latency_chart, missing, quantity,
 };
 use crate::harness::workload::{Case, Workload};
+use crate::machine::memory::available_bytes;
+use crate::metrics::histogram::Latencies;
 use crate::metrics::row::Bottleneck;
-use crate::report::ratio::{Comparison, Ratio};
+use crate::report::data::{DataTable, Estimate, Quantity, Subject, THROUGHPUT};
+use crate::report::ratio::{Comparison, Ratio, interval};
 use crate::report::{
     Chart, LineChart, ReportTable, RunReport, Sentence, TableCell, TableColumn, TableRow,
 };
 use crate::stats::ratio::Certainty;
-use crate::text::{counted, factor, precise, size};
+use crate::text::{counted, duration, factor, rounded, size, thousands};
 use crate::trials::metric::Metric;
 use crate::trials::trial_set::TrialSet;
+
+const CONSUMER_P50: Quantity = Quantity { metric: "live consumer's p50", unit: "ms" };
+const CONSUMER_P99: Quantity = Quantity { metric: "live consumer's p99", unit: "ms" };
+const NO_READER: &str = "no reader";
+const METHOD: &str = "The rows had trials in random order within each block, and no trial was \
+    dropped for noise. Throughputs and times are medians of the trials, and latencies are \
+    percentiles of all trials together. Those of the producers include host stalls, and those of \
+    the live consumer do not. A range in parentheses has the lowest and the highest trial. The \
+    confidence intervals that follow come from the ratios within each block.";
 
 /// The live consumer without a reader beside it.
 const ALONE: &str = "live";
@@ -61,18 +75,25 @@ const STORE: Source = Source {
 };
 
 pub(super) struct HotColdResults<'a> {
-    pub run: &'a RunResults<'a>,
-    pub trials: TrialSet<'a>,
-    pub rows: &'a Rows,
+    run: &'a RunResults<'a>,
+    trials: TrialSet<'a>,
+    rows: &'a Rows,
+    lags: Vec<LagResult>,
+    data: DataTable,
 }
 
-/// Follows a finding with the ratio of cold to hot, unless that is inconclusive.
-fn with_ratio(lead: String, ratio: Option<Ratio>) -> Sentence {
-    let text = |it: Ratio| format!("cold has {} of hot.", it.phrase());
-    Sentence::new(lead, ratio.filter(Ratio::is_conclusive).map(text).unwrap_or_default())
-}
+impl<'a> HotColdResults<'a> {
+    pub fn new(run: &'a RunResults<'a>, rows: &'a Rows) -> Self {
+        let (trials, lags) = (run.trial_set(), lag::results(run.trials));
+        let mut results = Self { run, trials, rows, lags, data: DataTable::default() };
+        results.data = results.collect_data();
+        results
+    }
 
-impl HotColdResults<'_> {
+    pub fn details(&self) -> Value {
+        json!({ "by_lag": self.lags, "hot_until_gb": lag::hot_until(&self.lags) })
+    }
+
     pub fn build(&self) -> RunReport {
         let is_direct = self.case(MEMORY.fetch).workload.target().is_some_and(|it| it.is_direct());
         let findings = if is_direct {
@@ -80,30 +101,66 @@ impl HotColdResults<'_> {
                         the block cache lacks, and --cold-reads has no effect.";
             [Some(Sentence::new("With --io direct no row is proven hot", text)), None, None]
         } else {
-            [self.cost(), self.interference(), self.catching_up()]
+            [self.reach(), self.cost(), self.interference()]
         };
         let mut sentences: Vec<Sentence> = findings.into_iter().flatten().collect();
-        if self.value(CACHED.fetch, Metric::Throughput).is_none() {
+        if self.value(CACHED.name, THROUGHPUT).is_none() {
             sentences
                 .insert(0, Sentence::new("The throughput of cold reads could not be measured", ""));
         }
         sentences.extend(missing(self.trials, self.cases()));
         let command = "ringlog serve --data-dir DIR --cold-reads dontcache";
         let advice = Sentence::new("'dontcache' was better than the default", command);
+        let remote = self.rows.bucket.iter().flat_map(|_| self.remote());
         RunReport {
             asked: format!(
-                "{} Records of 1 KiB. Live: a consumer of 10,000/s beside that reader; the hot \
-                 one is then held to the speed of the cold one. {INCONCLUSIVE_LEGEND}",
-                self.shape()
+                "{} Live: 10,000 records/s of 1 KiB. The catch-up is that on {}.",
+                self.shape(),
+                self.old_bytes("behind, cold")
             ),
             sentences,
-            notes: self.rows.bucket.iter().flat_map(|_| self.remote()).collect(),
+            notes: self.unknown_reach().filter(|_| !is_direct).into_iter().chain(remote).collect(),
             table: self.table(),
             next: self.is_dontcache_better().then_some(advice).into_iter().collect(),
             charts: self.charts(),
             method: self.method(),
+            data: self.data.clone(),
             ..RunReport::default()
         }
+    }
+
+    fn collect_data(&self) -> DataTable {
+        let mut data = DataTable::default();
+        let of = |row: &str, metric| estimate(self.trials, self.case(row), metric);
+        let add_live = |data: &mut DataTable, subject: &Subject, row: &str| {
+            data.add(subject, PRODUCER_P50, self.publish(row, 0.5));
+            data.add(subject, PRODUCER_P99, self.publish(row, 0.99));
+            data.add(subject, CONSUMER_P50, of(row, Metric::P50));
+            data.add(subject, CONSUMER_P99, of(row, Metric::P99));
+        };
+        for source in self.sources() {
+            let subject = Subject::new(source.name, None);
+            data.add(&subject, THROUGHPUT, of(source.fetch, Metric::Throughput));
+            add_live(&mut data, &subject, source.live);
+            let seek = source.seek.filter(|_| self.rows.bucket.is_some());
+            for (row, metric) in [(source.behind, Metric::CatchingUp), (seek, Metric::FirstRecord)]
+            {
+                data.add(&subject, quantity(metric), row.and_then(|row| of(row, metric)));
+            }
+        }
+        add_live(&mut data, &Subject::new(NO_READER, None), ALONE);
+        lag::add_to(&mut data, &self.lags);
+        data
+    }
+
+    /// A percentile of the live producers' latencies, with the range of the trials.
+    fn publish(&self, row: &str, quantile: f64) -> Option<Estimate> {
+        let trials = self.trials.valid(self.case(row));
+        let (each, mut all) =
+            (trials.iter().filter_map(|it| it.row.publish.as_ref()), Latencies::default());
+        each.clone().for_each(|latencies| all.merge(latencies));
+        let samples = each.map(|it| it.percentile_ms(quantile));
+        Some(Estimate::new(all.percentile_us(quantile)? / 1e3, samples))
     }
 
     fn cases(&self) -> impl Iterator<Item = &Case> {
@@ -131,22 +188,28 @@ impl HotColdResults<'_> {
     }
 
     fn method(&self) -> Vec<String> {
-        let (behind, has_remote) = (self.old_bytes("behind, cold"), self.rows.bucket.is_some());
+        let has_remote = self.rows.bucket.is_some();
+        let cold = if self.lags.is_empty() {
+            "The log was evicted from the page cache before each cold trial."
+        } else {
+            "The log was larger than the memory, so each cold trial read a part that the kernel \
+             had evicted by itself. Only the catch-ups, which came last, needed an eviction."
+        };
         let local = format!(
-            "A cold trial counts only if none of the log was in this kernel's page cache before, \
-             and the device read it. The cold readers beside the live consumer have no rate \
-             limit. Consumers that catch up have missed {behind}."
+            "{cold} A cold trial counts only if the device read its bytes. A cold reader beside \
+             the live records has no rate limit, and the hot one is held to the same speed."
         );
         let remote = "A remote trial counts only if a restart had emptied the chunk cache, and \
                       downloads covered 90 % of the bytes served. The time to the first record is \
                       that of one fetch of 1 MiB after a seek.";
-        let interval = |(row, baseline, metric): &(Case, Case, Metric)| {
+        let compared = |(row, baseline, metric): &(Case, Case, Metric)| {
             let ratio = self.ratio(&row.name, &baseline.name, *metric)?;
-            let (row, baseline, mark) = (&row.name, &baseline.name, ratio.mark());
-            Some(format!("'{row}' has {mark} of '{baseline}' ({}).", ratio.confidence()))
+            let (row, baseline, phrase) = (&row.name, &baseline.name, ratio.phrase());
+            let doubt = if ratio.is_conclusive() { "" } else { "inconclusive; " };
+            Some(format!("'{row}' has {phrase} of '{baseline}' ({doubt}{}).", ratio.confidence()))
         };
         let intervals: Vec<_> =
-            self.run.experiment.plan.pairs.iter().filter_map(interval).collect();
+            self.run.experiment.plan.pairs.iter().filter_map(compared).collect();
         [METHOD.into(), intervals.join(" "), local]
             .into_iter()
             .chain(has_remote.then(|| remote.into()))
@@ -157,8 +220,8 @@ impl HotColdResults<'_> {
         [MEMORY, CACHED, DONTCACHE].into_iter().chain(self.rows.bucket.is_some().then_some(STORE))
     }
 
-    fn value(&self, row: &str, metric: Metric) -> Option<f64> {
-        value(self.trials, self.case(row), metric)
+    fn value(&self, source: &str, quantity: Quantity) -> Option<Estimate> {
+        self.data.get(&Subject::new(source, None), quantity)
     }
 
     fn ratio(&self, row: &str, baseline: &str, metric: Metric) -> Option<Ratio> {
@@ -183,20 +246,64 @@ impl HotColdResults<'_> {
         }))
     }
 
-    /// A ratio to hot reads that their client has limited would flatter the cold ones.
-    fn cost(&self) -> Option<Sentence> {
-        let speed = self.ratio(CACHED.fetch, MEMORY.fetch, Metric::Throughput)?;
-        let (cold, hot) = (precise(speed.value), precise(speed.baseline));
-        let lead = format!("Cold reads reach {cold} MB/s, and hot ones {hot}");
-        let limit = bottleneck(self.trials, self.case(MEMORY.fetch));
-        Some(if limit == Some(Bottleneck::ClientCpu) {
-            Sentence::new(lead, "the load's CPU limited the hot ones, so the server can do more.")
-        } else {
-            with_ratio(lead, Some(speed))
-        })
+    /// A round rate of appends in MB/s, well below that of cold reads, by which a lag becomes a
+    /// time.
+    fn append_rate(&self) -> f64 {
+        let cold = self.value(CACHED.name, THROUGHPUT).map_or(0.0, |it| it.value);
+        10f64.powf((cold / 4.0).log10().floor()).max(1.0)
     }
 
-    /// Says what a cold reader does to the latency of a live consumer, beyond what any reader does.
+    fn as_time(&self, gb: f64) -> String {
+        let rate = self.append_rate();
+        format!("{} of appends at {} MB/s", duration(gb * 1e3 / rate), thousands(rate as i64))
+    }
+
+    fn reach(&self) -> Option<Sentence> {
+        let lag = lag::hot_until(&self.lags)?;
+        let lead = format!("A consumer stays hot up to a lag of {}", lag.text(rounded, "GB"));
+        Some(Sentence::new(lead, format!("that is {}.", self.as_time(lag.value))))
+    }
+
+    fn unknown_reach(&self) -> Option<Sentence> {
+        let gb = available_bytes().filter(|_| self.lags.is_empty())? as f64 / 1e9;
+        let text = format!(
+            "that needs the time and the space for a log beyond the {} GB of available memory, \
+             which can hold up to {}.",
+            rounded(gb),
+            self.as_time(gb)
+        );
+        Some(Sentence::new("The largest hot lag was not measured", text))
+    }
+
+    /// A ratio to hot reads that their client has limited would flatter the cold ones.
+    fn cost(&self) -> Option<Sentence> {
+        let [cold, hot] = [CACHED.name, MEMORY.name].map(|it| self.value(it, THROUGHPUT));
+        let (cold, hot, rate) = (cold?, hot?, self.append_rate());
+        let lead = format!(
+            "Cold reads reach {}, and hot ones {}",
+            cold.text(rounded, "MB/s"),
+            hot.text(rounded, "")
+        );
+        let ratio = self.ratio(CACHED.fetch, MEMORY.fetch, Metric::Throughput);
+        let compared =
+            match ratio.filter(Ratio::is_conclusive).and_then(|it| Some((it.blocks.range?, it))) {
+                _ if bottleneck(self.trials, self.case(MEMORY.fetch))
+                    == Some(Bottleneck::ClientCpu) =>
+                {
+                    "the load's CPU limited the hot ones, and ".to_string()
+                }
+                Some((range, ratio)) => {
+                    format!("cold has {} ({}), and ", ratio.phrase(), interval(range))
+                }
+                None => String::new(),
+            };
+        let hour = duration(3600.0 * rate / (cold.value - rate).max(f64::MIN_POSITIVE));
+        let text =
+            format!("{compared}an hour's lag at {} MB/s takes {hour}.", thousands(rate as i64));
+        Some(Sentence::new(lead, if cold.value > rate { text } else { String::new() }))
+    }
+
+    /// Says what a cold reader does to the latency of live producers, beyond what any reader does.
     fn interference(&self) -> Option<Sentence> {
         let rows = [CACHED.live, MEMORY.live, ALONE];
         if rows.iter().any(|row| is_overloaded(self.trials, self.case(row))) {
@@ -206,21 +313,18 @@ impl HotColdResults<'_> {
         // The hot reader is no control if the speed of the cold one could not be measured first.
         matches!(&self.case(MEMORY.live).workload, Workload::Endtoend(it) if it.pace.is_some())
             .then_some(())?;
-        let [cold, hot, alone] = rows.map(|row| self.value(row, Metric::P50).map(precise));
+        let names = [CACHED.name, MEMORY.name, NO_READER];
+        let has_p99 = names.iter().all(|name| self.value(name, PRODUCER_P99).is_some());
+        let (shown, name) = if has_p99 { (PRODUCER_P99, "p99") } else { (PRODUCER_P50, "p50") };
+        let [cold, hot, alone] = names.map(|name| self.value(name, shown));
         let lead = format!(
-            "A live consumer has a p50 of {} ms beside a cold reader, {} beside an equally fast \
+            "Live producers have a {name} of {} beside a cold reader, {} beside an equally fast \
              hot one, and {} alone",
-            cold?, hot?, alone?
+            cold?.text(rounded, "ms"),
+            hot?.text(rounded, ""),
+            alone?.text(rounded, "")
         );
-        Some(with_ratio(lead, self.ratio(CACHED.live, MEMORY.live, Metric::P50)))
-    }
-
-    fn catching_up(&self) -> Option<Sentence> {
-        let time = self.ratio(CACHED.behind?, MEMORY.behind?, Metric::CatchingUp)?;
-        let (cold, hot) = (precise(time.value), precise(time.baseline));
-        let behind = self.old_bytes(CACHED.behind?);
-        let lead = format!("A consumer {behind} behind catches up in {cold} s cold, and {hot} hot");
-        Some(with_ratio(lead, Some(time)))
+        Some(Sentence::new(lead, ""))
     }
 
     /// Compares `dontcache` with the default. Returns `None` unless both have all their values.
@@ -239,50 +343,47 @@ impl HotColdResults<'_> {
     }
 
     fn table(&self) -> ReportTable {
-        let has_remote = self.rows.bucket.is_some();
-        let latencies = |row| [Metric::P50, Metric::P99].map(|it| cell(self.value(row, it)));
-        let entry = |source: Source| {
-            let limit = match bottleneck(self.trials, self.case(source.fetch)) {
-                None => "-",
-                Some(Bottleneck::ServerCpu) => "shard CPU",
-                Some(Bottleneck::ClientCpu) => "load CPU",
-                Some(_) if source.name.starts_with("cold") => "drive + RTT",
-                Some(_) => "round trips",
+        let columns = [
+            ("MB/s", THROUGHPUT),
+            ("producer p50, ms", PRODUCER_P50),
+            ("p99, ms", PRODUCER_P99),
+            ("consumer p99, ms", CONSUMER_P99),
+            ("catch-up, s", quantity(Metric::CatchingUp)),
+            ("first record, ms", quantity(Metric::FirstRecord)),
+        ];
+        let columns = &columns[..columns.len() - usize::from(self.rows.bucket.is_none())];
+        let entry = |name: &str| {
+            let text = |it: &(_, Quantity)| {
+                self.value(name, it.1).map_or("-".into(), |it| rounded(it.value))
             };
-            let mut cells = vec![cell(self.value(source.fetch, Metric::Throughput))];
-            cells.push(TableCell::new(limit));
-            cells.extend(latencies(source.live));
-            cells.push(cell(source.behind.and_then(|row| self.value(row, Metric::CatchingUp))));
-            let seek = source.seek.filter(|_| has_remote);
-            let seek = seek.and_then(|row| self.value(row, Metric::FirstRecord));
-            cells.extend(has_remote.then(|| cell(seek)));
-            let remark = match source.name {
-                _ if limit == "-" => Some("not measured".to_string()),
-                "cold" => (self.ratio(CACHED.live, MEMORY.live, Metric::P50))
-                    .map(|it| format!("{} of 'hot'", it.mark())),
-                "cold, dontcache" => (self.settings().and_then(Comparison::of))
-                    .map(|it| format!("{} of 'cold'", it.mark())),
-                _ => None,
-            };
-            TableRow { remark: remark.unwrap_or_default(), ..TableRow::new(source.name, cells) }
+            let is_missing = name != NO_READER && self.value(name, THROUGHPUT).is_none();
+            let remark = if is_missing { "not measured" } else { "" }.into();
+            TableRow {
+                remark,
+                ..TableRow::new(name, columns.iter().map(text).map(TableCell::new).collect())
+            }
         };
-        let columns = ["MB/s", "limited by", "live p50, ms", "p99, ms", "catch-up, s"].into_iter();
-        let columns = columns.chain(has_remote.then_some("first record, ms"));
-        let columns: Vec<TableColumn> = columns.map(TableColumn::new).collect();
-        let mut alone = vec![cell(None); columns.len()];
-        alone.splice(2..4, latencies(ALONE));
+        let column = |(title, quantity): &(&str, Quantity)| TableColumn {
+            is_minor: *quantity == CONSUMER_P99,
+            ..TableColumn::new(title)
+        };
         ReportTable {
-            title: "Reads by their source, and a live consumer beside them".into(),
+            title: "Reads by their source, and the live records beside them".into(),
             of: "reads".into(),
-            columns,
-            entries: self.sources().map(entry).chain([TableRow::new("no reader", alone)]).collect(),
+            columns: columns.iter().map(column).collect(),
+            entries: self
+                .sources()
+                .map(|source| source.name)
+                .chain([NO_READER])
+                .map(entry)
+                .collect(),
         }
     }
 
     fn charts(&self) -> Vec<Chart> {
         let bar = |source: Source| (source.name.to_string(), self.case(source.fetch));
         let sources: Vec<_> = self.sources().map(bar).collect();
-        let mut all = Vec::new();
+        let mut all = lag::charts(&self.data);
         if let Some(mut speed) = bars(self.trials, Metric::Throughput, &sources) {
             speed.title = "Fetch throughput by the source of the records".into();
             speed.note = self.shape();

@@ -139,8 +139,15 @@ fn plan(flags: &QuickArgs, hardware: Hardware) -> TrialPlan {
         (flags.rows.is_empty() || flags.rows.iter().any(|part| case.name.contains(part.as_str())))
             && !(flags.ceilings && case.workload.target().is_some())
     });
-    // The table's rows are not compared, so the budget may end the run within a block.
-    cases.iter_mut().zip(1..).for_each(|(planned, group)| planned.group = group);
+    // Only a row and its ceiling are compared, so the budget may end the run within a block.
+    for (planned, own_group) in cases.iter_mut().zip(PeakKind::ALL.len() as u32..) {
+        let name = planned.case.name.as_str();
+        let is_of = |kind: &PeakKind| kind.name() == name || kind.ceiling_name() == Some(name);
+        planned.group = match PeakKind::ALL.into_iter().find(is_of) {
+            Some(PeakKind::Direct) => PeakKind::Durable as u32,
+            kind => kind.map_or(own_group, |kind| kind as u32),
+        };
+    }
     let mut plan = TrialPlan::new(cases, Vec::new());
     plan.compare("produce group 1K", "produce each 1K", Metric::Throughput);
     plan
@@ -163,6 +170,7 @@ pub(super) fn define(flags: &QuickArgs) -> Result<Experiment, String> {
         replan: Some(Box::new(move |hardware| self::plan(&own, hardware))),
         schedule: schedule(&time.or_budget(budget_s), &flags.common),
         bounds: rows::bounds(),
+        pays_write_back: true,
         ..Experiment::default()
     })
 }

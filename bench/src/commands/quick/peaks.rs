@@ -150,7 +150,9 @@ pub fn search(
             && is_searched
             && !matches!(kind, PeakKind::Single | PeakKind::Cached)
         {
-            let mut rate = |load: PeakLoad| Some(search.trial(&load.case(), &span)?.row.rate());
+            let mut rate = |load: PeakLoad| {
+                Some(search.trial(&load.case(), &span)?.row.sustained().bytes_per_s)
+            };
             load = find_peak(load, IN_FLIGHT_MAX.min(bytes_max / 4), &mut rate);
             if matches!(kind, PeakKind::Durable | PeakKind::Direct)
                 && let Some(rate) = rate(load).filter(|rate| *rate > headline.1)

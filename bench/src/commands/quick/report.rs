@@ -5,13 +5,16 @@ use serde::Serialize;
 use super::loads::{PeakKind, SMALL_PARTITIONS};
 use super::peaks::{Peak, Peaks, score};
 use crate::commands::{RunResults, values};
-use crate::harness::workload::Case;
+use crate::harness::workload::{Case, Workload};
 use crate::metrics::row::{Bottleneck, TrialRow};
+use crate::output::terminal;
+use crate::report::data::{CPU_TIME, DataTable, Estimate, P50, P99, Quantity, Subject, THROUGHPUT};
 use crate::report::{
     AxisScale, Bar, BarChart, Chart, ChartLine, LineChart, ReportTable, RunReport, Sentence,
     TableCell, TableColumn, TableRow,
 };
-use crate::text::{counted, rounded};
+use crate::text::{counted, duration, rounded};
+use crate::trials::Trial;
 use crate::trials::metric::Metric;
 
 /// A row at this share of its ceiling is limited by it.
@@ -20,6 +23,16 @@ const AT_CEILING: f64 = 0.85;
 const ABOVE_CEILING: f64 = 1.1;
 /// Fewer shards are enough if they reach this share of the peak.
 const ENOUGH: f64 = 0.93;
+
+const CEILING: Quantity = Quantity { metric: "ceiling", unit: "MB/s" };
+const CEILING_P50: Quantity = Quantity { metric: "ceiling's p50", unit: "ms" };
+const SHARE: Quantity = Quantity { metric: "share of the ceiling", unit: "x" };
+
+const METHOD: &str = "A search raised shards, depth and request size until the throughput stopped \
+    rising. The loads that it found then ran in interleaved trials, with records of 1 KiB. A row \
+    is their median, and includes the write-back that its acks did not wait for. A ceiling is the \
+    best trial of a program that only writes, reads or sends. A share divides each trial by the \
+    best ceiling of its own block. Size x depth is that of a request, and the number in flight.";
 
 /// A row of the table, and of the JSON's `details.peaks`.
 #[derive(Clone, Debug, Serialize)]
@@ -31,7 +44,9 @@ pub struct Measurement {
     shards: u32,
     partitions: u32,
     direct: bool,
+    /// The rates include the write-back that the acks have not waited for.
     mb_per_s: f64,
+    acked_mb_per_s: f64,
     records_per_s: f64,
     p50_ms: f64,
     p99_ms: f64,
@@ -39,6 +54,9 @@ pub struct Measurement {
     cpu_s_per_gb: Option<f64>,
     /// In MB/s, or the p50 in milliseconds for a single append.
     ceiling: Option<f64>,
+    /// The ratios to the best ceiling of the same block, and their number.
+    share: Option<Estimate>,
+    pairs: usize,
     limited_by: &'static str,
 }
 
@@ -49,13 +67,38 @@ pub(super) struct PeakReport<'a> {
 }
 
 fn mb_per_s(row: &TrialRow) -> Option<f64> {
-    Some(row.rate() / 1e6)
+    Some(row.sustained().bytes_per_s / 1e6)
+}
+
+/// All trials that show a row's ceiling. For throughput that is any load on all drives alone.
+fn ceiling_rows<'a>(run: &RunResults<'a>, peak: &Peak) -> Vec<&'a TrialRow> {
+    let own = peak.ceiling.as_ref().map(|one| &one.case.workload);
+    let counts = |other: &Workload| match (peak.load.kind, own, other) {
+        (PeakKind::Single | PeakKind::Cached, ..) => own == Some(other),
+        (_, Some(Workload::Ceiling(own)), Workload::Ceiling(other)) => {
+            own.of == other.of && other.only_dir.is_none()
+        }
+        _ => false,
+    };
+    let all = run.searched.iter().chain(run.trials).filter(|it| counts(&it.case.workload));
+    all.map(|it| &it.row).filter(|row| row.is_valid()).collect()
 }
 
 /// The best trial counts, because a ceiling says what the hardware can do.
 fn best_trial<'a>(run: &RunResults<'a>, peak: &Peak) -> Option<&'a TrialRow> {
-    let rows = run.trial_set().valid(&peak.ceiling.as_ref()?.case).into_iter().map(|one| &one.row);
+    let rows = ceiling_rows(run, peak).into_iter();
     rows.max_by(|a, b| score(peak.load.kind, a).total_cmp(&score(peak.load.kind, b)))
+}
+
+/// Divides each trial of a row by the best ceiling of its block, because a drive's speed changes.
+fn shares(run: &RunResults<'_>, peak: &Peak) -> Vec<f64> {
+    let ceilings = ceiling_rows(run, peak);
+    let share = |Trial { row, .. }: &Trial| {
+        let same = ceilings.iter().filter(|ceiling| ceiling.block == row.block);
+        Some(row.sustained().bytes_per_s / same.map(|it| it.rate()).reduce(f64::max)?)
+    };
+    let own = run.trial_set().valid(&peak.load.case());
+    own.into_iter().filter(|_| peak.load.kind != PeakKind::Single).filter_map(share).collect()
 }
 
 fn ceiling(run: &RunResults<'_>, peak: &Peak) -> Option<f64> {
@@ -81,6 +124,7 @@ fn limited_by(
     let is_at_drive = own.zip(alone).is_some_and(|(own, alone)| own >= AT_CEILING * alone);
     match (kind, bound) {
         (PeakKind::Single, _) => "drive + RTT",
+        _ if !run.trial_set().keeps_drive_pace(&peak.load.case()) => "write-back",
         (PeakKind::Cached, _) if share >= Some(AT_CEILING) => "loopback",
         _ if share >= Some(AT_CEILING) => "drive",
         (_, Bottleneck::ServerCpu) => "shard CPU",
@@ -98,7 +142,8 @@ fn measurement(run: &RunResults<'_>, peak: &Peak) -> Option<Measurement> {
     let (trial_set, load, case) = (run.trial_set(), peak.load, peak.load.case());
     let (speed, ceiling) = (trial_set.median(&case, mb_per_s)?, ceiling(run, peak));
     let bound = values::bottleneck(trial_set, &case)?;
-    let latencies = trial_set.latencies_with_stalls(&case);
+    let (latencies, shares) = (trial_set.latencies_with_stalls(&case), shares(run, peak));
+    let share = Estimate::median(shares.iter().copied());
     Some(Measurement {
         kind: load.kind,
         name: load.kind.name(),
@@ -107,19 +152,22 @@ fn measurement(run: &RunResults<'_>, peak: &Peak) -> Option<Measurement> {
         partitions: load.total_partitions(),
         direct: load.kind == PeakKind::Direct,
         mb_per_s: speed,
-        records_per_s: trial_set.median(&case, |row| Some(row.accepted.records_per_s))?,
+        acked_mb_per_s: trial_set.median(&case, |row| Some(row.rate() / 1e6))?,
+        records_per_s: trial_set.median(&case, |row| Some(row.sustained().records_per_s))?,
         p50_ms: latencies.percentile_ms(0.5),
         p99_ms: latencies.percentile_ms(0.99),
         cpu_s_per_gb: trial_set.median(&case, |row| row.cpu_s_per_gb.server),
         ceiling,
-        limited_by: limited_by(run, peak, ceiling.map(|ceiling| speed / ceiling), bound),
+        share,
+        pairs: shares.len(),
+        limited_by: limited_by(run, peak, share.map(|share| share.value), bound),
     })
 }
 
 impl Measurement {
     fn result(&self) -> String {
         match self.kind {
-            PeakKind::Single => format!("{}/{} ms", rounded(self.p50_ms), rounded(self.p99_ms)),
+            PeakKind::Single => format!("{} ms p50", rounded(self.p50_ms)),
             PeakKind::Small if self.records_per_s >= 1e6 => {
                 format!("{} M rec/s", rounded(self.records_per_s / 1e6))
             }
@@ -128,10 +176,22 @@ impl Measurement {
         }
     }
 
-    fn share(&self) -> Option<f64> {
-        self.ceiling
-            .filter(|_| self.kind != PeakKind::Single)
-            .map(|ceiling| self.mb_per_s / ceiling)
+    fn is_above_ceiling(&self) -> bool {
+        self.share.is_some_and(|share| share.value > ABOVE_CEILING)
+    }
+
+    fn add_to(&self, data: &mut DataTable, speeds: Vec<f64>) {
+        let subject = Subject::new(self.kind.title(), None);
+        data.add(&subject, THROUGHPUT, Some(Estimate::new(self.mb_per_s, speeds)));
+        data.add(&subject, P50, Some(self.p50_ms));
+        data.add(&subject, P99, Some(self.p99_ms));
+        data.add(&subject, CPU_TIME, self.cpu_s_per_gb);
+        data.add(
+            &subject,
+            if self.kind == PeakKind::Single { CEILING_P50 } else { CEILING },
+            self.ceiling,
+        );
+        data.add(&subject, SHARE, self.share);
     }
 }
 
@@ -144,8 +204,10 @@ impl<'a> PeakReport<'a> {
     pub fn build(&self) -> RunReport {
         let machine = Sentence::new("Machine", format!("{}.", self.peaks.machine));
         let sentences = [self.headline(), self.small_appends(), self.reads(), self.others()];
+        // The table has the ceilings of its rows, so their loads are left to the method.
+        let drive = self.drive();
         let notes = [
-            self.drive(),
+            drive.clone().filter(|_| self.rows.is_empty()),
             self.each_drive(),
             self.above_ceilings(),
             self.by_shards(),
@@ -161,14 +223,20 @@ impl<'a> PeakReport<'a> {
             table: self.table(),
             asked: self.legend(),
             charts: charts.into_iter().flatten().collect(),
-            method: vec![
-                "A search raised shards, depth and request size until the throughput stopped \
-                 rising. The loads that it found then ran in interleaved trials. A row is their \
-                 median. A ceiling is the best trial of a program that only writes, reads or sends."
-                    .into(),
-            ],
+            method: [METHOD.into()].into_iter().chain(drive.as_ref().map(terminal::line)).collect(),
+            data: self.data(),
             ..RunReport::default()
         }
+    }
+
+    fn data(&self) -> DataTable {
+        let mut data = DataTable::default();
+        for row in &self.rows {
+            let trials =
+                self.run.trial_set().valid(&self.peaks.rows[row.kind as usize].load.case());
+            row.add_to(&mut data, trials.iter().filter_map(|it| mb_per_s(&it.row)).collect());
+        }
+        data
     }
 
     fn row(&self, kind: PeakKind) -> Option<&Measurement> {
@@ -193,8 +261,10 @@ impl<'a> PeakReport<'a> {
 
     fn headline_text(&self) -> Option<String> {
         let row = self.fastest()?;
-        let share = row.share().filter(|share| *share <= ABOVE_CEILING);
-        let share = share.map(|share| format!(", {:.0} % of the drive", 100.0 * share));
+        let share = row.share.filter(|_| !row.is_above_ceiling()).map(|share| {
+            let text = share.text(|it| format!("{:.0}", 100.0 * it), "% of the drive");
+            format!(", {text}{}", if row.pairs == 1 { " in one pair of trials" } else { "" })
+        });
         Some(format!("Durable appends reach {}{}", row.result(), share.unwrap_or_default()))
     }
 
@@ -216,7 +286,10 @@ impl<'a> PeakReport<'a> {
     fn reads(&self) -> Option<Sentence> {
         let [hot, cold] = [PeakKind::Cached, PeakKind::Cold].map(|it| self.row(it));
         let (hot, cold) = (hot?.result(), cold?.result());
-        Some(Sentence::new(format!("Reads reach {hot} from the page cache, and {cold} cold"), ""))
+        let alone = self.speed(&self.peaks.rows[PeakKind::Cold as usize].load.at_own_depth());
+        let alone = alone.map(|it| format!("at that depth the drive alone reads {}.", rounded(it)));
+        let lead = format!("Reads reach {hot} from the page cache, and {cold} cold");
+        Some(Sentence::new(lead, alone.unwrap_or_default()))
     }
 
     fn shard_points(&self) -> Vec<(f64, f64)> {
@@ -241,12 +314,11 @@ impl<'a> PeakReport<'a> {
 
     fn cpu_time(&self) -> Option<Sentence> {
         let part = |row: &Measurement| {
-            let name = row.name.strip_prefix("peak ")?;
+            let name = row.name.strip_prefix("peak ").filter(|_| row.kind != PeakKind::Os)?;
             Some(format!("{name} {}", rounded(row.cpu_s_per_gb?)))
         };
         let parts: Vec<String> = self.rows.iter().filter_map(part).collect();
-        (!parts.is_empty())
-            .then(|| Sentence::new("Server CPU seconds per GB", format!("{}.", parts.join(", "))))
+        (!parts.is_empty()).then(|| Sentence::new("CPU s/GB", format!("{}.", parts.join(", "))))
     }
 
     fn drive(&self) -> Option<Sentence> {
@@ -280,7 +352,7 @@ impl<'a> PeakReport<'a> {
     }
 
     fn above_ceilings(&self) -> Option<Sentence> {
-        let above = self.rows.iter().filter(|row| row.share() > Some(ABOVE_CEILING));
+        let above = self.rows.iter().filter(|row| row.is_above_ceiling());
         let names: Vec<&str> = above.map(|row| row.kind.title()).collect();
         let text =
             format!("{}. The hardware can do more than that ceiling shows.", names.join(", "));
@@ -324,23 +396,10 @@ impl<'a> PeakReport<'a> {
     fn legend(&self) -> String {
         let mut parts = Vec::new();
         if !self.rows.is_empty() {
+            let seconds = duration(self.run.experiment.plan.cases[0].span.seconds);
             parts.push(format!(
-                "Size x depth: of a request, and how many are in flight. Records of 1 KiB; small \
-                 ones go to {SMALL_PARTITIONS} partitions. Latency is p50/p99."
-            ));
-        }
-        let (trial_set, case) = (self.run.trial_set(), self.peaks.rows[0].load.case());
-        let speeds: Vec<f64> =
-            trial_set.valid(&case).iter().map(|one| one.row.rate() / 1e6).collect();
-        if let Some(seconds) = trial_set.median(&case, |row| Some(row.seconds)) {
-            let low = speeds.iter().copied().fold(f64::MAX, f64::min);
-            let high = speeds.iter().copied().fold(0.0, f64::max);
-            parts.push(format!(
-                "Medians of bursts: the first row had {} of {} s, from {} to {} MB/s.",
-                counted(speeds.len(), "trial"),
-                rounded(seconds),
-                rounded(low),
-                rounded(high)
+                "Medians of bursts of {seconds}, with their write-back; small appends go to \
+                 {SMALL_PARTITIONS} partitions."
             ));
         }
         if self.peaks.is_incomplete {

@@ -101,7 +101,7 @@ impl ExperimentFile {
         if !(1..=1000).contains(&rounds) || !SECONDS.contains(&form.seconds) {
             return Err(format!("{name}: rounds must be 1 to 1000, and seconds 0.05 to 3600"));
         }
-        let (mut cases, mut lines) = (Vec::new(), Vec::new());
+        let (mut cases, mut lines, mut suffixes) = (Vec::new(), Vec::new(), Vec::new());
         let mut descriptions = Descriptions::new();
         for (number, row) in form.row.iter().enumerate() {
             let before = text.get(..row.span().start).unwrap_or_default();
@@ -109,7 +109,8 @@ impl ExperimentFile {
             let place = format!("{name}, line {line}, row {}", number + 1);
             let more = form.cases(row.get_ref()).map_err(|why| format!("{place}: {why}"))?;
             lines.extend(more.iter().map(|_| place.clone()));
-            for Variant { case, about } in more {
+            for Variant { case, about, suffix } in more {
+                suffixes.push(suffix);
                 descriptions.extend(about.map(|about| (case.name.clone(), about)));
                 cases.push(case);
             }
@@ -117,6 +118,7 @@ impl ExperimentFile {
                 return Err(format!("{name}: more than {ROWS_MAX} rows"));
             }
         }
+        resolve_baselines(&mut cases, &suffixes);
         for (case, place) in cases.iter().zip(&lines) {
             baseline(case, &cases).map_err(|why| format!("{place}: {why}"))?;
         }
@@ -127,6 +129,20 @@ impl ExperimentFile {
         }
         let name = name.to_string();
         Ok(Self { name, question, guess, rounds, seconds, cases, descriptions, ratios, legend })
+    }
+}
+
+/// Gives each value of a list the baseline with the same value, or else the one without a list. So
+/// a sweep can have one baseline for all its values.
+fn resolve_baselines(cases: &mut [Case], suffixes: &[String]) {
+    let names: Vec<String> = cases.iter().map(|case| case.name.clone()).collect();
+    for (case, suffix) in cases.iter_mut().zip(suffixes) {
+        let Some(against) = &mut case.against else { continue };
+        let is_own = |part: &str| suffix.split(", ").any(|own| own == part);
+        let fits = |rest: &str| rest.split(", ").all(is_own);
+        let named = names.iter().filter(|name| name.strip_prefix(&*against).is_some_and(fits));
+        *against =
+            named.max_by_key(|name| name.len()).cloned().unwrap_or(format!("{against}{suffix}"));
     }
 }
 
@@ -148,6 +164,8 @@ struct Variant {
     case: Case,
     /// The description by which sentences and charts name the row.
     about: Option<String>,
+    /// The values from its lists, with which its name ends.
+    suffix: String,
 }
 
 impl FileFormat {
@@ -195,10 +213,11 @@ impl FileFormat {
         let case = |(words, suffix): (Vec<String>, String)| {
             let case = Case {
                 name: format!("{name}{suffix}"),
-                against: text("against").map(|against| format!("{against}{suffix}")),
+                against: text("against").map(String::from),
                 workload: Workload::parse(words)?,
             };
-            Ok(Variant { case, about: text("about").map(|about| format!("{about}{suffix}")) })
+            let about = text("about").map(|about| format!("{about}{suffix}"));
+            Ok(Variant { case, about, suffix })
         };
         variants.into_iter().map(case).collect()
     }
@@ -259,6 +278,21 @@ mod tests {
         assert_eq!(cases[5].against.as_deref(), Some("group, record 1000"));
         assert!(cases.iter().all(|case| case.workload.load().contains("3 connections")));
         assert_eq!(cases.iter().filter_map(|case| case.workload.rate()).sum::<f64>(), 120.0);
+    }
+
+    #[test]
+    fn the_values_of_a_sweep_share_a_baseline_that_lacks_their_list() {
+        let text = r#"
+            question = "?"
+            produce = { record = [100, 1000] }
+            row = [
+                { name = "plain", work = "produce" },
+                { name = "more", work = "produce", batch = [2, 4], against = "plain" },
+            ]
+        "#;
+        let cases = ExperimentFile::parse("x", text).unwrap().cases;
+        assert_eq!(cases[5].name, "more, batch 4, record 1000");
+        assert_eq!(cases[5].against.as_deref(), Some("plain, record 1000"));
     }
 
     #[test]

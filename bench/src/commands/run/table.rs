@@ -1,11 +1,12 @@
 //! The table and the charts of an experiment file's report.
 
 use super::rows::RowResult;
-use crate::commands::values::{bars, cell, latency_chart, value};
+use crate::commands::values::{bars, cell, data, latency_chart, value};
 use crate::harness::workload::Workload;
 use crate::metrics::row::TrialRow;
+use crate::report::data::{P50, P99};
 use crate::report::ratio::unit;
-use crate::report::{Chart, LineChart, ReportTable, TableColumn, TableRow};
+use crate::report::{AxisScale, Chart, ChartLine, LineChart, ReportTable, TableColumn, TableRow};
 use crate::trials::metric::Metric;
 use crate::trials::trial_set::TrialSet;
 
@@ -126,12 +127,38 @@ pub fn charts(rows: &[RowResult<'_>], trials: TrialSet<'_>) -> Vec<Chart> {
     };
     let all = [
         chart(Metric::Throughput, Metric::Throughput),
+        by_rate(&ordered, trials).map(Chart::Curves),
         curves(&ordered, trials).map(Chart::Curves),
         chart(Metric::P50, Metric::P99),
         chart(Metric::CatchingUp, Metric::CatchingUp),
         chart(Metric::FirstAck, Metric::FirstAck),
     ];
     all.into_iter().flatten().collect()
+}
+
+/// Draws the rows that have a list of rates. Their p99 is shown if each has enough records for it.
+fn by_rate(rows: &[&RowResult<'_>], trials: TrialSet<'_>) -> Option<LineChart> {
+    let (data, mut names) = (data(trials), Vec::from_iter(rows.iter().map(|row| &row.case.name)));
+    names.sort();
+    names.dedup();
+    names.retain(|name| data.curve(name, P50).len() > 1);
+    let has_p99 =
+        names.iter().all(|name| data.curve(name, P99).len() == data.curve(name, P50).len());
+    let shown = if has_p99 { P99 } else { P50 };
+    let line = |name: &&String| ChartLine {
+        has_dots: true,
+        ..ChartLine::new(*name, data.curve(name, shown))
+    };
+    let title = format!("The {} of each row by its rate", shown.metric);
+    (!names.is_empty()).then(|| LineChart {
+        name: "by-rate".into(),
+        spoken: format!("{title}."),
+        title,
+        up: "milliseconds".into(),
+        scale: AxisScale::Rates,
+        lines: names.iter().map(line).collect(),
+        ..LineChart::default()
+    })
 }
 
 fn curves(rows: &[&RowResult<'_>], trials: TrialSet<'_>) -> Option<LineChart> {

@@ -29,6 +29,8 @@ pub fn define(long: &LongRun, limits: &LimitArgs, common: &CommonArgs) -> Experi
         question: "Is this load sustained, with producers and consumers together?".into(),
         plan: TrialPlan::new(vec![planned], Vec::new()),
         schedule: schedule(&TimeArgs { rounds: Some(long.rounds), ..TimeArgs::default() }, common),
+        pays_write_back: true,
+        shows_stalls: true,
         usual_writes: WRITES_USUAL.max(needed as u64),
         ..Experiment::default()
     }
@@ -66,7 +68,7 @@ fn output(long: &LongRun, p99_max_ms: Option<f64>, run: &RunResults<'_>) -> Comm
     let worst = judged.min_by_key(|(row, _, sentences)| {
         (row.is_valid(), sentences[0].lead == verdict::SUSTAINED, row.rate() as u64)
     });
-    let Some((_, timeline, mut sentences)) = worst else {
+    let Some((row, timeline, mut sentences)) = worst else {
         let cases = run.experiment.plan.cases.iter().map(|planned| &planned.case);
         let report =
             RunReport { sentences: missing(run.trial_set(), cases), ..RunReport::default() };
@@ -89,7 +91,8 @@ fn output(long: &LongRun, p99_max_ms: Option<f64>, run: &RunResults<'_>) -> Comm
         ),
         sentences,
         table: charts::table(timeline),
-        charts: charts::all(timeline),
+        charts: charts::all(timeline, long.workload.rate.is_none()),
+        data: verdict::data(long, row, timeline),
         method: vec![format!(
             "A latency runs from the moment a record was due until its ack (publish), or until \
                  a consumer has it (end to end). Consumers have fixed partitions, and each \

@@ -1,7 +1,7 @@
 //! Long runs with producers and consumers together: the workloads of `run`, and `soak`.
 //!
 //! [`mod@file`] reads a workload, [`long_run`] fits it to the disk, and [`mod@execute`] runs it.
-//! [`verdict`], [`blame`], [`charts`] and [`result_file`] show its timeline.
+//! [`verdict`], [`steady`], [`blame`], [`charts`] and [`result_file`] show its timeline.
 
 mod blame;
 mod charts;
@@ -9,6 +9,7 @@ mod execute;
 mod file;
 mod long_run;
 mod result_file;
+mod steady;
 mod verdict;
 
 use std::time::Duration;

@@ -3,17 +3,16 @@
 use std::ops::Range;
 
 use super::blame::{limit, other_writer};
+use super::charts;
 use super::long_run::LongRun;
+use super::steady::{SteadyState, lasts, slowed_down};
 use crate::metrics::row::TrialRow;
 use crate::metrics::timeline::{BACKLOG_GREW, Period, RunPhase, TREND, Timeline, mb_per_s, mean};
 use crate::report::Sentence;
+use crate::report::data::{AMPLIFICATION, DataTable, Subject, THROUGHPUT};
 use crate::stats::median;
 use crate::text::{counted, duration, percent, precise, rounded, rounded_apart, size, thousands};
 
-/// A closed loop has slowed down if its rate stays below this share of the rate before.
-const SLOWED_DOWN: f64 = 0.8;
-/// A slowdown counts if it lasts until the end, or for a tenth of the run within these seconds.
-const SLOWDOWN_S: (f64, f64) = (10.0, 60.0);
 /// A run's drift is the change between the first and the last of this many parts.
 const DRIFT_PARTS: usize = 5;
 /// A longer wait for an ack gets a sentence.
@@ -27,19 +26,19 @@ pub fn sentences(
     row: &TrialRow,
     timeline: &Timeline,
 ) -> Vec<Sentence> {
-    let warm_up = timeline.intervals.partition_point(|it| it.phase == RunPhase::WarmUp);
-    let all = &timeline.intervals[warm_up..];
-    let slow = match run.workload.rate {
-        Some(rate) => fell_behind(all, rate, run.load().subscriptions),
-        None => slowed_down(all),
-    };
+    let (all, slow) = slowdown(run, timeline);
+    let steady = SteadyState::find(all, slow.clone());
     let mut first = headline(run, timeline, all, slow.clone());
+    if first.lead == SUSTAINED && row.outruns_drive() {
+        first = beyond_drive(row);
+    }
     let is_kept = first.lead == SUSTAINED;
     if let Some(limit_ms) = p99_max_ms.filter(|_| is_kept) {
         first = with_p99(&first, limit_ms, row, timeline);
     }
     let limited = slow.or(run.workload.rate.is_none().then_some(0..all.len()));
     let rest = [
+        steady.map(|steady| steady.sentence()),
         limited.filter(|it| !it.is_empty()).map(|it| limit(all, it, timeline.drives_alone)),
         backlog(timeline),
         drift(run, all).filter(|_| is_kept),
@@ -58,6 +57,40 @@ pub fn sentences(
         (!all.is_empty()).then(|| resources(all, row, timeline)),
     ];
     [first].into_iter().chain(rest.into_iter().flatten()).collect()
+}
+
+/// The intervals after the warm-up, and those among them in which the run was too slow.
+fn slowdown<'a>(run: &LongRun, timeline: &'a Timeline) -> (&'a [Period], Option<Range<usize>>) {
+    let warm_up = timeline.intervals.partition_point(|it| it.phase == RunPhase::WarmUp);
+    let all = &timeline.intervals[warm_up..];
+    let slow = match run.workload.rate {
+        Some(rate) => fell_behind(all, rate, run.load().subscriptions),
+        None => slowed_down(all, |it| it.acked.bytes),
+    };
+    (all, slow)
+}
+
+/// The numbers of each phase, and of a burst and the steady state after it.
+pub fn data(run: &LongRun, row: &TrialRow, timeline: &Timeline) -> DataTable {
+    let mut data = charts::data(timeline);
+    let whole = Subject::new("whole run", None);
+    data.add(&whole, THROUGHPUT, Some(row.sustained().bytes_per_s / 1e6));
+    data.add(&whole, AMPLIFICATION, row.write_amplification.filter(|_| !row.has_other_writers()));
+    let (all, slow) = slowdown(run, timeline);
+    SteadyState::find(all, slow).inspect(|steady| steady.add_to(&mut data));
+    data
+}
+
+/// The verdict on a run whose acks kept their pace only because the page cache took the rest.
+fn beyond_drive(row: &TrialRow) -> Sentence {
+    let [acked, sustained] =
+        [row.accepted, row.sustained()].map(|it| precise(it.bytes_per_s / 1e6));
+    let drain = duration(row.drain_seconds.unwrap_or(0.0));
+    let text = format!(
+        "the drive keeps up with {sustained} of these {acked} MB/s. The page cache took the rest, \
+         whose write-back took {drain} after the run."
+    );
+    Sentence::new("Not sustained", text)
 }
 
 fn headline(
@@ -159,13 +192,6 @@ fn drift(run: &LongRun, all: &[Period]) -> Option<Sentence> {
     Some(Sentence::new("Drift", text))
 }
 
-fn lasts(all: &[Period], range: &Range<usize>) -> bool {
-    let seconds = |range: &Range<usize>| all[range.end - 1].until_s() - all[range.start].from_s;
-    let least_s = || (seconds(&(0..all.len())) / 10.0).clamp(SLOWDOWN_S.0, SLOWDOWN_S.1);
-    let is_long = || seconds(range) >= least_s();
-    range.len() >= TREND && (range.end == all.len() || is_long())
-}
-
 /// The first intervals in which the queue of an open loop grew, and did not recede soon.
 fn fell_behind(all: &[Period], rate: f64, subscriptions: usize) -> Option<Range<usize>> {
     let queue_s = |it: &Period| {
@@ -192,25 +218,6 @@ fn fell_behind(all: &[Period], rate: f64, subscriptions: usize) -> Option<Range<
         Some(if start == 1 { 0..end } else { start..end })
             .filter(|range| is_late(&stretch[0]) && lasts(all, range))
     })
-}
-
-/// The intervals whose rate is most clearly below that of all before them, by least squares.
-fn slowed_down(all: &[Period]) -> Option<Range<usize>> {
-    let mut sums = vec![0.0];
-    all.iter().for_each(|it| sums.push(sums[sums.len() - 1] + it.mb_per_s(it.acked.bytes)));
-    let ranges =
-        (TREND..all.len()).flat_map(|start| (start + 1..=all.len()).map(move |end| start..end));
-    let score = |range: Range<usize>| {
-        let (before, len) = (range.start as f64, range.len() as f64);
-        let (high, low) = (sums[range.start] / before, (sums[range.end] - sums[range.start]) / len);
-        let first = sums[range.start + 1] - sums[range.start];
-        // A dip in the last moments of a long run says nothing about the rest.
-        let counts = low.max(first) < high * SLOWED_DOWN
-            && (range.len() >= all.len() / 20 || len * all[0].seconds >= SLOWDOWN_S.1)
-            && lasts(all, &range);
-        counts.then(|| ((high - low).powi(2) * before * len / (before + len), range))
-    };
-    ranges.filter_map(score).max_by(|a, b| a.0.total_cmp(&b.0)).map(|(_, range)| range)
 }
 
 fn backlog(timeline: &Timeline) -> Option<Sentence> {

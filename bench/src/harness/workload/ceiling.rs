@@ -51,6 +51,11 @@ pub struct CeilingWorkload {
     #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u32).range(0..=1000))]
     #[serde(default)]
     pub slower: u32,
+    // No flag: `flush` sets it for `dsync`, which then commits the records that are due at this
+    // rate.
+    #[arg(skip)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rate: Option<f64>,
 }
 
 fn four() -> u32 {
@@ -66,7 +71,29 @@ impl CeilingWorkload {
     pub fn plain(of: CeilingLoop, records: RecordSpec, shape: ConnectionArgs) -> Self {
         let (partitions, log, cold, like, slower) = (one(), quarter_gib(), false, None, 0);
         let (depth, threads, only_dir) = (four(), one(), None);
-        Self { of, records, shape, partitions, log, cold, like, depth, threads, only_dir, slower }
+        Self {
+            of,
+            records,
+            shape,
+            partitions,
+            log,
+            cold,
+            like,
+            depth,
+            threads,
+            only_dir,
+            slower,
+            rate: None,
+        }
+    }
+
+    /// True for a loop that writes to all drives, with enough in flight to show their bandwidth.
+    pub fn shows_write_bandwidth(&self) -> bool {
+        let requests =
+            f64::from(self.records.batch) * f64::from(self.shape.connections * self.shape.window);
+        let is_deep = requests * self.records.sizes().mean() >= f64::from(8 << 20);
+        let is_plain = self.like.is_none() && self.only_dir.is_none() && self.rate.is_none();
+        self.of == CeilingLoop::Dsync && is_deep && is_plain
     }
 }
 

@@ -21,6 +21,8 @@ pub use ceiling::{CeilingLoop, CeilingWorkload};
 /// The most partitions and connections with `--smoke`.
 const TINY_CROWD: u32 = 20;
 const TINY_LOG: u64 = 8 << 20;
+/// A reader with a lag reads one of this many equal parts of its log.
+pub const LAGS: u64 = 10;
 
 /// A named workload: one row of an experiment.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -248,6 +250,11 @@ pub struct EndToEndWorkload {
     #[arg(long, hide = true)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub timed: bool,
+    // No flag: `hotcold` sets it. The reader then begins this many bytes before the log's end, and
+    // finds the page cache as the appends have left it.
+    #[arg(skip)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lag: Option<u64>,
     // The live records go to one partition, on the shard or broker of the background load.
     #[arg(long, hide = true, conflicts_with_all = ["partitions", "behind"])]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -385,6 +392,7 @@ impl Workload {
         match self {
             Self::Produce(produce) => produce.rate,
             Self::Endtoend(endtoend) => Some(endtoend.rate),
+            Self::Ceiling(ceiling) => ceiling.rate,
             Self::Remote(RemoteWorkload { load: RemoteLoad::Live(rate, _), .. }) => Some(*rate),
             _ => None,
         }
@@ -400,15 +408,16 @@ impl Workload {
             Self::Produce(produce) => produce.rate.is_none() && produce.mixed.is_none(),
             Self::Ceiling(ceiling) => {
                 !ceiling.of.reads()
+                    && ceiling.rate.is_none()
                     && !matches!(ceiling.of, CeilingLoop::Loopback | CeilingLoop::Compact)
             }
             _ => false,
         }
     }
 
-    /// The size of the log, if a trial reads it from the disk.
+    /// The size of the log, if a trial evicts it and reads it from the disk at its peak.
     pub fn cold_log_bytes(&self) -> Option<u64> {
-        if let Self::Fetch(FetchWorkload { cold: true, log, .. }) = self {
+        if let Self::Fetch(FetchWorkload { cold: true, log, as_group: false, .. }) = self {
             Some(*log)
         } else {
             None
@@ -506,7 +515,11 @@ impl Workload {
                 }
                 None => {
                     let pace = it.pace.map(|pace| format!(", {} MiB a second", pace >> 20));
-                    let beside = it.beside.words();
+                    let beside = if it.lag.is_some() {
+                        "a lagging reader beside"
+                    } else {
+                        it.beside.words()
+                    };
                     format!("{}, {beside}{}", records(&it.records), pace.unwrap_or_default())
                 }
             },

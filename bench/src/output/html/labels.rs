@@ -93,8 +93,8 @@ pub fn short_names(names: &[&str], font: f64, max_width: f64) -> Vec<String> {
             let is_only = names.iter().filter(|other| part(other) == *text).count() == 1;
             is_only && !text.is_empty() && width(text, font) <= max_width
         });
-        let mut label =
-            part.map_or_else(|| cut(name, font, max_width), |(text, _)| text.to_string());
+        let text = part.map(|(text, _)| text).or_else(|| own_word(name, names));
+        let mut label = cut(text.unwrap_or(name), font, max_width);
         let mut number = 2;
         while short.contains(&label) {
             let end = format!(" {number}");
@@ -104,6 +104,13 @@ pub fn short_names(names: &[&str], font: f64, max_width: f64) -> Vec<String> {
         short.push(label);
     }
     short
+}
+
+/// The first word of a name that none of the other names has.
+fn own_word<'a>(name: &'a str, names: &[&'a str]) -> Option<&'a str> {
+    let words = |name: &'a str| name.split([' ', ',', '(', ')']).filter(|word| !word.is_empty());
+    let has = |word: &str| names.iter().filter(|name| words(name).any(|it| it == word)).count();
+    words(name).find(|word| has(word) == 1)
 }
 
 /// Moves labels vertically until they are `apart`, each as little as possible.

@@ -136,7 +136,7 @@ pub fn fits_x_axis(value: f64, scale: AxisScale) -> bool {
     match scale {
         AxisScale::Percentiles => value > 1.0 && DRAWABLE.contains(&value),
         AxisScale::Rates | AxisScale::Shards => DRAWABLE.contains(&value),
-        AxisScale::Seconds => value == 0.0 || DRAWABLE.contains(&value),
+        _ => value == 0.0 || DRAWABLE.contains(&value),
     }
 }
 
@@ -174,7 +174,7 @@ fn x_axis(curves: &LineChart, extent: &DataExtent, pixels: (f64, f64)) -> Axis {
     let values = values.chain(extent.stops.iter().copied()).chain(asked(curves));
     let values =
         values.chain(curves.bands.iter().map(|band| band.to).filter(|to| DRAWABLE.contains(to)));
-    let is_linear = curves.scale == AxisScale::Seconds;
+    let is_linear = curves.scale.is_linear();
     let values = match range(values) {
         Some((_, high)) if is_linear => (0.0, if high > 0.0 { high } else { 1.0 }),
         Some((low, high)) if low < high => (low, high),
@@ -210,6 +210,8 @@ fn caption(curves: &LineChart, size: ChartSize, unit: f64) -> String {
         AxisScale::Shards => "shards",
         AxisScale::Seconds if unit > 1.0 => "minutes",
         AxisScale::Seconds => "seconds",
+        AxisScale::Written => "GB written to the drive",
+        AxisScale::Lag => "the consumer's lag, GB",
     };
     let counted = if unit == 1e3 { "thousand " } else { "" };
     match asked(curves) {
@@ -264,7 +266,7 @@ fn ticks(
             others.for_each(|rate| add(rate, size.width / 8.0, false));
         }
         AxisScale::Shards => extent.points.iter().for_each(|point| add(point.0, 0.0, false)),
-        AxisScale::Seconds => {
+        AxisScale::Seconds | AxisScale::Written | AxisScale::Lag => {
             let most = (size.width / 90.0).floor();
             let scaled = Axis { values: (0.0, x_axis.values.1 / unit), ..*x_axis };
             axis::even(&scaled, most + 2.0).into_iter().for_each(|at| add(at * unit, 0.0, false));

@@ -221,7 +221,7 @@ impl Canvas<'_> {
     /// The recommended line comes last, so that it lies above the others.
     fn lines(&mut self) {
         for trace in self.traces.iter().rev() {
-            let is_thick = trace.is_best && self.curves.scale != AxisScale::Seconds;
+            let is_thick = trace.is_best && !self.curves.scale.is_linear();
             let class = format!("line c{}{}", trace.color, if is_thick { " best" } else { "" });
             for run in &trace.runs {
                 let mut run: Vec<PlotPoint> = run.iter().map(|point| self.at(*point)).collect();

@@ -397,6 +397,7 @@ mod tests {
             ..chart(AxisScale::Rates, vec![line(evil, &[(1.0, 1.0)])])
         };
         let report = RunReport {
+            data: Default::default(),
             disturbed: Some(text()),
             asked: text(),
             sentences: vec![Sentence::new(evil, evil), Sentence::new(evil, evil)],

@@ -135,9 +135,9 @@ struct ServedTrial<'a> {
 impl ServedTrial<'_> {
     /// Runs `load`, and adds the server's CPU time and downloads to its result.
     fn metered(&self, load: impl FnOnce() -> io::Result<RawMetrics>) -> io::Result<RawMetrics> {
-        let (before, cpu) = (self.server.transfers()?, self.server.cpu_seconds()?);
+        let (before, cpu) = (self.server.transfers()?, self.server.cpu_time()?);
         let mut measured = load()?;
-        measured.charge(cpu, self.server.cpu_seconds()?);
+        measured.charge(cpu, self.server.cpu_time()?);
         std::thread::sleep(METRICS_PAGE_EXPIRY);
         measured.downloaded = Some(self.server.transfers()?.downloaded - before.downloaded);
         Ok(measured)

@@ -110,7 +110,7 @@ pub fn write_and_tier(
     let segment_bytes = (bytes / SEEKS).max(SEGMENT_BYTES_MIN).to_string();
     let settings = [("segment.bytes", segment_bytes.as_str()), ("retention.ms", "-1")];
     let backlog =
-        Backlog::write(server, ctx, bytes, 1, &batches::build(LOG_BATCH_BYTES), &settings)?;
+        Backlog::write((server, None), ctx, bytes, 1, &batches::build(LOG_BATCH_BYTES), &settings)?;
     server.alter(backlog.topic.name().1, &TIERED)?;
     Ok(backlog)
 }

@@ -180,7 +180,7 @@ impl SubscriptionReader<'_> {
         self.bytes += bytes;
         cx.tally.read.add(records, bytes);
         cx.flow.counts.read.fetch_add(records, SeqCst);
-        cx.flow.counts.bytes.fetch_add(bytes, SeqCst);
+        cx.flow.counts.read_bytes.fetch_add(bytes, SeqCst);
         Ok(())
     }
 

@@ -116,8 +116,9 @@ pub struct FlowCounts {
     pub(super) scheduled: AtomicU64,
     pub(super) acked: AtomicU64,
     pub(super) read: AtomicU64,
-    /// Bytes of the batches that were acked or read.
-    pub(super) bytes: AtomicU64,
+    /// Bytes of the batches that were acked, and of those that were read.
+    pub(super) acked_bytes: AtomicU64,
+    pub(super) read_bytes: AtomicU64,
     old: u64,
 }
 
@@ -178,8 +179,13 @@ impl Flow {
         self.counts.read.load(SeqCst)
     }
 
+    pub fn acked_bytes(&self) -> u64 {
+        self.counts.acked_bytes.load(SeqCst)
+    }
+
+    /// The bytes that were acked or read.
     pub fn bytes(&self) -> u64 {
-        self.counts.bytes.load(SeqCst)
+        self.acked_bytes() + self.counts.read_bytes.load(SeqCst)
     }
 
     pub fn unacked(&self) -> u64 {

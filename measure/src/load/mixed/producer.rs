@@ -299,7 +299,7 @@ impl<'a> MixedProducer<'a> {
             self.buffer.free(records, now);
         }
         cx.flow.counts.acked.fetch_add(records, SeqCst);
-        cx.flow.counts.bytes.fetch_add(bytes, SeqCst);
+        cx.flow.counts.acked_bytes.fetch_add(bytes, SeqCst);
         Ok(())
     }
 }

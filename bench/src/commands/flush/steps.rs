@@ -1,0 +1,280 @@
+//! Runs the load that rises in steps.
+//!
+//! Short bursts find how many requests each policy needs in flight, and how far the rates should
+//! go. Each round then holds every policy at its peak and at each rate below that, in random order
+//! of the policies. Every step pays for its write-back. At the end the best policy is held at the
+//! user's rate for much longer, through checkpoints, and only that can make it the advice.
+
+use std::time::Duration;
+
+use ringlog::io::sim::Prng;
+
+use super::advice::{advise, next_to_hold};
+use super::cases::{self, PolicyLoad};
+use super::policy::Policy;
+use super::results::FlushResults;
+use super::{BUDGET_S, FlushArgs};
+use crate::commands::sizing::Hardware;
+use crate::harness::testbed::TrialSpan;
+use crate::harness::workload::Case;
+use crate::server::target::Loss;
+use crate::trials::Trial;
+use crate::trials::search::{SEARCH_BLOCK, Search};
+
+const ROUNDS: u32 = 2;
+/// The shares of the budget for all rounds, for the hold at the user's rate, and for that at the
+/// peak.
+const ROUNDS_SHARE: f64 = 0.6;
+const HOLD_SHARE: f64 = 1.0 / 6.0;
+const PEAK_HOLD_SHARE: f64 = 1.0 / 15.0;
+/// Without a budget, the two holds last for this many steps.
+const HOLD_STEPS: [f64; 2] = [16.0, 6.0];
+/// The seconds of a step, unless `--seconds` gives them. The lower bound holds within any budget.
+const STEP_S: (f64, f64) = (0.2, 3.0);
+/// A step takes about this many seconds more, to connect, to warm up and to write back.
+const STEP_OVERHEAD_S: f64 = 0.3;
+const BURST_S: f64 = 0.4;
+/// A burst is repeated with a larger window while that raises its rate by this factor.
+const BURST_GAIN_MIN: f64 = 1.5;
+const BURSTS_MAX: usize = 4;
+/// A policy's window holds the requests of this many seconds at its peak.
+const IN_FLIGHT_S: f64 = 0.3;
+const WINDOW_MAX: f64 = 65_536.0;
+/// If the drive falls below this share of its speed, as when its cache is full, all begins again.
+const SLOWED_DOWN: f64 = 0.5;
+/// With a budget of at least this many seconds, or with `--rounds`, restarts are measured too.
+const LONG_S: f64 = 150.0;
+
+/// The trials of one policy, or of the drive alone. They include the invalid ones.
+#[derive(Clone, Debug, Default)]
+pub struct RowTrials {
+    /// The open loops of all rounds.
+    pub steps: Vec<Trial>,
+    /// The closed loops of all rounds.
+    pub peaks: Vec<Trial>,
+    pub hold: Option<Trial>,
+    pub peak_hold: Option<Trial>,
+    /// The loads of `--also`, each with its flags.
+    pub also: Vec<(String, Trial)>,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Steps {
+    pub rates: Vec<f64>,
+    pub step_s: f64,
+    /// In the order of [`cases::policies`].
+    pub policies: Vec<RowTrials>,
+    pub drive: RowTrials,
+    /// The bytes of the drives, if they are known.
+    pub capacity: Option<u64>,
+    /// True if the drive slowed down for good, so that the trials before that were dropped.
+    pub began_again: bool,
+}
+
+/// The seconds that a run has, unless its rounds decide them.
+fn budget_s(flags: &FlushArgs) -> Option<f64> {
+    flags.time.or_budget(BUDGET_S).budget.filter(|_| !flags.common.smoke)
+}
+
+/// The seconds that each policy takes in a round, before the bursts have shown its rates.
+pub fn round_s(flags: &FlushArgs) -> f64 {
+    flags.time.seconds.unwrap_or(STEP_S.1)
+        * (cases::rates(flags, flags.rate * 20.0).len() + 1) as f64
+}
+
+pub fn run(flags: &FlushArgs, trials: &mut Search<'_>, hardware: Hardware, seed: u64) -> Steps {
+    let policies = cases::policies(flags);
+    let steps = Steps { capacity: trials.testbed().device.capacity(), ..Steps::default() };
+    let loads = policies.iter().map(|policy| PolicyLoad::new(flags, policy)).collect();
+    let mut runner =
+        StepRunner { flags, trials, hardware, seed, loads, block: SEARCH_BLOCK, steps };
+    runner.search(&policies);
+    if !runner.measure(false) {
+        note!("note       the drive has slowed down, so the steps begin again");
+        runner.steps.began_again = true;
+        runner.measure(true);
+    }
+    runner.steps
+}
+
+struct StepRunner<'a, 's> {
+    flags: &'a FlushArgs,
+    trials: &'a mut Search<'s>,
+    hardware: Hardware,
+    seed: u64,
+    loads: Vec<PolicyLoad<'a>>,
+    block: u32,
+    steps: Steps,
+}
+
+impl StepRunner<'_, '_> {
+    fn rounds(&self) -> u32 {
+        self.flags.time.rounds.unwrap_or(ROUNDS)
+    }
+
+    /// Chooses the windows, the rates and the length of a step.
+    fn search(&mut self, policies: &[Policy]) {
+        let (flags, budget_s) = (self.flags, budget_s(self.flags));
+        budget_s.inspect(|seconds| self.trials.show_progress(Duration::from_secs_f64(*seconds)));
+        let bursts: Vec<f64> = (0..policies.len()).map(|index| self.burst(index)).collect();
+        let rates = cases::rates(flags, bursts.iter().copied().fold(0.0, f64::max));
+        let below =
+            |burst: &f64| rates.iter().filter(|it| **it == flags.rate || *it <= burst).count();
+        let each = bursts.iter().map(|burst| 1 + below(burst) + flags.also.len());
+        let count = (each.sum::<usize>() + rates.len()) as f64 * f64::from(self.rounds());
+        let fitting =
+            budget_s.map(|it| (it * ROUNDS_SHARE / count - STEP_OVERHEAD_S).max(STEP_S.0));
+        self.steps.step_s = flags.time.seconds.or(fitting).unwrap_or(STEP_S.1);
+        self.steps.rates = rates;
+    }
+
+    /// Finds a policy's window, and returns its records per second in a burst.
+    fn burst(&mut self, index: usize) -> f64 {
+        let (flags, mut best) = (self.flags, 0.0);
+        let seconds = BURST_S.min(flags.time.seconds.unwrap_or(BURST_S));
+        let requests = f64::from(flags.records.batch) * f64::from(flags.shape.connections);
+        for _ in 0..if flags.common.smoke { 1 } else { BURSTS_MAX } {
+            let trial = self.closed_loop(index, seconds).filter(|it| it.row.is_valid());
+            let rate = trial.map_or(0.0, |it| it.row.sustained().records_per_s);
+            let window = (rate * IN_FLIGHT_S / requests).min(WINDOW_MAX) as u32;
+            let is_last = rate < best * BURST_GAIN_MIN || window <= self.loads[index].window;
+            self.loads[index].window = self.loads[index].window.max(window);
+            best = f64::max(best, rate);
+            if is_last {
+                break;
+            }
+        }
+        best
+    }
+
+    /// Runs the rounds and the holds. Returns false as soon as the drive has slowed down, unless
+    /// this is the last attempt.
+    fn measure(&mut self, is_last: bool) -> bool {
+        self.steps.policies = vec![RowTrials::default(); self.loads.len()];
+        self.steps.drive = RowTrials::default();
+        self.begin_block();
+        let first = self.drive_speed();
+        let (began_s, budget_s) = (self.trials.elapsed().as_secs_f64(), budget_s(self.flags));
+        for round in 1..=self.rounds() {
+            self.round();
+            if self.has_slowed(first) && !is_last {
+                return false;
+            }
+            let now_s = self.trials.elapsed().as_secs_f64() - if is_last { began_s } else { 0.0 };
+            let next_s = (self.trials.elapsed().as_secs_f64() - began_s) / f64::from(round);
+            if budget_s.is_some_and(|it| now_s + next_s > it * (1.0 - HOLD_SHARE)) {
+                break;
+            }
+        }
+        self.holds();
+        !self.has_slowed(first) || is_last
+    }
+
+    fn begin_block(&mut self) {
+        self.block += 1;
+        // A drive that fails here fails the steps too, which say so.
+        self.trials.testbed().begin_block().ok();
+    }
+
+    fn round(&mut self) {
+        let mut order: Vec<usize> = (0..=self.loads.len()).collect();
+        Prng::new(self.seed.wrapping_add(self.block.into())).shuffle(&mut order);
+        for index in order {
+            if index < self.loads.len() { self.rise(index) } else { self.rise_alone() }
+        }
+    }
+
+    /// Holds a policy at its peak, and then at each rate that it can keep.
+    fn rise(&mut self, index: usize) {
+        let (flags, load, step_s) = (self.flags, self.loads[index], self.steps.step_s);
+        let peak = self.closed_loop(index, step_s);
+        let rate_max = peak.as_ref().map_or(0.0, |it| it.row.sustained().records_per_s);
+        self.steps.policies[index].peaks.extend(peak);
+        for rate in self.steps.rates.clone() {
+            if rate <= rate_max || rate == flags.rate {
+                let step = self.step(&load.at(Some(rate)), step_s);
+                self.steps.policies[index].steps.extend(step);
+            }
+        }
+        for more in &flags.also {
+            let step = load.also(more).ok().and_then(|case| self.step(&case, step_s));
+            self.steps.policies[index].also.extend(step.map(|trial| (more.clone(), trial)));
+        }
+        let is_long = flags.time.budget.map_or(flags.time.rounds.is_some(), |it| it >= LONG_S);
+        // A restart needs a second server, which cannot share the prefix.
+        let may_restart = flags.time.rounds.is_some() || self.block == 1;
+        if is_long && may_restart && load.policy.loss() != Loss::Remote {
+            self.trials.hold(&load.restart(), self.block, &flags.limits.span(step_s));
+        }
+    }
+
+    fn rise_alone(&mut self) {
+        let bytes_per_s = self.steps.drive.peaks.last().map_or(0.0, |it| it.row.rate());
+        let rate_max = bytes_per_s / self.flags.records.sizes().mean().max(1.0);
+        for rate in self.steps.rates.clone().into_iter().filter(|rate| *rate <= rate_max) {
+            let step = self.alone(&cases::drive_at(self.flags, rate), self.steps.step_s);
+            self.steps.drive.steps.extend(step);
+        }
+    }
+
+    /// Holds the best policies at the user's rate until one meets the limits, and then at its peak.
+    fn holds(&mut self) {
+        let (flags, step_s) = (self.flags, self.steps.step_s);
+        let in_steps =
+            HOLD_STEPS.map(|steps| step_s * if flags.common.smoke { 1.0 } else { steps });
+        let of_budget = |budget_s: f64| [HOLD_SHARE, PEAK_HOLD_SHARE].map(|share| budget_s * share);
+        let [hold_s, peak_s] = budget_s(flags).map_or(in_steps, of_budget).map(|it| it.max(step_s));
+        while let Some(index) = next_to_hold(&FlushResults::new(flags, &self.steps)) {
+            let Some(hold) = self.step(&self.loads[index].at(Some(flags.rate)), hold_s) else {
+                return;
+            };
+            self.steps.policies[index].hold = Some(hold);
+        }
+        let subject = advise(&FlushResults::new(flags, &self.steps)).subject().map(|it| it.index);
+        if let Some(index) = subject {
+            self.steps.policies[index].peak_hold = self.closed_loop(index, peak_s);
+        }
+    }
+
+    fn closed_loop(&mut self, index: usize, seconds: f64) -> Option<Trial> {
+        self.step(&self.loads[index].at(None), seconds)
+    }
+
+    /// A step ends early once it has more bytes than the drive could write in about its time, so
+    /// that the page cache cannot take the work of minutes.
+    fn step(&mut self, case: &Case, seconds: f64) -> Option<Trial> {
+        let span = self.flags.limits.span(seconds);
+        let speeds = self.steps.drive.peaks.last().map(|it| it.row.rate()).filter(|it| *it > 0.0);
+        let speed = speeds.unwrap_or(self.hardware.write_rate as f64);
+        let slack = if case.workload.rate().is_some() { 2.0 } else { 1.2 };
+        let bytes_max = (speed * slack * (seconds + span.warm_up)) as u64;
+        let bytes_max = if bytes_max > 0 && !self.hardware.is_smoke { bytes_max } else { u64::MAX };
+        self.trials.hold(case, self.block, &TrialSpan { bytes_max, ..span })
+    }
+
+    /// Measures the drive alone. A drive that refuses that does not fail the run.
+    fn alone(&mut self, case: &Case, seconds: f64) -> Option<Trial> {
+        // The loops' files are as large as this, and are written first.
+        let bytes_max = ((2.0 * self.hardware.write_rate as f64 * seconds) as u64).max(8 << 20);
+        let span = TrialSpan { bytes_max, ..self.flags.limits.span(seconds) };
+        let trial = self.trials.hold(case, self.block, &span);
+        self.trials.testbed().excuse(case);
+        trial.filter(|it| it.row.is_valid())
+    }
+
+    fn drive_speed(&mut self) -> f64 {
+        let trial = self.alone(&cases::drive_peak(self.hardware.jobs()), self.steps.step_s / 3.0);
+        let speed = trial.as_ref().map_or(0.0, |it| it.row.rate());
+        self.steps.drive.peaks.extend(trial);
+        speed
+    }
+
+    /// Begins the next block. One slow trial may be chance, so the drive gets three.
+    fn has_slowed(&mut self, first: f64) -> bool {
+        (0..3).all(|_| {
+            self.begin_block();
+            let speed = self.drive_speed();
+            speed > 0.0 && speed < first * SLOWED_DOWN && !self.hardware.is_smoke
+        })
+    }
+}

@@ -1,0 +1,124 @@
+//! Finds the lag from which a consumer reads from the disk, in a log that is larger than the
+//! memory.
+
+use serde::Serialize;
+
+use crate::commands::sizing::{Hardware, LOGS_SHARE};
+use crate::harness::testbed::TrialSpan;
+use crate::harness::workload::{Case, EndToEndWorkload, LAGS, Workload};
+use crate::report::data::{DataTable, Estimate, Quantity, Subject, THROUGHPUT};
+use crate::report::{AxisScale, Chart, ChartLine, LineChart};
+use crate::trials::Trial;
+use crate::trials::search::Search;
+
+/// The size of the log, as a multiple of the available memory.
+const BEYOND_MEMORY: f64 = 1.3;
+/// The share of the budget that writing the log may take.
+const FILL_SHARE: f64 = 0.5;
+/// A reader is hot if less than this share of its bytes comes from the disk.
+const HOT_SHARE: f64 = 0.05;
+/// A reader gets this many times a trial's length for its part of the log.
+const TRIAL_LENGTHS: f64 = 2.0;
+
+const ROW: &str = "by lag";
+const FROM_DISK: Quantity = Quantity { metric: "from the disk", unit: "%" };
+pub const PRODUCER_P50: Quantity = Quantity { metric: "producer's p50", unit: "ms" };
+pub const PRODUCER_P99: Quantity = Quantity { metric: "producer's p99", unit: "ms" };
+
+/// The bytes of the log. Returns `None` if the space or the time does not suffice for it.
+pub fn log_bytes(hardware: Hardware, readers: u32, partitions: u32, budget_s: f64) -> Option<u64> {
+    let bytes = (2.0 * hardware.memory as f64 * BEYOND_MEMORY) as u64;
+    let others = 2 * hardware.cold_log(readers) + hardware.hot_log(readers);
+    let fits = bytes.saturating_add(others) as f64 <= hardware.space as f64 * LOGS_SHARE;
+    let seconds = bytes as f64 / hardware.fill_rate(readers.min(partitions)) as f64;
+    (fits && seconds <= budget_s * FILL_SHARE).then_some(bytes >> 20 << 20)
+}
+
+/// Reads each part of the log once, beside live records. The newest part comes first, because a
+/// cold reader displaces cached records. `model` is the row with a cold reader.
+pub fn measure(search: &mut Search<'_>, model: &Workload, span: &TrialSpan) {
+    let Workload::Endtoend(model) = model else { return };
+    let span = TrialSpan { seconds: span.seconds * TRIAL_LENGTHS, ..*span };
+    for part in 1..=LAGS {
+        let row = EndToEndWorkload { lag: Some(model.log / LAGS * part), ..model.clone() };
+        search.hold(&Case::new(format!("lag {part} of {LAGS}"), Workload::Endtoend(row)), 1, &span);
+    }
+}
+
+/// A reader that began this many 10^9 bytes before the end of the log.
+#[derive(Copy, Clone, Debug, Serialize)]
+pub struct LagResult {
+    lag_gb: f64,
+    read_gb: f64,
+    share_from_disk: f64,
+    mb_per_s: f64,
+    producer_p99_ms: f64,
+}
+
+/// The results by ascending lag. A drive without counters has none.
+pub fn results(trials: &[Trial]) -> Vec<LagResult> {
+    let result = |Trial { case, row }: &Trial| {
+        let Workload::Endtoend(EndToEndWorkload { lag: Some(lag), .. }) = case.workload else {
+            return None;
+        };
+        let read = row.beside_bytes.filter(|bytes| *bytes > 0)? as f64;
+        Some(LagResult {
+            lag_gb: lag as f64 / 1e9,
+            read_gb: read / 1e9,
+            share_from_disk: (row.device_read? as f64 / read).min(1.0),
+            mb_per_s: read / 1e6 / row.seconds,
+            producer_p99_ms: row.publish.as_ref()?.percentile_ms(0.99),
+        })
+    };
+    trials.iter().filter_map(result).collect()
+}
+
+/// The lag in 10^9 bytes up to which a consumer stays hot. Its range is from the last hot reader to
+/// the first other one, whose bytes from the disk tell where the page cache ends.
+pub fn hot_until(all: &[LagResult]) -> Option<Estimate> {
+    let at = all.iter().position(|it| it.share_from_disk >= HOT_SHARE)?;
+    let (low, first) = (at.checked_sub(1).map_or(0.0, |at| all[at].lag_gb), all[at]);
+    let value = (first.lag_gb - first.read_gb * first.share_from_disk).max(low);
+    Some(Estimate { value, low, high: first.lag_gb })
+}
+
+pub fn add_to(data: &mut DataTable, all: &[LagResult]) {
+    data.add(
+        &Subject::new("hot", None),
+        Quantity { metric: "largest lag", unit: "GB" },
+        hot_until(all),
+    );
+    for it in all {
+        let subject = Subject { lag_gb: Some(it.lag_gb), ..Subject::new(ROW, None) };
+        data.add(&subject, FROM_DISK, Some(100.0 * it.share_from_disk));
+        data.add(&subject, THROUGHPUT, Some(it.mb_per_s));
+        data.add(&subject, PRODUCER_P99, Some(it.producer_p99_ms));
+    }
+}
+
+pub fn charts(data: &DataTable) -> Vec<Chart> {
+    let chart = |(name, title, quantity): (&str, &str, Quantity)| {
+        // On a linear axis, 0 itself would leave a gap in the line.
+        let points =
+            data.curve(ROW, quantity).into_iter().map(|(lag, value)| (lag, value.max(1e-6)));
+        let line = ChartLine { has_dots: true, ..ChartLine::new("reader", points.collect()) };
+        (!line.points.is_empty()).then(|| {
+            Chart::Curves(LineChart {
+                name: name.into(),
+                title: title.into(),
+                note: "Each dot is one reader, which read a tenth of the log from there on.".into(),
+                spoken: format!("{title}."),
+                up: format!("{}, {}", quantity.metric, quantity.unit),
+                scale: AxisScale::Lag,
+                is_linear: true,
+                lines: vec![line],
+                ..LineChart::default()
+            })
+        })
+    };
+    let all = [
+        ("from-disk", "The share that a consumer reads from the disk, by its lag", FROM_DISK),
+        ("producer", "A live producer's p99, by the lag of a consumer beside it", PRODUCER_P99),
+    ];
+    all.into_iter().filter_map(chart).collect()
+}
