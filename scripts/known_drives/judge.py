@@ -1,0 +1,165 @@
+"""Runs the benchmark on emulated drives, and compares its headlines with what they can do."""
+
+import dataclasses
+import json
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+from typing import Any
+
+from drive import Drive
+
+BENCH = os.environ.get("RINGLOG_BENCH", "target/release/ringlog-bench")
+TOLERANCE = 0.15
+# The bytes of a batch with one record of 1 KiB.
+BATCH_BYTES = 1094
+
+SLOW_SYNC = Drive(write_mb_per_s=30, sync_ms=10)
+LOW_BANDWIDTH = Drive(write_mb_per_s=30)
+SMALL_CACHE = Drive(write_mb_per_s=30, cache_gb=2, cache_mb_per_s=120)
+
+failures: list[str] = []
+
+
+def run(*words: str | Path) -> str:
+    return subprocess.run(words, check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
+
+
+@contextmanager
+def mounted(drive: Drive) -> Iterator[Path]:
+    """Yields the directory of a new ext4 on the drive."""
+    with ExitStack() as undo:
+        top = Path(undo.enter_context(tempfile.TemporaryDirectory()))
+        image, directory = top / "image", top / "drive"
+        image.touch()
+        directory.mkdir()
+        words = [Path(__file__).with_name("drive.py"), image, json.dumps(dataclasses.asdict(drive))]
+        server = subprocess.Popen([sys.executable, "-B", *map(str, words)], stdout=subprocess.PIPE)
+        undo.enter_context(server)
+        if server.stdout is None or not server.stdout.readline():
+            sys.exit("the emulated drive did not start")
+        undo.callback(run, "umount", "--lazy", image)
+        device = run("losetup", "--find", "--show", "--direct-io=on", "--sector-size=4096", image)
+        undo.callback(run, "losetup", "--detach", device)
+        # ext4's own journal would add syncs and writes that no simple truth includes.
+        run("mkfs.ext4", "-q", "-O", "^has_journal", "-E", "nodiscard,lazy_itable_init=0", device)
+        run("mount", device, directory)
+        undo.callback(run, "umount", directory)
+        server.send_signal(signal.SIGUSR1)
+        yield directory
+
+
+def bench(directory: Path, *words: str, prefix: tuple[str, ...] = ()) -> Any:
+    print(f"     ringlog-bench {' '.join(words)}", flush=True)
+    command = [*prefix, BENCH, *words, "--json", "--dir", str(directory)]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=1200, check=False)
+    if done.returncode != 0:
+        sys.exit(done.stderr)
+    return json.loads(done.stdout)
+
+
+def judge(what: str, holds: bool) -> None:
+    print(f"{'ok  ' if holds else 'FAIL'} {what}", flush=True)
+    if not holds:
+        failures.append(what)
+
+
+def compare(result: Any, row: str, metric: str, truth: float, is_bound: bool = False) -> None:
+    """With is_bound, the truth is only the most that the drive allows."""
+    own = [it for it in result["verdict"]["data"] if (it["row"], it["metric"]) == (row, metric)]
+    value = own[0]["value"] if own else float("nan")
+    holds = value <= truth * (1 + TOLERANCE) and (is_bound or value >= truth * (1 - TOLERANCE))
+    bound = "at most " if is_bound else ""
+    judge(f"{row}, {metric}: {value:,.1f}, and the truth is {bound}{truth:,.1f}", holds)
+
+
+def check_flush(drive: Drive) -> None:
+    """Checks each policy's peak, and then the highest advised rate by a soak."""
+    with mounted(drive) as directory:
+        load = ("--rate", "2000", "--p99", "500ms")
+        result = bench(directory, "flush", *load, "--budget", "140s")
+        once = drive.write_mb_per_s * 1e6 / BATCH_BYTES
+        for row in ("group (fdatasync)", "interval:10ms", "os"):
+            compare(result, row, "max rec/s", once)
+        compare(result, "group (journal)", "max rec/s", once / 2)
+        compare(result, "dsync", "max rec/s", once, is_bound=True)
+        if drive.sync_ms:
+            compare(result, "each", "max rec/s", 1e3 / drive.sync_ms)
+        else:
+            compare(result, "drive alone", "max rec/s", drive.write_mb_per_s * 1e6 / 1024)
+        answer = result["details"]["answer"]
+        judge(answer["text"], answer["policy"] == "group")
+        for advised in (it for it in answer["candidates"] if it["flags"] == answer["flags"]):
+            load = ("--rate", str(advised["max_rate"]), "--p99", "500ms", "--duration", "2m")
+            soak = bench(directory, "soak", *load, f"--flags={advised['flags']}")
+            judge(soak["answer"].split(". ")[0], soak["answer"].startswith("Sustained"))
+
+
+def check_soak() -> None:
+    with mounted(SMALL_CACHE) as directory:
+        # With a write limit, the run does not first measure the drive, which would use its cache.
+        load = ("--batch", "250", "--connections", "2", "--window", "8", "--max-write", "20GiB")
+        result = bench(directory, "soak", *load, "--duration", "60s")
+        compare(result, "burst", "length", SMALL_CACHE.cache_gb)
+        compare(result, "burst", "drive's writes", SMALL_CACHE.cache_mb_per_s)
+        compare(result, "steady state", "throughput", SMALL_CACHE.write_mb_per_s)
+        load = ("--rate", "45000", "--batch", "100", "--flags=--flush=os", "--space", "3GiB")
+        result = bench(directory, "soak", *load, "--duration", "20s")
+        judge(result["answer"].split(". ")[0], result["answer"].startswith("Not sustained"))
+        compare(result, "whole run", "throughput", SMALL_CACHE.write_mb_per_s)
+
+
+def check_quick() -> None:
+    with mounted(LOW_BANDWIDTH) as directory:
+        rows = "peak durable,peak direct,peak os,peak cold,drive write,drive read"
+        result = bench(directory, "quick", "--rows", rows, "--passes", "3")
+        for row in ("durable throughput", "with --io direct", "not durable (os)"):
+            compare(result, row, "throughput", LOW_BANDWIDTH.write_mb_per_s)
+        compare(result, "durable throughput", "ceiling", LOW_BANDWIDTH.write_mb_per_s)
+        compare(result, "cold reads", "throughput", LOW_BANDWIDTH.read_mb_per_s)
+
+
+@contextmanager
+def memory_limit(limit: int) -> Iterator[tuple[str, ...]]:
+    """Yields the words that start a command in a cgroup below this process's own."""
+    groups = dict(line.split(":", 2)[1:] for line in Path("/proc/self/cgroup").read_text().split())
+    is_v1 = "memory" in groups
+    parent = f"memory{groups['memory']}" if is_v1 else f".{groups['']}"
+    group = Path("/sys/fs/cgroup", parent, f"ringlog-known-{os.getpid()}")
+    group.mkdir()
+    try:
+        (group / ("memory.limit_in_bytes" if is_v1 else "memory.max")).write_text(str(limit))
+        yield ("sh", "-c", 'echo $$ >"$0/cgroup.procs" && exec "$@"', str(group))
+    finally:
+        group.rmdir()
+
+
+def check_hotcold() -> None:
+    drive, limit = Drive(write_mb_per_s=120), 1280 << 20
+    with mounted(drive) as directory, memory_limit(limit) as prefix:
+        result = bench(directory, "hotcold", "--budget", "120s", prefix=prefix)
+        compare(result, "cold", "throughput", drive.read_mb_per_s)
+        compare(result, "hot", "largest lag", limit / 1e9)
+
+
+CHECKS: dict[str, Callable[[], None]] = {
+    "slow-sync": lambda: check_flush(SLOW_SYNC),
+    "low-bandwidth": lambda: check_flush(LOW_BANDWIDTH),
+    "small-cache": lambda: check_flush(SMALL_CACHE),
+    "soak": check_soak,
+    "quick": check_quick,
+    "hotcold": check_hotcold,
+}
+
+if __name__ == "__main__":
+    if unknown := set(sys.argv[1:]) - set(CHECKS):
+        sys.exit(f"there is no check named {min(unknown)}; there are {', '.join(CHECKS)}")
+    for name in sys.argv[1:] or CHECKS:
+        print(f"== {name}", flush=True)
+        CHECKS[name]()
+    sys.exit(f"{len(failures)} checks failed" if failures else 0)
