@@ -34,10 +34,17 @@ const VALUE_BYTES: usize = 100_000;
 /// Produces some megabytes into several segments. Returns the bytes of all batches, one after the
 /// other.
 fn fill(client: &mut Client, dir: &Path) -> Vec<u8> {
-    client.create_topic("t", 1, &[("segment.bytes", "2000000"), ("retention.ms", "-1")]).unwrap();
+    fill_with(client, dir, VALUE_BYTES)
+}
+
+/// A segment takes about twenty values.
+fn fill_with(client: &mut Client, dir: &Path, value_bytes: usize) -> Vec<u8> {
+    let segment_bytes = (20 * value_bytes).to_string();
+    let settings = [("segment.bytes", segment_bytes.as_str()), ("retention.ms", "-1")];
+    client.create_topic("t", 1, &settings).unwrap();
     let mut producer = Producer::new(client, "t", 0, ProducerOptions::default()).unwrap();
     for n in 0..VALUES {
-        let value: Vec<u8> = (0..VALUE_BYTES - n).map(|at| (at % 251 + n) as u8).collect();
+        let value: Vec<u8> = (0..value_bytes - n).map(|at| (at % 251 + n) as u8).collect();
         producer.send(None, Some(&value), &[], 1_700_000_000_000).unwrap();
     }
     producer.finish().unwrap();
@@ -305,5 +312,32 @@ fn cold_reads_that_spare_the_cache_leave_next_to_nothing_in_it() {
             }
             server.stop().unwrap();
         }
+    }
+}
+
+#[test]
+fn cold_reads_that_spare_the_cache_read_ahead_and_drop_only_what_they_have_loaded() {
+    if !needs::has_dontcache(Path::new(env!("CARGO_MANIFEST_DIR"))) {
+        return;
+    }
+    for engine in engines() {
+        let dir = tempfile::tempdir_in(env!("CARGO_MANIFEST_DIR")).unwrap();
+        let flags = flags_for(dir.path(), flag_of(engine), FetchPathFlag::Auto);
+        let server = start(Flags { cold_reads: Some(ColdReadsFlag::Dontcache), ..flags }).unwrap();
+        let mut client = client(&server);
+        let files = fill_with(&mut client, dir.path(), 900_000);
+        let handle = client.partition("t", 0).unwrap().handle;
+        evict_from_page_cache(dir.path());
+        let mut connection = client.open(ShardId(0)).unwrap();
+        connection.call(&ask(&[part(handle, 0, 1 << 20)], 1 << 20)).unwrap();
+        wait_until("the next response is read ahead", || cached_bytes(dir.path()) > 900_000);
+
+        evict_from_page_cache(dir.path());
+        let hot = std::fs::read(&logs(dir.path())[1]).unwrap().len();
+        read_all(&mut client, handle, 1 << 20, &files, engine);
+        let is_dropped = || cached_bytes(dir.path()) < hot + files.len() / 20;
+        wait_until("what was read ahead is dropped", is_dropped);
+        assert!(cached_bytes(dir.path()) >= hot * 9 / 10, "{engine}: the hot segment has gone");
+        server.stop().unwrap();
     }
 }

@@ -85,6 +85,10 @@ pub trait Io {
     /// True if the whole range is in the page cache. Never blocks.
     fn is_resident(&mut self, file: FileId, pos: u64, len: u32) -> bool;
 
+    /// Has the range dropped from the page cache soon. It is only advice, so it has no completion.
+    #[doc(hidden)]
+    fn drop_cached_range(&mut self, _file: FileId, _range: std::ops::Range<u64>) {}
+
     /// Reads `max` bytes synchronously if all are in the page cache. Otherwise reads nothing and
     /// returns false; the caller then submits an [`Op::Read`].
     fn read_cached(&mut self, file: FileId, pos: u64, max: u32, into: &mut Window) -> bool;

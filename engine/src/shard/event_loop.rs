@@ -228,6 +228,11 @@ impl<I: Io> EventLoop<I> {
         self.io.is_resident(file, pos, len)
     }
 
+    /// Has the range dropped from the page cache soon. Never blocks.
+    pub fn drop_cached_range(&mut self, file: FileId, range: std::ops::Range<u64>) {
+        self.io.drop_cached_range(file, range);
+    }
+
     /// Reads the range synchronously if all of it is in the page cache; else reads nothing.
     pub fn read_cached(&mut self, file: FileId, pos: u64, max: u32, into: &mut Window) -> bool {
         self.io.read_cached(file, pos, max, into)

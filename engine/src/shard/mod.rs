@@ -62,6 +62,7 @@ mod context;
 mod coordinator;
 mod disk_requests;
 mod drives;
+mod drop_behind;
 mod error;
 mod event_loop;
 mod fetch;

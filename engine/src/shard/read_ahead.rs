@@ -6,11 +6,14 @@ use std::collections::HashMap;
 use std::ops::Range;
 use std::rc::Rc;
 
+use super::drop_behind::LoadedRanges;
 use crate::io::FileId;
 use crate::types::Handle;
 
 /// The largest read-ahead window. A window starts at the size of the response and doubles.
-const WINDOW_BYTES_MAX: u64 = 8 << 20;
+pub(super) const WINDOW_BYTES_MAX: u64 = 8 << 20;
+/// The next fetch looks up its offset in about this many bytes before the end of a response.
+pub(super) const LOOKUP_BYTES: u64 = 32 << 10;
 /// A shard has one stream for this many bytes of its pool. A stream takes about 1/256 of that.
 const POOL_BYTES_PER_STREAM: usize = 16 << 10;
 
@@ -59,6 +62,7 @@ pub(crate) struct ReadAheadState {
     streams: HashMap<Handle, Stream>,
     /// The last response was read from the disk.
     is_behind: bool,
+    pub(super) loaded: LoadedRanges,
 }
 
 impl ReadAheadState {

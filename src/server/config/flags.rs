@@ -29,7 +29,7 @@ pub enum EngineFlag {
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum ColdReadsFlag {
-    /// Keep the pages, and read ahead
+    /// Keep the pages
     Cached,
     /// Drop the pages after use (RWF_DONTCACHE), so that they evict no hot data; needs XFS on Linux
     /// 6.16 or ext4 on 6.17

@@ -4,8 +4,8 @@ use crate::io::probe::DirFacts;
 use crate::server::config::ColdReadsFlag;
 use crate::shard::ColdReads;
 
-/// `dontcache` needs `RWF_DONTCACHE` in every data directory, because it does without the shard's
-/// read-ahead: where the flag is refused, reads would be both cached and slow.
+/// `dontcache` needs `RWF_DONTCACHE` in every data directory, because the records that were not
+/// read ahead would otherwise stay in the page cache.
 pub(crate) fn choose(flag: ColdReadsFlag, is_direct: bool, dirs: &[DirFacts]) -> ColdReads {
     if flag == ColdReadsFlag::Cached {
         return ColdReads::Cached;

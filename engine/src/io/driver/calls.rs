@@ -2,6 +2,7 @@
 //!
 //! A call never owns a buffer: it points into memory that the engine keeps alive.
 
+use std::ops::Range;
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -27,6 +28,8 @@ pub(crate) enum FileCall {
         len: u64,
     },
     DropCache(RawFd),
+    /// This call belongs to no op, so it has a descriptor of its own.
+    DropCachedRange(OwnedFd, Range<u64>),
     Truncate {
         fd: RawFd,
         len: u64,
@@ -157,6 +160,10 @@ impl FileCall {
             FileCall::SyncFs(fd) => sys::sync_fs(fd).map(nothing),
             FileCall::SyncRange { fd, pos, len } => sys::sync_range(fd, pos, len).map(nothing),
             FileCall::DropCache(fd) => sys::drop_cache(fd).map(nothing),
+            FileCall::DropCachedRange(fd, Range { start, end }) => {
+                let advice = libc::POSIX_FADV_DONTNEED;
+                sys::advise(fd.as_raw_fd(), start, end - start, advice).map(nothing)
+            }
             FileCall::Truncate { fd, len } => sys::truncate(fd, len).map(nothing),
             FileCall::Allocate { fd, pos, len } => sys::allocate(fd, pos, len).map(nothing),
             FileCall::Write { fd, iovecs, pos, how } => {

@@ -1,17 +1,24 @@
 //! A bounded pool of worker threads for blocking calls. Threads are spawned on demand.
 
 use std::collections::VecDeque;
+use std::ops::Range;
+use std::os::fd::BorrowedFd;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 use std::thread::JoinHandle;
 
 use super::calls::{CallOutput, FileCall};
+use super::files::FileTable;
 use super::wake::Wake;
+use crate::io::FileId;
 use crate::io::op::{Errno, Token};
 use crate::io::process::affinity;
 
 /// A worker only makes system calls, and `ulimit -d` counts its whole stack.
 const STACK_BYTES: usize = 256 << 10;
+
+/// The token of a call whose result nobody collects.
+const DETACHED: Token = Token(u64::MAX - 1);
 
 type Finished = (Token, Result<CallOutput, Errno>);
 
@@ -70,7 +77,7 @@ impl Workers {
             self.start_one();
         }
         if self.threads.is_empty() {
-            self.sender.send((token, call.run())).expect("the receiver lives in self");
+            run(token, call, &self.sender);
             return;
         }
         // No flush queues behind read-ahead.
@@ -82,6 +89,15 @@ impl Workers {
         queue.calls.insert(at, (token, call));
         drop(queue);
         self.shared.ready.notify_one();
+    }
+
+    /// Submits the advice without a result. It can sleep, for the page lists of other CPUs.
+    pub fn drop_cached_range(&mut self, files: &FileTable, file: FileId, range: Range<u64>) {
+        let Ok(fd) = files.fd(file) else { return };
+        // SAFETY: the table keeps the descriptor open for as long as it is borrowed.
+        if let Ok(fd) = unsafe { BorrowedFd::borrow_raw(fd) }.try_clone_to_owned() {
+            self.submit(DETACHED, FileCall::DropCachedRange(fd, range));
+        }
     }
 
     /// If spawning fails, the other workers or the caller run the call.
@@ -112,13 +128,18 @@ impl Workers {
     }
 }
 
+/// Returns true if the call has left a result to collect.
+fn run(token: Token, call: FileCall, sender: &Sender<Finished>) -> bool {
+    let result = call.run();
+    token != DETACHED && sender.send((token, result)).is_ok()
+}
+
 fn work(shared: &Shared, sender: &Sender<Finished>) {
     let mut queue = shared.lock();
     loop {
         if let Some((token, call)) = queue.calls.pop_front() {
             drop(queue);
-            let finished = (token, call.run());
-            if sender.send(finished).is_ok() {
+            if run(token, call, sender) {
                 shared.wake.wake();
             }
             queue = shared.lock();

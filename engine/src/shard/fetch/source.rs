@@ -6,8 +6,8 @@
 //! | the page cache     | by a read, or zero-copy with sendfile(2) or splice(2)   |
 //! | a disk             | from one of these caches, after all parts are loaded    |
 //!
-//! With `--cold-reads dontcache`, and if the kernel evicts a part again before it is sent, the part
-//! is read from the disk into the response.
+//! With `--cold-reads dontcache`, a part that was not read ahead is read from the disk into the
+//! response. So is one that the kernel evicts again before it is sent.
 
 use std::rc::Rc;
 use std::task::Poll;
@@ -20,15 +20,15 @@ use super::request::{Fetch, Phase};
 use crate::io::Io;
 use crate::io::buffers::{Pool, blocks_around};
 use crate::io::send_path::SendPath;
-use crate::log::FileRange;
+use crate::log::{FileRange, SharedFile};
 use crate::shard::connections::refill::REFILL_BYTES;
-use crate::shard::read_ahead::{ReadAheadLimits, SentRange};
+use crate::shard::drop_behind::passed_before;
+use crate::shard::read_ahead::{LOOKUP_BYTES, ReadAheadLimits, SentRange};
 use crate::shard::{ColdReads, ShardRefs};
+use crate::types::Micros;
 
 /// A range this short at the end of a log was just written, and is assumed to be cached.
 const TAIL_BYTES: u64 = 64 << 10;
-/// The next fetch looks up its offset in about this many bytes before the end of a response.
-const LOOKUP_BYTES: u64 = 32 << 10;
 
 fn is_tail(range: &FileRange) -> bool {
     range.at_end && range.len <= TAIL_BYTES
@@ -106,24 +106,56 @@ impl Fetches {
             refs.cx.metrics.count(|sum| sum.fetch_bytes_cold += range.len);
         }
         let Some(state) = refs.connections.read_ahead(fetch.request.conn) else { return };
+        let (pool, file, end) = (refs.cx.pool, &range.file, range.pos + range.len);
+        let spares_cache =
+            !file.is_direct() && refs.cx.config.fetch.cold_reads == ColdReads::Dontcache;
+        if spares_cache {
+            let drop_cache = |file, range| refs.cx.events.drop_cached_range(file, range);
+            state.loaded.take_passed(handle, (file.id(), &(range.pos..end)), drop_cache);
+            if matches!(source, Source::Cold) {
+                state.loaded.add(handle, file.id(), range.pos..end);
+            }
+        }
         if matches!(source, Source::ResidencyUnknown) {
             return;
         }
         state.set_behind(is_cold);
-        let (pool, file) = (refs.cx.pool, &range.file);
-        let is_cached = file.is_direct() || refs.cx.config.fetch.cold_reads == ColdReads::Cached;
-        if !is_cached || !is_cold && !state.has_streams() {
+        if !is_cold && !state.has_streams() {
             return;
         }
-        let end = range.pos + range.len;
         let log = refs.partitions.log_even_if_deleted(handle);
         // Beyond the written bytes a file changes, and only the page cache would notice.
         let unknown_end = if range.at_end || file.is_direct() { end } else { u64::MAX };
         let file_end = log.and_then(|log| log.written_pos(range)).unwrap_or(unknown_end);
         let file_end = log.map_or(file_end, |log| file_end.min(log.damage_after(range)));
+        // No fetch follows the last response of a file, so nothing would drop its pages.
+        let last_response = file_end.saturating_sub(range.len);
+        let file_end = if spares_cache { passed_before(last_response) } else { file_end };
+        let limits = self.read_ahead_limits(pool, file, refs.cx.events.now());
+        let sent = SentRange { handle, file: file.id(), range: range.pos..end, is_cold, file_end };
+        let Some(ahead) = state.advance(sent, &limits) else { return };
+        for part in self.disk_reads.parts(pool, file, ahead) {
+            let RangePart::Missing(range) = part else { continue };
+            let len = range.end - range.start;
+            if file.is_direct() || !refs.cx.events.is_resident(file.id(), range.start, len as u32) {
+                if spares_cache {
+                    state.loaded.add(handle, file.id(), range.clone());
+                }
+                let drive = refs.partitions.drive(handle);
+                self.disk_reads.read_ahead(&mut refs.cx, drive, file, range);
+            }
+        }
+    }
+
+    fn read_ahead_limits(
+        &self,
+        pool: &Pool,
+        file: &SharedFile,
+        now: Micros,
+    ) -> ReadAheadLimits<'_> {
         let (connection_bytes, available_bytes) = if file.is_direct() {
             // Queued direct loads hold their buffers, which are not evictable.
-            let queued_max = pool.cache().read_ahead_bytes_max(refs.cx.events.now());
+            let queued_max = pool.cache().read_ahead_bytes_max(now);
             let free = (pool.bytes_max() / 2).saturating_sub(pool.in_use());
             let available = (queued_max as u64).saturating_sub(self.disk_reads.ahead_bytes());
             (pool.cache().read_ahead_share() as u64, available.min(free as u64))
@@ -131,26 +163,12 @@ impl Fetches {
             let bytes = pool.bytes_max() as u64;
             (bytes, bytes.saturating_sub(self.disk_reads.ahead_bytes()))
         };
-        let limits = ReadAheadLimits {
+        ReadAheadLimits {
             connection_bytes,
             available_bytes,
             load_bytes: load_bytes_max(file),
             pool_bytes: pool.bytes_max(),
             permits: &self.stream_permits,
-        };
-        let sent = SentRange { handle, file: file.id(), range: range.pos..end, is_cold, file_end };
-        let Some(ahead) = state.advance(sent, &limits) else { return };
-        for part in self.disk_reads.parts(pool, file, ahead) {
-            let RangePart::Missing(range) = part else { continue };
-            let len = range.end - range.start;
-            if file.is_direct() || !refs.cx.events.is_resident(file.id(), range.start, len as u32) {
-                self.disk_reads.read_ahead(
-                    &mut refs.cx,
-                    refs.partitions.drive(handle),
-                    file,
-                    range,
-                );
-            }
         }
     }
 

@@ -1,0 +1,57 @@
+//! With `--cold-reads dontcache`, remembers what was read ahead into the page cache for a consumer,
+//! so that it can be dropped once the consumer has passed it. Pages that were cached already are
+//! not listed, because live consumers may need them.
+
+use std::collections::HashMap;
+use std::ops::Range;
+
+use super::read_ahead::{LOOKUP_BYTES, WINDOW_BYTES_MAX};
+use crate::io::FileId;
+use crate::io::buffers::HUGE_PAGE_BYTES;
+use crate::types::Handle;
+
+const HUGE_PAGE: u64 = HUGE_PAGE_BYTES as u64;
+
+/// The position before which a consumer at `pos` needs nothing more. It is the start of a huge
+/// page, because the kernel drops a folio only as a whole.
+pub(super) fn passed_before(pos: u64) -> u64 {
+    pos.saturating_sub(LOOKUP_BYTES) / HUGE_PAGE * HUGE_PAGE
+}
+
+/// The ranges that were loaded for one connection, by partition.
+#[derive(Debug, Default)]
+pub(super) struct LoadedRanges(HashMap<Handle, Vec<(FileId, Range<u64>)>>);
+
+impl LoadedRanges {
+    pub fn add(&mut self, handle: Handle, file: FileId, new: Range<u64>) {
+        let ranges = self.0.entry(handle).or_default();
+        let touches = |old: &Range<u64>| old.start <= new.end && new.start <= old.end;
+        match ranges.iter_mut().find(|(of, old)| *of == file && touches(old)) {
+            Some((_, old)) => *old = old.start.min(new.start)..old.end.max(new.end),
+            None => ranges.push((file, new)),
+        }
+    }
+
+    /// Hands over the ranges that the consumer of the response `sent` has passed, or has left by a
+    /// seek.
+    pub fn take_passed(
+        &mut self,
+        handle: Handle,
+        (file, sent): (FileId, &Range<u64>),
+        mut take: impl FnMut(FileId, Range<u64>),
+    ) {
+        let Some(ranges) = self.0.get_mut(&handle) else { return };
+        let needed = passed_before(sent.start)..sent.end + WINDOW_BYTES_MAX + HUGE_PAGE;
+        ranges.retain_mut(|(of, range)| {
+            let is_left = *of != file || range.start >= needed.end;
+            let end = if is_left { range.end } else { range.end.min(needed.start) };
+            if range.start < end {
+                take(*of, std::mem::replace(&mut range.start, end)..end);
+            }
+            range.start < range.end
+        });
+        if ranges.is_empty() {
+            self.0.remove(&handle);
+        }
+    }
+}
