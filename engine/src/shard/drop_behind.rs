@@ -5,18 +5,8 @@
 use std::collections::HashMap;
 use std::ops::Range;
 
-use super::read_ahead::{LOOKUP_BYTES, WINDOW_BYTES_MAX};
 use crate::io::FileId;
-use crate::io::buffers::HUGE_PAGE_BYTES;
 use crate::types::Handle;
-
-const HUGE_PAGE: u64 = HUGE_PAGE_BYTES as u64;
-
-/// The position before which a consumer at `pos` needs nothing more. It is the start of a huge
-/// page, because the kernel drops a folio only as a whole.
-pub(super) fn passed_before(pos: u64) -> u64 {
-    pos.saturating_sub(LOOKUP_BYTES) / HUGE_PAGE * HUGE_PAGE
-}
 
 /// The ranges that were loaded for one connection, by partition.
 #[derive(Debug, Default)]
@@ -32,16 +22,14 @@ impl LoadedRanges {
         }
     }
 
-    /// Hands over the ranges that the consumer of the response `sent` has passed, or has left by a
-    /// seek.
+    /// Hands over what the consumer has passed, or has left by a seek: all that is not `needed`.
     pub fn take_passed(
         &mut self,
         handle: Handle,
-        (file, sent): (FileId, &Range<u64>),
+        (file, needed): (FileId, Range<u64>),
         mut take: impl FnMut(FileId, Range<u64>),
     ) {
         let Some(ranges) = self.0.get_mut(&handle) else { return };
-        let needed = passed_before(sent.start)..sent.end + WINDOW_BYTES_MAX + HUGE_PAGE;
         ranges.retain_mut(|(of, range)| {
             let is_left = *of != file || range.start >= needed.end;
             let end = if is_left { range.end } else { range.end.min(needed.start) };

@@ -8,14 +8,22 @@ use std::rc::Rc;
 
 use super::drop_behind::LoadedRanges;
 use crate::io::FileId;
+use crate::io::buffers::HUGE_PAGE_BYTES;
 use crate::types::Handle;
 
 /// The largest read-ahead window. A window starts at the size of the response and doubles.
-pub(super) const WINDOW_BYTES_MAX: u64 = 8 << 20;
+const WINDOW_BYTES_MAX: u64 = 8 << 20;
 /// The next fetch looks up its offset in about this many bytes before the end of a response.
 pub(super) const LOOKUP_BYTES: u64 = 32 << 10;
 /// A shard has one stream for this many bytes of its pool. A stream takes about 1/256 of that.
 const POOL_BYTES_PER_STREAM: usize = 16 << 10;
+
+/// The bytes of a file that the consumer of the response `sent` may need soon. They begin with a
+/// huge page, because the kernel drops a folio only as a whole.
+pub(super) fn needed_around(sent: Range<u64>) -> Range<u64> {
+    let huge = HUGE_PAGE_BYTES as u64;
+    sent.start.saturating_sub(LOOKUP_BYTES) / huge * huge..sent.end + WINDOW_BYTES_MAX + huge
+}
 
 /// One consumer's sequential read of one file.
 #[derive(Debug)]
@@ -62,7 +70,7 @@ pub(crate) struct ReadAheadState {
     streams: HashMap<Handle, Stream>,
     /// The last response was read from the disk.
     is_behind: bool,
-    pub(super) loaded: LoadedRanges,
+    loaded: LoadedRanges,
 }
 
 impl ReadAheadState {
@@ -72,6 +80,10 @@ impl ReadAheadState {
 
     pub fn set_behind(&mut self, disk: bool) {
         self.is_behind = disk;
+    }
+
+    pub(super) fn loaded(&mut self) -> &mut LoadedRanges {
+        &mut self.loaded
     }
 
     pub(super) fn has_streams(&self) -> bool {

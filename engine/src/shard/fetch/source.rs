@@ -22,8 +22,7 @@ use crate::io::buffers::{Pool, blocks_around};
 use crate::io::send_path::SendPath;
 use crate::log::{FileRange, SharedFile};
 use crate::shard::connections::refill::REFILL_BYTES;
-use crate::shard::drop_behind::passed_before;
-use crate::shard::read_ahead::{LOOKUP_BYTES, ReadAheadLimits, SentRange};
+use crate::shard::read_ahead::{LOOKUP_BYTES, ReadAheadLimits, SentRange, needed_around};
 use crate::shard::{ColdReads, ShardRefs};
 use crate::types::Micros;
 
@@ -111,9 +110,13 @@ impl Fetches {
             !file.is_direct() && refs.cx.config.fetch.cold_reads == ColdReads::Dontcache;
         if spares_cache {
             let drop_cache = |file, range| refs.cx.events.drop_cached_range(file, range);
-            state.loaded.take_passed(handle, (file.id(), &(range.pos..end)), drop_cache);
+            state.loaded().take_passed(
+                handle,
+                (file.id(), needed_around(range.pos..end)),
+                drop_cache,
+            );
             if matches!(source, Source::Cold) {
-                state.loaded.add(handle, file.id(), range.pos..end);
+                state.loaded().add(handle, file.id(), range.pos..end);
             }
         }
         if matches!(source, Source::ResidencyUnknown) {
@@ -129,8 +132,8 @@ impl Fetches {
         let file_end = log.and_then(|log| log.written_pos(range)).unwrap_or(unknown_end);
         let file_end = log.map_or(file_end, |log| file_end.min(log.damage_after(range)));
         // No fetch follows the last response of a file, so nothing would drop its pages.
-        let last_response = file_end.saturating_sub(range.len);
-        let file_end = if spares_cache { passed_before(last_response) } else { file_end };
+        let last = file_end.saturating_sub(range.len);
+        let file_end = if spares_cache { needed_around(last..0).start } else { file_end };
         let limits = self.read_ahead_limits(pool, file, refs.cx.events.now());
         let sent = SentRange { handle, file: file.id(), range: range.pos..end, is_cold, file_end };
         let Some(ahead) = state.advance(sent, &limits) else { return };
@@ -139,7 +142,7 @@ impl Fetches {
             let len = range.end - range.start;
             if file.is_direct() || !refs.cx.events.is_resident(file.id(), range.start, len as u32) {
                 if spares_cache {
-                    state.loaded.add(handle, file.id(), range.clone());
+                    state.loaded().add(handle, file.id(), range.clone());
                 }
                 let drive = refs.partitions.drive(handle);
                 self.disk_reads.read_ahead(&mut refs.cx, drive, file, range);
