@@ -81,7 +81,7 @@ def compare(result: Any, row: str, metric: str, truth: float, is_bound: bool = F
 def check_flush(drive: Drive) -> None:
     """Checks each policy's peak, and then the highest advised rate by a soak."""
     with mounted(drive) as directory:
-        load = ("--rate", "2000", "--p99", "500ms")
+        load = ["--rate", "2000", "--p99", "500ms"]
         result = bench(directory, "flush", *load, "--budget", "140s")
         once = drive.write_mb_per_s * 1e6 / BATCH_BYTES
         for row in ("group (fdatasync)", "interval:10ms", "os"):
@@ -95,7 +95,7 @@ def check_flush(drive: Drive) -> None:
         answer = result["details"]["answer"]
         judge(answer["text"], answer["policy"] == "group")
         for advised in (it for it in answer["candidates"] if it["flags"] == answer["flags"]):
-            load = ("--rate", str(advised["max_rate"]), "--p99", "500ms", "--duration", "2m")
+            load = ["--rate", str(advised["max_rate"]), "--p99", "500ms", "--duration", "2m"]
             soak = bench(directory, "soak", *load, f"--flags={advised['flags']}")
             judge(soak["answer"].split(". ")[0], soak["answer"].startswith("Sustained"))
 
@@ -103,12 +103,12 @@ def check_flush(drive: Drive) -> None:
 def check_soak() -> None:
     with mounted(SMALL_CACHE) as directory:
         # With a write limit, the run does not first measure the drive, which would use its cache.
-        load = ("--batch", "250", "--connections", "2", "--window", "8", "--max-write", "20GiB")
+        load = ["--batch", "250", "--connections", "2", "--window", "8", "--max-write", "20GiB"]
         result = bench(directory, "soak", *load, "--duration", "60s")
         compare(result, "burst", "length", SMALL_CACHE.cache_gb)
         compare(result, "burst", "drive's writes", SMALL_CACHE.cache_mb_per_s)
         compare(result, "steady state", "throughput", SMALL_CACHE.write_mb_per_s)
-        load = ("--rate", "45000", "--batch", "100", "--flags=--flush=os", "--space", "3GiB")
+        load = ["--rate", "45000", "--batch", "100", "--flags=--flush=os", "--space", "3GiB"]
         result = bench(directory, "soak", *load, "--duration", "20s")
         judge(result["answer"].split(". ")[0], result["answer"].startswith("Not sustained"))
         compare(result, "whole run", "throughput", SMALL_CACHE.write_mb_per_s)

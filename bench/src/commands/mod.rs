@@ -75,6 +75,8 @@ pub struct Experiment {
     pub skips_unsupported: bool,
     /// True if the report's latencies include those during host stalls.
     pub shows_stalls: bool,
+    /// True if a trial at a fixed rate is repeated when free page reporting has stalled the disk.
+    pub avoids_page_reports: bool,
     /// Names of rows, each with its ceiling loops. The fastest loop counts.
     pub bounds: Vec<(String, Vec<String>)>,
     /// Chooses cases to measure again after the last block.
@@ -206,7 +208,7 @@ fn resume(out: &Path, experiment: &Experiment, testbed: &Testbed) -> Result<Vec<
     let is_fixed = experiment.search.is_none() && experiment.replan.is_none();
     let cases = experiment.plan.cases.iter().map(|planned| &planned.case);
     let identity = RunIdentity::new(&experiment.name, &testbed.env);
-    result_dir::create_or_resume(out, &identity, is_fixed.then(|| cases.collect()))
+    result_dir::create_or_resume(out, &identity, cases.collect(), is_fixed)
 }
 
 /// Measures the drives, fits the experiment to them, says what it will do, and runs its search.
@@ -269,6 +271,7 @@ fn open(
         shared_dirs: common.dir.len().max(1),
         threads: ThreadArgs { shards, ..common.threads },
         limits,
+        avoids_page_reports: experiment.avoids_page_reports && !common.smoke,
     };
     let mut testbed = Testbed::open(dirs, settings)?;
     let running = cases.iter().map(|it| it.case.workload.target()?.running_address());

@@ -21,8 +21,10 @@ pub const FULL_SPEED_MAX_S: f64 = 3600.0;
 const BLOCKS_EXPECTED: f64 = 12.0;
 /// The logs that are written for reading may take this share of `--max-write` and of the space,
 /// or less if closed loops need bytes too.
-pub const LOGS_SHARE: f64 = 0.6;
+const LOGS_SHARE: f64 = 0.6;
 const LOGS_SHARE_BESIDE_APPENDS: f64 = 0.25;
+/// Without closed loops, the logs may take this share of the space.
+pub const LOGS_SHARE_ALONE: f64 = 0.9;
 /// The bytes per second that a shard usually moves, and that no thread exceeds.
 const SHARD_RATE: u64 = 1_000_000_000;
 const THREAD_RATE_MAX: u64 = 8_000_000_000;
@@ -161,8 +163,11 @@ pub fn fit(experiment: &mut Experiment, hardware: Hardware, asked: Option<u64>) 
     let writes = asked.unwrap_or(usual_writes(experiment).max(needed).max(for_logs));
     let writes = if is_mixed || is_deleted { writes } else { writes.min(space) };
     let appends = plan.cases.iter().any(|planned| planned.case.workload.is_closed_append());
-    let of_writes = if appends { LOGS_SHARE_BESIDE_APPENDS } else { LOGS_SHARE };
-    let share = (writes as f64 * of_writes).min(space as f64 * LOGS_SHARE) as u64;
+    let (of_writes, of_space) = match appends {
+        true => (LOGS_SHARE_BESIDE_APPENDS, LOGS_SHARE),
+        false => (LOGS_SHARE, LOGS_SHARE_ALONE),
+    };
+    let share = (writes as f64 * of_writes).min(space as f64 * of_space) as u64;
     // Small logs stay whole, and each step shares out what they leave.
     let raise = |cut: u64, _: &u64| {
         cut + (share - total(cut)) / logs.iter().filter(|log| **log > cut).count().max(1) as u64
@@ -315,8 +320,11 @@ mod tests {
         let hardware = machines().last().unwrap();
         let limits = fit(&mut define("hotcold").unwrap(), hardware, Some(1 << 30));
         assert!(limits.writes == 1 << 30 && limits.logs_total < 1 << 30, "{limits:?}");
-        let limits = fit(&mut define("flush --seconds 600").unwrap(), hardware, None);
+        let limits = fit(&mut define("hotcold --seconds 600").unwrap(), hardware, None);
         assert_eq!(limits.writes, hardware.space);
+        // The steps of `flush` have retention, so they may write more than the space.
+        let limits = fit(&mut define("flush --seconds 600").unwrap(), hardware, None);
+        assert!(limits.trial_bytes < hardware.space, "{limits:?}");
         // A small and fast drive is written many times over.
         let limits =
             fit(&mut define("quick").unwrap(), Hardware { space: 8 << 30, ..hardware }, None);

@@ -65,6 +65,7 @@ pub struct TestbedConfig {
     pub shared_dirs: usize,
     pub threads: ThreadArgs,
     pub limits: RunLimits,
+    pub avoids_page_reports: bool,
 }
 
 /// A trial can be disturbed by other programs' CPU use and writes, and by host stalls.
@@ -75,12 +76,22 @@ struct Noise {
     stops: Vec<StallSpan>,
 }
 
+/// How often a trial is repeated because of free page reporting.
+const REPEATS_MAX: usize = 3;
+
+/// True if free page reporting may have decided the p99. It follows the memory that earlier trials
+/// have freed, and each report stalls the disk for some tens of milliseconds.
+fn has_page_reports(row: &TrialRow) -> bool {
+    row.page_reports as f64 >= (row.seconds / 2.0).max(2.0)
+}
+
 pub struct Testbed {
     pub device: TestDevice,
     pub topology: Topology,
     threads: ThreadArgs,
     write_limit: WriteLimit,
     pub limits: RunLimits,
+    avoids_page_reports: bool,
     /// The space that the run could use at its start.
     pub space: u64,
     pub env: Env,
@@ -116,6 +127,7 @@ impl Testbed {
         Ok(Self {
             write_limit: WriteLimit::new(settings.limits.writes, &device),
             limits: settings.limits,
+            avoids_page_reports: settings.avoids_page_reports,
             space: usable_space(dirs),
             device,
             topology,
@@ -227,6 +239,21 @@ impl Testbed {
 
     /// Runs one trial of a case. If the trial fails, the row holds the reason.
     pub fn run_trial(&mut self, case: &Case, block: u32, span: &TrialSpan) -> TrialRow {
+        // A reader at a lag would find its records cached in a second attempt.
+        let has_lag = matches!(&case.workload, Workload::Endtoend(it) if it.lag.is_some());
+        let may_repeat = self.avoids_page_reports && case.workload.rate().is_some() && !has_lag;
+        let mut row = self.attempt(case, block, span);
+        for _ in 0..REPEATS_MAX {
+            if !may_repeat || !row.is_valid() || !has_page_reports(&row) || sys::stopped() {
+                break;
+            }
+            row = self.attempt(case, block, span);
+            row.flags.push("repeated, because free page reporting had stalled the disk".into());
+        }
+        row
+    }
+
+    fn attempt(&mut self, case: &Case, block: u32, span: &TrialSpan) -> TrialRow {
         let (fitted, placement) = self.fitted(case);
         self.close_other_rates(&fitted);
         let began = humantime::format_rfc3339_millis(SystemTime::now()).to_string();

@@ -84,12 +84,14 @@ impl RunIdentity {
 }
 
 /// Creates the directory, or returns the trials of an interrupted run in it, so that this run
-/// resumes. Trials of other cases than `cases` are refused, unless trials decide the cases
-/// (`None`).
+/// resumes. With `is_fixed`, trials of other cases than `cases` are refused. Otherwise trials
+/// decide the cases, so only a run that has left no identity is judged by the name of its first
+/// one.
 pub fn create_or_resume(
     dir: &Path,
     run: &RunIdentity,
-    cases: Option<Vec<&Case>>,
+    cases: Vec<&Case>,
+    is_fixed: bool,
 ) -> Result<Vec<Trial>, String> {
     let (path, identity) = (dir.join(ROWS), dir.join(IDENTITY));
     let earlier = fs::read(&identity).ok().filter(|_| !is_result(dir));
@@ -104,10 +106,12 @@ pub fn create_or_resume(
     if trials.is_empty() && earlier.is_none() {
         create(dir)?;
     }
-    let is_other = |case: &&Case| {
-        case.name != SIZING && cases.as_ref().is_some_and(|cases| !cases.contains(case))
+    let mut own = trials.iter().map(|trial| &trial.case).filter(|case| case.name != SIZING);
+    let other = if is_fixed {
+        own.find(|case| !cases.contains(case))
+    } else {
+        own.next().filter(|first| earlier.is_none() && cases.iter().all(|it| it.name != first.name))
     };
-    let other = trials.iter().map(|trial| &trial.case).find(is_other);
     let other = other.map(|case| format!("another experiment ('{}')", case.name));
     let difference = earlier.and_then(|earlier| run.difference(&earlier)).or(other);
     if let Some(what) = difference.filter(|_| !trials.is_empty()) {

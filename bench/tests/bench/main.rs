@@ -17,6 +17,7 @@ mod remote;
 mod security;
 mod shapes;
 mod smoke;
+mod soak_verdicts;
 mod transactions;
 mod usage;
 #[path = "../../../tests/support/wait.rs"]

@@ -367,15 +367,26 @@ impl RowLabel {
     }
 }
 
+impl RawMetrics {
+    fn why_invalid(&self) -> Option<String> {
+        let nothing = (self.bytes == 0).then(|| "nothing was transferred".to_string());
+        self.invalid_reason.clone().or(nothing)
+    }
+
+    fn per_byte(&self, bytes: u64) -> Option<f64> {
+        (self.bytes > 0).then(|| bytes as f64 / self.bytes as f64)
+    }
+}
+
 impl TrialRow {
     pub fn new(label: RowLabel, measured: RawMetrics, idle: &IdleBaseline) -> Self {
         let seconds = measured.accepted.wall.as_secs_f64();
         let whole = measured.drained.unwrap_or(measured.accepted);
         let shares = shares(&measured, seconds);
-        let written = whole.disk.map(|disk| disk.written_bytes);
-        let series = measured.series.as_ref();
+        let (series, written) = (measured.series.as_ref(), whole.disk.map(|it| it.written_bytes));
         let slices = series.map_or(Vec::new(), |series| slices(series, &measured.samples));
         let rate = |seconds| Throughput::of(measured.bytes, measured.records, seconds);
+        let paid = |all| sustained_seconds(measured.bytes, &measured.accepted, &all);
         let mut row = Self {
             name: label.name,
             arm: label.arm,
@@ -392,8 +403,7 @@ impl TrialRow {
             placement: measured.placement.clone(),
             accepted: rate(seconds),
             drained: measured.drained.map(|window| rate(window.wall.as_secs_f64())),
-            sustained: (measured.drained)
-                .map(|window| rate(sustained_seconds(measured.bytes, &measured.accepted, &window))),
+            sustained: measured.drained.map(paid).map(rate),
             drain_seconds: measured.drained.map(|window| window.wall.as_secs_f64() - seconds),
             latency: measured.latencies.summary(),
             ceiling: None,
@@ -403,8 +413,7 @@ impl TrialRow {
             device_written: written,
             device_read: whole.disk.map(|disk| disk.read_bytes),
             device_flushes: whole.disk.map(|disk| disk.flushes),
-            write_amplification: (written.filter(|_| measured.bytes > 0))
-                .map(|written| written as f64 / measured.bytes as f64),
+            write_amplification: written.and_then(|written| measured.per_byte(written)),
             exposure: label.exposure,
             file_extents: measured.extents,
             served: measured.served,
@@ -435,11 +444,9 @@ impl TrialRow {
             histogram: series.map(|_| measured.latencies.clone()),
             timeline: measured.timeline.clone(),
             flags: measured.flags.clone(),
-            invalid: Vec::new(),
+            invalid: measured.why_invalid().into_iter().collect(),
         };
         row.label_memory(&measured);
-        let nothing = (row.bytes == 0).then(|| "nothing was transferred".to_string());
-        row.invalid.extend(measured.invalid_reason.or(nothing));
         row
     }
 

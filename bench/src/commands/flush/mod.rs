@@ -15,6 +15,7 @@ mod steps;
 mod table;
 #[cfg(test)]
 mod tests;
+mod trials;
 
 use std::cell::OnceCell;
 use std::process::ExitCode;
@@ -39,7 +40,7 @@ use advice::{Advice, advise};
 use cases::PolicyLoad;
 use policy::Policy;
 use results::FlushResults;
-use steps::Steps;
+use trials::{RowTrials, Steps};
 
 const LIMITS_NOT_MET: u8 = 3;
 const BUDGET_S: f64 = 300.0;
@@ -125,6 +126,7 @@ pub(super) fn define(flags: &FlushArgs) -> Result<Experiment, String> {
         schedule: schedule(&flags.time.or_budget(BUDGET_S), &flags.common),
         rate: Some(flags.rate),
         shows_stalls: true,
+        avoids_page_reports: true,
         is_stepped: true,
         pays_write_back: true,
         ..Experiment::default()
@@ -133,7 +135,7 @@ pub(super) fn define(flags: &FlushArgs) -> Result<Experiment, String> {
 
 /// The cases that the advice rests on: each policy at the user's rate.
 fn measured_plan(flags: &FlushArgs, steps: &Steps) -> TrialPlan {
-    let planned = |(policy, own): (&Policy, &steps::RowTrials)| {
+    let planned = |(policy, own): (&Policy, &RowTrials)| {
         let tried = own.steps.iter().find(|it| it.case.workload.rate() == Some(flags.rate));
         let untried = || PolicyLoad::new(flags, policy).at(Some(flags.rate));
         let case = tried.map_or_else(untried, |trial| trial.case.clone());

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::FlushArgs;
 use super::cases::{self, DRIVE_ALONE};
 use super::policy::Policy;
-use super::steps::{RowTrials, Steps};
+use super::trials::{RowTrials, Steps};
 use crate::metrics::histogram::Latencies;
 use crate::metrics::row::{Bottleneck, TrialRow};
 use crate::metrics::write_path::WritePathCounts;

@@ -3,7 +3,7 @@
 
 use super::advice::{Advice, ranking};
 use super::results::{FlushResults, MachineLimit, PolicyResult, RateResult};
-use super::steps::Steps;
+use super::trials::Steps;
 use super::{FlushArgs, cases};
 use crate::report::Sentence;
 use crate::server::target::Loss;
@@ -153,7 +153,9 @@ fn refusal(flags: &FlushArgs, results: &FlushResults, nearest: &PolicyResult) ->
 fn ranks(results: &FlushResults) -> Option<Sentence> {
     let ranked = ranking(results).into_iter().filter(|it| it.is_safe && it.steps.keeps_up);
     let labels: Vec<String> = ranked.map(|it| it.policy.label()).collect();
-    (labels.len() > 1).then(|| Sentence::new("Ranking", format!("{}.", labels.join(", "))))
+    let lead =
+        format!("Ranking by {}", if results.machine_limit.is_some() { "p50" } else { "p99" });
+    (labels.len() > 1).then(|| Sentence::new(lead, format!("{}.", labels.join(", "))))
 }
 
 /// Lists the changes that the results support, or else one to try.

@@ -13,6 +13,7 @@ use super::advice::{advise, next_to_hold};
 use super::cases::{self, PolicyLoad};
 use super::policy::Policy;
 use super::results::FlushResults;
+use super::trials::{RowTrials, Steps};
 use super::{BUDGET_S, FlushArgs};
 use crate::commands::sizing::Hardware;
 use crate::harness::testbed::TrialSpan;
@@ -44,32 +45,6 @@ const WINDOW_MAX: f64 = 65_536.0;
 const SLOWED_DOWN: f64 = 0.5;
 /// With a budget of at least this many seconds, or with `--rounds`, restarts are measured too.
 const LONG_S: f64 = 150.0;
-
-/// The trials of one policy, or of the drive alone. They include the invalid ones.
-#[derive(Clone, Debug, Default)]
-pub struct RowTrials {
-    /// The open loops of all rounds.
-    pub steps: Vec<Trial>,
-    /// The closed loops of all rounds.
-    pub peaks: Vec<Trial>,
-    pub hold: Option<Trial>,
-    pub peak_hold: Option<Trial>,
-    /// The loads of `--also`, each with its flags.
-    pub also: Vec<(String, Trial)>,
-}
-
-#[derive(Clone, Debug, Default)]
-pub struct Steps {
-    pub rates: Vec<f64>,
-    pub step_s: f64,
-    /// In the order of [`cases::policies`].
-    pub policies: Vec<RowTrials>,
-    pub drive: RowTrials,
-    /// The bytes of the drives, if they are known.
-    pub capacity: Option<u64>,
-    /// True if the drive slowed down for good, so that the trials before that were dropped.
-    pub began_again: bool,
-}
 
 /// The seconds that a run has, unless its rounds decide them.
 fn budget_s(flags: &FlushArgs) -> Option<f64> {

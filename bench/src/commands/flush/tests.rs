@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::Parser;
 
 use super::advice::next_to_hold;
-use super::steps::RowTrials;
+use super::trials::RowTrials;
 use super::*;
 use crate::harness::workload::Case;
 use crate::machine::meter::{IdleBaseline, MachineUsage};
@@ -179,7 +179,7 @@ fn no_policy_is_advised_if_none_meets_the_limits() {
         "lower the rate to 5,000 records/s",
         "accept a p99 above 31 ms",
         "accept --max-loss bounded, with 'interval:10ms'",
-        "Ranking: group (fdatasync), group (journal), dsync.",
+        "Ranking by p99: group (fdatasync), group (journal), dsync.",
     ]);
     assert!(!text.to_lowercase().contains("use ") && run.advised().is_none(), "{text}");
 }
@@ -190,7 +190,7 @@ fn a_machine_that_cannot_keep_the_limit_is_named_and_the_policies_are_still_rank
     run.step(JOURNAL, RATE, 16.0);
     run.step(DSYNC, RATE, 14.0);
     run.alone(12.0);
-    let ranked = ["on this machine", "Ranking: group (journal), dsync", "To use it"];
+    let ranked = ["on this machine", "Ranking by p50: group (journal), dsync", "To use it"];
     run.assert_says(&[&ranked[..], &["The drive alone has 12 ms"]].concat());
     run.steps.drive.steps.clear();
     assert!(!run.text().contains("this machine"));
@@ -258,6 +258,7 @@ fn the_loss_is_the_measured_one_and_not_the_setting() {
 #[test]
 fn a_full_answer_has_every_rate_and_fits_a_screen() {
     let mut run = Run::new(&[]);
+    run.steps.rates.insert(0, 5_000.0);
     for policy in JOURNAL..=OS {
         run.peak(policy, 1_230_000.0);
         for rate in run.steps.rates.clone() {

@@ -3,7 +3,7 @@
 
 use serde::Serialize;
 
-use crate::commands::sizing::{Hardware, LOGS_SHARE};
+use crate::commands::sizing::{Hardware, LOGS_SHARE_ALONE};
 use crate::harness::testbed::TrialSpan;
 use crate::harness::workload::{Case, EndToEndWorkload, LAGS, Workload};
 use crate::report::data::{DataTable, Estimate, Quantity, Subject, THROUGHPUT};
@@ -28,8 +28,9 @@ pub const PRODUCER_P99: Quantity = Quantity { metric: "producer's p99", unit: "m
 /// The bytes of the log. Returns `None` if the space or the time does not suffice for it.
 pub fn log_bytes(hardware: Hardware, readers: u32, partitions: u32, budget_s: f64) -> Option<u64> {
     let bytes = (2.0 * hardware.memory as f64 * BEYOND_MEMORY) as u64;
-    let others = 2 * hardware.cold_log(readers) + hardware.hot_log(readers);
-    let fits = bytes.saturating_add(others) as f64 <= hardware.space as f64 * LOGS_SHARE;
+    // The other logs are that of `dontcache`, the backlog and the hot one.
+    let others = hardware.cold_log(readers) / 2 * 3 + hardware.hot_log(readers);
+    let fits = bytes.saturating_add(others) as f64 <= hardware.space as f64 * LOGS_SHARE_ALONE;
     let seconds = bytes as f64 / hardware.fill_rate(readers.min(partitions)) as f64;
     (fits && seconds <= budget_s * FILL_SHARE).then_some(bytes >> 20 << 20)
 }

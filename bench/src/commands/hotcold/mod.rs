@@ -45,8 +45,9 @@ const ROWS: [(&str, &str, Option<&str>); 9] = [
     ("behind, hot", "LIVE BEHIND", None),
     ("behind, cold", "LIVE BEHIND --cold", None),
 ];
-/// Number of trials for the cold reader's pace, and for a row that is in no open comparison.
-const TRIALS_MIN: u32 = 3;
+/// The trials for the cold reader's pace, and for a row that is in no open comparison.
+const PACE_TRIALS: u32 = 3;
+const TRIALS_MIN: u32 = 6;
 const BUDGET_S: f64 = 300.0;
 const TRIAL_S: f64 = 2.0;
 /// The default backlog with `--remote`. It is uploaded, so it does not grow with the drive's speed.
@@ -123,6 +124,7 @@ impl Rows {
         let cold = self.log.unwrap_or(hardware.cold_log(readers));
         let most = if self.bucket.is_some() { REMOTE_BACKLOG_BYTES } else { hardware.memory };
         let read = pace.map_or(cold, |pace| cold.min((pace / 4 * 5) >> 20 << 20));
+        let read = if self.large_log(hardware).is_some() { read.min(cold / 2) } else { read };
         let behind = self.log.map_or(most.min(read), |log| log / 2).max(1 << 20);
         let log =
             |usual| self.log.map_or(format!("--timed --log {usual}"), |it| format!("--log {it}"));
@@ -189,7 +191,7 @@ impl Rows {
                 search.hold(&case, SEARCH_BLOCK, &self.span).filter(|it| it.row.is_valid())?.row;
             Some((row.beside_bytes? as f64 / row.seconds) as u64)
         };
-        let pace = (0..TRIALS_MIN).filter_map(pace_in).max();
+        let pace = (0..PACE_TRIALS).filter_map(pace_in).max();
         *plan = self.plan(hardware, pace.filter(|pace| *pace > 0));
     }
 
@@ -239,6 +241,7 @@ pub(super) fn define(set: &ExperimentArgs, rows: &Rows) -> Experiment {
         search: Some(Box::new(move |search, plan, hardware| paced.search(search, plan, hardware))),
         schedule: schedule(&set.time.or_budget(BUDGET_S), &set.common),
         shows_stalls: true,
+        avoids_page_reports: true,
         ..Experiment::default()
     }
 }

@@ -267,7 +267,7 @@ impl<'a> HotColdResults<'a> {
     fn unknown_reach(&self) -> Option<Sentence> {
         let gb = available_bytes().filter(|_| self.lags.is_empty())? as f64 / 1e9;
         let text = format!(
-            "that needs the time and the space for a log beyond the {} GB of available memory, \
+            "that needs the --budget and the space for a log beyond the {} GB of available memory, \
              which can hold up to {}.",
             rounded(gb),
             self.as_time(gb)
