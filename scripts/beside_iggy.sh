@@ -8,6 +8,7 @@
 # DIR has the programs iggy-server and iggy-bench. RINGLOG_BENCH names ringlog-bench, unless that is
 # on the PATH. SCRATCH is a folder on the disk to measure (default: the current one).
 set -euo pipefail
+[ -n "${IN_RENO_NAMESPACE:-}" ] || exec "$(dirname "$0")/with_reno.sh" "$0" "$@"
 fail() { echo "$*" >&2; exit 1; }
 iggy=$(realpath "${IGGY:?name the folder with iggy-server and iggy-bench}")
 for program in iggy-server iggy-bench; do

@@ -15,6 +15,7 @@ cargo build --release --workspace
 bench=$PWD/target/release/ringlog-bench
 mkdir -p "$dir"
 kafka_jars "$PWD/target/kafka"
+[ -n "${IN_RENO_NAMESPACE:-}" ] || exec scripts/with_reno.sh scripts/run_peers.sh "$dir" "$@"
 work=$(mktemp -d "$dir/peers.XXXXXX")
 broker=''
 finish() {

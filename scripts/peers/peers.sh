@@ -254,6 +254,8 @@ if [[ $system == ringlog || $partitions == tailing ]]; then
 fi
 prepare
 [ "$system" != rabbitmq ] || prepare_rabbitmq
+# The downloads are done, and the rest needs only loopback.
+[ -n "${IN_RENO_NAMESPACE:-}" ] || exec "$here/../with_reno.sh" "$here/peers.sh" "$@"
 
 work=$(mktemp -d "$cache/run.XXXXXX")
 trap finish EXIT
@@ -281,6 +283,7 @@ case $system in
 esac
 
 label="$system version=$(version) durable=$(durable)"
+label+=" congestion=$(cat /proc/sys/net/ipv4/tcp_congestion_control)"
 # The load runs in the background, so that a signal ends the script at once.
 if [ "$partitions" = tailing ]; then
   "$here/tailing.py" "$label" "$ringlog-bench" --kafka "127.0.0.1:$port" --pid "${pids[0]}" \

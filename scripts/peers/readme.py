@@ -141,6 +141,8 @@ def method(trials: list[Trial]) -> list[str]:
         "columns, by an amount that has not been measured. It should hardly affect the append "
         "columns, because there a Java client sends the records to every system."
     )
+    if all(trial.congestion == "reno" for trial in trials):
+        congestion = "Each trial ran in a network namespace whose TCP congestion control is `reno`."
     machine = (
         f"A trial has {setup.warm_up_s} s of warm-up and measures {setup.measure_s} s. Client and "
         f"server share {setup.cores} cores, so the client's CPU time can limit the peak. Linux "

@@ -56,6 +56,8 @@ class Trial:
     durable: bool
     date: str
     setup: Setup
+    # The default TCP congestion control; empty if it was not recorded.
+    congestion: str = ""
 
     @staticmethod
     def parse(line: str, round: int, case: Case, setup: Setup) -> "Trial":
@@ -71,6 +73,7 @@ class Trial:
             durable=fields["durable"] == "yes",
             date=date.today().isoformat(),
             setup=setup,
+            congestion=fields["congestion"],
         )
 
 
