@@ -18,6 +18,8 @@ BENCH = os.environ.get("RINGLOG_BENCH", "target/release/ringlog-bench")
 TOLERANCE = 0.15
 # The bytes of a batch with one record of 1 KiB.
 BATCH_BYTES = 1094
+# The memory of the benchmark and its servers, which the page cache cannot have.
+PROCESS_BYTES = 64 << 20
 
 SLOW_SYNC = Drive(write_mb_per_s=30, sync_ms=10)
 LOW_BANDWIDTH = Drive(write_mb_per_s=30)
@@ -78,15 +80,33 @@ def compare(result: Any, row: str, metric: str, truth: float, is_bound: bool = F
     judge(f"{row}, {metric}: {value:,.1f}, and the truth is {bound}{truth:,.1f}", holds)
 
 
+def share_of_syncs(result: Any, case: str, drive: Drive) -> float:
+    """The share of a policy's closed loops that the drive spent on syncs, by the kernel's count."""
+    own = [it for it in result["rows"] if it["case"]["name"] == case and not it["case"].get("rate")]
+    rows = [it["row"] for it in own if it["case"]["work"] == "produce"]
+    seconds: float = sum(row["seconds"] + (row["drain_seconds"] or 0) for row in rows)
+    flushes: int = sum(row["device_flushes"] for row in rows)
+    return flushes * drive.sync_ms / 1e3 / seconds
+
+
+def check_journal() -> None:
+    """Small appends to many partitions go to the journal first, so each byte is written twice."""
+    with mounted(LOW_BANDWIDTH) as directory:
+        load = ["--rate", "2000", "--p99", "2s", "--partitions", "200", "--budget", "60s"]
+        result = bench(directory, "flush", *load, "--arm=journal=--flush group")
+        compare(result, "journal", "max rec/s", LOW_BANDWIDTH.write_mb_per_s * 5e5 / BATCH_BYTES)
+
+
 def check_flush(drive: Drive) -> None:
     """Checks each policy's peak, and then the highest advised rate by a soak."""
     with mounted(drive) as directory:
         load = ["--rate", "2000", "--p99", "500ms"]
         result = bench(directory, "flush", *load, "--budget", "140s")
         once = drive.write_mb_per_s * 1e6 / BATCH_BYTES
-        for row in ("group (fdatasync)", "interval:10ms", "os"):
-            compare(result, row, "max rec/s", once)
-        compare(result, "group (journal)", "max rec/s", once / 2)
+        # The large writes of one partition bypass the journal, so each byte is written once.
+        for row in ("group (fdatasync)", "group (journal)", "interval:10ms", "os"):
+            case = row.removesuffix(" (fdatasync)")
+            compare(result, row, "max rec/s", once * (1 - share_of_syncs(result, case, drive)))
         compare(result, "dsync", "max rec/s", once, is_bound=True)
         if drive.sync_ms:
             compare(result, "each", "max rec/s", 1e3 / drive.sync_ms)
@@ -144,13 +164,14 @@ def check_hotcold() -> None:
     with mounted(drive) as directory, memory_limit(limit) as prefix:
         result = bench(directory, "hotcold", "--budget", "120s", prefix=prefix)
         compare(result, "cold", "throughput", drive.read_mb_per_s)
-        compare(result, "hot", "largest lag", limit / 1e9)
+        compare(result, "hot", "largest lag", (limit - PROCESS_BYTES) / 1e9)
 
 
 CHECKS: dict[str, Callable[[], None]] = {
     "slow-sync": lambda: check_flush(SLOW_SYNC),
     "low-bandwidth": lambda: check_flush(LOW_BANDWIDTH),
     "small-cache": lambda: check_flush(SMALL_CACHE),
+    "journal": check_journal,
     "soak": check_soak,
     "quick": check_quick,
     "hotcold": check_hotcold,

@@ -5,6 +5,7 @@ use super::RunResults;
 use crate::harness::testbed::Testbed;
 use crate::harness::workload::{Case, Workload};
 use crate::machine::placement::Placement;
+use crate::metrics::row::TrialRow;
 use crate::report::RunReport;
 use crate::report::data::Estimate;
 use crate::sys;
@@ -23,11 +24,15 @@ fn is_cut(trial: &Trial, trial_bytes: u64) -> bool {
     trial.case.workload.is_closed_append() && trial.row.bytes >= trial_bytes
 }
 
+pub fn is_too_short(row: &TrialRow, planned_s: f64) -> bool {
+    row.seconds < (planned_s / 10.0).min(MEANINGFUL_S)
+}
+
 /// Invalidates the trials of a question that had too few bytes to mean anything.
 pub fn refuse_short(trials: &mut [Trial], plan: &TrialPlan, trial_bytes: u64) {
     for trial in trials.iter_mut().filter(|it| is_cut(it, trial_bytes) && plan.cases.len() > 1) {
         let planned = plan.cases.iter().find(|planned| planned.case == trial.case);
-        if trial.row.seconds < planned.map_or(0.0, |it| it.span.seconds / 10.0).min(MEANINGFUL_S) {
+        if is_too_short(&trial.row, planned.map_or(0.0, |it| it.span.seconds)) {
             let bytes = size(trial_bytes);
             let why = format!("{LIMITS} leaves only {bytes} for a trial; allow more");
             trial.row.invalid.push(why);

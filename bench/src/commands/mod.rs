@@ -334,7 +334,7 @@ fn summary(run: &RunResults<'_>, testbed: &Testbed, output: CommandOutput) -> Ru
     let RunResults { experiment, trials, .. } = run;
     let CommandOutput { report, details, more, has_flat_rows, files } = output;
     let sentences = report.sentences.iter().chain(&report.notes);
-    let sentences = sentences.map(|it| format!("{}: {}", it.lead, it.text));
+    let sentences = sentences.map(crate::output::terminal::line);
     let mut names: Vec<String> = Vec::new();
     for planned in &experiment.plan.cases {
         if planned.case.workload.rate().is_some() && !names.contains(&planned.case.name) {

@@ -228,7 +228,7 @@ fn details(
     results: &FlushResults,
     advice: Advice<'_>,
 ) -> Value {
-    let text = report.sentences.iter().map(|it| format!("{}: {}", it.lead, it.text));
+    let text = report.sentences.iter().map(crate::output::terminal::line);
     let recommended = advice.recommended().map(|candidate| &candidate.policy);
     let nearest = advice.subject().filter(|_| recommended.is_none());
     json!({

@@ -52,7 +52,10 @@ pub fn notes(flags: &FlushArgs, results: &FlushResults, steps: &Steps) -> Vec<Se
         (!parts.is_empty()).then(|| Sentence::new(lead, format!("{}.", parts.join(", "))))
     };
     let again = Sentence::new("All of this was measured after the drive had slowed down", "");
-    flags.also.iter().filter_map(of_load).chain(steps.began_again.then_some(again)).collect()
+    let cut = Sentence::new("Some peaks and rates are missing", "raise --max-write for them.");
+    let conditions =
+        steps.began_again.then_some(again).into_iter().chain(steps.is_cut.then_some(cut));
+    flags.also.iter().filter_map(of_load).chain(conditions).collect()
 }
 
 /// The user's load: "10,000 records/s over 200 partitions".

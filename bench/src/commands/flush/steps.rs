@@ -15,6 +15,7 @@ use super::policy::Policy;
 use super::results::FlushResults;
 use super::trials::{RowTrials, Steps};
 use super::{BUDGET_S, FlushArgs};
+use crate::commands::conditions::is_too_short;
 use crate::commands::sizing::Hardware;
 use crate::harness::testbed::TrialSpan;
 use crate::harness::workload::Case;
@@ -43,6 +44,10 @@ const IN_FLIGHT_S: f64 = 0.3;
 const WINDOW_MAX: f64 = 65_536.0;
 /// If the drive falls below this share of its speed, as when its cache is full, all begins again.
 const SLOWED_DOWN: f64 = 0.5;
+/// A trial beyond the user's rate may take one part of the remaining write limit, of so many for
+/// each policy. The last trial may take a larger part.
+const LIMIT_PARTS: u64 = 12;
+const LAST_LIMIT_PARTS: u64 = 3;
 /// With a budget of at least this many seconds, or with `--rounds`, restarts are measured too.
 const LONG_S: f64 = 150.0;
 
@@ -164,15 +169,16 @@ impl StepRunner<'_, '_> {
         let (flags, load, step_s) = (self.flags, self.loads[index], self.steps.step_s);
         let peak = self.closed_loop(index, step_s);
         let rate_max = peak.as_ref().map_or(0.0, |it| it.row.sustained().records_per_s);
+        let peak = self.unless_cut(peak, step_s);
         self.steps.policies[index].peaks.extend(peak);
         for rate in self.steps.rates.clone() {
-            if rate <= rate_max || rate == flags.rate {
-                let step = self.step(&load.at(Some(rate)), step_s);
+            if rate <= rate_max && self.affords(rate) || rate == flags.rate {
+                let step = self.step(&load.at(Some(rate)), step_s, u64::MAX);
                 self.steps.policies[index].steps.extend(step);
             }
         }
         for more in &flags.also {
-            let step = load.also(more).ok().and_then(|case| self.step(&case, step_s));
+            let step = load.also(more).ok().and_then(|case| self.step(&case, step_s, u64::MAX));
             self.steps.policies[index].also.extend(step.map(|trial| (more.clone(), trial)));
         }
         let is_long = flags.time.budget.map_or(flags.time.rounds.is_some(), |it| it >= LONG_S);
@@ -186,9 +192,11 @@ impl StepRunner<'_, '_> {
     fn rise_alone(&mut self) {
         let bytes_per_s = self.steps.drive.peaks.last().map_or(0.0, |it| it.row.rate());
         let rate_max = bytes_per_s / self.flags.records.sizes().mean().max(1.0);
-        for rate in self.steps.rates.clone().into_iter().filter(|rate| *rate <= rate_max) {
-            let step = self.alone(&cases::drive_at(self.flags, rate), self.steps.step_s);
-            self.steps.drive.steps.extend(step);
+        for rate in self.steps.rates.clone() {
+            if rate <= rate_max && (self.affords(rate) || rate == self.flags.rate) {
+                let step = self.alone(&cases::drive_at(self.flags, rate), self.steps.step_s);
+                self.steps.drive.steps.extend(step);
+            }
         }
     }
 
@@ -200,37 +208,62 @@ impl StepRunner<'_, '_> {
         let of_budget = |budget_s: f64| [HOLD_SHARE, PEAK_HOLD_SHARE].map(|share| budget_s * share);
         let [hold_s, peak_s] = budget_s(flags).map_or(in_steps, of_budget).map(|it| it.max(step_s));
         while let Some(index) = next_to_hold(&FlushResults::new(flags, &self.steps)) {
-            let Some(hold) = self.step(&self.loads[index].at(Some(flags.rate)), hold_s) else {
-                return;
-            };
+            let case = self.loads[index].at(Some(flags.rate));
+            let Some(hold) = self.step(&case, hold_s, u64::MAX) else { return };
             self.steps.policies[index].hold = Some(hold);
         }
         let subject = advise(&FlushResults::new(flags, &self.steps)).subject().map(|it| it.index);
         if let Some(index) = subject {
-            self.steps.policies[index].peak_hold = self.closed_loop(index, peak_s);
+            let bytes_max = self.trials.testbed().bytes_left() / LAST_LIMIT_PARTS;
+            let peak = self.step(&self.loads[index].at(None), peak_s, bytes_max);
+            self.steps.policies[index].peak_hold = self.unless_cut(peak, peak_s);
         }
     }
 
     fn closed_loop(&mut self, index: usize, seconds: f64) -> Option<Trial> {
-        self.step(&self.loads[index].at(None), seconds)
+        let bytes_max = self.share_of_limit();
+        self.step(&self.loads[index].at(None), seconds, bytes_max)
+    }
+
+    /// The bytes that leave enough of `--max-write` for the trials at the user's rate.
+    fn share_of_limit(&mut self) -> u64 {
+        let (testbed, parts) = (self.trials.testbed(), LIMIT_PARTS * (self.loads.len() as u64 + 1));
+        if testbed.limits.is_ample { u64::MAX } else { testbed.bytes_left() / parts }
+    }
+
+    fn affords(&mut self, rate: f64) -> bool {
+        let bytes = rate * self.flags.records.sizes().mean() * self.steps.step_s;
+        let fits = bytes <= self.share_of_limit() as f64;
+        self.steps.is_cut |= !fits;
+        fits
+    }
+
+    /// Drops a peak that the write limit has made too short to mean anything.
+    fn unless_cut(&mut self, peak: Option<Trial>, seconds: f64) -> Option<Trial> {
+        let is_cut = |it: &Trial| it.row.is_valid() && is_too_short(&it.row, seconds);
+        let is_cut = peak.as_ref().is_some_and(is_cut) && !self.trials.testbed().limits.is_ample;
+        self.steps.is_cut |= is_cut;
+        peak.filter(|_| !is_cut)
     }
 
     /// A step ends early once it has more bytes than the drive could write in about its time, so
     /// that the page cache cannot take the work of minutes.
-    fn step(&mut self, case: &Case, seconds: f64) -> Option<Trial> {
+    fn step(&mut self, case: &Case, seconds: f64, bytes_max: u64) -> Option<Trial> {
         let span = self.flags.limits.span(seconds);
         let speeds = self.steps.drive.peaks.last().map(|it| it.row.rate()).filter(|it| *it > 0.0);
         let speed = speeds.unwrap_or(self.hardware.write_rate as f64);
         let slack = if case.workload.rate().is_some() { 2.0 } else { 1.2 };
-        let bytes_max = (speed * slack * (seconds + span.warm_up)) as u64;
-        let bytes_max = if bytes_max > 0 && !self.hardware.is_smoke { bytes_max } else { u64::MAX };
+        let writable = (speed * slack * (seconds + span.warm_up)) as u64;
+        let is_known = writable > 0 && !self.hardware.is_smoke;
+        let bytes_max = if is_known { writable.min(bytes_max) } else { bytes_max };
         self.trials.hold(case, self.block, &TrialSpan { bytes_max, ..span })
     }
 
     /// Measures the drive alone. A drive that refuses that does not fail the run.
     fn alone(&mut self, case: &Case, seconds: f64) -> Option<Trial> {
         // The loops' files are as large as this, and are written first.
-        let bytes_max = ((2.0 * self.hardware.write_rate as f64 * seconds) as u64).max(8 << 20);
+        let bytes_max = (2.0 * self.hardware.write_rate as f64 * seconds) as u64;
+        let bytes_max = bytes_max.min(self.share_of_limit()).max(8 << 20);
         let span = TrialSpan { bytes_max, ..self.flags.limits.span(seconds) };
         let trial = self.trials.hold(case, self.block, &span);
         self.trials.testbed().excuse(case);

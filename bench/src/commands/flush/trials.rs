@@ -26,4 +26,6 @@ pub struct Steps {
     pub capacity: Option<u64>,
     /// True if the drive slowed down for good, so that the trials before that were dropped.
     pub began_again: bool,
+    /// True if the write limit has left no room for some peaks or rates.
+    pub is_cut: bool,
 }

@@ -28,8 +28,8 @@ pub const PRODUCER_P99: Quantity = Quantity { metric: "producer's p99", unit: "m
 /// The bytes of the log. Returns `None` if the space or the time does not suffice for it.
 pub fn log_bytes(hardware: Hardware, readers: u32, partitions: u32, budget_s: f64) -> Option<u64> {
     let bytes = (2.0 * hardware.memory as f64 * BEYOND_MEMORY) as u64;
-    // The other logs are that of `dontcache`, the backlog and the hot one.
-    let others = hardware.cold_log(readers) / 2 * 3 + hardware.hot_log(readers);
+    // The other logs are the hot one, and half a cold one each for `dontcache` and the backlog.
+    let others = hardware.cold_log(readers) + hardware.hot_log(readers);
     let fits = bytes.saturating_add(others) as f64 <= hardware.space as f64 * LOGS_SHARE_ALONE;
     let seconds = bytes as f64 / hardware.fill_rate(readers.min(partitions)) as f64;
     (fits && seconds <= budget_s * FILL_SHARE).then_some(bytes >> 20 << 20)
@@ -74,13 +74,13 @@ pub fn results(trials: &[Trial]) -> Vec<LagResult> {
     trials.iter().filter_map(result).collect()
 }
 
-/// The lag in 10^9 bytes up to which a consumer stays hot. Its range is from the last hot reader to
-/// the first other one, whose bytes from the disk tell where the page cache ends.
+/// The lag in 10^9 bytes up to which a consumer stays hot. It lies between the last hot reader and
+/// the first other one. That one's share from the disk tells no more, because a cold reader
+/// displaces the oldest cached records, which are those just ahead of it.
 pub fn hot_until(all: &[LagResult]) -> Option<Estimate> {
     let at = all.iter().position(|it| it.share_from_disk >= HOT_SHARE)?;
-    let (low, first) = (at.checked_sub(1).map_or(0.0, |at| all[at].lag_gb), all[at]);
-    let value = (first.lag_gb - first.read_gb * first.share_from_disk).max(low);
-    Some(Estimate { value, low, high: first.lag_gb })
+    let (low, high) = (at.checked_sub(1).map_or(0.0, |at| all[at].lag_gb), all[at].lag_gb);
+    Some(Estimate { value: (low + high) / 2.0, low, high })
 }
 
 pub fn add_to(data: &mut DataTable, all: &[LagResult]) {

@@ -121,10 +121,11 @@ impl Rows {
     /// live consumer is held to it, and a backlog takes more than a second at it.
     fn cases(&self, hardware: Hardware, pace: Option<u64>) -> Vec<Case> {
         let Self { readers, partitions, .. } = *self;
-        let cold = self.log.unwrap_or(hardware.cold_log(readers));
+        let large = self.large_log(hardware);
+        let cold =
+            self.log.unwrap_or(hardware.cold_log(readers) / if large.is_some() { 2 } else { 1 });
         let most = if self.bucket.is_some() { REMOTE_BACKLOG_BYTES } else { hardware.memory };
         let read = pace.map_or(cold, |pace| cold.min((pace / 4 * 5) >> 20 << 20));
-        let read = if self.large_log(hardware).is_some() { read.min(cold / 2) } else { read };
         let behind = self.log.map_or(most.min(read), |log| log / 2).max(1 << 20);
         let log =
             |usual| self.log.map_or(format!("--timed --log {usual}"), |it| format!("--log {it}"));
@@ -134,7 +135,7 @@ impl Rows {
             ("FETCH", format!("fetch --connections {readers}")),
             ("LIVE", format!("endtoend {live}")),
             ("HOT", log(hardware.hot_log(readers))),
-            ("COLD", log(self.large_log(hardware).unwrap_or(cold))),
+            ("COLD", log(large.unwrap_or(cold))),
             ("ONCE", log(cold)),
             (
                 "BEHIND",
@@ -181,6 +182,9 @@ impl Rows {
             for case in ["cold, dontcache", "hot"].into_iter().filter_map(|name| plan.case(name)) {
                 search.hold(case, SEARCH_BLOCK, &self.span);
             }
+            // The kernel would keep their pages, which were read often. A failure only lowers the
+            // lag.
+            search.testbed().device.evict_pages().ok();
             lag::measure(search, &cold, &self.span);
         }
         // The hot reader is the control, so it must be as fast as the cold one. A disturbance can
