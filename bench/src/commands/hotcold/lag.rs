@@ -83,6 +83,12 @@ pub fn hot_until(all: &[LagResult]) -> Option<Estimate> {
     Some(Estimate { value: (low + high) / 2.0, low, high })
 }
 
+/// The MB/s of the readers that had nearly all their bytes from the disk.
+pub fn cold_speed(all: &[LagResult]) -> Option<Estimate> {
+    let cold = all.iter().filter(|it| it.share_from_disk > 1.0 - HOT_SHARE);
+    Estimate::median(cold.map(|it| it.mb_per_s))
+}
+
 pub fn add_to(data: &mut DataTable, all: &[LagResult]) {
     data.add(
         &Subject::new("hot", None),

@@ -113,6 +113,7 @@ impl<'a> HotColdResults<'a> {
         sentences.extend(missing(self.trials, self.cases()));
         let command = "ringlog serve --data-dir DIR --cold-reads dontcache";
         let advice = Sentence::new("'dontcache' was better than the default", command);
+        let reach = self.lagging_speed().or(self.unknown_reach()).filter(|_| !is_direct);
         let remote = self.rows.bucket.iter().flat_map(|_| self.remote());
         RunReport {
             asked: format!(
@@ -121,7 +122,7 @@ impl<'a> HotColdResults<'a> {
                 self.old_bytes("behind, cold")
             ),
             sentences,
-            notes: self.unknown_reach().filter(|_| !is_direct).into_iter().chain(remote).collect(),
+            notes: reach.into_iter().chain(remote).collect(),
             table: self.table(),
             next: self.is_dontcache_better().then_some(advice).into_iter().collect(),
             charts: self.charts(),
@@ -186,7 +187,9 @@ impl<'a> HotColdResults<'a> {
     fn shape(&self) -> String {
         let Rows { readers, partitions, .. } = *self.rows;
         let (readers, log) = (counted(readers as usize, "reader"), self.old_bytes(CACHED.fetch));
-        format!("{readers} of {log} in {}.", counted(partitions as usize, "partition"))
+        let own = Some(self.old_bytes(DONTCACHE.fetch)).filter(|own| *own != log);
+        let own = own.map_or(String::new(), |own| format!(", or of {own} with dontcache"));
+        format!("{readers} of {log} in {}{own}.", counted(partitions as usize, "partition"))
     }
 
     fn method(&self) -> Vec<String> {
@@ -266,6 +269,15 @@ impl<'a> HotColdResults<'a> {
         Some(Sentence::new(lead, format!("that is {}.", self.as_time(lag.value))))
     }
 
+    /// The first cold readers displace what producers have cached, which can be slower.
+    fn lagging_speed(&self) -> Option<Sentence> {
+        let speed = lag::cold_speed(&self.lags)?.text(rounded, "MB/s");
+        Some(Sentence::new(
+            format!("Beside the producers, the readers beyond that lag had {speed}"),
+            "",
+        ))
+    }
+
     fn unknown_reach(&self) -> Option<Sentence> {
         let gb = available_bytes().filter(|_| self.lags.is_empty())? as f64 / 1e9;
         let text = format!(
@@ -333,8 +345,10 @@ impl<'a> HotColdResults<'a> {
         Some(Sentence::new(lead, ""))
     }
 
-    /// Compares `dontcache` with the default. Returns `None` unless both have all their values.
+    /// Compares `dontcache` with the default. Returns `None` unless both have all their values,
+    /// from logs of the same size: a smaller one may fit into a cache below the kernel.
     fn settings(&self) -> Option<[Ratio; 2]> {
+        (self.old_bytes(DONTCACHE.fetch) == self.old_bytes(CACHED.fetch)).then_some(())?;
         Some([
             self.ratio(DONTCACHE.fetch, CACHED.fetch, Metric::Throughput)?,
             self.ratio(DONTCACHE.live, CACHED.live, Metric::P99)?,
