@@ -53,7 +53,8 @@ impl Painter<'_> {
             name: "latency".into(),
             title,
             note: format!(
-                "Measured latencies at {}. A line that enters the shaded corner breaks the limit.",
+                "Measured latencies at {}. A line that enters the shaded corner breaks the limit. \
+                 Only a policy that had the long run shows rare delays.",
                 load(self.flags)
             ),
             spoken: format!("p99: {}.", each_p99.join(", ")),

@@ -132,6 +132,9 @@ fn refusal(flags: &FlushArgs, results: &FlushResults, nearest: &PolicyResult) ->
         _ if nearest.own.keeps_up => {
             format!("'{label}' is nearest, with {} at {load}.", held(nearest))
         }
+        Some(peak) if nearest.peak.is_some_and(|it| it.low > flags.rate) => {
+            format!("'{label}' is nearest, but fell behind at {load}, although it {peak}.")
+        }
         Some(peak) => format!("'{label}' is nearest, but does not keep up with {load}: it {peak}."),
         None => format!("'{label}' is nearest, but does not keep up with {load}."),
     };

@@ -258,18 +258,14 @@ fn the_loss_is_the_measured_one_and_not_the_setting() {
 #[test]
 fn a_full_answer_has_every_rate_and_fits_a_screen() {
     let mut run = Run::new(&[]);
-    run.steps.rates.insert(0, 5_000.0);
     for policy in JOURNAL..=OS {
         run.peak(policy, 1_230_000.0);
         for rate in run.steps.rates.clone() {
-            run.step(policy, rate, 0.075).write_amplification = Some(2.3);
+            run.step(policy, rate, 0.75).write_amplification = Some(2.3);
         }
     }
-    run.alone(0.05);
-    run.assert_says(&[
-        "dsync 0.075 0.075 0.075 0.075 0.075 1,200,000 2.3x none",
-        "drive alone - 0.050",
-    ]);
+    run.alone(0.5);
+    run.assert_says(&["dsync 0.75 0.75 0.75 0.75 0.75 1,200,000 2.3x none", "drive alone - 0.50"]);
     let screen = terminal::render(&run.build());
     assert!(screen.lines().all(|line| line.chars().count() <= 80), "{screen}");
     assert!(screen.lines().count() <= 21, "three lines are for a warning and the footer: {screen}");

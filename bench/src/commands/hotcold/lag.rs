@@ -25,14 +25,17 @@ const FROM_DISK: Quantity = Quantity { metric: "from the disk", unit: "%" };
 pub const PRODUCER_P50: Quantity = Quantity { metric: "producer's p50", unit: "ms" };
 pub const PRODUCER_P99: Quantity = Quantity { metric: "producer's p99", unit: "ms" };
 
-/// The bytes of the log. Returns `None` if the space or the time does not suffice for it.
-pub fn log_bytes(hardware: Hardware, readers: u32, partitions: u32, budget_s: f64) -> Option<u64> {
+/// The bytes of the large log, and of each of the two other cold ones: that of `dontcache`, and the
+/// backlog. These give up half of their size if the space is short. Returns `None` if the space or
+/// the time does not suffice.
+pub fn logs(hardware: Hardware, readers: u32, partitions: u32, budget_s: f64) -> Option<[u64; 2]> {
     let bytes = (2.0 * hardware.memory as f64 * BEYOND_MEMORY) as u64;
-    // The other logs are the hot one, and half a cold one each for `dontcache` and the backlog.
-    let others = hardware.cold_log(readers) + hardware.hot_log(readers);
-    let fits = bytes.saturating_add(others) as f64 <= hardware.space as f64 * LOGS_SHARE_ALONE;
+    let space = (hardware.space as f64 * LOGS_SHARE_ALONE) as u64;
+    let usual = hardware.cold_log(readers);
+    let other = usual.min(space.checked_sub(bytes + hardware.hot_log(readers))? / 2);
     let seconds = bytes as f64 / hardware.fill_rate(readers.min(partitions)) as f64;
-    (fits && seconds <= budget_s * FILL_SHARE).then_some(bytes >> 20 << 20)
+    let fits = other >= usual / 2 && seconds <= budget_s * FILL_SHARE;
+    fits.then(|| [bytes, other].map(|bytes| bytes >> 20 << 20))
 }
 
 /// Reads each part of the log once, beside live records. The newest part comes first, because a

@@ -121,9 +121,8 @@ impl Rows {
     /// live consumer is held to it, and a backlog takes more than a second at it.
     fn cases(&self, hardware: Hardware, pace: Option<u64>) -> Vec<Case> {
         let Self { readers, partitions, .. } = *self;
-        let large = self.large_log(hardware);
-        let cold =
-            self.log.unwrap_or(hardware.cold_log(readers) / if large.is_some() { 2 } else { 1 });
+        let usual = self.log.unwrap_or(hardware.cold_log(readers));
+        let [large, cold] = self.logs_by_lag(hardware).unwrap_or([usual; 2]);
         let most = if self.bucket.is_some() { REMOTE_BACKLOG_BYTES } else { hardware.memory };
         let read = pace.map_or(cold, |pace| cold.min((pace / 4 * 5) >> 20 << 20));
         let behind = self.log.map_or(most.min(read), |log| log / 2).max(1 << 20);
@@ -135,7 +134,7 @@ impl Rows {
             ("FETCH", format!("fetch --connections {readers}")),
             ("LIVE", format!("endtoend {live}")),
             ("HOT", log(hardware.hot_log(readers))),
-            ("COLD", log(large.unwrap_or(cold))),
+            ("COLD", log(large)),
             ("ONCE", log(cold)),
             (
                 "BEHIND",
@@ -162,13 +161,13 @@ impl Rows {
         cases
     }
 
-    /// The size of a log beyond the memory, if the run can write that.
-    fn large_log(&self, hardware: Hardware) -> Option<u64> {
+    /// The sizes of a log beyond the memory and of the other cold ones, if the run can write them.
+    fn logs_by_lag(&self, hardware: Hardware) -> Option<[u64; 2]> {
         let is_direct =
             self.flags.as_ref().is_some_and(|it| ServerSpec::with_flags(it).is_direct());
         let budget_s =
             self.budget_s.filter(|_| self.log.is_none() && self.bucket.is_none() && !is_direct)?;
-        lag::log_bytes(hardware, self.readers, self.partitions, budget_s)
+        lag::logs(hardware, self.readers, self.partitions, budget_s)
     }
 
     /// Runs the trials that come before the interleaved ones, and plans those.
@@ -176,7 +175,7 @@ impl Rows {
         let Some(cold) = plan.case("live, cold reader").map(|it| it.workload.clone()) else {
             return;
         };
-        if self.large_log(hardware).is_some() && search.testbed().limits.log_bytes.is_none() {
+        if self.logs_by_lag(hardware).is_some() && search.testbed().limits.log_bytes.is_none() {
             search.show_progress(Duration::from_secs_f64(self.budget_s.unwrap_or(BUDGET_S)));
             // These two write their logs first, which would otherwise displace the large one.
             for case in ["cold, dontcache", "hot"].into_iter().filter_map(|name| plan.case(name)) {

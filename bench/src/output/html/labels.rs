@@ -85,7 +85,7 @@ pub fn short_names(names: &[&str], font: f64, max_width: f64) -> Vec<String> {
     let parts: [fn(&str) -> &str; 3] = [
         |name| name,
         |name| name.split(':').next().unwrap_or_default(),
-        |name| name.rsplit([' ', '/']).next().unwrap_or_default(),
+        |name| name.rsplit([' ', '/']).next().unwrap_or_default().trim_matches(['(', ')']),
     ];
     let mut short: Vec<String> = Vec::new();
     for name in names {
