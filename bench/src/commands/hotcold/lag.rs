@@ -32,7 +32,7 @@ pub fn logs(hardware: Hardware, readers: u32, partitions: u32, budget_s: f64) ->
     let bytes = (2.0 * hardware.memory as f64 * BEYOND_MEMORY) as u64;
     let space = (hardware.space as f64 * LOGS_SHARE_ALONE) as u64;
     let usual = hardware.cold_log(readers);
-    let other = usual.min(space.checked_sub(bytes + hardware.hot_log(readers))? / 2);
+    let other = usual.min(space.checked_sub(bytes)?.checked_sub(hardware.hot_log(readers))? / 2);
     let seconds = bytes as f64 / hardware.fill_rate(readers.min(partitions)) as f64;
     let fits = other >= usual / 2 && seconds <= budget_s * FILL_SHARE;
     fits.then(|| [bytes, other].map(|bytes| bytes >> 20 << 20))
