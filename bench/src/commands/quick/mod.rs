@@ -68,10 +68,8 @@ impl QuickArgs {
     fn next(&self, soak_flags: Option<String>) -> Vec<Sentence> {
         let flag = |dir: &PathBuf| format!(" --dir {}", quoted(&dir.display().to_string()));
         let dir: String = self.common.dir.iter().map(flag).collect();
-        let flush = format!("ringlog-bench flush{dir} --rate 10000 --p99 10ms");
         let soak = soak_flags.map(|flags| format!("ringlog-bench soak{dir} {flags}"));
-        let soak = soak.map(|command| Sentence::new("Sustained", command));
-        soak.into_iter().chain([Sentence::new("Your load", flush)]).collect()
+        soak.map(|command| Sentence::new("Sustained", command)).into_iter().collect()
     }
 
     /// True if the user wants more rows than the report needs.

@@ -354,9 +354,8 @@ impl<'a> PeakReport<'a> {
     fn above_ceilings(&self) -> Option<Sentence> {
         let above = self.rows.iter().filter(|row| row.is_above_ceiling());
         let names: Vec<&str> = above.map(|row| row.kind.title()).collect();
-        let text =
-            format!("{}. The hardware can do more than that ceiling shows.", names.join(", "));
-        (!names.is_empty()).then(|| Sentence::new("Above the ceiling", text))
+        let text = format!("{}.", names.join(", "));
+        (!names.is_empty()).then(|| Sentence::new("Above a ceiling that is too low", text))
     }
 
     /// Lists the rows that `--rows` or `--ceilings` chose, if the table has none of them.
