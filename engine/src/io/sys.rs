@@ -163,17 +163,12 @@ pub(crate) fn page_bytes() -> u64 {
 
 /// Lists the rest of `bufs` as at most [`IOV_MAX`] iovecs, valid until `bufs` is dropped or
 /// cleared.
-pub(crate) fn iovecs(bufs: &BufList) -> impl Iterator<Item = libc::iovec> {
-    bufs.remaining().take(IOV_MAX).map(|slice| libc::iovec {
-        iov_base: slice.as_ptr().cast_mut().cast(),
-        iov_len: slice.len(),
-    })
-}
-
-/// Replaces the content of `into` by the [`iovecs`] of `bufs`.
 pub(crate) fn gather(bufs: &BufList, into: &mut Vec<libc::iovec>) {
     into.clear();
-    into.extend(iovecs(bufs));
+    into.extend(bufs.remaining().take(IOV_MAX).map(|slice| libc::iovec {
+        iov_base: slice.as_ptr().cast_mut().cast(),
+        iov_len: slice.len(),
+    }));
 }
 
 /// Writes the rest of `bufs` at `pos`. `scratch` saves an allocation.

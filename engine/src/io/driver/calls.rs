@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 
 use super::files::FileTable;
 use super::readahead;
+use crate::io::buffers::BufList;
 use crate::io::op::{DirEntry, Errno, Op, OpenHow, Outcome, Stat, WriteHow};
 use crate::io::sys::{self, errno_of};
 
@@ -72,10 +73,17 @@ pub(crate) enum FileCall {
     Hold(std::sync::mpsc::Receiver<()>),
 }
 
-/// The iovecs of a write that runs on a worker thread. Those of a journal commit need no
-/// allocation.
-#[derive(Debug)]
-pub(crate) struct WriteIovecs(smallvec::SmallVec<[libc::iovec; 4]>);
+/// The iovecs of a write that runs on a worker thread. They come back with its result, so that the
+/// next write needs no allocation.
+#[derive(Debug, Default)]
+pub(crate) struct WriteIovecs(Vec<libc::iovec>);
+
+impl WriteIovecs {
+    pub fn refilled(mut self, bufs: &BufList) -> WriteIovecs {
+        sys::gather(bufs, &mut self.0);
+        self
+    }
+}
 
 // SAFETY: the pointers refer to the op's buffers, which are immutable while it is in flight. The
 // engine keeps the op until the call has returned: it cancels only calls that have not started, and
@@ -109,10 +117,11 @@ pub(crate) enum CallOutput {
     Opened(OwnedFd),
     /// A number of bytes by which the op's window has yet to grow.
     Read(u32),
+    Written(u32, WriteIovecs),
 }
 
 impl FileCall {
-    /// Builds the call for a file op other than a read or a close.
+    /// Builds the call for a file op other than a read, a write or a close.
     pub fn of(op: &Op, files: &FileTable) -> Result<FileCall, Errno> {
         Ok(match *op {
             Op::Open { ref path, how } => FileCall::Open { path: path.clone(), how },
@@ -127,10 +136,6 @@ impl FileCall {
             Op::DropCache { file } => FileCall::DropCache(files.fd(file)?),
             Op::Truncate { file, len } => FileCall::Truncate { fd: files.fd(file)?, len },
             Op::Allocate { file, pos, len } => FileCall::Allocate { fd: files.fd(file)?, pos, len },
-            Op::Write { file, pos, ref bufs, how } => {
-                let iovecs = WriteIovecs(sys::iovecs(bufs).collect());
-                FileCall::Write { fd: files.fd(file)?, iovecs, pos, how }
-            }
             Op::Len { file } => FileCall::Len(files.fd(file)?),
             Op::SyncDir { ref path } => FileCall::SyncDir(path.clone()),
             Op::Rename { ref from, ref to } => {
@@ -169,7 +174,7 @@ impl FileCall {
             FileCall::Write { fd, iovecs, pos, how } => {
                 // SAFETY: see `WriteIovecs`.
                 let written = unsafe { sys::write_iovecs(fd, &iovecs.0, pos, how) }?;
-                Ok(CallOutput::Ready(Outcome::Bytes(written)))
+                Ok(CallOutput::Written(written, iovecs))
             }
             FileCall::Len(fd) => sys::file_len(fd).map(Outcome::Len).map(CallOutput::Ready),
             FileCall::ReadAhead { fd, pos, len } => readahead::load(fd, pos, len).map(nothing),

@@ -10,7 +10,7 @@ mod timers;
 mod wake;
 mod workers;
 
-pub(super) use calls::{CallOutput, FileCall, ReadTarget};
+pub(super) use calls::{CallOutput, FileCall, ReadTarget, WriteIovecs};
 pub(super) use files::{FdKind, FileTable};
 pub(super) use inflight::Inflight;
 pub(super) use pipes::{PipePool, SplicePipe};

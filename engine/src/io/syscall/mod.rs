@@ -19,7 +19,7 @@ use std::time::Duration;
 use super::buffers::Window;
 use super::driver::{
     CallOutput, FdKind, FileCall, FileTable, Inflight, PipePool, ResidencyCheck, Timers, Wake,
-    Workers, residency,
+    Workers, WriteIovecs, residency,
 };
 use super::op::{
     Completion, Errno, FileId, IoCounters, Op, Outcome, QueueFull, Tag, Token, Wait, Waker,
@@ -89,6 +89,8 @@ pub struct SyscallIo {
     epoll: Epoll,
     wake: Arc<Wake>,
     iovecs: Vec<libc::iovec>,
+    /// The list is as long as the most writes that have waited for workers at one time.
+    spare_iovecs: Vec<WriteIovecs>,
     counters: IoCounters,
     ops_max: usize,
     pipes: PipePool,
@@ -116,6 +118,7 @@ impl SyscallIo {
             epoll,
             wake,
             iovecs: Vec::with_capacity(sys::IOV_MAX),
+            spare_iovecs: Vec::new(),
             counters: IoCounters::default(),
             ops_max: options.ops_max,
             pipes: PipePool::new(options.pipes_max),
@@ -173,7 +176,14 @@ impl SyscallIo {
     }
 
     fn start_call(&mut self, op: Op, tag: Tag) -> Token {
-        let call = match FileCall::of(&op, &self.files) {
+        let call = match op {
+            Op::Write { file, pos, ref bufs, how } => self.files.fd(file).map(|fd| {
+                let iovecs = self.spare_iovecs.pop().unwrap_or_default().refilled(bufs);
+                FileCall::Write { fd, iovecs, pos, how }
+            }),
+            _ => FileCall::of(&op, &self.files),
+        };
+        let call = match call {
             Ok(call) => call,
             Err(errno) => return self.complete_now(op, tag, Err(errno)),
         };
@@ -197,6 +207,10 @@ impl SyscallIo {
             CallOutput::Opened(fd) => Outcome::File(self.files.insert(fd, FdKind::opened_by(&op))),
             CallOutput::Read(n) => {
                 reads::window_of(&mut op).grow(n as usize);
+                Outcome::Bytes(n)
+            }
+            CallOutput::Written(n, iovecs) => {
+                self.spare_iovecs.push(iovecs);
                 Outcome::Bytes(n)
             }
         });

@@ -49,7 +49,9 @@ impl UringIo {
         result.map(|output| match output {
             CallOutput::Ready(outcome) => outcome,
             CallOutput::Opened(fd) => Outcome::File(self.add_file(fd, FdKind::opened_by(op))),
-            CallOutput::Read(_) => unreachable!("reads have an entry in every kernel"),
+            CallOutput::Read(_) | CallOutput::Written(..) => {
+                unreachable!("reads and writes have an entry in every kernel")
+            }
         })
     }
 }
