@@ -13,7 +13,8 @@ use crate::load::mixed;
 use crate::load::mixed::plan::{Flow, FlowPartition, Production, Reading};
 use crate::load::result::{LoadResult, LoadTally};
 use crate::machine::meter::MachineSnapshot;
-use crate::metrics::row::RawMetrics;
+use crate::metrics::histogram::Latencies;
+use crate::metrics::row::{OpenLoopMetrics, RawMetrics};
 use crate::metrics::series::LatencySeries;
 use crate::server::instance::{PartitionAddr, ServerUnderTest};
 use crate::sys;
@@ -104,6 +105,7 @@ pub fn follow(
         let has_run = || !beside.is_some_and(is_due) || moved() > Some(0) || sys::stopped();
         let is_starved = !load.wait(begin.at + COLD_SECONDS_MAX, has_run)?;
         let (moved, end) = (moved(), MachineSnapshot::take(ctx.device));
+        let overdue = overdue(live, end.at - load.start);
         let is_late = is_behind && caught_up_s.is_none() && !has_caught_up();
         let mut tally = if is_late { load.take()? } else { load.finish()? };
         // Records that waited for the consumers to catch up count, but their latencies do not.
@@ -120,7 +122,7 @@ pub fn follow(
         let result =
             LoadResult { begin, end, tally: counts, client_cpu, busiest: tally.busiest.runnable() };
         let mut measured = match rate {
-            Some(_) => result.into_open_loop_metrics(&tally.delay.summary()),
+            Some(offered) => open_loop_metrics(result, offered, overdue, &tally.delay),
             None => result.into_metrics(),
         };
         if is_behind && live.reading == Reading::Whole {
@@ -132,6 +134,18 @@ pub fn follow(
         measured.flags.extend(moved.map(|bytes| format!("{} MiB moved beside it", bytes >> 20)));
         Ok(RawMetrics { caught_up_s, publish, beside_bytes: moved, ..measured })
     })
+}
+
+/// The due records that have no ack, without those that wait for their request to fill.
+fn overdue(live: &Flow, elapsed: Duration) -> u64 {
+    let filling = live.production.batch * live.production.producers;
+    live.behind(elapsed).saturating_sub(filling as u64)
+}
+
+fn open_loop_metrics(load: LoadResult, offered: f64, behind: u64, lag: &Latencies) -> RawMetrics {
+    let open = OpenLoopMetrics { offered, behind, lag: lag.summary(), ..Default::default() };
+    let measured = load.into_open_loop_metrics(&open.lag);
+    RawMetrics { open: Some(open), ..measured }
 }
 
 /// Waits until a counter of flushes hardly grows. A journal spreads its checkpoints over many

@@ -7,7 +7,7 @@ use super::lag::{self, LagResult, PRODUCER_P50, PRODUCER_P99};
 use super::remote::COMPARISONS;
 use crate::commands::RunResults;
 use crate::commands::values::{
-    RowPair, bars, bottleneck, estimate, latency_chart, missing, quantity,
+    RowPair, bars, bottleneck, estimate, is_overloaded, latency_chart, missing, quantity,
 };
 use crate::harness::workload::{Case, Workload};
 use crate::machine::memory::available_bytes;
@@ -25,8 +25,6 @@ use crate::trials::trial_set::TrialSet;
 
 const CONSUMER_P50: Quantity = Quantity { metric: "live consumer's p50", unit: "ms" };
 const CONSUMER_P99: Quantity = Quantity { metric: "live consumer's p99", unit: "ms" };
-/// A p50 of more than this share of a trial's length, in every trial, is that of a growing queue.
-const QUEUE_SHARE: f64 = 0.2;
 const NO_READER: &str = "no reader";
 const METHOD: &str = "The rows had trials in random order within each block, and no trial was \
     dropped for noise. Throughputs and times are medians of the trials, and latencies are \
@@ -319,10 +317,10 @@ impl<'a> HotColdResults<'a> {
 
     /// Says what a cold reader does to the latency of live producers, beyond what any reader does.
     fn interference(&self) -> Option<Sentence> {
-        let limit_ms = self.rows.span.seconds * 1e3 * QUEUE_SHARE;
-        let is_queued =
-            |name: &&str| self.value(name, PRODUCER_P50).is_some_and(|it| it.low > limit_ms);
-        if let Some(name) = [NO_READER, MEMORY.name, CACHED.name].into_iter().find(is_queued) {
+        let rows = [(NO_READER, ALONE), (MEMORY.name, MEMORY.live), (CACHED.name, CACHED.live)];
+        if let Some((name, _)) =
+            rows.into_iter().find(|it| is_overloaded(self.trials, self.case(it.1)))
+        {
             let beside =
                 if name == NO_READER { "".into() } else { format!(" beside a {name} reader") };
             let lead = format!("The server did not keep up with the live records{beside}");
