@@ -31,17 +31,31 @@ pub fn render(report: &RunReport) -> String {
     if !report.asked.is_empty() {
         push_wrapped(&mut out, &report.asked, "  ");
     }
-    for sentence in &report.next {
-        // A command stays on one line, however long, so that it can be copied.
-        let whole = line(sentence);
-        if whole.chars().count() <= COLUMNS {
-            out.push_str(&whole)
-        } else {
-            out.push_str(&format!("{}:\n  {}", sentence.lead, sentence.text))
-        }
-        out.push('\n');
-    }
+    report.next.iter().for_each(|sentence| push_command(&mut out, sentence));
     out
+}
+
+/// A long command continues after a backslash, so that it can still be copied into a shell.
+fn push_command(out: &mut String, sentence: &Sentence) {
+    let (whole, mut rest) = (line(sentence), sentence.text.as_str());
+    let width = |text: &str| text.chars().count();
+    if width(&whole) <= COLUMNS {
+        return out.extend([&whole, "\n"]);
+    }
+    let mut start =
+        format!("{}:{}", sentence.lead, if width(rest) + 2 <= COLUMNS { "\n  " } else { " " });
+    loop {
+        let room = COLUMNS.saturating_sub(start.lines().last().map_or(0, width));
+        // A break within quotes would become part of the word.
+        let breaks = rest.match_indices(" --").map(|(at, _)| at);
+        let fits =
+            |at: &usize| width(&rest[..*at]) + 2 <= room && shlex::split(&rest[..*at]).is_some();
+        let Some(at) = breaks.filter(|_| width(rest) > room).filter(fits).last() else {
+            return out.extend([&start, rest, "\n"]);
+        };
+        out.extend([&start, &rest[..at], " \\\n"]);
+        (start, rest) = ("  ".into(), &rest[at + 1..]);
+    }
 }
 
 pub fn line(Sentence { lead, text }: &Sentence) -> String {
@@ -165,6 +179,17 @@ mod tests {
             text.contains("group          3.3 ms               nothing  <- use this"),
             "{text}"
         );
+    }
+
+    #[test]
+    fn a_long_command_fits_the_terminal_and_a_shell_reads_the_same_words() {
+        let command = "ringlog-bench soak --shards 16 --partitions 128 --batch 256 --dir 'a --b c --d' \
+                       --connections 16 --window 16 --flags=--io=direct";
+        let next = vec![Sentence::new("Sustained", command)];
+        let text = render(&RunReport { next, ..report() });
+        assert!(text.lines().all(|line| line.chars().count() <= COLUMNS), "{text}");
+        let shown = text.split_once("Sustained:").unwrap().1;
+        assert_eq!(shlex::split(shown), shlex::split(command), "{text}");
     }
 
     #[test]
