@@ -239,9 +239,7 @@ impl Testbed {
 
     /// Runs one trial of a case. If the trial fails, the row holds the reason.
     pub fn run_trial(&mut self, case: &Case, block: u32, span: &TrialSpan) -> TrialRow {
-        // A reader at a lag would find its records cached in a second attempt.
-        let has_lag = matches!(&case.workload, Workload::Endtoend(it) if it.lag.is_some());
-        let may_repeat = self.avoids_page_reports && case.workload.rate().is_some() && !has_lag;
+        let may_repeat = self.avoids_page_reports && case.workload.has_repeatable_latencies();
         let mut row = self.attempt(case, block, span);
         for _ in 0..REPEATS_MAX {
             if !may_repeat || !row.is_valid() || !has_page_reports(&row) || sys::stopped() {

@@ -49,9 +49,11 @@ impl<'a> Search<'a> {
     /// Measures a case once; a second call returns the same trial. Returns `None` if the trial is
     /// invalid, or if the search has used up its share of the time.
     pub fn trial(&mut self, case: &Case, span: &TrialSpan) -> Option<Trial> {
-        let is_late = self.deadline.is_some_and(|deadline| Instant::now() >= deadline);
-        let trial = self.known(case, SEARCH_BLOCK);
-        let trial = trial.or_else(|| (!is_late).then(|| self.hold(case, SEARCH_BLOCK, span))?);
+        let trial = if self.is_over() {
+            self.known(case, SEARCH_BLOCK)
+        } else {
+            self.hold(case, SEARCH_BLOCK, span)
+        };
         trial.filter(|trial| trial.row.is_valid())
     }
 

@@ -1,4 +1,4 @@
-//! What a soak says about a timeline.
+//! These tests check the verdict that a soak draws from its timeline.
 
 use std::fs;
 

@@ -53,7 +53,6 @@ pub fn measure(search: &mut Search<'_>, model: &Workload, span: &TrialSpan) {
 #[derive(Copy, Clone, Debug, Serialize)]
 pub struct LagResult {
     lag_gb: f64,
-    read_gb: f64,
     share_from_disk: f64,
     mb_per_s: f64,
     producer_p99_ms: f64,
@@ -68,7 +67,6 @@ pub fn results(trials: &[Trial]) -> Vec<LagResult> {
         let read = row.beside_bytes.filter(|bytes| *bytes > 0)? as f64;
         Some(LagResult {
             lag_gb: lag as f64 / 1e9,
-            read_gb: read / 1e9,
             share_from_disk: (row.device_read? as f64 / read).min(1.0),
             mb_per_s: read / 1e6 / row.seconds,
             producer_p99_ms: row.publish.as_ref()?.percentile_ms(0.99),

@@ -398,6 +398,11 @@ impl Workload {
         }
     }
 
+    /// True for a fixed rate, unless a reader at a lag would find its records cached a second time.
+    pub fn has_repeatable_latencies(&self) -> bool {
+        self.rate().is_some() && !matches!(self, Self::Endtoend(it) if it.lag.is_some())
+    }
+
     pub fn mixed(&self) -> Option<&MixedLoad> {
         if let Self::Produce(produce) = self { produce.mixed.as_ref() } else { None }
     }
