@@ -86,8 +86,11 @@ pub trait Io {
     fn is_resident(&mut self, file: FileId, pos: u64, len: u32) -> bool;
 
     /// Has the range dropped from the page cache soon. It is only advice, so it has no completion.
+    /// Returns false if the caller should ask again later.
     #[doc(hidden)]
-    fn drop_cached_range(&mut self, _file: FileId, _range: std::ops::Range<u64>) {}
+    fn drop_cached_range(&mut self, _file: FileId, _range: std::ops::Range<u64>) -> bool {
+        true
+    }
 
     /// Reads `max` bytes synchronously if all are in the page cache. Otherwise reads nothing and
     /// returns false; the caller then submits an [`Op::Read`].

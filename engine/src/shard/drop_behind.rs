@@ -23,18 +23,19 @@ impl LoadedRanges {
     }
 
     /// Hands over what the consumer has passed, or has left by a seek: all that is not `needed`.
+    /// A range for which `take` returns false is kept for the next time.
     pub fn take_passed(
         &mut self,
         handle: Handle,
         (file, needed): (FileId, Range<u64>),
-        mut take: impl FnMut(FileId, Range<u64>),
+        mut take: impl FnMut(FileId, Range<u64>) -> bool,
     ) {
         let Some(ranges) = self.0.get_mut(&handle) else { return };
         ranges.retain_mut(|(of, range)| {
             let is_left = *of != file || range.start >= needed.end;
             let end = if is_left { range.end } else { range.end.min(needed.start) };
-            if range.start < end {
-                take(*of, std::mem::replace(&mut range.start, end)..end);
+            if range.start < end && take(*of, range.start..end) {
+                range.start = end;
             }
             range.start < range.end
         });

@@ -228,9 +228,9 @@ impl<I: Io> EventLoop<I> {
         self.io.is_resident(file, pos, len)
     }
 
-    /// Has the range dropped from the page cache soon. Never blocks.
-    pub fn drop_cached_range(&mut self, file: FileId, range: std::ops::Range<u64>) {
-        self.io.drop_cached_range(file, range);
+    /// Has the range dropped from the page cache soon, or returns false. Never blocks.
+    pub fn drop_cached_range(&mut self, file: FileId, range: std::ops::Range<u64>) -> bool {
+        self.io.drop_cached_range(file, range)
     }
 
     /// Reads the range synchronously if all of it is in the page cache; else reads nothing.

@@ -19,6 +19,9 @@ const STACK_BYTES: usize = 256 << 10;
 
 /// The token of a call whose result nobody collects.
 const DETACHED: Token = Token(u64::MAX - 1);
+/// Each such call holds a descriptor that no budget counts. A response of Kafka's default 50 MB
+/// needs about 25 of them.
+const DETACHED_MAX: usize = 64;
 
 type Finished = (Token, Result<CallOutput, Errno>);
 
@@ -91,13 +94,22 @@ impl Workers {
         self.shared.ready.notify_one();
     }
 
-    /// Submits the advice without a result. It can sleep, for the page lists of other CPUs.
-    pub fn drop_cached_range(&mut self, files: &FileTable, file: FileId, range: Range<u64>) {
-        let Ok(fd) = files.fd(file) else { return };
-        // SAFETY: the table keeps the descriptor open for as long as it is borrowed.
-        if let Ok(fd) = unsafe { BorrowedFd::borrow_raw(fd) }.try_clone_to_owned() {
-            self.submit(DETACHED, FileCall::DropCachedRange(fd, range));
+    /// Submits the advice without a result. It can sleep, for the page lists of other CPUs. Returns
+    /// false if too much advice is waiting.
+    pub fn drop_cached_range(
+        &mut self,
+        files: &FileTable,
+        file: FileId,
+        range: Range<u64>,
+    ) -> bool {
+        let Ok(fd) = files.fd(file) else { return true };
+        let waiting = self.shared.lock().calls.iter().filter(|it| it.0 == DETACHED).count();
+        if waiting >= DETACHED_MAX {
+            return false;
         }
+        // SAFETY: the table keeps the descriptor open for as long as it is borrowed.
+        let own = unsafe { BorrowedFd::borrow_raw(fd) }.try_clone_to_owned();
+        own.map(|fd| self.submit(DETACHED, FileCall::DropCachedRange(fd, range))).is_ok()
     }
 
     /// If spawning fails, the other workers or the caller run the call.
@@ -168,6 +180,7 @@ impl Drop for Workers {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::io::driver::FdKind;
     use std::path::PathBuf;
 
     fn collect(workers: &mut Workers, count: usize) -> Vec<Finished> {
@@ -194,6 +207,18 @@ mod tests {
             assert_eq!(tokens, (0..100).collect::<Vec<_>>());
             assert!(workers.collect().is_none());
         }
+    }
+
+    #[test]
+    fn a_stuck_worker_lets_no_descriptors_pile_up() {
+        let (mut workers, mut files) =
+            (Workers::new(1, Wake::new(true).unwrap()), FileTable::new());
+        let file = files.insert(tempfile::tempfile().unwrap().into(), FdKind::File);
+        let (other_end, held) = std::sync::mpsc::channel();
+        workers.submit(Token(0), FileCall::Hold(held));
+        let taken = (0..100).filter(|_| workers.drop_cached_range(&files, file, 0..1)).count();
+        drop(other_end);
+        assert_eq!(taken, DETACHED_MAX);
     }
 
     #[test]

@@ -365,8 +365,8 @@ impl Io for SyscallIo {
         self.files.fd(file).is_ok_and(|fd| self.residency.is_resident(fd, pos, u64::from(len)))
     }
 
-    fn drop_cached_range(&mut self, file: FileId, range: std::ops::Range<u64>) {
-        self.workers.drop_cached_range(&self.files, file, range);
+    fn drop_cached_range(&mut self, file: FileId, range: std::ops::Range<u64>) -> bool {
+        self.workers.drop_cached_range(&self.files, file, range)
     }
 
     fn read_cached(&mut self, file: FileId, pos: u64, max: u32, into: &mut Window) -> bool {
