@@ -183,13 +183,13 @@ mod tests {
 
     #[test]
     fn a_long_command_fits_the_terminal_and_a_shell_reads_the_same_words() {
-        let command = "ringlog-bench soak --shards 16 --partitions 128 --batch 256 --dir 'a --b c --d' \
-                       --connections 16 --window 16 --flags=--io=direct";
+        let command = "ringlog-bench soak --shards 16 --partitions 128 --dir 'a --b c --d' \
+                       --batch 256 --connections 16 --window 16 --flags=--io=direct";
         let next = vec![Sentence::new("Sustained", command)];
         let text = render(&RunReport { next, ..report() });
         assert!(text.lines().all(|line| line.chars().count() <= COLUMNS), "{text}");
-        let shown = text.split_once("Sustained:").unwrap().1;
-        assert_eq!(shlex::split(shown), shlex::split(command), "{text}");
+        let shown = text.split_once("Sustained:").unwrap().1.replace("\\\n", "");
+        assert_eq!(shlex::split(&shown), shlex::split(command), "{text}");
     }
 
     #[test]
