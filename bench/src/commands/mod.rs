@@ -155,7 +155,9 @@ pub fn run_experiment(
     in_scratch_dirs(&parents, common.keep, |dirs| {
         let mut testbed = open(&mut experiment, dirs, common, limits.max_write)?;
         let out = common.out.as_deref();
-        let earlier = out.map_or(Ok(Vec::new()), |out| resume(out, &experiment, &testbed))?;
+        let _lock = out.map(result_dir::lock).transpose()?;
+        let earlier =
+            out.map_or(Ok(Vec::new()), |out| resume(out, &experiment, common, &testbed))?;
         let mut keep = |trial: &Trial| out.map_or(Ok(()), |out| result_dir::append(out, trial));
         let budget = experiment.schedule.budget;
         let mut search = Search::new(&mut testbed, began, budget, earlier, &mut keep);
@@ -203,12 +205,24 @@ pub fn run_experiment(
     })
 }
 
-/// Returns the trials of an interrupted run in the directory of `--out`, or creates that.
-fn resume(out: &Path, experiment: &Experiment, testbed: &Testbed) -> Result<Vec<Trial>, String> {
+/// Returns the trials of an interrupted run in the directory of `--out`.
+fn resume(
+    out: &Path,
+    experiment: &Experiment,
+    common: &CommonArgs,
+    testbed: &Testbed,
+) -> Result<Vec<Trial>, String> {
     let is_fixed = experiment.search.is_none() && experiment.replan.is_none();
-    let cases = experiment.plan.cases.iter().map(|planned| &planned.case);
-    let identity = RunIdentity::new(&experiment.name, &testbed.env);
-    result_dir::create_or_resume(out, &identity, cases.collect(), is_fixed)
+    let cases: Vec<&Case> = experiment.plan.cases.iter().map(|planned| &planned.case).collect();
+    let count = |threads: Option<u32>| threads.map_or("the default".into(), |it| it.to_string());
+    let settings = [
+        ("version", env!("CARGO_PKG_VERSION").into()),
+        ("--engine", common.engine.name().into()),
+        ("--shards", count(common.threads.shards)),
+        ("--clients", count(common.threads.clients)),
+    ];
+    let identity = RunIdentity::new(&experiment.name, &testbed.env, &settings, &cases);
+    result_dir::resume(out, &identity, &cases, is_fixed)
 }
 
 /// Measures the drives, fits the experiment to them, says what it will do, and runs its search.

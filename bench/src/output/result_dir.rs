@@ -3,7 +3,8 @@
 //! Results are never overwritten, so the directory must be new or belong to an interrupted run.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
+use std::fmt::Display;
+use std::fs::{self, File, TryLockError};
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
 use std::time::{Duration, SystemTime};
@@ -25,6 +26,8 @@ const ROWS: &str = "rows.jsonl";
 const ENV: &str = "env.json";
 pub const PAGE: &str = "report.html";
 const DATA: &str = "data.csv";
+/// Each chart's file begins so.
+const SVG_START: &str = r#"<svg xmlns="http://www.w3.org/2000/svg" role="img" width="#;
 /// This file is there only until the run has ended.
 const IDENTITY: &str = "unfinished.json";
 /// Trials belong to one result only if these facts are equal.
@@ -45,7 +48,7 @@ pub fn json(summary: &RunSummary, trials: &[Trial]) -> Result<String, String> {
 }
 
 /// Creates the directory. An existing one must be empty.
-pub fn create(dir: &Path) -> Result<(), String> {
+fn create(dir: &Path) -> Result<(), String> {
     if fs::read_dir(dir).is_ok_and(|mut inside| inside.next().is_none()) {
         return Ok(());
     }
@@ -59,17 +62,26 @@ pub fn create(dir: &Path) -> Result<(), String> {
     })
 }
 
-/// A run states this before its first trial, and only an equal one may continue it.
-#[derive(Serialize, Deserialize, PartialEq)]
+/// A run states this before its first trial, and only one with the same facts may continue it.
+#[derive(Serialize, Deserialize)]
 pub struct RunIdentity {
     experiment: String,
     machine: BTreeMap<String, String>,
+    /// These change a trial's result, but are no part of its case.
+    settings: BTreeMap<String, String>,
+    /// The names of the planned cases. A search may add others.
+    rows: Vec<String>,
 }
 
 impl RunIdentity {
-    pub fn new(experiment: &str, env: &Env) -> Self {
+    pub fn new(experiment: &str, env: &Env, settings: &[(&str, String)], cases: &[&Case]) -> Self {
         let machine = MACHINE_FACTS.map(|name| (name.to_string(), env.fact(name).to_string()));
-        Self { experiment: experiment.into(), machine: machine.into() }
+        Self {
+            experiment: experiment.into(),
+            machine: machine.into(),
+            settings: settings.iter().map(|(name, it)| (name.to_string(), it.clone())).collect(),
+            rows: cases.iter().map(|case| case.name.clone()).collect(),
+        }
     }
 
     /// Says how an earlier run differs from this one, if it does.
@@ -77,20 +89,40 @@ impl RunIdentity {
         if earlier.experiment != self.experiment {
             return Some(format!("another experiment ('{}')", earlier.experiment));
         }
-        let mut facts = earlier.machine.iter();
-        let (name, value) = facts.find(|(name, value)| self.machine.get(*name) != Some(value))?;
-        Some(format!("another machine or drive ({name}: {value}); name a new directory"))
+        let all = [
+            ("another machine or drive", &self.machine, &earlier.machine),
+            ("other settings", &self.settings, &earlier.settings),
+        ];
+        all.into_iter().find_map(|(what, own, theirs)| {
+            let (name, value) = theirs.iter().find(|(name, it)| own.get(*name) != Some(it))?;
+            Some(format!("{what} ({name}: {value}); name a new directory"))
+        })
     }
 }
 
-/// Creates the directory, or returns the trials of an interrupted run in it, so that this run
-/// resumes. With `is_fixed`, trials of other cases than `cases` are refused. Otherwise trials
-/// decide the cases, so only a run that has left no identity is judged by the name of its first
-/// one.
-pub fn create_or_resume(
+/// Creates the directory, and keeps other runs out of it until the result is dropped.
+pub fn lock(dir: &Path) -> Result<File, String> {
+    let failed = |why: &dyn Display| format!("--out {}: {why}", dir.display());
+    if !dir.is_dir() {
+        create(dir)?;
+    }
+    let file = File::open(dir).map_err(|error| failed(&error))?;
+    match file.try_lock() {
+        Err(TryLockError::WouldBlock) => {
+            Err(failed(&"another run is writing to it; name a new directory"))
+        }
+        // Some network file systems lock no directory.
+        _ => Ok(file),
+    }
+}
+
+/// Returns the trials of an interrupted run in the directory, so that this run resumes. Without
+/// any, the directory must be empty. With `is_fixed`, trials of other cases than `cases` are
+/// refused. Otherwise trials decide the cases, so only the name of the first planned one counts.
+pub fn resume(
     dir: &Path,
     run: &RunIdentity,
-    cases: Vec<&Case>,
+    cases: &[&Case],
     is_fixed: bool,
 ) -> Result<Vec<Trial>, String> {
     let (path, identity) = (dir.join(ROWS), dir.join(IDENTITY));
@@ -102,15 +134,18 @@ pub fn create_or_resume(
     // The interrupted run may have left a partial last line.
     let whole = text.rfind('\n').map_or("", |end| &text[..=end]);
     let trials = parse_trials(whole).map_err(at_path(&path))?;
-    // Without a whole trial, the files may be another program's.
-    if trials.is_empty() && earlier.is_none() {
+    if trials.is_empty() {
+        // Only the identity shows that these two files are not another program's.
+        let own = [&path, &identity].into_iter().filter(|_| earlier.is_some());
+        own.for_each(|file| drop(fs::remove_file(file)));
         create(dir)?;
     }
     let mut own = trials.iter().map(|trial| &trial.case).filter(|case| case.name != SIZING);
     let other = if is_fixed {
         own.find(|case| !cases.contains(case))
     } else {
-        own.next().filter(|first| earlier.is_none() && cases.iter().all(|it| it.name != first.name))
+        let first = own.find(|case| earlier.as_ref().is_none_or(|it| it.rows.contains(&case.name)));
+        first.filter(|first| !run.rows.contains(&first.name))
     };
     let other = other.map(|case| format!("another experiment ('{}')", case.name));
     let difference = earlier.and_then(|earlier| run.difference(&earlier)).or(other);
@@ -118,7 +153,8 @@ pub fn create_or_resume(
         return Err(format!("--out {}: the directory has rows of {what}", dir.display()));
     }
     fs::write(&identity, to_json(run)?).map_err(at_path(&identity))?;
-    fs::write(&path, whole).map_err(at_path(&path))?;
+    let rows = File::options().create(true).append(true).open(&path);
+    rows.and_then(|rows| rows.set_len(whole.len() as u64)).map_err(at_path(&path))?;
     if !trials.is_empty() {
         note!("continues  after {} rows in {}", trials.len(), dir.display());
     }
@@ -181,7 +217,9 @@ pub fn read_summary(dir: &Path) -> Result<RunSummary, String> {
 pub fn finalize(dir: &Path, summary: &RunSummary, trials: &[Trial]) -> io::Result<()> {
     let line = if summary.has_flat_rows { flat_line } else { line::<Trial> };
     let lines: Vec<Vec<u8>> = trials.iter().map(line).collect::<io::Result<_>>()?;
-    fs::write(dir.join(ROWS), lines.concat())?;
+    // The old file is the only copy of the trials, and the disk may be full.
+    let new = dir.join(ROWS).with_extension("new");
+    fs::write(&new, lines.concat()).and_then(|()| fs::rename(&new, dir.join(ROWS)))?;
     write_histograms(trials, BufWriter::new(File::create(dir.join("latencies.hlog"))?))?;
     let report = &summary.verdict;
     write_page(summary, report, trials, &dir.join(PAGE))?;
@@ -201,10 +239,19 @@ pub fn is_result(dir: &Path) -> bool {
     dir.join(ENV).exists()
 }
 
-/// Writes each chart as an SVG file. The page does not need these.
+/// Writes each chart as an SVG file, unless another program's file has its name. The page does not
+/// need these.
 pub fn write_charts(report: &RunReport, dir: &Path) -> io::Result<Vec<SvgFile>> {
-    let write = |it: SvgFile| fs::write(dir.join(format!("{}.svg", it.name)), &it.svg).map(|()| it);
-    html::svg_files(report).into_iter().map(write).collect()
+    let charts = html::svg_files(report);
+    for SvgFile { name, svg, .. } in &charts {
+        let path = dir.join(format!("{name}.svg"));
+        if fs::read(&path).is_ok_and(|old| !old.starts_with(SVG_START.as_bytes())) {
+            note!("note       {} is no chart of ringlog-bench, so it stays", path.display());
+        } else {
+            fs::write(path, svg)?;
+        }
+    }
+    Ok(charts)
 }
 
 pub fn write_page(

@@ -31,20 +31,20 @@ rate = 1000
 against = "ours"
 "#;
 
-fn folder() -> tempfile::TempDir {
+pub fn folder() -> tempfile::TempDir {
     tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap()
 }
 
-fn bench(dir: &Path, words: &[&str]) -> Output {
+pub fn bench(dir: &Path, words: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_ringlog-bench")).args(words).current_dir(dir).output().unwrap()
 }
 
-fn stderr(output: &Output) -> String {
+pub fn stderr(output: &Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
 /// Runs a command at tiny sizes, and returns its JSON.
-fn measure(dir: &Path, words: &[&str]) -> Value {
+pub fn measure(dir: &Path, words: &[&str]) -> Value {
     let output = bench(dir, &[words, &["--smoke", "--json", "--dir", "."]].concat());
     assert!(output.status.success(), "{}", stderr(&output));
     serde_json::from_slice(&output.stdout).unwrap()
@@ -161,7 +161,7 @@ fn one_engine_alone_is_not_compared_with_the_other() {
 }
 
 /// The terminal output of a command that must succeed, on one line.
-fn answer(dir: &Path, words: &str) -> String {
+pub fn answer(dir: &Path, words: &str) -> String {
     let output = bench(dir, &words.split(' ').collect::<Vec<_>>());
     assert!(output.status.success(), "{words}: {}", stderr(&output));
     let text = String::from_utf8_lossy(&output.stdout).into_owned() + &stderr(&output);
@@ -290,41 +290,6 @@ fn names_stay_text_in_the_csv_and_the_readme() {
     assert!(csv.starts_with("row,rate,lag_gb,metric,unit,value,low,high\n"), "{csv}");
     assert!(csv.contains(r#""'=1+""<b>"",2",1000,,"throughput","MB/s","#), "{csv}");
     assert!(read("README.md").contains(r"ours or \<i>?"), "{}", read("README.md"));
-}
-
-#[test]
-fn a_run_is_not_continued_on_another_drive() {
-    let (dir, Some(memory)) = (folder(), needs::tmpfs_dir()) else { return };
-    let run = |on: &Path| {
-        let words = "produce --smoke --rate 200 --seconds 0.1 --out out --dir";
-        bench(dir.path(), &words.split(' ').chain(on.to_str()).collect::<Vec<_>>())
-    };
-    // A directory in the place of the page keeps the run from finishing.
-    std::thread::scope(|scope| {
-        let first = scope.spawn(|| run(memory.path()));
-        while !first.is_finished() && !dir.path().join("out/unfinished.json").exists() {
-            std::thread::yield_now();
-        }
-        fs::create_dir(dir.path().join("out/report.html")).ok();
-    });
-    if fs::remove_dir(dir.path().join("out/report.html")).is_ok() {
-        assert!(stderr(&run(dir.path())).contains("rows of another machine or drive"));
-        assert!(stderr(&run(memory.path())).contains("continues"));
-    }
-}
-
-#[test]
-fn a_page_never_replaces_the_charts_of_another_result() {
-    let dir = folder();
-    for (name, rate) in [("old", "2000"), ("new", "3000")] {
-        measure(dir.path(), &["produce", "--rate", rate, "--seconds", "0.3", "--out", name]);
-    }
-    let chart = || fs::read_to_string(dir.path().join("new/latency.svg")).unwrap();
-    let before = chart();
-    for words in ["report old new --out new/both.html", "report old --out new/old.html"] {
-        answer(dir.path(), words);
-        assert!(chart() == before, "{words}");
-    }
 }
 
 /// The test decides the results, as above.

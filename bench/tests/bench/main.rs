@@ -14,6 +14,7 @@ mod neighbours;
 #[allow(dead_code, reason = "these tests use their part of it")]
 mod process;
 mod remote;
+mod results;
 mod security;
 mod shapes;
 mod smoke;
