@@ -120,7 +120,9 @@ pub fn add(report: &mut RunReport, testbed: &mut Testbed, run: &RunResults<'_>, 
     });
     let widest = run.trials.iter().map(|trial| trial.case.workload.partitions()).max();
     let dirs = testbed.device.dirs.len();
+    let is_unfinished = sys::is_interrupted() && !run.trials.iter().any(Trial::is_long_run);
     let warnings = [
+        is_unfinished.then(|| "The run was interrupted, so this answer is provisional.".into()),
         report.disturbed.take(),
         drive_changed(run),
         outran_drive(run),

@@ -75,6 +75,8 @@ pub struct PolicyResult {
     pub steps: RateResult,
     /// True if the policy has had its long run, whatever became of that.
     pub was_held: bool,
+    /// True if that run has a valid result.
+    pub is_confirmed: bool,
     /// The long run, or else the steps.
     pub own: RateResult,
     /// The share of records over the limit.
@@ -283,6 +285,7 @@ impl PolicyResult {
             trials: short.len() + long.len(),
             steps,
             was_held: all.hold.is_some(),
+            is_confirmed: !long.is_empty(),
             own,
             within: within_limit(&[&short[..], &long].concat(), own.p99.value, flags.p99),
             limit_ms: flags.p99,

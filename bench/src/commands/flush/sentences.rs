@@ -7,6 +7,7 @@ use super::trials::Steps;
 use super::{FlushArgs, cases};
 use crate::report::Sentence;
 use crate::server::target::Loss;
+use crate::sys;
 use crate::text::{counted, duration, percent, rounded, rounded_apart, thousands};
 
 const SECONDS_A_DAY: f64 = 86_400.0;
@@ -19,8 +20,9 @@ pub fn all(
 ) -> Vec<Sentence> {
     let mut sentences = match advice {
         Advice::Use(best) => {
-            let first = [recommendation(flags, best), headroom(best)];
-            first.into_iter().chain(wear(results, steps, best)).collect()
+            let rest =
+                [unconfirmed(results, best), Some(headroom(best)), wear(results, steps, best)];
+            [recommendation(flags, best)].into_iter().chain(rest.into_iter().flatten()).collect()
         }
         Advice::Nearest(nearest) => {
             let first = [refusal(flags, results, nearest), changes(flags, results, nearest)];
@@ -53,8 +55,11 @@ pub fn notes(flags: &FlushArgs, results: &FlushResults, steps: &Steps) -> Vec<Se
     };
     let again = Sentence::new("All of this was measured after the drive had slowed down", "");
     let cut = Sentence::new("Some peaks and rates are missing", "raise --max-write for them.");
-    let conditions =
-        steps.began_again.then_some(again).into_iter().chain(steps.is_cut.then_some(cut));
+    let conditions = steps
+        .began_again
+        .then_some(again)
+        .into_iter()
+        .chain((steps.is_cut && !sys::is_interrupted()).then_some(cut));
     flags.also.iter().filter_map(of_load).chain(conditions).collect()
 }
 
@@ -96,6 +101,20 @@ fn recommendation(flags: &FlushArgs, best: &PolicyResult) -> Sentence {
     let text =
         format!("{} had {}{method}. A power cut loses {}.", load(flags), held(best), loss(best));
     Sentence::new(format!("Use '{}'", best.policy.name), text)
+}
+
+/// Says so if only short steps speak for the advised policy, or for a safer one.
+fn unconfirmed(results: &FlushResults, best: &PolicyResult) -> Option<Sentence> {
+    if !best.is_confirmed {
+        let text = "its long run is missing, and short steps may not meet a checkpoint.";
+        return Some(Sentence::new("This advice is unconfirmed", text));
+    }
+    let mut safer = ranking(results).into_iter().filter(|it| it.policy.loss() < best.policy.loss());
+    let failed = safer.clone().find(|it| it.was_held).map(|it| it.policy.label());
+    let failed = failed.map_or(String::new(), |it| format!(", and '{it}' broke it in a long run"));
+    let label = safer.find(|it| it.is_fast())?.policy.label();
+    let text = format!("it kept the limit in short steps only{failed}. Try it alone with --arm.");
+    Some(Sentence::new(format!("'{label}' is safer, but unconfirmed"), text))
 }
 
 fn sustains(candidate: &PolicyResult) -> Option<String> {

@@ -130,6 +130,19 @@ fn the_default_is_advised_unless_every_round_of_it_is_too_slow() {
 }
 
 #[test]
+fn what_only_short_steps_support_is_called_unconfirmed() {
+    let mut run = Run::new(&["--max-loss", "bounded"]);
+    for policy in [JOURNAL, FDATASYNC, INTERVAL] {
+        run.step(policy, RATE, 2.0);
+    }
+    run.assert_says(&["Use 'group'", "This advice is unconfirmed"]);
+    run.hold(|policy| if policy == JOURNAL { 50.0 } else { 2.0 });
+    let safer = "'group (fdatasync)' is safer, but unconfirmed";
+    run.assert_says(&["Use 'interval:10ms'", safer, "'group (journal)' broke it in a long run"]);
+    assert!(!run.text().contains("This advice"));
+}
+
+#[test]
 fn only_a_long_run_within_the_limit_makes_a_policy_the_advice() {
     let held = |max_loss, ms: fn(usize) -> f64| {
         let mut run = Run::new(&["--max-loss", max_loss]);
