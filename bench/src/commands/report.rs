@@ -13,7 +13,7 @@ use crate::output::result_dir::{
 };
 use crate::output::summary::RunSummary;
 use crate::output::{print, terminal};
-use crate::report::data::Estimate;
+use crate::report::data::{DataPoint, Estimate};
 use crate::report::{ReportTable, RunReport, Sentence, TableCell, TableColumn, TableRow};
 use crate::text::{at_path, factor, rounded};
 use crate::trials::Trial;
@@ -23,7 +23,7 @@ pub struct ReportArgs {
     /// Directories that `--out` has written
     #[arg(required = true, value_name = "DIR")]
     pub dirs: Vec<PathBuf>,
-    /// The page [default: report.html in the directory]
+    /// The page [default: report.html in the directory; none for several directories]
     #[arg(long, value_name = "FILE")]
     pub out: Option<PathBuf>,
 }
@@ -42,7 +42,6 @@ pub fn main(flags: &ReportArgs) -> Result<(), String> {
         write(summary, &build(summary, trials), trials, &path, Some(dir))?;
         return print(&format!("{}\n", path.display()));
     }
-    let out = flags.out.as_ref().ok_or("several results need --out FILE, the page to write")?;
     let names = names(&flags.dirs);
     let (mut report, differences) = (join_reports(&names, &runs), differences(&runs));
     let (summary, trials) = side_by_side(&names, runs);
@@ -50,6 +49,7 @@ pub fn main(flags: &ReportArgs) -> Result<(), String> {
     report
         .sentences
         .push(Sentence::new(format!("What differs ({})", names.join(" | ")), differences));
+    let Some(out) = &flags.out else { return print(&terminal::render(&report)) };
     write(&summary, &report, &trials, out, None)?;
     print(&format!("{}{}\n", terminal::render(&report), out.display()))
 }
@@ -134,6 +134,7 @@ fn join_reports(names: &[String], runs: &[(RunSummary, Vec<Trial>)]) -> RunRepor
     let reports: Vec<RunReport> =
         runs.iter().map(|(summary, trials)| build(summary, trials)).collect();
     let mut whole = RunReport { table: compared(names, &reports), ..RunReport::default() };
+    whole.sentences.extend(clear_differences(names, &reports));
     let mut numbered = Vec::new();
     for (name, RunReport { disturbed, asked, sentences, mut charts, .. }) in
         names.iter().zip(reports)
@@ -150,6 +151,28 @@ fn join_reports(names: &[String], runs: &[(RunSummary, Vec<Trial>)]) -> RunRepor
     numbered.sort_by_key(|(number, _)| *number);
     whole.charts = numbered.into_iter().map(|(_, chart)| chart).collect();
     whole
+}
+
+/// Names the values of two results whose ranges lie farthest apart. One trial has no range.
+fn clear_differences(names: &[String], reports: &[RunReport]) -> Option<Sentence> {
+    let [a, b] = reports else { return None };
+    let pair = |it: &DataPoint| {
+        let same = |other: &&DataPoint| other.subject == it.subject && other.metric == it.metric;
+        Some((it.name(), it.estimate, b.data.0.iter().find(same)?.estimate))
+    };
+    let mut pairs: Vec<_> = a.data.0.iter().filter_map(pair).collect();
+    pairs.retain(|(_, a, b)| [a, b].iter().all(|it| 0.0 < it.low && it.low < it.high));
+    let (count, gap) =
+        (pairs.len(), |a: &Estimate, b: &Estimate| (a.low / b.high).max(b.low / a.high));
+    pairs.retain(|(_, a, b)| gap(a, b) > 1.0);
+    pairs.sort_by(|one, other| gap(&other.1, &other.2).total_cmp(&gap(&one.1, &one.2)));
+    let text = |(name, a, b): &(String, Estimate, Estimate)| {
+        format!("{} for '{name}'", factor(b.value / a.value))
+    };
+    let most: Vec<String> = pairs.iter().take(3).map(text).collect();
+    let most = (!most.is_empty()).then(|| format!("'{}' has {}.", names[1], most.join(", ")));
+    let lead = format!("{} of {count} values with ranges differ beyond them", pairs.len());
+    (count > 0).then(|| Sentence::new(lead, most.unwrap_or_default()))
 }
 
 /// Shows each value once, for every result, and its ratio to that of the first one.

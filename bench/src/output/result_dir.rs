@@ -209,6 +209,9 @@ fn parse_trials(text: &str) -> Result<Vec<Trial>, String> {
 
 pub fn read_summary(dir: &Path) -> Result<RunSummary, String> {
     let path = dir.join(ENV);
+    if !is_result(dir) && dir.join(IDENTITY).exists() {
+        return Err(format!("{}: its run has not finished; repeat that command", dir.display()));
+    }
     let no_result = |why| format!("{why}: name the directory that a run with --out has made");
     let text = fs::read_to_string(&path).map_err(at_path(&path)).map_err(no_result)?;
     serde_json::from_str(&text).map_err(at_path(&path))

@@ -268,13 +268,21 @@ fn two_results_keep_their_answers_and_have_each_value_once_with_its_ratio() {
     fs::copy(dir.path().join("old/rows.jsonl"), new.join("rows.jsonl")).unwrap();
     let mut summary: Value =
         serde_json::from_slice(&fs::read(dir.path().join("old/env.json")).unwrap()).unwrap();
-    for point in summary["verdict"]["data"].as_array_mut().unwrap() {
-        point["value"] = json!(point["value"].as_f64().unwrap() * 3.0);
+    for (name, times) in [("old", 1.0), ("new", 3.0)] {
+        for point in summary["verdict"]["data"].as_array_mut().unwrap() {
+            let value = point["value"].as_f64().unwrap() * times;
+            let spread =
+                if point["row"] == "g" && point["metric"] == "max rec/s" { 1.1 } else { 2.0 };
+            (point["value"], point["low"]) = (json!(value), json!(value / spread));
+            point["high"] = json!(value * spread);
+        }
+        fs::write(dir.path().join(name).join("env.json"), summary.to_string()).unwrap();
     }
-    fs::write(new.join("env.json"), summary.to_string()).unwrap();
-    let output = bench(dir.path(), &["report", "old", "new", "--out", "both.html"]);
+    let output = bench(dir.path(), &["report", "old", "new"]);
     let text = String::from_utf8(output.stdout).unwrap();
     assert_eq!(text.matches("No policy meets").count(), 2, "{text}");
+    let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(words.contains("beyond them: 'new' has 3.0x for 'g: max rec/s'."), "{text}");
     let peaks: Vec<&str> = text.lines().filter(|it| it.starts_with("g: max rec/s")).collect();
     assert!(matches!(peaks[..], [only] if only.ends_with(" 3.0x")), "{text}");
 }

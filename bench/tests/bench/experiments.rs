@@ -255,7 +255,7 @@ fn a_page_is_made_anew_and_runs_stand_side_by_side() {
     fs::remove_file(one.join("report.html")).unwrap();
     assert!(report(&[&one]).status.success());
     assert_eq!(fs::read_to_string(one.join("report.html")).unwrap(), page);
-    assert!(stderr(&report(&[&one, &two])).contains("--out"));
+    assert!(report(&[&one, &two]).status.success(), "the table needs no page");
     let both = dir.path().join("both.html");
     let output = report(&[&one, &two, Path::new("--out"), &both]);
     assert!(output.status.success(), "{}", stderr(&output));
