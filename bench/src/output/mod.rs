@@ -29,7 +29,7 @@ impl OutputOptions {
             Some(out) => out.join(result_dir::PAGE).display().to_string(),
             None => "--out DIR".to_string(),
         };
-        format!("Every trial: --verbose. Charts: {charts}. For programs: --json.\n")
+        format!("Every trial: --verbose. Charts: {charts}. For programs: --json.")
     }
 }
 
@@ -56,11 +56,14 @@ pub fn print_result(
     print(&match options {
         OutputOptions { json: true, .. } => result_dir::json(summary, trials)?,
         OutputOptions { verbose: true, .. } => screen + "\n" + &verbose::render(summary, trials),
-        _ if !is_final && options.out.is_some() => {
-            screen + "The same command continues this run.\n"
-        }
-        _ => screen + &options.more(),
+        _ => screen,
     })?;
+    // Standard output has only the answer, so that it can go into a document as it is.
+    if !is_final && options.out.is_some() {
+        note!("The same command continues this run.");
+    } else if !options.json && !options.verbose {
+        note!("{}", options.more());
+    }
     let Some(out) = options.out.as_ref().filter(|_| is_final) else { return Ok(()) };
     result_dir::finalize(out, summary, trials).map_err(at_path(out))
 }

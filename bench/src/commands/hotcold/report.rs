@@ -307,7 +307,7 @@ impl<'a> HotColdResults<'a> {
                 Some((range, ratio)) => {
                     format!("cold has {} ({}), and ", ratio.phrase(), interval(range))
                 }
-                None => String::new(),
+                None => "the trials do not show which is faster, and ".to_string(),
             };
         let hour = duration(3600.0 * rate / (cold.value - rate).max(f64::MIN_POSITIVE));
         let text =

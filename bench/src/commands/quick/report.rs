@@ -21,7 +21,7 @@ use crate::trials::metric::Metric;
 const AT_CEILING: f64 = 0.85;
 /// A row beyond this share of its ceiling shows that the ceiling is too low, and not just noise.
 const ABOVE_CEILING: f64 = 1.1;
-/// Fewer shards are enough if they reach this share of the peak.
+/// Fewer shards, or the default flags, are enough if they reach this share of the peak.
 const ENOUGH: f64 = 0.93;
 
 const CEILING: Quantity = Quantity { metric: "ceiling", unit: "MB/s" };
@@ -247,10 +247,11 @@ impl<'a> PeakReport<'a> {
         self.run.trial_set().median(case, mb_per_s)
     }
 
-    /// The faster of the buffered and the direct durable appends.
+    /// The buffered durable appends, unless the direct ones are clearly faster.
     fn fastest(&self) -> Option<&Measurement> {
         let rows = [PeakKind::Direct, PeakKind::Durable].into_iter().filter_map(|it| self.row(it));
-        rows.max_by(|a, b| a.mb_per_s.total_cmp(&b.mb_per_s))
+        let score = |it: &Measurement| it.mb_per_s * if it.direct { ENOUGH } else { 1.0 };
+        rows.max_by(|a, b| score(a).total_cmp(&score(b)))
     }
 
     /// The flags with which `soak` runs the headline's load.

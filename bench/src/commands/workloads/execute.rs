@@ -83,14 +83,17 @@ fn output(long: &LongRun, p99_max_ms: Option<f64>, run: &RunResults<'_>) -> Comm
     } else {
         " This is a closed loop, so latencies are those of a full queue."
     };
+    let table = charts::table(timeline);
+    let has_dash = table.entries.iter().flat_map(|it| &it.cells).any(|it| it.text.contains('-'));
+    let dash =
+        if has_dash { "; a dash has too few records, or consumers with a backlog" } else { "" };
     let report = RunReport {
         asked: format!(
-            "{} Latencies are p50 / p99 / p99.9, host stalls included; '-' stands for too few \
-             records, or for consumers with a backlog.{closed}",
+            "{} Latencies are p50 / p99 / p99.9, host stalls included{dash}.{closed}",
             long.describe()
         ),
         sentences,
-        table: charts::table(timeline),
+        table,
         charts: charts::all(timeline, long.workload.rate.is_none()),
         data: verdict::data(long, row, timeline),
         method: vec![format!(

@@ -185,7 +185,9 @@ fn drift(run: &LongRun, all: &[Period]) -> Option<Sentence> {
     };
     let (what, [first, last], unit) = match run.workload.rate {
         None => ("appends had", parts.map(|part| precise(mb_per_s(part))), "MB/s"),
-        Some(_) => ("the typical p99 was", [p99(parts[0])?, p99(parts[1])?].map(rounded), "ms"),
+        Some(_) => {
+            ("the intervals' median p99 was", [p99(parts[0])?, p99(parts[1])?].map(rounded), "ms")
+        }
     };
     let text =
         format!("{what} {first} {unit} in the first fifth of the run, and {last} in the last.");
