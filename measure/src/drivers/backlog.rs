@@ -26,6 +26,10 @@ pub const FILLING: Concurrency = Concurrency { connections: 1, window: 16 };
 /// that it needs at the rate below.
 const FILLS_WITHIN: Duration = Duration::from_secs(60);
 const FILLING_BYTES_PER_S: u64 = 150_000_000;
+const ROUNDS_MAX: u64 = 40;
+/// The kernel evicts pages out of order if the oldest ones are still dirty, and a cgroup of version
+/// 1 does not throttle its writers.
+const ROUNDS_BETWEEN_SYNCS: u32 = 10;
 /// The page cache is sampled at this many places of a log.
 const PLACES: i64 = 256;
 
@@ -38,6 +42,36 @@ pub struct Backlog {
     pub records_each: u64,
     /// Mean size of a batch in bytes.
     pub bytes_each: usize,
+}
+
+/// A log that is larger than the memory is written in rounds. Its partitions then grow together, so
+/// that the page cache has the newest records of each.
+fn rounds(bytes: u64, partitions: u32, memory: Option<u64>) -> u32 {
+    let most = bytes / u64::from(partitions) / (FILLING.window * LOG_BATCH_BYTES) as u64;
+    if memory.is_some_and(|it| bytes > it) { most.clamp(1, ROUNDS_MAX) as u32 } else { 1 }
+}
+
+/// Appends `bytes` to the topic, to one partition after the other.
+fn fill(
+    ctx: &TrialContext<'_>,
+    topic: &BenchTopic,
+    batches: &BatchSet,
+    bytes: u64,
+    time: Duration,
+) -> io::Result<()> {
+    let partitions = topic.locations.len();
+    let mut threads: Vec<_> = ThreadShare::each(&ctx.placement.clients, partitions).collect();
+    let within = time / partitions.div_ceil(threads.len()) as u32;
+    let filled = in_parallel(&mut threads, |(share, cpu)| {
+        for location in share.of(partitions).map(|at| &topic.locations[at]) {
+            let endpoint =
+                ProduceEndpoint { addr: location.addr, frames: location.frames(batches) };
+            let mut client = ClosedLoopClient::connect(FILLING, Some(*cpu), &[endpoint])?;
+            client.run_trial(ctx.device, within, bytes / partitions as u64)?;
+        }
+        Ok(())
+    });
+    filled.map(drop)
 }
 
 impl Backlog {
@@ -56,22 +90,13 @@ impl Backlog {
         let flags = if server.is_kafka() { "" } else { "--flush os" }.to_string();
         let target = live.cloned().unwrap_or(ServerSpec::with_flags(flags));
         let topic = server.topic(&target, "old", partitions, batches, settings)?;
-        let bytes_each = bytes / u64::from(partitions);
-        let mut threads: Vec<_> =
-            ThreadShare::each(&ctx.placement.clients, partitions as usize).collect();
         let time = FILLS_WITHIN.max(Duration::from_secs(bytes / FILLING_BYTES_PER_S));
-        let within = time / partitions.div_ceil(threads.len() as u32);
-        in_parallel(&mut threads, |(share, cpu)| {
-            for location in share.of(partitions as usize).map(|at| &topic.locations[at]) {
-                let endpoint =
-                    ProduceEndpoint { addr: location.addr, frames: location.frames(batches) };
-                let mut client = ClosedLoopClient::connect(FILLING, Some(*cpu), &[endpoint])?;
-                client.run_trial(ctx.device, within, bytes_each)?;
+        let rounds = rounds(bytes, partitions, available_bytes());
+        for round in 1..=rounds {
+            fill(ctx, &topic, batches, bytes / u64::from(rounds), time / rounds)?;
+            if server.is_child() && (round == rounds || round % ROUNDS_BETWEEN_SYNCS == 0) {
+                ctx.device.syncfs()?;
             }
-            Ok(())
-        })?;
-        if server.is_child() {
-            ctx.device.syncfs()?;
         }
         let ranges = topic.locations.iter().map(|location| server.ends(location));
         let ranges = ranges.collect::<io::Result<Vec<_>>>()?;
