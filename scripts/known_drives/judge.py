@@ -164,7 +164,8 @@ def check_hotcold() -> None:
     with mounted(drive) as directory, memory_limit(limit) as prefix:
         result = bench(directory, "hotcold", "--budget", "120s", prefix=prefix)
         compare(result, "cold", "throughput", drive.read_mb_per_s)
-        compare(result, "hot", "largest lag", (limit - PROCESS_BYTES) / 1e9)
+        is_cut = result["details"]["is_cut_by_reclaim"]
+        compare(result, "hot", "largest lag", (limit - PROCESS_BYTES) / 1e9, is_bound=is_cut)
 
 
 CHECKS: dict[str, Callable[[], None]] = {

@@ -12,6 +12,14 @@ pub fn available_bytes() -> Option<u64> {
     meminfo_bytes(&meminfo, "MemAvailable").into_iter().chain(Quota::read().memory_bytes).min()
 }
 
+/// The bytes that programs have had the kernel reclaim since boot, by `memory.reclaim`. Older kernels
+/// do not count them.
+pub fn reclaimed_on_request() -> u64 {
+    let counters = fs::read_to_string("/proc/vmstat").unwrap_or_default();
+    let pages = counters.lines().find_map(|it| it.strip_prefix("pgsteal_proactive ")?.parse().ok());
+    pages.unwrap_or(0_u64) * crate::sys::page_bytes()
+}
+
 /// Counts the reports of free pages to the hypervisor since boot. Each may stall the virtual disk.
 pub fn page_reports() -> u64 {
     count_page_reports(&fs::read_to_string("/proc/interrupts").unwrap_or_default())

@@ -91,7 +91,11 @@ impl<'a> HotColdResults<'a> {
     }
 
     pub fn details(&self) -> Value {
-        json!({ "by_lag": self.lags, "hot_until_gb": lag::hot_until(&self.lags) })
+        json!({
+            "by_lag": self.lags,
+            "hot_until_gb": lag::hot_until(&self.lags),
+            "is_cut_by_reclaim": self.is_reclaimed(),
+        })
     }
 
     pub fn build(&self) -> RunReport {
@@ -264,7 +268,15 @@ impl<'a> HotColdResults<'a> {
     fn reach(&self) -> Option<Sentence> {
         let lag = lag::hot_until(&self.lags)?;
         let lead = format!("A consumer stays hot up to a lag of {}", lag.text(rounded, "GB"));
-        Some(Sentence::new(lead, format!("that is {}.", self.as_time(lag.value))))
+        let why =
+            if self.is_reclaimed() { " Another program's memory.reclaim cut it." } else { "" };
+        Some(Sentence::new(lead, format!("that is {}.{why}", self.as_time(lag.value))))
+    }
+
+    /// True if another program has taken enough of the page cache to change the lag.
+    fn is_reclaimed(&self) -> bool {
+        let gb = self.rows.reclaimed.get() as f64 / 1e9;
+        lag::hot_until(&self.lags).is_some_and(|lag| gb > (lag.high - lag.low) / 2.0)
     }
 
     /// The first cold readers displace what producers have cached, which can be slower.
