@@ -39,12 +39,10 @@ impl<'a> Advice<'a> {
 }
 
 /// Orders the policies by their steps at the user's rate: those that are safe enough first, or else
-/// the safest, then those that keep up, then by latency. That is the p99, unless the machine
-/// decides that for all of them.
+/// the safest, then those that keep up, then by latency.
 pub fn ranking(results: &FlushResults) -> Vec<&PolicyResult> {
     let latency = |it: &PolicyResult| {
-        let ms = if results.machine_limit.is_some() { it.steps.p50 } else { it.steps.p99 };
-        ms.value * if it.policy.is_default() { CLEARLY_LOWER } else { 1.0 }
+        results.ranked_latency(it).value * if it.policy.is_default() { CLEARLY_LOWER } else { 1.0 }
     };
     let class = |it: &PolicyResult| ((!it.is_safe).then(|| it.policy.loss()), !it.steps.keeps_up);
     let mut all: Vec<&PolicyResult> = results.candidates.iter().collect();

@@ -194,6 +194,11 @@ impl FlushResults {
         of_drive.or((share > SLOW).then_some(MachineLimit::HostStalls(share)))
     }
 
+    /// Policies are ranked by the p99 of their steps, unless the machine decides that for all.
+    pub fn ranked_latency(&self, policy: &PolicyResult) -> Estimate {
+        if self.machine_limit.is_some() { policy.steps.p50 } else { policy.steps.p99 }
+    }
+
     /// True if a policy that is safe enough has no result, so that it might meet the limits.
     pub fn lacks_safe_policy(&self) -> bool {
         self.unmeasured.iter().any(|it| it.is_safe)

@@ -11,6 +11,8 @@ use crate::sys;
 use crate::text::{counted, duration, percent, rounded, rounded_apart, thousands};
 
 const SECONDS_A_DAY: f64 = 86_400.0;
+/// Two policies tie if the ranges of their latencies come within this factor of each other.
+const TIE_FACTOR: f64 = 1.2;
 
 pub fn all(
     flags: &FlushArgs,
@@ -174,13 +176,24 @@ fn refusal(flags: &FlushArgs, results: &FlushResults, nearest: &PolicyResult) ->
     Sentence::new(format!("{} on this machine", results.refusal()), format!("{text} {cause}"))
 }
 
-/// Lists the policies that are safe enough and keep up, if there are several.
+/// Orders the policies that are safe enough and keep up, if there are several. Those whose order
+/// another run might reverse are called a tie.
 fn ranks(results: &FlushResults) -> Option<Sentence> {
-    let ranked = ranking(results).into_iter().filter(|it| it.is_safe && it.steps.keeps_up);
-    let labels: Vec<String> = ranked.map(|it| it.policy.label()).collect();
+    let latency = |it: &PolicyResult| results.ranked_latency(it);
+    let mut all =
+        Vec::from_iter(results.candidates.iter().filter(|it| it.is_safe && it.steps.keeps_up));
+    all.sort_by(|a, b| latency(a).value.total_cmp(&latency(b).value));
+    let ties = all.chunk_by(|a, b| latency(b).low <= latency(a).high * TIE_FACTOR);
+    let text = |tie: &[&PolicyResult]| {
+        let mut tie = tie.to_vec();
+        tie.sort_by_key(|it| (!it.policy.is_default(), it.index));
+        let labels: Vec<String> = tie.iter().map(|it| it.policy.label()).collect();
+        if labels.len() > 1 { format!("a tie of {}", labels.join(", ")) } else { labels.concat() }
+    };
     let lead =
         format!("Ranking by {}", if results.machine_limit.is_some() { "p50" } else { "p99" });
-    (labels.len() > 1).then(|| Sentence::new(lead, format!("{}.", labels.join(", "))))
+    let text = ties.map(text).collect::<Vec<_>>().join("; then ");
+    (all.len() > 1).then(|| Sentence::new(lead, text + "."))
 }
 
 /// Lists the changes that the results support, or else one to try.

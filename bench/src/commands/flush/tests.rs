@@ -192,7 +192,7 @@ fn no_policy_is_advised_if_none_meets_the_limits() {
         "lower the rate to 5,000 records/s",
         "accept a p99 above 31 ms",
         "accept --max-loss bounded, with 'interval:10ms'",
-        "Ranking by p99: group (fdatasync), group (journal), dsync.",
+        "Ranking by p99: group (fdatasync); then dsync; then group (journal).",
     ]);
     assert!(!text.to_lowercase().contains("use ") && run.advised().is_none(), "{text}");
 }
@@ -203,7 +203,8 @@ fn a_machine_that_cannot_keep_the_limit_is_named_and_the_policies_are_still_rank
     run.step(JOURNAL, RATE, 16.0);
     run.step(DSYNC, RATE, 14.0);
     run.alone(12.0);
-    let ranked = ["on this machine", "Ranking by p50: group (journal), dsync", "To use it"];
+    let ranked =
+        ["on this machine", "Ranking by p50: a tie of group (journal), dsync", "To use it"];
     run.assert_says(&[&ranked[..], &["The drive alone has 12 ms"]].concat());
     run.steps.drive.steps.clear();
     assert!(!run.text().contains("this machine"));
