@@ -91,11 +91,6 @@ pub fn cold_speed(all: &[LagResult]) -> Option<Estimate> {
 }
 
 pub fn add_to(data: &mut DataTable, all: &[LagResult]) {
-    data.add(
-        &Subject::new("hot", None),
-        Quantity { metric: "largest lag", unit: "GB" },
-        hot_until(all),
-    );
     for it in all {
         let subject = Subject { lag_gb: Some(it.lag_gb), ..Subject::new(ROW, None) };
         data.add(&subject, FROM_DISK, Some(100.0 * it.share_from_disk));

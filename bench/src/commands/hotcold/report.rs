@@ -25,6 +25,7 @@ use crate::trials::trial_set::TrialSet;
 
 const CONSUMER_P50: Quantity = Quantity { metric: "live consumer's p50", unit: "ms" };
 const CONSUMER_P99: Quantity = Quantity { metric: "live consumer's p99", unit: "ms" };
+const LARGEST_LAG: Quantity = Quantity { metric: "largest lag", unit: "GB" };
 const NO_READER: &str = "no reader";
 const METHOD: &str = "The rows had trials in random order within each block, and no trial was \
     dropped for noise. Throughputs and times are medians of the trials, and latencies are \
@@ -93,7 +94,7 @@ impl<'a> HotColdResults<'a> {
     pub fn details(&self) -> Value {
         json!({
             "by_lag": self.lags,
-            "hot_until_gb": lag::hot_until(&self.lags),
+            "hot_until_gb": self.hot_until(),
             "is_cut_by_reclaim": self.is_reclaimed(),
         })
     }
@@ -154,6 +155,7 @@ impl<'a> HotColdResults<'a> {
             }
         }
         add_live(&mut data, &Subject::new(NO_READER, None), ALONE);
+        data.add(&Subject::new(MEMORY.name, None), LARGEST_LAG, self.hot_until());
         lag::add_to(&mut data, &self.lags);
         data
     }
@@ -266,11 +268,25 @@ impl<'a> HotColdResults<'a> {
     }
 
     fn reach(&self) -> Option<Sentence> {
+        let lag = self.hot_until()?;
+        let (gb, why) = if self.is_reclaimed() {
+            let why = format!(
+                " Another program's memory.reclaim cut it, from at most {} GB.",
+                rounded(lag.high)
+            );
+            (format!("at least {} GB", rounded(lag.value)), why)
+        } else {
+            (lag.text(rounded, "GB"), String::new())
+        };
+        let text = format!("that is {}.{why}", self.as_time(lag.value));
+        Some(Sentence::new(format!("A consumer stays hot up to a lag of {gb}"), text))
+    }
+
+    /// If another program has emptied the cache, the measurement is only a lower bound.
+    fn hot_until(&self) -> Option<Estimate> {
         let lag = lag::hot_until(&self.lags)?;
-        let lead = format!("A consumer stays hot up to a lag of {}", lag.text(rounded, "GB"));
-        let why =
-            if self.is_reclaimed() { " Another program's memory.reclaim cut it." } else { "" };
-        Some(Sentence::new(lead, format!("that is {}.{why}", self.as_time(lag.value))))
+        let memory_gb = available_bytes().map(|bytes| bytes as f64 / 1e9);
+        Some(if self.is_reclaimed() { Estimate::new(lag.low, memory_gb) } else { lag })
     }
 
     /// True if another program has taken enough of the page cache to change the lag.
