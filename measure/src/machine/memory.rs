@@ -12,8 +12,8 @@ pub fn available_bytes() -> Option<u64> {
     meminfo_bytes(&meminfo, "MemAvailable").into_iter().chain(Quota::read().memory_bytes).min()
 }
 
-/// The bytes that programs have had the kernel reclaim since boot, by `memory.reclaim`. Older kernels
-/// do not count them.
+/// The bytes that programs have had the kernel reclaim since boot, by `memory.reclaim`. Older
+/// kernels do not count them.
 pub fn reclaimed_on_request() -> u64 {
     let counters = fs::read_to_string("/proc/vmstat").unwrap_or_default();
     let pages = counters.lines().find_map(|it| it.strip_prefix("pgsteal_proactive ")?.parse().ok());

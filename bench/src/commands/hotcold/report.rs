@@ -270,10 +270,8 @@ impl<'a> HotColdResults<'a> {
     fn reach(&self) -> Option<Sentence> {
         let lag = self.hot_until()?;
         let (gb, why) = if self.is_reclaimed() {
-            let why = format!(
-                " Another program's memory.reclaim cut it, from at most {} GB.",
-                rounded(lag.high)
-            );
+            let why =
+                format!(" A program's memory.reclaim cut it from up to {} GB.", rounded(lag.high));
             (format!("at least {} GB", rounded(lag.value)), why)
         } else {
             (lag.text(rounded, "GB"), String::new())
