@@ -33,7 +33,7 @@ fn two_sides_are_compared_whoever_started_them() {
     // A busy machine adds warnings: about noise before the headline, and about a queue after it.
     let answer = text.lines().skip_while(|line| !line.starts_with('\''));
     let answer = answer.filter(|line| !line.contains("does not keep up"));
-    assert!(text.contains("Ratio of the") && (12..=16).contains(&answer.count()), "{text}");
+    assert!(text.contains("Ratio of the") && (11..=15).contains(&answer.count()), "{text}");
     assert!(stderr(&bench(dir.path(), &["compare", "--flush=os"])).contains("two sides"));
 }
 
