@@ -357,3 +357,14 @@ fn a_limit_that_leaves_no_meaningful_trial_gives_no_figure() {
     assert!(!output.status.success() && !text.contains("MB/s"), "{text}");
     assert!(stderr(&output).contains("--max-write"), "{}", stderr(&output));
 }
+
+/// No ack arrives within the trial, because the group commit waits for longer.
+#[test]
+fn an_end_to_end_row_that_falls_behind_is_called_that() {
+    let dir = folder();
+    let text = answer(
+        dir.path(),
+        "endtoend --rate 1000 --seconds 0.3 --flags=--flush=group:1s --smoke --dir .",
+    );
+    assert!(text.contains("not keep up"), "{text}");
+}
