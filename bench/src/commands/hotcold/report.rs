@@ -333,7 +333,7 @@ impl<'a> HotColdResults<'a> {
                 Some((range, ratio)) => {
                     format!("cold has {} ({}), and ", ratio.phrase(), interval(range))
                 }
-                None => "the trials do not show which is faster, and ".to_string(),
+                None => "their ratio is inconclusive, and ".to_string(),
             };
         let hour = duration(3600.0 * rate / (cold.value - rate).max(f64::MIN_POSITIVE));
         let text =
