@@ -36,6 +36,8 @@ pub(super) struct Grants {
     transferring: Vec<Grant>,
     /// Each is the only grant of its log, so no earlier permit depends on what is held back.
     prepared: Vec<Grant>,
+    /// The empty lists of released grants, so that a new one needs no allocation.
+    spare_appends: Vec<Vec<StagedEnd>>,
     /// A prepared append has got its turn in this iteration. No other is prepared before it is
     /// submitted, because the drive would idle meanwhile.
     is_handing_over: bool,
@@ -50,6 +52,7 @@ impl Grants {
             large_bytes_min: LARGE_BYTES_MIN,
             transferring,
             prepared,
+            spare_appends: Vec::new(),
             is_handing_over,
             paused_until,
         }
@@ -116,7 +119,9 @@ impl Grants {
         if let Some(permit) = permit {
             let (credit_bytes, credit_until) =
                 (permit.bytes().saturating_sub(bytes), now.plus(CREDIT_FOR));
-            let mut grant = Grant { permit, credit_bytes, credit_until, appends: vec![end] };
+            let mut appends = self.spare_appends.pop().unwrap_or_default();
+            appends.push(end);
+            let mut grant = Grant { permit, credit_bytes, credit_until, appends };
             if self.may_prepare(end.handle, bytes) && !grant.permit.fits_behind(0, now) {
                 self.prepared.push(grant);
                 return true;
@@ -138,6 +143,9 @@ impl Grants {
         for grants in [&mut self.transferring, &mut self.prepared] {
             grants.retain_mut(|Grant { appends, .. }| {
                 while appends.pop_if(|end| !is_pending(end)).is_some() {}
+                if appends.is_empty() {
+                    self.spare_appends.push(std::mem::take(appends));
+                }
                 !appends.is_empty()
             });
         }
