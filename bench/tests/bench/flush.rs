@@ -107,14 +107,16 @@ fn the_advised_policy_is_held_once_more_and_its_values_are_from_there() {
 
 #[test]
 fn a_small_write_limit_goes_to_the_users_rate_and_not_to_the_peaks() {
-    let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    // On a drive, what other tests write meanwhile would count against the limit.
+    let dir = tempfile::tempdir_in("/dev/shm").unwrap();
     let output = Command::new(env!("CARGO_BIN_EXE_ringlog-bench"))
         .args(["flush", "--rate", "200", "--p99", "60s", "--arm", "group=--flush group"])
-        .args(["--seconds", "0.3", "--budget", "10s", "--max-write", "400MiB", "--dir"])
+        .args(["--seconds", "0.3", "--budget", "10s", "--max-write", "100MiB", "--dir"])
         .arg(dir.path())
         .output()
         .unwrap();
     let text = String::from_utf8_lossy(&output.stdout);
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    assert!(text.contains("200 records/s over 1 partition"), "{text}");
+    assert!(text.contains("Use 'group': 200 records/s over 1 partition"), "{text}");
+    assert!(!text.contains("ended early") && !text.contains("unconfirmed"), "{text}");
 }

@@ -195,8 +195,12 @@ impl FlushResults {
     }
 
     /// Policies are ranked by the p99 of their steps, unless the machine decides that for all.
+    pub fn ranks_by_p50(&self) -> bool {
+        self.machine_limit.is_some()
+    }
+
     pub fn ranked_latency(&self, policy: &PolicyResult) -> Estimate {
-        if self.machine_limit.is_some() { policy.steps.p50 } else { policy.steps.p99 }
+        if self.ranks_by_p50() { policy.steps.p50 } else { policy.steps.p99 }
     }
 
     /// True if a policy that is safe enough has no result, so that it might meet the limits.

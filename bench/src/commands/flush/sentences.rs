@@ -7,7 +7,6 @@ use super::trials::Steps;
 use super::{FlushArgs, cases};
 use crate::report::Sentence;
 use crate::server::target::Loss;
-use crate::sys;
 use crate::text::{counted, duration, percent, rounded, rounded_apart, thousands};
 
 const SECONDS_A_DAY: f64 = 86_400.0;
@@ -57,11 +56,8 @@ pub fn notes(flags: &FlushArgs, results: &FlushResults, steps: &Steps) -> Vec<Se
     };
     let again = Sentence::new("All of this was measured after the drive had slowed down", "");
     let cut = Sentence::new("Some peaks and rates are missing", "raise --max-write for them.");
-    let conditions = steps
-        .began_again
-        .then_some(again)
-        .into_iter()
-        .chain((steps.is_cut && !sys::is_interrupted()).then_some(cut));
+    let conditions =
+        steps.began_again.then_some(again).into_iter().chain(steps.is_cut.then_some(cut));
     flags.also.iter().filter_map(of_load).chain(conditions).collect()
 }
 
@@ -190,8 +186,7 @@ fn ranks(results: &FlushResults) -> Option<Sentence> {
         let labels: Vec<String> = tie.iter().map(|it| it.policy.label()).collect();
         if labels.len() > 1 { format!("a tie of {}", labels.join(", ")) } else { labels.concat() }
     };
-    let lead =
-        format!("Ranking by {}", if results.machine_limit.is_some() { "p50" } else { "p99" });
+    let lead = format!("Ranking by {}", if results.ranks_by_p50() { "p50" } else { "p99" });
     let text = ties.map(text).collect::<Vec<_>>().join("; then ");
     (all.len() > 1).then(|| Sentence::new(lead, text + "."))
 }

@@ -15,11 +15,11 @@ use super::policy::Policy;
 use super::results::FlushResults;
 use super::trials::{RowTrials, Steps};
 use super::{BUDGET_S, FlushArgs};
-use crate::commands::conditions::is_too_short;
 use crate::commands::sizing::Hardware;
 use crate::harness::testbed::TrialSpan;
 use crate::harness::workload::Case;
 use crate::server::target::Loss;
+use crate::sys;
 use crate::trials::Trial;
 use crate::trials::search::{SEARCH_BLOCK, Search};
 
@@ -48,6 +48,10 @@ const SLOWED_DOWN: f64 = 0.5;
 /// each policy. The last trial may take a larger part.
 const LIMIT_PARTS: u64 = 12;
 const LAST_LIMIT_PARTS: u64 = 3;
+/// The requests in flight are written too, so they may have only this share of a trial's part.
+const IN_FLIGHT_SHARE: f64 = 0.25;
+/// A trial that the write limit cuts to less than this share of its time is only a burst.
+const TIME_SHARE_MIN: f64 = 1.0 / 3.0;
 /// With a budget of at least this many seconds, or with `--rounds`, restarts are measured too.
 const LONG_S: f64 = 150.0;
 
@@ -74,6 +78,8 @@ pub fn run(flags: &FlushArgs, trials: &mut Search<'_>, hardware: Hardware, seed:
         runner.steps.began_again = true;
         runner.measure(true);
     }
+    // What an interrupted run lacks is no fault of the write limit.
+    runner.steps.is_cut &= !sys::is_interrupted();
     runner.steps
 }
 
@@ -114,7 +120,8 @@ impl StepRunner<'_, '_> {
         let seconds = BURST_S.min(flags.time.seconds.unwrap_or(BURST_S));
         let requests = f64::from(flags.records.batch) * f64::from(flags.shape.connections);
         for _ in 0..if flags.common.smoke { 1 } else { BURSTS_MAX } {
-            let trial = self.closed_loop(index, seconds).filter(|it| it.row.is_valid());
+            let bytes_max = self.share_of_limit();
+            let trial = self.closed_loop(index, seconds, bytes_max).filter(|it| it.row.is_valid());
             let rate = trial.map_or(0.0, |it| it.row.sustained().records_per_s);
             let window = (rate * IN_FLIGHT_S / requests).min(WINDOW_MAX) as u32;
             let is_last = rate < best * BURST_GAIN_MIN || window <= self.loads[index].window;
@@ -167,9 +174,10 @@ impl StepRunner<'_, '_> {
     /// Holds a policy at its peak, and then at each rate that it can keep.
     fn rise(&mut self, index: usize) {
         let (flags, load, step_s) = (self.flags, self.loads[index], self.steps.step_s);
-        let peak = self.closed_loop(index, step_s);
+        let bytes_max = self.share_of_limit();
+        let peak = self.closed_loop(index, step_s, bytes_max);
         let rate_max = peak.as_ref().map_or(0.0, |it| it.row.sustained().records_per_s);
-        let peak = self.unless_cut(peak, step_s);
+        let peak = self.unless_cut(peak, step_s, bytes_max);
         self.steps.policies[index].peaks.extend(peak);
         for rate in self.steps.rates.clone() {
             if rate <= rate_max && self.affords(rate) || rate == flags.rate {
@@ -215,14 +223,17 @@ impl StepRunner<'_, '_> {
         let subject = advise(&FlushResults::new(flags, &self.steps)).subject().map(|it| it.index);
         if let Some(index) = subject {
             let bytes_max = self.trials.testbed().bytes_left() / LAST_LIMIT_PARTS;
-            let peak = self.step(&self.loads[index].at(None), peak_s, bytes_max);
-            self.steps.policies[index].peak_hold = self.unless_cut(peak, peak_s);
+            let peak = self.closed_loop(index, peak_s, bytes_max);
+            self.steps.policies[index].peak_hold = self.unless_cut(peak, peak_s, bytes_max);
         }
     }
 
-    fn closed_loop(&mut self, index: usize, seconds: f64) -> Option<Trial> {
-        let bytes_max = self.share_of_limit();
-        self.step(&self.loads[index].at(None), seconds, bytes_max)
+    fn closed_loop(&mut self, index: usize, seconds: f64, bytes_max: u64) -> Option<Trial> {
+        let (flags, load) = (self.flags, self.loads[index]);
+        let records = f64::from(flags.records.batch) * f64::from(flags.shape.connections);
+        let fitting = bytes_max as f64 * IN_FLIGHT_SHARE / (records * flags.records.sizes().mean());
+        let load = PolicyLoad { window: load.window.min((fitting as u32).max(1)), ..load };
+        self.step(&load.at(None), seconds, bytes_max)
     }
 
     /// The bytes that leave enough of `--max-write` for the trials at the user's rate.
@@ -238,10 +249,11 @@ impl StepRunner<'_, '_> {
         fits
     }
 
-    /// Drops a peak that the write limit has made too short to mean anything.
-    fn unless_cut(&mut self, peak: Option<Trial>, seconds: f64) -> Option<Trial> {
-        let is_cut = |it: &Trial| it.row.is_valid() && is_too_short(&it.row, seconds);
-        let is_cut = peak.as_ref().is_some_and(is_cut) && !self.trials.testbed().limits.is_ample;
+    /// Drops a peak that the write limit has made too short to be called sustained.
+    fn unless_cut(&mut self, peak: Option<Trial>, seconds: f64, bytes_max: u64) -> Option<Trial> {
+        let is_cut = peak.as_ref().is_some_and(|Trial { row, .. }| {
+            row.bytes >= bytes_max && row.seconds < seconds * TIME_SHARE_MIN
+        });
         self.steps.is_cut |= is_cut;
         peak.filter(|_| !is_cut)
     }
@@ -256,7 +268,8 @@ impl StepRunner<'_, '_> {
         let writable = (speed * slack * (seconds + span.warm_up)) as u64;
         let is_known = writable > 0 && !self.hardware.is_smoke;
         let bytes_max = if is_known { writable.min(bytes_max) } else { bytes_max };
-        self.trials.hold(case, self.block, &TrialSpan { bytes_max, ..span })
+        let trial = self.trials.hold(case, self.block, &TrialSpan { bytes_max, ..span });
+        trial.filter(|it| !sys::is_halted() || it.row.seconds >= seconds * TIME_SHARE_MIN)
     }
 
     /// Measures the drive alone. A drive that refuses that does not fail the run.
