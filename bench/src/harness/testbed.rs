@@ -12,7 +12,7 @@ use super::write_limit::WriteLimit;
 use crate::ceiling::TrialContext;
 use crate::machine::device::{TestDevice, free_bytes};
 use crate::machine::env::{Cores, Env};
-use crate::machine::memory::page_reports;
+use crate::machine::memory::{page_reports, reclaimed_on_request};
 use crate::machine::meter::{self, ForeignCpu, IdleBaseline};
 use crate::machine::neighbours::Neighbours;
 use crate::machine::page_reserve::PageReserve;
@@ -255,6 +255,7 @@ impl Testbed {
         let (fitted, placement) = self.fitted(case);
         self.close_other_rates(&fitted);
         let began = humantime::format_rfc3339_millis(SystemTime::now()).to_string();
+        let reclaimed_before = reclaimed_on_request();
         let measured = self.measure(&fitted, &placement, span);
         let label = label(&fitted, block, self.pool.loss(&fitted.workload));
         let mut row = match measured {
@@ -284,6 +285,7 @@ impl Testbed {
             }
         };
         (row.sentinel_us, row.began) = (self.flush_us, began);
+        row.reclaimed = reclaimed_on_request().saturating_sub(reclaimed_before);
         row.cpu_pressure = meter::pressure_some("cpu");
         row.io_pressure = meter::pressure_some("io");
         let appends =

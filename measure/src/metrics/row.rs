@@ -293,6 +293,9 @@ pub struct TrialRow {
     /// Reports of free pages to the hypervisor during the row, each of which may stall the drive.
     #[serde(default)]
     pub page_reports: u64,
+    /// Bytes that programs evicted by `memory.reclaim` during the row and its preparation.
+    #[serde(default)]
+    pub reclaimed: u64,
     /// The time at which the trial began, in UTC.
     #[serde(default)]
     pub began: String,
@@ -425,6 +428,7 @@ impl TrialRow {
             others_core: None,
             others_written: 0,
             page_reports: 0,
+            reclaimed: 0,
             began: String::new(),
             stalls: None,
             stopped: None,

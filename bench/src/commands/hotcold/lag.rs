@@ -56,6 +56,8 @@ pub struct LagResult {
     share_from_disk: f64,
     mb_per_s: f64,
     producer_p99_ms: f64,
+    /// What other programs took from the page cache meanwhile.
+    reclaimed_gb: f64,
 }
 
 /// The results by ascending lag. A drive without counters has none.
@@ -70,6 +72,7 @@ pub fn results(trials: &[Trial]) -> Vec<LagResult> {
             share_from_disk: (row.device_read? as f64 / read).min(1.0),
             mb_per_s: read / 1e6 / row.seconds,
             producer_p99_ms: row.publish.as_ref()?.percentile_ms(0.99),
+            reclaimed_gb: row.reclaimed as f64 / 1e9,
         })
     };
     trials.iter().filter_map(result).collect()
@@ -82,6 +85,12 @@ pub fn hot_until(all: &[LagResult]) -> Option<Estimate> {
     let at = all.iter().position(|it| it.share_from_disk >= HOT_SHARE)?;
     let (low, high) = (at.checked_sub(1).map_or(0.0, |at| all[at].lag_gb), all[at].lag_gb);
     Some(Estimate { value: (low + high) / 2.0, low, high })
+}
+
+/// True if other programs have taken enough of the page cache to change [`hot_until`].
+pub fn is_reclaimed(all: &[LagResult]) -> bool {
+    let gb: f64 = all.iter().map(|it| it.reclaimed_gb).sum();
+    hot_until(all).is_some_and(|lag| gb > (lag.high - lag.low) / 2.0)
 }
 
 /// The MB/s of the readers that had nearly all their bytes from the disk.

@@ -9,8 +9,6 @@ mod lag;
 mod remote;
 mod report;
 
-use std::cell::Cell;
-use std::rc::Rc;
 use std::time::Duration;
 
 use clap::Args;
@@ -22,7 +20,6 @@ use super::{CommandOutput, Experiment, run_experiment, schedule};
 use crate::harness::testbed::TrialSpan;
 use crate::harness::workload::{Case, Workload};
 use crate::load::bucket::BucketSpec;
-use crate::machine::memory::reclaimed_on_request;
 use crate::server::target::ServerSpec;
 use crate::trials::metric::Metric;
 use crate::trials::scheduler::{PlannedCase, TrialPlan};
@@ -94,8 +91,6 @@ pub(super) struct Rows {
     span: TrialSpan,
     /// The time of the run; `None` if its rounds decide that.
     budget_s: Option<f64>,
-    /// The bytes that another program took from the page cache while the lag was measured.
-    reclaimed: Rc<Cell<u64>>,
 }
 
 impl Rows {
@@ -119,8 +114,7 @@ impl Rows {
         let log = reads.log.or(set.common.smoke.then_some(8 << 20));
         let span = set.limits.span(set.time.seconds.unwrap_or(TRIAL_S));
         let budget_s = set.time.or_budget(BUDGET_S).budget;
-        let (flags, reclaimed) = (reads.flags.clone(), Rc::default());
-        Ok(Self { bucket, readers, partitions, log, flags, span, budget_s, reclaimed })
+        Ok(Self { bucket, readers, partitions, log, flags: reads.flags.clone(), span, budget_s })
     }
 
     /// `pace` is the cold reader's measured speed in bytes per second. The hot reader beside the
@@ -190,9 +184,7 @@ impl Rows {
             // The kernel would keep their pages, which were read often. A failure only lowers the
             // lag.
             search.testbed().device.evict_pages().ok();
-            let before = reclaimed_on_request();
             lag::measure(search, &cold, &self.span);
-            self.reclaimed.set(reclaimed_on_request().saturating_sub(before));
         }
         // The hot reader is the control, so it must be as fast as the cold one. A disturbance can
         // only slow a trial down, so the best one counts.

@@ -28,10 +28,10 @@ const CONSUMER_P99: Quantity = Quantity { metric: "live consumer's p99", unit: "
 const LARGEST_LAG: Quantity = Quantity { metric: "largest lag", unit: "GB" };
 const NO_READER: &str = "no reader";
 const METHOD: &str = "The rows had trials in random order within each block, and no trial was \
-    dropped for noise. Throughputs and times are medians of the trials, and latencies are \
-    percentiles of all trials together. Those of the producers include host stalls, and those of \
-    the live consumer do not. A range in parentheses has the lowest and the highest trial. The \
-    confidence intervals that follow come from the ratios within each block.";
+    dropped for noise. Throughputs, times and the producers' latencies are medians of the trials, \
+    with host stalls. The live consumer's latencies are percentiles of all trials together, \
+    without them. A range in parentheses has the lowest and the highest trial. The confidence \
+    intervals that follow come from the ratios within each block.";
 
 /// The live consumer without a reader beside it.
 const ALONE: &str = "live";
@@ -95,7 +95,7 @@ impl<'a> HotColdResults<'a> {
         json!({
             "by_lag": self.lags,
             "hot_until_gb": self.hot_until(),
-            "is_cut_by_reclaim": self.is_reclaimed(),
+            "is_cut_by_reclaim": lag::is_reclaimed(&self.lags),
         })
     }
 
@@ -160,14 +160,15 @@ impl<'a> HotColdResults<'a> {
         data
     }
 
-    /// A percentile of the live producers' latencies, with the range of the trials.
+    /// The median of the trials' percentiles of the live producers' latencies, and their range. One
+    /// host stall would decide a percentile of all trials together.
     fn publish(&self, row: &str, quantile: f64) -> Option<Estimate> {
         let trials = self.trials.valid(self.case(row));
         let (each, mut all) =
             (trials.iter().filter_map(|it| it.row.publish.as_ref()), Latencies::default());
         each.clone().for_each(|latencies| all.merge(latencies));
-        let samples = each.map(|it| it.percentile_ms(quantile));
-        Some(Estimate::new(all.percentile_us(quantile)? / 1e3, samples))
+        let has_enough_samples = all.percentile_us(quantile).is_some();
+        Estimate::median(each.map(|it| it.percentile_ms(quantile))).filter(|_| has_enough_samples)
     }
 
     fn cases(&self) -> impl Iterator<Item = &Case> {
@@ -269,7 +270,7 @@ impl<'a> HotColdResults<'a> {
 
     fn reach(&self) -> Option<Sentence> {
         let lag = self.hot_until()?;
-        let (gb, why) = if self.is_reclaimed() {
+        let (gb, why) = if lag::is_reclaimed(&self.lags) {
             let why =
                 format!(" A program's memory.reclaim cut it from up to {} GB.", rounded(lag.high));
             (format!("at least {} GB", rounded(lag.value)), why)
@@ -284,13 +285,7 @@ impl<'a> HotColdResults<'a> {
     fn hot_until(&self) -> Option<Estimate> {
         let lag = lag::hot_until(&self.lags)?;
         let memory_gb = available_bytes().map(|bytes| bytes as f64 / 1e9);
-        Some(if self.is_reclaimed() { Estimate::new(lag.low, memory_gb) } else { lag })
-    }
-
-    /// True if another program has taken enough of the page cache to change the lag.
-    fn is_reclaimed(&self) -> bool {
-        let gb = self.rows.reclaimed.get() as f64 / 1e9;
-        lag::hot_until(&self.lags).is_some_and(|lag| gb > (lag.high - lag.low) / 2.0)
+        Some(if lag::is_reclaimed(&self.lags) { Estimate::new(lag.low, memory_gb) } else { lag })
     }
 
     /// The first cold readers displace what producers have cached, which can be slower.
