@@ -206,13 +206,17 @@ fn describe(run: &RunResults<'_>, descriptions: &Descriptions) -> CommandOutput 
     let (trials, rows) = (run.trial_set(), rows::results(run, descriptions));
     let mut notes = vec![run.experiment.question.as_str()];
     if rows.iter().any(|row| row.comparison.is_some()) {
-        notes.extend(["Ratios are to the baseline above a row.", INCONCLUSIVE_LEGEND]);
+        notes.push("Ratios are to the baseline above a row.");
+    }
+    let table = table::table(&rows, trials);
+    if table.entries.iter().any(|entry| entry.remark.contains('?')) {
+        notes.push(INCONCLUSIVE_LEGEND);
     }
     if rows.iter().any(|row| matches!(row.case.workload, Workload::Ceiling(_))) {
         notes.push("A loop without requests counts each write as one record.");
     }
     if table::compares_codecs(&rows) {
-        notes.push("The columns in ns and B are for one record. CPU per GB is the server's alone.");
+        notes.push("CPU times in ns, and sizes in B, are for one record.");
     }
     let file = rows.iter().find_map(|row| match &row.case.workload {
         Workload::Produce(it) if it.records.codec != "none" => it.records.payload_file.as_ref(),
@@ -223,15 +227,15 @@ fn describe(run: &RunResults<'_>, descriptions: &Descriptions) -> CommandOutput 
         None => format!("The values are {}.", file.label()),
     });
     notes.extend(values.as_deref());
-    let legend = descriptions.iter().map(|(name, text)| format!("'{name}': {text}."));
-    let legend = format!("The rows. {}", legend.collect::<Vec<_>>().join(" "));
+    let legend = descriptions.iter().filter(|(name, text)| name != text);
+    let legend: Vec<_> = legend.map(|(name, text)| format!("'{name}': {text}.")).collect();
     let report = RunReport {
         asked: notes.join(" "),
         sentences: sentences::sentences(&rows, trials),
-        table: table::table(&rows, trials),
+        table,
         charts: table::charts(&rows, trials),
-        method: (!descriptions.is_empty())
-            .then_some(legend)
+        method: (!legend.is_empty())
+            .then(|| format!("The rows. {}", legend.join(" ")))
             .into_iter()
             .chain([METHOD.into()])
             .collect(),

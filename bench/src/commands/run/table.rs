@@ -71,7 +71,9 @@ fn remark(rows: &[RowResult<'_>], at: usize, trials: TrialSet<'_>) -> String {
 pub fn table(rows: &[RowResult<'_>], trials: TrialSet<'_>) -> ReportTable {
     let has_values = |metric| rows.iter().any(|row| value(trials, row.case, metric).is_some());
     let optional: Vec<_> = OPTIONAL.into_iter().filter(|(_, metric)| has_values(*metric)).collect();
-    let per_record = if compares_codecs(rows) { &PER_RECORD[..] } else { &[] };
+    let is_known = |of: TrialValue| rows.iter().any(|row| trials.median(row.case, of).is_some());
+    let per_record: Vec<_> =
+        PER_RECORD.into_iter().filter(|it| compares_codecs(rows) && is_known(it.1)).collect();
     let beside = |row: &RowResult<'_>| {
         trials.median(row.case, |trial| Some(trial.beside_bytes? as f64 / trial.seconds / 1e6))
     };
