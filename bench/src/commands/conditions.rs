@@ -10,8 +10,8 @@ use crate::report::RunReport;
 use crate::report::data::Estimate;
 use crate::sys;
 use crate::text::{counted, duration, rounded, size};
-use crate::trials::Trial;
 use crate::trials::scheduler::TrialPlan;
+use crate::trials::{Trial, can_continue};
 
 /// A trial that its limit cuts to less than this, and than a tenth of its time, is no result.
 const MEANINGFUL_S: f64 = 0.1;
@@ -24,7 +24,7 @@ fn is_cut(trial: &Trial, trial_bytes: u64) -> bool {
     trial.case.workload.is_closed_append() && trial.row.bytes >= trial_bytes
 }
 
-pub fn is_too_short(row: &TrialRow, planned_s: f64) -> bool {
+fn is_too_short(row: &TrialRow, planned_s: f64) -> bool {
     row.seconds < (planned_s / 10.0).min(MEANINGFUL_S)
 }
 
@@ -120,7 +120,7 @@ pub fn add(report: &mut RunReport, testbed: &mut Testbed, run: &RunResults<'_>, 
     });
     let widest = run.trials.iter().map(|trial| trial.case.workload.partitions()).max();
     let dirs = testbed.device.dirs.len();
-    let is_unfinished = sys::is_interrupted() && !run.trials.iter().any(Trial::is_long_run);
+    let is_unfinished = sys::is_interrupted() && can_continue(run.trials);
     let warnings = [
         is_unfinished.then(|| "The run was interrupted, so this answer is provisional.".into()),
         report.disturbed.take(),

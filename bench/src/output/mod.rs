@@ -11,7 +11,7 @@ use std::io::{self, Write};
 use std::path::PathBuf;
 
 use crate::text::at_path;
-use crate::trials::Trial;
+use crate::trials::{Trial, can_continue};
 use serde::Serialize;
 use summary::RunSummary;
 
@@ -50,8 +50,7 @@ pub fn print_result(
     trials: &[Trial],
     options: &OutputOptions,
 ) -> Result<(), String> {
-    // Interrupted trials are not finalized. They are already saved, so a later run can resume.
-    let is_final = !summary.interrupted || trials.iter().any(Trial::is_long_run);
+    let is_final = !(summary.interrupted && can_continue(trials));
     let screen = terminal::render(&summary.verdict);
     print(&match options {
         OutputOptions { json: true, .. } => result_dir::json(summary, trials)?,

@@ -11,7 +11,7 @@ use std::time::{Duration, SystemTime};
 
 use serde::{Deserialize, Serialize};
 
-use super::html::{self, PageContent, SvgFile};
+use super::html::{self, PageContent, SVG_START, SvgFile};
 use super::summary::RunSummary;
 use super::{readme, to_json, verbose};
 use crate::harness::workload::Case;
@@ -26,8 +26,6 @@ const ROWS: &str = "rows.jsonl";
 const ENV: &str = "env.json";
 pub const PAGE: &str = "report.html";
 const DATA: &str = "data.csv";
-/// Each chart's file begins so.
-const SVG_START: &str = r#"<svg xmlns="http://www.w3.org/2000/svg" role="img" width="#;
 /// This file is there only until the run has ended.
 const IDENTITY: &str = "unfinished.json";
 /// Trials belong to one result only if these facts are equal.

@@ -45,6 +45,12 @@ impl Trial {
     }
 }
 
+/// True if a later run can continue these trials after an interruption, so that they are no result
+/// yet.
+pub fn can_continue(trials: &[Trial]) -> bool {
+    !trials.iter().any(Trial::is_long_run)
+}
+
 #[cfg(test)]
 mod tests {
     use std::time::Duration;

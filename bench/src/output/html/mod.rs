@@ -13,7 +13,7 @@ mod text;
 use std::fmt::Write as _;
 
 use crate::report::{Chart, LineChart, RunReport, Sentence, TableColumn};
-pub use standalone::SvgFile;
+pub use standalone::{SVG_START, SvgFile};
 use text::{capitalized, escape, plain, prose};
 
 /// The charts' styles, which standalone SVG files embed too.

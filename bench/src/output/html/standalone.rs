@@ -9,6 +9,8 @@ use super::text::{escape, plain};
 use super::{CHART_STYLE, line_count_note};
 use crate::report::{BarChart, Chart, Heatmap, Tone};
 
+/// Each file begins so, which tells it from a picture of the user's.
+pub const SVG_START: &str = r#"<svg xmlns="http://www.w3.org/2000/svg" role="img" width="#;
 /// Pixels around a chart.
 const BORDER: f64 = 24.0;
 /// Pixels from one bar or heatmap row to the next.
@@ -49,9 +51,8 @@ pub fn draw(chart: &Chart, lines: &[&str]) -> Option<SvgFile> {
     let (width, height) = (drawing.width + 2.0 * BORDER, drawing.height + above + 2.0 * BORDER);
     let (left, top) = (-BORDER, -BORDER - above);
     let mut svg = format!(
-        "<svg xmlns=\"http://www.w3.org/2000/svg\" role=\"img\" width=\"{width}\" \
-         height=\"{height}\" viewBox=\"{left} {top} {width} {height}\">\n<title>{}</title>\n\
-         <desc>{}</desc>\n<style>\n{CHART_STYLE}{STYLE}</style>\n\
+        "{SVG_START}\"{width}\" height=\"{height}\" viewBox=\"{left} {top} {width} {height}\">\n\
+         <title>{}</title>\n<desc>{}</desc>\n<style>\n{CHART_STYLE}{STYLE}</style>\n\
          <rect class=\"page\" x=\"{left}\" y=\"{top}\" width=\"{width}\" height=\"{height}\"/>\n",
         escape(&title),
         escape(&plain(description))
