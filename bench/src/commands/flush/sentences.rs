@@ -10,8 +10,8 @@ use crate::server::target::Loss;
 use crate::text::{counted, duration, percent, rounded, rounded_apart, thousands};
 
 const SECONDS_A_DAY: f64 = 86_400.0;
-/// Two policies tie if the ranges of their latencies come within this factor of each other.
-const TIE_FACTOR: f64 = 1.2;
+/// Two policies tie if their latencies lie within this factor, or if the ranges of those overlap.
+const TIE_FACTOR: f64 = 4.0 / 3.0;
 
 pub fn all(
     flags: &FlushArgs,
@@ -179,12 +179,18 @@ fn ranks(results: &FlushResults) -> Option<Sentence> {
     let mut all =
         Vec::from_iter(results.candidates.iter().filter(|it| it.is_safe && it.steps.keeps_up));
     all.sort_by(|a, b| latency(a).value.total_cmp(&latency(b).value));
-    let ties = all.chunk_by(|a, b| latency(b).low <= latency(a).high * TIE_FACTOR);
+    let ties = all.chunk_by(|a, b| {
+        latency(b).value <= latency(a).value * TIE_FACTOR || latency(b).low <= latency(a).high
+    });
     let text = |tie: &[&PolicyResult]| {
+        let ms = rounded(latency(tie[0]).value);
         let mut tie = tie.to_vec();
         tie.sort_by_key(|it| (!it.policy.is_default(), it.index));
         let labels: Vec<String> = tie.iter().map(|it| it.policy.label()).collect();
-        if labels.len() > 1 { format!("a tie of {}", labels.join(", ")) } else { labels.concat() }
+        match &labels[..] {
+            [only] => format!("{only} at {ms} ms"),
+            _ => format!("a tie of {} from {ms} ms", labels.join(", ")),
+        }
     };
     let lead = format!("Ranking by {}", if results.ranks_by_p50() { "p50" } else { "p99" });
     let text = ties.map(text).collect::<Vec<_>>().join("; then ");

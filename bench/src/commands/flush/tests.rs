@@ -192,7 +192,7 @@ fn no_policy_is_advised_if_none_meets_the_limits() {
         "lower the rate to 5,000 records/s",
         "accept a p99 above 31 ms",
         "accept --max-loss bounded, with 'interval:10ms'",
-        "Ranking by p99: group (fdatasync); then dsync; then group (journal).",
+        "Ranking by p99: a tie of group (fdatasync), dsync from 31 ms; then group (journal) at 70",
     ]);
     assert!(!text.to_lowercase().contains("use ") && run.advised().is_none(), "{text}");
 }
