@@ -164,6 +164,7 @@ pub(super) fn define(flags: &CompareArgs, sides: &[Contender; 2]) -> Experiment 
         plan,
         schedule: schedule(&flags.time, &flags.common),
         rate: Some(flags.rate),
+        avoids_page_reports: true,
         ..Experiment::default()
     }
 }

@@ -150,7 +150,8 @@ pub(super) fn define(file: &ExperimentFile, set: &ExperimentArgs) -> Experiment 
         time = time.or_budget(targets::BUDGET_S);
     }
     let schedule = schedule(&time, &set.common);
-    Experiment { name, question, guess, plan, schedule, ..Experiment::default() }
+    let avoids_page_reports = true;
+    Experiment { name, question, guess, plan, schedule, avoids_page_reports, ..Default::default() }
 }
 
 pub fn run_single<T: Args + Clone>(
