@@ -30,7 +30,7 @@ ulimit -n "$(ulimit -Hn)"
 
 # Whether acks are durable, records in a request, producers, and the requests of each producer.
 shapes=("yes 1000 1 400" "yes 64 1 1500" "yes 1 1 2000" "yes 1000 4 150" "yes 64 16 200"
-  "yes 1 16 500" "yes 1 100 100"
+  "yes 1 16 500" "yes 1 100 200"
   "no 1000 1 800" "no 64 1 8000" "no 1 1 20000" "no 1000 4 200" "no 64 4 2000" "no 1 4 7500")
 
 # Uses and frees more memory than a trial fills. In a virtual machine, other free pages may have to
@@ -39,13 +39,16 @@ ready_pages() { dd if=/dev/zero of=/dev/null bs=2000M count=1 status=none; }
 
 # With enforce_fsync alone, Iggy still acks up to 1,023 records that it has only in memory.
 run_iggy() {
-  local settings=()
+  local settings=() sample=10ms
+  # Iggy's benchmark leaves out the samples without an ack, so one must outlast several requests.
+  [ "$2" -lt 100 ] || sample=100ms
   [ "$durable" = no ] || settings=(IGGY_SYSTEM_PARTITION_{ENFORCE_FSYNC=true,MESSAGES_REQUIRED_TO_SAVE=1})
   (cd "$scratch" && exec env "${settings[@]}" "$iggy/iggy-server") >"$scratch/iggy.log" 2>&1 &
   server=$!
   sleep 2
   ready_pages
-  (cd "$scratch" && "$iggy/iggy-bench" -m 1000 -P "$1" -b "$3" pinned-producer -p "$2" tcp) 2>&1 |
+  (cd "$scratch" && "$iggy/iggy-bench" -m 1000 -P "$1" -b "$3" --sampling-time "$sample" \
+    pinned-producer -p "$2" tcp) 2>&1 |
     sed 's/\x1b\[[0-9;]*m//g' | grep -oE 'Total throughput: [0-9.]+ MB/s, [0-9]+' | grep -oE '[0-9]+$'
   kill "$server"
   wait "$server" 2>/dev/null || true
