@@ -21,7 +21,9 @@ from trials import (
 
 
 def ratio(ours: Result, other: Result) -> str:
-    return f"{rounded(ours.median / other.median, 2)}x"
+    times = ours.median / other.median
+    # Two digits would turn a small loss into "1x".
+    return f"{rounded(times, 3 if 0.99 < times < 1.05 else 2)}x"
 
 
 def against_best(trials: list[Trial], metric: Metric) -> str:
