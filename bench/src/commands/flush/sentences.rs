@@ -6,6 +6,7 @@ use super::results::{FlushResults, MachineLimit, PolicyResult, RateResult};
 use super::trials::Steps;
 use super::{FlushArgs, cases};
 use crate::report::Sentence;
+use crate::report::data::Estimate;
 use crate::server::target::Loss;
 use crate::text::{counted, duration, percent, rounded, rounded_apart, thousands};
 
@@ -179,12 +180,18 @@ fn ranks(results: &FlushResults) -> Option<Sentence> {
     let mut all =
         Vec::from_iter(results.candidates.iter().filter(|it| it.is_safe && it.steps.keeps_up));
     all.sort_by(|a, b| latency(a).value.total_cmp(&latency(b).value));
-    let ties = all.chunk_by(|a, b| {
-        latency(b).value <= latency(a).value * TIE_FACTOR || latency(b).low <= latency(a).high
-    });
-    let text = |tie: &[&PolicyResult]| {
+    // Each is compared with the best of a tie, so that small differences cannot add up in one.
+    let mut ties: Vec<Vec<&PolicyResult>> = Vec::new();
+    for policy in &all {
+        let Estimate { value, low, .. } = latency(policy);
+        let is_near = |best: Estimate| value <= best.value * TIE_FACTOR || low <= best.high;
+        match ties.last_mut().filter(|tie| is_near(latency(tie[0]))) {
+            Some(tie) => tie.push(policy),
+            None => ties.push(vec![policy]),
+        }
+    }
+    let text = |mut tie: Vec<&PolicyResult>| {
         let ms = rounded(latency(tie[0]).value);
-        let mut tie = tie.to_vec();
         tie.sort_by_key(|it| (!it.policy.is_default(), it.index));
         let labels: Vec<String> = tie.iter().map(|it| it.policy.label()).collect();
         match &labels[..] {
@@ -193,7 +200,7 @@ fn ranks(results: &FlushResults) -> Option<Sentence> {
         }
     };
     let lead = format!("Ranking by {}", if results.ranks_by_p50() { "p50" } else { "p99" });
-    let text = ties.map(text).collect::<Vec<_>>().join("; then ");
+    let text = ties.into_iter().map(text).collect::<Vec<_>>().join("; then ");
     (all.len() > 1).then(|| Sentence::new(lead, text + "."))
 }
 

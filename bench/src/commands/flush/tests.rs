@@ -198,6 +198,15 @@ fn no_policy_is_advised_if_none_meets_the_limits() {
 }
 
 #[test]
+fn small_differences_do_not_add_up_in_a_tie() {
+    let mut run = Run::new(&[]);
+    for (policy, ms) in [(JOURNAL, 30.0), (DSYNC, 38.0), (FDATASYNC, 48.0), (EACH, 60.0)] {
+        run.step(policy, RATE, ms);
+    }
+    run.assert_says(&["dsync from 30 ms; then a tie of group (fdatasync), each from 48 ms."]);
+}
+
+#[test]
 fn a_machine_that_cannot_keep_the_limit_is_named_and_the_policies_are_still_ranked() {
     let mut run = Run::new(&[]);
     run.step(JOURNAL, RATE, 16.0);
