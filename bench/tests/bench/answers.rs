@@ -60,7 +60,8 @@ fn set_latencies(row: &mut Value, p50_us: u64, p99_us: u64) {
     row["histogram"] = json!(STANDARD.encode(bytes));
     row["latency"] = json!({"n": 20_000, "p50_us": p50_us, "p99_us": p99_us, "max_us": p99_us});
     (row["stopped"], row["invalid"]) = (Value::Null, json!([]));
-    row["open"]["behind"] = json!(0);
+    // The write-back of the real trial includes what other tests have left in the page cache.
+    (row["open"]["behind"], row["sustained"]) = (json!(0), Value::Null);
     row["cpu_s_per_gb"]["server"] = json!(1.0);
 }
 
