@@ -383,9 +383,8 @@ impl RawMetrics {
 
 impl TrialRow {
     pub fn new(label: RowLabel, measured: RawMetrics, idle: &IdleBaseline) -> Self {
-        let seconds = measured.accepted.wall.as_secs_f64();
-        let whole = measured.drained.unwrap_or(measured.accepted);
-        let shares = shares(&measured, seconds);
+        let (seconds, drained) = (measured.accepted.wall.as_secs_f64(), measured.drained);
+        let (whole, shares) = (drained.unwrap_or(measured.accepted), shares(&measured, seconds));
         let (series, written) = (measured.series.as_ref(), whole.disk.map(|it| it.written_bytes));
         let slices = series.map_or(Vec::new(), |series| slices(series, &measured.samples));
         let rate = |seconds| Throughput::of(measured.bytes, measured.records, seconds);
@@ -405,9 +404,9 @@ impl TrialRow {
             requests_by_shard: measured.requests_by_shard.clone(),
             placement: measured.placement.clone(),
             accepted: rate(seconds),
-            drained: measured.drained.map(|window| rate(window.wall.as_secs_f64())),
-            sustained: measured.drained.map(paid).map(rate),
-            drain_seconds: measured.drained.map(|window| window.wall.as_secs_f64() - seconds),
+            drained: drained.map(|window| rate(window.wall.as_secs_f64())),
+            sustained: drained.map(paid).map(rate),
+            drain_seconds: drained.map(|window| window.wall.as_secs_f64() - seconds),
             latency: measured.latencies.summary(),
             ceiling: None,
             cpu_s_per_gb: cpu_per_gb(&measured, &whole, idle),
