@@ -180,7 +180,7 @@ fn ranks(results: &FlushResults) -> Option<Sentence> {
     let mut all =
         Vec::from_iter(results.candidates.iter().filter(|it| it.is_safe && it.steps.keeps_up));
     all.sort_by(|a, b| latency(a).value.total_cmp(&latency(b).value));
-    // Each is compared with the best of a tie, so that small differences cannot add up in one.
+    // A policy is compared with the fastest one of a tie, so that small differences cannot add up.
     let mut ties: Vec<Vec<&PolicyResult>> = Vec::new();
     for policy in &all {
         let Estimate { value, low, .. } = latency(policy);

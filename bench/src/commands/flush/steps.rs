@@ -78,7 +78,7 @@ pub fn run(flags: &FlushArgs, trials: &mut Search<'_>, hardware: Hardware, seed:
         runner.steps.began_again = true;
         runner.measure(true);
     }
-    // What an interrupted run lacks is no fault of the write limit.
+    // An interrupted run lacks steps anyway, so its answer must not advise a higher `--max-write`.
     runner.steps.is_cut &= !sys::is_interrupted();
     runner.steps
 }

@@ -56,7 +56,7 @@ pub struct LagResult {
     share_from_disk: f64,
     mb_per_s: f64,
     producer_p99_ms: f64,
-    /// What other programs took from the page cache meanwhile.
+    /// Other programs evicted this much by `memory.reclaim` during the trial and its preparation.
     reclaimed_gb: f64,
 }
 
