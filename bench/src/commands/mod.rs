@@ -313,7 +313,8 @@ fn announce(testbed: &Testbed, experiment: &Experiment, hardware: Hardware) {
     note!("writes     at most {} (--max-write)", size(writes));
     if hardware.write_rate > 0 {
         let [write, read] = [hardware.write_rate, hardware.read_rate].map(|it| it as f64 / 1e6);
-        note!("speed      about {} MB/s written and {} MB/s read", rounded(write), rounded(read));
+        let read = (read > 0.0).then(|| format!(" and {} MB/s read", rounded(read)));
+        note!("speed      about {} MB/s written{}", rounded(write), read.unwrap_or_default());
         writes = writes.min((write * 1e6 * seconds * hardware.copies()) as u64);
     }
     // The journal may write a fixed rate twice, and the drives are measured after a soak that lags.

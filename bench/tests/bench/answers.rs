@@ -116,6 +116,14 @@ fn a_row_without_a_value_is_not_recommended_and_says_why() {
 }
 
 #[test]
+fn a_speed_that_was_not_measured_is_not_announced() {
+    let Some(dir) = needs::tmpfs_dir() else { return };
+    let words = "hotcold --log 8MiB --rounds 1 --seconds 0.05 --dir=.";
+    let said = stderr(&bench(dir.path(), &words.split(' ').collect::<Vec<_>>()));
+    assert!(said.contains(" MB/s written") && !said.contains(" MB/s read"), "{said}");
+}
+
+#[test]
 fn a_question_that_was_not_answered_does_not_end_with_0() {
     let Some(dir) = needs::tmpfs_dir() else { return };
     for (words, why) in [
