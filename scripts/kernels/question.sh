@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # In the guest: asks one of the README's questions at a size that emulated CPUs can manage, and fails
-# unless the answer is whole. Only rows of --cold-reads dontcache may be missing, with their reason.
+# unless the answer is whole. Only rows of --cold-reads dontcache may be missing, with their reason,
+# and the largest hot lag, which needs a log beyond the memory.
 #
 # Usage: question.sh NAME
 set -euo pipefail
@@ -11,6 +12,7 @@ ask() { # EXPECTED WORD...
   ringlog-bench "${@:2}" --dir "$dir" | tee "$dir.answer"
   local answer
   answer=$(tr -s '\n ' ' ' <"$dir.answer" | sed 's/cold, dontcache [ -]*not measured//' |
+    sed 's/The largest hot lag was not measured: that needs//' |
     sed "s/'cold, dontcache', 'live, dontcache[^']*' were not measured: the server's --cold-reads//")
   [[ $answer != *"not measured"* && $answer != *"not be measured"* && $answer =~ $1 ]] ||
     { echo "the answer is not whole: it should match /$1/, and lack no row"; return 1; }
