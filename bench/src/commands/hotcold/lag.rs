@@ -40,13 +40,14 @@ pub fn logs(hardware: Hardware, readers: u32, partitions: u32, budget_s: f64) ->
 
 /// Reads each part of the log once, beside live records. The newest part comes first, because a
 /// cold reader displaces cached records. `model` is the row with a cold reader.
-pub fn measure(search: &mut Search<'_>, model: &Workload, span: &TrialSpan) {
-    let Workload::Endtoend(model) = model else { return };
+pub fn measure(search: &mut Search<'_>, model: &Workload, span: &TrialSpan) -> Vec<LagResult> {
+    let Workload::Endtoend(model) = model else { return Vec::new() };
     let span = TrialSpan { seconds: span.seconds * TRIAL_LENGTHS, ..*span };
-    for part in 1..=LAGS {
+    let trial = |part| {
         let row = EndToEndWorkload { lag: Some(model.log / LAGS * part), ..model.clone() };
-        search.hold(&Case::new(format!("lag {part} of {LAGS}"), Workload::Endtoend(row)), 1, &span);
-    }
+        search.hold(&Case::new(format!("lag {part} of {LAGS}"), Workload::Endtoend(row)), 1, &span)
+    };
+    results(&Vec::from_iter((1..=LAGS).filter_map(trial)))
 }
 
 /// A reader that began this many 10^9 bytes before the end of the log.
@@ -94,9 +95,8 @@ pub fn is_reclaimed(all: &[LagResult]) -> bool {
 }
 
 /// The MB/s of the readers that had nearly all their bytes from the disk.
-pub fn cold_speed(all: &[LagResult]) -> Option<Estimate> {
-    let cold = all.iter().filter(|it| it.share_from_disk > 1.0 - HOT_SHARE);
-    Estimate::median(cold.map(|it| it.mb_per_s))
+pub fn cold_speeds(all: &[LagResult]) -> impl Iterator<Item = f64> {
+    all.iter().filter(|it| it.share_from_disk > 1.0 - HOT_SHARE).map(|it| it.mb_per_s)
 }
 
 pub fn add_to(data: &mut DataTable, all: &[LagResult]) {

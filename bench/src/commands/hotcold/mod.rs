@@ -20,6 +20,8 @@ use super::{CommandOutput, Experiment, run_experiment, schedule};
 use crate::harness::testbed::TrialSpan;
 use crate::harness::workload::{Case, Workload};
 use crate::load::bucket::BucketSpec;
+use crate::metrics::row::TrialRow;
+use crate::report::data::Estimate;
 use crate::server::target::ServerSpec;
 use crate::trials::metric::Metric;
 use crate::trials::scheduler::{PlannedCase, TrialPlan};
@@ -175,6 +177,7 @@ impl Rows {
         let Some(cold) = plan.case("live, cold reader").map(|it| it.workload.clone()) else {
             return;
         };
+        let mut lags = Vec::new();
         if self.logs_by_lag(hardware).is_some() && search.testbed().limits.log_bytes.is_none() {
             search.show_progress(Duration::from_secs_f64(self.budget_s.unwrap_or(BUDGET_S)));
             // These two write their logs first, which would otherwise displace the large one.
@@ -184,17 +187,18 @@ impl Rows {
             // The kernel would keep their pages, which were read often. A failure only lowers the
             // lag.
             search.testbed().device.evict_pages().ok();
-            lag::measure(search, &cold, &self.span);
+            lags = lag::measure(search, &cold, &self.span);
         }
-        // The hot reader is the control, so it must be as fast as the cold one. A disturbance can
-        // only slow a trial down, so the best one counts.
+        // The hot reader is the control, so it must be as fast as the cold one. That one's speed
+        // can vary tenfold among trials, so every cold reader so far counts.
         let pace_in = |trial| {
             let case = Case::new(format!("pace {trial}"), cold.clone());
             let row =
                 search.hold(&case, SEARCH_BLOCK, &self.span).filter(|it| it.row.is_valid())?.row;
-            Some((row.beside_bytes? as f64 / row.seconds) as u64)
+            beside_mb_per_s(&row)
         };
-        let pace = (0..PACE_TRIALS).filter_map(pace_in).max();
+        let speeds = (0..PACE_TRIALS).filter_map(pace_in).chain(lag::cold_speeds(&lags));
+        let pace = Estimate::median(speeds).map(|it| (it.value * 1e6) as u64);
         *plan = self.plan(hardware, pace.filter(|pace| *pace > 0));
     }
 
@@ -217,6 +221,11 @@ impl Rows {
         plan.compare("live, uploads", "live, tiered", Metric::P99);
         plan
     }
+}
+
+/// The speed of the reader beside the live records.
+fn beside_mb_per_s(row: &TrialRow) -> Option<f64> {
+    Some(row.beside_bytes? as f64 / 1e6 / row.seconds)
 }
 
 pub fn main(set: &ExperimentArgs, reads: &ReadArgs) -> Result<(), String> {

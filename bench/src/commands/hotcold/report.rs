@@ -2,9 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::Rows;
 use super::lag::{self, LagResult, PRODUCER_P50, PRODUCER_P99};
 use super::remote::COMPARISONS;
+use super::{Rows, beside_mb_per_s};
 use crate::commands::RunResults;
 use crate::commands::values::{
     RowPair, bars, bottleneck, estimate, is_overloaded, latency_chart, missing, quantity,
@@ -27,6 +27,8 @@ const CONSUMER_P50: Quantity = Quantity { metric: "live consumer's p50", unit: "
 const CONSUMER_P99: Quantity = Quantity { metric: "live consumer's p99", unit: "ms" };
 const LARGEST_LAG: Quantity = Quantity { metric: "largest lag", unit: "GB" };
 const NO_READER: &str = "no reader";
+/// Two speeds within this factor count as equal.
+const SAME_SPEED: f64 = 4.0 / 3.0;
 const METHOD: &str = "The rows had trials in random order within each block, and no trial was \
     dropped for noise. Throughputs, times and the producers' latencies are medians of the trials, \
     with host stalls. The live consumer's latencies are percentiles of all trials together, \
@@ -125,7 +127,7 @@ impl<'a> HotColdResults<'a> {
                 self.old_bytes("behind, cold")
             ),
             sentences,
-            notes: reach.into_iter().chain(remote).collect(),
+            notes: reach.into_iter().chain(self.smaller_log()).chain(remote).collect(),
             table: self.table(),
             next: self.is_dontcache_better().then_some(advice).into_iter().collect(),
             charts: self.charts(),
@@ -207,7 +209,8 @@ impl<'a> HotColdResults<'a> {
         };
         let local = format!(
             "{cold} A cold trial counts only if the device read its bytes. A cold reader beside \
-             the live records has no rate limit, and the hot one is held to the same speed."
+             the live records has no rate limit, and the hot one is held to the median speed of \
+             the first cold ones."
         );
         let remote = "A remote trial counts only if a restart had emptied the chunk cache, and \
                       downloads covered 90 % of the bytes served. The time to the first record is \
@@ -290,11 +293,20 @@ impl<'a> HotColdResults<'a> {
 
     /// The first cold readers displace what producers have cached, which can be slower.
     fn lagging_speed(&self) -> Option<Sentence> {
-        let speed = lag::cold_speed(&self.lags)?.text(rounded, "MB/s");
+        let speed = Estimate::median(lag::cold_speeds(&self.lags))?.text(rounded, "MB/s");
         Some(Sentence::new(
             format!("Beside the producers, the readers beyond that lag had {speed}"),
             "",
         ))
+    }
+
+    /// Warns of the conclusion that `dontcache` speeds reads up, if its log may be the cause.
+    fn smaller_log(&self) -> Option<Sentence> {
+        let [own, cold] = [DONTCACHE.name, CACHED.name].map(|it| self.value(it, THROUGHPUT));
+        let is_faster = own?.value > cold?.value * SAME_SPEED;
+        let text = "a cache below the kernel may hold that. Compare the two with --log.";
+        (is_faster && self.old_bytes(DONTCACHE.fetch) != self.old_bytes(CACHED.fetch))
+            .then(|| Sentence::new("'dontcache' read a smaller log than 'cold'", text))
     }
 
     fn unknown_reach(&self) -> Option<Sentence> {
@@ -354,11 +366,13 @@ impl<'a> HotColdResults<'a> {
         let has_p99 = names.iter().all(|name| self.value(name, PRODUCER_P99).is_some());
         let (shown, name) = if has_p99 { (PRODUCER_P99, "p99") } else { (PRODUCER_P50, "p50") };
         let [cold, hot, alone] = names.map(|name| self.value(name, shown));
+        let [cold_speed, hot_speed] = [CACHED.live, MEMORY.live]
+            .map(|row| self.trials.median(self.case(row), beside_mb_per_s));
         let lead = format!(
-            "Live producers have a {name} of {} beside a cold reader, {} beside an equally fast \
-             hot one, and {} alone",
+            "Live producers have a {name} of {} beside a cold reader, {} beside {}, and {} alone",
             cold?.text(rounded, "ms"),
             hot?.text(rounded, ""),
+            hot_reader(hot_speed? / cold_speed?),
             alone?.text(rounded, "")
         );
         Some(Sentence::new(lead, ""))
@@ -438,5 +452,25 @@ impl<'a> HotColdResults<'a> {
             ..latency_chart(self.trials, "Latency of a live consumer by percentile", live)
         }));
         all
+    }
+}
+
+/// Names the hot reader beside the live records by the speed that it had, as a multiple of the cold
+/// reader's.
+fn hot_reader(speed: f64) -> String {
+    if (1.0 / SAME_SPEED..=SAME_SPEED).contains(&speed) {
+        "an equally fast hot one".into()
+    } else {
+        format!("a hot one of {} its speed", factor(speed))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_hot_reader_is_called_equally_fast_only_if_it_was() {
+        assert_eq!(super::hot_reader(0.9), "an equally fast hot one");
+        assert_eq!(super::hot_reader(0.19), "a hot one of 0.19x its speed");
+        assert_eq!(super::hot_reader(2.2), "a hot one of 2.2x its speed");
     }
 }
