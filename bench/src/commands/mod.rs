@@ -38,6 +38,7 @@ use crate::harness::workload::{Case, Workload};
 use crate::load::address::resolve;
 use crate::load::mixed::CHECK_FAILED;
 use crate::machine::listener;
+use crate::machine::memory::page_reports;
 use crate::output::result_dir::RunIdentity;
 use crate::output::summary::{PairResult, RunSummary};
 use crate::output::{print_result, result_dir};
@@ -337,7 +338,9 @@ fn announce(testbed: &Testbed, experiment: &Experiment, hardware: Hardware) {
         note!("           (bytes written, not the free space that the run needs)");
     }
     testbed.env.warnings.iter().for_each(|warning| note!("note       {warning}"));
+    let may_repeat = experiment.is_stepped && experiment.avoids_page_reports && page_reports() > 0;
     let more = match schedule.budget {
+        _ if may_repeat => ", and longer if free page reporting disturbs trials",
         Some(_) => " or less, unless one trial of each case needs longer",
         None if has_backlog => ", and the backlog's time",
         None => "",

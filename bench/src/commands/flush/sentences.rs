@@ -28,7 +28,7 @@ pub fn all(
         }
         Advice::Nearest(nearest) => {
             let first = [refusal(flags, results, nearest), changes(flags, results, nearest)];
-            first.into_iter().chain(ranks(results)).collect()
+            first.into_iter().chain(ranks(results, nearest)).collect()
         }
         Advice::NoResults if results.candidates.is_empty() => {
             vec![Sentence::new("Nothing could be measured", "there is no advice.")]
@@ -175,7 +175,7 @@ fn refusal(flags: &FlushArgs, results: &FlushResults, nearest: &PolicyResult) ->
 
 /// Orders the policies that are safe enough and keep up, if there are several. Those whose order
 /// another run might reverse are called a tie.
-fn ranks(results: &FlushResults) -> Option<Sentence> {
+fn ranks(results: &FlushResults, nearest: &PolicyResult) -> Option<Sentence> {
     let latency = |it: &PolicyResult| results.ranked_latency(it);
     let mut all =
         Vec::from_iter(results.candidates.iter().filter(|it| it.is_safe && it.steps.keeps_up));
@@ -190,6 +190,9 @@ fn ranks(results: &FlushResults) -> Option<Sentence> {
             None => ties.push(vec![policy]),
         }
     }
+    let leads = ties.first()?.iter().any(|it| it.index == nearest.index);
+    let is_kept = !leads && nearest.policy.is_default();
+    let end = if is_kept { ". The default stays unless another halves its latency." } else { "." };
     let text = |mut tie: Vec<&PolicyResult>| {
         let ms = rounded(latency(tie[0]).value);
         tie.sort_by_key(|it| (!it.policy.is_default(), it.index));
@@ -201,7 +204,7 @@ fn ranks(results: &FlushResults) -> Option<Sentence> {
     };
     let lead = format!("Ranking by {}", if results.ranks_by_p50() { "p50" } else { "p99" });
     let text = ties.into_iter().map(text).collect::<Vec<_>>().join("; then ");
-    (all.len() > 1).then(|| Sentence::new(lead, text + "."))
+    (all.len() > 1).then(|| Sentence::new(lead, text + end))
 }
 
 /// Lists the changes that the results support, or else one to try.

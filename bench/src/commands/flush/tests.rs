@@ -207,6 +207,16 @@ fn small_differences_do_not_add_up_in_a_tie() {
 }
 
 #[test]
+fn a_default_that_is_named_behind_faster_policies_has_its_reason() {
+    let mut run = Run::new(&[]);
+    run.step(JOURNAL, RATE, 30.0);
+    run.step(DSYNC, RATE, 27.0);
+    assert!(!run.text().contains("The default"));
+    run.step(FDATASYNC, RATE, 20.0);
+    run.assert_says(&["'group (journal)' is nearest", "27 ms. The default stays unless another"]);
+}
+
+#[test]
 fn a_machine_that_cannot_keep_the_limit_is_named_and_the_policies_are_still_ranked() {
     let mut run = Run::new(&[]);
     run.step(JOURNAL, RATE, 16.0);
