@@ -17,6 +17,8 @@ const BEYOND_MEMORY: f64 = 1.3;
 const FILL_SHARE: f64 = 0.5;
 /// A reader is hot if less than this share of its bytes comes from the disk.
 const HOT_SHARE: f64 = 0.05;
+/// A reader with less than this share only met a gap in the cache, if the next one is hot.
+const GAP_SHARE: f64 = 0.25;
 /// A reader gets this many times a trial's length for its part of the log.
 const TRIAL_LENGTHS: f64 = 2.0;
 
@@ -83,7 +85,10 @@ pub fn results(trials: &[Trial]) -> Vec<LagResult> {
 /// the first other one. That one's share from the disk tells no more, because a cold reader
 /// displaces the oldest cached records, which are those just ahead of it.
 pub fn hot_until(all: &[LagResult]) -> Option<Estimate> {
-    let at = all.iter().position(|it| it.share_from_disk >= HOT_SHARE)?;
+    let is_hot = |at: usize| all.get(at).is_some_and(|it| it.share_from_disk < HOT_SHARE);
+    // The kernel evicts some pages out of order, which is not yet the end of the cache.
+    let is_gap = |at: usize| all[at].share_from_disk < GAP_SHARE && is_hot(at + 1);
+    let at = (0..all.len()).find(|at| !is_hot(*at) && !is_gap(*at))?;
     let (low, high) = (at.checked_sub(1).map_or(0.0, |at| all[at].lag_gb), all[at].lag_gb);
     Some(Estimate { value: (low + high) / 2.0, low, high })
 }
@@ -133,4 +138,28 @@ pub fn charts(data: &DataTable) -> Vec<Chart> {
         ("producer", "A live producer's p99, by the lag of a consumer beside it", PRODUCER_P99),
     ];
     all.into_iter().filter_map(chart).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The range of the hot lag, for readers at 1, 2, ... GB with these shares from the disk.
+    fn range(shares: &[f64]) -> Option<(f64, f64)> {
+        let result = |(share, gb): (&f64, u8)| LagResult {
+            lag_gb: gb.into(),
+            share_from_disk: *share,
+            mb_per_s: 1.0,
+            producer_p99_ms: 1.0,
+            reclaimed_gb: 0.0,
+        };
+        hot_until(&Vec::from_iter(shares.iter().zip(1..).map(result))).map(|it| (it.low, it.high))
+    }
+
+    #[test]
+    fn a_few_pages_evicted_out_of_order_do_not_shorten_the_hot_lag() {
+        assert_eq!(range(&[0.0, 0.08, 0.0, 1.0]), Some((3.0, 4.0)));
+        assert_eq!(range(&[0.0, 0.08, 1.0, 1.0]), Some((1.0, 2.0)));
+        assert_eq!(range(&[0.0, 0.9, 0.0, 1.0]), Some((1.0, 2.0)));
+    }
 }
