@@ -31,6 +31,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use serde_json::Value;
 
 use crate::drivers::sustained::PROBE_BYTES;
+use crate::harness::repeats::Repeats;
 use crate::harness::scratch_dir::{in_scratch_dirs, usable_space, with_data_dirs};
 use crate::harness::testbed::{Testbed, TestbedConfig};
 use crate::harness::threads::ThreadArgs;
@@ -124,6 +125,15 @@ pub struct CommandOutput {
     pub has_flat_rows: bool,
     /// More JSON files for `--out`, with their names.
     pub files: Vec<(&'static str, Value)>,
+}
+
+impl Experiment {
+    /// The time for which the run may wait for free page reporting to end. Only steps wait, because
+    /// each of their values rests on two trials.
+    fn wait_for_reports(&self) -> Duration {
+        let waits = self.is_stepped && page_reports() > 0;
+        self.schedule.budget.filter(|_| waits).map_or(Duration::ZERO, |budget| budget / 2)
+    }
 }
 
 /// Derives a run's length from the flags: until everything is decided within a budget, or a fixed
@@ -286,7 +296,8 @@ fn open(
         shared_dirs: common.dir.len().max(1),
         threads: ThreadArgs { shards, ..common.threads },
         limits,
-        avoids_page_reports: experiment.avoids_page_reports && !common.smoke,
+        repeats: (experiment.avoids_page_reports && !common.smoke)
+            .then(|| Repeats { wait_left: experiment.wait_for_reports(), ..Repeats::default() }),
     };
     let mut testbed = Testbed::open(dirs, settings)?;
     let running = cases.iter().map(|it| it.case.workload.target()?.running_address());
@@ -338,7 +349,7 @@ fn announce(testbed: &Testbed, experiment: &Experiment, hardware: Hardware) {
         note!("           (bytes written, not the free space that the run needs)");
     }
     testbed.env.warnings.iter().for_each(|warning| note!("note       {warning}"));
-    let may_repeat = experiment.is_stepped && experiment.avoids_page_reports && page_reports() > 0;
+    let may_repeat = !experiment.wait_for_reports().is_zero();
     let more = match schedule.budget {
         _ if may_repeat => ", and longer if free page reporting disturbs trials",
         Some(_) => " or less, unless one trial of each case needs longer",

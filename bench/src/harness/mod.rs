@@ -2,6 +2,7 @@
 
 mod fixtures;
 mod flows;
+pub mod repeats;
 pub mod scratch_dir;
 pub mod testbed;
 pub mod threads;

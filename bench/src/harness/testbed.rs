@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
 
 use super::fixtures::{DISPOSABLE, Fixture, FixturePool, label};
+use super::repeats::{Repeats, TrialHost};
 use super::scratch_dir::usable_space;
 use super::threads::{ThreadArgs, beside_running, observed, pin_shards};
 use super::workload::{Case, EndToEndWorkload, ProduceWorkload, Workload};
@@ -65,7 +66,8 @@ pub struct TestbedConfig {
     pub shared_dirs: usize,
     pub threads: ThreadArgs,
     pub limits: RunLimits,
-    pub avoids_page_reports: bool,
+    /// `None` if no trial is repeated.
+    pub repeats: Option<Repeats>,
 }
 
 /// A trial can be disturbed by other programs' CPU use and writes, and by host stalls.
@@ -76,13 +78,24 @@ struct Noise {
     stops: Vec<StallSpan>,
 }
 
-/// How often a trial is repeated because of free page reporting.
-const REPEATS_MAX: usize = 3;
+/// A trial that [`Repeats`] may attempt several times.
+struct PendingTrial<'a> {
+    testbed: &'a mut Testbed,
+    case: &'a Case,
+    block: u32,
+    span: &'a TrialSpan,
+}
 
-/// True if free page reporting may have decided the p99. It follows the memory that earlier trials
-/// have freed, and each report stalls the disk for some tens of milliseconds.
-fn has_page_reports(row: &TrialRow) -> bool {
-    row.page_reports as f64 >= (row.seconds / 2.0).max(2.0)
+impl TrialHost for PendingTrial<'_> {
+    fn attempt(&mut self) -> TrialRow {
+        self.testbed.attempt(self.case, self.block, self.span)
+    }
+
+    fn has_reports_within(&mut self, time: Duration) -> bool {
+        let before = page_reports();
+        std::thread::sleep(time);
+        page_reports() > before
+    }
 }
 
 pub struct Testbed {
@@ -91,7 +104,7 @@ pub struct Testbed {
     threads: ThreadArgs,
     write_limit: WriteLimit,
     pub limits: RunLimits,
-    avoids_page_reports: bool,
+    repeats: Option<Repeats>,
     /// The space that the run could use at its start.
     pub space: u64,
     pub env: Env,
@@ -127,7 +140,7 @@ impl Testbed {
         Ok(Self {
             write_limit: WriteLimit::new(settings.limits.writes, &device),
             limits: settings.limits,
-            avoids_page_reports: settings.avoids_page_reports,
+            repeats: settings.repeats,
             space: usable_space(dirs),
             device,
             topology,
@@ -239,16 +252,18 @@ impl Testbed {
 
     /// Runs one trial of a case. If the trial fails, the row holds the reason.
     pub fn run_trial(&mut self, case: &Case, block: u32, span: &TrialSpan) -> TrialRow {
-        let may_repeat = self.avoids_page_reports && case.workload.has_repeatable_latencies();
-        let mut row = self.attempt(case, block, span);
-        for _ in 0..REPEATS_MAX {
-            if !may_repeat || !row.is_valid() || !has_page_reports(&row) || sys::stopped() {
-                break;
-            }
-            row = self.attempt(case, block, span);
-            row.flags.push("repeated, because free page reporting had stalled the disk".into());
-        }
+        let may_repeat = case.workload.has_repeatable_latencies();
+        let Some(mut repeats) = self.repeats.filter(|_| may_repeat) else {
+            return self.attempt(case, block, span);
+        };
+        let row = repeats.run(&mut PendingTrial { testbed: self, case, block, span }, span.seconds);
+        self.repeats = Some(repeats);
         row
+    }
+
+    /// The time that free page reporting has cost so far.
+    pub fn time_lost(&self) -> Duration {
+        self.repeats.map_or(Duration::ZERO, |repeats| repeats.lost)
     }
 
     fn attempt(&mut self, case: &Case, block: u32, span: &TrialSpan) -> TrialRow {

@@ -141,20 +141,25 @@ impl StepRunner<'_, '_> {
         self.steps.drive = RowTrials::default();
         self.begin_block();
         let first = self.drive_speed();
-        let (began_s, budget_s) = (self.trials.elapsed().as_secs_f64(), budget_s(self.flags));
+        let (began_s, budget_s) = (self.spent_s(), budget_s(self.flags));
         for round in 1..=self.rounds() {
             self.round();
             if self.has_slowed(first) && !is_last {
                 return false;
             }
-            let now_s = self.trials.elapsed().as_secs_f64() - if is_last { began_s } else { 0.0 };
-            let next_s = (self.trials.elapsed().as_secs_f64() - began_s) / f64::from(round);
+            let now_s = self.spent_s() - if is_last { began_s } else { 0.0 };
+            let next_s = (self.spent_s() - began_s) / f64::from(round);
             if budget_s.is_some_and(|it| now_s + next_s > it * (1.0 - HOLD_SHARE)) {
                 break;
             }
         }
         self.holds();
         !self.has_slowed(first) || is_last
+    }
+
+    /// The seconds that count against the budget. Repeated trials must not cost the run a round.
+    fn spent_s(&mut self) -> f64 {
+        self.trials.elapsed().saturating_sub(self.trials.testbed().time_lost()).as_secs_f64()
     }
 
     fn begin_block(&mut self) {
