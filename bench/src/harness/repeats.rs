@@ -59,9 +59,10 @@ impl Repeats {
     }
 }
 
-/// True if the reports may have decided the p99.
+/// True if the reports may have decided the p99. One stall of 50 ms in 5 s is a hundredth of the
+/// time.
 fn is_disturbed(row: &TrialRow) -> bool {
-    row.page_reports as f64 >= (row.seconds / 2.0).max(2.0)
+    row.page_reports as f64 >= (row.seconds / 5.0).max(2.0)
 }
 
 #[cfg(test)]
@@ -119,6 +120,12 @@ mod tests {
     #[test]
     fn a_long_trial_waits_instead_of_being_repeated() {
         assert_eq!(run(50.0, 30.0), (0, 32.5));
+    }
+
+    #[test]
+    fn reports_in_a_part_of_a_long_trial_do_not_become_its_p99() {
+        let mut host = ReportingHost { now_s: 0.0, quiet_from_s: 18.0, trial_s: 50.0 };
+        assert_eq!(Repeats::default().run(&mut host, 50.0).page_reports, 0);
     }
 
     #[test]
