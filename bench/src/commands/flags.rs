@@ -101,7 +101,8 @@ pub struct TimeArgs {
     /// Number of trials for everything that is compared, instead of a budget
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1000))]
     pub rounds: Option<u32>,
-    /// Seconds of load in a trial [default: 1; 2 for hotcold; for a step of flush, what fits]
+    /// Seconds of load in a trial [default: 1; 2 for hotcold without --remote; for a step of
+    /// flush, what fits]
     #[arg(long, value_parser = parse_seconds)]
     pub seconds: Option<f64>,
 }

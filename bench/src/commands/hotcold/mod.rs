@@ -52,6 +52,8 @@ const PACE_TRIALS: u32 = 3;
 const TRIALS_MIN: u32 = 6;
 const BUDGET_S: f64 = 300.0;
 const TRIAL_S: f64 = 2.0;
+/// `--remote` more than doubles the rows, so longer trials would leave too few blocks for a ratio.
+const REMOTE_TRIAL_S: f64 = 1.0;
 /// The default backlog with `--remote`. It is uploaded, so it does not grow with the drive's speed.
 const REMOTE_BACKLOG_BYTES: u64 = 256 << 20;
 
@@ -114,7 +116,8 @@ impl Rows {
             return Err("--remote starts its own servers: leave out --flags".into());
         }
         let log = reads.log.or(set.common.smoke.then_some(8 << 20));
-        let span = set.limits.span(set.time.seconds.unwrap_or(TRIAL_S));
+        let trial_s = if bucket.is_some() { REMOTE_TRIAL_S } else { TRIAL_S };
+        let span = set.limits.span(set.time.seconds.unwrap_or(trial_s));
         let budget_s = set.time.or_budget(BUDGET_S).budget;
         Ok(Self { bucket, readers, partitions, log, flags: reads.flags.clone(), span, budget_s })
     }
