@@ -119,4 +119,5 @@ fn a_small_write_limit_goes_to_the_users_rate_and_not_to_the_peaks() {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     assert!(text.contains("Use 'group': 200 records/s over 1 partition"), "{text}");
     assert!(!text.contains("ended early") && !text.contains("unconfirmed"), "{text}");
+    assert!(!text.contains("had slowed down"), "{text}");
 }

@@ -48,6 +48,8 @@ const SLOWED_DOWN: f64 = 0.5;
 /// each policy. The last trial may take a larger part.
 const LIMIT_PARTS: u64 = 12;
 const LAST_LIMIT_PARTS: u64 = 3;
+/// A trial of the drive alone may write this much, even if its part of the limit is less.
+const ALONE_BYTES_MIN: u64 = 8 << 20;
 /// The requests in flight are written too, so they may have only this share of a trial's part.
 const IN_FLIGHT_SHARE: f64 = 0.25;
 /// A trial that the write limit cuts to less than this share of its time is only a burst.
@@ -281,7 +283,7 @@ impl StepRunner<'_, '_> {
     fn alone(&mut self, case: &Case, seconds: f64) -> Option<Trial> {
         // The loops' files are as large as this, and are written first.
         let bytes_max = (2.0 * self.hardware.write_rate as f64 * seconds) as u64;
-        let bytes_max = bytes_max.min(self.share_of_limit()).max(8 << 20);
+        let bytes_max = bytes_max.min(self.share_of_limit()).max(ALONE_BYTES_MIN);
         let span = TrialSpan { bytes_max, ..self.flags.limits.span(seconds) };
         let trial = self.trials.hold(case, self.block, &span);
         self.trials.testbed().excuse(case);
@@ -297,6 +299,12 @@ impl StepRunner<'_, '_> {
 
     /// Begins the next block. One slow trial may be chance, so the drive gets three.
     fn has_slowed(&mut self, first: f64) -> bool {
+        // So low a limit leaves the drive bursts of milliseconds, whose speed is chance, and it
+        // could not pay for a second attempt.
+        if self.share_of_limit() < ALONE_BYTES_MIN {
+            self.begin_block();
+            return false;
+        }
         (0..3).all(|_| {
             self.begin_block();
             let speed = self.drive_speed();
