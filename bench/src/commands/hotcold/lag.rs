@@ -7,7 +7,8 @@ use crate::commands::sizing::{Hardware, LOGS_SHARE_ALONE};
 use crate::harness::testbed::TrialSpan;
 use crate::harness::workload::{Case, EndToEndWorkload, LAGS, Workload};
 use crate::report::data::{DataTable, Estimate, Quantity, Subject, THROUGHPUT};
-use crate::report::{AxisScale, Chart, ChartLine, LineChart};
+use crate::report::{AxisScale, Chart, ChartLine, LineChart, Sentence};
+use crate::text::rounded;
 use crate::trials::Trial;
 use crate::trials::search::Search;
 
@@ -99,6 +100,23 @@ pub fn is_reclaimed(all: &[LagResult]) -> bool {
     hot_until(all).is_some_and(|lag| gb > (lag.high - lag.low) / 2.0)
 }
 
+/// States the hot lag, which `as_time` turns into a time of appends. After a reclaim it is a lower
+/// bound, and its range ends at the available memory.
+pub fn sentence(lag: Estimate, is_reclaimed: bool, as_time: impl Fn(f64) -> String) -> Sentence {
+    let high = rounded(lag.high);
+    let (gb, why) = if !is_reclaimed {
+        (lag.text(rounded, "GB"), String::new())
+    } else if lag.value > 0.0 {
+        let why = format!(" A program's memory.reclaim cut it from up to {high} GB.");
+        (format!("at least {} GB", rounded(lag.value)), why)
+    } else {
+        let text = format!("a program's memory.reclaim emptied the cache of up to {high} GB.");
+        return Sentence::new("The largest hot lag is unknown", text + " Stop it, and run again.");
+    };
+    let text = format!("that is {}.{why}", as_time(lag.value));
+    Sentence::new(format!("A consumer stays hot up to a lag of {gb}"), text)
+}
+
 /// The MB/s of the readers that had nearly all their bytes from the disk.
 pub fn cold_speeds(all: &[LagResult]) -> impl Iterator<Item = f64> {
     all.iter().filter(|it| it.share_from_disk > 1.0 - HOT_SHARE).map(|it| it.mb_per_s)
@@ -161,5 +179,12 @@ mod tests {
         assert_eq!(range(&[0.0, 0.08, 0.0, 1.0]), Some((3.0, 4.0)));
         assert_eq!(range(&[0.0, 0.08, 1.0, 1.0]), Some((1.0, 2.0)));
         assert_eq!(range(&[0.0, 0.9, 0.0, 1.0]), Some((1.0, 2.0)));
+    }
+
+    #[test]
+    fn a_cache_that_another_program_emptied_gives_no_lag_of_zero() {
+        let lead = |gb| sentence(Estimate::new(gb, Some(25.0)), true, |_| String::new()).lead;
+        assert_eq!(lead(9.5), "A consumer stays hot up to a lag of at least 9.5 GB");
+        assert_eq!(lead(0.0), "The largest hot lag is unknown");
     }
 }

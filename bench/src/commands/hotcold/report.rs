@@ -272,16 +272,7 @@ impl<'a> HotColdResults<'a> {
     }
 
     fn reach(&self) -> Option<Sentence> {
-        let lag = self.hot_until()?;
-        let (gb, why) = if lag::is_reclaimed(&self.lags) {
-            let why =
-                format!(" A program's memory.reclaim cut it from up to {} GB.", rounded(lag.high));
-            (format!("at least {} GB", rounded(lag.value)), why)
-        } else {
-            (lag.text(rounded, "GB"), String::new())
-        };
-        let text = format!("that is {}.{why}", self.as_time(lag.value));
-        Some(Sentence::new(format!("A consumer stays hot up to a lag of {gb}"), text))
+        Some(lag::sentence(self.hot_until()?, lag::is_reclaimed(&self.lags), |gb| self.as_time(gb)))
     }
 
     /// If another program has emptied the cache, the measurement is only a lower bound.
