@@ -77,7 +77,7 @@ pub struct PolicyResult {
     pub was_held: bool,
     /// True if that run has a valid result.
     pub is_confirmed: bool,
-    /// The long run, or else the steps.
+    /// The long run, or else the steps. Its ranges cover both.
     pub own: RateResult,
     /// The share of records over the limit.
     pub within: LimitCheck,
@@ -152,6 +152,14 @@ impl RateResult {
             keeps_up: kept * 2 >= trials.len() && peak.is_none_or(|peak| rate <= peak.high),
             seconds: trials.iter().map(|trial| trial.row.seconds).sum(),
         })
+    }
+
+    /// Extends the ranges by those of the steps. They lie minutes before a long run, so they show a
+    /// drift of the machine that its windows cannot.
+    fn with_ranges_of(self, steps: Self) -> Self {
+        let both =
+            |a: Estimate, b: Estimate| Estimate::new(a.value, [a.low, a.high, b.low, b.high]);
+        Self { p50: both(self.p50, steps.p50), p99: both(self.p99, steps.p99), ..self }
     }
 }
 
@@ -269,7 +277,7 @@ impl PolicyResult {
     ) -> Option<Self> {
         let (peak, short, long) = (peak(all), at_rate(&all.steps, flags.rate), usable(&all.hold));
         let steps = RateResult::of(&short, peak)?;
-        let own = RateResult::of(&long, peak).unwrap_or(steps);
+        let own = RateResult::of(&long, peak).map_or(steps, |long| long.with_ranges_of(steps));
         let result_at = |rate: &f64| {
             if *rate == flags.rate {
                 Some(own)

@@ -282,9 +282,9 @@ pub fn method(flags: &FlushArgs, results: &FlushResults, steps: &Steps) -> Vec<S
         ),
         "Latency counts from the moment a record was due until its ack, so it includes queueing \
          and host stalls. A range in parentheses has the lowest and the highest value of the \
-         rounds, or of windows of 10 s. The drive alone commits the same records with O_DIRECT \
-         and RWF_DSYNC, without a server. The loss is sampled ten times a second, and includes \
-         written records whose acks were held back."
+         rounds and of the long run's windows of 10 s. The drive alone commits the same records \
+         with O_DIRECT and RWF_DSYNC, without a server. The loss is sampled ten times a second, \
+         and includes written records whose acks were held back."
             .to_string(),
         format!("The server counted this at your rate. {}", counts.join(" ")),
     ];

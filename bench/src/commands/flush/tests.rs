@@ -198,6 +198,15 @@ fn no_policy_is_advised_if_none_meets_the_limits() {
 }
 
 #[test]
+fn the_advised_range_leaves_out_no_latency_that_the_run_has_seen_at_that_rate() {
+    let mut run = Run::new(&[]);
+    run.step(JOURNAL, RATE, 2.0);
+    run.step(JOURNAL, RATE, 7.0);
+    run.hold(|_| 5.0);
+    run.assert_says(&["had a p99 of 5.0 ms (2.0-7.0)"]);
+}
+
+#[test]
 fn small_differences_do_not_add_up_in_a_tie() {
     let mut run = Run::new(&[]);
     for (policy, ms) in [(JOURNAL, 30.0), (DSYNC, 38.0), (FDATASYNC, 48.0), (EACH, 60.0)] {
