@@ -86,6 +86,8 @@ pub struct PolicyResult {
     pub is_safe: bool,
     /// The most records per second, at any latency, that the drive also writes back.
     pub peak: Option<Estimate>,
+    /// The same in the steps alone, which is all that the policies without a long run have.
+    pub step_peak: Option<Estimate>,
     /// True if the load's own CPU time has limited the peak.
     pub is_peak_of_load: bool,
     pub syncs_per_s: Option<f64>,
@@ -259,13 +261,13 @@ impl FlushResults {
     }
 }
 
-/// The long closed loop decides if there was one, and else all of them together.
-fn peak(own: &RowTrials) -> Option<Estimate> {
-    let rates =
-        |all: Vec<&Trial>| Vec::from_iter(all.iter().map(|it| it.row.sustained().records_per_s));
-    let (short, long) = (rates(usable(&own.peaks)), rates(usable(&own.peak_hold)));
-    let value = long.first().copied().or(Estimate::median(short.clone()).map(|it| it.value))?;
-    Some(Estimate::new(value, short))
+fn sustained_rate(closed_loops: &[&Trial]) -> Option<Estimate> {
+    Estimate::median(closed_loops.iter().map(|it| it.row.sustained().records_per_s))
+}
+
+/// The long closed loop decides if there was one, and else those of the steps.
+fn peak(long: Option<Estimate>, steps: Option<Estimate>) -> Option<Estimate> {
+    Some(Estimate::new(long.or(steps)?.value, steps.iter().flat_map(|it| [it.low, it.high])))
 }
 
 impl PolicyResult {
@@ -275,7 +277,9 @@ impl PolicyResult {
         all: &RowTrials,
         rates: &[f64],
     ) -> Option<Self> {
-        let (peak, short, long) = (peak(all), at_rate(&all.steps, flags.rate), usable(&all.hold));
+        let step_peak = sustained_rate(&usable(&all.peaks));
+        let peak = peak(sustained_rate(&usable(&all.peak_hold)), step_peak);
+        let (short, long) = (at_rate(&all.steps, flags.rate), usable(&all.hold));
         let steps = RateResult::of(&short, peak)?;
         let own = RateResult::of(&long, peak).map_or(steps, |long| long.with_ranges_of(steps));
         let result_at = |rate: &f64| {
@@ -308,6 +312,7 @@ impl PolicyResult {
             limit_ms: flags.p99,
             is_safe: policy.loss() <= flags.max_loss,
             peak,
+            step_peak,
             is_peak_of_load: last_peak.is_some_and(|it| it.row.bound == Bottleneck::ClientCpu),
             syncs_per_s: median(|row| Some(row.served?.write_path?.syncs() as f64 / row.seconds)),
             write_path: WritePathCounts::sum(rows().filter_map(|row| row.served?.write_path)),

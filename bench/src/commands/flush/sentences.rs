@@ -13,6 +13,8 @@ use crate::text::{counted, duration, percent, rounded, rounded_apart, thousands}
 const SECONDS_A_DAY: f64 = 86_400.0;
 /// Two policies tie if their latencies lie within this factor, or if the ranges of those overlap.
 const TIE_FACTOR: f64 = 4.0 / 3.0;
+/// A peak that keeps less than this share in its long run casts doubt on those that had none.
+const HELD_SHARE_MIN: f64 = 0.75;
 
 pub fn all(
     flags: &FlushArgs,
@@ -59,7 +61,21 @@ pub fn notes(flags: &FlushArgs, results: &FlushResults, steps: &Steps) -> Vec<Se
     let cut = Sentence::new("Some peaks and rates are missing", "raise --max-write for them.");
     let conditions =
         steps.began_again.then_some(again).into_iter().chain(steps.is_cut.then_some(cut));
-    flags.also.iter().filter_map(of_load).chain(conditions).collect()
+    flags.also.iter().filter_map(of_load).chain(fallen_peak(results)).chain(conditions).collect()
+}
+
+/// Only one policy's peak gets a long run. If it falls there, the table would make that policy look
+/// slower than the others.
+fn fallen_peak(results: &FlushResults) -> Option<Sentence> {
+    let of_policy = |it: &PolicyResult| {
+        let (held, short) = (it.peak?.value, it.step_peak?.value);
+        let (label, rate) = (it.policy.label(), rounded(short));
+        let text = format!("they are from short steps, in which '{label}' had {rate} records/s.");
+        (held < short * HELD_SHARE_MIN)
+            .then(|| Sentence::new("The other peaks may be too high", text))
+    };
+    let has_others = results.candidates.iter().filter(|it| it.peak.is_some()).count() > 1;
+    results.candidates.iter().find_map(of_policy).filter(|_| has_others)
 }
 
 /// The user's load: "10,000 records/s over 200 partitions".

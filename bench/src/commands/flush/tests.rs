@@ -281,6 +281,23 @@ fn the_headroom_names_only_rates_on_which_all_rounds_agree() {
 }
 
 #[test]
+fn a_peak_that_falls_in_its_long_run_is_not_put_beside_short_ones_in_silence() {
+    let text = |held: f64| {
+        let mut run = Run::new(&[]);
+        for policy in [JOURNAL, DSYNC] {
+            run.step(policy, RATE, 1.0);
+            run.peak(policy, 500e3);
+        }
+        run.steps.policies[JOURNAL].peak_hold = Some(trial(run.case(JOURNAL, None), held, 300.0));
+        run.text()
+    };
+    let fallen = text(250e3);
+    assert!(fallen.contains("sustains 250,000 records/s (250,000-500,000)"), "{fallen}");
+    assert!(fallen.contains("short steps, in which 'group (journal)' had 500,000"), "{fallen}");
+    assert!(!text(450e3).contains("other peaks"));
+}
+
+#[test]
 fn a_row_without_a_result_is_never_advised() {
     let mut run = Run::new(&[]);
     run.step(JOURNAL, RATE, 1.0).invalid.push("the server ended".into());
