@@ -289,8 +289,8 @@ fn two_results_keep_their_answers_and_have_each_value_once_with_its_ratio() {
     }
     let output = bench(dir.path(), &["report", "old", "new"]);
     let text = String::from_utf8(output.stdout).unwrap();
-    assert_eq!(text.matches("No policy meets").count(), 2, "{text}");
     let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert_eq!(words.matches("No policy meets").count(), 2, "{text}");
     assert!(words.contains("beyond them: 'new' has 3.0x for 'g: max rec/s'."), "{text}");
     let peaks: Vec<&str> = text.lines().filter(|it| it.starts_with("g: max rec/s")).collect();
     assert!(matches!(peaks[..], [only] if only.ends_with(" 3.0x")), "{text}");
