@@ -42,8 +42,11 @@ new_machine() { # NAME
 }
 
 # The older kernel gets sectors of 512 bytes, and the newer one of 4 KiB.
+# If QEMU 7.2's threads run on several cores, its NVMe drive sometimes stops answering for good. Most
+# likely it misses a write to the shadow doorbell, which needs memory barriers only between cores.
 in_guest() { # COMMAND...
-  scripts/kernels/guest.sh "$kernel" "$([ "$kernel" = 6.1 ] && echo 512 || echo 4096)" "$out" "$@"
+  taskset --cpu-list "$core" \
+    scripts/kernels/guest.sh "$kernel" "$([ "$kernel" = 6.1 ] && echo 512 || echo 4096)" "$out" "$@"
 }
 
 # Runs checks for as_user.sh on each file system. ONLY is a pattern for their names.
@@ -116,8 +119,10 @@ for part; do
 done
 
 # A guest uses one core, so the kernels run side by side.
+read -ra cores <<<"$(python3 -c 'import os; print(*os.sched_getaffinity(0))')"
 pids=()
 for kernel in "${kernels[@]}"; do
+  core=${cores[${#pids[@]} % ${#cores[@]}]}
   (
     failed=0
     for part in "${parts[@]}"; do "part_${part//-/_}" 2>&1 | sed -u "s/^/$kernel: /" || failed=1; done

@@ -31,7 +31,7 @@ while IFS=$'\t' read -r name command; do
   began=$SECONDS result='ok    '
   setpriv --reuid=nobody --regid=nogroup --clear-groups bash -o pipefail -c "$command" \
     </dev/null >/run/check.log 2>&1 || result=FAILED failed=1
-  # QEMU 7.2's NVMe drive sometimes stops answering, which only the kernel's log shows.
+  # An emulated drive that stops answering shows only in the kernel's log.
   [ "$result" != FAILED ] || dmesg | tail -n 30 >>/run/check.log
   cp /run/check.log "/run/out/$name.log"
   echo "$result $name on $fs, $((SECONDS - began)) s"
