@@ -13,9 +13,9 @@ use std::fs::read_to_string;
 use std::net::TcpListener;
 use std::time::SystemTime;
 
-use ringlog::client::{Backoff, Client, Error, Options, Producer, ProducerOptions};
-use ringlog::format::batch::Codec;
-use ringlog::types::AckLevel;
+use ringlog_client::raw::{Backoff, Client, Error, Options, Producer, ProducerOptions};
+use ringlog_engine::format::batch::Codec;
+use ringlog_wire::types::AckLevel;
 
 const CODECS: [Codec; 5] = [Codec::None, Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd];
 /// Settings of all topics. A broker knows them, too. The small interval makes many index entries.

@@ -21,8 +21,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use fuzz::recovery::{Head, pack};
-use ringlog::format::batch::{Codec, HEADER_LEN, scan};
-use ringlog::format::checksum::crc32c;
+use ringlog_engine::format::batch::{Codec, HEADER_LEN, scan};
+use ringlog_engine::format::checksum::crc32c;
 
 type Target = (&'static str, fn(&[u8]));
 

@@ -28,7 +28,7 @@ mod units;
 use std::process::ExitCode;
 
 use clap::FromArgMatches;
-use ringlog::io::process::signal;
+use ringlog_engine::io::process::signal;
 use ringlog_measure::{ceiling, drivers, load, machine, metrics, micro, server, stats, sys, text};
 
 use cli::{BenchCli, Command, command_line};

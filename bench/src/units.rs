@@ -1,6 +1,6 @@
 //! Parses and range-checks the sizes, times and rates in flags.
 
-use ringlog::policy::units::parse_size;
+use ringlog_engine::policy::units::parse_size;
 
 pub const DURATION_MAX_S: f64 = 7.0 * 86_400.0;
 const LOG_BYTES_MIN: u64 = 64 << 10;

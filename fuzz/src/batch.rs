@@ -1,13 +1,13 @@
 //! Fuzz test of record batches, with all codecs: as a producer sends them, and as a log holds them.
 
-use ringlog::format::batch::{self, Codec, HEADER_LEN, LENGTH_PREFIX, scan};
-use ringlog::format::codec::{Workspace, decompress};
-use ringlog::format::dump;
-use ringlog::format::record::{Record, records};
-use ringlog::format::reencode::{Reencoder, Target};
-use ringlog::format::validate::{BatchLimits, Depth, Scratch, check_produce};
 use ringlog::tools::records::RecordReader;
 use ringlog::tools::walk::{Item, Walk};
+use ringlog_engine::format::batch::{self, Codec, HEADER_LEN, LENGTH_PREFIX, scan};
+use ringlog_engine::format::codec::{Workspace, decompress};
+use ringlog_engine::format::dump;
+use ringlog_engine::format::record::{Record, records};
+use ringlog_engine::format::reencode::{Reencoder, Target};
+use ringlog_engine::format::validate::{BatchLimits, Depth, Scratch, check_produce};
 
 const NOW_MS: i64 = 1_800_000_000_000;
 const PLAIN_BYTES_MAX: u64 = 1 << 20;

@@ -8,21 +8,23 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 
-use ringlog::format::batch::assign;
-use ringlog::format::checkpoint::EpochStart;
-use ringlog::format::checksum::crc32c;
-use ringlog::format::identity::{render_partition_metadata, render_uuid};
-use ringlog::format::name::{FileKind, file_name};
-use ringlog::format::remote::*;
-use ringlog::format::stored;
 use ringlog::internals::remote_journal;
-use ringlog::io::sim::World;
-use ringlog::log::METADATA_NAME;
-use ringlog::protocol::api::{Message, Request};
-use ringlog::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
-use ringlog::protocol::offsets::{ListOffsetsRequest, special};
-use ringlog::shard::downloads::{ChunkIndex, Download, DownloadLink, DownloadOrder, Downloaded};
-use ringlog::types::Micros;
+use ringlog_engine::format::batch::assign;
+use ringlog_engine::format::checkpoint::EpochStart;
+use ringlog_engine::format::checksum::crc32c;
+use ringlog_engine::format::identity::{render_partition_metadata, render_uuid};
+use ringlog_engine::format::name::{FileKind, file_name};
+use ringlog_engine::format::remote::*;
+use ringlog_engine::format::stored;
+use ringlog_engine::io::sim::World;
+use ringlog_engine::log::METADATA_NAME;
+use ringlog_engine::shard::downloads::{
+    ChunkIndex, Download, DownloadLink, DownloadOrder, Downloaded,
+};
+use ringlog_wire::protocol::api::{Message, Request};
+use ringlog_wire::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
+use ringlog_wire::protocol::offsets::{ListOffsetsRequest, special};
+use ringlog_wire::types::Micros;
 use serde_json::json;
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 

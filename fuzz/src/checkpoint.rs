@@ -1,13 +1,13 @@
 //! Fuzz test of the small files in a data directory, and of their names. Content that can be parsed
 //! must be the same after it was written and parsed again.
 
-use ringlog::format::checkpoint::{EpochCache, parse_offsets, render_offsets};
-use ringlog::format::identity::{
+use ringlog_engine::format::checkpoint::{EpochCache, parse_offsets, render_offsets};
+use ringlog_engine::format::identity::{
     MetaProperties, parse_clean_shutdown, parse_partition_metadata, parse_uuid,
     render_partition_metadata, render_uuid,
 };
-use ringlog::format::name::{PartitionDir, SegmentFile, file_name};
-use ringlog::format::{dump, snapshot};
+use ringlog_engine::format::name::{PartitionDir, SegmentFile, file_name};
+use ringlog_engine::format::{dump, snapshot};
 
 pub fn run(bytes: &[u8]) {
     if let Ok(rows) = parse_offsets(bytes) {
@@ -54,7 +54,7 @@ fn epochs(cache: &EpochCache) {
 fn snapshots(bytes: &[u8]) {
     let mut sealed = bytes.to_vec();
     if let Some((head, body)) = sealed.split_at_mut_checked(6) {
-        let crc = ringlog::format::checksum::crc32c(body);
+        let crc = ringlog_engine::format::checksum::crc32c(body);
         head[2..].copy_from_slice(&crc.to_be_bytes());
     }
     for bytes in [bytes, &sealed] {

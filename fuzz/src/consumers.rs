@@ -2,7 +2,7 @@
 //! machine has a group in a rebalance, and gets one request. It answers that, and the members
 //! afterwards.
 
-use ringlog::io::sim::World;
+use ringlog_engine::io::sim::World;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{ExtraHead, message};
 

@@ -1,24 +1,24 @@
 //! Fuzz test of the wire protocol. A message that can be parsed must have the same bytes when it is
 //! encoded again.
 
-use ringlog::protocol::aborted::{AbortedRequest, AbortedResponse};
-use ringlog::protocol::api::{RequestHeader, ResponseHeader};
-use ringlog::protocol::fetch::{FetchRequest, FetchResponse};
-use ringlog::protocol::frame::{self, Scan, scan_request, scan_response};
-use ringlog::protocol::hello::{HelloRequest, HelloResponse};
-use ringlog::protocol::metadata::{MetadataRequest, MetadataResponse};
-use ringlog::protocol::offsets::{
+use ringlog_wire::protocol::aborted::{AbortedRequest, AbortedResponse};
+use ringlog_wire::protocol::api::{RequestHeader, ResponseHeader};
+use ringlog_wire::protocol::fetch::{FetchRequest, FetchResponse};
+use ringlog_wire::protocol::frame::{self, Scan, scan_request, scan_response};
+use ringlog_wire::protocol::hello::{HelloRequest, HelloResponse};
+use ringlog_wire::protocol::metadata::{MetadataRequest, MetadataResponse};
+use ringlog_wire::protocol::offsets::{
     DeleteRecordsRequest, DeleteRecordsResponse, FlushRequest, FlushResponse, InitProducerRequest,
     InitProducerResponse, ListOffsetsRequest, ListOffsetsResponse,
 };
-use ringlog::protocol::produce::{ProduceRequest, ProduceResponse};
-use ringlog::protocol::stats::{StatsRequest, StatsResponse};
-use ringlog::protocol::topics::{
+use ringlog_wire::protocol::produce::{ProduceRequest, ProduceResponse};
+use ringlog_wire::protocol::stats::{StatsRequest, StatsResponse};
+use ringlog_wire::protocol::topics::{
     AlterRequest, AlterResponse, CreateRequest, CreateResponse, DeleteRequest, DeleteResponse,
     DescribeRequest, DescribeResponse,
 };
-use ringlog::protocol::transactions::EndTransactionRequest;
-use ringlog::protocol::{Message, WireError};
+use ringlog_wire::protocol::transactions::EndTransactionRequest;
+use ringlog_wire::protocol::{Message, WireError};
 
 const FRAME_BYTES_MAX: u32 = 1 << 16;
 

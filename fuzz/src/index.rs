@@ -1,13 +1,13 @@
 //! Fuzz test of index files. Searches must find the same as a simple loop, and entries must have
 //! the same bytes when they are encoded again.
 
-use ringlog::format::dump;
-use ringlog::format::index::{
+use ringlog::tools::index_file::{Entries, IndexEntry};
+use ringlog_engine::format::dump;
+use ringlog_engine::format::index::{
     IndexBuilder, IndexLimits, OffsetEntry, TimeEntry, check_offset_index, check_time_index,
     floor_offset, floor_time, offset_entries, offset_len_below, time_entries, time_len_below,
 };
-use ringlog::format::txn_index;
-use ringlog::tools::index_file::{Entries, IndexEntry};
+use ringlog_engine::format::txn_index;
 
 const LIMITS: IndexLimits = IndexLimits { interval_bytes: 512, index_bytes_max: 1200 };
 

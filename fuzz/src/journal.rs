@@ -7,10 +7,10 @@
 
 use std::path::Path;
 
-use ringlog::format::batch::{assign, scan};
-use ringlog::format::checksum::crc32c;
-use ringlog::format::name::{FileKind, file_name};
-use ringlog::io::sim::World;
+use ringlog_engine::format::batch::{assign, scan};
+use ringlog_engine::format::checksum::crc32c;
+use ringlog_engine::format::name::{FileKind, file_name};
+use ringlog_engine::io::sim::World;
 
 use super::kafka_frames::{fetch, fetched, frame};
 use super::parts::{fix_checksums, join, split};

@@ -5,10 +5,10 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use ringlog::format::batch::{Codec, scan};
-use ringlog::format::builder::BatchBuilder;
-use ringlog::format::record::records;
 use ringlog::internals::json_input::{JsonRecord, consumed_line, parse_lines};
+use ringlog_engine::format::batch::{Codec, scan};
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::format::record::records;
 use serde_json::Value;
 
 /// Decodes a string, `{"base64": ".."}` or null.

@@ -9,12 +9,12 @@ use aws_lc_rs::{digest, hmac};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use ringlog::internals::login::SimulatedLoginThread;
-use ringlog::protocol::api::{Api, Request, encode_request};
-use ringlog::protocol::hello::HelloRequest;
-use ringlog::protocol::metadata::MetadataRequest;
-use ringlog::types::Micros;
 use ringlog_kafka::SecretBytes;
 use ringlog_kafka::messages as kafka;
+use ringlog_wire::protocol::api::{Api, Request, encode_request};
+use ringlog_wire::protocol::hello::HelloRequest;
+use ringlog_wire::protocol::metadata::MetadataRequest;
+use ringlog_wire::types::Micros;
 
 use super::kafka_frames::{frame, produce};
 use super::parts::{join, split};

@@ -1,6 +1,6 @@
 //! Inputs that consist of several parts, such as the records of a log or the objects of a bucket.
 
-use ringlog::format::batch::{reseal, scan};
+use ringlog_engine::format::batch::{reseal, scan};
 
 /// A separator survives insertions and deletions, which would break a length prefix.
 const SEPARATOR: &[u8] = b"\n--";

@@ -4,8 +4,8 @@
 //! However the bytes are split, the parser must find what the parser of whole frames finds. Padded
 //! so that a shard streams it, the request must get the same results and leave the same logs.
 
-use ringlog::format::batch::scan;
-use ringlog::format::name::{FileKind, file_name};
+use ringlog_engine::format::batch::scan;
+use ringlog_engine::format::name::{FileKind, file_name};
 use ringlog_kafka::messages::{ProduceRequest, ProduceResponse};
 use ringlog_kafka::{ApiKey, Code, ParsedRequest, ProduceStream, Request, RequestHead, TopicId};
 

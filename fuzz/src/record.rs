@@ -1,10 +1,10 @@
 //! Fuzz test of the records inside a batch. Records that are accepted from a producer must be
 //! readable, too.
 
-use ringlog::format::batch::{self, BatchHeader, Codec};
-use ringlog::format::builder::BatchBuilder;
-use ringlog::format::record::{records, walk};
-use ringlog::format::varint;
+use ringlog_engine::format::batch::{self, BatchHeader, Codec};
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::format::record::{records, walk};
+use ringlog_engine::format::varint;
 
 /// Runs the test. The first 2 bytes of the input are the number of records, the rest the records.
 pub fn run(input: &[u8]) {

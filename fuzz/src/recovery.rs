@@ -4,11 +4,11 @@
 //! The partition must open without a panic or an I/O error, and accept appends. Records that were
 //! acked as durable, or served to a reader, must still be there after each restart.
 
-use ringlog::format::batch::{Codec, assign, counts_possible};
-use ringlog::format::stored;
-use ringlog::io::sim::World;
-use ringlog::log::{AppendError, Located, LogConfig, OpenError, OpenParams};
-use ringlog::types::{AckLevel, Offset};
+use ringlog_engine::format::batch::{Codec, assign, counts_possible};
+use ringlog_engine::format::stored;
+use ringlog_engine::io::sim::World;
+use ringlog_engine::log::{AppendError, Located, LogConfig, OpenError, OpenParams};
+use ringlog_wire::types::{AckLevel, Offset};
 
 use super::parts::fix_checksums;
 use super::support::{Driver, batch, log_dir, params, world};

@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use ringlog::ExampleSaslServer;
+use ringlog_engine::access::sasl::ExampleSaslServer;
 
 const MECHANISMS: [&str; 3] = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"];
 

@@ -8,15 +8,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use ringlog::format::batch::{Attributes, Codec, assign};
-use ringlog::format::builder::BatchBuilder;
-use ringlog::format::marker::Marker;
-use ringlog::io::sim::World;
-use ringlog::types::Micros;
+use ringlog_engine::format::batch::{Attributes, Codec, assign};
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::format::marker::Marker;
+use ringlog_engine::io::sim::World;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::stored::*;
 use ringlog_kafka::stored_consumers::*;
 use ringlog_kafka::{Code, ITEMS_MAX, message};
+use ringlog_wire::types::Micros;
 use uuid::Uuid;
 
 use super::kafka_frames::frame;

@@ -2,7 +2,7 @@
 //! has an ongoing transaction, and gets one request. Whatever that is, it is answered or its
 //! connection is closed, and a new producer can then end the transaction: none hangs.
 
-use ringlog::io::sim::World;
+use ringlog_engine::io::sim::World;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{ApiKey, Code, RequestHead};
 

@@ -8,8 +8,7 @@
 //! Input is untrusted. It never causes a panic. Allocations are bounded by the bytes that have
 //! arrived, whatever count they declare.
 //!
-//! Items that are hidden from these pages are no API, and may change in any version. Only those
-//! that version 0.4.0 exported stay as they are.
+//! **This crate is no API, and may change in any version.**
 #![deny(clippy::indexing_slicing, clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 #[macro_use]
@@ -17,7 +16,6 @@ mod table;
 
 mod api;
 mod code;
-mod compat;
 mod extra;
 mod fetch_writer;
 mod field;
@@ -34,13 +32,9 @@ pub mod stored_consumers;
 pub use api::{ApiKey, ApiRequest, Request, Response};
 pub use api::{ExtraApi, ExtraApiRequest, ExtraRequest, ExtraResponse};
 pub use code::Code;
-#[doc(hidden)]
-pub use compat::root::*;
 pub use extra::{ExtraHead, ParsedExtraRequest};
-#[doc(hidden)]
 pub use fetch_writer::{FetchResponseWriter, IdlePartition};
 pub use field::{EncodedFrame, ITEMS_MAX, Malformed, RecordsRange, SecretBytes, TopicId};
-#[doc(hidden)]
 pub use flat_produce::{FlatProduceRequest, FlatProduceResponse};
 pub use frame::{ParsedRequest, RequestError, RequestHead};
 pub use produce_stream::{ProduceStep, ProduceStream};

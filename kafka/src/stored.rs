@@ -6,9 +6,6 @@ use crate::field::{Field, Reader, read_versioned, versioned};
 use crate::messages::TopicPartitions;
 use crate::{ITEMS_MAX, Malformed, TopicId};
 
-#[doc(hidden)]
-pub use crate::compat::stored::*;
-
 /// The compacted topic of [`GroupRecord`]s.
 pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
 /// The compacted topic of [`TransactionRecord`]s.

@@ -11,7 +11,6 @@ pub mod help;
 mod interrupt;
 pub(crate) mod output;
 mod tips;
-#[doc(hidden)]
 pub mod usage;
 
 mod access;
@@ -40,7 +39,6 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
-#[doc(hidden)]
 pub use connection::security::SecurityArgs;
 
 /// A thread-per-core log server on io_uring that writes Kafka's log format.

@@ -28,10 +28,8 @@ mod checked_line;
 mod cleaner;
 pub mod config;
 pub(crate) mod context;
-#[doc(hidden)]
 pub mod control;
 pub(crate) mod copies;
-#[doc(hidden)]
 pub mod dirs;
 mod dispatcher;
 pub(crate) mod error;
@@ -44,7 +42,6 @@ mod notify;
 mod pattern;
 mod ports;
 pub(crate) mod preflight;
-#[doc(hidden)]
 pub mod producer_ids;
 mod published;
 pub(crate) mod remote;
@@ -53,12 +50,9 @@ mod shard_threads;
 mod state_store;
 mod topic_config;
 pub(crate) mod topic_file;
-#[doc(hidden)]
 pub mod topics;
 mod transactions;
-pub(crate) mod tuning;
+pub mod tuning;
 
-#[doc(hidden)]
-pub use crate::compat::server::*;
 pub use error::RunError;
 pub use run::{RunningServer, run, start};

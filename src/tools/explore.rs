@@ -13,8 +13,6 @@ use super::partition::{
     CheckpointedState, Checkpoints, Listing, SegmentFiles, base_name, read_epochs,
 };
 use super::source;
-#[doc(hidden)]
-pub use crate::compat::tools::{CutAside, Picture, Segment, Snapshot};
 use crate::format::checkpoint::EpochStart;
 use crate::format::index::{OffsetEntry, TimeEntry};
 use crate::format::name::FileKind;

@@ -1,7 +1,5 @@
 //! The problems that `verify` reports, each with its effect and the operator's next step.
 
-#[doc(hidden)]
-pub use crate::compat::tools::{Kind, Watch};
 use std::path::PathBuf;
 
 /// The kinds of findings. Each kind has one effect and one next step.

@@ -6,8 +6,6 @@ use std::path::Path;
 
 use super::index_file::floor;
 use super::source::{self, ReadAt, read_full};
-#[doc(hidden)]
-pub use crate::compat::tools::Beside;
 use crate::format::batch::{BatchHeader, HEADER_LEN};
 use crate::format::index::{OffsetEntry, TimeEntry};
 use crate::format::name::{FileKind, SegmentFile};

@@ -4,8 +4,6 @@
 use std::io;
 
 use super::source::{FileWindow, ReadAt, read_full};
-#[doc(hidden)]
-pub use crate::compat::tools::Entry;
 use crate::format::index::{IndexFault, OFFSET_ENTRY_LEN, OffsetEntry, TIME_ENTRY_LEN, TimeEntry};
 
 /// Bytes of unused space that are examined at once.

@@ -12,8 +12,6 @@ use super::partition::{Listing, base_name};
 use super::records::RecordReader;
 use super::source::{self, ReadAt};
 use super::walk::{Item, Walk};
-#[doc(hidden)]
-pub use crate::compat::tools::{Lookup, Step};
 use crate::format::batch::{BatchHeader, HEADER_LEN};
 use crate::format::index::{OFFSET_ENTRY_LEN, OffsetEntry, TIME_ENTRY_LEN, TimeEntry};
 use crate::format::name::FileKind;

@@ -7,8 +7,6 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use super::source;
-#[doc(hidden)]
-pub use crate::compat::tools::{Around, Cut};
 use crate::format::checkpoint::{EpochCache, parse_offsets};
 use crate::format::cut_name::CutFile;
 use crate::format::damage;

@@ -14,8 +14,6 @@ use super::producers::{Producers, is_abort};
 use super::source;
 use super::verify;
 use super::walk::{Item, Walk};
-#[doc(hidden)]
-pub use crate::compat::tools::Options;
 use crate::format::index::{IndexBuilder, IndexLimits};
 use crate::format::name::FileKind;
 use crate::format::snapshot;

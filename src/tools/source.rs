@@ -1,7 +1,5 @@
 //! Buffered positional reads, so that memory use does not depend on a file's size.
 
-#[doc(hidden)]
-pub use crate::compat::tools::{Source, Window};
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};

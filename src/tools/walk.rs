@@ -4,8 +4,6 @@
 use std::io;
 
 use super::source::{FileWindow, ReadAt, STEP_BYTES};
-#[doc(hidden)]
-pub use crate::compat::tools::{Bad, Batch};
 use crate::format::batch::{
     BatchError, BatchHeader, HEADER_LEN, MAGIC, MAGIC_V0, MAGIC_V2, RECORDS, counts_possible,
 };

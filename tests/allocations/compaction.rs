@@ -7,25 +7,25 @@ use std::fs;
 use std::path::Path;
 use std::sync::mpsc::sync_channel;
 
-use ringlog::format::batch::{Attributes, Codec, assign};
-use ringlog::format::builder::BatchBuilder;
-use ringlog::format::marker::Marker;
-use ringlog::format::name::{FileKind, file_name};
-use ringlog::format::txn_index::AbortedTxn;
-use ringlog::io::Io;
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::Pool;
-use ringlog::io::sim::{Prng, World};
-use ringlog::io::syscall::{SyscallIo, SyscallOptions};
-use ringlog::log::ClosedSegments;
-use ringlog::policy::compaction::{CleanerOffsets, CleanerSegment};
 use ringlog::server::config::{Flags, ServerConfig};
 use ringlog::server::control::Control;
 use ringlog::server::dirs::DataDirs;
-use ringlog::shard::mailbox::{
+use ringlog_engine::format::batch::{Attributes, Codec, assign};
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::format::marker::Marker;
+use ringlog_engine::format::name::{FileKind, file_name};
+use ringlog_engine::format::txn_index::AbortedTxn;
+use ringlog_engine::io::Io;
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::Pool;
+use ringlog_engine::io::sim::{Prng, World};
+use ringlog_engine::io::syscall::{SyscallIo, SyscallOptions};
+use ringlog_engine::log::ClosedSegments;
+use ringlog_engine::policy::compaction::{CleanerOffsets, CleanerSegment};
+use ringlog_engine::shard::mailbox::{
     CompactionOrder, FromShard, LogToCompact, ShardBox, ToCompact, ToShard, TopicSettings,
 };
-use ringlog::types::{Handle, ShardId};
+use ringlog_wire::types::{Handle, ShardId};
 
 use crate::counting::measured;
 use crate::support::log_capture::warnings;

@@ -6,15 +6,15 @@ use crate::counting::{Allocations, measured};
 use crate::support;
 use crate::support::Driver;
 use crate::support::limits::{LIMITS as USUAL, NOW};
-use ringlog::errors::ErrorCode;
-use ringlog::format::batch::{self, Codec, HEADER_LEN, LAST_OFFSET_DELTA, RECORDS_COUNT};
-use ringlog::format::builder::BatchBuilder;
-use ringlog::format::codec::{self, Workspace};
-use ringlog::format::record;
-use ringlog::format::validate::{BatchLimits, Scratch, check_produce};
-use ringlog::log::{LogConfig, TimeQuery};
 use ringlog::tools::records::RecordReader;
 use ringlog::tools::walk::{Item, Walk};
+use ringlog_engine::format::batch::{self, Codec, HEADER_LEN, LAST_OFFSET_DELTA, RECORDS_COUNT};
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::format::codec::{self, Workspace};
+use ringlog_engine::format::record;
+use ringlog_engine::format::validate::{BatchLimits, Scratch, check_produce};
+use ringlog_engine::log::{LogConfig, TimeQuery};
+use ringlog_wire::errors::ErrorCode;
 
 const MIB: isize = 1 << 20;
 const LIMITS: BatchLimits =

@@ -8,17 +8,17 @@ use crate::counting::measured;
 use crate::support::fake;
 use proptest::collection::vec;
 use proptest::prelude::*;
-use ringlog::client::{Backoff, Client, Options, Producer, ProducerOptions};
-use ringlog::protocol::fetch::{self, *};
-use ringlog::protocol::frame::{FrameError, Scan, scan_request};
-use ringlog::protocol::hello::*;
-use ringlog::protocol::metadata::*;
-use ringlog::protocol::offsets::*;
-use ringlog::protocol::produce::{self, *};
-use ringlog::protocol::stats::*;
-use ringlog::protocol::topics::*;
-use ringlog::protocol::{Message, WireError};
-use ringlog::types::{AckLevel, Handle, Offset};
+use ringlog_client::raw::{Backoff, Client, Options, Producer, ProducerOptions};
+use ringlog_wire::protocol::fetch::{self, *};
+use ringlog_wire::protocol::frame::{FrameError, Scan, scan_request};
+use ringlog_wire::protocol::hello::*;
+use ringlog_wire::protocol::metadata::*;
+use ringlog_wire::protocol::offsets::*;
+use ringlog_wire::protocol::produce::{self, *};
+use ringlog_wire::protocol::stats::*;
+use ringlog_wire::protocol::topics::*;
+use ringlog_wire::protocol::{Message, WireError};
+use ringlog_wire::types::{AckLevel, Handle, Offset};
 
 /// Bytes of memory that a parser may use for each byte of its input. An empty string takes two
 /// bytes on the wire and sixteen in memory, and nothing is much worse.

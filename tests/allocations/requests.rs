@@ -3,8 +3,8 @@
 use std::io::{Read, Write};
 use std::net::TcpStream;
 
-use ringlog::format::batch::Codec;
 use ringlog::server::config::{AutotuneFlag, Flags};
+use ringlog_engine::format::batch::Codec;
 use ringlog_kafka::messages::MetadataRequest;
 
 use crate::counting::made_by_shards;

@@ -6,12 +6,12 @@
 
 use crate::counting::measured;
 use crate::support::{Driver, batch, offset, sequenced, world};
-use ringlog::format::batch::Codec;
-use ringlog::io::{Op, Outcome};
-use ringlog::log::{
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::io::{Op, Outcome};
+use ringlog_engine::log::{
     AppendBatches, LocalTag, Located, LogAck, LogConfig, LookupStep, OffsetLookup, OpSink, Waiter,
 };
-use ringlog::types::{AckLevel, Micros};
+use ringlog_wire::types::{AckLevel, Micros};
 
 /// Number of rounds. Only the last hundred are counted.
 const ROUNDS: u64 = 1500;

@@ -5,10 +5,10 @@ use std::fs;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
-use ringlog::format::name::{FileKind, file_name};
-use ringlog::io::sim::Prng;
 use ringlog_client::Isolation;
 use ringlog_client::blocking::{Client, Producer};
+use ringlog_engine::format::name::{FileKind, file_name};
+use ringlog_engine::io::sim::Prng;
 
 use crate::remote::site::{Site, wait_until};
 use crate::support::process::Server;
@@ -166,7 +166,7 @@ fn a_transaction_whose_marker_is_compacted_away_is_not_reopened_by_a_scan() {
         send(&mut plain, "z1");
         roll(&server);
         let bytes = fs::read(&marker_segment).unwrap_or_default();
-        let first = ringlog::format::batch::scan(&bytes).next();
+        let first = ringlog_engine::format::batch::scan(&bytes).next();
         first.is_some_and(|it| !it.header.is_control() || it.header.records_count == 0)
     });
     drop((plain, one));
@@ -322,7 +322,7 @@ fn a_rebuild_keeps_the_abort_entries_that_the_log_no_longer_shows() {
     let damage_marker: fn(&Path) = |dir| {
         let path = dir.join(file_name(1, FileKind::Log));
         let bytes = fs::read(&path).unwrap();
-        let marker = ringlog::format::batch::scan(&bytes).nth(1).unwrap();
+        let marker = ringlog_engine::format::batch::scan(&bytes).nth(1).unwrap();
         let file = fs::File::options().write(true).open(&path).unwrap();
         file.write_all_at(b"rot", marker.pos as u64 + 62).unwrap();
     };

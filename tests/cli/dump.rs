@@ -8,11 +8,13 @@ use std::path::{Path, PathBuf};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use proptest::prelude::*;
-use ringlog::format::batch::{self, Attributes, BatchHeader, Codec, HEADER_LEN, TimestampType};
-use ringlog::format::builder::BatchBuilder;
-use ringlog::format::codec::{Workspace, decompress};
-use ringlog::format::index::{IndexBuilder, IndexLimits};
-use ringlog::format::name::{FileKind, FileState, SegmentFile};
+use ringlog_engine::format::batch::{
+    self, Attributes, BatchHeader, Codec, HEADER_LEN, TimestampType,
+};
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::format::codec::{Workspace, decompress};
+use ringlog_engine::format::index::{IndexBuilder, IndexLimits};
+use ringlog_engine::format::name::{FileKind, FileState, SegmentFile};
 
 use serde_json::Value;
 

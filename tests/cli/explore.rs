@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::Path;
 
-use ringlog::format::builder::BatchBuilder;
-use ringlog::format::{batch, snapshot};
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::format::{batch, snapshot};
 use serde_json::Value;
 
 use super::{golden, output_of, ringlog};

@@ -2,9 +2,9 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use ringlog::format::batch::Codec;
-use ringlog::io::sim::Prng;
 use ringlog_client::blocking::Client;
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::io::sim::Prng;
 use serde_json::json;
 
 use super::produce::{server_with, stored};

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
-use ringlog::io::process::lock::{DirLock, WithoutLocks};
+use ringlog_engine::io::process::lock::{DirLock, WithoutLocks};
 
 use super::{golden, run};
 use crate::support::golden::copy_dir;
@@ -51,7 +51,9 @@ fn verify_says_when_only_the_journal_has_a_record_and_a_start_restores_it() {
         commits(&server) > 0
     };
     let Some(records) = (1..300).find(has_commit) else {
-        return assert!(ringlog::io::host::volume::space(&data).unwrap().usable_bytes < 2 << 30);
+        return assert!(
+            ringlog_engine::io::host::volume::space(&data).unwrap().usable_bytes < 2 << 30
+        );
     };
     server.kill();
 
@@ -99,7 +101,9 @@ fn a_committed_offset_that_only_the_journal_has_is_restored() {
         (commits(&server) > before).then_some(logs)
     };
     let Some(logs) = (0..100).filter_map(journaled_commit).nth(1) else {
-        return assert!(ringlog::io::host::volume::space(&data).unwrap().usable_bytes < 2 << 30);
+        return assert!(
+            ringlog_engine::io::host::volume::space(&data).unwrap().usable_bytes < 2 << 30
+        );
     };
     server.kill();
     assert_ne!(logs, offset_logs());

@@ -104,7 +104,7 @@ fn keys_null_and_binary_values_stay_apart_in_json() {
 fn a_line_that_no_batch_can_hold_is_named() {
     let server = TempServer::start();
     server.ok(&["topic", "create", "t", "--config", "max.message.bytes=2000"]);
-    let mut random = ringlog::io::sim::Prng::new(1);
+    let mut random = ringlog_engine::io::sim::Prng::new(1);
     let noise: String = (0..400).map(|_| format!("{:x}", random.draw())).collect();
     let long = format!("first\n{noise}\nthird\n");
     for (codec, reason) in [("none", "line 2 is longer than "), ("zstd", "line 2 needs a batch")] {
@@ -322,7 +322,7 @@ fn settings_take_effect_live_and_outlive_a_crash() {
     // The codec is in bits 0 to 2 of a batch's attributes.
     let codec_at_end = |server: &TempServer| {
         let log = std::fs::read(server.path("data/t-0/00000000000000000000.log")).expect("a log");
-        let last = ringlog::format::batch::scan(&log).last().expect("a batch");
+        let last = ringlog_engine::format::batch::scan(&log).last().expect("a batch");
         last.header.codec().expect("a codec").name()
     };
     server.fed(&["produce", "t"], b"as it came\n");

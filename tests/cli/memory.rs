@@ -5,8 +5,8 @@ use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use ringlog::format::batch::{self, Codec};
-use ringlog::format::builder::BatchBuilder;
+use ringlog_engine::format::batch::{self, Codec};
+use ringlog_engine::format::builder::BatchBuilder;
 
 /// Address space that a tool may use, in KiB. The program itself takes part of it.
 const LIMIT_KIB: u32 = 192 << 10;

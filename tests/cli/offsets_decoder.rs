@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use ringlog::format::batch::{Codec, scan};
-use ringlog::format::builder::BatchBuilder;
-use ringlog::format::unpack::Unpacker;
+use ringlog_engine::format::batch::{Codec, scan};
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::format::unpack::Unpacker;
 use ringlog_kafka::stored_consumers::ConsumerGroupRecord;
 use serde_json::{Value, json};
 

@@ -5,8 +5,8 @@ use std::path::Path;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
-use ringlog::format::batch::{self, Codec};
-use ringlog::format::builder::BatchBuilder;
+use ringlog_engine::format::batch::{self, Codec};
+use ringlog_engine::format::builder::BatchBuilder;
 use serde_json::Value;
 
 use super::{golden, output_of, ringlog};

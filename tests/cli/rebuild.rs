@@ -3,10 +3,10 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use ringlog::format::batch::scan;
-use ringlog::format::name::{FileKind, SegmentFile};
-use ringlog::format::snapshot;
-use ringlog::io::process::lock::{DirLock, WithoutLocks};
+use ringlog_engine::format::batch::scan;
+use ringlog_engine::format::name::{FileKind, SegmentFile};
+use ringlog_engine::format::snapshot;
+use ringlog_engine::io::process::lock::{DirLock, WithoutLocks};
 use tempfile::TempDir;
 
 use super::{golden, output_of, ringlog};

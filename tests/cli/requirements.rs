@@ -1,6 +1,6 @@
 //! `ringlog probe` and the page of requirements agree. The stage `kernels` runs this too.
 
-use ringlog::io::host::kernel::{self, UringRestrictions, Version};
+use ringlog_engine::io::host::kernel::{self, UringRestrictions, Version};
 
 use super::run;
 use crate::support::needs;

@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use ringlog::format::batch;
+use ringlog_engine::format::batch;
 
 use super::{output_of, ringlog};
 use crate::support::ports::ReservedPorts;

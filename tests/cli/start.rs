@@ -31,7 +31,7 @@ fn the_log_filter_knows_a_module_by_the_name_that_ringlog_exports() {
     let home = tempfile::tempdir().unwrap();
     let flags = ["--fetch-path", "send"];
     let mut server = process::Server::start(&home.path().join("data"), 1, &flags, |command| {
-        command.env("RINGLOG_LOG", "off,ringlog::shard=debug");
+        command.env("RINGLOG_LOG", "off,ringlog_engine::shard=debug");
     });
     assert!(server.stop().success());
     let log = server.log_text();

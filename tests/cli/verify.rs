@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use ringlog::format::batch;
 use ringlog::tools::findings::{Finding, Reporter};
+use ringlog_engine::format::batch;
 use serde_json::Value;
 use tempfile::TempDir;
 

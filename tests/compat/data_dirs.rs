@@ -7,12 +7,12 @@ use std::io::Read;
 use std::path::Path;
 
 use flate2::read::GzDecoder;
-use ringlog::client::{Backoff, Client, Options};
-use ringlog::format::batch;
-use ringlog::policy::place::shard_of;
-use ringlog::protocol::produce::{ProduceRequest, ProduceResponse};
 use ringlog::server::topics::{FILE_NAME, TopicFile};
-use ringlog::types::AckLevel;
+use ringlog_client::raw::{Backoff, Client, Options};
+use ringlog_engine::format::batch;
+use ringlog_engine::policy::place::shard_of;
+use ringlog_wire::protocol::produce::{ProduceRequest, ProduceResponse};
+use ringlog_wire::types::AckLevel;
 use serde_json::Value;
 
 use crate::server::Server;

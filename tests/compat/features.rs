@@ -4,10 +4,10 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use ringlog::client::{Backoff, Client, Options};
-use ringlog::protocol::offsets::InitProducerResponse;
-use ringlog::protocol::transactions::EndTransactionRequest;
 use ringlog::server::topics::FILE_NAME;
+use ringlog_client::raw::{Backoff, Client, Options};
+use ringlog_wire::protocol::offsets::InitProducerResponse;
+use ringlog_wire::protocol::transactions::EndTransactionRequest;
 use serde_json::Value;
 use tempfile::TempDir;
 

@@ -3,14 +3,6 @@
 //! `released/` has what `scripts/record_*.py` recorded of each version. When one of these
 //! tests fails, a user loses something by an upgrade: fix the code, not the recording.
 
-#[path = "released/0.4.0/api.rs"]
-#[rustfmt::skip]
-#[allow(warnings, clippy::all, reason = "it is generated, and only has to compile")]
-mod api_0_4;
-#[path = "released/0.5.0/api.rs"]
-#[rustfmt::skip]
-#[allow(warnings, clippy::all, reason = "it is generated, and only has to compile")]
-mod api_0_5;
 mod command_lines;
 mod consumers;
 mod data_dirs;

@@ -5,8 +5,8 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use ringlog::client::{Backoff, Client, Connection, Options};
-use ringlog::protocol::hello::{HelloRequest, HelloResponse};
+use ringlog_client::raw::{Backoff, Client, Connection, Options};
+use ringlog_wire::protocol::hello::{HelloRequest, HelloResponse};
 use serde_json::Value;
 
 use crate::released_lines;

@@ -8,9 +8,9 @@ use std::collections::VecDeque;
 
 use crate::support::seeds::seeds;
 use crate::support::{Driver, Stopped, create_topic, offset, sequenced, world};
-use ringlog::io::sim::{Prng, World};
-use ringlog::log::{AppendError, LogConfig, Waiter};
-use ringlog::types::{AckLevel, Micros};
+use ringlog_engine::io::sim::{Prng, World};
+use ringlog_engine::log::{AppendError, LogConfig, Waiter};
+use ringlog_wire::types::{AckLevel, Micros};
 
 const BATCHES: usize = 14;
 /// Batches that one producer keeps in flight. Kafka would remember fewer.

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::rc::Rc;
 
-use ringlog::io::sim::World;
-use ringlog::protocol::topics::{CreateRequest, DeleteRequest};
 use ringlog::server::control::Phase;
 use ringlog::server::topics::{FILE_NAME, TopicFile};
-use ringlog::types::ShardId;
+use ringlog_engine::io::sim::World;
 use ringlog_kafka::{Code, TopicId};
+use ringlog_wire::protocol::topics::{CreateRequest, DeleteRequest};
+use ringlog_wire::types::ShardId;
 
 use crate::support::kafka::{extra_frame, reassignment};
 use crate::support::simulated::{Connection, Crashed, Options, Server};

@@ -3,13 +3,13 @@
 
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
-use ringlog::format::batch::{self, BatchHeader, Codec, HEADER_LEN, LENGTH_PREFIX};
-use ringlog::format::builder::BatchBuilder;
-use ringlog::format::codec::{self, CodecError};
-use ringlog::format::record::records;
-use ringlog::format::reencode::{Reencoder, Target};
-use ringlog::format::unpack::{UnpackError, UnpackFault, Unpacker};
-use ringlog::format::validate::{BatchLimits, InvalidBatch, Scratch, check_produce};
+use ringlog_engine::format::batch::{self, BatchHeader, Codec, HEADER_LEN, LENGTH_PREFIX};
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::format::codec::{self, CodecError};
+use ringlog_engine::format::record::records;
+use ringlog_engine::format::reencode::{Reencoder, Target};
+use ringlog_engine::format::unpack::{UnpackError, UnpackFault, Unpacker};
+use ringlog_engine::format::validate::{BatchLimits, InvalidBatch, Scratch, check_produce};
 
 use crate::support::limits;
 

@@ -1,24 +1,24 @@
 //! Batches, records and indexes that clients or disks may hand to the format layer: limits, hostile
-//! numbers, odd encodings. Each is checked through the public functions of `ringlog::format`.
+//! numbers, odd encodings. Each is checked through the public functions of `ringlog_engine::format`.
 
 use crate::support::limits::{LIMITS, NOW};
-use ringlog::errors::ErrorCode;
-use ringlog::format::batch::{
+use ringlog_engine::format::batch::{
     self, ATTRIBUTES, Attributes, BASE_OFFSET, BASE_SEQUENCE, BatchError, BatchHeader, CRC, Codec,
     HEADER_LEN, LAST_OFFSET_DELTA, LEADER_EPOCH, MAX_TIMESTAMP, PRODUCER_ID, RECORDS_COUNT,
     ScanEnd, TimestampType,
 };
-use ringlog::format::builder::{BatchBuilder, NewHeader};
-use ringlog::format::codec::{self, CodecError, Workspace};
-use ringlog::format::index::{
+use ringlog_engine::format::builder::{BatchBuilder, NewHeader};
+use ringlog_engine::format::codec::{self, CodecError, Workspace};
+use ringlog_engine::format::index::{
     self, IndexBuilder, IndexFault, IndexLimits, OffsetEntry, TimeEntry, floor_offset,
 };
-use ringlog::format::name::{TopicError, check_topic};
-use ringlog::format::record::{self, RecordFault};
-use ringlog::format::sequence;
-use ringlog::format::validate::{
+use ringlog_engine::format::name::{TopicError, check_topic};
+use ringlog_engine::format::record::{self, RecordFault};
+use ringlog_engine::format::sequence;
+use ringlog_engine::format::validate::{
     BatchLimits, Checked, Depth, InvalidBatch, Scratch, check_produce,
 };
+use ringlog_wire::errors::ErrorCode;
 
 const TEN_YEARS_MS: i64 = 10 * 365 * 86_400_000;
 

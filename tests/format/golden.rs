@@ -6,23 +6,23 @@ use std::fs;
 use std::path::Path;
 
 use crate::support::golden::{TOPICS, as_json, consumed, golden};
-use ringlog::format::batch::{self, Attributes, Codec, HEADER_LEN, TimestampType};
-use ringlog::format::builder::{BatchBuilder, NewHeader};
-use ringlog::format::checkpoint::{EpochCache, parse_offsets, render_offsets};
-use ringlog::format::codec::{self, Workspace};
-use ringlog::format::dump;
-use ringlog::format::identity::{
+use ringlog_engine::format::batch::{self, Attributes, Codec, HEADER_LEN, TimestampType};
+use ringlog_engine::format::builder::{BatchBuilder, NewHeader};
+use ringlog_engine::format::checkpoint::{EpochCache, parse_offsets, render_offsets};
+use ringlog_engine::format::codec::{self, Workspace};
+use ringlog_engine::format::dump;
+use ringlog_engine::format::identity::{
     MetaProperties, parse_clean_shutdown, parse_partition_metadata, render_clean_shutdown,
     render_partition_metadata,
 };
-use ringlog::format::index::{
+use ringlog_engine::format::index::{
     self, IndexBuilder, IndexLimits, OffsetEntry, TimeEntry, floor_offset,
 };
-use ringlog::format::name::{FileKind, PartitionDir, SegmentFile};
-use ringlog::format::record::{self};
-use ringlog::format::unpack::Unpacked;
-use ringlog::format::validate::{BatchLimits, Depth, Scratch, check_produce};
-use ringlog::format::{snapshot, txn_index};
+use ringlog_engine::format::name::{FileKind, PartitionDir, SegmentFile};
+use ringlog_engine::format::record::{self};
+use ringlog_engine::format::unpack::Unpacked;
+use ringlog_engine::format::validate::{BatchLimits, Depth, Scratch, check_produce};
+use ringlog_engine::format::{snapshot, txn_index};
 
 fn read(path: &Path) -> Vec<u8> {
     fs::read(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))

@@ -8,12 +8,12 @@ use std::io::Write;
 use crate::support::golden::{LEGACY_SETS, golden, legacy};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
-use ringlog::format::batch::{self, BatchError, Codec, ScanEnd};
-use ringlog::format::builder::BatchBuilder;
-use ringlog::format::codec::{self, CodecError, Workspace};
-use ringlog::format::record::RecordFault;
-use ringlog::format::stored;
-use ringlog::format::unpack::{MessageFault, UnpackError, UnpackFault, Unpacker};
+use ringlog_engine::format::batch::{self, BatchError, Codec, ScanEnd};
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::format::codec::{self, CodecError, Workspace};
+use ringlog_engine::format::record::RecordFault;
+use ringlog_engine::format::stored;
+use ringlog_engine::format::unpack::{MessageFault, UnpackError, UnpackFault, Unpacker};
 
 const CAP: u64 = 1 << 20;
 const T: i64 = 1_400_000_000_000;

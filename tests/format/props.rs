@@ -3,15 +3,15 @@
 //! run.
 
 use proptest::prelude::*;
-use ringlog::format::batch::{self, ATTRIBUTES, Codec, HEADER_LEN, RECORDS_COUNT};
-use ringlog::format::builder::{BatchBuilder, NewHeader};
-use ringlog::format::codec::{self, Workspace};
-use ringlog::format::index::{
+use ringlog_engine::format::batch::{self, ATTRIBUTES, Codec, HEADER_LEN, RECORDS_COUNT};
+use ringlog_engine::format::builder::{BatchBuilder, NewHeader};
+use ringlog_engine::format::codec::{self, Workspace};
+use ringlog_engine::format::index::{
     self, IndexBuilder, IndexLimits, OffsetEntry, TimeEntry, floor_offset, floor_time,
 };
-use ringlog::format::name::{DirState, FileKind, PartitionDir, SegmentFile};
-use ringlog::format::record;
-use ringlog::format::validate::{BatchLimits, Depth, Scratch, check_produce};
+use ringlog_engine::format::name::{DirState, FileKind, PartitionDir, SegmentFile};
+use ringlog_engine::format::record;
+use ringlog_engine::format::validate::{BatchLimits, Depth, Scratch, check_produce};
 
 type Bytes = Option<Vec<u8>>;
 

@@ -3,21 +3,21 @@
 
 use proptest::collection::vec;
 use proptest::prelude::*;
-use ringlog::errors::ErrorCode;
-use ringlog::protocol::aborted::*;
-use ringlog::protocol::api::{self, Api, CONTROL_BYTES_MAX, RequestHeader, ResponseHeader};
-use ringlog::protocol::error::{Detail, ErrorBody, MESSAGE_BYTES_MAX, encode_error};
-use ringlog::protocol::fetch::{self, *};
-use ringlog::protocol::frame::{self, Foreign, FrameError, Scan};
-use ringlog::protocol::hello::*;
-use ringlog::protocol::log_dirs::*;
-use ringlog::protocol::metadata::*;
-use ringlog::protocol::offsets::*;
-use ringlog::protocol::produce::{self, *};
-use ringlog::protocol::stats::*;
-use ringlog::protocol::topics::*;
-use ringlog::protocol::{Message, Request, WireError};
-use ringlog::types::{AckLevel, Handle, Offset, ShardId};
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::aborted::*;
+use ringlog_wire::protocol::api::{self, Api, CONTROL_BYTES_MAX, RequestHeader, ResponseHeader};
+use ringlog_wire::protocol::error::{Detail, ErrorBody, MESSAGE_BYTES_MAX, encode_error};
+use ringlog_wire::protocol::fetch::{self, *};
+use ringlog_wire::protocol::frame::{self, Foreign, FrameError, Scan};
+use ringlog_wire::protocol::hello::*;
+use ringlog_wire::protocol::log_dirs::*;
+use ringlog_wire::protocol::metadata::*;
+use ringlog_wire::protocol::offsets::*;
+use ringlog_wire::protocol::produce::{self, *};
+use ringlog_wire::protocol::stats::*;
+use ringlog_wire::protocol::topics::*;
+use ringlog_wire::protocol::{Message, Request, WireError};
+use ringlog_wire::types::{AckLevel, Handle, Offset, ShardId};
 
 /// A message is read back as it was written, and cutting it off at any byte is an error.
 fn holds<'a, M: Message<'a> + PartialEq + std::fmt::Debug>(message: &M, wire: &'a mut Vec<u8>) {

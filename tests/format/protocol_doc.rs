@@ -3,28 +3,30 @@
 
 use std::collections::BTreeMap;
 
-use ringlog::errors::ErrorCode;
-use ringlog::format::batch::{self, Codec};
-use ringlog::format::builder::BatchBuilder;
-use ringlog::protocol::aborted::*;
-use ringlog::protocol::api::{Api, RequestHeader, ResponseHeader, encode_request, encode_response};
-use ringlog::protocol::epochs::*;
-use ringlog::protocol::error::{Detail, ErrorBody, encode_error};
-use ringlog::protocol::fetch::*;
-use ringlog::protocol::frame::{Frame, HEADER, Scan, scan_request, scan_response};
-use ringlog::protocol::groups::GroupsFrame;
-use ringlog::protocol::hello::*;
-use ringlog::protocol::log_dirs::*;
-use ringlog::protocol::metadata::*;
-use ringlog::protocol::offsets::*;
-use ringlog::protocol::produce::*;
-use ringlog::protocol::stats::*;
-use ringlog::protocol::topics::*;
-use ringlog::protocol::transactions::EndTransactionRequest;
-use ringlog::protocol::{Message, Request};
-use ringlog::types::{AckLevel, Handle, Offset, ShardId};
+use ringlog_engine::format::batch::{self, Codec};
+use ringlog_engine::format::builder::BatchBuilder;
 use ringlog_kafka::messages::{ListGroupsRequest, ListGroupsResponse};
 use ringlog_kafka::{ApiKey, RequestHead};
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::aborted::*;
+use ringlog_wire::protocol::api::{
+    Api, RequestHeader, ResponseHeader, encode_request, encode_response,
+};
+use ringlog_wire::protocol::epochs::*;
+use ringlog_wire::protocol::error::{Detail, ErrorBody, encode_error};
+use ringlog_wire::protocol::fetch::*;
+use ringlog_wire::protocol::frame::{Frame, HEADER, Scan, scan_request, scan_response};
+use ringlog_wire::protocol::groups::GroupsFrame;
+use ringlog_wire::protocol::hello::*;
+use ringlog_wire::protocol::log_dirs::*;
+use ringlog_wire::protocol::metadata::*;
+use ringlog_wire::protocol::offsets::*;
+use ringlog_wire::protocol::produce::*;
+use ringlog_wire::protocol::stats::*;
+use ringlog_wire::protocol::topics::*;
+use ringlog_wire::protocol::transactions::EndTransactionRequest;
+use ringlog_wire::protocol::{Message, Request};
+use ringlog_wire::types::{AckLevel, Handle, Offset, ShardId};
 
 const PAGE: &str = include_str!("../../docs/protocol.md");
 const ID: [u8; 16] = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15];

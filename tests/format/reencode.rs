@@ -7,17 +7,17 @@ use std::path::Path;
 
 use crate::support::limits::{LIMITS as USUAL, NOW};
 use proptest::prelude::*;
-use ringlog::errors::ErrorCode;
-use ringlog::format::batch::{
+use ringlog_engine::format::batch::{
     self, ATTRIBUTES, Attributes, BatchHeader, Codec, HEADER_LEN, MAX_TIMESTAMP, TimestampType,
 };
-use ringlog::format::builder::BatchBuilder;
-use ringlog::format::codec::{self, Workspace};
-use ringlog::format::record::{self, Record};
-use ringlog::format::reencode::{Reencoder, Target, differs};
-use ringlog::format::validate::{
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::format::codec::{self, Workspace};
+use ringlog_engine::format::record::{self, Record};
+use ringlog_engine::format::reencode::{Reencoder, Target, differs};
+use ringlog_engine::format::validate::{
     BatchLimits, Checked, Depth, InvalidBatch, Scratch, check_produce,
 };
+use ringlog_wire::errors::ErrorCode;
 
 const LIMITS: BatchLimits = BatchLimits { timestamp_after_max_ms: i64::MAX, ..USUAL };
 

@@ -1,8 +1,8 @@
 //! The keys and documents of tiered storage.
 
-use ringlog::format::checkpoint::EpochStart;
-use ringlog::format::name::FileKind;
-use ringlog::format::remote::{
+use ringlog_engine::format::checkpoint::EpochStart;
+use ringlog_engine::format::name::FileKind;
+use ringlog_engine::format::remote::{
     ChunkRow, ChunkTable, Document, DocumentError, Manifest, RemoteSegment, Root, RootTopic,
     TailPiece, UploadId, upload_of_key,
 };

@@ -4,18 +4,18 @@
 use std::io::{Read, Write as _};
 use std::net::{SocketAddr, TcpStream};
 
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::{BufList, Pool, Window};
-use ringlog::io::engine::EngineKind;
-use ringlog::io::op::{IoCounters, OpenHow, Waker};
-use ringlog::io::probe::paths::{self, Path};
-use ringlog::io::probe::{DirFacts, Features};
-use ringlog::io::syscall::{SyscallIo, SyscallOptions};
-use ringlog::io::uring::{UringIo, UringOptions, WritePath};
-use ringlog::io::{
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::{BufList, Pool, Window};
+use ringlog_engine::io::engine::EngineKind;
+use ringlog_engine::io::op::{IoCounters, OpenHow, Waker};
+use ringlog_engine::io::probe::paths::{self, Path};
+use ringlog_engine::io::probe::{DirFacts, Features};
+use ringlog_engine::io::syscall::{SyscallIo, SyscallOptions};
+use ringlog_engine::io::uring::{UringIo, UringOptions, WritePath};
+use ringlog_engine::io::{
     Completion, Errno, FileId, Io, Op, Outcome, QueueFull, Tag, Token, Wait, WriteHow,
 };
-use ringlog::types::{Micros, WallMs};
+use ringlog_wire::types::{Micros, WallMs};
 
 use crate::needs;
 

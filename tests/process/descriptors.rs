@@ -6,12 +6,12 @@ use std::io::Read;
 use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 
-use ringlog::io::buffers::Pool;
-use ringlog::io::op::OpenHow;
-use ringlog::io::syscall::{SyscallIo, SyscallOptions};
-use ringlog::io::uring::{UringIo, UringOptions};
-use ringlog::io::{Completion, Errno, FileId, Io, Op, Outcome, Tag, Wait};
-use ringlog::types::Micros;
+use ringlog_engine::io::buffers::Pool;
+use ringlog_engine::io::op::OpenHow;
+use ringlog_engine::io::syscall::{SyscallIo, SyscallOptions};
+use ringlog_engine::io::uring::{UringIo, UringOptions};
+use ringlog_engine::io::{Completion, Errno, FileId, Io, Op, Outcome, Tag, Wait};
+use ringlog_wire::types::Micros;
 
 use crate::support::needs;
 

@@ -6,15 +6,15 @@ use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
 use crate::support::engines::{engines, flag_of};
-use ringlog::client::{
-    Backoff, Client, Consumer, ConsumerOptions, Options, Producer, ProducerOptions, Start,
-    Transport,
-};
-use ringlog::format::batch::Codec;
 use ringlog::server::config::PreallocFlag;
 use ringlog::server::config::{FetchPathFlag, Flags};
 use ringlog::server::start;
-use ringlog::types::AckLevel;
+use ringlog_client::raw::{
+    Backoff, Client, Consumer, ConsumerOptions, Options, Producer, ProducerOptions, Start,
+    Transport,
+};
+use ringlog_engine::format::batch::Codec;
+use ringlog_wire::types::AckLevel;
 
 #[test]
 fn hostile_bytes_never_stop_the_server_or_grow_it() {
@@ -60,14 +60,20 @@ fn hostile_bytes_never_stop_the_server_or_grow_it() {
     }
 }
 
-fn hostile_round(to: SocketAddr, handle: ringlog::types::Handle, prng: &mut Random, round: u64) {
-    let mut builder = ringlog::format::builder::BatchBuilder::new();
+fn hostile_round(
+    to: SocketAddr,
+    handle: ringlog_wire::types::Handle,
+    prng: &mut Random,
+    round: u64,
+) {
+    let mut builder = ringlog_engine::format::builder::BatchBuilder::new();
     for _ in 0..1 + prng.below(5) {
         builder.append(None, Some(format!("hostile {round}").as_bytes()), &[], 1);
     }
     let batch = builder.finish(Codec::None, None).unwrap().to_vec();
     let mut frame =
-        ringlog::protocol::produce::request_head(handle, AckLevel::Policy, 7, batch.len()).to_vec();
+        ringlog_wire::protocol::produce::request_head(handle, AckLevel::Policy, 7, batch.len())
+            .to_vec();
     frame.extend_from_slice(&batch);
     match prng.below(4) {
         // Some bits are flipped, possibly in the length.
@@ -126,7 +132,7 @@ fn consume(client: &mut Client) -> Vec<String> {
     let mut consumer = Consumer::new(client, "t", 0, Start::Earliest, options).unwrap();
     let mut values = Vec::new();
     loop {
-        let mut take = |record: &ringlog::format::record::Record<'_>| {
+        let mut take = |record: &ringlog_engine::format::record::Record<'_>| {
             values.push(String::from_utf8_lossy(record.value.unwrap()).into_owned());
         };
         if consumer.poll_through(client, &mut take).unwrap().at_end() {

@@ -7,22 +7,22 @@ use std::time::Duration;
 
 use crate::support::engines::{engines as allowed, flag_of};
 use clap::ValueEnum;
-use ringlog::client::{
+use ringlog::server::config::PreallocFlag;
+use ringlog::server::config::{EngineFlag, FetchPathFlag, Flags};
+use ringlog::server::{RunError, RunningServer, start};
+use ringlog_client::raw::{
     Backoff, Client, Consumer, ConsumerOptions, Options, Producer, ProducerOptions, Start,
     Transport,
 };
-use ringlog::errors::ErrorCode;
-use ringlog::format::batch::Codec;
-use ringlog::protocol::api::{ResponseHeader, encode_request};
-use ringlog::protocol::fetch::{FetchPart, FetchRequest, Isolation, Parts};
-use ringlog::protocol::frame::{Frame, Scan, scan_response};
-use ringlog::protocol::metadata::{MetadataRequest, MetadataResponse};
-use ringlog::protocol::offsets::{FlushRequest, special};
-use ringlog::protocol::stats::flags;
-use ringlog::server::config::PreallocFlag;
-use ringlog::server::config::{EngineFlag, FetchPathFlag, Flags};
-use ringlog::server::{RunError, Running, start};
-use ringlog::types::AckLevel;
+use ringlog_engine::format::batch::Codec;
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::api::{ResponseHeader, encode_request};
+use ringlog_wire::protocol::fetch::{FetchPart, FetchRequest, Isolation, Parts};
+use ringlog_wire::protocol::frame::{Frame, Scan, scan_response};
+use ringlog_wire::protocol::metadata::{MetadataRequest, MetadataResponse};
+use ringlog_wire::protocol::offsets::{FlushRequest, special};
+use ringlog_wire::protocol::stats::flags;
+use ringlog_wire::types::AckLevel;
 
 fn engines() -> Vec<EngineFlag> {
     allowed().into_iter().map(flag_of).collect()
@@ -40,7 +40,7 @@ fn flags(dir: &Path, engine: EngineFlag, shards: u16) -> Flags {
     }
 }
 
-fn client(server: &Running) -> Client {
+fn client(server: &RunningServer) -> Client {
     let options = Options { transport: Transport::Blocking, ..Options::default() };
     Client::connect(&server.addresses[0].to_string(), options, Backoff::default()).unwrap()
 }
@@ -148,8 +148,8 @@ fn two_shards_both_work_and_no_request_crosses() {
                 Backoff::default(),
             )
             .unwrap();
-            let mut connection = one.open(ringlog::types::ShardId(shard as u16)).unwrap();
-            let request = ringlog::protocol::stats::StatsRequest {
+            let mut connection = one.open(ringlog_wire::types::ShardId(shard as u16)).unwrap();
+            let request = ringlog_wire::protocol::stats::StatsRequest {
                 flags: flags::COUNTERS | flags::THIS_SHARD,
                 partitions_max: None,
             };
@@ -161,12 +161,12 @@ fn two_shards_both_work_and_no_request_crosses() {
 }
 
 fn stat(
-    connection: &mut ringlog::client::Connection,
-    request: &ringlog::protocol::stats::StatsRequest,
+    connection: &mut ringlog_client::raw::Connection,
+    request: &ringlog_wire::protocol::stats::StatsRequest,
     name: &str,
 ) -> u64 {
     connection.call(request).unwrap();
-    let stats: ringlog::protocol::stats::StatsResponse<'_> = connection.response().unwrap();
+    let stats: ringlog_wire::protocol::stats::StatsResponse<'_> = connection.response().unwrap();
     stats.counters.iter().find(|counter| counter.name == name).unwrap().value
 }
 
@@ -207,7 +207,7 @@ fn illegal_topic_names_are_refused_and_create_nothing() {
                 assert_eq!(code, Some(ErrorCode::InvalidTopicException), "{name:?}: {error}");
             }
         }
-        let mut connection = client.open(ringlog::types::ShardId(0)).unwrap();
+        let mut connection = client.open(ringlog_wire::types::ShardId(0)).unwrap();
         connection.call(&MetadataRequest::Names(vec!["a/b"])).unwrap();
         let metadata: MetadataResponse<'_> = connection.response().unwrap();
         assert_eq!(metadata.topics[0].error, ErrorCode::InvalidTopicException.code());
@@ -320,7 +320,7 @@ impl Raw {
         Raw(TcpStream::connect(to).unwrap())
     }
 
-    fn request<'a, R: ringlog::protocol::Request<'a>>(&mut self, request: &R) {
+    fn request<'a, R: ringlog_wire::protocol::Request<'a>>(&mut self, request: &R) {
         let mut frame = Vec::new();
         encode_request(request, 1, &mut frame).unwrap();
         self.0.write_all(&frame).unwrap();

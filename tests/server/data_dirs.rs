@@ -3,13 +3,13 @@
 
 use std::path::Path;
 
-use ringlog::client::{Backoff, Client, Options, Producer, ProducerOptions, Transport};
 use ringlog::server::config::PreallocFlag;
 use ringlog::server::config::{EngineFlag, FetchPathFlag, Flags};
-use ringlog::server::{Running, start};
-use ringlog::types::AckLevel;
+use ringlog::server::{RunningServer, start};
+use ringlog_client::raw::{Backoff, Client, Options, Producer, ProducerOptions, Transport};
+use ringlog_wire::types::AckLevel;
 
-fn serve(dirs: &[&Path]) -> Running {
+fn serve(dirs: &[&Path]) -> RunningServer {
     let flags = Flags {
         data_dir: Some(dirs.iter().map(|dir| dir.to_path_buf()).collect()),
         listen: Some("127.0.0.1:0".parse().unwrap()),
@@ -22,7 +22,7 @@ fn serve(dirs: &[&Path]) -> Running {
     start(flags).unwrap()
 }
 
-fn client(server: &Running) -> Client {
+fn client(server: &RunningServer) -> Client {
     let options = Options { transport: Transport::Blocking, ..Options::default() };
     Client::connect(&server.addresses[0].to_string(), options, Backoff::default()).unwrap()
 }

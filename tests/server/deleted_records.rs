@@ -6,11 +6,11 @@ use std::path::Path;
 use crate::support::confine::with_open_files;
 use crate::support::engines::engines;
 use crate::support::process::Server;
-use ringlog::client::{Client, Error, Producer, ProducerOptions};
-use ringlog::errors::ErrorCode;
-use ringlog::protocol::offsets::special;
-use ringlog::protocol::stats::flags;
-use ringlog::types::AckLevel;
+use ringlog_client::raw::{Client, Error, Producer, ProducerOptions};
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::offsets::special;
+use ringlog_wire::protocol::stats::flags;
+use ringlog_wire::types::AckLevel;
 
 fn serve(dir: &Path, engine: &str, nofile: u32) -> Server {
     let server = Server::start(&dir.join("data"), 1, &["--engine", engine], |command| {

@@ -7,8 +7,8 @@ use crate::support::confine;
 use crate::support::engines;
 use crate::support::process::{Server, output_of, ringlog};
 use crate::support::wait::wait_until;
-use ringlog::client::{Producer, ProducerOptions};
-use ringlog::types::AckLevel;
+use ringlog_client::raw::{Producer, ProducerOptions};
+use ringlog_wire::types::AckLevel;
 
 /// Checks that a record that was acked as durable can be read.
 fn serves(server: &Server) {
@@ -152,7 +152,7 @@ fn the_engine_is_one_setting_and_the_server_says_which_it_chose() {
             let [line] = &lines[..] else { panic!("{way} {engine}: {lines:#?}") };
             assert!(line.contains(why), "{way} {engine}: {line}");
             let mut client = server.client();
-            let connection = client.open(ringlog::types::ShardId(0)).unwrap();
+            let connection = client.open(ringlog_wire::types::ShardId(0)).unwrap();
             let running = connection.info().engine.clone();
             assert!(engine == "auto" || running == engine, "{way} {engine}: {running}");
             assert!(line.contains(&format!("engine {running}")), "{line}");
@@ -178,7 +178,7 @@ fn the_promise_of_an_ack_is_stated_everywhere() {
         let lines = server.lines(&format!("flush policy {policy}: "));
         assert!(lines.iter().all(|line| line.contains(promise)) && !lines.is_empty(), "{lines:#?}");
         let mut client = server.client();
-        let connection = client.open(ringlog::types::ShardId(0)).unwrap();
+        let connection = client.open(ringlog_wire::types::ShardId(0)).unwrap();
         assert_eq!(connection.info().flush_policy, policy);
         assert!(connection.info().promise.contains(promise), "{}", connection.info().promise);
     }
@@ -194,7 +194,7 @@ fn an_idle_server_counts_the_time_that_it_sleeps() {
         let mut client = server.client();
         let mut idle = || {
             let counters =
-                client.stats(ringlog::protocol::stats::flags::COUNTERS).unwrap().counters;
+                client.stats(ringlog_wire::protocol::stats::flags::COUNTERS).unwrap().counters;
             counters.iter().find(|(name, _)| name == "idle_us").unwrap().1
         };
         let before = idle();

@@ -13,20 +13,20 @@ use crate::support::one_shard::{client, flags_for};
 use crate::support::simulated::on_ext4;
 use crate::support::wait::wait_until;
 use clap::ValueEnum;
-use ringlog::client::{Client, Producer, ProducerOptions};
-use ringlog::format::batch;
-use ringlog::io::Io;
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::Pool;
-use ringlog::io::op::OpenHow;
-use ringlog::io::syscall::{SyscallIo, SyscallOptions};
-use ringlog::protocol::api::{ResponseHeader, encode_request};
-use ringlog::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
-use ringlog::protocol::frame::{Scan, scan_response};
-use ringlog::protocol::stats::flags;
 use ringlog::server::config::{ColdReadsFlag, EngineFlag, FetchPathFlag, Flags, IoFlag};
-use ringlog::server::{Running, start};
-use ringlog::types::{Handle, ShardId};
+use ringlog::server::{RunningServer, start};
+use ringlog_client::raw::{Client, Producer, ProducerOptions};
+use ringlog_engine::format::batch;
+use ringlog_engine::io::Io;
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::Pool;
+use ringlog_engine::io::op::OpenHow;
+use ringlog_engine::io::syscall::{SyscallIo, SyscallOptions};
+use ringlog_wire::protocol::api::{ResponseHeader, encode_request};
+use ringlog_wire::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
+use ringlog_wire::protocol::frame::{Scan, scan_response};
+use ringlog_wire::protocol::stats::flags;
+use ringlog_wire::types::{Handle, ShardId};
 
 const VALUES: usize = 60;
 const VALUE_BYTES: usize = 100_000;
@@ -106,7 +106,7 @@ fn read_all(client: &mut Client, handle: Handle, max: u32, files: &[u8], what: &
 }
 
 /// Sends a fetch whose reply the test reads from the socket itself.
-fn raw_fetch(server: &Running, handle: Handle) -> TcpStream {
+fn raw_fetch(server: &RunningServer, handle: Handle) -> TcpStream {
     let mut stream = TcpStream::connect(server.addresses[0]).unwrap();
     let mut frame = Vec::new();
     encode_request(&ask(&[part(handle, 0, 8 << 20)], 8 << 20), 1, &mut frame).unwrap();
@@ -120,7 +120,7 @@ fn read_slowly(mut stream: TcpStream, files: &[u8], what: &str) {
         if let Scan::Frame(frame) = scan_response(&bytes, u32::MAX).unwrap() {
             let (header, body) = ResponseHeader::split(&frame).unwrap();
             assert!(header.is_ok(), "{what}");
-            let response = <FetchResponse<'_> as ringlog::protocol::Message<'_>>::parse(body);
+            let response = <FetchResponse<'_> as ringlog_wire::protocol::Message<'_>>::parse(body);
             let found = response.unwrap().parts[0].bytes.to_vec();
             assert!(!found.is_empty() && found == files[..found.len()], "{what}: slow reader");
             return;

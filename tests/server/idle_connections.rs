@@ -15,7 +15,7 @@ const CROWD: usize = 5000;
 
 /// Opens this many connections that send nothing. Some may be closed by the server at once.
 fn crowd(server: &Server, count: usize) -> Vec<TcpStream> {
-    ringlog::io::process::signal::raise_nofile().unwrap();
+    ringlog_engine::io::process::signal::raise_nofile().unwrap();
     (0..count).map(|_| TcpStream::connect(&server.addresses[0]).unwrap()).collect()
 }
 

@@ -10,11 +10,11 @@ use crate::support::engines::engines;
 use crate::support::ports::free_address;
 use crate::support::process::Server;
 use crate::support::wait::wait_until;
-use ringlog::client::{
+use ringlog_client::raw::{
     Backoff, Client, Consumer, ConsumerOptions, Options, Producer, ProducerOptions, Start,
     Transport,
 };
-use ringlog::types::AckLevel;
+use ringlog_wire::types::AckLevel;
 
 const ROUNDS: u64 = 5;
 const PARTITIONS: u32 = 2;
@@ -39,7 +39,7 @@ fn serve(dir: &Path, listen: &str, (engine, more): (&str, &[&str])) -> Server {
     })
 }
 
-fn connect(address: &str) -> Result<Client, ringlog::client::Error> {
+fn connect(address: &str) -> Result<Client, ringlog_client::raw::Error> {
     let options = Options { transport: Transport::Blocking, ..Options::default() };
     Client::connect(address, options, Backoff { attempts_max: 1, ..Backoff::default() })
 }

@@ -7,14 +7,14 @@ use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixStream;
 use std::time::{Duration, Instant};
 
-use ringlog::client::{Backoff, Client, Options, Producer, ProducerOptions, Transport};
-use ringlog::protocol::groups::GroupsFrame;
-use ringlog::protocol::produce::ProduceRequest;
 use ringlog::server::config::{FetchPathFlag, Flags};
-use ringlog::server::{RunError, Running, start};
-use ringlog::types::{AckLevel, ShardId};
+use ringlog::server::{RunError, RunningServer, start};
+use ringlog_client::raw::{Backoff, Client, Options, Producer, ProducerOptions, Transport};
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
+use ringlog_wire::protocol::groups::GroupsFrame;
+use ringlog_wire::protocol::produce::ProduceRequest;
+use ringlog_wire::types::{AckLevel, ShardId};
 
 use super::support::kafka;
 use super::support::process::Server;
@@ -27,7 +27,7 @@ const BLOCKED: Duration = Duration::from_secs(60);
 const CROWD: usize = 300;
 
 struct InProcessServer {
-    running: Option<Running>,
+    running: Option<RunningServer>,
     page: SocketAddr,
     dir: tempfile::TempDir,
 }

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use crate::support::confine;
 use crate::support::process::Server;
-use ringlog::client::{Client, Producer, ProducerOptions};
+use ringlog_client::raw::{Client, Producer, ProducerOptions};
 
 fn produce(client: &mut Client, topic: &str, value: &[u8]) -> Result<(), String> {
     let mut producer = Producer::new(client, topic, 0, ProducerOptions::default()).unwrap();

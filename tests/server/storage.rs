@@ -5,8 +5,8 @@ use std::io::IoSliceMut;
 use std::path::Path;
 use std::process::Command;
 
-use ringlog::client::{Producer, ProducerOptions};
-use ringlog::types::{AckLevel, ShardId};
+use ringlog_client::raw::{Producer, ProducerOptions};
+use ringlog_wire::types::{AckLevel, ShardId};
 use rustix::io::{ReadWriteFlags, preadv2};
 
 use crate::support::process::{Server, output_of, ringlog};

@@ -3,21 +3,22 @@
 use std::path::Path;
 
 use crate::support::one_shard::flags_for;
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::Pool;
-use ringlog::io::engine::EngineKind;
-use ringlog::io::probe::DirFacts;
-use ringlog::io::probe::dir::BlockDevice;
-use ringlog::io::syscall::{SyscallIo, SyscallOptions};
 use ringlog::server::config::{AutotuneFlag, EngineFlag, FetchPathFlag, Flags, ServerConfig};
-use ringlog::server::{measured, start};
+use ringlog::server::start;
+use ringlog::server::tuning::calibration;
 use ringlog::tools::findings::{Finding, Reporter};
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::Pool;
+use ringlog_engine::io::engine::EngineKind;
+use ringlog_engine::io::probe::DirFacts;
+use ringlog_engine::io::probe::dir::BlockDevice;
+use ringlog_engine::io::syscall::{SyscallIo, SyscallOptions};
 
 #[test]
 fn commits_are_measured_only_with_autotune_and_without_results_for_this_machine() {
     let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
     let (file, mut facts) =
-        (dir.path().join(measured::FILE_NAME), DirFacts::probe(dir.path()).unwrap());
+        (dir.path().join(calibration::FILE_NAME), DirFacts::probe(dir.path()).unwrap());
     let (write_cache, fua) = (Some("write back".into()), Some(true));
     facts.device = Some(BlockDevice { write_cache, fua, ..BlockDevice::default() });
     let dsync_us = |flags: Flags| {
@@ -26,7 +27,9 @@ fn commits_are_measured_only_with_autotune_and_without_results_for_this_machine(
         let mut io = SyscallIo::new(SyscallOptions::inline()).unwrap();
         let (b, dir) =
             (&mut BlockingFs::new(&mut io, Pool::new(1 << 20)), (dir.path(), Some(&facts)));
-        measured::known(b, &config, EngineKind::Syscall, dir).0.flush.map(|costs| costs.dsync_us)
+        calibration::load(b, &config, EngineKind::Syscall, dir.0, dir.1)
+            .flush
+            .map(|costs| costs.dsync_us)
     };
     assert_eq!(dsync_us(Flags { autotune: Some(AutotuneFlag::Off), ..Flags::default() }), None);
     assert!(!file.exists() && dsync_us(Flags::default()).is_some());

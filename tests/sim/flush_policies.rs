@@ -6,17 +6,17 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::rc::Rc;
 
-use ringlog::format::batch::Codec;
-use ringlog::format::builder::BatchBuilder;
-use ringlog::io::sim::World;
-use ringlog::io::{Op, WriteHow};
-use ringlog::log::datadir::META;
-use ringlog::protocol::api::Message;
-use ringlog::protocol::produce::request_head;
-use ringlog::protocol::stats::{StatsRequest, StatsResponse, flags};
-use ringlog::protocol::topics::CreateRequest;
 use ringlog::server::config::{Flags, FlushMethodFlag, IoFlag, PreallocFlag};
-use ringlog::types::{AckLevel, Micros};
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::io::sim::World;
+use ringlog_engine::io::{Op, WriteHow};
+use ringlog_engine::log::datadir::META;
+use ringlog_wire::protocol::api::Message;
+use ringlog_wire::protocol::produce::request_head;
+use ringlog_wire::protocol::stats::{StatsRequest, StatsResponse, flags};
+use ringlog_wire::protocol::topics::CreateRequest;
+use ringlog_wire::types::{AckLevel, Micros};
 
 use crate::support::simulated::{Connection, DATA_DIR, Options, Patience, Server, on_ext4};
 

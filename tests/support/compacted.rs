@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::fs;
 
-use ringlog::format::stored;
-use ringlog::format::unpack::Unpacker;
+use ringlog_engine::format::stored;
+use ringlog_engine::format::unpack::Unpacker;
 
 use super::golden::{as_json, golden};
 

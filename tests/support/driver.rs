@@ -2,24 +2,24 @@
 
 use std::path::{Path, PathBuf};
 
-use ringlog::format::batch::TimestampType::CreateTime;
-use ringlog::format::batch::{Codec, scan};
-use ringlog::format::builder::BatchBuilder;
-use ringlog::format::codec::{Workspace, decompress};
-use ringlog::format::record::records;
-use ringlog::format::txn_index::AbortedTxn;
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::{DIRECT_BLOCK, Pool};
-use ringlog::io::sim::{SimIo, World};
-use ringlog::io::{Completion, Errno, FileId, Io, Op, Outcome, Tag, Wait};
-use ringlog::log::datadir::{Checkpoint, DataDir};
-use ringlog::log::{
+use ringlog_engine::format::batch::TimestampType::CreateTime;
+use ringlog_engine::format::batch::{Codec, scan};
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::format::codec::{Workspace, decompress};
+use ringlog_engine::format::record::records;
+use ringlog_engine::format::txn_index::AbortedTxn;
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::{DIRECT_BLOCK, Pool};
+use ringlog_engine::io::sim::{SimIo, World};
+use ringlog_engine::io::{Completion, Errno, FileId, Io, Op, Outcome, Tag, Wait};
+use ringlog_engine::log::datadir::{Checkpoint, DataDir};
+use ringlog_engine::log::{
     AbortedList, AbortedLookup, AppendBatches, AppendError, CommittedLookup, FileRange, LocalTag,
     Located, LogAck, LogConfig, LookupStep, LostIndex, Marker, OffsetLookup, OpSink, OpenError,
     OpenParams, OpenReport, Partition, PartitionState, Staged, TimeLookup, TimeMatch, TimeQuery,
     View, Waiter, create, open,
 };
-use ringlog::types::{AckLevel, Micros, Offset, WallMs};
+use ringlog_wire::types::{AckLevel, Micros, Offset, WallMs};
 use uuid::Uuid;
 
 pub const DATA: &str = "/data";
@@ -404,7 +404,7 @@ impl Driver {
     fn open_file(
         &mut self,
         path: &Path,
-        how: ringlog::io::op::OpenHow,
+        how: ringlog_engine::io::op::OpenHow,
     ) -> Result<Result<FileId, Errno>, Stopped> {
         let (_, result) = self.run(Op::Open { path: path.to_path_buf(), how })?;
         Ok(result.map(|outcome| match outcome {
@@ -483,7 +483,7 @@ impl Driver {
     }
 
     pub fn open_to_read(&mut self, path: &Path) -> Result<Result<FileId, Errno>, Stopped> {
-        self.open_file(path, ringlog::io::op::OpenHow::default())
+        self.open_file(path, ringlog_engine::io::op::OpenHow::default())
     }
 
     /// The bytes that a consumer gets at an offset. Empty at the end of the log.

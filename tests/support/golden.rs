@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
-use ringlog::format::batch::BatchHeader;
-use ringlog::format::record::Record;
+use ringlog_engine::format::batch::BatchHeader;
+use ringlog_engine::format::record::Record;
 
 pub const TOPICS: [&str; 12] = [
     "appendtime",

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use ringlog::format::batch::{Attributes, Codec, scan};
-use ringlog::format::builder::BatchBuilder;
-use ringlog::format::record::records;
-use ringlog::format::txn_index::AbortedTxn;
+use ringlog_engine::format::batch::{Attributes, Codec, scan};
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::format::record::records;
+use ringlog_engine::format::txn_index::AbortedTxn;
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Content {

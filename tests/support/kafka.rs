@@ -1,7 +1,7 @@
 //! Encodes Kafka requests for the topic `t`, and decodes their responses.
 
-use ringlog::format::batch::{Attributes, Codec};
-use ringlog::format::builder::BatchBuilder;
+use ringlog_engine::format::batch::{Attributes, Codec};
+use ringlog_engine::format::builder::BatchBuilder;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{ApiRequest, ExtraApiRequest, ExtraHead, RecordsRange, RequestHead, message};
 

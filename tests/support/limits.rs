@@ -1,6 +1,6 @@
 //! Limits that a server sets for a client's batches, for tests that check batches without a server.
 
-use ringlog::format::validate::{BatchLimits, Depth};
+use ringlog_engine::format::validate::{BatchLimits, Depth};
 
 /// The time that the server's clock shows, in milliseconds since 1970.
 pub const NOW: i64 = 1_800_000_000_000;

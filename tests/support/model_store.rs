@@ -5,16 +5,16 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use ringlog::format::name::{FileKind, file_name};
-use ringlog::format::remote::{
+use ringlog_engine::format::name::{FileKind, file_name};
+use ringlog_engine::format::remote::{
     Document, Manifest, RemoteSegment, SAVED_MANIFEST_FILE, SavedManifest, UploadId,
 };
-use ringlog::io::Errno;
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::Pool;
-use ringlog::io::sim::World;
-use ringlog::log::{CopyState, LocalSegment};
-use ringlog::policy::tiering::TieringMode;
+use ringlog_engine::io::Errno;
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::Pool;
+use ringlog_engine::io::sim::World;
+use ringlog_engine::log::{CopyState, LocalSegment};
+use ringlog_engine::policy::tiering::TieringMode;
 
 pub use super::simulated::STORE_URL;
 

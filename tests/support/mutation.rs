@@ -6,7 +6,7 @@ use std::panic::catch_unwind;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use ringlog::io::sim::Prng;
+use ringlog_engine::io::sim::Prng;
 
 /// Values at which arithmetic overflows, or a sign changes.
 const EDGES: [i64; 10] =

@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
-use ringlog::client::{Backoff, Client, Options};
 use ringlog::server::config::{EngineFlag, FetchPathFlag, Flags};
-use ringlog::server::{Running, start};
+use ringlog::server::{RunningServer, start};
+use ringlog_client::raw::{Backoff, Client, Options};
 
 /// Serves a data directory on a free port.
-pub fn serve(dir: &Path) -> Running {
+pub fn serve(dir: &Path) -> RunningServer {
     let flags = Flags {
         data_dir: Some(vec![dir.into()]),
         listen: Some("127.0.0.1:0".parse().unwrap()),
@@ -29,7 +29,7 @@ pub fn flags_for(dir: &Path, engine: EngineFlag, path: FetchPathFlag) -> Flags {
     }
 }
 
-pub fn client(server: &Running) -> Client {
+pub fn client(server: &RunningServer) -> Client {
     let address = server.addresses[0].to_string();
     Client::connect(&address, Options::default(), Backoff::default()).unwrap()
 }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Output, Stdio};
 use std::sync::{Mutex, mpsc};
 
-use ringlog::client::{Backoff, Client, Options, Transport};
+use ringlog_client::raw::{Backoff, Client, Options, Transport};
 
 use super::wait::STUCK_AFTER;
 

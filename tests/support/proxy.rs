@@ -5,7 +5,7 @@ use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::sync::atomic::{AtomicBool, AtomicU16, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
-use ringlog::io::sim::Prng;
+use ringlog_engine::io::sim::Prng;
 
 /// Passes bytes between clients and a server, as a forwarded port does.
 pub struct Proxy {

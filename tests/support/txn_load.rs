@@ -3,11 +3,11 @@
 
 use std::collections::BTreeMap;
 
-use ringlog::format::batch::TimestampType::CreateTime;
-use ringlog::io::buffers::Pool;
-use ringlog::io::sim::{Prng, World};
-use ringlog::log::{AppendBatches, AppendError, Marker, Partition, Staged, Waiter};
-use ringlog::types::AckLevel;
+use ringlog_engine::format::batch::TimestampType::CreateTime;
+use ringlog_engine::io::buffers::Pool;
+use ringlog_engine::io::sim::{Prng, World};
+use ringlog_engine::log::{AppendBatches, AppendError, Marker, Partition, Staged, Waiter};
+use ringlog_wire::types::AckLevel;
 
 use super::history::{Content, Entry, History};
 

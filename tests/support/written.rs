@@ -1,7 +1,7 @@
 //! Makes logs with transactions as files, which a Kafka broker might have left.
 
-use ringlog::format::batch::{self, Attributes, Codec};
-use ringlog::format::builder::BatchBuilder;
+use ringlog_engine::format::batch::{self, Attributes, Codec};
+use ringlog_engine::format::builder::BatchBuilder;
 
 /// The time of the first record. Each record is a millisecond later than the one before.
 pub const T: i64 = 1_700_000_000_000;

@@ -3,7 +3,7 @@
 
 use clap::Args;
 use comfy_table::{Table, presets};
-use ringlog::format::batch::Codec;
+use ringlog_engine::format::batch::Codec;
 use serde::Serialize;
 
 use crate::machine::env::{self, Cores};

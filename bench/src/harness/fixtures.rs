@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::rc::Rc;
 use std::time::Duration;
 
-use ringlog::types::Handle;
+use ringlog_wire::types::Handle;
 
 use super::flows;
 use super::workload::{

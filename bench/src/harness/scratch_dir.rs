@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use ringlog::io::host::mounts::{self, Mount};
+use ringlog_engine::io::host::mounts::{self, Mount};
 
 use crate::machine::device::free_bytes;
 use crate::server::target::{ServerSpec, SplitFlags};

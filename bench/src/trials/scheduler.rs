@@ -4,7 +4,7 @@ use std::io;
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressStyle};
-use ringlog::io::sim::Prng;
+use ringlog_engine::io::sim::Prng;
 
 use super::Trial;
 use super::metric::Metric;

@@ -11,13 +11,13 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use ringlog::format::batch::{self, BatchRef, Codec, HEADER_LEN, LENGTH_PREFIX};
-use ringlog::format::builder::BatchBuilder;
-use ringlog::format::record;
-use ringlog::protocol::api::{Api, BODY_AT, Message};
-use ringlog::protocol::fetch::FetchResponse;
-use ringlog::protocol::produce::BATCHES_AT;
-use ringlog::protocol::topics::CreateResponse;
+use ringlog_engine::format::batch::{self, BatchRef, Codec, HEADER_LEN, LENGTH_PREFIX};
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::format::record;
+use ringlog_wire::protocol::api::{Api, BODY_AT, Message};
+use ringlog_wire::protocol::fetch::FetchResponse;
+use ringlog_wire::protocol::produce::BATCHES_AT;
+use ringlog_wire::protocol::topics::CreateResponse;
 use serde_json::{Value, json};
 
 use crate::process::Server;

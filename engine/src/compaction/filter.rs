@@ -13,9 +13,6 @@ use crate::format::record::Record;
 use crate::format::txn_index::AbortedTxn;
 use crate::format::unpack::{UnpackError, UnpackFault, Unpacker};
 
-#[doc(hidden)]
-pub use crate::compat::compaction::{Answer, Left, Rules};
-
 /// Maximum decompressed size of a batch.
 pub const UNPACKED_BYTES_MAX: u64 = 1 << 30;
 

@@ -38,8 +38,6 @@ use reason::Tally;
 use source::SegmentReader;
 use transactions::{ControlType, TransactionTracker};
 
-#[doc(hidden)]
-pub use crate::compat::compaction::{Alone, Done, Host, Job, Survey, settle, undo};
 pub use budget::PassBudget;
 pub use error::Error;
 pub use output::{NewSegment, path_of};

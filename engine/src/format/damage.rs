@@ -23,12 +23,10 @@ pub const FILE_NAME: &str = "ringlog-damage";
 
 /// The reason of a row whose bytes the drive does not deliver. [`CutReason`] is released and can
 /// get no variant, and a missing segment has no row.
-#[doc(hidden)]
 pub const UNREADABLE: CutReason = CutReason::Missing;
 const UNREADABLE_NAME: &str = "unreadable";
 
 /// The empty file in a data directory that tells its server to look for [`Suspect`] files.
-#[doc(hidden)]
 pub const SUSPECTS_FLAG: &str = "ringlog-suspects";
 
 /// One damaged part of the log: the bytes `pos..end_pos` of the segment with base offset `base`.
@@ -70,20 +68,17 @@ pub fn render(rows: &[DamageRow]) -> String {
 }
 
 /// The word for a row's reason in the file.
-#[doc(hidden)]
 pub fn reason_name(reason: CutReason) -> &'static str {
     if reason == UNREADABLE { UNREADABLE_NAME } else { reason.name() }
 }
 
 /// A row's reason in words, for messages.
-#[doc(hidden)]
 pub fn reason_meaning(reason: CutReason) -> &'static str {
     if reason == UNREADABLE { "the drive cannot read it" } else { reason.meaning() }
 }
 
 /// Bytes of a segment in which a reader has met damage. The server reads them itself, and lists
 /// what it finds. Another process reports them by an empty file `suspect-<base>-<pos>-<end pos>`.
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Suspect {
     pub base: i64,

@@ -36,7 +36,6 @@ impl OffsetEntry {
     }
 
     /// Validates this entry, in slot `entry`, as the successor of `last`.
-    #[doc(hidden)]
     pub fn check(self, last: Option<Self>, entry: usize) -> Result<(), IndexFault> {
         if self.relative_offset > COLUMN_MAX || self.pos > COLUMN_MAX {
             return Err(IndexFault::Column { entry });
@@ -64,7 +63,6 @@ impl TimeEntry {
     }
 
     /// Validates this entry, in slot `entry`, as the successor of `last`.
-    #[doc(hidden)]
     pub fn check(self, last: Option<Self>, entry: usize) -> Result<(), IndexFault> {
         if self.relative_offset > COLUMN_MAX {
             return Err(IndexFault::Column { entry });

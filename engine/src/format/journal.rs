@@ -273,7 +273,6 @@ impl CommitEnd {
 
 /// Returns true if the unreadable block at `pos`, for which `bytes` has zeros, may belong to a
 /// commit that is not valid without it.
-#[doc(hidden)]
 pub fn may_hide_commit(bytes: &[u8], pos: u64) -> bool {
     let file = JournalFile::parse(bytes).unwrap_or_default();
     let end = file.end.pos.max(BLOCK_BYTES as u64);
@@ -288,7 +287,6 @@ pub fn may_hide_commit(bytes: &[u8], pos: u64) -> bool {
 
 /// Spoils the magic of a file's header. A replay then reports damage, and applies its valid
 /// commits.
-#[doc(hidden)]
 pub fn mark_damaged(bytes: &mut [u8]) {
     bytes.iter_mut().take(MAGIC.len()).for_each(|byte| *byte = b'!');
 }

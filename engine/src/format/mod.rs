@@ -18,15 +18,11 @@ pub mod damage;
 pub mod dump;
 pub mod identity;
 pub mod index;
-#[doc(hidden)]
 pub mod journal;
-#[doc(hidden)]
 pub mod marker;
 pub mod name;
 pub mod node_file;
-#[doc(hidden)]
 pub mod random;
-#[doc(hidden)]
 pub mod remote;
 pub mod snapshot;
 pub mod txn_index;

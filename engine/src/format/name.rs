@@ -269,7 +269,6 @@ pub fn check_topic(name: &str) -> Result<(), TopicError> {
 }
 
 /// Returns true for a byte that a topic's name may have.
-#[doc(hidden)]
 pub fn is_topic_byte(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-')
 }

@@ -16,7 +16,6 @@ const PREFIX_LEN: usize = 10;
 const CRC_FROM: usize = 6;
 const ENTRY_LEN: usize = 46;
 /// Kafka's producers have up to five batches in flight.
-#[doc(hidden)]
 pub const EARLIER_BATCHES_MAX: usize = 4;
 /// Only this many producers, those that wrote last, keep their earlier batches. That adds at most
 /// 2.3 MB to a file.
@@ -50,7 +49,6 @@ impl ProducerEntry {
     }
 
     /// Returns true if the partition has had a transaction marker of this producer.
-    #[doc(hidden)]
     pub fn has_marker(&self) -> bool {
         self.coordinator_epoch >= 0
     }
@@ -99,7 +97,6 @@ pub fn parse(bytes: &[u8]) -> Result<Vec<ProducerEntry>, SnapshotError> {
     parse_all(bytes).map(|all| without_earlier(&all))
 }
 
-#[doc(hidden)]
 pub fn without_earlier(all: &[ProducerEntry]) -> Vec<ProducerEntry> {
     let runs = all.chunk_by(|a, b| a.producer_id == b.producer_id);
     let kept = |run: &[ProducerEntry]| if earlier_of(run).is_empty() { run.len() } else { 1 };
@@ -107,7 +104,6 @@ pub fn without_earlier(all: &[ProducerEntry]) -> Vec<ProducerEntry> {
 }
 
 /// Returns the earlier batches among the entries of one producer.
-#[doc(hidden)]
 pub fn earlier_of(run: &[ProducerEntry]) -> &[ProducerEntry] {
     match run {
         [first, earlier @ .., last] if first == last => earlier,
@@ -116,7 +112,6 @@ pub fn earlier_of(run: &[ProducerEntry]) -> &[ProducerEntry] {
 }
 
 /// Returns all entries, as Kafka reads them.
-#[doc(hidden)]
 pub fn parse_all(bytes: &[u8]) -> Result<Vec<ProducerEntry>, SnapshotError> {
     let len = bytes.len();
     let (prefix, body) =
@@ -152,7 +147,6 @@ pub fn render(entries: &[ProducerEntry]) -> Vec<u8> {
 }
 
 /// Encodes a snapshot with the `earlier` batches of each producer, which come newest first.
-#[doc(hidden)]
 pub fn render_with_earlier<E: Iterator<Item = ProducerEntry>>(
     entries: &[ProducerEntry],
     earlier: impl Fn(i64) -> E,

@@ -15,7 +15,6 @@ use std::fmt::Write;
 use super::checkpoint::{TextError, columns, parse_rows, rows_head};
 use super::checksum::crc32c;
 
-#[doc(hidden)]
 pub const CHECKSUMS_FILE: &str = "ringlog-txnindex-crcs";
 
 pub const TXN_ENTRY_LEN: usize = 34;
@@ -86,7 +85,6 @@ pub(crate) fn checksum(entries: &[AbortedTxn]) -> u32 {
 /// The checksum of a segment's `.txnindex`. It holds only for a `.log` of this size, because
 /// programs that do not know the row may append to the segment or compact it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub struct TxnIndexChecksum {
     pub base: i64,
     pub log_bytes: u64,
@@ -101,7 +99,6 @@ pub(crate) fn parse_checksums(bytes: &[u8]) -> Result<Vec<TxnIndexChecksum>, Tex
     })
 }
 
-#[doc(hidden)]
 pub fn render_checksums(rows: &[TxnIndexChecksum]) -> String {
     let mut text = rows_head(rows.len());
     for TxnIndexChecksum { base, log_bytes, crc } in rows {

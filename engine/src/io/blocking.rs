@@ -13,9 +13,6 @@ use super::op::{
 };
 use crate::types::Micros;
 
-#[doc(hidden)]
-pub use crate::compat::io::Blocking;
-
 /// Maximum size of a single read or write.
 const STEP_BYTES: usize = 1 << 20;
 /// A smaller read or write does not ask its drive's budget.
@@ -80,14 +77,12 @@ impl<'a, I: Io> BlockingFs<'a, I> {
 
     /// Like [`BlockingFs::with_reserve`], but leaves half of the files for requests that free
     /// space.
-    #[doc(hidden)]
     pub fn with_spare_reserve(self) -> Self {
         BlockingFs { reserves_kept: RESERVES as usize / 2, ..self }
     }
 
     /// Makes reads and writes give way while `budget` applies. Each write is then flushed, or the
     /// next small append would pay for it, so it can fail as a flush does.
-    #[doc(hidden)]
     pub fn set_budget(&mut self, budget: Option<Arc<DriveBudget>>) {
         self.budget = budget;
     }

@@ -18,7 +18,6 @@ pub mod blocking;
 pub mod buffers;
 #[cfg(test)]
 mod confined;
-#[doc(hidden)]
 pub mod drive_budget;
 mod driver;
 pub mod engine;
@@ -32,7 +31,6 @@ pub mod sim;
 mod sys;
 pub mod syscall;
 pub(crate) mod tcp_info;
-#[doc(hidden)]
 pub mod unreadable;
 pub mod uring;
 
@@ -47,11 +45,6 @@ use buffers::Window;
 use op::{IoCounters, Waker};
 pub use sys::{boot_time, now};
 
-#[doc(hidden)]
-pub use crate::compat::io::{
-    Done, Refused, affinity, cgroup, cpu, hangup, heap, kernel, lock, sending, setup, signal,
-    volume,
-};
 pub use op::{Completion, Errno, FileId, Op, Outcome, QueueFull, Tag, Token, Wait, WriteHow};
 
 /// Queue slots reserved for file ops, accepts and cancels. See [`Io::sockets_max`].
@@ -87,7 +80,6 @@ pub trait Io {
 
     /// Has the range dropped from the page cache soon. It is only advice, so it has no completion.
     /// Returns false if the caller should ask again later.
-    #[doc(hidden)]
     fn drop_cached_range(&mut self, _file: FileId, _range: std::ops::Range<u64>) -> bool {
         true
     }
@@ -108,7 +100,6 @@ pub trait Io {
     fn listen(&mut self, addr: SocketAddr) -> Result<(FileId, SocketAddr), Errno>;
 
     /// The descriptor of a socket or file. `None` in the simulator.
-    #[doc(hidden)]
     fn socket_fd(&self, _socket: FileId) -> Option<std::os::fd::RawFd> {
         None
     }
@@ -148,54 +139,46 @@ pub trait Io {
     }
 
     /// The time by `CLOCK_BOOTTIME`, which also counts a suspend.
-    #[doc(hidden)]
     fn boot_time(&self) -> Micros {
         boot_time()
     }
 
     /// Returns true if a `syncfs` in the parent of `dir` would miss it. Not for the hot path.
-    #[doc(hidden)]
     fn is_mount_point(&self, dir: &Path) -> bool {
         host::volume::is_mount_point(dir)
     }
 
     /// The dirty page cache of the whole machine, which a `syncfs` may have to write. An engine
     /// that does not know says 0.
-    #[doc(hidden)]
     fn dirty_bytes(&self) -> u64 {
         0
     }
 
     /// The first extent of a file that ends after `from` and awaits delayed allocation: the disk
     /// has none of its bytes. Not for the hot path.
-    #[doc(hidden)]
     fn delayed_extent(&self, file: FileId, from: u64) -> Option<Range<u64>> {
         sys::delayed_extent(self.socket_fd(file)?, from)
     }
 
     /// Turns the kernel's read-ahead off for an open file (`POSIX_FADV_RANDOM`). It reads into
     /// large folios, and one bad sector makes a whole folio unreadable.
-    #[doc(hidden)]
     fn advise_random(&self, file: FileId) {
         // A refusal only widens the range that fails.
         let _ = self.socket_fd(file).map(|fd| sys::advise(fd, 0, 0, libc::POSIX_FADV_RANDOM));
     }
 
     /// Calls link(2). It blocks.
-    #[doc(hidden)]
     fn link(&mut self, from: &Path, to: &Path) -> Result<(), Errno> {
         std::fs::hard_link(from, to).map_err(errno_of)
     }
 
     /// Sets the modification time of a file. It blocks.
-    #[doc(hidden)]
     fn set_modified(&mut self, path: &Path, ms: WallMs) -> Result<(), Errno> {
         let time = UNIX_EPOCH + Duration::from_millis(u64::try_from(ms).unwrap_or(0));
         std::fs::File::open(path).and_then(|file| file.set_modified(time)).map_err(errno_of)
     }
 
     /// Gives a file the mode 0600. It blocks.
-    #[doc(hidden)]
     fn make_private(&mut self, path: &Path) -> Result<(), Errno> {
         std::fs::set_permissions(path, PermissionsExt::from_mode(0o600)).map_err(errno_of)
     }

@@ -8,9 +8,6 @@ use std::sync::Arc;
 use super::buffers::{BufList, Window};
 use crate::types::{Micros, WallMs};
 
-#[doc(hidden)]
-pub use crate::compat::io::{Done, Io, Refused};
-
 /// Identifies an open file, socket or listener of one engine. The generation changes when the slot
 /// is reused, so a stale id gets EBADF.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]

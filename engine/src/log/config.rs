@@ -21,7 +21,6 @@ pub struct LogConfig {
     /// The system call that makes writes durable under that policy.
     pub flush_method: FlushMethod,
     /// Has no effect. Kept for compatibility with version 0.2.0.
-    #[doc(hidden)]
     pub may_change_flush_method: bool,
     /// Appends use `O_DIRECT`.
     pub direct: bool,

@@ -17,9 +17,6 @@ use crate::io::op::OpenHow;
 use crate::io::{Errno, Io};
 use crate::types::Offset;
 
-#[doc(hidden)]
-pub use crate::compat::log_datadir::*;
-
 pub const CLEAN_MARKER: &str = ".kafka_cleanshutdown";
 pub const META: &str = "meta.properties";
 /// The cache of tiered storage, in Kafka as here. It holds no log.

@@ -82,7 +82,6 @@ pub use op_sink::{LocalTag, OpSink};
 pub(crate) use partition::RouteCounts;
 pub use partition::{ClosedSegments, LogCounters, Partition, Staged};
 pub use partition::{CopiedEnd, SegmentPrefix, TAKEOVER_EPOCHS};
-#[doc(hidden)]
 pub use partition::{CopyState, LocalSegment};
 pub use producers::PRODUCER_WINDOW_MAX;
 pub(crate) use producers::rejected::FirstBatch;
@@ -97,13 +96,9 @@ pub use recovery::{
     DetachedLog, JournaledRange, extend_epoch, overwrites_other_batch, store_with_evicted,
 };
 pub use recovery::{LastLeader, PreviousRun};
-#[doc(hidden)]
 pub use remote::AppendRefusal;
 pub use retention::DeleteRecordsError;
 pub use retention::epochs::DivergingEpoch;
 pub use shared_file::SharedFile;
 
-#[doc(hidden)]
-pub use crate::compat::log::*;
-#[doc(hidden)]
 pub use crate::format::marker::Marker;

@@ -3,9 +3,6 @@
 use super::flush::FlushPolicy;
 use crate::types::{AckLevel, Micros};
 
-#[doc(hidden)]
-pub use crate::compat::policy::{Answer, Exposure};
-
 /// The event that the ack of an append waits for.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum AckCondition {

@@ -1,8 +1,5 @@
 //! Decides, by Kafka's rules, which range of a log is cleanable and whether compaction is due.
 
-#[doc(hidden)]
-pub use crate::compat::policy::{Ends, Segment};
-
 /// The properties of a closed segment that these rules use.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct CleanerSegment {

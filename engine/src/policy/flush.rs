@@ -10,9 +10,6 @@ use serde::{Deserialize, Deserializer};
 use super::units::{parse_size, parse_time, show_size, show_time};
 use crate::types::Micros;
 
-#[doc(hidden)]
-pub use crate::compat::policy::writes_durably;
-
 /// Determines when written data is made durable, and whether acks wait for that.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum FlushPolicy {

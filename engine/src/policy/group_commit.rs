@@ -7,9 +7,6 @@
 
 use crate::types::Micros;
 
-#[doc(hidden)]
-pub use crate::compat::policy::Company;
-
 /// The delay is at most the mean flush latency divided by this.
 const DELAY_DIVISOR: u64 = 2;
 /// The cap on the first flush latency, which has no mean to be capped by.

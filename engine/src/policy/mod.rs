@@ -18,8 +18,4 @@ pub mod tiering;
 pub mod units;
 pub(crate) mod write_behind;
 
-#[doc(hidden)]
-pub use crate::compat::policy::{ahead, company};
-#[doc(hidden)]
-pub use crate::compat::trials;
 pub use flush::FlushPolicy;

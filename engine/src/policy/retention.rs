@@ -3,9 +3,6 @@
 
 use crate::types::WallMs;
 
-#[doc(hidden)]
-pub use crate::compat::policy::{Candidate, Doomed, Verdict};
-
 /// The most that a valid timestamp may be ahead of the clock, as in Kafka's default. Beyond it,
 /// retention uses the file's mtime.
 pub const FUTURE_MS: i64 = 3_600_000;

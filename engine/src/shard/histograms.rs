@@ -10,8 +10,6 @@ use hdrhistogram::serialization::{Serializer, V2DeflateSerializer};
 use crate::types::Micros;
 
 pub use super::counters::{COUNTERS, CounterKind, Counters, RefusedFor};
-#[doc(hidden)]
-pub use crate::compat::shard::Kind;
 
 /// Highest trackable latency, in microseconds. Higher ones are clamped to it.
 pub const LATENCY_US_MAX: u64 = 60_000_000;
@@ -168,7 +166,6 @@ impl Stages {
         self.0[STAGES.len()].record(busy, 1);
     }
 
-    #[doc(hidden)]
     pub fn iteration_buckets(&self) -> Buckets {
         Buckets::of(&self.0[STAGES.len()].whole())
     }
@@ -198,7 +195,6 @@ impl Stages {
     }
 
     /// Like [`Stages::export`], with the iterations.
-    #[doc(hidden)]
     pub fn export_all(&self) -> Vec<(&'static str, Vec<u8>)> {
         let mut serializer = V2DeflateSerializer::new();
         self.0

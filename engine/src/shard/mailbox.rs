@@ -41,8 +41,6 @@ use crate::shard::upload::{Inventory, UploadCall};
 use crate::types::{Handle, Offset, ShardId};
 
 pub use super::config::MAILBOX_MESSAGES_MAX;
-#[doc(hidden)]
-pub use crate::compat::shard::{Figures, Learnt, Settings};
 pub use crate::log::Waiter;
 
 /// A topic's effective settings: those of its logs, and the limits for validating batches.
@@ -103,7 +101,6 @@ impl PartitionSpec {
     }
 
     /// Opens a log that the caller has just created durably, before its shard gets this spec.
-    #[doc(hidden)]
     pub fn open_new_log<I: Io>(&self, b: &mut BlockingFs<'_, I>) {
         let params = self.open_params();
         let outcome = b.with_deferred_syncs(|b| {
@@ -341,7 +338,6 @@ pub struct CalibrationUpdate {
     /// The description of the server in hello responses.
     pub server: String,
     /// This has no effect. Version 0.2.0 had it.
-    #[doc(hidden)]
     pub storage: (Prealloc, FlushMethod),
 }
 

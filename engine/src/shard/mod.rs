@@ -38,7 +38,6 @@
 //! Each folder is a part with private fields. [`Shard`] owns the parts and runs them in order.
 
 pub mod catalogue;
-#[doc(hidden)]
 pub mod downloads;
 pub mod histograms;
 pub mod kafka;
@@ -125,9 +124,7 @@ pub use config::{ColdReads, FetchConfig, Hello, ShardConfig};
 pub use coordinator::call::{AnyCall, ExtraCall, ReturnAddress};
 pub use coordinator::groups_mailbox;
 pub use coordinator::reply::CallReply;
-#[doc(hidden)]
 pub use drives::DriveSetup;
-#[doc(hidden)]
 pub use partitions::workers_for_drives;
 pub use partitions::{JournalConfig, traffic};
 
@@ -306,7 +303,6 @@ impl<I: Io> Shard<I> {
     }
 
     /// Makes the journal the flush method under the policy `group`, before any partition is opened.
-    #[doc(hidden)]
     pub fn use_journal(&mut self, config: JournalConfig) {
         // The journal's files take their descriptors from the share of the logs.
         let files_max = config.files_max.min(self.config.files_max / 8);
@@ -316,13 +312,11 @@ impl<I: Io> Shard<I> {
     }
 
     /// Chooses a write and an `fdatasync` for the journal's commits, or else `RWF_DSYNC`.
-    #[doc(hidden)]
     pub fn flush_commits(&mut self, uses_fdatasync: bool) {
         self.partitions.flush_commits(uses_fdatasync);
     }
 
     /// Lets the shard read remote segments, before it serves.
-    #[doc(hidden)]
     pub fn use_downloads(&mut self, link: downloads::DownloadLink) {
         // The cached chunks take their descriptors from the share of the logs.
         let files_max = (self.config.files_max / 8).clamp(1, CHUNK_FILES_MAX);
@@ -331,7 +325,6 @@ impl<I: Io> Shard<I> {
     }
 
     /// Runs `work` on an open log. A simulation takes the uploader's place with it.
-    #[doc(hidden)]
     pub fn simulate_on_log<R>(
         &mut self,
         handle: Handle,

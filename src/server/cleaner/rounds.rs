@@ -95,7 +95,6 @@ impl Rounds {
     }
 
     /// Makes the passes give way to small appends on these drives.
-    #[doc(hidden)]
     pub fn with_drives(self, drives: &[DriveSetup]) -> Rounds {
         Rounds { drives: drives.to_vec(), ..self }
     }

@@ -39,8 +39,6 @@ use remote::RemoteConfig;
 use security::SecurityConfig;
 use units::{ByteSize, TimeSpan};
 
-#[doc(hidden)]
-pub use crate::compat::server_config::*;
 pub(crate) use advertised::{AdvertisedAddress, shard_ports};
 pub use file::Sources;
 pub use flags::{

@@ -122,12 +122,10 @@ impl Storage {
     }
 
     /// Version 0.2.0 adjusted the choice to measurements here.
-    #[doc(hidden)]
     pub fn with(self, _: FlushMethodFlag, _: &ProbeResults) -> Storage {
         self
     }
 
-    #[doc(hidden)]
     pub fn journal(&self) -> Option<JournalConfig> {
         self.journal
     }
@@ -200,12 +198,10 @@ impl Storage {
 
     /// Returns true if a `syncfs` of each data directory may replace the many syncs of new
     /// partitions, and of a shutdown.
-    #[doc(hidden)]
     pub fn shares_syncs(&self) -> bool {
         self.shares_syncs
     }
 
-    #[doc(hidden)]
     pub fn for_logs(&self) -> (Prealloc, FlushMethod) {
         (self.prealloc, self.method)
     }

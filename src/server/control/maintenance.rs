@@ -169,7 +169,6 @@ impl<I: Io> Control<I> {
 
     /// Passes the ranges that `ringlog verify` and the uploader have reported to their logs.
     /// Without a report, it costs one `stat` for each data directory.
-    #[doc(hidden)]
     pub fn take_damage_reports(&mut self) {
         if self.phase() != Phase::Serving {
             return;

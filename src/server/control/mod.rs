@@ -39,10 +39,7 @@ use crate::types::{Handle, ShardId};
 use lifecycle::Lifecycle;
 
 pub use super::error::ControlError;
-#[doc(hidden)]
-pub use crate::compat::server_control::*;
 pub use lifecycle::Phase;
-#[doc(hidden)]
 pub use simulated::SimulatedCoordinator;
 
 /// The state machine of the control thread.
@@ -159,14 +156,12 @@ impl<I: Io> Control<I> {
     }
 
     /// Creates a cleaner without a thread, for tests that step all threads themselves.
-    #[doc(hidden)]
     pub fn simulated_cleaner(&self, control: SyncSender<FromShard>, memory_bytes: usize) -> Rounds {
         Rounds::simulated(&self.cx.config, control, self.cx.shards.clone(), memory_bytes)
     }
 
     /// Has the caller run the coordinator in place of a thread. Whenever the coordinator waits, it
     /// calls `run_others`, which returns false once the other threads have stopped.
-    #[doc(hidden)]
     pub fn simulated_coordinator(
         &mut self,
         control: SyncSender<FromShard>,

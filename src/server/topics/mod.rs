@@ -55,8 +55,6 @@ use store::TopicStore;
 
 pub use super::topic_file::{Deleted, Directory, FILE_BYTES_MAX, FILE_NAME, NOWHERE};
 pub use super::topic_file::{StoredTopic, TopicFile};
-#[doc(hidden)]
-pub use crate::compat::server_topics::*;
 pub(super) use alter::AlterPlan;
 pub(super) use groups_link::GroupsLink;
 pub(super) use reassign::PartitionMove;

@@ -33,7 +33,7 @@ struct File {
 }
 
 /// Returns the cached results, or measures them if the device has both FUA and a volatile cache.
-pub(crate) fn load<I: Io>(
+pub fn load<I: Io>(
     b: &mut BlockingFs<'_, I>,
     config: &ServerConfig,
     engine: EngineKind,

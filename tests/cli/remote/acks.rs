@@ -5,12 +5,12 @@ use std::net::TcpStream;
 use std::thread::{ScopedJoinHandle, scope};
 use std::time::Duration;
 
-use ringlog::format::batch::Codec;
-use ringlog::format::builder::BatchBuilder;
-use ringlog::protocol::stats::flags;
 use ringlog_client::Isolation::{ReadCommitted, ReadUncommitted};
 use ringlog_client::blocking::Client;
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::format::builder::BatchBuilder;
 use ringlog_kafka::messages::{OffsetFetchRequest, OffsetFetchRequestTopic};
+use ringlog_wire::protocol::stats::flags;
 
 use super::restore::{ask, restore};
 use super::site::{Site, wait_until};

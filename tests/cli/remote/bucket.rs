@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use ringlog::format::remote::{SAVED_MANIFEST_FILE, UploadId, upload_of_key};
+use ringlog_engine::format::remote::{SAVED_MANIFEST_FILE, UploadId, upload_of_key};
 
 use super::history::{History, LOCAL_BYTES, wait_for_state};
 use super::site::{Site, URL, wait_until};
@@ -259,7 +259,7 @@ fn a_server_does_not_start_on_another_prefix_or_with_a_damaged_proof_of_ownershi
     let mut bytes = fs::read(&file).unwrap();
     let text = String::from_utf8_lossy(&bytes).replace("bucket/prefix", "bucket/other");
     let body = &text[text.find("{\"url\"").unwrap()..text.len() - 2];
-    let crc = ringlog::format::checksum::crc32c(body.as_bytes());
+    let crc = ringlog_engine::format::checksum::crc32c(body.as_bytes());
     fs::write(&file, format!("{{\"version\":1,\"crc32c\":\"{crc:08x}\",\"ownership\":{body}}}\n"))
         .unwrap();
     let error = refusal(serve_command(&site));

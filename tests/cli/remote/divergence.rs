@@ -2,9 +2,9 @@
 
 use std::os::unix::fs::FileExt;
 
-use ringlog::format::builder::BatchBuilder;
-use ringlog::format::name::{FileKind, file_name};
-use ringlog::format::remote::SAVED_MANIFEST_FILE;
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::format::name::{FileKind, file_name};
+use ringlog_engine::format::remote::SAVED_MANIFEST_FILE;
 
 use super::site::{Site, wait_until};
 use super::stored::BucketCopy;

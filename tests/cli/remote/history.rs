@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
-use ringlog::client::{Client, Error};
-use ringlog::format::batch::{self, Codec};
-use ringlog::format::builder::BatchBuilder;
-use ringlog::io::sim::Prng;
-use ringlog::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
-use ringlog::protocol::offsets::special;
-use ringlog::protocol::produce::ProduceResponse;
-use ringlog::protocol::stats::{RemoteRequest, RemoteResponse};
-use ringlog::types::AckLevel;
+use ringlog_client::raw::{Client, Error};
+use ringlog_engine::format::batch::{self, Codec};
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::io::sim::Prng;
+use ringlog_wire::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
+use ringlog_wire::protocol::offsets::special;
+use ringlog_wire::protocol::produce::ProduceResponse;
+use ringlog_wire::protocol::stats::{RemoteRequest, RemoteResponse};
+use ringlog_wire::types::AckLevel;
 
 use super::site::{Site, wait_until};
 use super::stored::BucketCopy;

@@ -3,7 +3,7 @@
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 
-use ringlog::format::remote::{Document, DocumentError, Root};
+use ringlog_engine::format::remote::{Document, DocumentError, Root};
 
 use super::history::{History, wait_for_state};
 use super::restore::{ask, restore, wait_for_copy};

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use ringlog::format::remote::{Document, Manifest, SAVED_MANIFEST_FILE, upload_of_key};
+use ringlog_engine::format::remote::{Document, Manifest, SAVED_MANIFEST_FILE, upload_of_key};
 
 use super::history::{History, LOCAL_BYTES, wait_for_state};
 use super::site::{Site, wait_until};

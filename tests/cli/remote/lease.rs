@@ -4,10 +4,10 @@ use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::time::Duration;
 
-use ringlog::format::batch::Codec;
-use ringlog::format::builder::BatchBuilder;
 use ringlog_client::Isolation::ReadUncommitted;
 use ringlog_client::blocking::Client;
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::format::builder::BatchBuilder;
 
 use super::acks::append;
 use super::restore::{restore, wait_for_copy};

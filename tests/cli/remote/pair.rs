@@ -1,8 +1,8 @@
 //! Setting up a pair of servers, and living with it.
 
-use ringlog::protocol::topics::ConfigSource;
 use ringlog_client::Isolation::ReadUncommitted;
 use ringlog_client::blocking::Client;
+use ringlog_wire::protocol::topics::ConfigSource;
 use serde_json::Value;
 
 use super::acks::{REMOTE_ACKS, append};

@@ -4,9 +4,9 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::time::UNIX_EPOCH;
 
-use ringlog::format::batch::Codec;
-use ringlog::format::builder::BatchBuilder;
 use ringlog_client::Isolation::ReadUncommitted;
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::format::builder::BatchBuilder;
 use ringlog_kafka::Code;
 
 use super::acks::{REMOTE_ACKS, append};

@@ -1,6 +1,6 @@
 //! A tiered topic answers as an untiered one does, and a server without a store pays nothing.
 
-use ringlog::protocol::offsets::special;
+use ringlog_wire::protocol::offsets::special;
 
 use super::history::{History, LOCAL_BYTES, wait_for_state};
 use super::site::Site;

@@ -3,9 +3,9 @@
 use std::io::Write;
 use std::process::Stdio;
 
-use ringlog::format::batch::scan;
 use ringlog_client::Isolation::ReadUncommitted;
 use ringlog_client::blocking::Client;
+use ringlog_engine::format::batch::scan;
 
 use super::acks::{REMOTE_ACKS, append};
 use super::restore::{restore, wait_for_copy};

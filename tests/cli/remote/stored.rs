@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use ringlog::format::batch;
-use ringlog::format::checksum::crc32c;
-use ringlog::format::name::FileKind;
-use ringlog::format::record::records;
-use ringlog::format::remote::{Document, Manifest, PartitionPrefix, Root, RootTopic};
+use ringlog_engine::format::batch;
+use ringlog_engine::format::checksum::crc32c;
+use ringlog_engine::format::name::FileKind;
+use ringlog_engine::format::record::records;
+use ringlog_engine::format::remote::{Document, Manifest, PartitionPrefix, Root, RootTopic};
 use serde_json::Value;
 
 use super::site::Site;

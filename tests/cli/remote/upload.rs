@@ -5,15 +5,15 @@ use std::net::TcpStream;
 use std::os::unix::fs::FileExt;
 use std::time::{Duration, Instant};
 
-use ringlog::client::Error;
-use ringlog::format::batch::{self, Codec};
-use ringlog::format::builder::BatchBuilder;
-use ringlog::format::checksum::crc32c;
-use ringlog::format::name::{FileKind, file_name};
-use ringlog::format::remote::{CHUNK_BYTES, ChunkTable, Document, SAVED_MANIFEST_FILE};
-use ringlog::protocol::produce::ProduceRequest;
-use ringlog::protocol::stats::{CopiedPartition, RemoteRequest, RemoteResponse};
-use ringlog::types::AckLevel;
+use ringlog_client::raw::Error;
+use ringlog_engine::format::batch::{self, Codec};
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::format::checksum::crc32c;
+use ringlog_engine::format::name::{FileKind, file_name};
+use ringlog_engine::format::remote::{CHUNK_BYTES, ChunkTable, Document, SAVED_MANIFEST_FILE};
+use ringlog_wire::protocol::produce::ProduceRequest;
+use ringlog_wire::protocol::stats::{CopiedPartition, RemoteRequest, RemoteResponse};
+use ringlog_wire::types::AckLevel;
 
 use super::history::wait_for_state;
 use super::restore::wait_for_copy;

@@ -6,8 +6,8 @@ use std::ops::Range;
 use std::path::Path;
 use std::rc::Rc;
 
-use ringlog::format::batch::{RECORDS, scan};
-use ringlog::format::marker::Marker;
+use ringlog_engine::format::batch::{RECORDS, scan};
+use ringlog_engine::format::marker::Marker;
 use ringlog_kafka::Code;
 use ringlog_kafka::stored::is_internal_topic;
 

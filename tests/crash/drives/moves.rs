@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use ringlog::protocol::api::Message;
-use ringlog::protocol::offsets::{InitProducerRequest, InitProducerResponse};
+use ringlog_wire::protocol::api::Message;
+use ringlog_wire::protocol::offsets::{InitProducerRequest, InitProducerResponse};
 
 use super::contents::Contents;
 use super::site::{DIRS, Ending, Site};

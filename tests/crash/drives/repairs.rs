@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use ringlog::format::batch::scan;
-use ringlog::format::damage::Suspect;
-use ringlog::protocol::api::Message;
-use ringlog::protocol::stats::{RemoteRequest, RemoteResponse};
-use ringlog::types::Micros;
+use ringlog_engine::format::batch::scan;
+use ringlog_engine::format::damage::Suspect;
+use ringlog_wire::protocol::api::Message;
+use ringlog_wire::protocol::stats::{RemoteRequest, RemoteResponse};
+use ringlog_wire::types::Micros;
 
 use super::contents::{BatchName, Contents, batches_in};
 use super::site::{Ending, Site, write};

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use ringlog::internals::simulation::{SimulatedBucket, SimulatedOperator};
-use ringlog::io::sim::World;
-use ringlog::types::Micros;
+use ringlog_engine::io::sim::World;
 use ringlog_kafka::messages::*;
+use ringlog_wire::types::Micros;
 
 use super::contents::Contents;
 use crate::support::simulated::{Options, Server, files, tiny_journal};

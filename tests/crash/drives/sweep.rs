@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 
-use ringlog::format::batch::scan;
-use ringlog::format::damage;
+use ringlog_engine::format::batch::scan;
+use ringlog_engine::format::damage;
 use tracing::Level;
 
 use super::contents::{BatchName, Contents, batches_in};

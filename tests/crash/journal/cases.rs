@@ -1,15 +1,15 @@
 //! Targeted cases for the journal and its replay.
 
-use ringlog::format::checksum::crc32c;
-use ringlog::io::Errno;
-use ringlog::io::sim::{Prng, World};
-use ringlog::protocol::api::Message;
-use ringlog::protocol::fetch::Isolation;
-use ringlog::protocol::offsets::{ListOffsetsRequest, ListOffsetsResponse};
-use ringlog::protocol::topics::AlterRequest;
 use ringlog::server::config::{Flags, IoFlag, PreallocFlag};
-use ringlog::shard::JournalConfig;
-use ringlog::types::{AckLevel, Micros};
+use ringlog_engine::format::checksum::crc32c;
+use ringlog_engine::io::Errno;
+use ringlog_engine::io::sim::{Prng, World};
+use ringlog_engine::shard::JournalConfig;
+use ringlog_wire::protocol::api::Message;
+use ringlog_wire::protocol::fetch::Isolation;
+use ringlog_wire::protocol::offsets::{ListOffsetsRequest, ListOffsetsResponse};
+use ringlog_wire::protocol::topics::AlterRequest;
+use ringlog_wire::types::{AckLevel, Micros};
 
 use super::server::{JOURNAL_DIR, Server, tiny_journal};
 use crate::support::log_capture::warnings;
@@ -123,7 +123,7 @@ fn an_idle_server_completes_its_segment_files() {
     let mut server = loaded(&world);
     pause(&mut server, &world);
     let written = world.read_file(LOG).unwrap();
-    assert_eq!(ringlog::format::batch::scan(&written).count(), 4);
+    assert_eq!(ringlog_engine::format::batch::scan(&written).count(), 4);
     world.advance(Micros::from_ms(130_000));
     (0..20).for_each(|_| server.step().unwrap());
     assert_eq!(world.durable_file(LOG), Some(written));
@@ -168,7 +168,7 @@ fn direct_records_that_are_written_after_a_full_disk_leave_no_padding() {
     }
     server.stop().unwrap();
     let file = world.durable_file(LOG).unwrap();
-    let mut batches = ringlog::format::batch::scan(&file);
+    let mut batches = ringlog_engine::format::batch::scan(&file);
     assert_eq!((batches.by_ref().count(), batches.pos()), (4, file.len()));
 }
 
@@ -318,7 +318,7 @@ fn the_only_partition_with_appends_flushes_in_place() {
         }
         let flushed = world.durable_file(LOG).unwrap();
         let acks = server.answers.iter().filter(|answer| answer.partition == 0).count();
-        ringlog::format::batch::scan(&flushed).count() == acks
+        ringlog_engine::format::batch::scan(&flushed).count() == acks
     };
     assert!(is_flushed_with_ack(&[0, 0, 0]));
     assert_eq!(world.list(JOURNAL_DIR), [""; 0]);
@@ -366,12 +366,18 @@ fn damage_in_front_of_replayed_records_is_not_taken_for_a_torn_tail() {
     let server = loaded(&world);
     world.power_cut();
     drop(server);
-    let first =
-        ringlog::format::batch::scan(&world.read_file(LOG).unwrap()).next().unwrap().bytes.len();
+    let first = ringlog_engine::format::batch::scan(&world.read_file(LOG).unwrap())
+        .next()
+        .unwrap()
+        .bytes
+        .len();
     world.write_file_durably(LOG, vec![0; first]);
     drop(start(&world));
     let log = world.read_file(LOG).unwrap();
-    assert_eq!(ringlog::format::batch::scan(log.get(first..).unwrap_or_default()).count(), 3);
+    assert_eq!(
+        ringlog_engine::format::batch::scan(log.get(first..).unwrap_or_default()).count(),
+        3
+    );
 }
 
 /// The checksum of the changed commit is valid, so its entries reach the replay.

@@ -13,12 +13,12 @@ mod uploads;
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use ringlog::io::Errno;
-use ringlog::io::sim::{FaultEffect, On, Prng, World};
-use ringlog::protocol::topics::{AlterRequest, DeleteRequest};
 use ringlog::server::config::{Flags, IoFlag};
-use ringlog::shard::JournalConfig;
-use ringlog::types::{AckLevel, Micros};
+use ringlog_engine::io::Errno;
+use ringlog_engine::io::sim::{FaultEffect, On, Prng, World};
+use ringlog_engine::shard::JournalConfig;
+use ringlog_wire::protocol::topics::{AlterRequest, DeleteRequest};
+use ringlog_wire::types::{AckLevel, Micros};
 
 use crate::support::log_capture::warnings;
 use crate::support::seeds::{env_number, seeds};

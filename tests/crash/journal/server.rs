@@ -3,17 +3,17 @@
 use std::collections::VecDeque;
 use std::ops::{Deref, DerefMut};
 
-use ringlog::format::batch::{Codec, scan};
-use ringlog::format::builder::BatchBuilder;
-use ringlog::format::unpack::Unpacker;
-use ringlog::io::sim::World;
-use ringlog::log::{Partition, PartitionState};
-use ringlog::protocol::api::{Message, Request};
-use ringlog::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
-use ringlog::protocol::produce::{ProduceResponse, request_head};
-use ringlog::protocol::topics::CreateRequest;
-use ringlog::shard::JournalConfig;
-use ringlog::types::{AckLevel, Handle};
+use ringlog_engine::format::batch::{Codec, scan};
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::format::unpack::Unpacker;
+use ringlog_engine::io::sim::World;
+use ringlog_engine::log::{Partition, PartitionState};
+use ringlog_engine::shard::JournalConfig;
+use ringlog_wire::protocol::api::{Message, Request};
+use ringlog_wire::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
+use ringlog_wire::protocol::produce::{ProduceResponse, request_head};
+use ringlog_wire::protocol::topics::CreateRequest;
+use ringlog_wire::types::{AckLevel, Handle};
 
 pub use crate::support::simulated::tiny_journal;
 use crate::support::simulated::{self, Connection, Crashed, Options, Patience, Response, Threads};

@@ -3,14 +3,14 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use ringlog::io::Errno;
-use ringlog::io::sim::{Prng, World};
-use ringlog::log::Waiter;
-use ringlog::protocol::aborted::{AbortedRequest, AbortedResponse};
-use ringlog::protocol::api::Message;
-use ringlog::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
-use ringlog::protocol::topics::AlterRequest;
-use ringlog::types::Micros;
+use ringlog_engine::io::Errno;
+use ringlog_engine::io::sim::{Prng, World};
+use ringlog_engine::log::Waiter;
+use ringlog_wire::protocol::aborted::{AbortedRequest, AbortedResponse};
+use ringlog_wire::protocol::api::Message;
+use ringlog_wire::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
+use ringlog_wire::protocol::topics::AlterRequest;
+use ringlog_wire::types::Micros;
 
 use super::POLICIES;
 use super::server::{Server, tiny_journal};

@@ -1,12 +1,12 @@
 //! The journal on a server that copies its records to a bucket.
 
-use ringlog::format::batch::Codec;
 use ringlog::internals::simulation::SimulatedBucket;
-use ringlog::io::Errno;
-use ringlog::io::sim::World;
-use ringlog::protocol::produce::ProduceRequest;
-use ringlog::protocol::topics::CreateRequest;
-use ringlog::types::AckLevel;
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::io::Errno;
+use ringlog_engine::io::sim::World;
+use ringlog_wire::protocol::produce::ProduceRequest;
+use ringlog_wire::protocol::topics::CreateRequest;
+use ringlog_wire::types::AckLevel;
 
 use crate::support::batch;
 use crate::support::simulated::{Connection, DATA_DIR, Options, Patience, Server, tiny_journal};

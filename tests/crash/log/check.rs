@@ -3,13 +3,13 @@
 use super::plan::Plan;
 use super::workload::{FIRST_TIME, History};
 use crate::support::{Driver, batch, create_topic, log_dir, offset};
-use ringlog::format::batch::Codec;
-use ringlog::format::name::{FileKind, FileState, SegmentFile};
-use ringlog::format::snapshot;
-use ringlog::io::sim::World;
-use ringlog::log::{LogConfig, TimeQuery};
-use ringlog::policy::FlushPolicy;
-use ringlog::types::AckLevel;
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::format::name::{FileKind, FileState, SegmentFile};
+use ringlog_engine::format::snapshot;
+use ringlog_engine::io::sim::World;
+use ringlog_engine::log::{LogConfig, TimeQuery};
+use ringlog_engine::policy::FlushPolicy;
+use ringlog_wire::types::AckLevel;
 
 /// Starts a process on the files that are left, and checks its log against the history.
 pub fn recover_and_check(

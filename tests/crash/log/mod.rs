@@ -16,10 +16,10 @@ use crate::support::seeds::{seeds, stride};
 use crate::support::{Stopped, create_topic, world};
 use check::{check_still_usable, recover_and_check};
 use plan::{AHEAD, Plan};
-use ringlog::io::Errno;
-use ringlog::io::sim::{FaultEffect, On, Prng};
-use ringlog::policy::flush::FlushMethod;
-use ringlog::policy::prealloc::Prealloc;
+use ringlog_engine::io::Errno;
+use ringlog_engine::io::sim::{FaultEffect, On, Prng};
+use ringlog_engine::policy::flush::FlushMethod;
+use ringlog_engine::policy::prealloc::Prealloc;
 use workload::{History, run_workload};
 
 /// The kinds of crash.

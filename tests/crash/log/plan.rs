@@ -1,11 +1,11 @@
 //! The settings of a crash test, and the log config that follows from them.
 
 use crate::support::Driver;
-use ringlog::io::sim::{Prng, World};
-use ringlog::log::{LogConfig, OpenError};
-use ringlog::policy::FlushPolicy;
-use ringlog::policy::flush::FlushMethod;
-use ringlog::policy::prealloc::Prealloc;
+use ringlog_engine::io::sim::{Prng, World};
+use ringlog_engine::log::{LogConfig, OpenError};
+use ringlog_engine::policy::FlushPolicy;
+use ringlog_engine::policy::flush::FlushMethod;
+use ringlog_engine::policy::prealloc::Prealloc;
 
 #[derive(Clone, Debug)]
 pub struct Plan {

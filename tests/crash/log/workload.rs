@@ -2,13 +2,13 @@
 
 use super::plan::{AHEAD, APPEND_MAX, Plan, altered};
 use crate::support::{Driver, Stopped, batch, create_topic};
-use ringlog::format::batch::Codec;
-use ringlog::io::Io;
-use ringlog::io::sim::{Prng, World};
-use ringlog::log::{AppendError, LogConfig};
-use ringlog::policy::FlushPolicy;
-use ringlog::policy::flush::FlushMethod;
-use ringlog::types::{AckLevel, Micros};
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::io::Io;
+use ringlog_engine::io::sim::{Prng, World};
+use ringlog_engine::log::{AppendError, LogConfig};
+use ringlog_engine::policy::FlushPolicy;
+use ringlog_engine::policy::flush::FlushMethod;
+use ringlog_wire::types::{AckLevel, Micros};
 
 /// The time of the record at offset 0, in milliseconds. The time of record n is n more.
 pub const FIRST_TIME: i64 = 1000;

@@ -2,11 +2,11 @@
 
 use std::rc::Rc;
 
-use ringlog::io::sim::Prng;
-use ringlog::types::Micros;
+use ringlog_engine::io::sim::Prng;
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::stored::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+use ringlog_wire::types::Micros;
 use tracing::info;
 
 use super::audit::audit;

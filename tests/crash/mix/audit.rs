@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use ringlog::errors::ErrorCode;
-use ringlog::format::batch::scan;
-use ringlog::format::unpack::Unpacker;
+use ringlog_engine::format::batch::scan;
+use ringlog_engine::format::unpack::Unpacker;
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
+use ringlog_wire::errors::ErrorCode;
 
 use super::ledger::Found;
 use super::{LOGS, Scene, reassignments, wear};

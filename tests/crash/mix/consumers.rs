@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use ringlog::io::sim::Prng;
-use ringlog::types::Micros;
+use ringlog_engine::io::sim::Prng;
 use ringlog_kafka::{Code, TopicId};
+use ringlog_wire::types::Micros;
 
 use super::Scene;
 use crate::support::member::Member;

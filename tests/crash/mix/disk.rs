@@ -2,11 +2,11 @@
 
 use std::rc::Rc;
 
-use ringlog::io::Errno;
-use ringlog::io::sim::{FaultEffect, Faults, On, Prng, World};
-use ringlog::log::datadir::META;
-use ringlog::types::Micros;
+use ringlog_engine::io::Errno;
+use ringlog_engine::io::sim::{FaultEffect, Faults, On, Prng, World};
+use ringlog_engine::log::datadir::META;
 use ringlog_kafka::stored::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+use ringlog_wire::types::Micros;
 use tracing::info;
 
 use super::{DIRS, Scene};

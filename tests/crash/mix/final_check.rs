@@ -2,9 +2,9 @@
 
 use std::rc::Rc;
 
-use ringlog::protocol::api::Message;
-use ringlog::protocol::stats::{RemoteRequest, RemoteResponse};
-use ringlog::types::Micros;
+use ringlog_wire::protocol::api::Message;
+use ringlog_wire::protocol::stats::{RemoteRequest, RemoteResponse};
+use ringlog_wire::types::Micros;
 
 use super::{
     KEPT, LOGS, PLAIN, Simulation, actions, audit, consumers, disk, maintenance, member,

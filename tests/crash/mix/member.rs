@@ -3,10 +3,10 @@
 
 use std::rc::Rc;
 
-use ringlog::io::sim::Prng;
-use ringlog::types::Micros;
+use ringlog_engine::io::sim::Prng;
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
+use ringlog_wire::types::Micros;
 
 use super::{KEPT, LOGS, Scene};
 use crate::support::member::Member;

@@ -41,17 +41,17 @@ use std::path::Path;
 use std::rc::Rc;
 use std::time::Duration;
 
-use ringlog::format::batch::scan;
-use ringlog::format::checksum::crc32c;
 use ringlog::internals::simulation::SimulatedBucket;
-use ringlog::io::host::kernel::Version;
-use ringlog::io::sim::{Prng, World};
-use ringlog::log::datadir::META;
 use ringlog::server::config::{Flags, FlushMethodFlag, IoFlag, PreallocFlag};
 use ringlog::server::control::Phase;
-use ringlog::shard::JournalConfig;
-use ringlog::types::Micros;
+use ringlog_engine::format::batch::scan;
+use ringlog_engine::format::checksum::crc32c;
+use ringlog_engine::io::host::kernel::Version;
+use ringlog_engine::io::sim::{Prng, World};
+use ringlog_engine::log::datadir::META;
+use ringlog_engine::shard::JournalConfig;
 use ringlog_kafka::stored::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+use ringlog_wire::types::Micros;
 use tracing::{Level, info};
 
 use crate::settings::values::{Change, TIERED};

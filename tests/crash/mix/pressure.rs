@@ -4,9 +4,9 @@
 use std::cell::Cell;
 use std::rc::Rc;
 
-use ringlog::io::buffers::CLASS_BYTES;
-use ringlog::shard::ShardLimits;
-use ringlog::types::Micros;
+use ringlog_engine::io::buffers::CLASS_BYTES;
+use ringlog_engine::shard::ShardLimits;
+use ringlog_wire::types::Micros;
 use tracing::info;
 
 use super::{Scene, Simulation};

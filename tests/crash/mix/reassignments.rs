@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use ringlog::io::sim::Prng;
 use ringlog::server::control::Phase;
+use ringlog_engine::io::sim::Prng;
 use ringlog_kafka::stored::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use ringlog_kafka::{Code, TopicId};
 use tracing::info;

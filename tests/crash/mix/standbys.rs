@@ -6,8 +6,8 @@ use std::path::Path;
 use std::rc::Rc;
 
 use ringlog::internals::simulation::{SimulatedBucket, SimulatedStandby};
-use ringlog::io::sim::{Prng, World};
-use ringlog::types::Micros;
+use ringlog_engine::io::sim::{Prng, World};
+use ringlog_wire::types::Micros;
 use tracing::info;
 
 use super::{DIRS, Scene};

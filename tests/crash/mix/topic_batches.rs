@@ -5,12 +5,12 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use ringlog::errors::ErrorCode;
-use ringlog::format::batch::{Codec, scan};
-use ringlog::format::builder::BatchBuilder;
-use ringlog::io::sim::Prng;
+use ringlog_engine::format::batch::{Codec, scan};
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::io::sim::Prng;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{Code, RecordsRange};
+use ringlog_wire::errors::ErrorCode;
 use tracing::info;
 
 use super::actions::await_tick;

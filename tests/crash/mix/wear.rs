@@ -7,15 +7,15 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
-use ringlog::format::batch::scan;
-use ringlog::format::checkpoint::parse_offsets;
-use ringlog::format::damage;
-use ringlog::format::unpack::Unpacker;
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::Pool;
-use ringlog::io::sim::{Prng, World};
-use ringlog::log::datadir::Checkpoint;
-use ringlog::types::Micros;
+use ringlog_engine::format::batch::scan;
+use ringlog_engine::format::checkpoint::parse_offsets;
+use ringlog_engine::format::damage;
+use ringlog_engine::format::unpack::Unpacker;
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::Pool;
+use ringlog_engine::io::sim::{Prng, World};
+use ringlog_engine::log::datadir::Checkpoint;
+use ringlog_wire::types::Micros;
 use tracing::info;
 
 use super::ledger::origin;

@@ -4,18 +4,18 @@
 use std::collections::VecDeque;
 use std::rc::Rc;
 
-use ringlog::errors::ErrorCode;
-use ringlog::format::batch::Codec;
-use ringlog::format::builder::BatchBuilder;
-use ringlog::io::sim::Prng;
-use ringlog::protocol::api::Message;
-use ringlog::protocol::error::{Detail, ErrorBody};
-use ringlog::protocol::metadata::{MetadataRequest, MetadataResponse};
-use ringlog::protocol::offsets::FlushRequest;
-use ringlog::protocol::produce::{ProduceResponse, request_head};
-use ringlog::types::{AckLevel, Handle, Micros};
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::io::sim::Prng;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{Code, RecordsRange};
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::api::Message;
+use ringlog_wire::protocol::error::{Detail, ErrorBody};
+use ringlog_wire::protocol::metadata::{MetadataRequest, MetadataResponse};
+use ringlog_wire::protocol::offsets::FlushRequest;
+use ringlog_wire::protocol::produce::{ProduceResponse, request_head};
+use ringlog_wire::types::{AckLevel, Handle, Micros};
 
 use super::ledger::{Life, Promise};
 use super::{KEYS, LOGS, PLAIN, Scene};

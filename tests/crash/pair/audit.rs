@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::Path;
 
-use ringlog::format::batch::scan;
-use ringlog::format::marker::Marker;
-use ringlog::format::record::records;
-use ringlog::log::datadir::UNFINISHED_MARKER;
-use ringlog::protocol::api::Message;
-use ringlog::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
-use ringlog::types::Micros;
+use ringlog_engine::format::batch::scan;
+use ringlog_engine::format::marker::Marker;
+use ringlog_engine::format::record::records;
+use ringlog_engine::log::datadir::UNFINISHED_MARKER;
+use ringlog_wire::protocol::api::Message;
+use ringlog_wire::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
+use ringlog_wire::types::Micros;
 
 use super::machine::Machine;
 use super::{DIRS, ID_MARK, Pair, TOPICS};

@@ -1,8 +1,8 @@
 //! The requests with which librdkafka returns to the coordinators, after an outage or a takeover.
 
-use ringlog::types::Micros;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{ApiRequest, Code};
+use ringlog_wire::types::Micros;
 
 use super::{Pair, TOPICS};
 use crate::support::kafka::{frame, response};

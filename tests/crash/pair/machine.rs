@@ -4,13 +4,13 @@
 use std::collections::VecDeque;
 use std::rc::Rc;
 
-use ringlog::format::batch::Codec;
-use ringlog::format::builder::BatchBuilder;
 use ringlog::internals::simulation::{SimulatedBucket, SimulatedStandby};
-use ringlog::io::sim::{Faults, Prng, World};
-use ringlog::protocol::produce::request_head;
 use ringlog::server::control::Phase;
-use ringlog::types::{AckLevel, Handle, Micros};
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::io::sim::{Faults, Prng, World};
+use ringlog_wire::protocol::produce::request_head;
+use ringlog_wire::types::{AckLevel, Handle, Micros};
 use tracing::info;
 
 use super::{DIRS, NATIVE_TOPICS, STANDBY_AFTER_FLAG, TOPICS};

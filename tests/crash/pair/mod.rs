@@ -22,10 +22,10 @@ use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use ringlog::internals::simulation::SimulatedBucket;
-use ringlog::io::Errno;
-use ringlog::io::sim::{FaultEffect, Faults, On, Prng};
-use ringlog::protocol::topics::{AddPartitionsRequest, AlterRequest, CreateRequest};
-use ringlog::types::Micros;
+use ringlog_engine::io::Errno;
+use ringlog_engine::io::sim::{FaultEffect, Faults, On, Prng};
+use ringlog_wire::protocol::topics::{AddPartitionsRequest, AlterRequest, CreateRequest};
+use ringlog_wire::types::Micros;
 use tracing::{Level, info};
 
 use crate::support::log_capture::capture;

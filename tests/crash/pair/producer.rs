@@ -5,11 +5,11 @@
 
 use std::collections::VecDeque;
 
-use ringlog::format::batch::{Attributes, Codec};
-use ringlog::format::builder::BatchBuilder;
-use ringlog::types::Micros;
+use ringlog_engine::format::batch::{Attributes, Codec};
+use ringlog_engine::format::builder::BatchBuilder;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{Code, RecordsRange};
+use ringlog_wire::types::Micros;
 
 use super::TOPICS;
 use super::machine::Append;

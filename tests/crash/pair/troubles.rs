@@ -3,10 +3,10 @@
 use std::ops::Range;
 
 use ringlog::internals::simulation::SimulatedBucket;
-use ringlog::io::Errno;
-use ringlog::io::sim::Faults;
-use ringlog::shard::mailbox::FromShard;
-use ringlog::types::Micros;
+use ringlog_engine::io::Errno;
+use ringlog_engine::io::sim::Faults;
+use ringlog_engine::shard::mailbox::FromShard;
+use ringlog_wire::types::Micros;
 
 use super::{APPEND_EVERY_MS, Pair, STANDBY_AFTER_MS, TOPICS};
 

@@ -16,13 +16,13 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::time::Duration;
 
-use ringlog::format::batch::Codec;
-use ringlog::format::builder::{BatchBuilder, NewHeader};
-use ringlog::format::name::{FileKind, file_name};
 use ringlog::internals::simulation::SimulatedBucket;
-use ringlog::io::sim::{Prng, World};
 use ringlog::tools::findings::{Finding, FindingKind, Reporter};
-use ringlog::types::{AckLevel, Micros};
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::format::builder::{BatchBuilder, NewHeader};
+use ringlog_engine::format::name::{FileKind, file_name};
+use ringlog_engine::io::sim::{Prng, World};
+use ringlog_wire::types::{AckLevel, Micros};
 
 use crate::support::log_capture::warnings;
 use crate::support::seeds::env_number;

@@ -6,9 +6,9 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 
-use ringlog::policy::FlushPolicy;
-use ringlog::protocol::produce::ProduceResponse;
-use ringlog::types::AckLevel;
+use ringlog_engine::policy::FlushPolicy;
+use ringlog_wire::protocol::produce::ProduceResponse;
+use ringlog_wire::types::AckLevel;
 
 /// The values of all settings, as the server describes them.
 pub type Settings = BTreeMap<String, String>;

@@ -2,11 +2,11 @@
 
 use std::rc::Rc;
 
-use ringlog::errors::ErrorCode;
-use ringlog::format::batch::Codec;
-use ringlog::io::sim::World;
-use ringlog::protocol::topics::{AlterRequest, CreateRequest};
-use ringlog::shard::mailbox::ToShard;
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::io::sim::World;
+use ringlog_engine::shard::mailbox::ToShard;
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::topics::{AlterRequest, CreateRequest};
 
 use crate::support::batch;
 use crate::support::kafka::{frame, produce, produced};

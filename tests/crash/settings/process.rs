@@ -4,19 +4,21 @@
 use std::collections::VecDeque;
 use std::path::Path;
 
-use ringlog::errors::ErrorCode;
-use ringlog::format::batch::scan;
-use ringlog::format::name::{FileKind, FileState, SegmentFile};
-use ringlog::format::unpack::Unpacker;
 use ringlog::internals::simulation::SimulatedBucket;
-use ringlog::io::sim::World;
-use ringlog::log::Partition;
-use ringlog::protocol::api::{Api, Message, Request};
-use ringlog::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
-use ringlog::protocol::offsets::{DeleteRecordsRequest, RollRequest};
-use ringlog::protocol::produce::{ProduceResponse, request_head};
-use ringlog::protocol::topics::{AlterRequest, CreateRequest, DescribeRequest, DescribeResponse};
-use ringlog::types::{AckLevel, Handle, Micros};
+use ringlog_engine::format::batch::scan;
+use ringlog_engine::format::name::{FileKind, FileState, SegmentFile};
+use ringlog_engine::format::unpack::Unpacker;
+use ringlog_engine::io::sim::World;
+use ringlog_engine::log::Partition;
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::api::{Api, Message, Request};
+use ringlog_wire::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
+use ringlog_wire::protocol::offsets::{DeleteRecordsRequest, RollRequest};
+use ringlog_wire::protocol::produce::{ProduceResponse, request_head};
+use ringlog_wire::protocol::topics::{
+    AlterRequest, CreateRequest, DescribeRequest, DescribeResponse,
+};
+use ringlog_wire::types::{AckLevel, Handle, Micros};
 
 use super::model::{Contents, Model, Record, Settings};
 use super::values::Change;

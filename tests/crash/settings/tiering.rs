@@ -1,7 +1,7 @@
 //! Tiered storage in the model test: the real uploader copies to a bucket in memory.
 
-use ringlog::io::sim::World;
-use ringlog::types::Micros;
+use ringlog_engine::io::sim::World;
+use ringlog_wire::types::Micros;
 
 use super::process::Process;
 use super::values::Change;

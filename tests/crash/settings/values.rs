@@ -1,6 +1,6 @@
 //! The values that the model test gives to each topic setting.
 
-use ringlog::io::sim::Prng;
+use ringlog_engine::io::sim::Prng;
 
 /// Every setting, sorted by name, with values that make a difference in a log of a few kilobytes
 /// and seconds.

@@ -9,13 +9,13 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
-use ringlog::errors::ErrorCode;
-use ringlog::io::sim::World;
-use ringlog::protocol::api::{Request, encode_request};
-use ringlog::shard::catalogue::Catalogue;
-use ringlog::types::Micros;
+use ringlog_engine::io::sim::World;
+use ringlog_engine::shard::catalogue::Catalogue;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{ApiRequest, Code};
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::api::{Request, encode_request};
+use ringlog_wire::types::Micros;
 
 use super::history::History;
 use super::{SHARDS, coordinator_of};

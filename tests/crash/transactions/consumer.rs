@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use ringlog::format::batch::scan;
-use ringlog::format::unpack::Unpacker;
+use ringlog_engine::format::batch::scan;
+use ringlog_engine::format::unpack::Unpacker;
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::stored::OFFSETS_TOPIC;

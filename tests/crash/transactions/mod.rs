@@ -22,5 +22,5 @@ pub const SHARDS: usize = 2;
 
 /// The shard that a group or a transactional id connects to.
 pub fn coordinator_of(name: &str) -> usize {
-    ringlog::policy::place::shard_of(name, 0, SHARDS as u16).0.into()
+    ringlog_engine::policy::place::shard_of(name, 0, SHARDS as u16).0.into()
 }

@@ -6,12 +6,12 @@
 use std::cell::RefMut;
 use std::rc::Rc;
 
-use ringlog::errors::ErrorCode;
-use ringlog::format::batch::{Attributes, Codec};
-use ringlog::format::builder::BatchBuilder;
-use ringlog::types::Micros;
+use ringlog_engine::format::batch::{Attributes, Codec};
+use ringlog_engine::format::builder::BatchBuilder;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{Code, RecordsRange};
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::types::Micros;
 
 use super::client::{Client, Network, first_error, is_retriable};
 use super::consumer::{group_name, read_stable_offsets};

@@ -9,8 +9,8 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::rc::Rc;
 
-use ringlog::types::Micros;
 use ringlog_kafka::stored::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+use ringlog_wire::types::Micros;
 
 use super::PARTITIONS;
 use super::client::{Client, Network, Role, Tasks, alteration, outwait, until};

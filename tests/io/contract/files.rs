@@ -1,8 +1,8 @@
 //! Tests of files and directories that run on every engine.
 
-use ringlog::io::op::{OpenHow, Stat};
-use ringlog::io::sim::Prng;
-use ringlog::io::{Errno, FileId, Io, Op, Outcome, WriteHow};
+use ringlog_engine::io::op::{OpenHow, Stat};
+use ringlog_engine::io::sim::Prng;
+use ringlog_engine::io::{Errno, FileId, Io, Op, Outcome, WriteHow};
 
 use super::fixture::{CREATE, Fixture, Rig, SEED, bytes_of, pattern};
 

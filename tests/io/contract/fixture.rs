@@ -7,13 +7,13 @@ use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use ringlog::io::buffers::{BufList, Pool, Slice, Window};
-use ringlog::io::op::OpenHow;
-use ringlog::io::sim::{SimIo, SimSocket, World};
-use ringlog::io::syscall::{SyscallIo, SyscallOptions};
-use ringlog::io::uring::{UringIo, UringOptions, WritePath};
-use ringlog::io::{Completion, Errno, FileId, Io, Op, Outcome, Tag, Token, Wait, WriteHow};
-use ringlog::types::Micros;
+use ringlog_engine::io::buffers::{BufList, Pool, Slice, Window};
+use ringlog_engine::io::op::OpenHow;
+use ringlog_engine::io::sim::{SimIo, SimSocket, World};
+use ringlog_engine::io::syscall::{SyscallIo, SyscallOptions};
+use ringlog_engine::io::uring::{UringIo, UringOptions, WritePath};
+use ringlog_engine::io::{Completion, Errno, FileId, Io, Op, Outcome, Tag, Token, Wait, WriteHow};
+use ringlog_wire::types::Micros;
 
 use crate::needs;
 

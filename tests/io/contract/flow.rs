@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use ringlog::io::{Errno, Io, Op, Tag, Token, Wait, WriteHow};
-use ringlog::types::Micros;
+use ringlog_engine::io::{Errno, Io, Op, Tag, Token, Wait, WriteHow};
+use ringlog_wire::types::Micros;
 
 use super::fixture::{CREATE, Fixture, Rig, bytes_of, pattern};
 
@@ -85,7 +85,9 @@ pub fn cancels_race_with_ops_under_way<B: Fixture>(fixture: B) {
             let done = rig.finish(tag);
             match done.result {
                 Err(errno) => assert_eq!(errno, Errno::ECANCELED, "{:?}", done.op),
-                Ok(ringlog::io::Outcome::File(opened)) => drop(rig.ok(Op::Close { file: opened })),
+                Ok(ringlog_engine::io::Outcome::File(opened)) => {
+                    drop(rig.ok(Op::Close { file: opened }))
+                }
                 Ok(_) => {}
             }
         }
@@ -114,7 +116,7 @@ pub fn a_full_queue_gives_the_op_back<B: Fixture>(fixture: B) {
     // But there is a limit.
     let refused = loop {
         let bufs = rig.group(&[b"mine"]);
-        let file = ringlog::io::FileId { slot: 7, generation: 7 };
+        let file = ringlog_engine::io::FileId { slot: 7, generation: 7 };
         let probe = Op::Write { file, pos: 0, bufs, how: WriteHow::Plain };
         match rig.io.submit(probe, Tag(u64::MAX)) {
             Err(refused) => break refused,

@@ -1,6 +1,6 @@
 //! Tests of sockets with a peer at the other end, which run on every engine.
 
-use ringlog::io::{Errno, Io, Op, Outcome};
+use ringlog_engine::io::{Errno, Io, Op, Outcome};
 
 use super::fixture::{Fixture, Rig, bytes_of, pattern, received};
 
@@ -74,7 +74,7 @@ pub fn a_full_socket_holds_the_sender_back_and_loses_nothing<B: Fixture>(fixture
     let mut rig = Rig::new(fixture);
     let (socket, mut peer) = rig.connection();
     let bytes = pattern(12 << 20, 3);
-    let mut bufs = ringlog::io::buffers::BufList::new();
+    let mut bufs = ringlog_engine::io::buffers::BufList::new();
     bytes.chunks(1 << 20).for_each(|part| bufs.push(rig.slice(part)));
     let mut heard = Vec::new();
     let (mut tag, _) = rig.start(Op::Send { socket, bufs, more: false });
@@ -146,7 +146,7 @@ pub fn files_are_sent_by_range_and_stop_at_their_end<B: Fixture>(fixture: B) {
         assert_eq!(bytes_of(rig.ok(send(700_000, 10))), 0, "past the end");
         assert_eq!(bytes_of(rig.ok(send(5, 0))), 0);
     }
-    let stale = ringlog::io::FileId { slot: 99, generation: 0 };
+    let stale = ringlog_engine::io::FileId { slot: 99, generation: 0 };
     assert_eq!(rig.errno(Op::Splice { socket, file: stale, pos: 0, len: 1 }), Errno::EBADF);
     // A transfer that is stuck completes once when its connection is shut down.
     let long = rig.create("long");

@@ -1,16 +1,16 @@
 //! Administration through the client: whatever the server answers arrives complete.
 
 use crate::support::fake;
-use ringlog::client::admin::Config;
-use ringlog::client::{Backoff, Client, Error, Options, Producer, ProducerOptions};
-use ringlog::errors::ErrorCode;
-use ringlog::protocol::Message;
-use ringlog::protocol::api::Api;
-use ringlog::protocol::error::Detail;
-use ringlog::protocol::offsets::{DeleteRecordsRequest, DeleteRecordsResponse};
-use ringlog::protocol::stats::{Counter, Histogram, StatsRequest, StatsResponse, flags};
-use ringlog::protocol::topics::*;
-use ringlog::types::{Handle, Offset, ShardId};
+use ringlog_client::raw::admin::Config;
+use ringlog_client::raw::{Backoff, Client, Error, Options, Producer, ProducerOptions};
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::Message;
+use ringlog_wire::protocol::api::Api;
+use ringlog_wire::protocol::error::Detail;
+use ringlog_wire::protocol::offsets::{DeleteRecordsRequest, DeleteRecordsResponse};
+use ringlog_wire::protocol::stats::{Counter, Histogram, StatsRequest, StatsResponse, flags};
+use ringlog_wire::protocol::topics::*;
+use ringlog_wire::types::{Handle, Offset, ShardId};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -33,7 +33,7 @@ fn admin_server() -> String {
     })
 }
 
-fn answer(peer: &mut fake::Peer, header: &ringlog::protocol::api::RequestHeader, body: &[u8]) {
+fn answer(peer: &mut fake::Peer, header: &ringlog_wire::protocol::api::RequestHeader, body: &[u8]) {
     let config = |source| ConfigEntry { key: "segment.bytes", value: "4096", source, default: "1" };
     match Api::from_wire(header.api).unwrap() {
         Api::CreateTopic => {

@@ -14,11 +14,11 @@ use crate::support::fake::ends::log_server;
 use crate::support::golden::{copy_dir, golden};
 use crate::support::one_shard::serve;
 use crate::support::written;
-use ringlog::client::{Backoff, Client, Consumer, ConsumerOptions, Error, Options, Start};
-use ringlog::errors::ErrorCode;
-use ringlog::protocol::offsets::special;
-use ringlog::server::Running;
+use ringlog::server::RunningServer;
+use ringlog_client::raw::{Backoff, Client, Consumer, ConsumerOptions, Error, Options, Start};
 use ringlog_client::{ConsumerRecord, Isolation, blocking};
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::offsets::special;
 
 const STATES: [&str; 4] = ["1-before", "2-cleaned", "3-more", "4-cleaned"];
 const TOPICS: [&str; 2] = ["comp-transactions", "comp-txdrop"];
@@ -26,7 +26,7 @@ const LEVELS: [(Isolation, &str); 2] =
     [(Isolation::ReadUncommitted, "uncommitted"), (Isolation::ReadCommitted, "committed")];
 
 /// Starts a server on a copy of a broker's data directory.
-fn serve_copy(state: &str, prepare: impl FnOnce(&Path)) -> (Running, tempfile::TempDir) {
+fn serve_copy(state: &str, prepare: impl FnOnce(&Path)) -> (RunningServer, tempfile::TempDir) {
     let dir = tempfile::tempdir().unwrap();
     copy_dir(&golden("compaction").join(state), dir.path());
     prepare(dir.path());
@@ -239,7 +239,7 @@ fn a_hole_in_the_servers_list_never_goes_unnoticed() {
 fn readers_of_committed_records_end_before_an_open_transaction() {
     let dir = tempfile::tempdir().unwrap();
     let server = serve(dir.path());
-    let create = |server: &Running| {
+    let create = |server: &RunningServer| {
         let client = blocking::Client::connect(&server.addresses[0].to_string()).unwrap();
         client.ensure_topic("t", 1, &[]).unwrap();
         client
@@ -273,7 +273,7 @@ fn readers_of_committed_records_end_before_an_open_transaction() {
 #[test]
 fn an_old_server_gives_readers_of_committed_records_nothing_doubtful() {
     let mut log = Log::default();
-    log.append(0, &fake::ends::batch_of(&["plain"], ringlog::format::batch::Codec::None));
+    log.append(0, &fake::ends::batch_of(&["plain"], ringlog_engine::format::batch::Codec::None));
     let log = Arc::new(Mutex::new(log));
     let address = log_server(&log, 1).remove(0);
     let mut client = raw_client(&address);

@@ -9,15 +9,15 @@ use std::time::{Duration, Instant};
 use crate::support::fake::ends::{LONG, SHORT, client, options, quick, transports};
 use crate::support::fake::{Log, Peer, closed_port, produced, start};
 use crate::support::wait::STUCK_AFTER;
-use ringlog::client::machine::MachineError;
-use ringlog::client::{Backoff, Client, Connection, Error, Transport};
-use ringlog::protocol::Message;
-use ringlog::protocol::api::Api;
-use ringlog::protocol::fetch::{
+use ringlog_client::raw::machine::MachineError;
+use ringlog_client::raw::{Backoff, Client, Connection, Error, Transport};
+use ringlog_wire::protocol::Message;
+use ringlog_wire::protocol::api::Api;
+use ringlog_wire::protocol::fetch::{
     FetchPart, FetchRequest, FetchResponse, Isolation, PartData, PartHead, Parts,
 };
-use ringlog::protocol::offsets::{FlushRequest, FlushResponse, special};
-use ringlog::types::{AckLevel, Handle, Offset};
+use ringlog_wire::protocol::offsets::{FlushRequest, FlushResponse, special};
+use ringlog_wire::types::{AckLevel, Handle, Offset};
 
 fn flush(handle: u32) -> FlushRequest {
     FlushRequest { handle: Handle(handle) }
@@ -400,12 +400,12 @@ mod model {
 
     use proptest::collection::vec;
     use proptest::prelude::*;
-    use ringlog::client::machine::{Machine, SendError, Ticket};
-    use ringlog::protocol::Message;
-    use ringlog::protocol::api::{Api, RequestHeader, encode_response};
-    use ringlog::protocol::frame::{Scan, scan_request};
-    use ringlog::protocol::offsets::{FlushRequest, FlushResponse};
-    use ringlog::types::{Handle, Offset};
+    use ringlog_client::raw::machine::{Machine, SendError, Ticket};
+    use ringlog_wire::protocol::Message;
+    use ringlog_wire::protocol::api::{Api, RequestHeader, encode_response};
+    use ringlog_wire::protocol::frame::{Scan, scan_request};
+    use ringlog_wire::protocol::offsets::{FlushRequest, FlushResponse};
+    use ringlog_wire::types::{Handle, Offset};
 
     const IN_FLIGHT_MAX: usize = 5;
 

@@ -8,11 +8,11 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
 use std::time::Duration;
 
-use ringlog::client::{self as raw, Backoff, Options, Producer, ProducerOptions};
-use ringlog::protocol::offsets::special;
-use ringlog::types::ShardId;
 use ringlog_client::blocking::Client;
+use ringlog_client::raw::{self as raw, Backoff, Options, Producer, ProducerOptions};
 use ringlog_client::{ErrorKind, Fate, Record};
+use ringlog_wire::protocol::offsets::special;
+use ringlog_wire::types::ShardId;
 
 use crate::support::fake::closed_port;
 use crate::support::process::{Server, output_of, ringlog};

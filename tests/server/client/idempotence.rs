@@ -8,22 +8,22 @@ use std::time::Duration;
 use crate::support::process::Server;
 use crate::support::proxy::Proxy;
 
-use ringlog::client::{
+use ringlog::server::config::PreallocFlag;
+use ringlog::server::config::{FetchPathFlag, Flags};
+use ringlog::server::{RunningServer, start};
+use ringlog_client::raw::{
     Backoff, Client, Connection, Consumer, ConsumerOptions, Error, IDEMPOTENT_IN_FLIGHT_MAX,
     Options, Producer, ProducerOptions, Start,
 };
-use ringlog::errors::ErrorCode;
-use ringlog::format::batch::Codec;
-use ringlog::format::builder::BatchBuilder;
-use ringlog::protocol::error::Detail;
-use ringlog::protocol::offsets::{InitProducerRequest, InitProducerResponse, special};
-use ringlog::protocol::produce::ProduceResponse;
-use ringlog::server::config::PreallocFlag;
-use ringlog::server::config::{FetchPathFlag, Flags};
-use ringlog::server::{Running, start};
-use ringlog::types::{AckLevel, Handle};
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::error::Detail;
+use ringlog_wire::protocol::offsets::{InitProducerRequest, InitProducerResponse, special};
+use ringlog_wire::protocol::produce::ProduceResponse;
+use ringlog_wire::types::{AckLevel, Handle};
 
-fn serve(dir: &std::path::Path) -> Running {
+fn serve(dir: &std::path::Path) -> RunningServer {
     let flags = Flags {
         data_dir: Some(vec![dir.into()]),
         listen: Some("127.0.0.1:0".parse().unwrap()),
@@ -48,7 +48,7 @@ fn init(client: &mut Connection, id: i64, epoch: i16) -> Result<InitProducerResp
 
 #[test]
 fn the_server_remembers_as_many_batches_as_a_producer_may_have_unacked() {
-    assert_eq!(IDEMPOTENT_IN_FLIGHT_MAX, ringlog::log::PRODUCER_WINDOW_MAX);
+    assert_eq!(IDEMPOTENT_IN_FLIGHT_MAX, ringlog_engine::log::PRODUCER_WINDOW_MAX);
 }
 
 #[test]

@@ -4,10 +4,10 @@
 use std::io::{self, Read};
 use std::process::Stdio;
 
-use ringlog::format::batch::Codec;
-use ringlog::protocol::produce::ProduceRequest;
-use ringlog::types::AckLevel;
 use ringlog_client::blocking::Client;
+use ringlog_engine::format::batch::Codec;
+use ringlog_wire::protocol::produce::ProduceRequest;
+use ringlog_wire::types::AckLevel;
 
 use crate::support::fake::ends::batch_of;
 use crate::support::process::{Server, ringlog};

@@ -7,18 +7,18 @@ use std::time::Duration;
 
 use crate::support::fake::ends::{LONG, batch_of, client, log_server, transports};
 use crate::support::fake::{Log, Peer, produced, start};
-use ringlog::client::{
+use ringlog_client::raw::{
     Consumer, ConsumerOptions, Error, OutOfRange, Producer, ProducerOptions, Resume, Start,
     Transport, resume_point,
 };
-use ringlog::errors::ErrorCode;
-use ringlog::format::batch::{self, Codec};
-use ringlog::protocol::Message;
-use ringlog::protocol::api::Api;
-use ringlog::protocol::error::Detail;
-use ringlog::protocol::offsets::special;
-use ringlog::protocol::produce::ProduceRequest;
-use ringlog::types::{Offset, ShardId};
+use ringlog_engine::format::batch::{self, Codec};
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::Message;
+use ringlog_wire::protocol::api::Api;
+use ringlog_wire::protocol::error::Detail;
+use ringlog_wire::protocol::offsets::special;
+use ringlog_wire::protocol::produce::ProduceRequest;
+use ringlog_wire::types::{Offset, ShardId};
 
 fn producer_options(batch_bytes: usize) -> ProducerOptions {
     // A batch ends only when it is full, so tests know which record is in which batch.

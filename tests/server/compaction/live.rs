@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant, SystemTime};
 
 use ringlog::server::config::Flags;
-use ringlog::server::{Running, start};
+use ringlog::server::{RunningServer, start};
 use ringlog_client::{Isolation, Record, Start, blocking::Client};
 
 use crate::support::compacted::{TOPICS, batches, stored_files};
@@ -26,7 +26,7 @@ fn eager(dir: &Path, defaults: &[&str]) -> Flags {
     }
 }
 
-fn serve(dir: &Path, defaults: &[&str]) -> Running {
+fn serve(dir: &Path, defaults: &[&str]) -> RunningServer {
     start(eager(dir, defaults)).unwrap()
 }
 

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use ringlog::server::config::Flags;
-use ringlog::server::{Running, start};
+use ringlog::server::{RunningServer, start};
 use ringlog_client::blocking::Client;
 
 use crate::support::wait::wait_until;
@@ -18,7 +18,7 @@ const COMPACTED: [(&str, &str); 4] = [
 ];
 
 /// Starts a server whose cleaner takes two seconds to read a MiB twice.
-fn serve(dir: &Path) -> (Running, Client) {
+fn serve(dir: &Path) -> (RunningServer, Client) {
     let flags = Flags {
         data_dir: Some(vec![dir.into()]),
         listen: Some("127.0.0.1:0".parse().unwrap()),

@@ -1,6 +1,6 @@
 //! No frame makes the server panic, hang, or take memory by a number that it contains.
 
-use ringlog::io::sim::Prng;
+use ringlog_engine::io::sim::Prng;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{Code, ITEMS_MAX, ParsedRequest};
 

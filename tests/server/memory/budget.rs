@@ -2,10 +2,10 @@
 
 use std::io::Write;
 
-use ringlog::errors::ErrorCode;
-use ringlog::format::batch::Codec;
+use ringlog_engine::format::batch::Codec;
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
+use ringlog_wire::errors::ErrorCode;
 
 use super::{MIB, append, batch, peak_bytes, small_server, small_server_on};
 use crate::support::kafka::{fetch, fetched, frame, produce, produced};
@@ -71,13 +71,13 @@ fn a_segment_is_rolled_before_its_index_outgrows_the_memory() {
     let mut client = served.server.client();
     let handle = client.partition("t", 0).unwrap().handle;
     let batches = one.repeat(10_000);
-    let request = ringlog::protocol::produce::ProduceRequest {
+    let request = ringlog_wire::protocol::produce::ProduceRequest {
         handle,
-        ack: ringlog::types::AckLevel::Written,
+        ack: ringlog_wire::types::AckLevel::Written,
         batches: &batches,
     };
     for _ in 0..60 {
-        client.call(ringlog::types::ShardId(0), &request).unwrap();
+        client.call(ringlog_wire::types::ShardId(0), &request).unwrap();
     }
     let files = std::fs::read_dir(served.dir.path().join("data/t-0")).unwrap();
     let logs =

@@ -2,10 +2,10 @@
 
 use std::io::Write;
 
-use ringlog::errors::ErrorCode;
-use ringlog::format::batch::Codec;
+use ringlog_engine::format::batch::Codec;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{Code, RecordsRange};
+use ringlog_wire::errors::ErrorCode;
 
 use super::{MIB, append, batch, peak_bytes, small_server, small_server_on};
 use crate::kafka::{Served, TIMEOUT};

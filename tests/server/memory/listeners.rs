@@ -2,7 +2,7 @@
 
 use std::net::TcpStream;
 
-use ringlog::client::{Connection, Options};
+use ringlog_client::raw::{Connection, Options};
 use ringlog_kafka::messages::MetadataRequest;
 
 use crate::kafka::Served;

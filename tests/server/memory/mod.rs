@@ -9,8 +9,8 @@ mod listeners;
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use ringlog::format::batch::Codec;
-use ringlog::format::builder::BatchBuilder;
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::format::builder::BatchBuilder;
 use ringlog_kafka::messages::*;
 
 use crate::kafka::{Peer, Served};

@@ -1,10 +1,10 @@
 //! The cost of a request does not grow with what else the server has. Each test alternates between
 //! a small and a large case, and compares them over several rounds.
 
-use ringlog::client::Client;
-use ringlog::format::batch::{Codec, assign};
-use ringlog::protocol::produce::ProduceRequest;
-use ringlog::types::AckLevel;
+use ringlog_client::raw::Client;
+use ringlog_engine::format::batch::{Codec, assign};
+use ringlog_wire::protocol::produce::ProduceRequest;
+use ringlog_wire::types::AckLevel;
 
 use super::{counter, create, in_memory, threads};
 use crate::kafka::Served;

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::process::Command;
 
-use ringlog::io::process::affinity::allowed_cores;
-use ringlog::protocol::stats::flags::COUNTERS;
-use ringlog::types::ShardId;
+use ringlog_engine::io::process::affinity::allowed_cores;
 use ringlog_kafka::messages::*;
+use ringlog_wire::protocol::stats::flags::COUNTERS;
+use ringlog_wire::types::ShardId;
 
 use super::{create, in_memory, threads};
 use crate::support::needs;

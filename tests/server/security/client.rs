@@ -6,9 +6,9 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use rcgen::{CertificateParams, date_time_ymd};
-use ringlog::client::{self as raw, Backoff, Options};
 use ringlog::server::config::LoginFlag;
 use ringlog_client::blocking::Client;
+use ringlog_client::raw::{self as raw, Backoff, Options};
 use ringlog_client::{ClientBuilder, Error, ErrorKind, Fate, Security, Tls};
 
 use super::Secured;

@@ -7,13 +7,13 @@ use std::time::{Duration, Instant};
 use aws_lc_rs::{digest, hmac, pbkdf2};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use ringlog::errors::ErrorCode;
-use ringlog::protocol::api::{BODY_AT, encode_request};
-use ringlog::protocol::hello::HelloRequest;
-use ringlog::protocol::metadata::MetadataRequest as NativeMetadata;
 use ringlog::server::config::{Flags, LoginFlag};
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{Code, SecretBytes};
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::api::{BODY_AT, encode_request};
+use ringlog_wire::protocol::hello::HelloRequest;
+use ringlog_wire::protocol::metadata::MetadataRequest as NativeMetadata;
 
 use super::Secured;
 use super::access::ringlog;
@@ -319,7 +319,7 @@ fn a_remembered_password_ends_with_its_change_and_a_connection_with_its_user() {
 
 #[test]
 fn a_thousand_peers_without_a_login_lock_nobody_out() {
-    ringlog::io::process::signal::raise_nofile().unwrap();
+    ringlog_engine::io::process::signal::raise_nofile().unwrap();
     let server = server(LoginFlag::Required);
     let good = format!("alice:{PASSWORD}");
     let (mut earlier, _) = hello(&server, &good);

@@ -6,9 +6,9 @@ use std::path::Path;
 use std::sync::Arc;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use ringlog::format::batch::Codec;
 use ringlog::server::config::{FetchPathFlag, Flags, LoginFlag, TopicDefault};
 use ringlog::server::start;
+use ringlog_engine::format::batch::Codec;
 use ringlog_kafka::messages::*;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};

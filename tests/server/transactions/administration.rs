@@ -1,9 +1,9 @@
 //! The requests of `kafka-transactions.sh`.
 
-use ringlog::errors::ErrorCode;
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::stored::TRANSACTIONS_TOPIC;
+use ringlog_wire::errors::ErrorCode;
 
 use super::Protocol::New;
 use super::stored::restarted_with;

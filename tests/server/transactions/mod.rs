@@ -9,10 +9,10 @@ mod storage;
 mod stored;
 mod streamed;
 
-use ringlog::format::batch::{Attributes, Codec};
-use ringlog::format::builder::BatchBuilder;
-use ringlog::format::stored::scan;
-use ringlog::format::unpack::Unpacker;
+use ringlog_engine::format::batch::{Attributes, Codec};
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::format::stored::scan;
+use ringlog_engine::format::unpack::Unpacker;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{Code, RecordsRange};
 

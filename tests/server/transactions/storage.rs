@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::Path;
 
-use ringlog::format::batch::TimestampType::{CreateTime, LogAppendTime};
-use ringlog::format::batch::scan;
+use ringlog_engine::format::batch::TimestampType::{CreateTime, LogAppendTime};
+use ringlog_engine::format::batch::scan;
 use ringlog_kafka::Code;
 use ringlog_kafka::stored::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 

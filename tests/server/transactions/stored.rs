@@ -1,7 +1,7 @@
 //! Starts on a `__transaction_state` that a broker, a crash or a bad disk has left.
 
-use ringlog::format::batch::{Codec, assign, scan};
-use ringlog::format::builder::BatchBuilder;
+use ringlog_engine::format::batch::{Codec, assign, scan};
+use ringlog_engine::format::builder::BatchBuilder;
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::stored::TransactionStatus::{self, *};

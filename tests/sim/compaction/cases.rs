@@ -1,8 +1,8 @@
 //! Compaction bugs known from other logs, and the limits of a pass.
 
-use ringlog::format::batch::Codec;
-use ringlog::format::stored;
-use ringlog::io::sim::World;
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::format::stored;
+use ringlog_engine::io::sim::World;
 
 use super::offline::{Pass, compact, files};
 use super::written::{Log, Pair, T, pair, records};

@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::Pool;
-use ringlog::io::sim::World;
-use ringlog::log::{LogConfig, OpenParams, open};
-use ringlog::types::Offset;
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::Pool;
+use ringlog_engine::io::sim::World;
+use ringlog_engine::log::{LogConfig, OpenParams, open};
+use ringlog_wire::types::Offset;
 
 use super::offline::{DIR, Pass, compact, files};
 use super::written::{Log, T, records};

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::fs;
 
-use ringlog::format::checkpoint::parse_offsets;
-use ringlog::format::stored;
-use ringlog::io::sim::World;
+use ringlog_engine::format::checkpoint::parse_offsets;
+use ringlog_engine::format::stored;
+use ringlog_engine::io::sim::World;
 
 use super::offline::{Pass, compact, files, load};
 use crate::support::compacted::{TOPICS, batches, stored_files};

@@ -3,13 +3,17 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use ringlog::compaction::filter::FilterRules;
-use ringlog::compaction::{CompactionJob, Error, OfflineHost, OldSegment, PassResult, run, survey};
-use ringlog::format::index::IndexLimits;
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::Pool;
-use ringlog::io::sim::World;
-use ringlog::policy::compaction::{CleanerOffsets, CleanerSegment, CompactionConfig, cleanable};
+use ringlog_engine::compaction::filter::FilterRules;
+use ringlog_engine::compaction::{
+    CompactionJob, Error, OfflineHost, OldSegment, PassResult, run, survey,
+};
+use ringlog_engine::format::index::IndexLimits;
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::Pool;
+use ringlog_engine::io::sim::World;
+use ringlog_engine::policy::compaction::{
+    CleanerOffsets, CleanerSegment, CompactionConfig, cleanable,
+};
 
 pub const DIR: &str = "/log";
 /// A broker forgets producers after this time.

@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
-use ringlog::format::batch::{self, Attributes, Codec};
-use ringlog::format::builder::BatchBuilder;
-use ringlog::format::name::{FileKind, file_name};
-use ringlog::format::stored;
-use ringlog::format::unpack::Unpacker;
-use ringlog::io::sim::{Prng, World};
+use ringlog_engine::format::batch::{self, Attributes, Codec};
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::format::name::{FileKind, file_name};
+use ringlog_engine::format::stored;
+use ringlog_engine::format::unpack::Unpacker;
+use ringlog_engine::io::sim::{Prng, World};
 
 use super::offline::{DIR, files};
 

@@ -3,9 +3,9 @@
 use std::path::Path;
 use std::sync::mpsc::sync_channel;
 
-use ringlog::io::sim::World;
-use ringlog::log::create;
-use ringlog::shard::mailbox::FromShard;
+use ringlog_engine::io::sim::World;
+use ringlog_engine::log::create;
+use ringlog_engine::shard::mailbox::FromShard;
 use uuid::Uuid;
 
 use super::harness::{Server, with};

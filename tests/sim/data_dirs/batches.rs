@@ -1,6 +1,6 @@
 //! The topics of one request share their syncs.
 
-use ringlog::io::sim::World;
+use ringlog_engine::io::sim::World;
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 

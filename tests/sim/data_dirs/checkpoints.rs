@@ -3,16 +3,16 @@
 
 use std::path::Path;
 
-use ringlog::io::Io;
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::Pool;
-use ringlog::io::sim::World;
-use ringlog::log::datadir::Checkpoint;
 use ringlog::server::config::{Flags, ServerConfig};
 use ringlog::server::control::Control;
 use ringlog::server::dirs::DataDirs;
-use ringlog::shard::mailbox::{FromShard, PartitionSpec, ShardBox, ToShard};
-use ringlog::types::ShardId;
+use ringlog_engine::io::Io;
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::Pool;
+use ringlog_engine::io::sim::World;
+use ringlog_engine::log::datadir::Checkpoint;
+use ringlog_engine::shard::mailbox::{FromShard, PartitionSpec, ShardBox, ToShard};
+use ringlog_wire::types::ShardId;
 
 use super::harness::{Server, paths, with};
 use super::returning::{AB, mv, run_and_stop};

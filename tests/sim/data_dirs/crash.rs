@@ -8,14 +8,14 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use ringlog::format::checkpoint::parse_offsets;
-use ringlog::format::identity::parse_partition_metadata;
-use ringlog::format::name::PartitionDir;
-use ringlog::io::Errno;
-use ringlog::io::sim::{FaultEffect, On, Prng, World};
-use ringlog::log::datadir::Checkpoint;
-use ringlog::log::{METADATA_NAME, create_many};
 use ringlog::server::control::Phase;
+use ringlog_engine::format::checkpoint::parse_offsets;
+use ringlog_engine::format::identity::parse_partition_metadata;
+use ringlog_engine::format::name::PartitionDir;
+use ringlog_engine::io::Errno;
+use ringlog_engine::io::sim::{FaultEffect, On, Prng, World};
+use ringlog_engine::log::datadir::Checkpoint;
+use ringlog_engine::log::{METADATA_NAME, create_many};
 use uuid::Uuid;
 
 use super::harness::{Server, with};

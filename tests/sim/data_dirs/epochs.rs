@@ -1,7 +1,7 @@
 //! The leader epoch rises at a start only if readers may know records that are gone. A broker that
 //! gets the directory back counts epochs of its own, and must not find the log ahead of them.
 
-use ringlog::io::sim::World;
+use ringlog_engine::io::sim::World;
 
 use super::harness::Server;
 

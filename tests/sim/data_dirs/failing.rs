@@ -4,16 +4,16 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use ringlog::errors::ErrorCode;
-use ringlog::format::checkpoint::parse_offsets;
-use ringlog::io::Errno;
-use ringlog::io::sim::{FaultEffect, On, World};
-use ringlog::log::datadir::Checkpoint;
-use ringlog::protocol::api::Message;
-use ringlog::protocol::log_dirs::{LogDirsRequest, LogDirsResponse};
 use ringlog::server::control::Phase;
-use ringlog::shard::mailbox::FromShard;
-use ringlog::types::Micros;
+use ringlog_engine::format::checkpoint::parse_offsets;
+use ringlog_engine::io::Errno;
+use ringlog_engine::io::sim::{FaultEffect, On, World};
+use ringlog_engine::log::datadir::Checkpoint;
+use ringlog_engine::shard::mailbox::FromShard;
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::api::Message;
+use ringlog_wire::protocol::log_dirs::{LogDirsRequest, LogDirsResponse};
+use ringlog_wire::types::Micros;
 
 use super::harness::{Server, with};
 use crate::support::log_capture::warnings;
@@ -148,7 +148,7 @@ fn errors_of_the_disk_at_the_start_take_one_directory() {
     only_b_is_offline(&mut server, "");
 }
 
-/// The number of EROFS, which `ringlog::io` has no name for.
+/// The number of EROFS, which `ringlog_engine::io` has no name for.
 fn libc_erofs() -> i32 {
     30
 }

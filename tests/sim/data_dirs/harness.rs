@@ -4,20 +4,20 @@ use std::ops::{Deref, DerefMut};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use ringlog::errors::ErrorCode;
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::Pool;
-use ringlog::io::sim::{SimIo, World};
-use ringlog::protocol::Request;
-use ringlog::protocol::topics::{AlterRequest, CreateRequest, DeleteRequest};
 use ringlog::server::config::Flags;
-use ringlog::shard::catalogue::{STATE_NOT_OPEN, TopicEntry};
-use ringlog::shard::kafka::cluster::Cluster;
-use ringlog::shard::kafka::{Call, Caller};
-use ringlog::shard::mailbox::{FromShard, ToShard};
-use ringlog::types::{Handle, Micros, ShardId};
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::Pool;
+use ringlog_engine::io::sim::{SimIo, World};
+use ringlog_engine::shard::catalogue::{STATE_NOT_OPEN, TopicEntry};
+use ringlog_engine::shard::kafka::cluster::Cluster;
+use ringlog_engine::shard::kafka::{Call, Caller};
+use ringlog_engine::shard::mailbox::{FromShard, ToShard};
 use ringlog_kafka::messages::{CreatePartitionsRequest, CreatePartitionsTopic};
 use ringlog_kafka::{ApiRequest, Code, RequestHead};
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::Request;
+use ringlog_wire::protocol::topics::{AlterRequest, CreateRequest, DeleteRequest};
+use ringlog_wire::types::{Handle, Micros, ShardId};
 
 use crate::support::simulated::{self, Crashed, Options, Threads, on_ext4};
 
@@ -162,7 +162,10 @@ impl Server {
                 let marks = &partition.marks;
                 if marks.now().state != STATE_NOT_OPEN {
                     let now = marks.now();
-                    marks.publish(ringlog::shard::catalogue::MarksNow { high_watermark, ..now });
+                    marks.publish(ringlog_engine::shard::catalogue::MarksNow {
+                        high_watermark,
+                        ..now
+                    });
                 }
             }
         }

@@ -1,10 +1,10 @@
 //! A start replays whatever is valid in a journal, and never writes over other records.
 
-use ringlog::format::batch::{Codec, assign, scan};
-use ringlog::format::checkpoint::EpochCache;
-use ringlog::format::checksum::crc32c;
-use ringlog::format::cut_name::CutFile;
-use ringlog::io::sim::World;
+use ringlog_engine::format::batch::{Codec, assign, scan};
+use ringlog_engine::format::checkpoint::EpochCache;
+use ringlog_engine::format::checksum::crc32c;
+use ringlog_engine::format::cut_name::CutFile;
+use ringlog_engine::io::sim::World;
 
 use super::harness::Server;
 use super::returning::{AB, mv, run_and_stop};

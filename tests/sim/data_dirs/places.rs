@@ -3,14 +3,14 @@
 
 use std::path::Path;
 
-use ringlog::errors::ErrorCode;
-use ringlog::format::checkpoint::parse_offsets;
-use ringlog::format::identity::MetaProperties;
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::sim::{SimIo, World};
-use ringlog::log::create;
-use ringlog::log::datadir::Checkpoint;
-use ringlog::shard::mailbox::FromShard;
+use ringlog_engine::format::checkpoint::parse_offsets;
+use ringlog_engine::format::identity::MetaProperties;
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::sim::{SimIo, World};
+use ringlog_engine::log::create;
+use ringlog_engine::log::datadir::Checkpoint;
+use ringlog_engine::shard::mailbox::FromShard;
+use ringlog_wire::errors::ErrorCode;
 use uuid::Uuid;
 
 use super::harness::{Server, with};

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use ringlog::io::sim::World;
+use ringlog_engine::io::sim::World;
 
 use super::harness::{Server, with};
 

@@ -1,7 +1,7 @@
 //! The topic file and its change log: what a change costs, and what a start makes of them.
 
-use ringlog::io::Errno;
-use ringlog::io::sim::{FaultEffect, On, World};
+use ringlog_engine::io::Errno;
+use ringlog_engine::io::sim::{FaultEffect, On, World};
 use tracing::Level;
 
 use super::harness::{self, Server};

@@ -4,15 +4,15 @@ use std::path::PathBuf;
 
 use crate::support::written::Written;
 use crate::support::{Driver, log_dir, offset, params, world};
-use ringlog::format::batch::scan;
-use ringlog::format::name::{FileKind, file_name};
-use ringlog::format::txn_index::{self, AbortedTxn};
-use ringlog::io::Io;
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::Pool;
-use ringlog::io::sim::{Prng, World};
-use ringlog::log::{AbortedLookup, LogConfig, LookupStep, LostIndex, OpenParams};
-use ringlog::types::{Micros, Offset};
+use ringlog_engine::format::batch::scan;
+use ringlog_engine::format::name::{FileKind, file_name};
+use ringlog_engine::format::txn_index::{self, AbortedTxn};
+use ringlog_engine::io::Io;
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::Pool;
+use ringlog_engine::io::sim::{Prng, World};
+use ringlog_engine::log::{AbortedLookup, LogConfig, LookupStep, LostIndex, OpenParams};
+use ringlog_wire::types::{Micros, Offset};
 
 /// The most transactions in one answer.
 const LISTED_MAX: usize = 1024;

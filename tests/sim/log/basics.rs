@@ -5,14 +5,14 @@ use std::path::PathBuf;
 use crate::support;
 use crate::support::seeds::seeds;
 use crate::support::{Driver, batch, log_dir, offset, world};
-use ringlog::format::batch::{Codec, parse_header, reseal, write_header};
-use ringlog::format::builder::BatchBuilder;
-use ringlog::format::index::time_entries;
-use ringlog::io::sim::{FaultEffect, On, Prng, World};
-use ringlog::io::{Errno, Io};
-use ringlog::log::{AppendError, Located, LogConfig, LookupStep, OffsetLookup, TimeQuery};
-use ringlog::policy::prealloc::Prealloc;
-use ringlog::types::AckLevel;
+use ringlog_engine::format::batch::{Codec, parse_header, reseal, write_header};
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::format::index::time_entries;
+use ringlog_engine::io::sim::{FaultEffect, On, Prng, World};
+use ringlog_engine::io::{Errno, Io};
+use ringlog_engine::log::{AppendError, Located, LogConfig, LookupStep, OffsetLookup, TimeQuery};
+use ringlog_engine::policy::prealloc::Prealloc;
+use ringlog_wire::types::AckLevel;
 
 fn small() -> LogConfig {
     LogConfig {

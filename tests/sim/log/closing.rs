@@ -2,12 +2,12 @@
 //! flush on it could still report lost bytes.
 
 use crate::support::{Driver, batch, log_dir, world};
-use ringlog::format::batch::Codec;
-use ringlog::io::Errno;
-use ringlog::io::Io as _;
-use ringlog::io::sim::{FaultEffect, On, World};
-use ringlog::log::{AckError, LogConfig, PartitionState};
-use ringlog::types::{AckLevel, Micros};
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::io::Errno;
+use ringlog_engine::io::Io as _;
+use ringlog_engine::io::sim::{FaultEffect, On, World};
+use ringlog_engine::log::{AckError, LogConfig, PartitionState};
+use ringlog_wire::types::{AckLevel, Micros};
 
 fn with(flush: &str) -> LogConfig {
     LogConfig { flush: flush.parse().unwrap(), ..LogConfig::default() }

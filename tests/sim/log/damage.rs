@@ -4,16 +4,16 @@
 use std::path::PathBuf;
 
 use crate::support::{Driver, batch, log_dir, offset, world};
-use ringlog::format::batch::{Codec, HEADER_LEN, MAGIC, scan};
-use ringlog::format::cut_name::CutReason;
-use ringlog::format::damage::{self, DamageRow};
-use ringlog::io::Io;
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::Pool;
-use ringlog::io::op::OpenHow;
-use ringlog::io::sim::World;
-use ringlog::log::{Located, LogConfig, TimeQuery};
-use ringlog::types::AckLevel;
+use ringlog_engine::format::batch::{Codec, HEADER_LEN, MAGIC, scan};
+use ringlog_engine::format::cut_name::CutReason;
+use ringlog_engine::format::damage::{self, DamageRow};
+use ringlog_engine::io::Io;
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::Pool;
+use ringlog_engine::io::op::OpenHow;
+use ringlog_engine::io::sim::World;
+use ringlog_engine::log::{Located, LogConfig, TimeQuery};
+use ringlog_wire::types::AckLevel;
 
 /// The time of the record at offset 0, in milliseconds. The time of record n is n more.
 const TIME: i64 = 1_000;
@@ -280,7 +280,7 @@ fn the_maximum_timestamp_is_that_of_a_record_that_still_exists() {
             let world = world(6);
             let mut driver = Driver::fresh(&world, LogConfig::default());
             for times in batches {
-                let mut builder = ringlog::format::builder::BatchBuilder::new();
+                let mut builder = ringlog_engine::format::builder::BatchBuilder::new();
                 for time in *times {
                     builder.append(None, Some(b"v"), &[], *time);
                 }

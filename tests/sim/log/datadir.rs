@@ -2,12 +2,12 @@
 
 use crate::support;
 use crate::support::{DATA, offset, world};
-use ringlog::format::identity::MetaProperties;
-use ringlog::format::name::DirState;
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::Pool;
-use ringlog::io::sim::{SimIo, World};
-use ringlog::log::datadir::{Checkpoint, CheckpointOffsets, DataDir, DataDirError};
+use ringlog_engine::format::identity::MetaProperties;
+use ringlog_engine::format::name::DirState;
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::Pool;
+use ringlog_engine::io::sim::{SimIo, World};
+use ringlog_engine::log::datadir::{Checkpoint, CheckpointOffsets, DataDir, DataDirError};
 use uuid::Uuid;
 
 fn with<T>(world: &World, work: impl FnOnce(&DataDir, &mut BlockingFs<'_, SimIo>) -> T) -> T {

@@ -6,13 +6,13 @@ use std::path::{Path, PathBuf};
 
 use crate::support;
 use crate::support::{Driver, batch, log_dir, offset, sequenced, world};
-use ringlog::format::batch::Codec;
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::Pool;
-use ringlog::io::sim::{Prng, World};
-use ringlog::io::{Errno, Io};
-use ringlog::log::{Located, LogConfig, TimeQuery};
-use ringlog::types::{AckLevel, Micros};
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::Pool;
+use ringlog_engine::io::sim::{Prng, World};
+use ringlog_engine::io::{Errno, Io};
+use ringlog_engine::log::{Located, LogConfig, TimeQuery};
+use ringlog_wire::types::{AckLevel, Micros};
 
 const HOUR: i64 = 3_600_000;
 const PRODUCER: i64 = 7;
@@ -145,7 +145,7 @@ fn all_is_there(driver: &mut Driver, written: &Written, what: &str) {
         let located = driver.locate(offset(at), 1).unwrap();
         let Located::Range(range) = located else { panic!("{what}: offset {at}: {located:?}") };
         let bytes = driver.read(range.file.id(), range.pos, range.len as u32).unwrap();
-        let header = ringlog::format::batch::parse_header(&bytes).unwrap();
+        let header = ringlog_engine::format::batch::parse_header(&bytes).unwrap();
         let held = header.base_offset..header.next_offset();
         assert!(held.contains(&at), "{what}: offset {at} in {held:?}");
     }

@@ -2,13 +2,13 @@
 
 use crate::support::seeds::seeds;
 use crate::support::{Driver, batch, log_dir, offset, world};
-use ringlog::format::batch::Codec;
-use ringlog::io::Errno;
-use ringlog::io::Io;
-use ringlog::io::sim::{FaultEffect, On, Prng};
-use ringlog::log::{AckError, AppendError, Located, LogConfig, PartitionState};
-use ringlog::policy::FlushPolicy;
-use ringlog::types::{AckLevel, Micros};
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::io::Errno;
+use ringlog_engine::io::Io;
+use ringlog_engine::io::sim::{FaultEffect, On, Prng};
+use ringlog_engine::log::{AckError, AppendError, Located, LogConfig, PartitionState};
+use ringlog_engine::policy::FlushPolicy;
+use ringlog_wire::types::{AckLevel, Micros};
 
 fn with(flush: &str) -> LogConfig {
     LogConfig { flush: flush.parse().unwrap(), ..LogConfig::default() }

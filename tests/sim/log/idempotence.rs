@@ -9,14 +9,16 @@ use std::collections::BTreeMap;
 use crate::support;
 use crate::support::seeds::seeds;
 use crate::support::{Driver, log_dir, offset, params, sequenced, world};
-use ringlog::format::batch::{Attributes, Codec, assign};
-use ringlog::format::builder::BatchBuilder;
-use ringlog::format::snapshot;
-use ringlog::io::Io;
-use ringlog::io::sim::{Prng, World};
-use ringlog::log::{AckError, AppendError, LogConfig, OpenParams, PRODUCER_WINDOW_MAX, Staged};
-use ringlog::policy::FlushPolicy;
-use ringlog::types::{AckLevel, Micros};
+use ringlog_engine::format::batch::{Attributes, Codec, assign};
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::format::snapshot;
+use ringlog_engine::io::Io;
+use ringlog_engine::io::sim::{Prng, World};
+use ringlog_engine::log::{
+    AckError, AppendError, LogConfig, OpenParams, PRODUCER_WINDOW_MAX, Staged,
+};
+use ringlog_engine::policy::FlushPolicy;
+use ringlog_wire::types::{AckLevel, Micros};
 
 const TIME: i64 = 1_700_000_000_000;
 
@@ -227,7 +229,7 @@ fn fresh(config: &LogConfig) -> (World, Driver) {
     (world, driver)
 }
 
-fn is_gap(got: &Result<(ringlog::log::Waiter, Staged), AppendError>) -> bool {
+fn is_gap(got: &Result<(ringlog_engine::log::Waiter, Staged), AppendError>) -> bool {
     matches!(got, Err(AppendError::OutOfOrder { .. }))
 }
 
@@ -574,8 +576,10 @@ fn small() -> LogConfig {
 
 fn remove_snapshots(world: &World) {
     let mut io = world.engine();
-    let mut b =
-        ringlog::io::blocking::BlockingFs::new(&mut io, ringlog::io::buffers::Pool::new(1 << 20));
+    let mut b = ringlog_engine::io::blocking::BlockingFs::new(
+        &mut io,
+        ringlog_engine::io::buffers::Pool::new(1 << 20),
+    );
     for at in snapshots(world) {
         b.unlink(&log_dir().join(format!("{at:020}.snapshot"))).unwrap();
     }

@@ -6,13 +6,13 @@ use std::path::PathBuf;
 
 use crate::support::golden::{LEGACY_SETS, legacy};
 use crate::support::{Driver, batch, log_dir, offset, params, world};
-use ringlog::format::batch::Codec;
-use ringlog::format::name::{FileKind, file_name};
-use ringlog::format::stored;
-use ringlog::format::unpack::Unpacker;
-use ringlog::io::sim::World;
-use ringlog::log::{Damage, Fault, Located, LogConfig, OpenParams, TimeQuery};
-use ringlog::types::AckLevel;
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::format::name::{FileKind, file_name};
+use ringlog_engine::format::stored;
+use ringlog_engine::format::unpack::Unpacker;
+use ringlog_engine::io::sim::World;
+use ringlog_engine::log::{Damage, Fault, Located, LogConfig, OpenParams, TimeQuery};
+use ringlog_wire::types::AckLevel;
 
 /// The offset after the last record of each log.
 const END: i64 = 56;

@@ -8,16 +8,16 @@ use crate::support;
 use crate::support::golden::golden;
 use crate::support::written::{T, log_with_transactions};
 use crate::support::{Driver, log_dir, offset, params, world};
-use ringlog::format::batch::{self, Codec};
-use ringlog::format::builder::BatchBuilder;
-use ringlog::format::checkpoint::parse_offsets;
-use ringlog::format::name::{FileKind, file_name};
-use ringlog::format::txn_index::{self, AbortedTxn};
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::Pool;
-use ringlog::io::sim::World;
-use ringlog::log::{Located, LogConfig, OpenParams, TimeQuery, View};
-use ringlog::types::{AckLevel, Offset};
+use ringlog_engine::format::batch::{self, Codec};
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::format::checkpoint::parse_offsets;
+use ringlog_engine::format::name::{FileKind, file_name};
+use ringlog_engine::format::txn_index::{self, AbortedTxn};
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::Pool;
+use ringlog_engine::io::sim::World;
+use ringlog_engine::log::{Located, LogConfig, OpenParams, TimeQuery, View};
+use ringlog_wire::types::{AckLevel, Offset};
 
 fn row(part: &str, checkpoint: &str, topic: &str) -> Option<Offset> {
     let rows = parse_offsets(&fs::read(golden(part).join(checkpoint)).unwrap()).unwrap();

@@ -8,13 +8,13 @@ use std::collections::{BTreeSet, HashSet};
 use std::fmt::Debug;
 
 use crate::support::{Driver, batch, offset, sequenced, world};
-use ringlog::format::batch::Codec;
-use ringlog::io::sim::{FaultEffect, On, Prng, World};
-use ringlog::io::{Errno, Io, Op, Tag};
-use ringlog::log::{LogConfig, LogCounters, OpSink, PartitionState, TimeQuery, Waiter};
-use ringlog::policy::flush::FlushMethod;
-use ringlog::policy::prealloc::Prealloc;
-use ringlog::types::{AckLevel, Micros, Offset};
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::io::sim::{FaultEffect, On, Prng, World};
+use ringlog_engine::io::{Errno, Io, Op, Tag};
+use ringlog_engine::log::{LogConfig, LogCounters, OpSink, PartitionState, TimeQuery, Waiter};
+use ringlog_engine::policy::flush::FlushMethod;
+use ringlog_engine::policy::prealloc::Prealloc;
+use ringlog_wire::types::{AckLevel, Micros, Offset};
 
 const SEEDS: u64 = 240;
 const STEPS: u32 = 160;
@@ -196,7 +196,7 @@ impl Run {
     }
 }
 
-fn some_policy(prng: &mut Prng) -> ringlog::policy::FlushPolicy {
+fn some_policy(prng: &mut Prng) -> ringlog_engine::policy::FlushPolicy {
     let policies =
         ["os", "each", "group", "group:300us", "dsync", "bytes:2000", "records:5", "interval:2ms"];
     policies[prng.below(policies.len() as u64) as usize].parse().expect("a policy")

@@ -2,12 +2,12 @@
 //! directory or record is lost. Here this happens to one log on a simulated machine.
 
 use crate::support::{Driver, batch, log_dir, offset, world};
-use ringlog::format::batch::Codec;
-use ringlog::io::sim::{FaultEffect, On, World};
-use ringlog::io::{Errno, Io};
-use ringlog::log::{AckError, LogConfig, PartitionState};
-use ringlog::policy::prealloc::Prealloc;
-use ringlog::types::{AckLevel, Micros};
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::io::sim::{FaultEffect, On, World};
+use ringlog_engine::io::{Errno, Io};
+use ringlog_engine::log::{AckError, LogConfig, PartitionState};
+use ringlog_engine::policy::prealloc::Prealloc;
+use ringlog_wire::types::{AckLevel, Micros};
 
 const EMFILE: Errno = Errno(24);
 const ENFILE: Errno = Errno(23);

@@ -2,16 +2,16 @@
 
 use crate::support::log_capture::warnings;
 use crate::support::{Driver, batch, log_dir, offset, world};
-use ringlog::format::batch::Codec;
-use ringlog::io::Errno;
-use ringlog::io::Io;
-use ringlog::io::op::{Op, OpenHow};
-use ringlog::io::sim::{FaultEffect, On, World};
-use ringlog::log::{
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::io::Errno;
+use ringlog_engine::io::Io;
+use ringlog_engine::io::op::{Op, OpenHow};
+use ringlog_engine::io::sim::{FaultEffect, On, World};
+use ringlog_engine::log::{
     AckError, AppendError, DeleteRecordsError, Located, LogConfig, PartitionState, TimeQuery,
 };
-use ringlog::policy::prealloc::Prealloc;
-use ringlog::types::{AckLevel, Micros};
+use ringlog_engine::policy::prealloc::Prealloc;
+use ringlog_wire::types::{AckLevel, Micros};
 
 const HOUR: i64 = 3_600_000;
 
@@ -301,20 +301,22 @@ fn a_reader_keeps_the_file_it_found_and_a_lookup_under_way_starts_over() {
     fill(&mut driver, 10, 1);
     driver.log.close_idle();
     driver.settle().unwrap();
-    let mut lookup = ringlog::log::OffsetLookup::new(offset(10), 100, true);
+    let mut lookup = ringlog_engine::log::OffsetLookup::new(offset(10), 100, true);
     let step = lookup.step(&mut driver.log, None);
-    let ringlog::log::LookupStep::Open { path, .. } = step else { panic!("{step:?}") };
+    let ringlog_engine::log::LookupStep::Open { path, .. } = step else { panic!("{step:?}") };
     driver
         .io
-        .submit(Op::Open { path, how: OpenHow::default() }, ringlog::io::Tag(1 << 50))
+        .submit(Op::Open { path, how: OpenHow::default() }, ringlog_engine::io::Tag(1 << 50))
         .unwrap();
     let mut done = Vec::new();
-    driver.io.reap(ringlog::io::Wait::Forever, &mut done).unwrap();
+    driver.io.reap(ringlog_engine::io::Wait::Forever, &mut done).unwrap();
     pass(&mut driver);
-    let Ok(ringlog::io::Outcome::File(file)) = done.remove(0).result else { panic!("opened") };
+    let Ok(ringlog_engine::io::Outcome::File(file)) = done.remove(0).result else {
+        panic!("opened")
+    };
     lookup.opened(&mut driver.log, Ok(file));
     let step = lookup.step(&mut driver.log, None);
-    let gone = matches!(step, ringlog::log::LookupStep::Ready(Located::OutOfRange { .. }));
+    let gone = matches!(step, ringlog_engine::log::LookupStep::Ready(Located::OutOfRange { .. }));
     assert!(gone, "{step:?}");
 }
 

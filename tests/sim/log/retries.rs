@@ -4,12 +4,12 @@
 use std::ops::Range;
 
 use crate::support::{Driver, log_dir, offset, params, sequenced, world};
-use ringlog::format::name::{FileKind, file_name};
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::Pool;
-use ringlog::io::sim::World;
-use ringlog::log::{AckError, AppendError, LogConfig, OpenParams, Staged, Waiter};
-use ringlog::types::{AckLevel, Micros};
+use ringlog_engine::format::name::{FileKind, file_name};
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::Pool;
+use ringlog_engine::io::sim::World;
+use ringlog_engine::log::{AckError, AppendError, LogConfig, OpenParams, Staged, Waiter};
+use ringlog_wire::types::{AckLevel, Micros};
 
 /// More producers than a log keeps large windows for.
 const OTHERS: Range<i64> = 100..170;

@@ -3,16 +3,16 @@
 use crate::support::model_store::ModelStore;
 use crate::support::written::log_with_transactions;
 use crate::support::{Driver, Stopped, batch, log_dir, offset, sequenced, world};
-use ringlog::format::batch::{Codec, scan};
-use ringlog::format::name::{FileKind, file_name};
-use ringlog::format::remote::SAVED_MANIFEST_FILE;
-use ringlog::io::Io;
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::sim::World;
-use ringlog::log::{AppendError, AppendRefusal, Located, LogConfig, OpenError};
-use ringlog::policy::FlushPolicy;
-use ringlog::policy::tiering::{TieringConfig, TieringMode};
-use ringlog::types::{AckLevel, Micros};
+use ringlog_engine::format::batch::{Codec, scan};
+use ringlog_engine::format::name::{FileKind, file_name};
+use ringlog_engine::format::remote::SAVED_MANIFEST_FILE;
+use ringlog_engine::io::Io;
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::sim::World;
+use ringlog_engine::log::{AppendError, AppendRefusal, Located, LogConfig, OpenError};
+use ringlog_engine::policy::FlushPolicy;
+use ringlog_engine::policy::tiering::{TieringConfig, TieringMode};
+use ringlog_wire::types::{AckLevel, Micros};
 
 /// Copies, and evicts all that it may. [`fill`] puts two records into a segment.
 fn config() -> LogConfig {

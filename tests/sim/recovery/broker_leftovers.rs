@@ -6,11 +6,11 @@ use std::path::PathBuf;
 
 use crate::support;
 use crate::support::{Driver, log_dir, offset, params, world};
-use ringlog::format::batch::{self, Codec};
-use ringlog::format::index;
-use ringlog::format::name::{FileKind, FileState, SegmentFile};
-use ringlog::io::sim::World;
-use ringlog::log::{Fault, Located, LogConfig, OpenError, OpenParams, TimeQuery};
+use ringlog_engine::format::batch::{self, Codec};
+use ringlog_engine::format::index;
+use ringlog_engine::format::name::{FileKind, FileState, SegmentFile};
+use ringlog_engine::io::sim::World;
+use ringlog_engine::log::{Fault, Located, LogConfig, OpenError, OpenParams, TimeQuery};
 
 /// Contents of files, by path.
 type Files = BTreeMap<PathBuf, Vec<u8>>;

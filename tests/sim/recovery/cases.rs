@@ -6,14 +6,14 @@ use std::path::PathBuf;
 use crate::support;
 use crate::support::log_capture::warnings;
 use crate::support::{Driver, batch, log_dir, offset, params, world};
-use ringlog::format::batch::{
+use ringlog_engine::format::batch::{
     Codec, LAST_OFFSET_DELTA, RECORDS_COUNT, assign, parse_header, reseal,
 };
-use ringlog::format::checkpoint::EpochCache;
-use ringlog::io::Errno;
-use ringlog::io::sim::{FaultEffect, On, World};
-use ringlog::log::{DivergingEpoch, Fault, Located, LogConfig, OpenParams, TimeQuery};
-use ringlog::types::{AckLevel, Offset};
+use ringlog_engine::format::checkpoint::EpochCache;
+use ringlog_engine::io::Errno;
+use ringlog_engine::io::sim::{FaultEffect, On, World};
+use ringlog_engine::log::{DivergingEpoch, Fault, Located, LogConfig, OpenParams, TimeQuery};
+use ringlog_wire::types::{AckLevel, Offset};
 
 fn config() -> LogConfig {
     LogConfig { index_interval_bytes: 100, ..LogConfig::default() }
@@ -508,13 +508,13 @@ fn unsound_indexes_and_epochs_are_rebuilt() {
 
 #[test]
 fn ten_thousand_new_partitions_survive_a_power_cut() {
-    use ringlog::io::blocking::BlockingFs;
-    use ringlog::io::buffers::Pool;
-    use ringlog::log::create;
+    use ringlog_engine::io::blocking::BlockingFs;
+    use ringlog_engine::io::buffers::Pool;
+    use ringlog_engine::log::create;
     let world = world(1);
     let mut io = world.engine();
     let mut b = BlockingFs::new(&mut io, Pool::new(8 << 20));
-    let data = ringlog::log::datadir::DataDir::new(support::DATA);
+    let data = ringlog_engine::log::datadir::DataDir::new(support::DATA);
     for partition in 0..10_000 {
         let dir = data.log_dir("many", partition);
         create(&mut b, &dir, uuid::Uuid::from_u128(3), 0).unwrap();

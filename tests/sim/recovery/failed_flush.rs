@@ -1,14 +1,14 @@
 //! After a failed `fdatasync`, ext4 gives EIO for the blocks that never reached the disk. A restart
 //! recovers without a remount, but takes no other read error for the end of the log.
 
-use ringlog::format::batch::Codec;
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::Pool;
-use ringlog::io::op::OpenHow;
-use ringlog::io::sim::{FaultEffect, On, World};
-use ringlog::io::{Errno, Op};
-use ringlog::log::LogConfig;
-use ringlog::types::AckLevel;
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::Pool;
+use ringlog_engine::io::op::OpenHow;
+use ringlog_engine::io::sim::{FaultEffect, On, World};
+use ringlog_engine::io::{Errno, Op};
+use ringlog_engine::log::LogConfig;
+use ringlog_wire::types::AckLevel;
 
 use crate::support::{Driver, batch, log_dir, offset, world};
 

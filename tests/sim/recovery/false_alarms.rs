@@ -1,8 +1,8 @@
 //! A start says nothing alarming or impossible about a valid log.
 
-use ringlog::format::batch::Codec;
-use ringlog::log::LogConfig;
-use ringlog::types::AckLevel;
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::log::LogConfig;
+use ringlog_wire::types::AckLevel;
 
 use crate::support::log_capture::warnings;
 use crate::support::{Driver, batch, offset, world};

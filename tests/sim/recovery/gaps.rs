@@ -3,9 +3,9 @@
 
 use std::path::PathBuf;
 
-use ringlog::format::batch::{Codec, assign};
-use ringlog::io::sim::World;
-use ringlog::log::{Fault, LogConfig, OpenParams};
+use ringlog_engine::format::batch::{Codec, assign};
+use ringlog_engine::io::sim::World;
+use ringlog_engine::log::{Fault, LogConfig, OpenParams};
 
 use crate::support::log_capture::warnings;
 use crate::support::{Driver, batch, log_dir, offset, params, world};
@@ -48,7 +48,7 @@ fn gaps_before_a_sealed_segment_are_kept_under_every_policy() {
             let world = plant(&[(0, &[]), (3, &[3, 4]), (9, &[9]), (10, &[10])]);
             world.write_file_durably(file(0, "index"), Vec::new());
             let bytes = if kind == "snapshot" {
-                ringlog::format::snapshot::render(&[])
+                ringlog_engine::format::snapshot::render(&[])
             } else {
                 Vec::new()
             };

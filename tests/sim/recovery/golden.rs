@@ -7,15 +7,15 @@ use std::fs;
 use crate::support;
 use crate::support::golden::{as_json, consumed, golden};
 use crate::support::{Driver, log_dir, offset, params, world};
-use ringlog::format::batch::Codec;
-use ringlog::format::checkpoint::parse_offsets;
-use ringlog::format::name::{FileKind, FileState, PartitionDir, SegmentFile};
-use ringlog::format::unpack::Unpacker;
-use ringlog::format::{snapshot, stored};
-use ringlog::io::Io;
-use ringlog::io::sim::World;
-use ringlog::log::{Fault, Located, LogConfig, OpenParams};
-use ringlog::types::{AckLevel, Offset};
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::format::checkpoint::parse_offsets;
+use ringlog_engine::format::name::{FileKind, FileState, PartitionDir, SegmentFile};
+use ringlog_engine::format::unpack::Unpacker;
+use ringlog_engine::format::{snapshot, stored};
+use ringlog_engine::io::Io;
+use ringlog_engine::io::sim::World;
+use ringlog_engine::log::{Fault, Located, LogConfig, OpenParams};
+use ringlog_wire::types::{AckLevel, Offset};
 
 /// The topics of the golden files.
 const TOPICS: [&str; 12] = [

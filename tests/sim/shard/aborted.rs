@@ -1,11 +1,11 @@
 //! `read_committed` readers ask a shard which transactions were aborted.
 
-use ringlog::errors::ErrorCode;
-use ringlog::format::name::{FileKind, file_name};
-use ringlog::protocol::aborted::{AbortedRequest, AbortedResponse, AbortedTransaction};
-use ringlog::protocol::api::Message;
-use ringlog::protocol::offsets::RollRequest;
-use ringlog::types::{Handle, Offset};
+use ringlog_engine::format::name::{FileKind, file_name};
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::aborted::{AbortedRequest, AbortedResponse, AbortedTransaction};
+use ringlog_wire::protocol::api::Message;
+use ringlog_wire::protocol::offsets::RollRequest;
+use ringlog_wire::types::{Handle, Offset};
 
 use super::SEED;
 use super::harness::{Setup, SimShard, partition_dir};

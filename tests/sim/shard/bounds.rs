@@ -1,15 +1,15 @@
 //! A shard's buffer memory stays within its bound, and clients that hold some without using it
 //! cannot keep it from others for long.
 
-use ringlog::errors::ErrorCode;
-use ringlog::format::batch::{Codec, MAGIC};
-use ringlog::format::builder::BatchBuilder;
-use ringlog::io::sim::{FaultEffect, On};
-use ringlog::protocol::api::encode_request;
-use ringlog::protocol::metadata::MetadataRequest;
-use ringlog::shard::internal::{InternalCall, InternalRequest, PartitionMarker};
-use ringlog::shard::mailbox::ToShard;
-use ringlog::types::{AckLevel, Micros};
+use ringlog_engine::format::batch::{Codec, MAGIC};
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::io::sim::{FaultEffect, On};
+use ringlog_engine::shard::internal::{InternalCall, InternalRequest, PartitionMarker};
+use ringlog_engine::shard::mailbox::ToShard;
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::api::encode_request;
+use ringlog_wire::protocol::metadata::MetadataRequest;
+use ringlog_wire::types::{AckLevel, Micros};
 
 use super::fetching::PATHS;
 use super::harness::{Setup, SimShard, Wire, batch, partition_dir};

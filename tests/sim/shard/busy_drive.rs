@@ -4,16 +4,16 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use ringlog::format::batch::Codec;
-use ringlog::format::builder::BatchBuilder;
-use ringlog::io::Op;
-use ringlog::io::drive_budget::{DriveBudget, DrivePermit};
-use ringlog::io::sim::{FaultEffect, On, World};
-use ringlog::protocol::offsets::RollRequest;
-use ringlog::protocol::produce::ProduceRequest;
-use ringlog::protocol::topics::CreateRequest;
-use ringlog::shard::mailbox::ToShard;
-use ringlog::types::{AckLevel, Micros};
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::io::Op;
+use ringlog_engine::io::drive_budget::{DriveBudget, DrivePermit};
+use ringlog_engine::io::sim::{FaultEffect, On, World};
+use ringlog_engine::shard::mailbox::ToShard;
+use ringlog_wire::protocol::offsets::RollRequest;
+use ringlog_wire::protocol::produce::ProduceRequest;
+use ringlog_wire::protocol::topics::CreateRequest;
+use ringlog_wire::types::{AckLevel, Micros};
 
 use super::harness::{Setup, SimShard};
 use super::offloaded::{by_time, timed_batch};

@@ -1,12 +1,12 @@
 //! Truncation detection: only a reader that has read records lost in a crash gets an error.
 
-use ringlog::errors::ErrorCode;
-use ringlog::format::batch as format;
-use ringlog::protocol::api::Message as _;
-use ringlog::protocol::epochs::{EpochEndRequest, EpochEndResponse};
-use ringlog::protocol::error::{Detail, ErrorBody};
-use ringlog::protocol::fetch::{FetchPart, FetchResponse};
-use ringlog::types::Handle;
+use ringlog_engine::format::batch as format;
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::api::Message as _;
+use ringlog_wire::protocol::epochs::{EpochEndRequest, EpochEndResponse};
+use ringlog_wire::protocol::error::{Detail, ErrorBody};
+use ringlog_wire::protocol::fetch::{FetchPart, FetchResponse};
+use ringlog_wire::types::Handle;
 
 use super::ask;
 use super::harness::{Setup, SimShard, Wire, batch};

@@ -2,17 +2,17 @@
 //! reads ahead of lagging consumers, and gives its memory back.
 //! The journal keeps up with many such logs.
 
-use ringlog::format::batch::scan;
-use ringlog::io::Errno;
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::Pool;
-use ringlog::io::op::OpenHow;
-use ringlog::io::sim::{FaultEffect, On, Order, Prng};
-use ringlog::policy::prealloc::Prealloc;
-use ringlog::protocol::api::Message;
-use ringlog::protocol::fetch::FetchResponse;
-use ringlog::shard::JournalConfig;
-use ringlog::types::{AckLevel, Handle};
+use ringlog_engine::format::batch::scan;
+use ringlog_engine::io::Errno;
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::Pool;
+use ringlog_engine::io::op::OpenHow;
+use ringlog_engine::io::sim::{FaultEffect, On, Order, Prng};
+use ringlog_engine::policy::prealloc::Prealloc;
+use ringlog_engine::shard::JournalConfig;
+use ringlog_wire::protocol::api::Message;
+use ringlog_wire::protocol::fetch::FetchResponse;
+use ringlog_wire::types::{AckLevel, Handle};
 
 use super::harness::{Response, Setup, SimShard, Wire, batch, partition_dir};
 use super::{SEED, ask, part};

@@ -3,16 +3,16 @@
 
 use std::path::{Path, PathBuf};
 
-use ringlog::errors::ErrorCode;
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::Pool;
-use ringlog::io::sim::{FaultEffect, On, Prng};
-use ringlog::protocol::api::Message;
-use ringlog::protocol::fetch::{FetchResponse, Isolation};
-use ringlog::protocol::offsets::{FlushRequest, ListOffsetsRequest};
-use ringlog::shard::catalogue;
-use ringlog::shard::mailbox::{FromShard, ToShard};
-use ringlog::types::{AckLevel, Handle};
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::Pool;
+use ringlog_engine::io::sim::{FaultEffect, On, Prng};
+use ringlog_engine::shard::catalogue;
+use ringlog_engine::shard::mailbox::{FromShard, ToShard};
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::api::Message;
+use ringlog_wire::protocol::fetch::{FetchResponse, Isolation};
+use ringlog_wire::protocol::offsets::{FlushRequest, ListOffsetsRequest};
+use ringlog_wire::types::{AckLevel, Handle};
 
 use super::harness::{DATA_DIR, ID, Setup, SimShard, Wire, batch};
 use super::{SEED, ask, part};
@@ -24,7 +24,7 @@ fn open_one(server: &mut SimShard, setup: &Setup, round: u32) -> (Handle, PathBu
     let dir = PathBuf::from(DATA_DIR).join(format!("gone-{round}"));
     let mut io = server.world.engine();
     let mut b = BlockingFs::new(&mut io, Pool::new(1 << 20));
-    ringlog::log::create(&mut b, &dir, ID, 0).unwrap();
+    ringlog_engine::log::create(&mut b, &dir, ID, 0).unwrap();
     let handle = catalogue::handle(1, 2 + round);
     server.open_in(setup, handle, &dir);
     (handle, dir)

@@ -1,11 +1,11 @@
 //! One connection that floods a shard does not starve another, nor does a snapshot of its metrics.
 
-use ringlog::protocol::metadata::MetadataRequest;
-use ringlog::shard::histograms::Stages;
-use ringlog::shard::mailbox::{FromShard, ToShard};
-use ringlog::types::AckLevel;
+use ringlog_engine::shard::histograms::Stages;
+use ringlog_engine::shard::mailbox::{FromShard, ToShard};
+use ringlog_wire::protocol::metadata::MetadataRequest;
+use ringlog_wire::types::AckLevel;
 
-use ringlog::io::sim::Order;
+use ringlog_engine::io::sim::Order;
 
 use super::SEED;
 use super::harness::{Setup, SimShard, Wire, batch};

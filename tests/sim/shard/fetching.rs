@@ -1,14 +1,14 @@
 //! Every send path gives the same replies, with a hot or a cold page cache. Slow disks and slow
 //! readers delay no other client.
 
-use ringlog::errors::ErrorCode;
-use ringlog::io::send_path::SendPath;
-use ringlog::io::sim::{FaultEffect, On};
-use ringlog::protocol::api::Message;
-use ringlog::protocol::fetch::FetchResponse;
-use ringlog::protocol::offsets::DeleteRecordsRequest;
-use ringlog::shard::ColdReads;
-use ringlog::types::{AckLevel, Micros};
+use ringlog_engine::io::send_path::SendPath;
+use ringlog_engine::io::sim::{FaultEffect, On};
+use ringlog_engine::shard::ColdReads;
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::api::Message;
+use ringlog_wire::protocol::fetch::FetchResponse;
+use ringlog_wire::protocol::offsets::DeleteRecordsRequest;
+use ringlog_wire::types::{AckLevel, Micros};
 
 use super::harness::{Setup, SimShard, Wire, batch, partition_dir};
 use super::{SEED, ask, lens, part};

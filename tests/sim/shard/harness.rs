@@ -5,26 +5,26 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, sync_channel};
 
-use ringlog::format::batch::Codec;
-use ringlog::format::builder::BatchBuilder;
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::Pool;
-use ringlog::io::drive_budget::{DriveBudget, QUANTUM_BYTES};
-use ringlog::io::send_path::SendPath;
-use ringlog::io::sim::{SimSocket, World};
-use ringlog::log::datadir::META;
-use ringlog::log::{LogConfig, Visibility};
-use ringlog::protocol::api::{Message, Request, ResponseHeader, encode_request};
-use ringlog::protocol::frame::{Frame, PREFIX};
-use ringlog::protocol::produce::{ProduceResponse, request_head};
-use ringlog::shard::catalogue::{self, Catalogue, PartitionEntry, TopicEntry};
-use ringlog::shard::downloads::DownloadLink;
-use ringlog::shard::histograms::{Counters, Stages};
-use ringlog::shard::mailbox::{FromShard, PartitionSpec, ShardBox, ToShard, TopicSettings};
-use ringlog::shard::security::ShardSecurity;
-use ringlog::shard::simulated::{ShardBuilder, SimulatedShard};
-use ringlog::shard::{ColdReads, DriveSetup, FetchConfig, JournalConfig, ShardConfig};
-use ringlog::types::{AckLevel, Handle, Micros, Offset, ShardId};
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::Pool;
+use ringlog_engine::io::drive_budget::{DriveBudget, QUANTUM_BYTES};
+use ringlog_engine::io::send_path::SendPath;
+use ringlog_engine::io::sim::{SimSocket, World};
+use ringlog_engine::log::datadir::META;
+use ringlog_engine::log::{LogConfig, Visibility};
+use ringlog_engine::shard::catalogue::{self, Catalogue, PartitionEntry, TopicEntry};
+use ringlog_engine::shard::downloads::DownloadLink;
+use ringlog_engine::shard::histograms::{Counters, Stages};
+use ringlog_engine::shard::mailbox::{FromShard, PartitionSpec, ShardBox, ToShard, TopicSettings};
+use ringlog_engine::shard::security::ShardSecurity;
+use ringlog_engine::shard::simulated::{ShardBuilder, SimulatedShard};
+use ringlog_engine::shard::{ColdReads, DriveSetup, FetchConfig, JournalConfig, ShardConfig};
+use ringlog_wire::protocol::api::{Message, Request, ResponseHeader, encode_request};
+use ringlog_wire::protocol::frame::{Frame, PREFIX};
+use ringlog_wire::protocol::produce::{ProduceResponse, request_head};
+use ringlog_wire::types::{AckLevel, Handle, Micros, Offset, ShardId};
 
 pub const DATA_DIR: &str = "/data";
 /// The id of the test topic.
@@ -106,7 +106,7 @@ impl Setup {
             frame_bytes_max: self.frame_bytes_max,
             in_flight_max: self.in_flight_max,
             files_max: self.files_max,
-            syncfs_by: Some(partition_dir(0).join(ringlog::log::METADATA_NAME)),
+            syncfs_by: Some(partition_dir(0).join(ringlog_engine::log::METADATA_NAME)),
             ..ShardBuilder::config()
         }
     }
@@ -130,7 +130,7 @@ impl SimShard {
         blocking.create_dir(Path::new(DATA_DIR)).expect("a fresh world");
         blocking.sync_dir(Path::new("/")).expect("a fresh world");
         for index in 0..setup.partitions {
-            let created = ringlog::log::create(&mut blocking, &partition_dir(index), ID, 0);
+            let created = ringlog_engine::log::create(&mut blocking, &partition_dir(index), ID, 0);
             created.expect("a fresh partition");
         }
         drop(io);
@@ -303,7 +303,7 @@ pub struct Response {
 impl Response {
     /// The text of an error response.
     pub fn message(&self) -> String {
-        ringlog::protocol::error::ErrorBody::parse(self.header.error, &self.body)
+        ringlog_wire::protocol::error::ErrorBody::parse(self.header.error, &self.body)
             .map(|body| body.message.to_string())
             .unwrap_or_default()
     }

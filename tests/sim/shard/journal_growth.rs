@@ -1,7 +1,7 @@
 //! A journal starts with small files, and grows while it is in use.
 
-use ringlog::shard::JournalConfig;
-use ringlog::types::AckLevel;
+use ringlog_engine::shard::JournalConfig;
+use ringlog_wire::types::AckLevel;
 
 use super::SEED;
 use super::harness::{Setup, SimShard, batch};

@@ -1,11 +1,11 @@
 //! Kafka's appends and fetches on a simulated shard.
 
-use ringlog::format::batch::{Codec, assign, scan};
-use ringlog::format::builder::BatchBuilder;
-use ringlog::format::name::{FileKind, file_name};
-use ringlog::types::Micros;
+use ringlog_engine::format::batch::{Codec, assign, scan};
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::format::name::{FileKind, file_name};
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{ApiKey, ApiRequest, Code};
+use ringlog_wire::types::Micros;
 
 use super::harness::{Setup, SimShard, Wire, batch, partition_dir};
 use super::{SEED, all_paths};

@@ -25,16 +25,18 @@ mod write_behind;
 
 use crate::support::log_capture;
 use harness::{Response, Setup, SimShard, Wire, batch};
-use ringlog::errors::ErrorCode;
-use ringlog::format::batch;
-use ringlog::io::buffers::Pool;
-use ringlog::protocol::api::Message;
-use ringlog::protocol::error::{Detail, ErrorBody};
-use ringlog::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
-use ringlog::protocol::metadata::MetadataRequest;
-use ringlog::protocol::offsets::{FlushRequest, ListOffsetsRequest, ListOffsetsResponse, special};
-use ringlog::protocol::produce::ProduceResponse;
-use ringlog::types::{AckLevel, Handle, Micros};
+use ringlog_engine::format::batch;
+use ringlog_engine::io::buffers::Pool;
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::api::Message;
+use ringlog_wire::protocol::error::{Detail, ErrorBody};
+use ringlog_wire::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
+use ringlog_wire::protocol::metadata::MetadataRequest;
+use ringlog_wire::protocol::offsets::{
+    FlushRequest, ListOffsetsRequest, ListOffsetsResponse, special,
+};
+use ringlog_wire::protocol::produce::ProduceResponse;
+use ringlog_wire::types::{AckLevel, Handle, Micros};
 
 const SEED: u64 = 11;
 
@@ -176,7 +178,7 @@ fn fetches_outside_the_log_are_told_the_valid_range() {
     let mut hundred = batch(&[b"v".as_slice(); 100]);
     batch::assign(&mut hundred, 100, 0).unwrap();
     let old = harness::partition_dir(0).join("00000000000000000000.log");
-    ringlog::io::blocking::BlockingFs::new(&mut world.engine(), Pool::new(1 << 20))
+    ringlog_engine::io::blocking::BlockingFs::new(&mut world.engine(), Pool::new(1 << 20))
         .unlink(&old)
         .unwrap();
     world.write_file_durably(harness::partition_dir(0).join("00000000000000000100.log"), hundred);
@@ -416,7 +418,7 @@ fn a_failed_flush_stops_appends_to_its_partition_only() {
     let (bad, good) = (server.handles[0], server.handles[1]);
     server.produce(&mut wire, bad, &batch(&[b"kept"]));
     server.world.faults(|faults| {
-        faults.fail_fdatasync("t-0", 1, ringlog::io::Errno::EIO);
+        faults.fail_fdatasync("t-0", 1, ringlog_engine::io::Errno::EIO);
     });
     for _ in 0..2 {
         wire.produce(bad, AckLevel::Policy, &batch(&[b"lost"]));

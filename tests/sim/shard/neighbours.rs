@@ -3,13 +3,13 @@
 use std::cell::Cell;
 use std::rc::Rc;
 
-use ringlog::format::batch::{Codec, scan};
-use ringlog::io::{Op, WriteHow};
-use ringlog::protocol::api::Message;
-use ringlog::protocol::fetch::FetchResponse;
-use ringlog::protocol::offsets::ListOffsetsResponse;
-use ringlog::shard::mailbox::{FromShard, ToShard};
-use ringlog::types::{AckLevel, Micros};
+use ringlog_engine::format::batch::{Codec, scan};
+use ringlog_engine::io::{Op, WriteHow};
+use ringlog_engine::shard::mailbox::{FromShard, ToShard};
+use ringlog_wire::protocol::api::Message;
+use ringlog_wire::protocol::fetch::FetchResponse;
+use ringlog_wire::protocol::offsets::ListOffsetsResponse;
+use ringlog_wire::types::{AckLevel, Micros};
 
 use super::harness::{Setup, SimShard, Wire, batch, partition_dir};
 use super::offloaded::{by_time, timed_batch};
@@ -248,7 +248,7 @@ fn a_stall_shows_in_the_histogram_and_the_log_names_its_cause() {
     let ((), lines) = log_capture::capture(tracing::Level::INFO, || {
         server.open_in(
             &Setup::default(),
-            ringlog::shard::catalogue::handle(9, 1),
+            ringlog_engine::shard::catalogue::handle(9, 1),
             &partition_dir(9),
         );
     });

@@ -1,15 +1,15 @@
 //! Batches whose validation, recompression or search leaves the shard's thread.
 
-use ringlog::errors::ErrorCode;
-use ringlog::format::batch::{BatchHeader, Codec, TimestampType, scan, set_max_timestamp};
-use ringlog::format::builder::BatchBuilder;
-use ringlog::format::name::{FileKind, file_name};
-use ringlog::format::reencode::Target;
-use ringlog::protocol::api::Message;
-use ringlog::protocol::fetch::{FetchResponse, Isolation};
-use ringlog::protocol::offsets::{ListOffsetsRequest, ListOffsetsResponse};
-use ringlog::shard::mailbox::ToShard;
-use ringlog::types::{AckLevel, Handle, Micros};
+use ringlog_engine::format::batch::{BatchHeader, Codec, TimestampType, scan, set_max_timestamp};
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::format::name::{FileKind, file_name};
+use ringlog_engine::format::reencode::Target;
+use ringlog_engine::shard::mailbox::ToShard;
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::api::Message;
+use ringlog_wire::protocol::fetch::{FetchResponse, Isolation};
+use ringlog_wire::protocol::offsets::{ListOffsetsRequest, ListOffsetsResponse};
+use ringlog_wire::types::{AckLevel, Handle, Micros};
 
 use super::harness::{Setup, SimShard, Wire, batch, partition_dir};
 use super::{SEED, ask, part};

@@ -1,10 +1,10 @@
 //! Preallocated space gives way before an append is refused.
 
-use ringlog::io::Errno;
-use ringlog::io::sim::{FaultEffect, On};
-use ringlog::policy::prealloc::Prealloc;
-use ringlog::shard::JournalConfig;
-use ringlog::shard::mailbox::{FromShard, ToShard};
+use ringlog_engine::io::Errno;
+use ringlog_engine::io::sim::{FaultEffect, On};
+use ringlog_engine::policy::prealloc::Prealloc;
+use ringlog_engine::shard::JournalConfig;
+use ringlog_engine::shard::mailbox::{FromShard, ToShard};
 
 use super::SEED;
 use super::harness::{Setup, SimShard, batch, partition_dir};

@@ -2,13 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
-use ringlog::io::Errno;
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::Pool;
-use ringlog::io::sim::{FaultEffect, On};
-use ringlog::shard::catalogue;
-use ringlog::shard::mailbox::{FromShard, ToShard};
-use ringlog::types::Micros;
+use ringlog_engine::io::Errno;
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::Pool;
+use ringlog_engine::io::sim::{FaultEffect, On};
+use ringlog_engine::shard::catalogue;
+use ringlog_engine::shard::mailbox::{FromShard, ToShard};
+use ringlog_wire::types::Micros;
 
 use super::SEED;
 use super::harness::{DATA_DIR, ID, Setup, SimShard, batch, partition_dir};
@@ -83,7 +83,7 @@ fn a_partition_that_is_created_during_a_stop_is_closed_too() {
     let (mut server, setup) = with_dirty_logs();
     let mut io = server.world.engine();
     let mut blocking = BlockingFs::new(&mut io, Pool::new(1 << 20));
-    ringlog::log::create(&mut blocking, &partition_dir(99), ID, 0).unwrap();
+    ringlog_engine::log::create(&mut blocking, &partition_dir(99), ID, 0).unwrap();
     server.mail.send(ToShard::Stop);
     server.open_in(&setup, catalogue::handle(99, 1), &partition_dir(99));
     assert_eq!(await_stop(&mut server), (71, 0));

@@ -1,16 +1,16 @@
 //! Fault isolation between partitions: damaged or unreadable files, full disks, failed flushes.
 
-use ringlog::errors::ErrorCode;
-use ringlog::io::Errno;
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::Pool;
-use ringlog::io::sim::{FaultEffect, On, Order};
-use ringlog::protocol::api::Message as _;
-use ringlog::protocol::fetch::{FetchPart, FetchResponse, PartHead};
-use ringlog::protocol::offsets::DeleteRecordsRequest;
-use ringlog::shard::catalogue;
-use ringlog::shard::mailbox::{FromShard, ToShard};
-use ringlog::types::{AckLevel, Handle, Offset};
+use ringlog_engine::io::Errno;
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::Pool;
+use ringlog_engine::io::sim::{FaultEffect, On, Order};
+use ringlog_engine::shard::catalogue;
+use ringlog_engine::shard::mailbox::{FromShard, ToShard};
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::api::Message as _;
+use ringlog_wire::protocol::fetch::{FetchPart, FetchResponse, PartHead};
+use ringlog_wire::protocol::offsets::DeleteRecordsRequest;
+use ringlog_wire::types::{AckLevel, Handle, Offset};
 
 use super::harness::{ID, Setup, SimShard, Wire, batch, partition_dir};
 use super::{SEED, ask, log_capture, part};
@@ -157,7 +157,7 @@ fn retention_frees_the_space_that_appends_wait_for() {
         server.run_us(10_000_000);
         let error = produce_error(&mut server, &mut wire, waiting);
         assert_eq!(error, ErrorCode::KafkaStorageError.code(), "there is no room to cut");
-        let logs = |world: &ringlog::io::sim::World| {
+        let logs = |world: &ringlog_engine::io::sim::World| {
             let names = world.list(partition_dir(0));
             names.iter().filter(|name| name.ends_with(".log")).count()
         };
@@ -187,7 +187,8 @@ fn a_full_disk_stops_appends_to_its_own_logs_only() {
     world.make_dir_durably("/other");
     let dir = std::path::Path::new("/other/t-1");
     let mut io = world.engine();
-    ringlog::log::create(&mut BlockingFs::new(&mut io, Pool::new(1 << 20)), dir, ID, 0).unwrap();
+    ringlog_engine::log::create(&mut BlockingFs::new(&mut io, Pool::new(1 << 20)), dir, ID, 0)
+        .unwrap();
     let other = catalogue::handle(1, 1);
     server.open_in(&setup, other, dir);
     let full = server.handles[0];

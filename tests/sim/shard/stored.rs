@@ -3,19 +3,19 @@
 
 use super::harness::{Setup, SimShard, Wire, batch};
 use super::{ask, log_capture, part};
-use ringlog::errors::ErrorCode;
-use ringlog::format::batch::{
+use ringlog_engine::format::batch::{
     self, ATTRIBUTES, Attributes, BASE_SEQUENCE, BatchHeader, Codec, HEADER_LEN, MAGIC,
     PRODUCER_ID, TimestampType,
 };
-use ringlog::format::builder::BatchBuilder;
-use ringlog::format::codec::{self, Workspace};
-use ringlog::format::reencode::Target;
-use ringlog::protocol::api::Message;
-use ringlog::protocol::fetch::{FetchResponse, Isolation};
-use ringlog::protocol::offsets::{ListOffsetsRequest, ListOffsetsResponse, special};
-use ringlog::shard::mailbox::{ToShard, TopicSettings};
-use ringlog::types::{AckLevel, Handle};
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::format::codec::{self, Workspace};
+use ringlog_engine::format::reencode::Target;
+use ringlog_engine::shard::mailbox::{ToShard, TopicSettings};
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::api::Message;
+use ringlog_wire::protocol::fetch::{FetchResponse, Isolation};
+use ringlog_wire::protocol::offsets::{ListOffsetsRequest, ListOffsetsResponse, special};
+use ringlog_wire::types::{AckLevel, Handle};
 
 const SEED: u64 = 23;
 const NOW: i64 = 1_800_000_000_000;

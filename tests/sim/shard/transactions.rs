@@ -1,18 +1,18 @@
 //! A shard's part in transactions. The test plays the coordinator, so it decides when each answer,
 //! grant and marker arrives.
 
-use ringlog::errors::ErrorCode;
-use ringlog::format::batch::TimestampType::CreateTime;
-use ringlog::format::batch::scan;
-use ringlog::log::{Marker, Waiter};
-use ringlog::protocol::api::Message;
-use ringlog::protocol::offsets::InitProducerResponse;
-use ringlog::protocol::transactions::EndTransactionRequest;
-use ringlog::shard::kafka::Caller;
-use ringlog::shard::mailbox::{FromShard, ToShard};
-use ringlog::types::{AckLevel, Micros};
+use ringlog_engine::format::batch::TimestampType::CreateTime;
+use ringlog_engine::format::batch::scan;
+use ringlog_engine::log::{Marker, Waiter};
+use ringlog_engine::shard::kafka::Caller;
+use ringlog_engine::shard::mailbox::{FromShard, ToShard};
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{ApiKey, Code, Request, RequestHead, Response};
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::api::Message;
+use ringlog_wire::protocol::offsets::InitProducerResponse;
+use ringlog_wire::protocol::transactions::EndTransactionRequest;
+use ringlog_wire::types::{AckLevel, Micros};
 
 use super::SEED;
 use super::harness::{Setup, SimShard, Wire, batch};
@@ -116,7 +116,7 @@ impl Scene {
     fn abort(&mut self) {
         let (handle, world) = (self.served.handles[0], self.served.world.clone());
         let marker = Marker { producer_id: PRODUCER, epoch: 0, commit: false };
-        let append = |log: &mut ringlog::log::Partition| {
+        let append = |log: &mut ringlog_engine::log::Partition| {
             log.append_marker(marker, CreateTime, Waiter(u64::MAX), world.now(), world.wall_ms())
         };
         self.served.shard.simulate_on_log(handle, append).unwrap().unwrap();

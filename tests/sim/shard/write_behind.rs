@@ -1,12 +1,12 @@
 //! When the journal holds small appends back from their segments, and what clients see meanwhile.
 
-use ringlog::io::Errno;
-use ringlog::io::sim::{FaultEffect, On};
-use ringlog::protocol::api::Message;
-use ringlog::protocol::fetch::FetchResponse;
-use ringlog::protocol::metadata::{MetadataRequest, MetadataResponse};
-use ringlog::shard::JournalConfig;
-use ringlog::types::AckLevel;
+use ringlog_engine::io::Errno;
+use ringlog_engine::io::sim::{FaultEffect, On};
+use ringlog_engine::shard::JournalConfig;
+use ringlog_wire::protocol::api::Message;
+use ringlog_wire::protocol::fetch::FetchResponse;
+use ringlog_wire::protocol::metadata::{MetadataRequest, MetadataResponse};
+use ringlog_wire::types::AckLevel;
 
 use super::harness::{Setup, SimShard, Wire, batch};
 use super::{SEED, ask, part};

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::op::OpenHow;
-use ringlog::io::sim::{SECTOR_BYTES, SimIo, World};
-use ringlog::io::{Errno, Op, Tag};
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::op::OpenHow;
+use ringlog_engine::io::sim::{SECTOR_BYTES, SimIo, World};
+use ringlog_engine::io::{Errno, Op, Tag};
 
 use super::{CREATE, SEEDS, create, open, outcomes, pool, set, text, together, world, write_op};
 

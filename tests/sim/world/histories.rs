@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::sim::{Prng, SimIo, World};
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::sim::{Prng, SimIo, World};
 
 use super::{CREATE, SEEDS, pool, world};
 

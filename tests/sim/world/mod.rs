@@ -10,11 +10,11 @@ mod trouble;
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::{BufList, Pool};
-use ringlog::io::op::OpenHow;
-use ringlog::io::sim::{SimIo, World};
-use ringlog::io::{Completion, FileId, Io, Op, Tag, Wait, WriteHow};
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::{BufList, Pool};
+use ringlog_engine::io::op::OpenHow;
+use ringlog_engine::io::sim::{SimIo, World};
+use ringlog_engine::io::{Completion, FileId, Io, Op, Tag, Wait, WriteHow};
 
 /// Seeds that each search tries. An outcome that none of them shows counts as impossible.
 const SEEDS: u64 = 400;

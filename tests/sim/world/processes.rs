@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::sim::{Order, World};
-use ringlog::io::{Errno, Io, Op, Outcome, Tag, Wait};
-use ringlog::types::Micros;
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::sim::{Order, World};
+use ringlog_engine::io::{Errno, Io, Op, Outcome, Tag, Wait};
+use ringlog_wire::types::Micros;
 
 use super::{CREATE, SEEDS, create, open, pool, set, text, together, world, write_op};
 

@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::op::OpenHow;
-use ringlog::io::sim::{FaultEffect, On, Order};
-use ringlog::io::{Errno, Io, Op, Outcome, Tag, Wait};
-use ringlog::types::Micros;
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::op::OpenHow;
+use ringlog_engine::io::sim::{FaultEffect, On, Order};
+use ringlog_engine::io::{Errno, Io, Op, Outcome, Tag, Wait};
+use ringlog_wire::types::Micros;
 
 use super::{CREATE, create, open, pool, together, world, write_op};
 

@@ -3,9 +3,9 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use ringlog::client::{Backoff, Client, Options, Transport};
-use ringlog::format::batch::Codec;
-use ringlog::format::builder::BatchBuilder;
+use ringlog_client::raw::{Backoff, Client, Options, Transport};
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::format::builder::BatchBuilder;
 
 use super::{Log, start_shards};
 

@@ -9,18 +9,22 @@ use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::Arc;
 use std::thread;
 
-use ringlog::errors::ErrorCode;
-use ringlog::format::batch;
-use ringlog::protocol::Message;
-use ringlog::protocol::api::{self, Api, RequestHeader};
-use ringlog::protocol::error::{Detail, encode_error};
-use ringlog::protocol::fetch::{FetchRequest, FetchResponse, PartData, PartHead};
-use ringlog::protocol::frame::{self, Scan};
-use ringlog::protocol::hello::{HelloResponse, Limits, ShardAddress};
-use ringlog::protocol::metadata::{MetadataRequest, MetadataResponse, PartitionMeta, TopicMeta};
-use ringlog::protocol::offsets::{FlushResponse, ListOffsetsRequest, ListOffsetsResponse, special};
-use ringlog::protocol::produce::{ProduceRequest, ProduceResponse};
-use ringlog::types::{AckLevel, Handle, Offset, ShardId};
+use ringlog_engine::format::batch;
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::Message;
+use ringlog_wire::protocol::api::{self, Api, RequestHeader};
+use ringlog_wire::protocol::error::{Detail, encode_error};
+use ringlog_wire::protocol::fetch::{FetchRequest, FetchResponse, PartData, PartHead};
+use ringlog_wire::protocol::frame::{self, Scan};
+use ringlog_wire::protocol::hello::{HelloResponse, Limits, ShardAddress};
+use ringlog_wire::protocol::metadata::{
+    MetadataRequest, MetadataResponse, PartitionMeta, TopicMeta,
+};
+use ringlog_wire::protocol::offsets::{
+    FlushResponse, ListOffsetsRequest, ListOffsetsResponse, special,
+};
+use ringlog_wire::protocol::produce::{ProduceRequest, ProduceResponse};
+use ringlog_wire::types::{AckLevel, Handle, Offset, ShardId};
 
 /// A connection that the fake server has accepted.
 pub struct Peer {

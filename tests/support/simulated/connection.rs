@@ -2,9 +2,9 @@
 
 use std::net::SocketAddr;
 
-use ringlog::io::sim::{SimSocket, World};
-use ringlog::protocol::api::{Request, ResponseHeader, encode_request};
-use ringlog::protocol::frame::{Frame, PREFIX};
+use ringlog_engine::io::sim::{SimSocket, World};
+use ringlog_wire::protocol::api::{Request, ResponseHeader, encode_request};
+use ringlog_wire::protocol::frame::{Frame, PREFIX};
 
 pub struct Connection {
     socket: SimSocket,

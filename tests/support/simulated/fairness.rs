@@ -1,6 +1,6 @@
 //! Checks each iteration of a simulated server's shard against the work budget.
 
-use ringlog::shard::simulated::SimulatedShard;
+use ringlog_engine::shard::simulated::SimulatedShard;
 
 /// The completions and the timers get one quota each, and the light turns and the backlog eight.
 const QUOTAS_MAX: u64 = 18;

@@ -1,8 +1,8 @@
 //! The limits of a simulated server's shards, and the counts of how often they were reached.
 
-use ringlog::io::buffers::CLASS_BYTES;
-use ringlog::shard::ShardLimits;
-use ringlog::shard::simulated::SimulatedShard;
+use ringlog_engine::io::buffers::CLASS_BYTES;
+use ringlog_engine::shard::ShardLimits;
+use ringlog_engine::shard::simulated::SimulatedShard;
 
 #[derive(Copy, Clone, Debug)]
 pub struct Limits {

@@ -22,15 +22,15 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use ringlog::internals::simulation::{SimulatedBucket, SimulatedOperator, seed_ids};
-use ringlog::io::host::kernel::Version;
-use ringlog::io::probe::DirFacts;
-use ringlog::io::sim::World;
-use ringlog::protocol::api::Request;
 use ringlog::server::config::{Flags, ServerConfig, ServerFlags, Storage};
 use ringlog::server::control::{Phase, SimulatedCoordinator};
-use ringlog::shard::JournalConfig;
-use ringlog::shard::mailbox::FromShard;
-use ringlog::types::Micros;
+use ringlog_engine::io::host::kernel::Version;
+use ringlog_engine::io::probe::DirFacts;
+use ringlog_engine::io::sim::World;
+use ringlog_engine::shard::JournalConfig;
+use ringlog_engine::shard::mailbox::FromShard;
+use ringlog_wire::protocol::api::Request;
+use ringlog_wire::types::Micros;
 
 pub use connection::{Connection, Response};
 pub use limits::{Limits, Pressure};

@@ -10,24 +10,24 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::sync::{Arc, Once};
 
 use ringlog::internals::simulation::SimulatedTiering;
-use ringlog::io::Io;
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::Pool;
-use ringlog::io::drive_budget::{DriveBudget, DrivePermit, QUANTUM_BYTES};
-use ringlog::io::sim::{Prng, SimIo, World};
-use ringlog::log::Partition;
-use ringlog::protocol::api::Request;
 use ringlog::server::control::{Control, Phase};
 use ringlog::server::dirs::DataDirs;
-use ringlog::shard::DriveSetup;
-use ringlog::shard::ShardConfig;
-use ringlog::shard::catalogue::{Catalogue, PartitionEntry};
-use ringlog::shard::counters::ShardCounters;
-use ringlog::shard::mailbox::{
+use ringlog_engine::io::Io;
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::Pool;
+use ringlog_engine::io::drive_budget::{DriveBudget, DrivePermit, QUANTUM_BYTES};
+use ringlog_engine::io::sim::{Prng, SimIo, World};
+use ringlog_engine::log::Partition;
+use ringlog_engine::shard::DriveSetup;
+use ringlog_engine::shard::ShardConfig;
+use ringlog_engine::shard::catalogue::{Catalogue, PartitionEntry};
+use ringlog_engine::shard::counters::ShardCounters;
+use ringlog_engine::shard::mailbox::{
     CompactionOrder, FromShard, PartitionSpec, ShardBox, ToShard, Waiter,
 };
-use ringlog::shard::simulated::{ShardBuilder, SimulatedShard};
-use ringlog::types::{Micros, ShardId};
+use ringlog_engine::shard::simulated::{ShardBuilder, SimulatedShard};
+use ringlog_wire::protocol::api::Request;
+use ringlog_wire::types::{Micros, ShardId};
 
 use super::fairness::Fairness;
 use super::{Options, Pressure, Response};

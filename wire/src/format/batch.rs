@@ -7,9 +7,6 @@
 use super::checksum::crc32c;
 use super::sequence::sequence_add;
 
-#[doc(hidden)]
-pub use crate::compat::batch::*;
-
 // The position of each field, in bytes from the start of the batch. All numbers are big-endian.
 pub const BASE_OFFSET: usize = 0; // i64: the offset of the first record; the server sets it
 pub const BATCH_LENGTH: usize = BASE_OFFSET + 8; // i32: number of bytes after this field

@@ -12,11 +12,9 @@ pub mod checksum;
 pub mod codec;
 mod legacy;
 pub mod record;
-#[doc(hidden)]
 pub mod reencode;
 pub mod sequence;
 pub mod stored;
 pub mod unpack;
-#[doc(hidden)]
 pub mod validate;
 pub mod varint;

@@ -12,9 +12,6 @@ use super::record::{self, Headers, Record, RecordError, RecordFault};
 use super::stored;
 use super::varint;
 
-#[doc(hidden)]
-pub use crate::compat::unpack::*;
-
 /// A buffer for records that has grown beyond this many bytes is freed before the next batch.
 const JOINED_KEPT_MAX: usize = 1 << 20;
 /// Length of the offset and size fields before each message of a message set.

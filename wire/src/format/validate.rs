@@ -8,9 +8,6 @@ use super::codec::{CodecError, Decompressor, Workspace};
 use super::record::{RecordError, RecordFault, RecordSummary, Source, walk, walk_source};
 use crate::errors::ErrorCode;
 
-#[doc(hidden)]
-pub use crate::compat::validate::*;
-
 /// Whether compressed batches are decompressed to check their records.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Depth {
@@ -53,7 +50,6 @@ impl Scratch {
     }
 
     /// Returns the size of the records that checks have decompressed since the last call.
-    #[doc(hidden)]
     pub fn take_decompressed_bytes(&mut self) -> u64 {
         std::mem::take(&mut self.decompressed_bytes)
     }

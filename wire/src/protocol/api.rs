@@ -66,7 +66,6 @@ impl Api {
     ];
 
     /// The apis of version 0.1.0. The array's length is part of its type, so use [`Self::EVERY`].
-    #[doc(hidden)]
     pub const ALL: [Api; 16] = match Api::EVERY.first_chunk() {
         Some(first) => *first,
         None => [Api::Hello; 16], // there are more than 16

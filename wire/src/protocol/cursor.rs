@@ -5,9 +5,6 @@
 
 use crate::types::{AckLevel, Offset};
 
-#[doc(hidden)]
-pub use crate::compat::cursor::*;
-
 /// A malformed body, with the name of the offending field.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum WireError {

@@ -7,7 +7,7 @@
 
 use std::time::Duration;
 
-use ringlog::io::sim::Prng;
+use ringlog_engine::io::sim::Prng;
 
 use super::advice::{advise, next_to_hold};
 use super::cases::{self, PolicyLoad};

@@ -1,8 +1,8 @@
 //! Searches for the load at which each row of `quick` peaks, and for the best of its ceilings.
 
-use ringlog::io::engine::EngineKind;
-use ringlog::io::probe::DirFacts;
-use ringlog::io::probe::commit::CommitMethod;
+use ringlog_engine::io::engine::EngineKind;
+use ringlog_engine::io::probe::DirFacts;
+use ringlog_engine::io::probe::commit::CommitMethod;
 
 use super::loads::{CeilingCase, PeakKind, PeakLoad};
 use crate::commands::sizing::Hardware;

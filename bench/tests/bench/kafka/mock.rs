@@ -10,9 +10,9 @@ use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::thread;
 
-use ringlog::format::batch::{self, HEADER_LEN};
-use ringlog::format::record;
 use ringlog_client::raw::partition_for_key;
+use ringlog_engine::format::batch::{self, HEADER_LEN};
+use ringlog_engine::format::record;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{Code, ParsedRequest, RecordsRange, Request, Response};
 

@@ -23,9 +23,6 @@ pub(crate) use memory::HUGE_PAGE_BYTES;
 use memory::Memory;
 pub use views::{SharedSlice, Slice, Window};
 
-#[doc(hidden)]
-pub use crate::compat::io::{Arena, Group, Shared};
-
 /// The pool's size classes. Larger chunks are allocated and freed on each use.
 ///
 /// The three largest classes add space for response headers to a power of two. Otherwise each

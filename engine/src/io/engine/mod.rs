@@ -9,9 +9,6 @@ use serde::Serialize;
 
 use features::Features;
 
-#[doc(hidden)]
-pub use crate::compat::io::Chosen;
-
 /// The value of `--engine`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Default, Serialize)]
 #[serde(rename_all = "lowercase")]

@@ -10,9 +10,6 @@ use crate::io::op::Errno;
 use crate::io::sys;
 use crate::types::Micros;
 
-#[doc(hidden)]
-pub use crate::compat::io::Residency;
-
 /// CPU time used, in user space and in the kernel.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub struct CpuTime {

@@ -6,9 +6,6 @@ use serde::Serialize;
 
 use crate::io::op::Errno;
 
-#[doc(hidden)]
-pub use crate::compat::io::{Gate, Limit};
-
 /// A kernel version. Distributions backport features, so use it only where probing is impossible.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct Version {

@@ -4,8 +4,6 @@ pub mod cgroup;
 pub mod cpu;
 pub mod kernel;
 // Public for `ringlog-bench`.
-#[doc(hidden)]
 pub mod mounts;
-#[doc(hidden)]
 pub mod topology;
 pub mod volume;

@@ -21,9 +21,6 @@ use crate::io::uring::WritePath;
 use crate::io::uring::ring::Ring;
 use crate::io::uring::setup::{ENTRIES_MIN, RingSize};
 
-#[doc(hidden)]
-pub use crate::compat::io::{Device, Direct, Verdict};
-
 /// Alignment that ringlog uses for O_DIRECT, even if the device accepts less.
 pub const DIRECT_ALIGN: u32 = 4096;
 

@@ -7,9 +7,6 @@ use std::path::{Path, PathBuf};
 
 use crate::io::host::kernel::{self, Version};
 
-#[doc(hidden)]
-pub use crate::compat::io::is_kept;
-
 /// File system types handled by the ext4 driver.
 const DRIVEN_BY_EXT4: [&str; 3] = ["ext2", "ext3", "ext4"];
 

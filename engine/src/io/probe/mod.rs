@@ -7,7 +7,6 @@
 pub mod commit;
 pub mod dir;
 pub mod ext4;
-#[doc(hidden)]
 pub mod flush;
 pub mod paths;
 pub mod render;
@@ -23,13 +22,8 @@ use super::engine::{self, EngineChoice, EngineKind};
 use super::op::Errno;
 use super::send_path::SendRates;
 use flush::FlushCosts;
-use growing::GrowthCosts;
 
 pub use super::engine::features::{Features, UringFacts};
-#[doc(hidden)]
-pub use crate::compat::growing;
-#[doc(hidden)]
-pub use crate::compat::io::{Figures, Report, figures, journal};
 pub use dir::DirFacts;
 pub use paths::OpPath;
 
@@ -70,6 +64,4 @@ pub struct ProbeResults {
     pub fetch: Option<SendRates>,
     /// Latency of one durable write by either flush method, if the device has FUA and a cache.
     pub flush: Option<FlushCosts>,
-    /// Latency of appends with and without zero-fill. The server does not measure this.
-    pub growth: Option<GrowthCosts>,
 }

@@ -2,9 +2,6 @@
 
 use crate::io::op::Errno;
 
-#[doc(hidden)]
-pub use crate::compat::io::let_others_first;
-
 /// Number of bits in the affinity mask.
 const CORES_MAX: usize = 8192;
 

@@ -9,9 +9,6 @@ use crate::io::host::kernel::{self, Rlimit};
 use crate::io::op::Errno;
 use crate::io::sys;
 
-#[doc(hidden)]
-pub use crate::compat::io::Stop;
-
 /// The last stop signal.
 static LAST: AtomicI32 = AtomicI32::new(0);
 /// Number of stop signals so far.

@@ -160,13 +160,11 @@ impl Faults {
     }
 
     /// Applies `space_bytes` only to the files below `dir`.
-    #[doc(hidden)]
     pub fn limit_only(&mut self, dir: impl AsRef<Path>) {
         self.limited_dir = dir.as_ref().to_path_buf();
     }
 
     /// Fails every op below `dir` with EIO, except a close.
-    #[doc(hidden)]
     pub fn set_dead_dir(&mut self, dir: Option<PathBuf>) {
         self.dead_dir = dir;
     }

@@ -30,8 +30,6 @@ use machine::Machine;
 use net::ConnId;
 use table::Open;
 
-#[doc(hidden)]
-pub use crate::compat::io::Effect;
 pub use faults::{FaultEffect, Faults, On, Order};
 pub use file::SECTOR_BYTES;
 pub use net::SOCKET_BYTES;
@@ -92,7 +90,6 @@ impl World {
     }
 
     /// Returns another machine with this one's clock and files, all of them written back.
-    #[doc(hidden)]
     pub fn copy(&self, seed: u64) -> World {
         let (copy, mut tree) = (World::new(seed), self.0.borrow().tree.clone());
         tree.sync_all(u64::MAX, &[]);
@@ -103,13 +100,11 @@ impl World {
     }
 
     /// Makes `dir` a mount point, whenever it exists: a `syncfs` misses the files in it.
-    #[doc(hidden)]
     pub fn mount(&self, dir: impl AsRef<Path>) {
         self.0.borrow_mut().mount_points.push(dir.as_ref().to_path_buf());
     }
 
     /// Sets the dirty page cache of other programs, which a `syncfs` would have to write.
-    #[doc(hidden)]
     pub fn set_foreign_dirty_bytes(&self, bytes: u64) {
         self.0.borrow_mut().foreign_dirty_bytes = bytes;
     }
@@ -121,7 +116,6 @@ impl World {
     }
 
     /// Has `observe` see each operation that an engine accepts from now on.
-    #[doc(hidden)]
     pub fn observe_ops(&self, observe: impl FnMut(&Op) + 'static) {
         self.0.borrow_mut().observer = Box::new(observe);
     }
@@ -153,14 +147,12 @@ impl World {
     }
 
     /// Makes the sector at `pos` unreadable. Returns false unless the disk has it for good.
-    #[doc(hidden)]
     pub fn spoil(&self, path: impl AsRef<Path>, pos: u64) -> bool {
         let tree = &mut self.0.borrow_mut().tree;
         tree.lookup(path.as_ref()).is_ok_and(|inode| tree.file_mut(inode).spoil(pos))
     }
 
     /// Makes all sectors readable again, and returns true if one was not.
-    #[doc(hidden)]
     pub fn heal(&self) -> bool {
         let tree = &mut self.0.borrow_mut().tree;
         tree.files().into_iter().filter(|inode| tree.file_mut(*inode).heal()).count() > 0
@@ -168,7 +160,6 @@ impl World {
 
     /// Flips bits of a byte, as rot does: the file keeps its modification time. Returns false
     /// unless the disk has the byte for good.
-    #[doc(hidden)]
     pub fn flip(&self, path: impl AsRef<Path>, pos: u64, mask: u8) -> bool {
         let tree = &mut self.0.borrow_mut().tree;
         tree.lookup(path.as_ref()).is_ok_and(|inode| tree.file_mut(inode).flip(pos, mask))
@@ -295,7 +286,6 @@ impl SimIo {
     }
 
     /// Returns true if a completion or a wake-up would end a wait at once.
-    #[doc(hidden)]
     pub fn has_news(&self) -> bool {
         self.machine.borrow_mut().has_news(self.engine)
     }

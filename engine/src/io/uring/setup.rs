@@ -7,9 +7,6 @@ use io_uring::IoUring;
 use crate::io::host::kernel::{self, UringRestrictions, Version};
 use crate::io::op::Errno;
 
-#[doc(hidden)]
-pub use crate::compat::io::{Flag, Flags, Made, Size, settle};
-
 /// The oldest kernel whose io_uring is used. 6.1 brought DEFER_TASKRUN and reliable cancellation.
 pub const KERNEL_MIN: Version = Version::new(6, 1);
 
@@ -178,9 +175,6 @@ fn memlock_text(limit: Option<u64>, need: u64) -> String {
         need.div_ceil(1024)
     )
 }
-
-#[doc(hidden)]
-pub use crate::compat::io::buffers_text;
 
 /// Lengths of a ring's two queues. Both are powers of two.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]

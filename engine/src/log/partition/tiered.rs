@@ -76,7 +76,6 @@ pub struct CopyState {
 impl Partition {
     /// Takes a manifest that is committed, and durably saved in the log's directory. Starts a
     /// retention pass, which evicts the segments that are beyond the local retention.
-    #[doc(hidden)]
     pub fn set_remote(&mut self, manifest: Arc<Manifest>, wall: WallMs) {
         self.retention.move_start(offset(manifest.log_start), self.durable.high());
         self.remote.set(manifest, self.segments.first_base());
@@ -105,13 +104,11 @@ impl Partition {
     }
 
     /// The evicted segments with records at or after the log start offset, oldest first.
-    #[doc(hidden)]
     pub fn remote_segments(&self) -> &[RemoteSegment] {
         self.remote.evicted(self.log_start(), self.segments.first_base())
     }
 
     /// The first offset that can be read without the object store.
-    #[doc(hidden)]
     #[inline]
     pub fn local_start(&self) -> Offset {
         let start = self.log_start();
@@ -129,7 +126,6 @@ impl Partition {
     }
 
     /// Rejects appends for this reason, or accepts them again.
-    #[doc(hidden)]
     pub fn refuse_appends(&mut self, why: Option<AppendRefusal>) {
         self.remote.refuse_appends(why);
     }
@@ -146,7 +142,6 @@ impl Partition {
     }
 
     /// Describes what can be copied now.
-    #[doc(hidden)]
     pub fn to_copy(&self) -> CopyState {
         let start = self.log_start();
         let pairs = || self.segments.iter().zip(self.segments.iter().skip(1));
@@ -177,7 +172,6 @@ impl Partition {
     }
 
     /// The durable part of the last segment that would survive a crash.
-    #[doc(hidden)]
     pub fn durable_prefix(&self) -> SegmentPrefix {
         let end = self.durable.durable();
         let newest = self.segments.numbers().rev();

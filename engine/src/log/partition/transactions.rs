@@ -21,14 +21,12 @@ const POOL_RESERVE_BYTES: usize = 4 << 20;
 
 impl Partition {
     /// Lets a producer begin a transaction at this epoch, until its next marker.
-    #[doc(hidden)]
     pub fn grant(&mut self, producer_id: i64, epoch: i16) {
         self.producers.transactions_mut().grant(producer_id, epoch);
     }
 
     /// The producer id and epoch of the first batch that [`Partition::append`] would refuse for
     /// lack of a grant. The batches need not be validated yet.
-    #[doc(hidden)]
     pub fn needs_grant(&self, batches: &[u8]) -> Option<(i64, i16)> {
         let mut summaries = scan(batches).filter_map(|found| BatchSummary::of(&found.header));
         let summary = summaries.find(|summary| self.producers.needs_grant(summary))?;
@@ -38,7 +36,6 @@ impl Partition {
     /// Appends a marker, and acks it once it is durable. The producer need not have an open
     /// transaction, because a restarted coordinator repeats its markers. The limits on size,
     /// backlog and upload lag do not apply: a marker is small, and readers wait for it.
-    #[doc(hidden)]
     pub fn append_marker(
         &mut self,
         marker: Marker,
@@ -88,7 +85,6 @@ impl Partition {
     /// Ends a transaction without writing its marker, if the log does not know the producer, and
     /// returns whether it did. The marker would only add the producer to the log's memory. After a
     /// failed write, the file may hold batches of a producer that the log has forgotten.
-    #[doc(hidden)]
     pub fn skip_marker(&mut self, marker: Marker) -> bool {
         self.producers.transactions_mut().revoke(marker.producer_id, marker.epoch);
         !self.producers.knows(marker.producer_id) && self.check_accepts_appends().is_ok()
@@ -96,7 +92,6 @@ impl Partition {
 
     /// Appends batches that the server has made, and acks them once they are durable. They need no
     /// grant, and their sequences are not checked.
-    #[doc(hidden)]
     pub fn append_unverified(
         &mut self,
         batches: AppendBatches,
@@ -113,14 +108,12 @@ impl Partition {
     }
 
     /// The state of each producer with an open transaction, oldest transaction first.
-    #[doc(hidden)]
     pub fn open_transactions(&self) -> impl Iterator<Item = ProducerEntry> + '_ {
         self.producers.open_transactions()
     }
 
     /// The aborted transactions that no `.txnindex` file lists yet, because their markers are in
     /// unsealed segments. Markers at or above the high watermark do not count.
-    #[doc(hidden)]
     pub fn unsealed_aborted(&self) -> Vec<AbortedTxn> {
         let unsealed = self.segments.live().filter(|segment| segment.phase() != Phase::Sealed);
         let rows = unsealed.filter_map(|segment| segment.aborted_rows());

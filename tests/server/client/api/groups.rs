@@ -6,11 +6,11 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use ringlog::client::{Connection, Options};
-use ringlog::protocol::groups::GroupsFrame;
+use ringlog_client::raw::{Connection, Options};
 use ringlog_client::{ErrorKind, Record, Start, blocking};
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{ApiRequest, RequestHead};
+use ringlog_wire::protocol::groups::GroupsFrame;
 
 use super::*;
 use crate::client::api::{serve, server, topic};

@@ -5,13 +5,13 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant, SystemTime};
 
-use ringlog::client::partition_for_key;
-use ringlog::errors::ErrorCode;
-use ringlog::protocol::Message;
-use ringlog::protocol::api::Api;
-use ringlog::protocol::error::{Detail, ErrorBody};
-use ringlog::protocol::fetch::{FetchRequest, FetchResponse, PartData, PartHead};
+use ringlog_client::raw::partition_for_key;
 use ringlog_client::{AckLevel, Codec, ErrorKind, Fate, Position, Record, Start};
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::Message;
+use ringlog_wire::protocol::api::Api;
+use ringlog_wire::protocol::error::{Detail, ErrorBody};
+use ringlog_wire::protocol::fetch::{FetchRequest, FetchResponse, PartData, PartHead};
 
 use super::*;
 use crate::client::api::{serve, server, topic};

@@ -6,9 +6,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use ringlog::protocol::api::Api;
-use ringlog::protocol::topics::DescribeResponse;
 use ringlog_client::{AckLevel, ErrorKind, Fate, Record};
+use ringlog_wire::protocol::api::Api;
+use ringlog_wire::protocol::topics::DescribeResponse;
 
 use super::*;
 use crate::client::api::{committed, serve, server, topic};

@@ -2,8 +2,8 @@
 
 use std::io::Write;
 
-use ringlog::protocol::stats::{StatsRequest, StatsResponse, flags};
-use ringlog::protocol::topics::DeleteRequest;
+use ringlog_wire::protocol::stats::{StatsRequest, StatsResponse, flags};
+use ringlog_wire::protocol::topics::DeleteRequest;
 
 use super::*;
 use crate::support::wait::wait_until;
@@ -55,7 +55,7 @@ fn a_fetch_session_belongs_to_its_user() {
 #[test]
 fn verdicts_follow_random_changes_of_rules_and_topics_across_restarts() {
     const NAMES: [&str; 3] = ["a", "ab", "b"];
-    let mut random = ringlog::io::sim::Prng::new(35);
+    let mut random = ringlog_engine::io::sim::Prng::new(35);
     let mut pick = |count: usize| random.below(count as u64) as usize;
     let mut guarded = Guarded::start(LoginFlag::Required);
     let (mut topics, mut rules) = (NAMES.map(|name| guarded.create(name)), Vec::new());

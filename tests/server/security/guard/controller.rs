@@ -1,6 +1,6 @@
 //! The rights that reassignments and the description of the quorum need.
 
-use ringlog::protocol::groups::GroupsFrame;
+use ringlog_wire::protocol::groups::GroupsFrame;
 
 use super::*;
 use crate::support::kafka::{extra_frame, reassignment};

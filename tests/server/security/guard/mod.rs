@@ -9,17 +9,17 @@ mod transactions;
 
 use std::net::{SocketAddr, TcpStream};
 
-use ringlog::format::batch::Codec;
-use ringlog::protocol::api::{self, BODY_AT, Message, ResponseHeader, encode_request};
-use ringlog::protocol::fetch as native_fetch;
-use ringlog::protocol::frame::{Frame, PREFIX};
-use ringlog::protocol::hello::HelloRequest;
-use ringlog::protocol::produce::ProduceRequest as NativeProduce;
-use ringlog::protocol::topics::{CreateRequest, CreateResponse};
 use ringlog::server::config::LoginFlag;
-use ringlog::types::{AckLevel, Handle};
+use ringlog_engine::format::batch::Codec;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{Code, SecretBytes, TopicId};
+use ringlog_wire::protocol::api::{self, BODY_AT, Message, ResponseHeader, encode_request};
+use ringlog_wire::protocol::fetch as native_fetch;
+use ringlog_wire::protocol::frame::{Frame, PREFIX};
+use ringlog_wire::protocol::hello::HelloRequest;
+use ringlog_wire::protocol::produce::ProduceRequest as NativeProduce;
+use ringlog_wire::protocol::topics::{CreateRequest, CreateResponse};
+use ringlog_wire::types::{AckLevel, Handle};
 
 use super::Secured;
 use crate::kafka::settings::described;

@@ -1,15 +1,15 @@
 //! Every request of both protocols, without a login, without the right, and with just that right.
 //! The matches are exhaustive, so a new request needs an entry here.
 
-use ringlog::protocol::aborted::AbortedRequest;
-use ringlog::protocol::api::Api;
-use ringlog::protocol::epochs::EpochEndRequest;
-use ringlog::protocol::groups::GroupsFrame;
-use ringlog::protocol::log_dirs::LogDirsRequest;
-use ringlog::protocol::stats::{LagRequest, StatsRequest};
-use ringlog::protocol::transactions::EndTransactionRequest;
-use ringlog::protocol::{metadata, offsets, topics};
 use ringlog_kafka::{ApiKey, RecordsRange, Request, RequestHead};
+use ringlog_wire::protocol::aborted::AbortedRequest;
+use ringlog_wire::protocol::api::Api;
+use ringlog_wire::protocol::epochs::EpochEndRequest;
+use ringlog_wire::protocol::groups::GroupsFrame;
+use ringlog_wire::protocol::log_dirs::LogDirsRequest;
+use ringlog_wire::protocol::stats::{LagRequest, StatsRequest};
+use ringlog_wire::protocol::transactions::EndTransactionRequest;
+use ringlog_wire::protocol::{metadata, offsets, topics};
 
 use super::*;
 use crate::support::kafka::frame;

@@ -1,7 +1,7 @@
 //! The rights that only a running transaction shows.
 
-use ringlog::protocol::groups::GroupsFrame;
-use ringlog::protocol::metadata;
+use ringlog_wire::protocol::groups::GroupsFrame;
+use ringlog_wire::protocol::metadata;
 
 use super::*;
 use crate::support::kafka::{frame, produce_as, produced, transactional_batch};
@@ -119,12 +119,12 @@ fn not_even_an_administrator_appends_to_the_state_of_transactions() {
     init(&mut guarded.admin, "id");
     let found = admin.call(&native(&metadata::MetadataRequest::Names(vec![name]))).unwrap();
     let found = metadata::MetadataResponse::parse(&found[BODY_AT..]).unwrap();
-    let mut keyed = ringlog::format::builder::BatchBuilder::new();
+    let mut keyed = ringlog_engine::format::builder::BatchBuilder::new();
     keyed.append(Some(b"key"), None, &[], 1_000);
     let handle = found.topics[0].partitions[0].handle;
     assert_eq!(append_native(&mut admin, handle, keyed.finish(Codec::None, None).unwrap()), 17);
     guarded.set_rights(&[right(ALL, TOPIC, "*")]);
-    let delete = native(&ringlog::protocol::topics::DeleteRequest { name });
+    let delete = native(&ringlog_wire::protocol::topics::DeleteRequest { name });
     assert_eq!(native_error(&guarded.native("alice").call(&delete).unwrap()), 29);
 }
 

@@ -1,10 +1,10 @@
 //! The batches and markers of a real broker's logs, appended again, give the broker's files.
 
-use ringlog::format::batch::scan;
-use ringlog::format::name::{FileKind, file_name};
-use ringlog::format::snapshot;
-use ringlog::log::{LogConfig, Marker, OpenParams};
-use ringlog::types::AckLevel;
+use ringlog_engine::format::batch::scan;
+use ringlog_engine::format::name::{FileKind, file_name};
+use ringlog_engine::format::snapshot;
+use ringlog_engine::log::{LogConfig, Marker, OpenParams};
+use ringlog_wire::types::AckLevel;
 
 use crate::support::golden::golden;
 use crate::support::{Driver, create_topic, log_dir, params, world};

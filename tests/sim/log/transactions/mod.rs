@@ -3,18 +3,18 @@
 mod golden;
 mod model;
 
-use ringlog::format::batch::{RECORDS, assign, scan};
-use ringlog::format::name::{FileKind, file_name};
-use ringlog::format::txn_index::{self, AbortedTxn};
-use ringlog::io::Errno;
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::Pool;
-use ringlog::io::sim::World;
-use ringlog::log::{
+use ringlog_engine::format::batch::{RECORDS, assign, scan};
+use ringlog_engine::format::name::{FileKind, file_name};
+use ringlog_engine::format::txn_index::{self, AbortedTxn};
+use ringlog_engine::io::Errno;
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::Pool;
+use ringlog_engine::io::sim::World;
+use ringlog_engine::log::{
     AppendError, Located, LogAck, LogConfig, LookupStep, Marker, OffsetLookup, OpenParams,
     PartitionState, View,
 };
-use ringlog::types::{AckLevel, Micros};
+use ringlog_wire::types::{AckLevel, Micros};
 
 use crate::support::history::{Content, Entry, History, without_aborted};
 use crate::support::{Driver, Stopped, log_dir, offset, params, world};

@@ -5,10 +5,10 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use ringlog::io::Errno;
-use ringlog::io::sim::{Prng, World};
-use ringlog::log::{LogConfig, PartitionState, Waiter};
-use ringlog::types::{AckLevel, Micros};
+use ringlog_engine::io::Errno;
+use ringlog_engine::io::sim::{Prng, World};
+use ringlog_engine::log::{LogConfig, PartitionState, Waiter};
+use ringlog_wire::types::{AckLevel, Micros};
 
 use super::{committed, stored_aborts};
 use crate::support::history::{Content, Entry, History};

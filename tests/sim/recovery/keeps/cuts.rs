@@ -3,14 +3,14 @@
 
 use std::path::Path;
 
-use ringlog::format::batch::{Codec, assign};
-use ringlog::format::checkpoint::EpochCache;
-use ringlog::format::cut_name::{CutFile, CutReason};
-use ringlog::format::index::TimeEntry;
-use ringlog::io::Errno;
-use ringlog::io::sim::{FaultEffect, On};
-use ringlog::log::{AppendError, Fault, Located, LogConfig, OpenParams, PartitionState};
-use ringlog::types::AckLevel;
+use ringlog_engine::format::batch::{Codec, assign};
+use ringlog_engine::format::checkpoint::EpochCache;
+use ringlog_engine::format::cut_name::{CutFile, CutReason};
+use ringlog_engine::format::index::TimeEntry;
+use ringlog_engine::io::Errno;
+use ringlog_engine::io::sim::{FaultEffect, On};
+use ringlog_engine::log::{AppendError, Fault, Located, LogConfig, OpenParams, PartitionState};
+use ringlog_wire::types::AckLevel;
 
 use super::{at_point, config, damaged, file, lost, open, plant, side_files, stored, values};
 use crate::support::log_capture::{capture, warnings, with};

@@ -1,12 +1,12 @@
 //! Damage costs only the batches that it hit. It is reported at every start and to every reader
 //! that asks for their offsets.
 
-use ringlog::format::batch::{Codec, assign};
-use ringlog::format::damage;
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::Pool;
-use ringlog::log::{Located, LogConfig, OpenParams};
-use ringlog::types::AckLevel;
+use ringlog_engine::format::batch::{Codec, assign};
+use ringlog_engine::format::damage;
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::Pool;
+use ringlog_engine::log::{Located, LogConfig, OpenParams};
+use ringlog_wire::types::AckLevel;
 
 use super::{
     at_point, clean, config, damaged, driver_batches, file, lost, open, plant, stored, values,
@@ -206,7 +206,10 @@ fn a_reader_never_gets_the_wrong_batch() {
             let located = driver.locate(offset(at), 99).unwrap();
             let Located::Range(range) = located else { panic!("{shift}, {at}: {located:?}") };
             let found = driver.read(range.file.id(), range.pos, range.len as u32).unwrap();
-            assert_eq!(ringlog::format::batch::parse_header(&found).unwrap().base_offset, at);
+            assert_eq!(
+                ringlog_engine::format::batch::parse_header(&found).unwrap().base_offset,
+                at
+            );
         }
         assert_eq!(driver.log.damage().0, 0, "{shift}");
         world.kill();

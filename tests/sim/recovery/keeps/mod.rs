@@ -7,10 +7,10 @@ mod damage;
 use std::path::PathBuf;
 
 use crate::support::{Driver, batch, log_dir, offset, params};
-use ringlog::format::batch::{Codec, assign};
-use ringlog::format::cut_name::CutFile;
-use ringlog::io::sim::World;
-use ringlog::log::{Located, LogConfig, OpenParams};
+use ringlog_engine::format::batch::{Codec, assign};
+use ringlog_engine::format::cut_name::CutFile;
+use ringlog_engine::io::sim::World;
+use ringlog_engine::log::{Located, LogConfig, OpenParams};
 
 fn config() -> LogConfig {
     LogConfig { index_interval_bytes: 100, ..LogConfig::default() }
@@ -85,5 +85,5 @@ fn lost(driver: &mut Driver) -> Vec<i64> {
 }
 
 fn driver_batches(log: &[u8]) -> usize {
-    ringlog::format::batch::scan(log).count()
+    ringlog_engine::format::batch::scan(log).count()
 }

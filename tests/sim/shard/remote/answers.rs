@@ -1,15 +1,15 @@
 //! A tiered log gives the answers of its untiered twin.
 
-use ringlog::errors::ErrorCode;
-use ringlog::format::batch::scan;
-use ringlog::protocol::aborted::AbortedRequest;
-use ringlog::protocol::api::Message;
-use ringlog::protocol::fetch::{FetchResponse, Isolation};
-use ringlog::protocol::offsets::{
+use ringlog_engine::format::batch::scan;
+use ringlog_kafka::messages as kafka;
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::aborted::AbortedRequest;
+use ringlog_wire::protocol::api::Message;
+use ringlog_wire::protocol::fetch::{FetchResponse, Isolation};
+use ringlog_wire::protocol::offsets::{
     DeleteRecordsRequest, ListOffsetsRequest, ListOffsetsResponse, special,
 };
-use ringlog::types::{Handle, Offset};
-use ringlog_kafka::messages as kafka;
+use ringlog_wire::types::{Handle, Offset};
 
 use super::tiered::{Layout, Tiered, deferrable, offsets, stored};
 use crate::shard::harness::{Setup, Wire};

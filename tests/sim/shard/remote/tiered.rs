@@ -4,25 +4,25 @@
 use std::collections::HashMap;
 use std::path::Path;
 
-use ringlog::format::batch::{self, Codec, scan};
-use ringlog::format::builder::BatchBuilder;
-use ringlog::format::name::{FileKind, file_name};
-use ringlog::format::remote::{
+use ringlog_engine::format::batch::{self, Codec, scan};
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::format::name::{FileKind, file_name};
+use ringlog_engine::format::remote::{
     ChunkRow, ChunkTable, Document, Manifest, PartitionPrefix, RemoteSegment, SAVED_MANIFEST_FILE,
     SavedManifest, UploadId,
 };
-use ringlog::format::txn_index::TXN_ENTRY_LEN;
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::Pool;
-use ringlog::io::op::OpenHow;
-use ringlog::io::sim::World;
-use ringlog::protocol::api::{Message, Request};
-use ringlog::protocol::error::ErrorBody;
-use ringlog::protocol::fetch::{DeferrableFetch, FetchPart, FetchResponse};
-use ringlog::shard::downloads::{
+use ringlog_engine::format::txn_index::TXN_ENTRY_LEN;
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::Pool;
+use ringlog_engine::io::op::OpenHow;
+use ringlog_engine::io::sim::World;
+use ringlog_engine::shard::downloads::{
     ChunkIndex, Download, DownloadLink, DownloadOrder, DownloadReply, Downloaded,
 };
-use ringlog::types::{Handle, Micros};
+use ringlog_wire::protocol::api::{Message, Request};
+use ringlog_wire::protocol::error::ErrorBody;
+use ringlog_wire::protocol::fetch::{DeferrableFetch, FetchPart, FetchResponse};
+use ringlog_wire::types::{Handle, Micros};
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
 use crate::shard::harness::{ID, Response, Setup, SimShard, Wire, partition_dir};

@@ -1,10 +1,10 @@
 //! What requests do while their chunks are missing.
 
-use ringlog::errors::ErrorCode;
-use ringlog::protocol::api::Message;
-use ringlog::protocol::fetch::Isolation;
-use ringlog::protocol::offsets::{ListOffsetsRequest, ListOffsetsResponse};
 use ringlog_kafka::messages::FetchRequest;
+use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::api::Message;
+use ringlog_wire::protocol::fetch::Isolation;
+use ringlog_wire::protocol::offsets::{ListOffsetsRequest, ListOffsetsResponse};
 
 use super::tiered::{Layout, Tiered, deferrable, offsets, stored};
 use crate::shard::harness::{Setup, Wire};

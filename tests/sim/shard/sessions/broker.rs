@@ -5,21 +5,23 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::mpsc::{SyncSender, sync_channel};
 
-use ringlog::compaction::filter::FilterRules;
-use ringlog::compaction::{self, CompactionJob, Error, NewSegment, OldSegment, PassHost};
-use ringlog::format::batch::Codec;
-use ringlog::format::builder::BatchBuilder;
-use ringlog::format::index::IndexLimits;
-use ringlog::format::name::{FileKind, file_name};
-use ringlog::io::blocking::BlockingFs;
-use ringlog::io::buffers::Pool;
-use ringlog::io::sim::SimIo;
-use ringlog::log::Visibility;
-use ringlog::shard::catalogue::{self, Catalogue, PartitionEntry, TopicEntry};
-use ringlog::shard::mailbox::{CompactionOrder, FromShard, PartitionSpec, ToShard, TopicSettings};
-use ringlog::types::{Handle, Micros, Offset, ShardId};
+use ringlog_engine::compaction::filter::FilterRules;
+use ringlog_engine::compaction::{self, CompactionJob, Error, NewSegment, OldSegment, PassHost};
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::format::index::IndexLimits;
+use ringlog_engine::format::name::{FileKind, file_name};
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::Pool;
+use ringlog_engine::io::sim::SimIo;
+use ringlog_engine::log::Visibility;
+use ringlog_engine::shard::catalogue::{self, Catalogue, PartitionEntry, TopicEntry};
+use ringlog_engine::shard::mailbox::{
+    CompactionOrder, FromShard, PartitionSpec, ToShard, TopicSettings,
+};
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{RecordsRange, TopicId};
+use ringlog_wire::types::{Handle, Micros, Offset, ShardId};
 
 use crate::shard::harness::{DATA_DIR, Setup, SimShard, Wire};
 use crate::support::kafka::frame;
@@ -77,7 +79,7 @@ impl Broker {
         let mut io = self.served.world.engine();
         let blocking = &mut BlockingFs::new(&mut io, Pool::new(1 << 20));
         blocking.create_dir(dir.parent().unwrap()).unwrap();
-        ringlog::log::create(blocking, &dir, uuid::Uuid::from_bytes(entry.id), 0).unwrap();
+        ringlog_engine::log::create(blocking, &dir, uuid::Uuid::from_bytes(entry.id), 0).unwrap();
         if let Some(batches) = batches {
             self.served.world.write_file_durably(dir.join(file_name(0, FileKind::Log)), batches);
         }

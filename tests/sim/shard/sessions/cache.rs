@@ -1,7 +1,7 @@
 //! The bound on the memory of a shard's sessions.
 
-use ringlog::types::Micros;
 use ringlog_kafka::Code;
+use ringlog_wire::types::Micros;
 
 use super::consumer::{BY_ID, Consumer};
 use super::{Broker, Key, SEED, Setup};

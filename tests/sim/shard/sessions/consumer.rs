@@ -3,10 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use ringlog::format::batch::scan;
-use ringlog::types::Micros;
+use ringlog_engine::format::batch::scan;
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
+use ringlog_wire::types::Micros;
 
 use super::broker::{Broker, Key};
 use crate::shard::harness::Wire;

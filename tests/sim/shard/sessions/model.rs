@@ -3,10 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use ringlog::io::sim::Prng;
-use ringlog::types::Micros;
+use ringlog_engine::io::sim::Prng;
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
+use ringlog_wire::types::Micros;
 
 use super::consumer::{BY_ID, BY_NAME, Consumer, Fetched, Reply};
 use super::{Broker, Key, Setup};

@@ -1,11 +1,11 @@
 //! Tests of a session's responses: their contents, their timing and their errors.
 
-use ringlog::io::Errno;
-use ringlog::io::sim::{FaultEffect, On};
-use ringlog::shard::catalogue::STATE_NAMES;
-use ringlog::shard::mailbox::ToShard;
-use ringlog::types::Micros;
+use ringlog_engine::io::Errno;
+use ringlog_engine::io::sim::{FaultEffect, On};
+use ringlog_engine::shard::catalogue::STATE_NAMES;
+use ringlog_engine::shard::mailbox::ToShard;
 use ringlog_kafka::{ApiKey, Code};
+use ringlog_wire::types::Micros;
 
 use super::consumer::{BY_ID, BY_NAME, Consumer};
 use super::{Broker, Key, broker_with};

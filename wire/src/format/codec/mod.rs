@@ -21,9 +21,6 @@ use snappy::SnappyReader;
 
 pub use self::zstd::ZSTD_WINDOW_LOG_MAX;
 
-#[doc(hidden)]
-pub use crate::compat::codec::*;
-
 /// A block buffer that has grown beyond this many bytes is freed before the next batch.
 const BLOCK_KEPT_MAX: usize = 1 << 20;
 

@@ -8,9 +8,6 @@ use super::varint::{self, VarintError};
 
 pub(super) use self::walk::{Source, is_canonical, walk_source};
 
-#[doc(hidden)]
-pub use crate::compat::record::*;
-
 /// A defect in a record, or in the record count.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum RecordFault {

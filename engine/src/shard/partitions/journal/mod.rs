@@ -43,7 +43,6 @@ pub(super) use link::JournalLink;
 const WRITES_PER_ITERATION: usize = 8;
 
 /// The settings of a shard's journals. The simulator chooses tiny ones.
-#[doc(hidden)]
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct JournalConfig {
     /// The size of the largest file. A multiple of 4096, and at least 8 KiB more than four times
