@@ -146,10 +146,10 @@ const BENCH_LAYERS: &[(&str, &[&str])] = &[
 
 /// Files outside `engine/src/io/` that may hold `unsafe`, each for a reason stated in its header.
 const UNSAFE_ELSEWHERE: &[&str] = &[
-    "measure/src/sys/codec_library.rs",
-    "measure/src/sys/mod.rs",
-    "measure/src/sys/process.rs",
-    "measure/src/sys/receive.rs",
+    "bench/measure/src/sys/codec_library.rs",
+    "bench/measure/src/sys/mod.rs",
+    "bench/measure/src/sys/process.rs",
+    "bench/measure/src/sys/receive.rs",
     "tests/support/confine.rs",
     "tests/support/needs.rs",
     "tests/allocations/counting.rs",
@@ -298,7 +298,7 @@ const METHODS_STAND_IN: &[(&str, &str, &[&str])] = &[
 
 /// The source directory of each crate.
 const CRATE_DIRS: &[&str] =
-    &["src", "engine/src", "wire/src", "kafka/src", "client/src", "bench/src", "measure/src"];
+    &["src", "engine/src", "wire/src", "kafka/src", "client/src", "bench/src", "bench/measure/src"];
 
 /// Names that several public or crate-wide types may have, each with the reason.
 const SHARED_TYPE_NAMES: &[(&str, &str)] = &[
@@ -352,6 +352,8 @@ fn files(dirs: &[&str], extension: &str) -> Vec<Source> {
     }
     found.retain(|path| path.extension().is_some_and(|e| e == extension));
     found.sort();
+    // One crate's directory lies within another's.
+    found.dedup();
     found
         .into_iter()
         .map(|path| Source {
@@ -412,7 +414,7 @@ fn layers_name_only_what_stands_below_them() {
     faults.extend(wrong_edges("wire/src/", WIRE_LAYERS));
     faults.extend(wrong_edges("client/src/", CLIENT_LAYERS));
     faults.extend(wrong_edges("bench/src/", BENCH_LAYERS));
-    faults.extend(wrong_edges("measure/src/", BENCH_LAYERS));
+    faults.extend(wrong_edges("bench/measure/src/", BENCH_LAYERS));
     report("edges that the layer tables forbid", faults);
 }
 

@@ -21,5 +21,5 @@ pub mod sys;
 pub mod text;
 
 #[cfg(test)]
-#[path = "../../tests/support/needs.rs"]
+#[path = "../../../tests/support/needs.rs"]
 mod needs;
