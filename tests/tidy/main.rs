@@ -366,7 +366,7 @@ fn files(dirs: &[&str], extension: &str) -> Vec<Source> {
 /// All Rust files but the generated ones.
 fn rust() -> Vec<Source> {
     let crates = CRATE_DIRS.iter().map(|dir| dir.trim_end_matches("/src"));
-    let dirs: Vec<&str> = crates.chain(["tests", "fuzz", "examples"]).collect();
+    let dirs: Vec<&str> = crates.chain(["tests", "fuzz"]).collect();
     files(&dirs, "rs")
         .into_iter()
         .filter(|s| !s.path.contains("/target/") && !s.path.contains("/released/"))

@@ -3,7 +3,7 @@
 //!
 //! Usage: `without_io_uring COMMAND [ARGUMENT]...`
 
-#[path = "../tests/support/confine.rs"]
+#[path = "../support/confine.rs"]
 #[allow(dead_code, reason = "only the seccomp filter is used here")]
 mod confine;
 

@@ -73,7 +73,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         ["write", address] => write(&mut connect(address)?)?,
         ["append", address] => append(&mut connect(address)?)?,
         ["answers", address, file] => answer(&mut connect(address)?, &read_to_string(file)?)?,
-        _ => return Err("usage: see the head of examples/kafka_interop.rs".into()),
+        _ => return Err("usage: see the head of tests/tools/kafka_interop.rs".into()),
     }
     Ok(())
 }
