@@ -1,7 +1,6 @@
 //! `ringlog-bench` as people run it, with loads so small that the results mean nothing.
 
 mod answers;
-mod compat;
 mod cores;
 mod drives;
 mod experiments;

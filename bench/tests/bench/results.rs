@@ -79,3 +79,21 @@ fn a_page_never_replaces_the_charts_of_another_result_or_program() {
     answer(dir.path(), "report new --out new.html");
     assert_eq!(fs::read_to_string(dir.path().join("latency.svg")).unwrap(), "mine");
 }
+
+#[test]
+fn sentences_has_every_finding_and_notes_those_after_the_table() {
+    let dir = folder();
+    let words = "quick --smoke --rows drive --passes 1 --json --dir . --out result";
+    let output = bench(dir.path(), &words.split(' ').collect::<Vec<_>>());
+    let result: serde_json::Value = serde_json::from_slice(&output.stdout).expect("JSON");
+    let [sentences, notes] =
+        ["sentences", "notes"].map(|name| result["verdict"][name].as_array().expect(name));
+    assert!(!notes.is_empty() && sentences.ends_with(notes), "{}", result["verdict"]);
+    let parts = sentences.iter().map(|it| ["lead", "text"].map(|part| it[part].as_str().unwrap()));
+    assert_eq!(result["answer"], parts.map(|it| it.join(": ")).collect::<Vec<_>>().join(" "));
+
+    let page = || fs::read_to_string(dir.path().join("result/report.html")).expect("a page");
+    let mentions = page().matches("Machine").count();
+    assert!(bench(dir.path(), &["report", "result"]).status.success());
+    assert_eq!(page().matches("Machine").count(), mentions, "a rebuilt page repeats no note");
+}
