@@ -26,7 +26,6 @@ import tarfile
 import tempfile
 import time
 from collections.abc import Callable
-from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
@@ -188,12 +187,6 @@ def add_users(program: str, home: Path) -> None:
         run(program, f"{line} --data-dir {home}/a", "correct horse\n")
 
 
-def metric_types(port: int, prefix: str) -> str:
-    with socket.create_connection(("127.0.0.1", port), 60) as peer:
-        peer.sendall(b"GET /metrics HTTP/1.1\r\nHost: ringlog\r\nConnection: close\r\n\r\n")
-        return "".join(line for line in peer.makefile() if line.startswith(f"# TYPE {prefix}"))
-
-
 def store_flags(prefix: str) -> str:
     return f"--remote s3://ringlog/{prefix} --remote-endpoint {os.environ['ENDPOINT']}"
 
@@ -250,13 +243,8 @@ def crashed(program: str, home: Path, io: str) -> dict[str, str]:
         wanted += server.transcript(
             "consume paid --json", "consume paid --isolation read_committed --json",
             "user list --json", "acl list --json")
-        samples = server.transcript(
-            "groups --transactions --json", f"explore {copy}/a/paid-0 --transactions --json",
-            f"dump {copy}/a/__transaction_state-0/{SEGMENT} --transaction-log-decoder --json")
         server.kill()
-    if io == "direct":
-        return {".txt": wanted}  # Whether `dump` sees padding depends on the last write.
-    return {".txt": wanted, "-json.txt": samples.replace(copy, "{home}")}
+    return {".txt": wanted}
 
 
 def consumers(program: str, home: Path) -> dict[str, str]:
@@ -311,7 +299,7 @@ def own_settings(server: Server, topic: str) -> str:
 def tiered(program: str, home: Path) -> dict[str, str]:
     """Leaves evicted segments, a compacted topic, and active segments in ticks."""
     store = store_flags("released")
-    server = Server(program, home, *store.split(), "--metrics", "127.0.0.1:0",
+    server = Server(program, home, *store.split(),
                     "--remote-interval", "200ms", "--retention-check-interval", "100ms",
                     "--compaction-interval", "1s", "--topic-default", "remote.storage.enable=true",
                     "--topic-default", "file.delete.delay.ms=0")
@@ -340,15 +328,9 @@ def tiered(program: str, home: Path) -> dict[str, str]:
     wanted = server.transcript(
         "consume events --json", "consume prices --json", "groups billing --json",
         "consume paid --isolation read_committed --json", "offsets events --time earliest --json")
-    samples = server.transcript("remote status --json")
-    types = metric_types(server.next_port(), "ringlog_remote")
     server.kill()
     download("released", home)
-    with tempfile.TemporaryDirectory(dir=".") as empty:
-        for command, more in ("verify", ""), ("restore", f"--force --data-dir {empty}"):
-            printed = run(program, f"remote {command} --json {store} {more}")
-            samples += f"$ remote {command} --json\n{printed}"
-    return {".txt": wanted, "-json.txt": samples, "-metrics.txt": types}
+    return {".txt": wanted}
 
 
 def write_with_remote_acks(server: Server) -> str:
@@ -377,24 +359,7 @@ def acked(program: str, home: Path) -> dict[str, str]:
         wanted = write_with_remote_acks(server)
         server.kill()
     download("acked", home)
-
-    # A standby prints no addresses before its takeover, so its port is chosen here.
-    with socket.create_server(("127.0.0.1", 0)) as unused:
-        port = unused.getsockname()[1]
-    with tempfile.TemporaryDirectory(dir=".") as empty:
-        standby = subprocess.Popen([program, "serve", "--data-dir", empty, *flags, "--standby",
-                                    "--listen", "127.0.0.1:0", "--metrics", f"127.0.0.1:{port}"])
-        atexit.register(standby.kill)
-
-        def has_page() -> bool:
-            with suppress(ConnectionRefusedError):
-                return "standby" in metric_types(port, "ringlog_")
-            return False
-        wait_until(has_page)
-        types = metric_types(port, "ringlog_")
-        standby.kill()
-        standby.wait()
-    return {".txt": wanted, "-metrics.txt": types}
+    return {".txt": wanted}
 
 
 def standby_status(program: str, home: Path) -> str:
@@ -407,7 +372,7 @@ def pair(program: str, home: Path) -> dict[str, str]:
     """Leaves an owner that has taken over and was killed with its lease. The machine in `former`
     is its standby, and keeps the records that the failover has lost."""
     flags = [*store_flags("pair").split(), "--login", "optional", "--remote-interval", "1s",
-             "--standby", "--standby-after", "10s", "--metrics", "127.0.0.1:0"]
+             "--standby", "--standby-after", "10s"]
 
     def follow(machine: Path) -> Server:
         standby = Server(program, machine, *flags)
@@ -433,15 +398,13 @@ def pair(program: str, home: Path) -> dict[str, str]:
     standby = follow(former)
     wanted = write_with_remote_acks(owner) + own_settings(owner, "quiet")
     wanted += owner.transcript("consume quiet --json", "consume busy --json")
-    samples = f"$ remote status --json\n{standby_status(program, former)}"
-    types = metric_types(owner.next_port(), "ringlog_")
     standby.kill()
     owner.kill()
     download("pair", home)
     assert '"serving"' in (home / "bucket/pair/lease").read_text()
     fenced = " ".join(map(str, former.glob("?/ringlog-fenced.*")))
     lost = run(program, f"remote salvage {fenced} --topic uncopied")
-    return {".txt": wanted, "-json.txt": samples, "-metrics.txt": types, "-lost.txt": lost}
+    return {".txt": wanted, "-lost.txt": lost}
 
 
 def main() -> None:

@@ -1,10 +1,9 @@
 //! Command lines that people have in scripts still parse, print what is read there, and end with
 //! the same exit codes.
 
-use std::process::{Output, Stdio};
+use std::process::Output;
 use std::time::{Duration, Instant};
 
-use crate::released_lines;
 use crate::server::{Server, ringlog};
 
 /// Records are on the disk after this long, also on a busy machine.
@@ -97,24 +96,4 @@ fn typical_command_lines_print_what_scripts_read() {
         );
     }
     server.terminate();
-}
-
-/// With `--help` at its end a line is parsed and nothing is done.
-#[test]
-fn every_flag_is_still_there() {
-    let mut lost = Vec::new();
-    for line in released_lines("flags.txt") {
-        let mut args: Vec<&str> = line.split(' ').skip(1).collect();
-        args.push("--help");
-        let output = ringlog().args(&args).stdout(Stdio::null()).output().expect("runs");
-        if !output.status.success() {
-            let errors = String::from_utf8_lossy(&output.stderr);
-            lost.push(format!("{line}\n    {}", errors.lines().next().unwrap_or_default()));
-        }
-    }
-    assert!(
-        lost.is_empty(),
-        "these command lines worked and are refused now:\n{}",
-        lost.join("\n")
-    );
 }

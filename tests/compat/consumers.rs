@@ -1,6 +1,6 @@
 //! A group of the consumer protocol continues after an upgrade, without a rebalance.
 
-use std::io::Write;
+use std::io::{Read, Write};
 use std::net::TcpStream;
 
 use ringlog_kafka::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
@@ -8,7 +8,6 @@ use ringlog_kafka::{Code, ExtraHead};
 
 use crate::data_dirs::compare;
 use crate::features::unpacked;
-use crate::frames::frame;
 use crate::released_text;
 use crate::server::Server;
 
@@ -46,7 +45,11 @@ fn heartbeat(address: &str, member: &str, member_epoch: i32) -> (Code, i32) {
     let head = ExtraHead::new(&request, 1, 0);
     let mut socket = TcpStream::connect(address).expect("connects");
     socket.write_all(&head.request("recorder", &request)).expect("sent");
-    let answer = head.read_response(&frame(&mut socket).expect("a response")).expect("it parses");
+    let mut frame = vec![0; 4];
+    socket.read_exact(&mut frame).expect("a length");
+    let len = u32::from_be_bytes(frame[..].try_into().expect("four bytes"));
+    socket.take(len.into()).read_to_end(&mut frame).expect("a response");
+    let answer = head.read_response(&frame).expect("it parses");
     let answer: ConsumerGroupHeartbeatResponse = answer.try_into().expect("of its API");
     (answer.error_code, answer.member_epoch)
 }

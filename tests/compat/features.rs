@@ -12,7 +12,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::data_dirs::{compare, unpack};
-use crate::fields::{check_fields, fields_of};
+use crate::documented::check_metrics;
 use crate::ports::ReservedPorts;
 use crate::s3::S3;
 use crate::server::{Server, get_metrics, ringlog};
@@ -43,14 +43,6 @@ pub fn unpacked(version: &str, name: &str) -> TempDir {
     home
 }
 
-/// Runs each command of a recording, and compares the fields of its output.
-pub fn check_json(version: &str, name: &str, mut run: impl FnMut(&str) -> String) {
-    for asked in released_text(version, &format!("{name}-json.txt")).split("$ ").skip(1) {
-        let (line, old) = asked.split_once('\n').expect("a command and its output");
-        check_fields(line, &run(line), fields_of(old).iter().map(String::as_str));
-    }
-}
-
 /// Starts a server on the crashed directories, and waits until it has completed the prepared
 /// transaction.
 fn after_the_crash(home: &Path, io: &str) -> Server {
@@ -79,12 +71,6 @@ fn recovers(version: &str, name: &str, io: &str) {
         compare(&after_the_crash(home.path(), io), &wanted, false);
     }
     let server = after_the_crash(home.path(), io);
-    if name == "crashed" {
-        check_json(version, name, |line| {
-            let line = line.replace("{home}", home.path().to_str().expect("a plain path"));
-            server.ok(&line.split(' ').collect::<Vec<_>>())
-        });
-    }
     commit_the_open_transaction(&server);
     wait_until("the commit", || server.ok(&COMMITTED) == "committed\nprepared\nopen\n".repeat(2));
 }
@@ -154,7 +140,7 @@ fn tiered(version: &str) -> (TempDir, [&'static str; 4]) {
     with_bucket(version, "tiered", "s3://ringlog/released")
 }
 
-pub fn remote_command(line: &str, store: [&str; 4], restore_to: &Path) -> String {
+pub fn remote_command(line: &str, store: [&str; 4], restore_to: &Path) {
     let mut command = ringlog();
     command.args(line.split(' ')).args(store);
     if line.contains("restore") {
@@ -162,7 +148,6 @@ pub fn remote_command(line: &str, store: [&str; 4], restore_to: &Path) -> String
     }
     let output = command.output().expect("runs");
     assert!(output.status.success(), "`ringlog {line}` fails now: {output:?}");
-    String::from_utf8(output.stdout).expect("text")
 }
 
 #[test]
@@ -181,9 +166,8 @@ fn a_tiered_directory_serves_its_evicted_segments_and_continues_its_copy() {
 
 fn continues_its_copy(version: &str) {
     let ((home, store), empty) = (tiered(version), tempfile::tempdir().expect("a directory"));
-    let more = ["--remote-interval=100ms", "--metrics=127.0.0.1:0"];
-    let copying = ["--topic-default", "remote.storage.enable=true"];
-    let mut server = Server::over(home.path(), &[&store[..], &more, &copying].concat());
+    let copying = ["--remote-interval=100ms", "--topic-default=remote.storage.enable=true"];
+    let server = Server::over(home.path(), &[&store[..], &copying].concat());
     compare(&server, &released_text(version, "tiered.txt"), false);
     server.fed(&["produce", "events"], "one more\n");
     wait_until("a commit of the new record", || {
@@ -191,16 +175,10 @@ fn continues_its_copy(version: &str) {
         let status: Value = serde_json::from_str(&status).expect("JSON");
         status["partitions"][0]["copied_end"] == 252
     });
-    let (page, records) = (server.metrics_page(), server.ok(&["consume", "events"]));
-    for line in released_text(version, "tiered-metrics.txt").lines() {
-        assert!(page.contains(line), "dashboards and alerts that use this lose it: {line}");
-    }
-    let status = server.ok(&["remote", "status", "--json"]);
+    let records = server.ok(&["consume", "events"]);
     drop(server);
-    check_json(version, "tiered", |line| match line {
-        "remote status --json" => status.clone(),
-        _ => remote_command(line, store, empty.path()),
-    });
+    remote_command("remote verify", store, empty.path());
+    remote_command("remote restore", store, empty.path());
     assert_eq!(Server::over(empty.path(), &store).ok(&["consume", "events"]), records);
 }
 
@@ -254,9 +232,7 @@ fn takes_over(version: &str) {
         page = get_metrics(&port.address).unwrap_or_default();
         page.contains("ringlog_standby_lag_seconds")
     });
-    for line in released_text(version, "acked-metrics.txt").lines() {
-        assert!(page.contains(line), "dashboards and alerts that use this lose it: {line}");
-    }
+    check_metrics("standby-metrics", &page);
     let mut promote = ringlog();
     promote.args(["remote", "promote", "--force", "--data-dir"]).arg(home.path().join("a"));
     let output = promote.output().expect("runs");

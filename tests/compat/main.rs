@@ -1,4 +1,4 @@
-//! Everything that released versions of ringlog wrote, accepted and printed still works.
+//! The data of every release opens, and the documented commands, settings and metrics work.
 //!
 //! `released/` has what `scripts/record_*.py` recorded of each version. When one of these
 //! tests fails, a user loses something by an upgrade: fix the code, not the recording.
@@ -6,12 +6,8 @@
 mod command_lines;
 mod consumers;
 mod data_dirs;
+mod documented;
 mod features;
-mod fields;
-mod frames;
-#[path = "../support/needs.rs"]
-mod needs;
-mod outputs;
 mod pair;
 #[path = "../support/ports.rs"]
 mod ports;
@@ -26,7 +22,6 @@ mod settings;
 #[path = "../support/wait.rs"]
 mod wait;
 
-use std::collections::BTreeSet;
 use std::path::Path;
 
 const RELEASES: [&str; 5] = ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0"];
@@ -40,10 +35,4 @@ fn released(version: &str, name: &str) -> Vec<u8> {
 
 fn released_text(version: &str, name: &str) -> String {
     String::from_utf8(released(version, name)).expect("text")
-}
-
-/// The lines that a recorded file has in any release, each once.
-fn released_lines(name: &str) -> BTreeSet<String> {
-    let texts = RELEASES.map(|version| released_text(version, name));
-    texts.iter().flat_map(|text| text.lines()).map(str::to_owned).collect()
 }

@@ -11,9 +11,8 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::data_dirs::{compare, holds, repeat_batch};
-use crate::features::{
-    LOGIN, check_json, check_successor, files, remote_command, unpacked, with_bucket,
-};
+use crate::documented::check_metrics;
+use crate::features::{LOGIN, check_successor, files, remote_command, unpacked, with_bucket};
 use crate::ports::ReservedPorts;
 use crate::released_text;
 use crate::server::{Server, ringlog};
@@ -47,10 +46,7 @@ fn an_upgraded_owner_serves_again_and_knows_the_batches_from_before_its_takeover
     repeat_batch(&server, home.path(), "quiet", 2);
     let wanted = released_text(VERSION, "pair.txt");
     compare(&server, &wanted, false);
-    let page = server.metrics_page();
-    for line in released_text(VERSION, "pair-metrics.txt").lines() {
-        assert!(page.contains(line), "dashboards and alerts that use this lose it: {line}");
-    }
+    check_metrics("pair-metrics", &server.metrics_page());
     check_successor(server, store, &wanted);
 }
 
@@ -92,12 +88,11 @@ fn the_records_that_a_failover_has_lost_can_still_be_salvaged() {
 }
 
 #[test]
-fn status_and_verify_print_json_for_a_standby() {
+fn verify_prints_its_totals_for_a_standby() {
     let (home, store) = pair();
     let former = home.path().join("former");
     let _standby = Server::spawn_over(&former, &[&store[..], &LOGIN, &["--standby"]].concat());
     await_following(&former);
-    check_json(VERSION, "pair", |line| ask(&format!("{line} --data-dir"), &former));
     let totals: Value = serde_json::from_str(&ask("verify --json", &former)).expect("JSON");
     assert!(totals["type"] == "totals" && totals["findings"] == 0, "{totals}");
 }

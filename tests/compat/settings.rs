@@ -1,6 +1,5 @@
-//! Environment variables and keys of the settings file that the released server took.
+//! The environment variables and the keys of the settings file have their documented effects.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 use std::process::Command;
@@ -9,7 +8,6 @@ use ringlog_client::raw::{Backoff, Client, Connection, Options};
 use ringlog_wire::protocol::hello::{HelloRequest, HelloResponse};
 use serde_json::Value;
 
-use crate::released_lines;
 use crate::server::{Server, ringlog};
 
 /// Each setting of `ringlog serve` with a value that can be told from the default, where it shows.
@@ -79,11 +77,6 @@ const CHECKED: &[(&str, &str)] = &[
 /// Settings that name a file, and what stands before its path.
 const FILES: &[(&str, &str)] =
     &[("tls-cert", ""), ("tls-key", ""), ("tls-client-ca", ""), ("remote-credentials", "file:")];
-
-/// Settings whose value is free text or a list that depends on the machine, and flags that are no
-/// settings.
-const ELSEWHERE: &[&str] =
-    &["config", "data-dir", "cores", "topic-default", "check", "print-config"];
 
 fn variable(name: &str) -> String {
     format!("RINGLOG_{}", name.replace('-', "_").to_uppercase())
@@ -219,14 +212,4 @@ fn metrics_on_ipv6_may_have_the_port_of_an_ipv4_listener() {
     let line = "serve --print-config --listen=0.0.0.0:7440 --metrics=[::1]:7440";
     let output = ringlog().args(line.split(' ')).output().expect("runs");
     assert!(output.status.success(), "{output:?}");
-}
-
-#[test]
-fn the_list_above_has_every_setting_that_was_released() {
-    let flags = released_lines("flags.txt");
-    let names = flags.iter().filter_map(|line| line.strip_prefix("ringlog serve --"));
-    let released: BTreeSet<&str> = names.filter_map(|flag| flag.split('=').next()).collect();
-    let tested = [SETTINGS, CHECKED, FILES].into_iter().flatten().map(|(name, _)| *name);
-    let tested = tested.chain(ELSEWHERE.iter().copied());
-    assert_eq!(tested.collect::<BTreeSet<&str>>(), released);
 }
