@@ -7,6 +7,7 @@
     crashed-direct   the same with --io direct
     consumers        a group with group.protocol=consumer
     topics           changes of several topics at once, which only the change log has
+    damaged          listed damage, a repaired and moved partition, and copies of topics and users
     tiered           a data directory and its bucket
     acked            only a bucket, whose ticks hold records of remote.acks, users and transactions
     pair             both machines of a pair after a failover, and their bucket with its lease
@@ -15,6 +16,7 @@ The last three need the S3 server of scripts/seaweedfs.sh: export its `endpoint`
 """
 
 import atexit
+import itertools
 import json
 import os
 import re
@@ -211,6 +213,8 @@ def crashed(program: str, home: Path, io: str) -> dict[str, str]:
     add_users(program, home)
     flags = ["--io", io, "--flush-method", "journal", "--login", "optional"]
     server = Server(program, home, *flags)
+    # As the first partition, `__transaction_state-0` goes to `a`, which stays online below.
+    server.call(INIT_PRODUCER, b"\1" + string("idle") + struct.pack(">Iqh", 900_000, -1, -1))
     server.run("topic create paid --partitions 2")
     Transaction(server, "committed").end(server, True)
     Transaction(server, "aborted").end(server, False)
@@ -285,6 +289,32 @@ def topics(program: str, home: Path) -> dict[str, str]:
     wanted += own_settings(server, "prices")
     server.kill()
     assert "gone" not in wanted and " [{" in (home / "a/ringlog-topics.changes").read_text()
+    return {".txt": wanted}
+
+
+def damaged(program: str, home: Path) -> dict[str, str]:
+    """Leaves two partitions that have lost offset 1. In `orders-0` the damage is listed, and
+    `orders-1` is repaired and has moved from `b` to `a`."""
+    add_users(program, home)
+    server = Server(program, home, "--login", "optional")
+    for topic in "orders", "paid":
+        server.run(f"topic create {topic} --partitions 2 --config segment.bytes=2097152")
+        for partition, word in itertools.product("01", ["first", "second", "third"]):
+            server.run(f"produce {topic} --partition {partition}", f"{word}\n")
+    server.process.terminate()
+    assert server.process.wait() == 0
+    for log in home / "a/orders-0" / SEGMENT, home / "b/orders-1" / SEGMENT:
+        log.write_bytes(log.read_bytes().replace(b"second", b"sekond"))
+    run(program, f"repair {home}/b/orders-1 --accept-loss")
+    run(program, f"dirs move orders-1 --to {home}/a --data-dir {home}/a --data-dir {home}/b")
+
+    server = Server(program, home, "--login", "optional")
+    assert subprocess.run([program, "verify", f"{home}/a"], check=False).returncode == 1
+    wait_until((home / "a/orders-0/ringlog-damage").exists)
+    wanted = server.transcript(
+        "consume orders --partition 0 --skip-damage --json", "consume orders --partition 1 --json",
+        "consume paid --partition 1 --json") + own_settings(server, "orders")
+    server.kill()
     return {".txt": wanted}
 
 
@@ -411,7 +441,8 @@ def main() -> None:
     name, program, out = sys.argv[1:]
     recorders: dict[str, Callable[[str, Path], dict[str, str]]] = {
         "crashed": partial(crashed, io="buffered"), "crashed-direct": partial(crashed, io="direct"),
-        "consumers": consumers, "topics": topics, "tiered": tiered, "acked": acked, "pair": pair}
+        "consumers": consumers, "topics": topics, "damaged": damaged, "tiered": tiered,
+        "acked": acked, "pair": pair}
     with tempfile.TemporaryDirectory(dir=".") as home:
         for suffix, text in recorders[name](os.path.abspath(program), Path(home)).items():
             Path(out, name + suffix).write_text(text)

@@ -13,7 +13,7 @@ use crate::server::Server;
 
 #[test]
 fn members_keep_their_epochs_their_partitions_and_their_offsets() {
-    ["0.4.0", "0.5.0"].into_iter().for_each(members_continue);
+    ["0.4.0", "0.5.0", "0.6.0"].into_iter().for_each(members_continue);
 }
 
 fn members_continue(version: &str) {

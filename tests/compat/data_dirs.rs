@@ -166,7 +166,7 @@ fn a_killed_servers_data_opens_whole_with_any_number_of_shards() {
 
 #[test]
 fn partitions_begin_on_the_shards_where_their_version_has_served_them() {
-    for version in RELEASES {
+    for version in RELEASES.into_iter().filter(|version| *version < "0.6.0") {
         let home = tempfile::tempdir().expect("a directory");
         unpack(&released(version, "stopped.tar.gz"), home.path());
         let file = fs::read(home.path().join("a").join(FILE_NAME)).expect("the topic file");

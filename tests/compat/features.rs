@@ -1,5 +1,5 @@
-//! Checks that this version opens a released server's journal, transactions, users, ACLs and
-//! bucket. `scripts/record_features.py` has recorded them.
+//! Checks that this version opens a released server's journal, transactions, users, ACLs, listed
+//! damage and bucket. `scripts/record_features.py` has recorded them.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -20,11 +20,11 @@ use crate::wait::wait_until;
 use crate::{released, released_text};
 
 /// The releases that have tiered storage.
-const TIERED: [&str; 3] = ["0.3.0", "0.4.0", "0.5.0"];
+const TIERED: [&str; 4] = ["0.3.0", "0.4.0", "0.5.0", "0.6.0"];
 /// The releases that have `remote.acks`.
-const ACKED: [&str; 2] = ["0.4.0", "0.5.0"];
+const ACKED: [&str; 3] = ["0.4.0", "0.5.0", "0.6.0"];
 /// The recordings with a live journal, each with the `--io` that opens it.
-const CRASHED: [(&str, &str, &str); 7] = [
+const CRASHED: [(&str, &str, &str); 10] = [
     ("0.3.0", "crashed", "buffered"),
     ("0.4.0", "crashed", "buffered"),
     ("0.4.0", "crashed-direct", "direct"),
@@ -32,6 +32,9 @@ const CRASHED: [(&str, &str, &str); 7] = [
     ("0.5.0", "crashed", "buffered"),
     ("0.5.0", "crashed-direct", "direct"),
     ("0.5.0", "crashed-direct", "buffered"),
+    ("0.6.0", "crashed", "buffered"),
+    ("0.6.0", "crashed-direct", "direct"),
+    ("0.6.0", "crashed-direct", "buffered"),
 ];
 pub const LOGIN: [&str; 2] = ["--login", "optional"];
 const COMMITTED: [&str; 4] = ["consume", "paid", "--isolation", "read_committed"];
@@ -94,12 +97,36 @@ fn commit_the_open_transaction(server: &Server) {
 
 #[test]
 fn a_change_of_several_topics_is_replayed_from_the_change_log() {
-    let home = unpacked("0.5.0", "topics");
-    let topic_file = fs::read_to_string(home.path().join("a").join(FILE_NAME)).expect("text");
-    assert!(!topic_file.contains("prices") && is_stored(home.path(), ".changes", " [{"));
-    for _ in 0..2 {
-        compare(&Server::over(home.path(), &[]), &released_text("0.5.0", "topics.txt"), false);
+    for version in ["0.5.0", "0.6.0"] {
+        let home = unpacked(version, "topics");
+        let topic_file = fs::read_to_string(home.path().join("a").join(FILE_NAME)).expect("text");
+        assert!(!topic_file.contains("prices") && is_stored(home.path(), ".changes", " [{"));
+        for _ in 0..2 {
+            compare(&Server::over(home.path(), &[]), &released_text(version, "topics.txt"), false);
+        }
     }
+}
+
+#[test]
+fn listed_damage_stays_listed_until_a_repair_and_a_repaired_partition_keeps_its_gap() {
+    let (home, wanted) = (unpacked("0.6.0", "damaged"), released_text("0.6.0", "damaged.txt"));
+    let server = Server::over(home.path(), &LOGIN);
+    let described = server.ok(&["topic", "describe", "orders"]);
+    assert!(described.ends_with("partition 0: damaged: 1, first at offset 1\n"), "{described}");
+    compare(&server, &wanted, false);
+    server.terminate();
+
+    let offline = |line: &str| {
+        let output = ringlog().args(line.split(' ')).current_dir(&home).output().expect("runs");
+        assert!(output.status.success(), "`ringlog {line}` fails: {output:?}");
+        String::from_utf8(output.stdout).expect("text")
+    };
+    assert!(offline("cuts list a/orders-1").contains("a wrong checksum"));
+    offline("repair a --accept-loss");
+    assert!(offline("verify a").ends_with("findings: 0\n"));
+    let server = Server::over(home.path(), &LOGIN);
+    assert_eq!(server.ok(&["consume", "orders", "--partition", "0"]), "first\nthird\n");
+    compare(&server, &wanted, false);
 }
 
 #[test]

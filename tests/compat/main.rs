@@ -24,7 +24,7 @@ mod wait;
 
 use std::path::Path;
 
-const RELEASES: [&str; 5] = ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0"];
+const RELEASES: [&str; 6] = ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"];
 
 /// A recorded file of a release.
 fn released(version: &str, name: &str) -> Vec<u8> {

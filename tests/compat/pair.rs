@@ -18,12 +18,13 @@ use crate::released_text;
 use crate::server::{Server, ringlog};
 use crate::wait::wait_until;
 
-const VERSION: &str = "0.5.0";
+/// The releases that have a lease.
+const PAIRS: [&str; 2] = ["0.5.0", "0.6.0"];
 /// The recorded owner's `--standby-after`.
 const LEASE: Duration = Duration::from_secs(10);
 
-fn pair() -> (TempDir, [&'static str; 4]) {
-    with_bucket(VERSION, "pair", "s3://ringlog/pair")
+fn pair(version: &str) -> (TempDir, [&'static str; 4]) {
+    with_bucket(version, "pair", "s3://ringlog/pair")
 }
 
 /// The standard output of a command that ends with the first data directory of `machine`.
@@ -40,56 +41,64 @@ fn await_following(machine: &Path) {
 
 #[test]
 fn an_upgraded_owner_serves_again_and_knows_the_batches_from_before_its_takeover() {
-    let (home, store) = pair();
-    let flags = ["--standby", "--standby-after=3min", "--metrics=127.0.0.1:0"];
-    let mut server = Server::over(home.path(), &[&store[..], &LOGIN, &flags].concat());
-    repeat_batch(&server, home.path(), "quiet", 2);
-    let wanted = released_text(VERSION, "pair.txt");
-    compare(&server, &wanted, false);
-    check_metrics("pair-metrics", &server.metrics_page());
-    check_successor(server, store, &wanted);
+    for version in PAIRS {
+        let (home, store) = pair(version);
+        let flags = ["--standby", "--standby-after=3min", "--metrics=127.0.0.1:0"];
+        let mut server = Server::over(home.path(), &[&store[..], &LOGIN, &flags].concat());
+        repeat_batch(&server, home.path(), "quiet", 2);
+        let wanted = released_text(version, "pair.txt");
+        compare(&server, &wanted, false);
+        check_metrics("pair-metrics", &server.metrics_page());
+        check_successor(server, store, &wanted);
+    }
 }
 
 #[test]
 fn an_upgraded_standby_waits_for_the_end_of_a_released_lease() {
-    let ((home, store), began) = (pair(), Instant::now());
-    let flags = ["--standby", "--standby-after=3s", "--remote-interval=100ms"];
-    let former = home.path().join("former");
-    let server = Server::over(&former, &[&store[..], &LOGIN, &flags].concat());
-    assert!(began.elapsed() >= LEASE, "the owner may still have been acking");
-    // A stall of the machine could end so short a lease, so the rest runs without one.
-    drop(server);
-    let server = Server::over(&former, &[&store[..], &LOGIN].concat());
-    check_successor(server, store, &released_text(VERSION, "pair.txt"));
+    for version in PAIRS {
+        let ((home, store), began) = (pair(version), Instant::now());
+        let flags = ["--standby", "--standby-after=3s", "--remote-interval=100ms"];
+        let former = home.path().join("former");
+        let server = Server::over(&former, &[&store[..], &LOGIN, &flags].concat());
+        assert!(began.elapsed() >= LEASE, "the owner may still have been acking");
+        // A stall of the machine could end so short a lease, so the rest runs without one.
+        drop(server);
+        let server = Server::over(&former, &[&store[..], &LOGIN].concat());
+        check_successor(server, store, &released_text(version, "pair.txt"));
+    }
 }
 
 #[test]
 fn the_bucket_of_a_pair_restores_whole() {
-    let ((_home, store), empty) = (pair(), tempfile::tempdir().expect("a directory"));
-    remote_command("remote verify --deep", store, empty.path());
-    remote_command("remote restore", store, empty.path());
-    let server = Server::over(empty.path(), &[&store[..], &LOGIN].concat());
-    compare(&server, &released_text(VERSION, "pair.txt"), false);
+    for version in PAIRS {
+        let ((_home, store), empty) = (pair(version), tempfile::tempdir().expect("a directory"));
+        remote_command("remote verify --deep", store, empty.path());
+        remote_command("remote restore", store, empty.path());
+        let server = Server::over(empty.path(), &[&store[..], &LOGIN].concat());
+        compare(&server, &released_text(version, "pair.txt"), false);
+    }
 }
 
 #[test]
 fn the_records_that_a_failover_has_lost_can_still_be_salvaged() {
-    let home = unpacked(VERSION, "pair");
-    let files = files(home.path());
-    let checkpoints = files.iter().filter(|path| path.ends_with("lost-offset-checkpoint"));
-    let mut salvage = ringlog();
-    salvage.args(["remote", "salvage", "--topic=uncopied"]);
-    let output = salvage.args(checkpoints.filter_map(|it| it.parent())).output().expect("runs");
-    let records = |text: &str| -> Value {
-        text.lines().map(|line| serde_json::from_str::<Value>(line).expect("JSON")).collect()
-    };
-    let lost = records(&released_text(VERSION, "pair-lost.txt"));
-    assert!(holds(&records(&String::from_utf8_lossy(&output.stdout)), &lost), "{output:?}");
+    for version in PAIRS {
+        let home = unpacked(version, "pair");
+        let files = files(home.path());
+        let checkpoints = files.iter().filter(|path| path.ends_with("lost-offset-checkpoint"));
+        let mut salvage = ringlog();
+        salvage.args(["remote", "salvage", "--topic=uncopied"]);
+        let output = salvage.args(checkpoints.filter_map(|it| it.parent())).output().expect("runs");
+        let records = |text: &str| -> Value {
+            text.lines().map(|line| serde_json::from_str::<Value>(line).expect("JSON")).collect()
+        };
+        let lost = records(&released_text(version, "pair-lost.txt"));
+        assert!(holds(&records(&String::from_utf8_lossy(&output.stdout)), &lost), "{output:?}");
+    }
 }
 
 #[test]
 fn verify_prints_its_totals_for_a_standby() {
-    let (home, store) = pair();
+    let (home, store) = pair("0.6.0");
     let former = home.path().join("former");
     let _standby = Server::spawn_over(&former, &[&store[..], &LOGIN, &["--standby"]].concat());
     await_following(&former);
@@ -99,7 +108,7 @@ fn verify_prints_its_totals_for_a_standby() {
 
 #[test]
 fn a_standby_needs_its_address_only_at_the_takeover() {
-    let ((home, store), port) = (pair(), ReservedPorts::reserve());
+    let ((home, store), port) = (pair("0.6.0"), ReservedPorts::reserve());
     let (former, holder) = (home.path().join("former"), TcpListener::bind(&port.address).unwrap());
     let flags = ["--standby", "--kafka", &port.address];
     let mut standby = Server::spawn_over(&former, &[&store[..], &LOGIN, &flags].concat());
