@@ -13,7 +13,7 @@ install_tools() {
     [ -d "$cache/confluent-kafka-$version" ] || python3 -m pip install --quiet \
       --disable-pip-version-check -t "$cache/confluent-kafka-$version" "confluent-kafka==$version"
   done
-  for commit in adc204da d6ab43b3; do
+  for commit in d6ab43b3 c9865132; do
     [ ! -x "$cache/ringlog-$commit" ] || continue
     git -C "$root" archive --prefix="$commit/" "$commit" | tar -x -m -C "$work"
     (cd "$work/$commit" && CARGO_PROFILE_RELEASE_OPT_LEVEL=0 CARGO_PROFILE_RELEASE_LTO=off \
@@ -111,22 +111,31 @@ test_restart_shards_and_reassignment() {
   expect_each_record_once
 }
 
-upgrade_from() { # COMMIT
+start_release() { # COMMIT
   ringlog=$cache/ringlog-$1 start_server "$PWD/server" 4
   native topic create earlier --partitions 2
   start_clients
+}
+
+# This version has stored no shards, so its partitions may move.
+test_upgrade_from_0_5_0() {
+  start_release d6ab43b3
+  restart 4
+  restart 3
+  expect_each_record_once
+}
+
+test_upgrade_from_0_6_0() {
+  start_release c9865132
   local before
   before=$(shards_now)
   restart 4
   [ "$(shards_now)" = "$before" ]
   # The way back is open too.
-  ringlog=$cache/ringlog-$1 restart 4
+  ringlog=$cache/ringlog-c9865132 restart 4
   restart 3
   expect_each_record_once
 }
-
-test_upgrade_from_0_4_0() { upgrade_from adc204da; }
-test_upgrade_from_0_5_0() { upgrade_from d6ab43b3; }
 
 test_assignments_of_new_partitions() {
   start_server "$PWD/server" 3

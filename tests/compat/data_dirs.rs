@@ -7,10 +7,8 @@ use std::io::Read;
 use std::path::Path;
 
 use flate2::read::GzDecoder;
-use ringlog::server::topics::{FILE_NAME, TopicFile};
 use ringlog_client::raw::{Backoff, Client, Options};
 use ringlog_engine::format::batch;
-use ringlog_engine::policy::place::shard_of;
 use ringlog_wire::protocol::produce::{ProduceRequest, ProduceResponse};
 use ringlog_wire::types::AckLevel;
 use serde_json::Value;
@@ -19,6 +17,7 @@ use crate::server::Server;
 use crate::{RELEASES, released, released_text};
 
 const BLOCK: usize = 512;
+const EPOCHS_FILE: &str = "leader-epoch-checkpoint";
 
 /// Takes a tar file apart: regular files and directories are all it holds.
 pub fn unpack(archive: &[u8], home: &Path) {
@@ -164,22 +163,31 @@ fn a_killed_servers_data_opens_whole_with_any_number_of_shards() {
     }
 }
 
+/// Version 0.6.0 was the first to store the shards. Without them a partition may move, and a client
+/// notices that only by a new leader epoch.
 #[test]
-fn partitions_begin_on_the_shards_where_their_version_has_served_them() {
-    for version in RELEASES.into_iter().filter(|version| *version < "0.6.0") {
+fn partitions_keep_their_stored_shards_or_else_begin_a_leader_epoch_once() {
+    for version in RELEASES {
         let home = tempfile::tempdir().expect("a directory");
         unpack(&released(version, "stopped.tar.gz"), home.path());
-        let file = fs::read(home.path().join("a").join(FILE_NAME)).expect("the topic file");
-        let topics = TopicFile::parse(&file).expect("it is valid").topics;
-        for _ in 0..2 {
-            let server = Server::over(home.path(), &["--shards", "3"]);
-            let all =
-                topics.iter().flat_map(|it| (0..it.partitions).map(|index| (&it.name, index)));
-            for (turn, (name, index)) in (0..).zip(all) {
-                let old = if version < "0.5.0" { shard_of(name, index, 3).0 } else { turn % 3 };
-                let found = server.client().partition(name, index).expect("the partition");
-                assert_eq!(found.shard.0, old, "{version}: {name}-{index}");
-            }
-        }
+        let stored_epoch = |partition: usize| -> i64 {
+            let path = |dir| home.path().join(format!("{dir}/events-{partition}/{EPOCHS_FILE}"));
+            let text = ["a", "b"].into_iter().find_map(|dir| fs::read_to_string(path(dir)).ok());
+            let last = text.expect("epochs").split_whitespace().nth_back(1).map(str::parse);
+            last.expect("an epoch").expect("a number")
+        };
+        let before = [0, 1, 2].map(stored_epoch);
+        let leaders = || {
+            let server = Server::over(home.path(), &["--shards", "2"]);
+            let told = server.ok(&["topic", "describe", "events", "--json"]);
+            server.terminate();
+            let topic: Value = serde_json::from_str(&told).expect("JSON");
+            let field = |at: usize, name| topic["partitions"][at][name].as_i64().expect(name);
+            [0, 1, 2].map(|at| (field(at, "shard"), field(at, "leader_epoch")))
+        };
+        let first = leaders();
+        let expected = before.map(|epoch| epoch + i64::from(version < "0.6.0"));
+        assert_eq!(first.map(|(_, epoch)| epoch), expected, "{version}");
+        assert_eq!(leaders(), first, "{version}");
     }
 }

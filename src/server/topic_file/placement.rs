@@ -1,9 +1,7 @@
 //! The stored shards of a topic's partitions.
 //!
-//! In the topic file, each topic's placement is a comment with a checksum and JSON. So older
-//! versions, which refuse unknown keys, still open the file. They drop the comments, which is
-//! right, because they place the partitions anew. A start does the same for a topic whose line is
-//! missing or damaged, and gives it new leader epochs.
+//! In the topic file, each topic's placement is a comment with a checksum and JSON. A start places
+//! a topic anew if its line is missing or damaged, and gives it new leader epochs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,9 +30,6 @@ pub(crate) struct TopicPlacement {
     /// The shards that the operator wants from the next start on, by partition.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub moves: BTreeMap<u32, u16>,
-    /// The topic is restored from a bucket of version 0.4.0 or older, which placed it by its name.
-    #[serde(skip_serializing_if = "super::is_false")]
-    pub is_by_name: bool,
 }
 
 impl TopicPlacement {

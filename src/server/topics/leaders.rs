@@ -5,7 +5,6 @@
 //! gets the new pairs afterwards, so after a crash in between the epochs differ, and rise once
 //! more.
 
-use super::released::ReleasedPlacement;
 use super::store::TopicStore;
 use crate::io::Io;
 use crate::log::LastLeader;
@@ -26,20 +25,18 @@ pub(super) struct NewLeader {
 
 /// Returns the leaders of each topic's partitions. Unless `were_listed`, all were just adopted.
 pub(super) fn choose<I: Io>(
-    cx: &mut Context<I>,
+    cx: &Context<I>,
     file: &TopicFile,
     were_listed: bool,
 ) -> Vec<Vec<NewLeader>> {
     let (shard_count, node, none) = (cx.shards.len(), cx.dirs.node_id(), TopicPlacement::default());
     let stored =
         Vec::from_iter(file.topics.iter().map(|it| file.placements.get(&it.id).unwrap_or(&none)));
-    let mut released = were_listed.then(|| ReleasedPlacement::detect(cx, file)).flatten();
     let was_brokers = !were_listed && cx.producer_ids.stored().is_none();
     let wishes = file.topics.iter().zip(&stored).map(|(topic, stored)| {
-        let wish = |index| match (&mut released, stored.moves.get(&index).map(|to| (*to).into())) {
-            (Some(released), _) => ShardWish::Stored(released.next(topic, index, shard_count)),
-            (None, Some(to)) if to < shard_count => ShardWish::Assigned(to),
-            (None, to) => {
+        let wish = |index| match stored.moves.get(&index).map(|to| usize::from(*to)) {
+            Some(to) if to < shard_count => ShardWish::Assigned(to),
+            to => {
                 if let Some(to) = to {
                     tracing::warn!("{}-{index} does not move: shard {to} is gone", topic.name);
                 }

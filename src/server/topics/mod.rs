@@ -7,7 +7,7 @@
 //! | `queue`, `opening`                             | new partitions before and after the disk    |
 //! | `store`                                        | makes changes of the topic file durable     |
 //! | `partitions`                                   | the catalogue, handles, offline partitions  |
-//! | `leaders`, `released`, `reassign`              | the shards at a start, and pending moves    |
+//! | `leaders`, `reassign`                          | the shards at a start, and pending moves    |
 //! | `groups_link`                                  | tells the group coordinator about topics    |
 //! | `startup`, `adoption`                          | reconcile the topic file with the disks     |
 //! | `window`                                       | the bound on unflushed bytes, for recovery  |
@@ -23,7 +23,6 @@ mod opening;
 mod partitions;
 mod queue;
 mod reassign;
-mod released;
 mod startup;
 mod store;
 pub(super) mod window;

@@ -199,19 +199,13 @@ fn placement(
     topic: &RootTopic,
     BucketState { journal, .. }: &BucketState,
 ) -> Option<(String, TopicPlacement)> {
-    let placement = match journal.placement.shards.get(&topic.name) {
-        Some(shards) => TopicPlacement {
-            node: journal.node.id,
-            shard_count: journal.placement.shard_count,
-            shards: shards.clone(),
-            epochs: vec![journal.leader_epoch; shards.len()],
-            ..Default::default()
-        },
-        // Version 0.5.0 was the first to record the overrides.
-        None if journal.overrides.is_empty() => {
-            TopicPlacement { is_by_name: true, ..Default::default() }
-        }
-        None => return None,
+    let shards = journal.placement.shards.get(&topic.name)?;
+    let placement = TopicPlacement {
+        node: journal.node.id,
+        shard_count: journal.placement.shard_count,
+        shards: shards.clone(),
+        epochs: vec![journal.leader_epoch; shards.len()],
+        ..Default::default()
     };
     Some((topic.id.clone(), placement))
 }
