@@ -4,14 +4,14 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use clap::{ArgAction, ArgMatches, Args, Command, FromArgMatches};
+use clap::{Args, Command};
 
 use super::Failure;
 use super::connection::ServerArgs;
 use super::connection::security::PASSWORD_VARIABLE;
 use super::output::{eprint_line, print_line};
 use crate::io::process::affinity;
-use crate::server::config::{ConfigError, Flags, ServerConfig, ServerFlags, Sources, sample_with};
+use crate::server::config::{ConfigError, Flags, ServerConfig, Sources, sample};
 use crate::server::remote::store::Store;
 use crate::server::{RunError, preflight};
 
@@ -57,41 +57,7 @@ pub struct ServeArgs {
     #[arg(long, conflicts_with = "check")]
     print_config: bool,
     #[command(flatten)]
-    flags: RepeatableFlags,
-}
-
-/// Joins the repeated values of the Kafka listeners' flags, whose released fields are one text
-/// each.
-#[derive(Debug)]
-struct RepeatableFlags(ServerFlags);
-
-const REPEATABLE: [&str; 3] = ["kafka", "kafka_advertise", "unsecured"];
-
-impl Args for RepeatableFlags {
-    fn augment_args(command: Command) -> Command {
-        ServerFlags::augment_args(command).mut_args(|arg| {
-            let repeats = REPEATABLE.contains(&arg.get_id().as_str());
-            if repeats { arg.action(ArgAction::Append) } else { arg }
-        })
-    }
-
-    fn augment_args_for_update(command: Command) -> Command {
-        Self::augment_args(command)
-    }
-}
-
-impl FromArgMatches for RepeatableFlags {
-    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        let mut flags = ServerFlags::from_arg_matches(matches)?;
-        let joined = |id| Some(Vec::from_iter(matches.get_many::<String>(id)?.cloned()).join(","));
-        let Flags { kafka, kafka_advertise, unsecured, .. } = &mut flags.base;
-        [*kafka, *kafka_advertise, *unsecured] = REPEATABLE.map(joined);
-        Ok(RepeatableFlags(flags))
-    }
-
-    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
-        Self::from_arg_matches(matches).map(|flags| *self = flags)
-    }
+    flags: Flags,
 }
 
 /// Lists the flags in [`FIRST`] first, and hides the others from `-h`.
@@ -108,7 +74,7 @@ impl ServeArgs {
         if !self.print_config {
             unknown_variables();
         }
-        let sources = Sources::read_all(self.flags.0, self.config.as_deref());
+        let sources = Sources::read(self.flags, self.config.as_deref());
         let sources = sources.unwrap_or_else(|error| refuse(&error.to_string()));
         if self.print_config || self.check {
             let resolved = resolve(&sources, self.print_config);
@@ -122,15 +88,15 @@ impl ServeArgs {
                 }
                 Ok((config, defaults)) => {
                     // Another machine has other defaults for these two.
-                    let Flags { shards, cores, .. } = &sources.all.base;
+                    let Flags { shards, cores, .. } = &sources.flags;
                     let given = [shards.map(|_| "shards"), cores.as_ref().map(|_| "cores")];
                     let pinned: Vec<&str> = given.into_iter().flatten().collect();
-                    print_line(sample_with(&config, &defaults, &pinned).trim_end())
+                    print_line(sample(&config, &defaults, &pinned).trim_end())
                 }
                 Err(error) => refuse(&sources.explain(&error)),
             };
         }
-        let ended = sources.all.clone().run();
+        let ended = crate::server::run(sources.flags.clone());
         crate::server::log_queue::drain();
         match ended {
             Err(RunError::Config(error)) => refuse(&sources.explain(&error)),
@@ -152,17 +118,16 @@ fn resolve(
     is_sample: bool,
 ) -> Result<(ServerConfig, ServerConfig), ConfigError> {
     let cores = affinity::allowed_cores().unwrap_or_else(|_| vec![0]);
-    let mut flags = sources.all.clone();
+    let mut flags = sources.flags.clone();
     if is_sample {
-        flags.base.data_dir.get_or_insert_with(|| vec![SAMPLE_DIR.into()]);
+        flags.data_dir.get_or_insert_with(|| vec![SAMPLE_DIR.into()]);
     }
-    let mut plain =
-        ServerFlags::from(Flags { data_dir: flags.base.data_dir.clone(), ..Flags::default() });
+    let mut plain = Flags { data_dir: flags.data_dir.clone(), ..Flags::default() };
     // The file may be used elsewhere, so it must not depend on this machine's memory.
     if is_sample {
         let config = ServerConfig::fitted_to_cpus(flags, &cores)?;
         // Settings that derive from the shard count stay commented out, so they change with it.
-        plain.base.shards = Some(config.shards);
+        plain.shards = Some(config.shards);
         return Ok((config, ServerConfig::fitted_to_cpus(plain, &cores)?));
     }
     Ok((ServerConfig::fitted(flags, &cores)?, ServerConfig::fitted(plain, &cores)?))

@@ -12,7 +12,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use super::cleaner::Cleaner;
-use super::config::{EngineFlag, Flags, ServerConfig, ServerFlags, Storage};
+use super::config::{EngineFlag, Flags, ServerConfig, Storage};
 use super::control::{Control, Phase};
 use super::dirs::DataDirs;
 use super::dispatcher::{DispatcherThread, Work};
@@ -93,61 +93,49 @@ impl RunningServer {
     }
 }
 
-/// The same as [`ServerFlags::run`].
+/// Runs the server until SIGTERM, SIGINT or SIGHUP. Prints its addresses on standard output,
+/// and reports its state to the service manager if `NOTIFY_SOCKET` is set.
 pub fn run(flags: Flags) -> Result<(), RunError> {
-    ServerFlags::from(flags).run()
+    let notifier = Arc::new(Notifier::starting());
+    let on_signal = Arc::clone(&notifier);
+    let on_standby = (flags.standby == Some(true)).then(|| Arc::clone(&notifier));
+    let running = launch(flags, move |control| {
+        signal::on_stop(move |stop| {
+            tracing::info!("stopping: {stop}");
+            on_signal.stopping();
+            // This fails only if the control thread has already exited.
+            let _ = control.send(FromShard::StopAsked);
+        })
+        .map(|()| on_standby.iter().for_each(|notifier| notifier.standing_by()))
+        .map_err(|errno| RunError::Failed(format!("watching for SIGTERM: {errno}")))
+    })?;
+    let Some(running) = running else { return Ok(()) };
+    let mut out = std::io::stdout().lock();
+    for address in &running.addresses {
+        let _unread = writeln!(out, "listening on {address}"); // the log has it too
+    }
+    for address in &running.kafka {
+        let _unread = writeln!(out, "kafka on {address}");
+    }
+    if let Some(endpoint) = &running.metrics {
+        let _unread = writeln!(out, "metrics on {}", endpoint.url());
+    }
+    drop(out);
+    notifier.ready();
+    running.wait()
 }
 
-/// The same as [`ServerFlags::start`].
+/// Starts a server on background threads. Returns when it accepts connections, which a standby
+/// does only after its takeover.
 pub fn start(flags: Flags) -> Result<RunningServer, RunError> {
-    ServerFlags::from(flags).start()
-}
-
-impl ServerFlags {
-    /// Runs the server until SIGTERM, SIGINT or SIGHUP. Prints its addresses on standard output,
-    /// and reports its state to the service manager if `NOTIFY_SOCKET` is set.
-    pub fn run(self) -> Result<(), RunError> {
-        let notifier = Arc::new(Notifier::starting());
-        let on_signal = Arc::clone(&notifier);
-        let on_standby = (self.standby == Some(true)).then(|| Arc::clone(&notifier));
-        let running = launch(self, move |control| {
-            signal::on_stop(move |stop| {
-                tracing::info!("stopping: {stop}");
-                on_signal.stopping();
-                // This fails only if the control thread has already exited.
-                let _ = control.send(FromShard::StopAsked);
-            })
-            .map(|()| on_standby.iter().for_each(|notifier| notifier.standing_by()))
-            .map_err(|errno| RunError::Failed(format!("watching for SIGTERM: {errno}")))
-        })?;
-        let Some(running) = running else { return Ok(()) };
-        let mut out = std::io::stdout().lock();
-        for address in &running.addresses {
-            let _unread = writeln!(out, "listening on {address}"); // the log has it too
-        }
-        for address in &running.kafka {
-            let _unread = writeln!(out, "kafka on {address}");
-        }
-        if let Some(endpoint) = &running.metrics {
-            let _unread = writeln!(out, "metrics on {}", endpoint.url());
-        }
-        drop(out);
-        notifier.ready();
-        running.wait()
-    }
-
-    /// Starts a server on background threads. Returns when it accepts connections, which a standby
-    /// does only after its takeover.
-    pub fn start(self) -> Result<RunningServer, RunError> {
-        launch(self, |_| Ok(()))?.ok_or_else(exited_in_startup)
-    }
+    launch(flags, |_| Ok(()))?.ok_or_else(exited_in_startup)
 }
 
 /// Calls `before_listening` before the addresses are announced, because a supervisor may send a
 /// signal as soon as it sees them. A standby calls it before it waits, and returns `None` if it is
 /// stopped.
 fn launch(
-    flags: ServerFlags,
+    flags: Flags,
     before_listening: impl FnOnce(SyncSender<FromShard>) -> Result<(), RunError> + Send + 'static,
 ) -> Result<Option<RunningServer>, RunError> {
     let cores = affinity::allowed_cores().map_err(|e| RunError::Failed(e.to_string()))?;

@@ -26,7 +26,7 @@ fn kafkas_produce_allocates_nothing_for_a_request_or_a_partition() {
     let flags = Flags {
         data_dir: Some(vec![dir.path().into()]),
         listen: Some("127.0.0.1:0".parse().unwrap()),
-        kafka: Some("127.0.0.1:0".into()),
+        kafka: Some(vec!["127.0.0.1:0".into()]),
         shards: Some(1),
         autotune: Some(AutotuneFlag::Off),
         ..Flags::default()

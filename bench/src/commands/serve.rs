@@ -2,20 +2,20 @@
 
 use std::io;
 
-use ringlog::server::config::{BusyPollFlag, Flags, ServerFlags};
+use ringlog::server::config::{BusyPollFlag, Flags};
 
 use crate::sys;
 
 #[derive(clap::Args)]
 pub struct ChildServerArgs {
     #[command(flatten)]
-    flags: ServerFlags,
+    flags: Flags,
 }
 
 pub fn main(ChildServerArgs { mut flags }: ChildServerArgs) -> Result<(), String> {
     sys::end_with_parent().map_err(|error| format!("prctl: {error}"))?;
-    pin(&mut flags.base).map_err(|error| format!("--cores {:?}: {error}", flags.base.cores))?;
-    flags.run().map_err(|error| error.to_string())
+    pin(&mut flags).map_err(|error| format!("--cores {:?}: {error}", flags.cores))?;
+    ringlog::server::run(flags).map_err(|error| error.to_string())
 }
 
 /// Confines all threads of the server to its shards' CPUs, so that none takes time from a load

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{ConfigError, MemoryBudget, ServerConfig, ServerFlags};
+use super::{ConfigError, Flags, MemoryBudget, ServerConfig};
 use crate::io::host::cgroup::{Quota, machine_memory_bytes};
 use crate::io::host::kernel::data_limit;
 use crate::io::host::topology::{Cpu, cpu_list, drive_nodes};
@@ -93,12 +93,12 @@ impl Resources {
         order.iter().map(|cpu| cpu.id).collect()
     }
 
-    fn fit(self, mut flags: ServerFlags) -> Result<ServerConfig, ConfigError> {
-        let has_cores = flags.base.cores.is_some();
-        let mut why = if flags.base.shards.is_some() { "--shards" } else { "--cores" }.to_owned();
-        if flags.base.shards.is_none() && !has_cores {
+    fn fit(self, mut flags: Flags) -> Result<ServerConfig, ConfigError> {
+        let has_cores = flags.cores.is_some();
+        let mut why = if flags.shards.is_some() { "--shards" } else { "--cores" }.to_owned();
+        if flags.shards.is_none() && !has_cores {
             let (shards, reason) = self.default_shards();
-            (flags.base.shards, why) = (Some(shards as u16), reason);
+            (flags.shards, why) = (Some(shards as u16), reason);
         }
         let ids = || self.cpus.iter().map(|cpu| cpu.id).collect();
         let allowed = if has_cores { ids() } else { self.preference() };
@@ -188,7 +188,7 @@ impl CpuLayout {
 
 impl ServerConfig {
     /// Like [`ServerConfig::resolve`], with defaults scaled to the cgroup and the machine.
-    pub(crate) fn fitted(flags: ServerFlags, allowed: &[usize]) -> Result<Self, ConfigError> {
+    pub(crate) fn fitted(flags: Flags, allowed: &[usize]) -> Result<Self, ConfigError> {
         let quota = Quota::read();
         let limits = [quota.memory_bytes, data_limit().soft, machine_memory_bytes()];
         let memory_bytes =
@@ -197,18 +197,15 @@ impl ServerConfig {
     }
 
     /// Like [`ServerConfig::fitted`], as if there were no quota and no limit on memory.
-    pub(crate) fn fitted_to_cpus(
-        flags: ServerFlags,
-        allowed: &[usize],
-    ) -> Result<Self, ConfigError> {
+    pub(crate) fn fitted_to_cpus(flags: Flags, allowed: &[usize]) -> Result<Self, ConfigError> {
         unlimited(&flags, allowed).fit(flags)
     }
 }
 
-fn unlimited(flags: &ServerFlags, allowed: &[usize]) -> Resources {
+fn unlimited(flags: &Flags, allowed: &[usize]) -> Resources {
     Resources {
         cpus: allowed.iter().map(|id| Cpu::read(*id)).collect(),
-        drives: drive_nodes(flags.base.data_dir.as_deref().unwrap_or_default()),
+        drives: drive_nodes(flags.data_dir.as_deref().unwrap_or_default()),
         quota_cpus: None,
         memory_bytes: MemoryBudget::NO_LIMIT_BYTES,
     }
@@ -217,7 +214,6 @@ fn unlimited(flags: &ServerFlags, allowed: &[usize]) -> Resources {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::server::config::Flags;
 
     /// Two nodes, whose cores have two CPUs with adjacent numbers.
     fn machine(cpus: usize, drives: &[Option<usize>]) -> Resources {
@@ -228,7 +224,7 @@ mod tests {
 
     fn fit(machine: Resources, shards: Option<u16>, cores: Option<&str>) -> ServerConfig {
         let (data_dir, cores) = (Some(vec!["d".into()]), cores.map(String::from));
-        machine.fit(Flags { data_dir, shards, cores, ..Flags::default() }.into()).unwrap()
+        machine.fit(Flags { data_dir, shards, cores, ..Flags::default() }).unwrap()
     }
 
     #[test]

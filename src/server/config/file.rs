@@ -8,11 +8,11 @@ use std::path::{Path, PathBuf};
 
 use clap::builder::Resettable;
 use clap::error::{ContextKind, ContextValue};
-use clap::{Args, Command, FromArgMatches};
+use clap::{Arg, Args, Command, FromArgMatches};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use super::{ConfigError, Flags, ServerFlags, TopicDefault};
+use super::{ConfigError, Flags, TopicDefault};
 use crate::server::topic_config::{canonical, known_name};
 use crate::text::did_you_mean;
 
@@ -21,9 +21,7 @@ const TOPICS: &str = "topic-defaults";
 
 /// Settings from the command line and environment, merged with those of a settings file.
 pub struct Sources {
-    /// The part of the settings that version 0.3.0 had.
     pub flags: Flags,
-    pub(crate) all: ServerFlags,
     path: PathBuf,
     /// The line number of each setting whose value comes from the file.
     lines: BTreeMap<String, usize>,
@@ -35,16 +33,8 @@ impl Sources {
     /// # Errors
     /// Reports all errors in the file, with line numbers.
     pub fn read(flags: Flags, file: Option<&Path>) -> Result<Sources, ConfigError> {
-        Sources::read_all(flags.into(), file)
-    }
-
-    pub(crate) fn read_all(
-        flags: ServerFlags,
-        file: Option<&Path>,
-    ) -> Result<Sources, ConfigError> {
-        let sources = |all: ServerFlags, lines| Sources {
-            flags: all.base.clone(),
-            all,
+        let sources = |flags, lines| Sources {
+            flags,
             path: file.map(PathBuf::from).unwrap_or_default(),
             lines,
         };
@@ -94,7 +84,7 @@ impl Sources {
 type LineError = (usize, String);
 
 /// Returns the settings and their line numbers, or all errors.
-pub(super) fn parse(text: &str) -> Result<(ServerFlags, BTreeMap<String, usize>), Vec<LineError>> {
+pub(super) fn parse(text: &str) -> Result<(Flags, BTreeMap<String, usize>), Vec<LineError>> {
     let mut reader = Reader::default();
     reader.document(text);
     reader.errors.sort();
@@ -107,7 +97,7 @@ fn decode(bytes: &[u8]) -> Result<String, LineError> {
 
 #[derive(Default)]
 struct Reader {
-    flags: ServerFlags,
+    flags: Flags,
     lines: BTreeMap<String, usize>,
     errors: Vec<LineError>,
 }
@@ -169,7 +159,7 @@ impl Reader {
             match read {
                 Ok(value) => {
                     self.lines.insert(name.clone(), at);
-                    let all = self.flags.base.topic_default.get_or_insert_default();
+                    let all = self.flags.topic_default.get_or_insert_default();
                     all.push(TopicDefault(name, value));
                 }
                 Err(why) => self.errors.push((at, why)),
@@ -180,13 +170,13 @@ impl Reader {
 
 /// The top-level keys of a settings file, except [`TOPICS`].
 fn keys() -> Vec<String> {
-    let command = ServerFlags::augment_args(Command::new("settings"));
+    let command = Flags::augment_args(Command::new("settings"));
     let names = command.get_arguments().filter_map(|arg| arg.get_long());
     names.filter(|name| *name != "topic-default").map(str::to_string).collect()
 }
 
 /// Parses one top-level setting.
-fn setting(name: &str, value: &DeValue<'_>) -> Result<ServerFlags, String> {
+fn setting(name: &str, value: &DeValue<'_>) -> Result<Flags, String> {
     if !keys().iter().any(|key| key == name) {
         return Err(unknown(name, value));
     }
@@ -198,20 +188,22 @@ fn setting(name: &str, value: &DeValue<'_>) -> Result<ServerFlags, String> {
             value => value.as_str().map(|one| vec![one.into()]),
         };
         let why = "data-dir takes a path in quotes, or a list of them: [\"/a\", \"/b\"]";
-        return Ok(Flags { data_dir: Some(dirs.ok_or(why)?), ..Flags::default() }.into());
+        return Ok(Flags { data_dir: Some(dirs.ok_or(why)?), ..Flags::default() });
     }
+    let command = Flags::augment_args(Command::new("settings").no_binary_name(true));
+    let is_list =
+        |arg: &Arg| arg.get_long() == Some(name) && arg.get_value_delimiter() == Some(',');
     let text = match value {
-        DeValue::Array(all) if ["kafka", "kafka-advertise", "unsecured"].contains(&name) => {
+        DeValue::Array(all) if command.get_arguments().any(is_list) => {
             let items: Option<Vec<_>> = all.iter().map(|one| one.get_ref().as_str()).collect();
             items.ok_or_else(|| format!("{name} takes a list of texts in quotes"))?.join(",")
         }
         _ => scalar(value).ok_or_else(|| format!("{name} takes one value"))?,
     };
-    let command = ServerFlags::augment_args(Command::new("settings").no_binary_name(true));
     // The parser must not add other settings from the environment.
     let command = command.mut_args(|arg| arg.env(Resettable::Reset));
     let read = command.try_get_matches_from([format!("--{name}={text}")]);
-    read.and_then(|matches| ServerFlags::from_arg_matches(&matches))
+    read.and_then(|matches| Flags::from_arg_matches(&matches))
         .map_err(|error| format!("{name}: {}", explain_rejection(&text, &error)))
 }
 
@@ -307,7 +299,7 @@ mod tests {
     #[test]
     fn a_value_is_read_as_its_flag_reads_it() {
         let text = "connections-max = \"100\"\nframe-max = 1_048_576\nrecalibrate = true\n";
-        let (ServerFlags { base: flags, .. }, lines) = parse(text).expect("sound");
+        let (flags, lines) = parse(text).expect("sound");
         assert_eq!((flags.connections_max, flags.recalibrate), (Some(100), Some(true)));
         assert_eq!(flags.frame_max.map(|size| size.0), Some(1 << 20));
         assert_eq!(lines["frame-max"], 2);

@@ -76,15 +76,11 @@ pub enum LoginFlag {
 }
 
 macro_rules! flags {
-    (
-        $($subject:literal:
-            $($(#[$meta:meta])+ $name:ident: $kind:ty, $env:literal [$($extra:tt)*];)+)+
-        @added
-        $($new_subject:literal: $(
-            $(#[$new_meta:meta])+ $new:ident: $new_kind:ty, $new_env:literal [$($new_extra:tt)*];
-        )+)*
-    ) => {
-        /// The settings that the server had in version 0.3.0, as given. [`ServerFlags`] has all.
+    ($($subject:literal:
+        $($(#[$meta:meta])+ $name:ident: $kind:ty, $env:literal [$($extra:tt)*];)+
+    )+) => {
+        /// The server's settings as given. Each comes from its flag, else from its `RINGLOG_*`
+        /// variable, else from the TOML file of `--config`.
         #[derive(clap::Args, Clone, Debug, Default)]
         pub struct Flags {
             $($($(#[$meta])+
@@ -92,46 +88,17 @@ macro_rules! flags {
             pub $name: Option<$kind>,)+)+
         }
 
-        /// The server's settings as given. Each comes from its flag, else from its `RINGLOG_*`
-        /// variable, else from the TOML file of `--config`. Make one with `Flags { .. }.into()`.
-        #[derive(clap::Args, Clone, Debug, Default)]
-        #[non_exhaustive]
-        pub struct ServerFlags {
-            #[command(flatten)]
-            pub base: Flags,
-            $($($(#[$new_meta])+
-            #[arg(long, env = $new_env, hide_env = true, help_heading = $new_subject)]
-            #[arg($($new_extra)*)]
-            pub $new: Option<$new_kind>,)+)*
-        }
-
         impl Flags {
             /// Takes each value from `self`, or else from `below`.
             fn or_whole(self, below: Flags) -> Flags {
                 Flags { $($($name: self.$name.or(below.$name),)+)+ }
             }
-        }
-
-        impl From<Flags> for ServerFlags {
-            fn from(base: Flags) -> ServerFlags {
-                ServerFlags { base, $($($new: None,)+)* }
-            }
-        }
-
-        impl ServerFlags {
-            /// Fills in missing settings from `below`.
-            pub(super) fn or(self, below: ServerFlags) -> ServerFlags {
-                let base = self.base.or(below.base);
-                ServerFlags { base, $($($new: self.$new.or(below.$new),)+)* }
-            }
 
             /// Returns true if the setting with this key has a value.
             pub(super) fn has(&self, key: &str) -> bool {
-                let mut topics = self.base.topic_default.iter().flatten();
                 match key.replace('-', "_").as_str() {
-                    $($(stringify!($name) => self.base.$name.is_some(),)+)+
-                    $($(stringify!($new) => self.$new.is_some(),)+)*
-                    _ => topics.any(|one| one.0 == key),
+                    $($(stringify!($name) => self.$name.is_some(),)+)+
+                    _ => self.topic_default.iter().flatten().any(|one| one.0 == key),
                 }
             }
         }
@@ -169,10 +136,11 @@ flags! {
     advertise: String, "RINGLOG_ADVERTISE" [value_name = "HOST[:PORT]"];
     /// Also serve the Kafka protocol on this address. Shard i listens on PORT + i; port 0 picks
     /// free ports. Repeat the flag or separate with commas for several listeners [default: off]
-    kafka: String, "RINGLOG_KAFKA" [value_name = "HOST:PORT"];
+    kafka: Vec<String>, "RINGLOG_KAFKA" [value_name = "HOST:PORT", value_delimiter = ','];
     /// Like --advertise, for Kafka clients (advertised.listeners): one for each --kafka, in order
     /// [default: the host of --advertise, or the one that the client connected to]
-    kafka_advertise: String, "RINGLOG_KAFKA_ADVERTISE" [value_name = "HOST[:PORT]"];
+    kafka_advertise: Vec<String>, "RINGLOG_KAFKA_ADVERTISE"
+        [value_name = "HOST[:PORT]", value_delimiter = ','];
     /// Serve Prometheus metrics at http://HOST:PORT/metrics, and the health checks /healthz and
     /// /readyz; port 0 picks a free port [default: off]
     metrics: String, "RINGLOG_METRICS" [value_name = "HOST:PORT"];
@@ -190,7 +158,7 @@ flags! {
     login: LoginFlag, "RINGLOG_LOGIN" [];
     /// Listeners that have no TLS and give every client all rights, separated by commas: native,
     /// kafka, metrics, or the HOST:PORT of one --kafka [default: none]
-    unsecured: String, "RINGLOG_UNSECURED" [value_name = "LIST"];
+    unsecured: Vec<String>, "RINGLOG_UNSECURED" [value_name = "LIST", value_delimiter = ','];
 
     "Topics":
     /// Default for a topic setting; repeatable. For example, retention.ms=-1 keeps records forever
@@ -232,6 +200,13 @@ flags! {
         [value_name = "TIME"];
     /// Interval between checks for expired producers [default: 10min]
     producer_check_interval: TimeSpan, "RINGLOG_PRODUCER_CHECK_INTERVAL" [value_name = "TIME"];
+    /// Remove a member with group.protocol=consumer that has sent no heartbeat for this long
+    /// (group.consumer.session.timeout.ms) [default: 45s]
+    group_session_timeout: TimeSpan, "RINGLOG_GROUP_SESSION_TIMEOUT" [value_name = "TIME"];
+    /// Interval between the heartbeats of such a member, at most half of the session timeout
+    /// (group.consumer.heartbeat.interval.ms) [default: 5s, or a third of the timeout if that is
+    /// less]
+    group_heartbeat_interval: TimeSpan, "RINGLOG_GROUP_HEARTBEAT_INTERVAL" [value_name = "TIME"];
 
     "Retention and compaction":
     /// Interval between retention checks; the first after startup may be up to 30 s later [default:
@@ -268,6 +243,14 @@ flags! {
     remote_rate: ByteSize, "RINGLOG_REMOTE_RATE" [value_name = "SIZE"];
     /// Disk space for downloaded chunks of remote segments [default: 4GiB]
     remote_cache: ByteSize, "RINGLOG_REMOTE_CACHE" [value_name = "SIZE"];
+    /// Follow the server that owns --remote, and serve only after a takeover. A directory that is
+    /// the owner serves at once, so give this to both machines [default: false]
+    standby: bool, "RINGLOG_STANDBY"
+        [num_args = 0..=1, default_missing_value = "true", value_name = "BOOL"];
+    /// Length of the owner's lease. The standby takes over when the owner has stopped, is unfit, or
+    /// has not renewed it for this long; that owner then stops. At least three intervals [default:
+    /// 0s, only by `ringlog remote promote`]
+    standby_after: TimeSpan, "RINGLOG_STANDBY_AFTER" [value_name = "TIME"];
 
     "Threads and I/O":
     /// Number of shards, from 1 to 64. Each is a thread pinned to a core, with its own port and
@@ -318,32 +301,11 @@ flags! {
     shard_memory: ByteSize, "RINGLOG_SHARD_MEMORY" [value_name = "SIZE"];
     /// Maximum partitions in the whole server [default: 65536, less under a low memory limit]
     partitions_max: u32, "RINGLOG_PARTITIONS_MAX" [value_name = "N"];
-
-    // The rows above are the fields of a released struct. New ones go below, each under a subject.
-    @added
-    "Consumer groups and producers":
-    /// Remove a member with group.protocol=consumer that has sent no heartbeat for this long
-    /// (group.consumer.session.timeout.ms) [default: 45s]
-    group_session_timeout: TimeSpan, "RINGLOG_GROUP_SESSION_TIMEOUT" [value_name = "TIME"];
-    /// Interval between the heartbeats of such a member, at most half of the session timeout
-    /// (group.consumer.heartbeat.interval.ms) [default: 5s, or a third of the timeout if that is
-    /// less]
-    group_heartbeat_interval: TimeSpan, "RINGLOG_GROUP_HEARTBEAT_INTERVAL" [value_name = "TIME"];
-
-    "Tiered storage":
-    /// Follow the server that owns --remote, and serve only after a takeover. A directory that is
-    /// the owner serves at once, so give this to both machines [default: false]
-    standby: bool, "RINGLOG_STANDBY"
-        [num_args = 0..=1, default_missing_value = "true", value_name = "BOOL"];
-    /// Length of the owner's lease. The standby takes over when the owner has stopped, is unfit, or
-    /// has not renewed it for this long; that owner then stops. At least three intervals [default:
-    /// 0s, only by `ringlog remote promote`]
-    standby_after: TimeSpan, "RINGLOG_STANDBY_AFTER" [value_name = "TIME"];
 }
 
 impl Flags {
     /// Fills in missing settings from `below`. Topic defaults are merged key by key.
-    pub fn or(mut self, mut below: Flags) -> Flags {
+    pub(super) fn or(mut self, mut below: Flags) -> Flags {
         if let Some(own) = &mut self.topic_default {
             let more = below.topic_default.take().unwrap_or_default();
             let missing = |one: &TopicDefault| !own.iter().any(|known| known.0 == one.0);

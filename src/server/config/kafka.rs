@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::kafka_listeners::KafkaListeners;
 use super::units::TimeSpan;
-use super::{ConfigError, DAY, PARTITIONS_MAX, ServerFlags, as_duration, millis, within};
+use super::{ConfigError, DAY, Flags, PARTITIONS_MAX, as_duration, millis, within};
 
 #[derive(Clone, Debug, Serialize)]
 pub struct KafkaConfig {
@@ -38,8 +38,7 @@ pub struct KafkaConfig {
 }
 
 impl KafkaConfig {
-    pub(super) fn resolve(all: &ServerFlags, shards: u16) -> Result<KafkaConfig, ConfigError> {
-        let flags = &all.base;
+    pub(super) fn resolve(flags: &Flags, shards: u16) -> Result<KafkaConfig, ConfigError> {
         let listeners = KafkaListeners::resolve(flags, shards)?;
         let most = flags.partitions_max.unwrap_or(PARTITIONS_MAX).max(1);
         let join_delay = flags.group_join_delay.filter(|span| !span.0.is_zero());
@@ -47,10 +46,10 @@ impl KafkaConfig {
         let (timeout, retention) =
             (flags.transaction_timeout_max, flags.transactional_id_retention);
         let ms = |count| TimeSpan(Duration::from_millis(count));
-        let session = all.group_session_timeout.unwrap_or(ms(45_000));
+        let session = flags.group_session_timeout.unwrap_or(ms(45_000));
         let session = within("group-session-timeout", session, ms(100)..=TimeSpan(DAY))?.0;
         let session_ms = session.as_millis() as u64;
-        let interval = all.group_heartbeat_interval.unwrap_or(ms(5000.min(session_ms / 3)));
+        let interval = flags.group_heartbeat_interval.unwrap_or(ms(5000.min(session_ms / 3)));
         if !(ms(10)..=ms(session_ms / 2)).contains(&interval) {
             let bounds = format!("10ms to {}, half of --group-session-timeout", ms(session_ms / 2));
             let (name, given) = ("group-heartbeat-interval", interval.to_string());

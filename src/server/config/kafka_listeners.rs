@@ -106,9 +106,9 @@ impl Serialize for KafkaListeners {
     }
 }
 
-fn items(list: &Option<String>) -> impl Iterator<Item = &str> {
-    let list = list.as_deref().filter(|list| !["", "off"].contains(list));
-    list.into_iter().flat_map(|list| list.split(',')).map(str::trim)
+fn items(list: &Option<Vec<String>>) -> impl Iterator<Item = &str> {
+    let list = list.as_ref().filter(|list| **list != [""] && **list != ["off"]);
+    list.into_iter().flatten().map(|item| item.trim())
 }
 
 /// Resolves a listening address, whose ports must not be those of another listener.
@@ -142,7 +142,8 @@ mod tests {
 
     #[test]
     fn listeners_with_the_same_port_are_told_apart_by_their_hosts() {
-        let flags = Flags { kafka: Some("127.0.0.1:9,127.0.0.2:9".into()), ..Flags::default() };
+        let kafka = Some(vec!["127.0.0.1:9".into(), "127.0.0.2:9".into()]);
+        let flags = Flags { kafka, ..Flags::default() };
         let listeners = KafkaListeners::resolve(&flags, 1).unwrap();
         let found = ["127.0.0.1", "127.0.0.2"].map(|host| listeners.advertising(host, 9));
         assert_eq!(found, [Some(0), Some(1)]);

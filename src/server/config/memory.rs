@@ -283,7 +283,7 @@ mod tests {
 
     fn resolve(flags: Flags, limit_mib: u64) -> ServerConfig {
         let flags = Flags { data_dir: Some(vec!["d".into()]), ..flags };
-        ServerConfig::resolve_within(flags.into(), &[0], limit_mib * MIB).expect("in bounds")
+        ServerConfig::resolve_within(flags, &[0], limit_mib * MIB).expect("in bounds")
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Server settings, as given ([`ServerFlags`]) and as validated and completed ([`ServerConfig`]).
+//! Server settings, as given ([`Flags`]) and as validated and completed ([`ServerConfig`]).
 //! Precedence: flag, environment variable, settings file, default.
 
 mod advertised;
@@ -42,13 +42,11 @@ use units::{ByteSize, TimeSpan};
 pub(crate) use advertised::{AdvertisedAddress, shard_ports};
 pub use file::Sources;
 pub use flags::{
-    AutotuneFlag, ColdReadsFlag, EngineFlag, Flags, LoginFlag, ServerFlags, TopicDefault,
-    ValidateFlag,
+    AutotuneFlag, ColdReadsFlag, EngineFlag, Flags, LoginFlag, TopicDefault, ValidateFlag,
 };
 pub use kafka::KafkaConfig;
 pub(crate) use memory::MemoryBudget;
-pub use sample::sample;
-pub(crate) use sample::sample_with;
+pub(crate) use sample::sample;
 pub use storage::Storage;
 
 pub const DEFAULT_LISTEN: &str = "127.0.0.1:7440";
@@ -311,13 +309,6 @@ fn topic_defaults(flags: &Flags) -> ConfigResult<BTreeMap<String, String>> {
     Ok(defaults)
 }
 
-impl ServerFlags {
-    /// Validates the settings and fills in defaults. `allowed` is the process's CPU affinity.
-    pub fn resolve(self, allowed: &[usize]) -> Result<ServerConfig, ConfigError> {
-        ServerConfig::resolve_within(self, allowed, MemoryBudget::NO_LIMIT_BYTES)
-    }
-}
-
 impl ServerConfig {
     pub(crate) fn resolve_topic_defaults(&self) -> Result<TopicDefaults, String> {
         let log = LogConfig {
@@ -333,18 +324,18 @@ impl ServerConfig {
         TopicDefaults::new(log, &self.topic_defaults)
     }
 
-    /// The same as [`ServerFlags::resolve`].
+    /// Validates the settings and fills in defaults. `allowed` is the process's CPU affinity.
     pub fn resolve(flags: Flags, allowed: &[usize]) -> Result<ServerConfig, ConfigError> {
-        ServerFlags::from(flags).resolve(allowed)
+        ServerConfig::resolve_within(flags, allowed, MemoryBudget::NO_LIMIT_BYTES)
     }
 
     /// Like [`ServerConfig::resolve`], with defaults scaled to a memory limit.
     pub(crate) fn resolve_within(
-        all: ServerFlags,
+        flags: Flags,
         allowed: &[usize],
         limit_bytes: u64,
     ) -> Result<ServerConfig, ConfigError> {
-        let (remote, flags) = (RemoteConfig::resolve(&all)?, all.base.clone());
+        let remote = RemoteConfig::resolve(&flags)?;
         let shards = flags.shards.map(|shards| within("shards", shards, 1..=SHARDS_MAX));
         let cores = resolve_cores(flags.cores.as_deref(), shards.transpose()?, allowed)?;
         let memory = MemoryBudget::split(&flags, limit_bytes, cores.len() as u64)?;
@@ -361,7 +352,7 @@ impl ServerConfig {
         }
         let defaults = TopicDefaults::new(LogConfig::default(), &topic_defaults);
         let in_flight_max = within("in-flight-max", flags.in_flight_max.unwrap_or(256), 1..=65536)?;
-        let kafka = KafkaConfig::resolve(&all, cores.len() as u16)?;
+        let kafka = KafkaConfig::resolve(&flags, cores.len() as u16)?;
         let config = ServerConfig {
             security: SecurityConfig::resolve(&flags, kafka.listeners.addresses())?,
             kafka,
@@ -462,9 +453,8 @@ mod tests {
     fn defaults_resolve_and_a_flag_wins_over_the_file() {
         let (file, _) = file::parse("shards = 2\nframe-max = \"1MiB\"\nflush = \"each\"")
             .expect("the file parses");
-        let config =
-            ServerConfig::resolve(Flags { shards: Some(1), ..flags() }.or(file.base), &[0, 1])
-                .expect("in bounds");
+        let config = ServerConfig::resolve(Flags { shards: Some(1), ..flags() }.or(file), &[0, 1])
+            .expect("in bounds");
         assert_eq!((config.shards, config.frame_bytes_max), (1, 1 << 20));
         assert_eq!(config.flush.to_string(), "each");
         assert_eq!(config.cores, [0]);
@@ -474,7 +464,7 @@ mod tests {
     fn data_directories_are_one_or_a_list_and_none_twice() {
         let dirs = |text: &str| {
             let (flags, _) = file::parse(text).expect("the file parses");
-            flags.resolve(&[0]).map(|config| config.data_dirs)
+            ServerConfig::resolve(flags, &[0]).map(|config| config.data_dirs)
         };
         assert_eq!(dirs("data-dir = \"a\""), Ok(vec!["a".into()]));
         assert_eq!(dirs("data-dir = [\"a\", \"b\"]"), Ok(vec!["a".into(), "b".into()]));
@@ -503,7 +493,7 @@ mod tests {
                     segment.ms = 1000\n\"compression.type\" = \"zstd\"\npreallocate = false\n";
         let (file, _) = file::parse(file).expect("the file parses");
         let given = vec!["retention.ms=1h".parse().expect("a pair")];
-        let both = Flags { topic_default: Some(given), ..flags() }.or(file.base);
+        let both = Flags { topic_default: Some(given), ..flags() }.or(file);
         let config = ServerConfig::resolve(both, &[0]).expect("in bounds");
         let of = |name: &str| config.topic_defaults.get(name).map(String::as_str);
         assert_eq!((of("retention.ms"), of("segment.ms")), (Some("3600000"), Some("1000")));
@@ -527,7 +517,7 @@ mod tests {
     #[test]
     fn the_sample_file_has_every_setting_with_its_default() {
         let defaults = ServerConfig::resolve(flags(), &[0, 1]).expect("in bounds");
-        let text = sample(&defaults, &defaults);
+        let text = sample(&defaults, &defaults, &[]);
         let whole: Vec<&str> = text
             .lines()
             .map(|line| match line.strip_prefix("# ") {
@@ -537,7 +527,7 @@ mod tests {
             .collect();
         for text in [text.clone(), whole.join("\n")] {
             let (flags, lines) = file::parse(&text).unwrap_or_else(|why| panic!("{why:?}\n{text}"));
-            let read = flags.resolve(&[0, 1]).unwrap_or_else(|why| panic!("{why}"));
+            let read = ServerConfig::resolve(flags, &[0, 1]).unwrap_or_else(|why| panic!("{why}"));
             let without_topics = |config: &ServerConfig| -> Vec<_> {
                 let settings = config.settings().into_iter();
                 settings.filter(|(key, _)| !key.starts_with("topic-defaults")).collect()
@@ -547,7 +537,7 @@ mod tests {
         }
         let changed = Flags { flush: Some(FlushPolicy::Each), ..flags() };
         let changed = ServerConfig::resolve(changed, &[0, 1]).expect("in bounds");
-        let text = sample(&changed, &defaults);
+        let text = sample(&changed, &defaults, &[]);
         assert!(text.contains("\nflush = \"each\"\n") && text.contains("\n# io = "), "{text}");
     }
 

@@ -8,7 +8,7 @@ use serde::{Serialize, Serializer};
 
 use super::paths::check_setting;
 use super::units::{ByteSize, TimeSpan};
-use super::{ConfigError, DAY, GIB, MIB, ServerFlags, as_duration, as_size, size_within, within};
+use super::{ConfigError, DAY, Flags, GIB, MIB, as_duration, as_size, size_within, within};
 
 /// An owner writes once per interval, so a shorter silence than this many says nothing.
 pub(crate) const SILENT_INTERVALS_MIN: u32 = 3;
@@ -98,9 +98,7 @@ impl StoreArgs {
 }
 
 impl RemoteConfig {
-    pub(super) fn resolve(
-        all @ ServerFlags { base: flags, .. }: &ServerFlags,
-    ) -> Result<RemoteConfig, ConfigError> {
+    pub(super) fn resolve(flags: &Flags) -> Result<RemoteConfig, ConfigError> {
         let store = StoreArgs {
             remote: flags.remote.clone().unwrap_or_default(),
             remote_endpoint: flags.remote_endpoint.clone(),
@@ -125,8 +123,8 @@ impl RemoteConfig {
             lag_max: lag_max.map(|span| span.0),
             rate: rate.transpose()?.map(|size| size.0),
             cache_bytes: size_within("remote-cache", flags.remote_cache, 4 * GIB, cache_bounds)?,
-            is_standby: all.standby.unwrap_or(false),
-            standby_after: all.standby_after.map(|span| span.0).filter(|after| !after.is_zero()),
+            is_standby: flags.standby.unwrap_or(false),
+            standby_after: flags.standby_after.map(|span| span.0).filter(|after| !after.is_zero()),
         };
         config.check_standby().map(|()| config)
     }

@@ -1,9 +1,9 @@
 //! Generates the settings file of `ringlog serve --print-config` from the flag definitions.
 
 use clap::builder::PossibleValue;
-use clap::{Arg, Args, Command};
+use clap::{Args, Command};
 
-use super::{ServerConfig, ServerFlags};
+use super::{Flags, ServerConfig};
 use crate::server::topic_config;
 use crate::text::wrap;
 
@@ -19,26 +19,14 @@ Defaults for topic settings, under Kafka's names. `ringlog topic describe` shows
 a topic's effective settings, including those not listed here.";
 
 /// Returns a settings file that documents every setting. The data directory and non-default values
-/// are set; the rest are commented out.
-pub fn sample(config: &ServerConfig, defaults: &ServerConfig) -> String {
-    sample_with(config, defaults, &[])
-}
-
-/// Returns a [`sample`] that also sets the keys in `pinned`, whatever their values.
-pub(crate) fn sample_with(
-    config: &ServerConfig,
-    defaults: &ServerConfig,
-    pinned: &[&str],
-) -> String {
+/// are set, and so are the keys in `pinned`; the rest are commented out.
+pub(crate) fn sample(config: &ServerConfig, defaults: &ServerConfig, pinned: &[&str]) -> String {
     let (set, defaults) = (config.settings(), defaults.settings());
     let mut text = String::new();
     comment(&mut text, HEAD);
-    let command = ServerFlags::augment_args(Command::new("settings"));
-    let mut flags: Vec<&Arg> = command.get_arguments().collect();
-    let subjects = || command.get_arguments().map(Arg::get_help_heading);
-    flags.sort_by_key(|flag| subjects().position(|subject| subject == flag.get_help_heading()));
+    let command = Flags::augment_args(Command::new("settings"));
     let mut subject = None;
-    for flag in flags {
+    for flag in command.get_arguments() {
         let Some(key) = flag.get_long().filter(|key| *key != "topic-default") else { continue };
         if let Some(next) = flag.get_help_heading().filter(|next| Some(*next) != subject) {
             text.push_str(&format!("\n# {:-<1$}\n", format!("--- {next} "), COLUMNS - 2));

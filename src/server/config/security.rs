@@ -93,7 +93,7 @@ impl SecurityConfig {
             }
             (None, None, None) => None,
         };
-        let names = flags.unsecured.iter().flat_map(|list| list.split(',')).map(str::trim);
+        let names = flags.unsecured.iter().flatten().map(|name| name.trim());
         let unsecured = names.filter(|name| !name.is_empty()).map(|name| {
             let why = "choose from native, kafka and metrics, or give the address of one --kafka";
             Service::parse(name, kafka).ok_or_else(|| wrong("unsecured", name.into(), why))
@@ -198,7 +198,7 @@ mod tests {
 
     fn resolve(settings: &str) -> Result<ServerConfig, String> {
         let (flags, _) = file::parse(&format!("data-dir = 'd'\n{settings}")).expect("it parses");
-        flags.resolve(&[0]).map_err(|error| error.to_string())
+        ServerConfig::resolve(flags, &[0]).map_err(|error| error.to_string())
     }
 
     #[test]

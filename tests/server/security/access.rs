@@ -56,7 +56,7 @@ fn online(server: &Secured, words: &str) -> Result<String, String> {
 /// any topic. The native one is unsecured.
 fn administered() -> Secured {
     Secured::start(LoginFlag::Optional, |flags, dir| {
-        flags.unsecured = Some("native".into());
+        flags.unsecured = Some(vec!["native".into()]);
         let data = dir.join("data");
         let data = data.to_str().unwrap();
         ringlog(&["acl", "grant", "ANONYMOUS", "admin", "--cluster", "--data-dir", data], "");

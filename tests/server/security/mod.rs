@@ -27,7 +27,7 @@ impl Secured {
         let mut flags = Flags {
             data_dir: Some(vec![dir.path().join("data")]),
             listen: Some("127.0.0.1:0".parse().unwrap()),
-            kafka: Some("127.0.0.1:0".into()),
+            kafka: Some(vec!["127.0.0.1:0".into()]),
             metrics: Some("127.0.0.1:0".into()),
             shards: Some(1),
             fetch_path: Some(FetchPathFlag::Send),

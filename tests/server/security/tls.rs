@@ -256,7 +256,7 @@ fn kafka_clients_are_told_the_host_that_they_asked_for_unless_one_is_advertised(
     assert_eq!(told(&server, "log.example"), "log.example");
     assert_eq!(told(&server, "127.0.0.1"), "127.0.0.1");
     for (host, expected) in [("other.example", 1), ("127.0.0.1", 0)] {
-        let advertise = |flags: &mut Flags| flags.kafka_advertise = Some(host.into());
+        let advertise = |flags: &mut Flags| flags.kafka_advertise = Some(vec![host.into()]);
         let ((), lines) = warnings(|| server.restart(advertise));
         let lines = lines.iter().filter(|line| line.contains("not in its subjectAltName"));
         assert_eq!((told(&server, "log.example").as_str(), lines.count()), (host, expected));
@@ -369,7 +369,7 @@ fn the_page_needs_a_login_that_may_describe_the_cluster_unless_it_is_unsecured()
         assert_eq!(&response[9..12], status, "{path} {login}");
         assert_eq!(response.contains("WWW-Authenticate: Basic"), status == "401");
     }
-    server.restart(|flags| flags.unsecured = Some("metrics,kafka".into()));
+    server.restart(|flags| flags.unsecured = Some(vec!["metrics".into(), "kafka".into()]));
     let page = get(TcpStream::connect(server.metrics()).unwrap(), "/metrics", "");
     assert!(page.starts_with("HTTP/1.1 200"), "{page}");
     assert_eq!(

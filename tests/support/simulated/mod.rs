@@ -22,7 +22,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use ringlog::internals::simulation::{SimulatedBucket, SimulatedOperator, seed_ids};
-use ringlog::server::config::{Flags, ServerConfig, ServerFlags, Storage};
+use ringlog::server::config::{Flags, ServerConfig, Storage};
 use ringlog::server::control::{Phase, SimulatedCoordinator};
 use ringlog_engine::io::host::kernel::Version;
 use ringlog_engine::io::probe::DirFacts;
@@ -104,13 +104,12 @@ impl Options {
             remote: self.bucket.as_ref().map(|_| STORE_URL.into()),
             remote_interval: self.bucket.as_ref().map(|_| interval.parse().unwrap()),
             group_join_delay: Some("0s".parse().unwrap()),
+            group_session_timeout: Some(format!("{}us", GROUP_SESSION.0).parse().unwrap()),
+            standby: Some(self.standby_after.is_some()),
+            standby_after: self.standby_after.map(|time| time.parse().unwrap()),
             ..Flags::default()
         };
-        let mut flags = ServerFlags::from(flags);
-        flags.group_session_timeout = Some(format!("{}us", GROUP_SESSION.0).parse().unwrap());
-        flags.standby = Some(self.standby_after.is_some());
-        flags.standby_after = self.standby_after.map(|time| time.parse().unwrap());
-        let mut config = flags.resolve(&[0]).unwrap();
+        let mut config = ServerConfig::resolve(flags, &[0]).unwrap();
         config.storage = self.storage;
         config
     }
