@@ -1,6 +1,5 @@
 //! The settings of the Kafka listeners, of consumer groups and of transactions.
 
-use std::net::SocketAddr;
 use std::time::Duration;
 
 use serde::Serialize;
@@ -11,9 +10,6 @@ use super::{ConfigError, DAY, Flags, PARTITIONS_MAX, as_duration, millis, within
 
 #[derive(Clone, Debug, Serialize)]
 pub struct KafkaConfig {
-    /// The first shard's address of the first Kafka listener, or `None` without one.
-    #[serde(skip)]
-    pub listen: Option<SocketAddr>,
     #[serde(flatten)]
     pub(crate) listeners: KafkaListeners,
     #[serde(rename = "kafka-partitions")]
@@ -56,7 +52,6 @@ impl KafkaConfig {
             return Err(ConfigError::OutOfBounds { name, given, bounds });
         }
         Ok(KafkaConfig {
-            listen: listeners.addresses().first().copied(),
             listeners,
             partitions: within("kafka-partitions", flags.kafka_partitions.unwrap_or(1), 1..=most)?,
             creates_topics: flags.kafka_auto_create.unwrap_or(true),
@@ -68,11 +63,5 @@ impl KafkaConfig {
             transaction_timeout_max: millis("transaction-timeout-max", timeout, DAY / 24)?,
             transactional_id_retention: millis("transactional-id-retention", retention, 7 * DAY)?,
         })
-    }
-
-    /// The first listener's advertised host, and its first shard's advertised port if one is set.
-    pub fn advertised(&self) -> Option<(&str, Option<u16>)> {
-        let address = self.listeners.advertised(0)?;
-        Some((address.host, address.first_port))
     }
 }

@@ -257,7 +257,7 @@ impl ServerConfig {
         found.extend(self.layout.crowding(&self.cores));
         found.extend(self.kafka.listeners.crossings(self.shards));
         let request_bytes = shard.kafka_request_bytes_max as u64;
-        if self.kafka.listen.is_some() && request_bytes < KAFKA_REQUEST_BYTES {
+        if !self.kafka.listeners.addresses().is_empty() && request_bytes < KAFKA_REQUEST_BYTES {
             found.push(format!(
                 "--frame-max {frame} also limits Kafka's requests, and some stock clients send up \
                  to {}: they would lose their connection and retry forever. Remove the setting, \

@@ -25,7 +25,7 @@ pub(crate) fn check_expanded(path: &Path) -> Result<(), String> {
 }
 
 /// Returns a warning if the value of `argument` is unexpanded. It is no error, because the literal
-/// path works, and released versions accept it.
+/// path works.
 pub(crate) fn path_warning(argument: &str, path: &Path) -> Option<String> {
     check_expanded(path).err().map(|why| format!("{argument} {path:?} is taken literally; {why}"))
 }

@@ -32,7 +32,7 @@ impl Service {
     /// Returns the usual spelling of an item of `--unsecured`, and the listeners that it names.
     fn parse(name: &str, kafka: &[SocketAddr]) -> Option<(String, Vec<Service>)> {
         Some(match name {
-            "native" | "own" => ("native".into(), vec![Service::Native]),
+            "native" => (name.into(), vec![Service::Native]),
             "kafka" => (name.into(), (0..kafka.len()).map(Service::Kafka).collect()),
             "metrics" => (name.into(), vec![Service::Metrics]),
             _ => {

@@ -121,11 +121,6 @@ impl Storage {
         if self.direct { DIRECT_WRITES_MAX } else { 0 }
     }
 
-    /// Version 0.2.0 adjusted the choice to measurements here.
-    pub fn with(self, _: FlushMethodFlag, _: &ProbeResults) -> Storage {
-        self
-    }
-
     pub fn journal(&self) -> Option<JournalConfig> {
         self.journal
     }

@@ -191,15 +191,9 @@ impl DataDirs {
         }
     }
 
-    /// Chooses directories for the `count` partitions of a new topic. Returns `None` if all are
-    /// offline.
-    pub fn choose(&self, count: u32) -> Option<Vec<usize>> {
-        self.choose_for([("", count as usize)].into_iter(), |_| None)
-    }
-
-    /// Like [`DataDirs::choose`] for several topics, each with its number of new partitions. It
-    /// passes over the directories that are nearly full, by their `free_bytes`.
-    pub(super) fn choose_for<'a>(
+    /// Chooses directories for the new partitions of several topics, each given with their number.
+    /// It passes over those that are nearly full, and returns `None` if all are offline.
+    pub(super) fn choose<'a>(
         &self,
         topics: impl Iterator<Item = (&'a str, usize)>,
         free_bytes: impl Fn(usize) -> Option<u64>,
@@ -261,20 +255,9 @@ impl DataDirs {
         self.dirs[at].partition_count += usize::from(previous.is_none());
     }
 
-    /// Durably renames a topic's partitions to `*-delete` in all online directories. Returns the
-    /// new paths and the errors.
-    pub fn delete<I: Io>(
-        &mut self,
-        b: &mut BlockingFs<'_, I>,
-        topic: &str,
-    ) -> (Vec<PathBuf>, Vec<DirFailure>) {
-        let (gone, failed) = self.delete_all(b, &[topic]);
-        (gone.into_iter().map(|(_, path)| path).collect(), failed)
-    }
-
-    /// Like [`DataDirs::delete`] for many topics, which share the syncs and the checkpoints. Each
-    /// path comes with its topic.
-    pub(super) fn delete_all<'t, I: Io>(
+    /// Durably renames the partitions of these topics to `*-delete` in all online directories.
+    /// Returns the new paths, each with its topic, and the errors.
+    pub(super) fn delete<'t, I: Io>(
         &mut self,
         b: &mut BlockingFs<'_, I>,
         topics: &[&'t str],
@@ -346,19 +329,8 @@ impl DataDirs {
         failed.into_iter().next().map_or(Ok(()), |(_, error)| Err(error))
     }
 
-    /// Checkpoints the offset up to which a partition is compacted.
-    pub fn write_clean_to<I: Io>(
-        &mut self,
-        b: &mut BlockingFs<'_, I>,
-        partition: PartitionName<'_>,
-        clean_to: Offset,
-    ) -> Result<(), DirFailure> {
-        self.note_clean_to(partition, clean_to);
-        self.write_changed(b).into_iter().next().map_or(Ok(()), Err)
-    }
-
-    /// Like [`DataDirs::write_clean_to`], but leaves the write to [`DataDirs::write_changed`] or to
-    /// the next checkpoint.
+    /// Notes the offset up to which a partition is compacted. [`DataDirs::write_changed`] or the
+    /// next checkpoint writes it.
     pub(super) fn note_clean_to(&mut self, (topic, index): PartitionName<'_>, clean_to: Offset) {
         let dir = self.place(topic, index).and_then(|at| self.dirs[at].online_mut());
         dir.into_iter().for_each(|dir| dir.set_clean_to(topic, index, clean_to));

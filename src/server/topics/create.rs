@@ -197,7 +197,7 @@ impl Topics {
         let free = |at: usize| {
             if full.contains(&at) { Some(0) } else { disk.io.usable_bytes(&dirs.dirs()[at].path) }
         };
-        let chosen = dirs.choose_for(wanted, free);
+        let chosen = dirs.choose(wanted, free);
         match chosen {
             _ if self.is_stopping => {
                 Err((ErrorCode::ShuttingDown, "the server is stopping".into()))

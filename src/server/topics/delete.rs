@@ -100,7 +100,7 @@ impl Topics {
         let names: Vec<&str> = topics.iter().map(|(name, ..)| *name).collect();
         let delays_ms: HashMap<&str, i64> =
             topics.iter().map(|&(name, _, ms)| (name, ms)).collect();
-        let (renamed, errors) = cx.dirs.delete_all(&mut cx.disk.blocking().with_reserve(), &names);
+        let (renamed, errors) = cx.dirs.delete(&mut cx.disk.blocking().with_reserve(), &names);
         for (name, path) in renamed {
             cx.removals.schedule(vec![path], cx.disk.now(), delays_ms[name]);
         }
