@@ -10,7 +10,6 @@ use super::args::{directory, time};
 use super::index_rebuild::enter;
 use super::output::print_line;
 use super::output::render::bytes;
-use crate::format::damage::reason_meaning;
 use crate::tools::cuts::{self, SideFile};
 
 #[derive(Args, Debug)]
@@ -105,7 +104,7 @@ fn as_text(file: &SideFile) -> String {
         bytes(file.bytes),
         file.pos,
         file.segment,
-        reason_meaning(file.reason)
+        file.reason
     )
 }
 
@@ -116,7 +115,7 @@ fn as_json(file: &SideFile) -> String {
         "position": file.pos,
         "bytes": file.bytes,
         "cut_at": since_1970_ms(file),
-        "reason": file.reason.name(),
+        "reason": file.reason.side_file_word(),
         "batches": file.batches,
         "first_offset": file.offsets.map(|(first, _)| first),
         "next_offset": file.offsets.map(|(_, next)| next),

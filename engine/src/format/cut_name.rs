@@ -29,10 +29,12 @@ pub enum CutReason {
     Stray,
     /// The segment has an index, but no `.log`.
     Missing,
+    /// The drive does not deliver the bytes.
+    Unreadable,
 }
 
 impl CutReason {
-    pub const ALL: [CutReason; 10] = [
+    const ALL: [CutReason; 11] = [
         CutReason::Header,
         CutReason::Checksum,
         CutReason::Short,
@@ -43,9 +45,10 @@ impl CutReason {
         CutReason::Start,
         CutReason::Stray,
         CutReason::Missing,
+        CutReason::Unreadable,
     ];
 
-    /// The word for this reason in file names.
+    /// The word for this reason in the list of damage.
     pub const fn name(self) -> &'static str {
         match self {
             CutReason::Header => "header",
@@ -58,6 +61,16 @@ impl CutReason {
             CutReason::Start => "start",
             CutReason::Stray => "stray",
             CutReason::Missing => "missing",
+            CutReason::Unreadable => "unreadable",
+        }
+    }
+
+    /// The word in a side file's name. The stored word for an unreadable segment is `missing`,
+    /// which is free because a missing segment leaves no bytes to save.
+    pub const fn side_file_word(self) -> &'static str {
+        match self {
+            CutReason::Unreadable => "missing",
+            reason => reason.name(),
         }
     }
 
@@ -78,6 +91,7 @@ impl CutReason {
             CutReason::Start => "the log ended before its start offset",
             CutReason::Stray => "an empty file before the first segment",
             CutReason::Missing => "the segment's file is gone",
+            CutReason::Unreadable => "the drive cannot read it",
         }
     }
 }
@@ -106,7 +120,9 @@ impl CutFile {
         let mut words = name.strip_prefix("cut-")?.split('-');
         let base_offset = parse_padded(words.next()?, 20)?;
         let pos = parse_decimal(words.next()?)?;
-        let reason = CutReason::parse(words.next()?)?;
+        let word = words.next()?;
+        let mut reasons = CutReason::ALL.into_iter().filter(|it| *it != CutReason::Missing);
+        let reason = reasons.find(|reason| reason.side_file_word() == word)?;
         let number = match words.next() {
             None => 0,
             Some(number) => parse_decimal(number).filter(|number: &u32| *number > 0)?,
@@ -117,7 +133,7 @@ impl CutFile {
 
 impl std::fmt::Display for CutFile {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "cut-{:020}-{}-{}", self.base_offset, self.pos, self.reason.name())?;
+        write!(f, "cut-{:020}-{}-{}", self.base_offset, self.pos, self.reason.side_file_word())?;
         match self.number {
             0 => Ok(()),
             number => write!(f, "-{number}"),
@@ -132,7 +148,9 @@ mod tests {
 
     #[test]
     fn names_say_all_and_no_broker_reads_them() {
-        for reason in CutReason::ALL {
+        let unreadable = CutFile::parse("cut-00000000000000000042-0-missing");
+        assert_eq!(unreadable.map(|file| file.reason), Some(CutReason::Unreadable));
+        for reason in CutReason::ALL.into_iter().filter(|reason| *reason != CutReason::Missing) {
             for (base_offset, pos, number) in [(0, 0, 0), (42, 4096, 7), (i64::MAX, u64::MAX, 1)] {
                 let file = CutFile { base_offset, pos, reason, number };
                 let name = file.to_string();

@@ -9,7 +9,7 @@
 //! <base> <pos> <end pos> <first> <next> <reason>     one row for each damaged part
 //! ```
 //!
-//! The reason is a name of [`CutReason`], or `unreadable`.
+//! The reason is a name of [`CutReason`]. A missing segment has no row.
 
 use std::fmt::Write;
 use std::ops::Range;
@@ -20,11 +20,6 @@ use super::cut_name::CutReason;
 use super::name::{FileKind, SegmentFile};
 
 pub const FILE_NAME: &str = "ringlog-damage";
-
-/// The reason of a row whose bytes the drive does not deliver. [`CutReason`] is released and can
-/// get no variant, and a missing segment has no row.
-pub const UNREADABLE: CutReason = CutReason::Missing;
-const UNREADABLE_NAME: &str = "unreadable";
 
 /// The empty file in a data directory that tells its server to look for [`Suspect`] files.
 pub const SUSPECTS_FLAG: &str = "ringlog-suspects";
@@ -51,7 +46,7 @@ pub fn parse(bytes: &[u8]) -> Result<Vec<DamageRow>, TextError> {
             end_pos: end_pos.parse().ok()?,
             first: first.parse().ok()?,
             next: next.parse().ok()?,
-            reason: if reason == UNREADABLE_NAME { UNREADABLE } else { CutReason::parse(reason)? },
+            reason: CutReason::parse(reason)?,
         };
         let sound = row.base >= 0 && row.base <= row.first && row.first <= row.next;
         (sound && row.pos < row.end_pos).then_some(row)
@@ -61,20 +56,10 @@ pub fn parse(bytes: &[u8]) -> Result<Vec<DamageRow>, TextError> {
 pub fn render(rows: &[DamageRow]) -> String {
     let mut text = rows_head(rows.len());
     for DamageRow { base, pos, end_pos, first, next, reason } in rows {
-        let reason = reason_name(*reason);
+        let reason = reason.name();
         let _ = writeln!(text, "{base} {pos} {end_pos} {first} {next} {reason}");
     }
     text
-}
-
-/// The word for a row's reason in the file.
-pub fn reason_name(reason: CutReason) -> &'static str {
-    if reason == UNREADABLE { UNREADABLE_NAME } else { reason.name() }
-}
-
-/// A row's reason in words, for messages.
-pub fn reason_meaning(reason: CutReason) -> &'static str {
-    if reason == UNREADABLE { "the drive cannot read it" } else { reason.meaning() }
 }
 
 /// Bytes of a segment in which a reader has met damage. The server reads them itself, and lists
@@ -128,6 +113,8 @@ mod tests {
         let text = render(&[row]);
         assert_eq!(text, "0\n1\n100 77 154 101 103 checksum\n");
         assert_eq!(parse(text.as_bytes()), Ok(vec![row]));
+        let unreadable = DamageRow { reason: CutReason::Unreadable, ..row };
+        assert_eq!(parse(b"0\n1\n100 77 154 101 103 unreadable\n"), Ok(vec![unreadable]));
         assert_eq!(parse(b""), Ok(vec![]));
         for wrong in [
             "100 77 77 101 103 checksum",

@@ -4,7 +4,7 @@
 use std::ops::Range;
 
 use crate::format::cut_name::CutReason;
-use crate::format::damage::{DamageRow, UNREADABLE};
+use crate::format::damage::DamageRow;
 use crate::types::Offset;
 
 /// A damaged byte range, found by recovery or by a reader.
@@ -23,7 +23,7 @@ pub struct Damage {
 impl Damage {
     /// Returns true if the drive has failed to read these bytes. That may pass.
     pub fn is_unreadable(&self) -> bool {
-        self.reason == UNREADABLE && self.pos < self.end_pos
+        self.reason == CutReason::Unreadable
     }
 
     pub(super) fn overlaps(&self, bytes: &Range<u64>) -> bool {

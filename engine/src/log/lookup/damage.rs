@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::path::Path;
 
 use super::LogRef;
-use crate::format::damage::{FILE_NAME, reason_meaning, render};
+use crate::format::damage::{FILE_NAME, render};
 use crate::format::name::{FileKind, file_name};
 use crate::io::{Errno, Op, Outcome};
 use crate::log::context::{CloseState, Context};
@@ -142,7 +142,7 @@ impl LogRef<'_> {
 
 pub(in crate::log) fn log_new_damage(dir: &Path, base: Offset, damage: Damage) {
     let Damage { pos, end_pos, first, next, reason } = damage;
-    let (path, reason) = (dir.join(file_name(base.get(), FileKind::Log)), reason_meaning(reason));
+    let path = dir.join(file_name(base.get(), FileKind::Log));
     tracing::error!(
         path = %path.display(), pos, end_pos, %first, %next, %reason,
         "damage found while reading: these offsets are not served, all others are; see `ringlog \

@@ -142,7 +142,7 @@ impl FileCursor {
         let left = self.len.saturating_sub(pos);
         let parsed = stored::parse_header(self.bytes(b, pos, HEADER_LEN)?);
         if self.first_unreadable(pos..pos + HEADER_LEN as u64).is_some() {
-            return Ok(Err(Fault::UNREADABLE));
+            return Ok(Err(Fault::Unreadable));
         }
         let header = match parsed {
             Ok(header) => header,
@@ -179,7 +179,7 @@ impl FileCursor {
             at += want as u64;
         }
         if self.first_unreadable(pos..end).is_some() {
-            return Ok(Err(Fault::UNREADABLE));
+            return Ok(Err(Fault::Unreadable));
         }
         let (stored, computed) = (header.crc, crc.value());
         if stored != computed {

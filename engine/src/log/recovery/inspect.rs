@@ -9,7 +9,7 @@ use super::order::{IndexHints, OffsetBounds};
 use super::resync::first_offset;
 use super::{Fault, path_of, with_file};
 use crate::format::batch::BatchHeader;
-use crate::format::damage::UNREADABLE;
+use crate::format::cut_name::CutReason;
 use crate::format::name::FileKind;
 use crate::io::blocking::BlockingFs;
 use crate::io::unreadable::UnreadableBlocks;
@@ -101,7 +101,7 @@ impl DamageScan {
             }
             Err(fault) => fault,
         };
-        if first >= order.flushed && !order.is_sealed() && fault != Fault::UNREADABLE {
+        if first >= order.flushed && !order.is_sealed() && fault != Fault::Unreadable {
             return Ok(None);
         }
         self.at = match self.hints.next_batch(b, &mut self.cursor, pos, first)? {
@@ -114,8 +114,10 @@ impl DamageScan {
             }
         };
         let Mark { end: next, pos: end_pos } = self.at;
-        let reason =
-            self.cursor.first_unreadable(pos..end_pos).map_or(fault.reason(), |_| UNREADABLE);
+        let reason = self
+            .cursor
+            .first_unreadable(pos..end_pos)
+            .map_or(fault.reason(), |_| CutReason::Unreadable);
         Ok(Some(ScanItem::Damage(Damage { pos, end_pos, first, next, reason })))
     }
 }

@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use super::{OpenError, remove_file, swap};
-use crate::format::cut_name::CutFile;
-use crate::format::damage::{Suspect, UNREADABLE};
+use crate::format::cut_name::{CutFile, CutReason};
+use crate::format::damage::Suspect;
 use crate::format::name::{FileKind, FileState, SegmentFile};
 use crate::io::Io;
 use crate::io::blocking::BlockingFs;
@@ -59,7 +59,7 @@ pub(super) fn side_files<I: Io>(
     for entry in b.list(dir).map_err(OpenError::io("listing", dir))? {
         listing.suspects.extend(Suspect::parse(&entry.name));
         // A repair keeps a whole unreadable segment, which would use up the limit for torn tails.
-        if CutFile::parse(&entry.name).is_some_and(|cut| cut.reason != UNREADABLE) {
+        if CutFile::parse(&entry.name).is_some_and(|cut| cut.reason != CutReason::Unreadable) {
             let path = dir.join(&entry.name);
             listing.side_file_bytes +=
                 b.stat(&path).map_err(OpenError::io("looking at", &path))?.len;

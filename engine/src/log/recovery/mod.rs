@@ -57,7 +57,6 @@ use super::config::LogConfig;
 use super::damage::Damage;
 use crate::format::batch::BatchError;
 use crate::format::cut_name::CutReason;
-use crate::format::damage::{UNREADABLE, reason_meaning};
 use crate::format::name::{FileKind, file_name};
 use crate::format::txn_index::TXN_ENTRY_LEN;
 use crate::io::blocking::BlockingFs;
@@ -156,14 +155,13 @@ pub enum Fault {
     Stray,
     #[error("the file is missing, but its index and the neighbouring segments exist")]
     Missing,
-    #[error("found earlier: {}", reason_meaning(*.0))]
+    #[error("the drive cannot read it")]
+    Unreadable,
+    #[error("found earlier: {0}")]
     Recorded(CutReason),
 }
 
 impl Fault {
-    /// A block of the batch is unreadable. This type is released, and can get no variant.
-    pub(super) const UNREADABLE: Fault = Fault::Recorded(UNREADABLE);
-
     /// The fault as one word, for the names of side files and for the damage list.
     pub(super) fn reason(self) -> CutReason {
         match self {
@@ -177,6 +175,7 @@ impl Fault {
             Fault::BeforeStart { .. } => CutReason::Start,
             Fault::Stray => CutReason::Stray,
             Fault::Missing => CutReason::Missing,
+            Fault::Unreadable => CutReason::Unreadable,
             Fault::Recorded(reason) => reason,
         }
     }

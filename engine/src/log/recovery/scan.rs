@@ -87,12 +87,12 @@ pub(super) fn scan<I: Io>(
             }
             Err(fault) => {
                 let (pos, max) = (scanned.end.pos, params.unflushed_max);
-                let continues = fault != Fault::UNREADABLE
+                let continues = fault != Fault::Unreadable
                     && scanned.on_invalid(b, cursor, fault, input, max, &mut hints)?;
                 // The error may pass, so neither the log's end nor the state of its producers may
                 // depend on it. It is harmless only behind a torn tail, or in unused space.
                 let lost = cursor.first_unreadable(pos..scanned.end.pos);
-                if fault == Fault::UNREADABLE || lost.is_some() {
+                if fault == Fault::Unreadable || lost.is_some() {
                     return Err(Errno::EIO);
                 }
                 if !continues {

@@ -6,7 +6,6 @@ use std::path::PathBuf;
 use ringlog_kafka::stored::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 
 use super::{PartitionRepair, Repair};
-use crate::format::damage::reason_meaning;
 use crate::format::name::{FileKind, file_name};
 use crate::io::Io;
 use crate::io::blocking::BlockingFs;
@@ -66,12 +65,7 @@ fn range_losses(segment: &DamagedSegment, range: &DamagedRange) -> Vec<(&'static
     let damage = range.damage;
     let what = match segment.len {
         None => "the file is missing".to_owned(),
-        Some(_) => format!(
-            "bytes {} to {}: {}",
-            damage.pos,
-            damage.end_pos - 1,
-            reason_meaning(damage.reason)
-        ),
+        Some(_) => format!("bytes {} to {}: {}", damage.pos, damage.end_pos - 1, damage.reason),
     };
     let mut lines = vec![("damage", what)];
     if !range.restored().is_empty() {

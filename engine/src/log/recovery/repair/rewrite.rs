@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use super::{DamagedRange, DamagedSegment, StoppedLog, filler, transaction_losses};
 use crate::format::checkpoint::EpochCache;
 use crate::format::cut_name::CutReason;
-use crate::format::damage::{self as damage_file, DamageRow, UNREADABLE};
+use crate::format::damage::{self as damage_file, DamageRow};
 use crate::format::index::IndexBuilder;
 use crate::format::name::{FileKind, FileState, SegmentFile};
 use crate::format::remote::{
@@ -139,7 +139,8 @@ fn set_aside<I: Io>(
 ) -> Result<Vec<PathBuf>, Errno> {
     let (base, old) = (segment.base, path_of(dir, segment.base, FileKind::Log));
     if segment.ranges.iter().any(|range| range.damage.is_unreadable()) {
-        let side = cut::side_path(b, dir, CutPoint { base, pos: 0, reason: UNREADABLE })?;
+        let side =
+            cut::side_path(b, dir, CutPoint { base, pos: 0, reason: CutReason::Unreadable })?;
         return b.io.link(&old, &side).map(|()| vec![side]);
     }
     let save = |range: &DamagedRange| {
