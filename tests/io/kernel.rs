@@ -13,7 +13,7 @@ use ringlog_engine::io::probe::{DirFacts, Features};
 use ringlog_engine::io::syscall::{SyscallIo, SyscallOptions};
 use ringlog_engine::io::uring::{UringIo, UringOptions, WritePath};
 use ringlog_engine::io::{
-    Completion, Errno, FileId, Io, Op, Outcome, QueueFull, Tag, Token, Wait, WriteHow,
+    Completion, Errno, FileId, Io, KernelEngine, Op, Outcome, QueueFull, Tag, Token, Wait, WriteHow,
 };
 use ringlog_wire::types::{Micros, WallMs};
 
@@ -24,6 +24,8 @@ const CREATE: OpenHow =
 
 /// Any of the engines, as one type.
 struct Boxed(Box<dyn Io>);
+
+impl KernelEngine for Boxed {}
 
 impl Io for Boxed {
     fn submit(&mut self, op: Op, tag: Tag) -> Result<Token, QueueFull> {
@@ -52,6 +54,12 @@ impl Io for Boxed {
     }
     fn listen(&mut self, addr: SocketAddr) -> Result<(FileId, SocketAddr), Errno> {
         self.0.listen(addr)
+    }
+    fn drop_cached_range(&mut self, file: FileId, range: std::ops::Range<u64>) -> bool {
+        self.0.drop_cached_range(file, range)
+    }
+    fn socket_fd(&self, socket: FileId) -> Option<std::os::fd::RawFd> {
+        self.0.socket_fd(socket)
     }
     fn waker(&self) -> Waker {
         self.0.waker()

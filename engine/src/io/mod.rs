@@ -22,6 +22,7 @@ pub mod drive_budget;
 mod driver;
 pub mod engine;
 pub mod host;
+mod host_calls;
 pub mod op;
 pub(crate) mod prefetch;
 pub mod probe;
@@ -36,12 +37,10 @@ pub mod uring;
 
 use std::net::SocketAddr;
 use std::ops::Range;
-use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
-use std::time::{Duration, UNIX_EPOCH};
 
 use crate::types::{Micros, WallMs};
 use buffers::Window;
+pub use host_calls::{HostCalls, KernelEngine};
 use op::{IoCounters, Waker};
 pub use sys::{boot_time, now};
 
@@ -51,7 +50,7 @@ pub use op::{Completion, Errno, FileId, Op, Outcome, QueueFull, Tag, Token, Wait
 const OTHER_OPS_MIN: usize = 64;
 
 /// An I/O engine. Each thread has its own.
-pub trait Io {
+pub trait Io: HostCalls {
     /// Queues `op`, or returns it if the queue is full. The kernel may not see the op until the
     /// next `reap`, which submits the whole batch with one system call.
     fn submit(&mut self, op: Op, tag: Tag) -> Result<Token, QueueFull>;
@@ -80,9 +79,7 @@ pub trait Io {
 
     /// Has the range dropped from the page cache soon. It is only advice, so it has no completion.
     /// Returns false if the caller should ask again later.
-    fn drop_cached_range(&mut self, _file: FileId, _range: std::ops::Range<u64>) -> bool {
-        true
-    }
+    fn drop_cached_range(&mut self, file: FileId, range: Range<u64>) -> bool;
 
     /// Reads `max` bytes synchronously if all are in the page cache. Otherwise reads nothing and
     /// returns false; the caller then submits an [`Op::Read`].
@@ -91,18 +88,11 @@ pub trait Io {
     /// CPU time of the calling thread.
     fn thread_time(&self) -> Micros;
 
-    /// Voluntary context switches of the calling thread. Not for the hot path.
-    fn sleeps(&self) -> u64 {
-        0
-    }
-
     /// Opens a listening TCP socket and returns its bound address. Not for the hot path.
     fn listen(&mut self, addr: SocketAddr) -> Result<(FileId, SocketAddr), Errno>;
 
     /// The descriptor of a socket or file. `None` in the simulator.
-    fn socket_fd(&self, _socket: FileId) -> Option<std::os::fd::RawFd> {
-        None
-    }
+    fn socket_fd(&self, socket: FileId) -> Option<std::os::fd::RawFd>;
 
     /// The local address of a connected socket, if known. Not for the hot path.
     fn own_address(&self, socket: FileId) -> Option<SocketAddr> {
@@ -133,27 +123,6 @@ pub trait Io {
         usize::MAX
     }
 
-    /// Free space that this process may use on the file system of `dir`, if known.
-    fn usable_bytes(&self, dir: &Path) -> Option<u64> {
-        host::volume::space(dir).ok().map(|space| space.usable_bytes)
-    }
-
-    /// The time by `CLOCK_BOOTTIME`, which also counts a suspend.
-    fn boot_time(&self) -> Micros {
-        boot_time()
-    }
-
-    /// Returns true if a `syncfs` in the parent of `dir` would miss it. Not for the hot path.
-    fn is_mount_point(&self, dir: &Path) -> bool {
-        host::volume::is_mount_point(dir)
-    }
-
-    /// The dirty page cache of the whole machine, which a `syncfs` may have to write. An engine
-    /// that does not know says 0.
-    fn dirty_bytes(&self) -> u64 {
-        0
-    }
-
     /// The first extent of a file that ends after `from` and awaits delayed allocation: the disk
     /// has none of its bytes. Not for the hot path.
     fn delayed_extent(&self, file: FileId, from: u64) -> Option<Range<u64>> {
@@ -167,26 +136,6 @@ pub trait Io {
         let _ = self.socket_fd(file).map(|fd| sys::advise(fd, 0, 0, libc::POSIX_FADV_RANDOM));
     }
 
-    /// Calls link(2). It blocks.
-    fn link(&mut self, from: &Path, to: &Path) -> Result<(), Errno> {
-        std::fs::hard_link(from, to).map_err(errno_of)
-    }
-
-    /// Sets the modification time of a file. It blocks.
-    fn set_modified(&mut self, path: &Path, ms: WallMs) -> Result<(), Errno> {
-        let time = UNIX_EPOCH + Duration::from_millis(u64::try_from(ms).unwrap_or(0));
-        std::fs::File::open(path).and_then(|file| file.set_modified(time)).map_err(errno_of)
-    }
-
-    /// Gives a file the mode 0600. It blocks.
-    fn make_private(&mut self, path: &Path) -> Result<(), Errno> {
-        std::fs::set_permissions(path, PermissionsExt::from_mode(0o600)).map_err(errno_of)
-    }
-
     /// The engine's name: `uring`, `syscall` or `sim`.
     fn name(&self) -> &'static str;
-}
-
-fn errno_of(error: std::io::Error) -> Errno {
-    error.raw_os_error().map_or(Errno::EINVAL, Errno)
 }

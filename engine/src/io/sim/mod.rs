@@ -315,18 +315,6 @@ impl Io for SimIo {
         self.machine.borrow().in_flight(self.engine)
     }
 
-    fn is_mount_point(&self, dir: &Path) -> bool {
-        self.machine.borrow().mount_points.iter().any(|point| point == dir)
-    }
-
-    fn boot_time(&self) -> Micros {
-        self.now()
-    }
-
-    fn dirty_bytes(&self) -> u64 {
-        self.machine.borrow().foreign_dirty_bytes
-    }
-
     fn now(&self) -> Micros {
         self.machine.borrow().now
     }
@@ -368,6 +356,14 @@ impl Io for SimIo {
         Ok((file, addr))
     }
 
+    fn drop_cached_range(&mut self, _file: FileId, _range: std::ops::Range<u64>) -> bool {
+        true
+    }
+
+    fn socket_fd(&self, _socket: FileId) -> Option<std::os::fd::RawFd> {
+        None
+    }
+
     fn waker(&self) -> Waker {
         let flag = self.machine.borrow().wake_flag(self.engine);
         Waker(Arc::new(move || flag.store(true, Ordering::Release)))
@@ -377,8 +373,30 @@ impl Io for SimIo {
         self.machine.borrow().counters(self.engine)
     }
 
+    fn name(&self) -> &'static str {
+        "sim"
+    }
+}
+
+impl super::HostCalls for SimIo {
+    fn boot_time(&self) -> Micros {
+        self.now()
+    }
+
+    fn sleeps(&self) -> u64 {
+        0
+    }
+
     fn usable_bytes(&self, dir: &Path) -> Option<u64> {
         self.machine.borrow_mut().faults.space_at(dir).copied()
+    }
+
+    fn is_mount_point(&self, dir: &Path) -> bool {
+        self.machine.borrow().mount_points.iter().any(|point| point == dir)
+    }
+
+    fn dirty_bytes(&self) -> u64 {
+        self.machine.borrow().foreign_dirty_bytes
     }
 
     fn link(&mut self, from: &Path, to: &Path) -> Result<(), Errno> {
@@ -391,9 +409,5 @@ impl Io for SimIo {
 
     fn make_private(&mut self, _path: &Path) -> Result<(), Errno> {
         Ok(())
-    }
-
-    fn name(&self) -> &'static str {
-        "sim"
     }
 }

@@ -283,6 +283,8 @@ impl SyscallIo {
     }
 }
 
+impl super::KernelEngine for SyscallIo {}
+
 impl Io for SyscallIo {
     fn submit(&mut self, op: Op, tag: Tag) -> Result<Token, QueueFull> {
         if self.in_flight() >= self.ops_max {
@@ -352,10 +354,6 @@ impl Io for SyscallIo {
         sys::now()
     }
 
-    fn dirty_bytes(&self) -> u64 {
-        super::host::cgroup::meminfo_bytes("Dirty").unwrap_or(0)
-    }
-
     fn wall_ms(&self) -> WallMs {
         sys::wall_ms()
     }
@@ -376,10 +374,6 @@ impl Io for SyscallIo {
 
     fn thread_time(&self) -> Micros {
         sys::thread_time()
-    }
-
-    fn sleeps(&self) -> u64 {
-        super::host::cpu::thread_sleeps()
     }
 
     fn listen(&mut self, addr: SocketAddr) -> Result<(FileId, SocketAddr), Errno> {

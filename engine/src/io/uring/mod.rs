@@ -462,6 +462,8 @@ impl Drop for UringIo {
     }
 }
 
+impl super::KernelEngine for UringIo {}
+
 impl Io for UringIo {
     fn submit(&mut self, op: Op, tag: Tag) -> Result<Token, QueueFull> {
         if self.is_full() {
@@ -561,10 +563,6 @@ impl Io for UringIo {
 
     fn thread_time(&self) -> Micros {
         sys::thread_time()
-    }
-
-    fn sleeps(&self) -> u64 {
-        super::host::cpu::thread_sleeps()
     }
 
     fn listen(&mut self, addr: SocketAddr) -> Result<(FileId, SocketAddr), Errno> {

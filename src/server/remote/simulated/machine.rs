@@ -16,7 +16,7 @@ use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
 use crate::io::op::OpenHow;
 use crate::io::sim::{Prng, SimIo, World};
-use crate::io::{Errno, FileId, Io};
+use crate::io::{Errno, FileId, HostCalls};
 use crate::server::remote::host::{Host, INJECTED, LocalDir, LocalFile};
 use crate::tools::source::ReadAt;
 use crate::types::{Micros, WallMs};
