@@ -86,16 +86,14 @@ pub use partition::{CopyState, LocalSegment};
 pub use producers::PRODUCER_WINDOW_MAX;
 pub(crate) use producers::rejected::FirstBatch;
 pub use recovery::inspect::{Findings, Inspection};
-pub(crate) use recovery::open_after;
 pub use recovery::repair;
 pub use recovery::{
-    DamagedFile, Fault, OpenError, OpenParams, OpenReport, RecoveryCut, Visibility, open,
-    open_with_visibility,
+    DamagedFile, Fault, LastLeader, OpenError, OpenParams, OpenReport, RecoveryCut, Visibility,
+    open,
 };
 pub use recovery::{
     DetachedLog, JournaledRange, extend_epoch, overwrites_other_batch, store_with_evicted,
 };
-pub use recovery::{LastLeader, PreviousRun};
 pub use remote::AppendRefusal;
 pub use retention::DeleteRecordsError;
 pub use retention::epochs::DivergingEpoch;

@@ -24,7 +24,7 @@ use crate::io::blocking::BlockingFs;
 use crate::io::op::Waker;
 use crate::io::send_path::SendRates;
 use crate::log::Inspection;
-use crate::log::{ClosedSegments, DetachedLog, LogConfig, OpenParams, PreviousRun, Visibility};
+use crate::log::{ClosedSegments, DetachedLog, LogConfig, OpenParams, Visibility};
 use crate::policy::compaction::CompactionConfig;
 use crate::policy::flush::FlushMethod;
 use crate::policy::prealloc::Prealloc;
@@ -93,19 +93,22 @@ impl PartitionSpec {
     pub(super) fn open_params(&self) -> OpenParams {
         let PartitionSpec { clean, recovery_point, log_start, unflushed_max, .. } = *self;
         let config = self.settings.log.clone();
-        OpenParams { config, clean, recovery_point, log_start, unflushed_max }
-    }
-
-    pub(super) fn previous_run(&self) -> PreviousRun {
-        PreviousRun { visibility: self.shown, leader: self.marks.last_leader.get().copied() }
+        let (visibility, last_leader) = (self.shown, self.marks.last_leader.get().copied());
+        OpenParams {
+            config,
+            clean,
+            recovery_point,
+            log_start,
+            unflushed_max,
+            visibility,
+            last_leader,
+        }
     }
 
     /// Opens a log that the caller has just created durably, before its shard gets this spec.
     pub fn open_new_log<I: Io>(&self, b: &mut BlockingFs<'_, I>) {
         let params = self.open_params();
-        let outcome = b.with_deferred_syncs(|b| {
-            DetachedLog::recover(b, &self.dir, &params, self.previous_run())
-        });
+        let outcome = b.with_deferred_syncs(|b| DetachedLog::recover(b, &self.dir, &params));
         self.marks.new_log.set(outcome);
     }
 }

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::open::{ActiveFile, recover};
-use super::{OpenError, OpenParams, OpenReport, PreviousRun, Visibility};
+use super::{OpenError, OpenParams, OpenReport};
 use crate::io::Io;
 use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
@@ -17,28 +17,7 @@ pub fn open<I: Io>(
     params: &OpenParams,
     pool: &Pool,
 ) -> Result<(Partition, OpenReport), OpenError> {
-    open_with_visibility(b, dir, params, Visibility::Written, pool)
-}
-
-/// Like [`open`], given which records were visible to readers during the previous run.
-pub fn open_with_visibility<I: Io>(
-    b: &mut BlockingFs<'_, I>,
-    dir: &Path,
-    params: &OpenParams,
-    visibility: Visibility,
-    pool: &Pool,
-) -> Result<(Partition, OpenReport), OpenError> {
-    open_after(b, dir, params, PreviousRun { visibility, leader: None }, pool)
-}
-
-pub(crate) fn open_after<I: Io>(
-    b: &mut BlockingFs<'_, I>,
-    dir: &Path,
-    params: &OpenParams,
-    previous: PreviousRun,
-    pool: &Pool,
-) -> Result<(Partition, OpenReport), OpenError> {
-    let (recovered, report) = recover(b, dir, params, previous, ActiveFile::StaysOpen)?;
+    let (recovered, report) = recover(b, dir, params, ActiveFile::StaysOpen)?;
     Ok((Partition::recovered(recovered, pool.clone()), report))
 }
 
@@ -46,14 +25,13 @@ pub(crate) fn open_after<I: Io>(
 pub struct DetachedLog(Recovered);
 
 impl DetachedLog {
-    /// Recovers a log as [`open_with_visibility`] does.
+    /// Recovers a log as [`open`] does.
     pub fn recover<I: Io>(
         b: &mut BlockingFs<'_, I>,
         dir: &Path,
         params: &OpenParams,
-        previous: PreviousRun,
     ) -> Result<(DetachedLog, OpenReport), OpenError> {
-        let (recovered, report) = recover(b, dir, params, previous, ActiveFile::IsClosed)?;
+        let (recovered, report) = recover(b, dir, params, ActiveFile::IsClosed)?;
         Ok((DetachedLog(recovered), report))
     }
 

@@ -30,7 +30,7 @@ pub(super) struct GapEvidence {
 }
 
 impl GapEvidence {
-    pub fn new(listing: &DirListing, params: &OpenParams, visibility: Visibility) -> GapEvidence {
+    pub fn new(listing: &DirListing, params: &OpenParams) -> GapEvidence {
         let indexed = listing.logs.iter().rfind(|log| log.is_indexed()).map(|log| log.base.get());
         let sealed_to = indexed.max(listing.snapshots.iter().copied().max());
         // The policy only replaces the evidence for loose segment files, of which no server has
@@ -38,7 +38,7 @@ impl GapEvidence {
         let is_unrecorded = sealed_to.is_none()
             && params.recovery_point.is_none()
             && params.unflushed_max.is_none()
-            && visibility == Visibility::Written;
+            && params.visibility == Visibility::Written;
         GapEvidence {
             sealed_to,
             bare_logs: if sealed_to.is_none() { listing.logs.clone() } else { Vec::new() },

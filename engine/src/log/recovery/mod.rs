@@ -64,8 +64,7 @@ use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId, Io};
 use crate::types::{Micros, Offset};
 
-pub(crate) use entry::open_after;
-pub use entry::{DetachedLog, open, open_with_visibility};
+pub use entry::{DetachedLog, open};
 pub use epochs::extend_epoch;
 pub use journaled::{JournaledRange, overwrites_other_batch};
 pub use remote::store_with_evicted;
@@ -90,6 +89,9 @@ pub struct OpenParams {
     /// The limit on unflushed bytes, if there was one (`FlushPolicy::unflushed_max`). An invalid
     /// batch that more valid bytes follow is damage, and not a torn tail.
     pub unflushed_max: Option<u64>,
+    pub visibility: Visibility,
+    /// `None` if the log may keep its epoch, as a new one does.
+    pub last_leader: Option<LastLeader>,
 }
 
 impl OpenParams {
@@ -101,6 +103,8 @@ impl OpenParams {
             recovery_point: None,
             log_start: None,
             unflushed_max: None,
+            visibility: Visibility::Written,
+            last_leader: None,
         }
     }
 }
@@ -122,14 +126,6 @@ pub struct LastLeader {
     pub epoch: i32,
     /// The log now gets another broker id, or its last one is unknown.
     pub has_changed: bool,
-}
-
-/// The state that clients may have seen during a log's previous run.
-#[derive(Copy, Clone, Debug)]
-pub struct PreviousRun {
-    pub visibility: Visibility,
-    /// `None` for a new log.
-    pub leader: Option<LastLeader>,
 }
 
 /// The reason why recovery rejects bytes.

@@ -15,8 +15,7 @@ use super::order::OffsetBounds;
 use super::remote::SavedRemote;
 use super::scan::{ScanInput, ScanResult, scan};
 use super::snapshots::Replay;
-use super::{DamagedFile, Fault, OpenError, OpenParams, OpenReport, Visibility};
-use super::{LastLeader, PreviousRun};
+use super::{DamagedFile, Fault, LastLeader, OpenError, OpenParams, OpenReport, Visibility};
 use super::{aborted, damage, epochs, listing, load, missing, path_of, remove_file};
 use crate::format::checkpoint::EpochCache;
 use crate::format::damage::{DamageRow, Suspect};
@@ -43,7 +42,6 @@ pub(super) fn recover<I: Io>(
     b: &mut BlockingFs<'_, I>,
     dir: &Path,
     params: &OpenParams,
-    PreviousRun { visibility, leader }: PreviousRun,
     active_file: ActiveFile,
 ) -> Result<(Recovered, OpenReport), OpenError> {
     let (started, wall) = (b.io.now(), b.io.wall_ms());
@@ -59,15 +57,15 @@ pub(super) fn recover<I: Io>(
         epochs: Vec::new(),
         epoch_trusted: -1,
         has_producers: false,
-        needs_new_epoch: !params.clean && visibility == Visibility::Written,
-        leader,
+        needs_new_epoch: !params.clean && params.visibility == Visibility::Written,
+        leader: params.last_leader,
         next_base: None,
         keep_closed: false,
         side_file_bytes: 0,
         damage: None,
         suspects: std::mem::take(&mut listing.suspects),
         flushed: Offset::ZERO,
-        gaps: GapEvidence::new(&listing, &params, visibility),
+        gaps: GapEvidence::new(&listing, &params),
         producers: Replay::new(&mut listing, wall, started, config),
         below: Vec::new(),
         scanned: false,

@@ -187,7 +187,7 @@ impl Partitions {
         spec: &PartitionSpec,
     ) -> Result<Partition, String> {
         let open = |b: &mut BlockingFs<'_, I>| {
-            crate::log::open_after(b, &spec.dir, &spec.open_params(), spec.previous_run(), cx.pool)
+            crate::log::open(b, &spec.dir, &spec.open_params(), cx.pool)
         };
         let opened = cx.events.run_blocking(cx.pool, open);
         self.record_recovery(spec, opened)

@@ -86,7 +86,6 @@ fn recover_some(specs: &[PartitionSpec], next: &AtomicUsize) -> Vec<(usize, Outc
     loop {
         let at = next.fetch_add(1, Ordering::Relaxed);
         let Some(spec) = specs.get(at) else { return outcomes };
-        let (params, previous) = (spec.open_params(), spec.previous_run());
-        outcomes.push((at, DetachedLog::recover(&mut blocking, &spec.dir, &params, previous)));
+        outcomes.push((at, DetachedLog::recover(&mut blocking, &spec.dir, &spec.open_params())));
     }
 }
