@@ -3,8 +3,7 @@
 
 use ringlog_engine::format::checkpoint::{EpochCache, parse_offsets, render_offsets};
 use ringlog_engine::format::identity::{
-    MetaProperties, parse_clean_shutdown, parse_partition_metadata, parse_uuid,
-    render_partition_metadata, render_uuid,
+    MetaProperties, parse_partition_metadata, parse_uuid, render_partition_metadata, render_uuid,
 };
 use ringlog_engine::format::name::{PartitionDir, SegmentFile, file_name};
 use ringlog_engine::format::{dump, snapshot};
@@ -22,7 +21,6 @@ pub fn run(bytes: &[u8]) {
     if let Ok(id) = parse_partition_metadata(bytes) {
         assert_eq!(parse_partition_metadata(render_partition_metadata(id).as_bytes()), Ok(id));
     }
-    let _ = parse_clean_shutdown(bytes);
     snapshots(bytes);
     if let Ok(text) = std::str::from_utf8(bytes) {
         names(text);

@@ -5,7 +5,7 @@ use ringlog::tools::index_file::{Entries, IndexEntry};
 use ringlog_engine::format::dump;
 use ringlog_engine::format::index::{
     IndexBuilder, IndexLimits, OffsetEntry, TimeEntry, check_offset_index, check_time_index,
-    floor_offset, floor_time, offset_entries, offset_len_below, time_entries, time_len_below,
+    floor_offset, floor_time, offset_entries, time_entries,
 };
 use ringlog_engine::format::txn_index;
 
@@ -37,12 +37,10 @@ fn offsets(bytes: &[u8], wanted: u32) {
     let entries: Vec<OffsetEntry> = offset_entries(bytes).collect();
     let written: Vec<u8> = entries.iter().flat_map(|entry| entry.encode()).collect();
     assert_eq!(written, bytes[..written.len()]);
-    let (floor, below) = (floor_offset(bytes, wanted), offset_len_below(bytes, wanted));
+    let floor = floor_offset(bytes, wanted);
     if check_offset_index(bytes, u64::from(u32::MAX)).is_ok() {
         let plain = entries.iter().rev().find(|entry| entry.relative_offset <= wanted);
         assert_eq!(floor, plain.copied());
-        let count = entries.iter().filter(|entry| entry.relative_offset < wanted).count();
-        assert_eq!(below, count * 8);
     }
 }
 
@@ -50,12 +48,10 @@ fn times(bytes: &[u8], wanted: i64) {
     let entries: Vec<TimeEntry> = time_entries(bytes).collect();
     let written: Vec<u8> = entries.iter().flat_map(|entry| entry.encode()).collect();
     assert_eq!(written, bytes[..written.len()]);
-    let (floor, below) = (floor_time(bytes, wanted), time_len_below(bytes, wanted as u32));
+    let floor = floor_time(bytes, wanted);
     if check_time_index(bytes).is_ok() {
         let plain = entries.iter().rev().find(|entry| entry.timestamp <= wanted);
         assert_eq!(floor, plain.copied());
-        let under = |entry: &&TimeEntry| entry.relative_offset < wanted as u32;
-        assert_eq!(below, entries.iter().filter(under).count() * 12);
     }
 }
 

@@ -128,7 +128,7 @@ fn dry_run<I: Io>(
         is_dry: true,
         asked,
     };
-    Ok((compaction::run(b, &job, &mut OfflineHost(dir))?, ends))
+    Ok((compaction::run(b, &job, compaction::PassBudget::UNLIMITED, &mut OfflineHost(dir))?, ends))
 }
 
 fn summary(dir: &Path, done: &PassResult, active: i64) -> String {

@@ -12,8 +12,7 @@ use ringlog_engine::format::checkpoint::{EpochCache, parse_offsets, render_offse
 use ringlog_engine::format::codec::{self, Workspace};
 use ringlog_engine::format::dump;
 use ringlog_engine::format::identity::{
-    MetaProperties, parse_clean_shutdown, parse_partition_metadata, render_clean_shutdown,
-    render_partition_metadata,
+    MetaProperties, parse_partition_metadata, render_clean_shutdown, render_partition_metadata,
 };
 use ringlog_engine::format::index::{
     self, IndexBuilder, IndexLimits, OffsetEntry, TimeEntry, floor_offset,
@@ -244,7 +243,8 @@ fn text_files_come_back_byte_for_byte() {
         assert_eq!(render_offsets(&rows).as_bytes(), bytes, "{name}");
     }
     let marker = read(&clean.join(".kafka_cleanshutdown"));
-    let epoch = parse_clean_shutdown(&marker).expect("an epoch");
+    let json: serde_json::Value = serde_json::from_slice(&marker).expect("JSON");
+    let epoch = json["brokerEpoch"].as_i64().expect("an epoch");
     assert_eq!(render_clean_shutdown(epoch).as_bytes(), marker);
     let meta = MetaProperties::parse(&read(&clean.join("meta.properties"))).expect("sound");
     assert_eq!((meta.version, meta.node_id), (1, Some(1)));

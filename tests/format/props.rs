@@ -194,9 +194,6 @@ proptest! {
         let wanted = i64::from(target);
         let naive = index::time_entries(&times).rfind(|e| e.timestamp <= wanted);
         prop_assert_eq!(floor_time(&times, wanted), naive);
-        let below = index::offset_entries(&offsets).filter(|e| e.relative_offset < target).count();
-        prop_assert_eq!(index::offset_len_below(&offsets, target), below * 8);
-        prop_assert_eq!(index::time_len_below(&times, target), below * 12);
     }
 
     /// Whatever the batches are, and however often the server restarted in between, the index that

@@ -127,17 +127,8 @@ pub struct PassResult {
     pub answer: Option<RecordDecision>,
 }
 
-/// Runs one compaction pass.
+/// Runs one compaction pass, within a memory budget.
 pub fn run<I: Io>(
-    b: &mut BlockingFs<'_, I>,
-    job: &CompactionJob<'_>,
-    host: &mut impl PassHost<I>,
-) -> Result<PassResult, Error> {
-    run_within(b, job, PassBudget::UNLIMITED, host)
-}
-
-/// Like [`run`], within a memory budget.
-pub fn run_within<I: Io>(
     b: &mut BlockingFs<'_, I>,
     job: &CompactionJob<'_>,
     budget: PassBudget,

@@ -216,13 +216,7 @@ fn unescape(text: &str) -> String {
     String::from_utf16_lossy(&units)
 }
 
-/// Reads the broker epoch from the text of a `.kafka_cleanshutdown`. None, for an empty or
-/// unreadable file, still means a clean stop: only the existence of the file counts.
-pub fn parse_clean_shutdown(bytes: &[u8]) -> Option<i64> {
-    let json: serde_json::Value = serde_json::from_slice(bytes).ok()?;
-    json.get("brokerEpoch")?.as_i64()
-}
-
+/// The text of a `.kafka_cleanshutdown`. ringlog itself only checks that the file exists.
 pub fn render_clean_shutdown(broker_epoch: i64) -> String {
     format!("{{\"version\":0,\"brokerEpoch\":{broker_epoch}}}")
 }
@@ -287,11 +281,6 @@ mod tests {
     #[test]
     fn the_clean_marker() {
         assert_eq!(render_clean_shutdown(490), "{\"version\":0,\"brokerEpoch\":490}");
-        assert_eq!(parse_clean_shutdown(render_clean_shutdown(-1).as_bytes()), Some(-1));
-        assert_eq!(parse_clean_shutdown(br#"{"new":[], "brokerEpoch": 7, "version": 3}"#), Some(7));
-        for unreadable in [&b""[..], b"{", b"[]", b"{\"brokerEpoch\":\"x\"}", b"\xff"] {
-            assert_eq!(parse_clean_shutdown(unreadable), None);
-        }
     }
 
     proptest! {
@@ -307,7 +296,7 @@ mod tests {
         #[test]
         fn any_bytes_are_read_or_refused(bytes in prop::collection::vec(any::<u8>(), 0..80)) {
             let _ = MetaProperties::parse(&bytes);
-            let _ = (parse_partition_metadata(&bytes), parse_clean_shutdown(&bytes));
+            let _ = parse_partition_metadata(&bytes);
         }
     }
 }

@@ -100,22 +100,6 @@ pub fn floor_time(entries: &[u8], timestamp: i64) -> Option<TimeEntry> {
     entries.get(above.checked_sub(1)?).map(|entry| TimeEntry::decode(*entry))
 }
 
-/// Returns the length of an `.index` after the log is truncated to `relative_offset`.
-pub fn offset_len_below(entries: &[u8], relative_offset: u32) -> usize {
-    let entries = entries.as_chunks().0;
-    OFFSET_ENTRY_LEN
-        * entries
-            .partition_point(|entry| OffsetEntry::decode(*entry).relative_offset < relative_offset)
-}
-
-/// Returns the length of a `.timeindex` after the log is truncated to `relative_offset`.
-pub fn time_len_below(entries: &[u8], relative_offset: u32) -> usize {
-    let entries = entries.as_chunks().0;
-    TIME_ENTRY_LEN
-        * entries
-            .partition_point(|entry| TimeEntry::decode(*entry).relative_offset < relative_offset)
-}
-
 /// Makes `offset` relative. `None` if it overflows an index entry: the log must roll first.
 pub fn relative_offset(base_offset: i64, offset: i64) -> Option<u32> {
     let relative = u32::try_from(offset.checked_sub(base_offset)?).ok()?;

@@ -359,15 +359,6 @@ impl<'a, I: Io> BlockingFs<'a, I> {
         self.run_plain(Op::SyncFs { file })
     }
 
-    /// Like [`BlockingFs::sync_fs`], but opens `path` for this call only. Write-back errors that
-    /// the kernel already reported to another descriptor are therefore missed.
-    pub fn sync_fs_at(&mut self, path: &Path) -> Result<(), Errno> {
-        let file = self.open(path, OpenHow::default())?;
-        let synced = self.sync_fs(file);
-        self.close(file)?;
-        synced
-    }
-
     pub fn drop_cache(&mut self, file: FileId) -> Result<(), Errno> {
         self.run_plain(Op::DropCache { file })
     }

@@ -42,7 +42,7 @@ use crate::types::{Micros, WallMs};
 use buffers::Window;
 pub use host_calls::{HostCalls, KernelEngine};
 use op::{IoCounters, Waker};
-pub use sys::{boot_time, now};
+pub use sys::{boot_time, now, thread_time};
 
 pub use op::{Completion, Errno, FileId, Op, Outcome, QueueFull, Tag, Token, Wait, WriteHow};
 

@@ -4,7 +4,7 @@
 
 use std::fmt;
 
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 #[repr(usize)]
@@ -38,26 +38,16 @@ impl SendPath {
     }
 }
 
-/// The response sizes that are benchmarked, one per size class. 1 MiB has its own class because
-/// copying it takes more than four times as long as 256 KiB, which fits a core's cache.
+/// The response sizes that are benchmarked. 1 MiB is among them because copying it takes more than
+/// four times as long as 256 KiB, which fits a core's cache.
 pub const SIZES: [u32; 3] = [16 << 10, 256 << 10, 1 << 20];
-
-/// The index in [`SIZES`] of the size class of a response of `bytes`.
-pub fn size_class(bytes: u64) -> usize {
-    match bytes {
-        0..0x1_0000 => 0,
-        0x1_0000..0x8_0000 => 1,
-        _ => 2,
-    }
-}
 
 /// The lead, in percent, that a path needs to count as faster. Smaller differences are noise.
 const LEAD: u32 = 10;
 
 /// Throughput for one response size, in MB per CPU second, from the page cache over loopback. 0
 /// means not measured. `send-zc` is missing because loopback copies its data anyway.
-#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct SendRate {
     pub bytes: u32,
     pub send: u32,
@@ -85,7 +75,7 @@ impl SendRate {
 }
 
 /// One [`SendRate`] for each of [`SIZES`].
-#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct SendRates(pub [SendRate; SIZES.len()]);
 
 impl fmt::Display for SendRates {
@@ -113,6 +103,5 @@ mod tests {
         assert_eq!(best(1000, 1050, 1600), SendPath::Splice);
         let large = |send| SendRate { bytes: 1 << 20, send, sendfile: 1000, splice: 1000 }.best();
         assert_eq!([large(1090), large(1200)], [SendPath::Sendfile, SendPath::Send]);
-        assert_eq!(SIZES.map(|bytes| size_class(u64::from(bytes))), [0, 1, 2]);
     }
 }

@@ -559,7 +559,7 @@ pub fn boot_time() -> Micros {
 }
 
 /// CPU time of the calling thread.
-pub(crate) fn thread_time() -> Micros {
+pub fn thread_time() -> Micros {
     clock(libc::CLOCK_THREAD_CPUTIME_ID)
 }
 

@@ -243,10 +243,6 @@ impl Acks {
         out.append(&mut self.ready);
     }
 
-    pub fn has_ready(&self) -> bool {
-        !self.ready.is_empty()
-    }
-
     /// The number of successful acks of appends and flush requests.
     pub fn released(&self) -> u64 {
         self.released

@@ -20,8 +20,6 @@ pub struct LogConfig {
     pub flush: FlushPolicy,
     /// The system call that makes writes durable under that policy.
     pub flush_method: FlushMethod,
-    /// Has no effect. Kept for compatibility with version 0.2.0.
-    pub may_change_flush_method: bool,
     /// Appends use `O_DIRECT`.
     pub direct: bool,
     /// The method that preallocates space after the records of the active segment.
@@ -77,7 +75,6 @@ impl Default for LogConfig {
             max_message_bytes: (1 << 20) + 12,
             flush: FlushPolicy::default(),
             flush_method: FlushMethod::default(),
-            may_change_flush_method: false,
             direct: false,
             prealloc: Prealloc::default(),
             grows_durably: true,

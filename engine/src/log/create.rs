@@ -50,16 +50,6 @@ pub fn create<I: Io>(
     b.sync_dir(parent).map_err(io("syncing", parent))
 }
 
-/// Like [`create`], for many logs of one topic.
-pub fn create_many<I: Io>(
-    b: &mut BlockingFs<'_, I>,
-    dirs: &[PathBuf],
-    topic_id: Uuid,
-    leader_epoch: i32,
-) -> Result<(), CreateError> {
-    dirs.iter().try_for_each(|dir| create(b, dir, topic_id, leader_epoch))
-}
-
 /// The first step of [`create`]: the directory, its leader epochs, and `partition.metadata` under a
 /// temporary name. A start removes a directory that has got no further.
 pub fn stage_identity<I: Io>(

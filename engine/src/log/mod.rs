@@ -63,7 +63,7 @@ mod write;
 pub use acks::{AckTimes, LogAck, Waiter};
 pub use batches::{AppendBatches, BatchSummary, Summaries};
 pub use config::LogConfig;
-pub use create::{CreateError, METADATA_NAME, create, create_many, is_incomplete_dir};
+pub use create::{CreateError, METADATA_NAME, create, is_incomplete_dir};
 pub use create::{commit_identity, create_files, stage_identity};
 pub use damage::Damage;
 pub use error::{AckError, AppendError};

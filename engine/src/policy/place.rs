@@ -151,8 +151,8 @@ fn vacate(
     }
 }
 
-/// A shard that follows from a name alone, such as a group's coordinator. Up to version 0.4.0 this
-/// also placed the partitions; now only the metadata says where one is.
+/// A shard that follows from a name alone, such as a group's coordinator. Partitions are not placed
+/// by it.
 pub fn shard_of(topic: &str, partition: u32, shards: u16) -> ShardId {
     assert!(shards > 0, "a server has at least one shard");
     let shift = (fnv1a(topic.as_bytes()) + u64::from(partition)) % u64::from(shards);

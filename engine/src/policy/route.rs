@@ -7,7 +7,6 @@ use super::flush::{FlushMethod, FlushPolicy};
 use crate::types::Micros;
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Route {
     /// A write to the segment, which is flushed when the policy says so. One `syncfs` may replace
     /// the flushes of many logs.
@@ -37,7 +36,6 @@ impl Route {
 
 /// The state of a log's shard, as of the log's last plan.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ShardLoad {
     /// No other log has had an append for a while.
     pub is_sole_writer: bool,
@@ -52,7 +50,6 @@ pub struct ShardLoad {
 
 /// The state of a log that has a journal, and may safely use it.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct JournalLoad {
     pub shard: ShardLoad,
     /// The log's recent flushes were large, or the append would not fit a journal entry.

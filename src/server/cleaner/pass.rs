@@ -116,7 +116,7 @@ pub(super) fn run<I: Io>(
     let mut host =
         ServedLog { link, log, rate_bytes, passes, began, charged_bytes: 0, checked_at: began };
     let budget = PassBudget::new(resources.memory_bytes, producers.len());
-    match compaction::run_within(b, &job, budget, &mut host) {
+    match compaction::run(b, &job, budget, &mut host) {
         // Retention may delete a segment before the pass has opened it.
         Err(Error::Io { errno: Errno::ENOENT, .. })
             if has_lost_first_segment(link, log, &segments) =>

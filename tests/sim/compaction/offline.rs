@@ -5,7 +5,7 @@ use std::path::Path;
 
 use ringlog_engine::compaction::filter::FilterRules;
 use ringlog_engine::compaction::{
-    CompactionJob, Error, OfflineHost, OldSegment, PassResult, run, survey,
+    CompactionJob, Error, OfflineHost, OldSegment, PassBudget, PassResult, run, survey,
 };
 use ringlog_engine::format::index::IndexLimits;
 use ringlog_engine::io::blocking::BlockingFs;
@@ -83,5 +83,5 @@ pub fn compact(world: &World, pass: Pass) -> Result<PassResult, Error> {
         is_dry: false,
         asked: None,
     };
-    run(b, &job, &mut OfflineHost(dir))
+    run(b, &job, PassBudget::UNLIMITED, &mut OfflineHost(dir))
 }

@@ -12,10 +12,9 @@ use ringlog::server::control::Phase;
 use ringlog_engine::format::checkpoint::parse_offsets;
 use ringlog_engine::format::identity::parse_partition_metadata;
 use ringlog_engine::format::name::PartitionDir;
-use ringlog_engine::io::Errno;
-use ringlog_engine::io::sim::{FaultEffect, On, Prng, World};
+use ringlog_engine::io::sim::{Prng, World};
 use ringlog_engine::log::datadir::Checkpoint;
-use ringlog_engine::log::{METADATA_NAME, create_many};
+use ringlog_engine::log::{METADATA_NAME, create};
 use uuid::Uuid;
 
 use super::harness::{Server, with};
@@ -253,7 +252,7 @@ fn logs_created_together_are_complete_or_known_as_unfinished() {
             let world = World::new(seed);
             world.make_dir_durably("/d");
             world.cut_after(n);
-            made = with(&world, |b| create_many(b, &dirs, id, 0)).is_ok();
+            made = with(&world, |b| dirs.iter().try_for_each(|dir| create(b, dir, id, 0))).is_ok();
             world.power_cut();
             for dir in &dirs {
                 let names = world.list(dir);
@@ -272,25 +271,6 @@ fn logs_created_together_are_complete_or_known_as_unfinished() {
         }
     }
     assert!(partly > 0, "no cut hit the middle");
-}
-
-/// An error that the kernel reports for the whole file system may have hit any of the new logs. So
-/// each is created again by itself, and then all are complete.
-#[test]
-fn logs_made_together_survive_an_error_of_their_file_system() {
-    let dirs: Vec<PathBuf> = (0..9).map(|index| format!("/d/t-{index}").into()).collect();
-    for failing in [1, 2] {
-        let world = World::new(failing);
-        world.make_dir_durably("/d");
-        world.faults(|f| f.plan(On::SyncFs, "", failing as u32, FaultEffect::Fail(Errno::EIO)));
-        with(&world, |b| create_many(b, &dirs, Uuid::from_u128(7), 0)).unwrap();
-        world.power_cut();
-        for dir in &dirs {
-            let known = world.read_file(dir.join(METADATA_NAME)).unwrap_or_default();
-            assert_eq!(parse_partition_metadata(&known), Ok(Uuid::from_u128(7)), "{dir:?}");
-            assert!(world.read_file(dir.join("00000000000000000000.log")).is_some(), "{dir:?}");
-        }
-    }
 }
 
 #[test]

@@ -58,7 +58,7 @@ fn open(world: &World, topic: &str, clean: bool) -> Driver {
 fn answer(driver: &mut Driver, question: &str, view: View) -> (i64, i64, i32) {
     let when = match question {
         "earliest" | "earliest_local" => {
-            return (driver.log.log_start().get(), -1, driver.log.epoch_at_start());
+            return (driver.log.log_start().get(), -1, driver.log.epoch_at(driver.log.log_start()));
         }
         "latest" => return (driver.log.end_for(view).get(), -1, driver.log.leader_epoch()),
         "max_timestamp" => TimeQuery::Max,

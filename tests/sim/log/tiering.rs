@@ -142,7 +142,7 @@ fn a_restart_keeps_the_log_start_the_epochs_and_the_producers() {
     let mut driver = crash(driver, config());
     assert_eq!(starts(&driver), (0, 10));
     assert_eq!(driver.log.end_offset_for_epoch(epoch), Some((epoch, offset(3))));
-    assert_eq!(driver.log.epoch_at_start(), epoch);
+    assert_eq!(driver.log.epoch_at(driver.log.log_start()), epoch);
     let (_, staged) = driver.append(&first, AckLevel::None).unwrap();
     assert!(staged.repeats.is_some(), "the duplicate of an evicted batch");
     assert_complete(&mut driver, &store);

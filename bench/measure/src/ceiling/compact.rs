@@ -52,7 +52,8 @@ pub fn run(
     let (done, cpu) = pinned(ctx.server_cpu, || {
         let mut io = SyscallIo::new(SyscallOptions::inline())?;
         let b = &mut BlockingFs::with_retries(&mut io, Pool::new(8 << 20));
-        compaction::run(b, &job, &mut OfflineHost(&dir)).map_err(io::Error::other)
+        compaction::run(b, &job, compaction::PassBudget::UNLIMITED, &mut OfflineHost(&dir))
+            .map_err(io::Error::other)
     })?;
     let accepted = begin.until_now(ctx.device);
     fs::remove_dir_all(&dir)?;

@@ -6,7 +6,7 @@ use serde::Serialize;
 use crate::io::host::kernel::{self, Rlimit, UringRestrictions, Version};
 use crate::io::process::affinity;
 use crate::io::uring::ring::Ring;
-use crate::io::uring::setup::{ENTRIES_MIN, KERNEL_MIN, RingSize};
+use crate::io::uring::setup::{ENTRIES_MIN, RingSize};
 
 const PROBE_FILES: u32 = 16;
 
@@ -89,11 +89,6 @@ impl Features {
     pub fn has_opcode(&self, name: &str) -> bool {
         self.io_uring.opcodes.contains(&name)
     }
-
-    /// True if the kernel is too old for ringlog to try io_uring.
-    pub fn is_too_old(&self) -> bool {
-        self.version < KERNEL_MIN
-    }
 }
 
 impl UringFacts {
@@ -134,6 +129,7 @@ impl UringFacts {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::io::uring::setup::KERNEL_MIN;
 
     #[test]
     fn the_kernel_answers_and_the_facts_agree() {
@@ -143,7 +139,7 @@ mod tests {
         let facts = &features.io_uring;
         assert_eq!(features.has_uring(), !facts.opcodes.is_empty());
         assert!(!features.has_uring() || features.has_opcode("READ"));
-        assert!(!features.has_uring() || !features.is_too_old());
+        assert!(!features.has_uring() || features.version >= KERNEL_MIN);
         let json = serde_json::to_value(&features).unwrap();
         assert_eq!(json["io_uring"]["fixed_files"], facts.fixed_files);
     }

@@ -1,4 +1,4 @@
-//! CPU time and context switches, from getrusage(2), and page cache statistics of a file.
+//! Context switches, from getrusage(2), and page cache statistics of a file.
 
 use std::fs::File;
 use std::mem::MaybeUninit;
@@ -8,53 +8,15 @@ use serde::Serialize;
 
 use crate::io::op::Errno;
 use crate::io::sys;
-use crate::types::Micros;
-
-/// CPU time used, in user space and in the kernel.
-#[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-pub struct CpuTime {
-    pub user: Micros,
-    pub system: Micros,
-}
-
-impl CpuTime {
-    pub fn total(self) -> Micros {
-        self.user.plus(self.system)
-    }
-
-    /// The CPU time used since `earlier`.
-    pub fn since(self, earlier: CpuTime) -> CpuTime {
-        CpuTime { user: self.user.since(earlier.user), system: self.system.since(earlier.system) }
-    }
-}
-
-/// CPU time of all threads of this process, including io_uring's kernel workers.
-pub fn process_time() -> CpuTime {
-    time_of(libc::RUSAGE_SELF)
-}
-
-pub fn thread_time() -> CpuTime {
-    time_of(libc::RUSAGE_THREAD)
-}
 
 /// Voluntary context switches of the calling thread.
 pub fn thread_sleeps() -> u64 {
-    usage(libc::RUSAGE_THREAD).ru_nvcsw as u64
-}
-
-fn time_of(who: libc::c_int) -> CpuTime {
-    let usage = usage(who);
-    let micros = |time: libc::timeval| Micros(time.tv_sec as u64 * 1_000_000 + time.tv_usec as u64);
-    CpuTime { user: micros(usage.ru_utime), system: micros(usage.ru_stime) }
-}
-
-fn usage(who: libc::c_int) -> libc::rusage {
     let mut usage = MaybeUninit::<libc::rusage>::zeroed();
     // SAFETY: `usage` is a local of the type that the call fills. It starts zeroed, so it is valid
     // even if the call fails.
     unsafe {
-        libc::getrusage(who, usage.as_mut_ptr());
-        usage.assume_init()
+        libc::getrusage(libc::RUSAGE_THREAD, usage.as_mut_ptr());
+        usage.assume_init().ru_nvcsw as u64
     }
 }
 
@@ -150,16 +112,5 @@ mod tests {
             assert!((0..1000).any(is_gone), "{after:?}");
         }
         assert!(after.dirty.is_none_or(|dirty| dirty == 0));
-    }
-
-    #[test]
-    fn work_costs_time() {
-        let (process, thread) = (process_time(), thread_time());
-        let mut sum = 0u64;
-        // User and system time are each rounded to microseconds.
-        while thread_time().since(thread).total() < Micros(2004) {
-            sum = std::hint::black_box(sum.wrapping_mul(31).wrapping_add(1));
-        }
-        assert!(process_time().since(process).total() >= Micros(2000));
     }
 }

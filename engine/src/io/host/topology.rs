@@ -71,7 +71,6 @@ pub fn drive_nodes(dirs: &[PathBuf]) -> Vec<Option<usize>> {
 
 /// A disk that holds a volume, or a part of it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Drive {
     /// The kernel's name of the whole disk, such as `nvme0n1`.
     pub name: String,

@@ -116,11 +116,6 @@ impl DirLock {
         }
     }
 
-    /// False if the file system has no locks and [`WithoutLocks::Proceed`] was given.
-    pub fn is_locked(&self) -> bool {
-        self.io_lock.is_some()
-    }
-
     /// The file that each ring must hold which writes to the directory.
     pub fn io_lock(&self) -> Option<Arc<File>> {
         self.io_lock.clone()
@@ -244,7 +239,7 @@ mod tests {
     fn a_second_server_is_refused_and_told_where_and_by_whom() {
         let dir = tempfile::tempdir().unwrap();
         let first = DirLock::acquire(dir.path(), WithoutLocks::Refuse).unwrap();
-        assert!(first.is_locked());
+        assert!(first.io_lock().is_some());
         let error = DirLock::acquire(dir.path(), WithoutLocks::Proceed).unwrap_err();
         let pid = std::process::id();
         assert_eq!(error, LockError::Held { dir: dir.path().to_path_buf(), holder: Some(pid) });

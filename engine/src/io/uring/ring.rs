@@ -75,7 +75,7 @@ impl Ring {
     /// Creates a ring that only the calling thread may submit to. `files_max` limits the fixed file
     /// table, `iowq_max` the bounded (file) and unbounded (socket) io-wq workers.
     pub fn new(size: RingSize, files_max: u32, iowq_max: [u32; 2]) -> Result<Ring, SetupError> {
-        let setup::NewRing { uring, flags } = setup::make_sized(size)?;
+        let setup::NewRing { uring, flags } = setup::make(size)?;
         let mut probe = Probe::new();
         // If probing fails, no opcode counts as supported and the engine uses system calls.
         let _ = uring.submitter().register_probe(&mut probe);

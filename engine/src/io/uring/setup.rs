@@ -277,13 +277,8 @@ fn shrink<R>(
     }
 }
 
-/// Creates a ring with at most `entries` submission entries, for the calling thread only.
-pub fn make(entries: u32) -> Result<NewRing, SetupError> {
-    make_sized(RingSize::of(entries))
-}
-
-/// Like [`make`], but the caller also chooses the length of the completion queue.
-pub fn make_sized(size: RingSize) -> Result<NewRing, SetupError> {
+/// Creates a ring of at most this size, for the calling thread only.
+pub fn make(size: RingSize) -> Result<NewRing, SetupError> {
     make_on(kernel::running(), size, build).map(|(uring, flags)| NewRing { uring, flags })
 }
 

@@ -198,13 +198,8 @@ impl Partition {
         self.retention.end_offset_for_epoch(epoch, self.written_end())
     }
 
-    /// The leader epoch of the log's first record, or -1 if it is unknown.
-    pub fn epoch_at_start(&self) -> i32 {
-        self.epoch_at(self.log_start())
-    }
-
     /// The leader epoch of the record at `offset`, or -1 if it is unknown.
-    pub(crate) fn epoch_at(&self, offset: Offset) -> i32 {
+    pub fn epoch_at(&self, offset: Offset) -> i32 {
         self.retention.epoch_at(offset)
     }
 

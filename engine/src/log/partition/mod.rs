@@ -366,10 +366,6 @@ impl Partition {
     pub fn drain_acks(&mut self, out: &mut Vec<LogAck>) {
         self.acks.drain(out);
     }
-
-    pub fn has_acks(&self) -> bool {
-        self.acks.has_ready()
-    }
 }
 
 impl std::fmt::Debug for Partition {

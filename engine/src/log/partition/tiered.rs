@@ -30,7 +30,6 @@ pub struct LocalSegment {
 
 /// The first `bytes` of a segment, which end with a whole batch before the offset `end`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct SegmentPrefix {
     pub base: i64,
     pub end: i64,

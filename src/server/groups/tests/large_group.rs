@@ -3,7 +3,7 @@
 use ringlog_kafka::ApiKey;
 
 use super::*;
-use crate::io::host::cpu::thread_time;
+use crate::io::thread_time;
 
 /// Returns the heartbeats of a stable classic group with this many members.
 fn stable_group(server: &mut Fixture, group: &str, members: usize) -> Vec<HeartbeatRequest> {
@@ -42,7 +42,7 @@ fn a_heartbeat_costs_about_the_same_among_thousands_of_members() {
             server.pass(1, 1);
             assert_eq!(server.ask(3, heartbeat.clone()).unwrap().error_code, Code::NONE);
         }
-        thread_time().since(before).total()
+        thread_time().since(before)
     };
     let rounds = [(); 7].map(|()| groups.each_ref().map(&mut cost));
     let [small, large] = [0, 1].map(|at| rounds.iter().map(|round| round[at].0).min().unwrap());

@@ -222,7 +222,8 @@ impl Broker {
             is_dry: false,
             asked: None,
         };
-        compaction::run(blocking, &job, &mut cleaner).map_or(0, |done| done.records.removed())
+        compaction::run(blocking, &job, compaction::PassBudget::UNLIMITED, &mut cleaner)
+            .map_or(0, |done| done.records.removed())
     }
 }
 
