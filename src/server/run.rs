@@ -250,11 +250,9 @@ fn serve(
     log_guarantee(&config, &dirs);
     let store_counters = remote.as_ref().map(|it| Arc::clone(it.counters())).unwrap_or_default();
     let downloader = Downloader::start(&config, data_dirs.first(), &store_counters)?;
-    let mut measure = |dir: &DirFacts| {
-        calibration::load(&mut blocking, &config, chosen.kind, &dir.path, Some(dir))
-    };
-    let first = dirs.first().map(&mut measure).unwrap_or_default();
-    let mut storage = Storage::choose(&config, &dirs, kernel::running(), &first);
+    let mut measure = |dir: &DirFacts| calibration::load(&mut blocking, &config, chosen.kind, dir);
+    let first = dirs.first().and_then(&mut measure);
+    let mut storage = Storage::choose(&config, &dirs, kernel::running(), first);
     let flushed_commit_dirs = storage.choose_commits(&dirs, measure);
     config.storage = storage;
     let tuning = ShardTuning {

@@ -450,7 +450,7 @@ pub enum FromShard {
         clean_to: i64,
     },
     /// This has no effect. Versions up to 0.5.0 had a calibration thread.
-    Measured(Box<crate::io::probe::ProbeResults>),
+    Measured(Box<crate::io::probe::flush::FlushCosts>),
     /// The signal thread asks for a shutdown.
     StopAsked,
     /// Asks for a snapshot.

@@ -7,7 +7,7 @@ use super::{ColdReadsFlag, FlushMethodFlag, IoFlag, ServerConfig, WritePathFlag}
 use crate::io::engine::EngineKind;
 use crate::io::host::kernel::{self, Version};
 use crate::io::probe::DirFacts;
-use crate::io::probe::ProbeResults;
+use crate::io::probe::flush::FlushCosts;
 use crate::io::send_path::SendPath;
 use crate::log::LogConfig;
 use crate::policy::flush::{FlushMethod, FlushPolicy};
@@ -49,7 +49,7 @@ impl Storage {
         config: &ServerConfig,
         dirs: &[DirFacts],
         kernel: Version,
-        measured: &ProbeResults,
+        measured: Option<FlushCosts>,
     ) -> Storage {
         let direct = direct_io::is_direct(config.io, dirs);
         if direct {
@@ -130,12 +130,12 @@ impl Storage {
     pub(crate) fn choose_commits(
         &mut self,
         dirs: &[DirFacts],
-        mut measure: impl FnMut(&DirFacts) -> ProbeResults,
+        mut measure: impl FnMut(&DirFacts) -> Option<FlushCosts>,
     ) -> Vec<PathBuf> {
         let Some((first, others)) = dirs.split_first().filter(|_| self.journal.is_some()) else {
             return Vec::new();
         };
-        let others = others.iter().filter(|dir| flush_method::flushes_commits(dir, &measure(dir)));
+        let others = others.iter().filter(|dir| flush_method::flushes_commits(dir, measure(dir)));
         let flushing = self.flushes_commits.then_some(first).into_iter().chain(others);
         let flushing: Vec<_> = flushing.map(|dir| dir.path.clone()).collect();
         self.has_mixed_commits = (1..dirs.len()).contains(&flushing.len());
@@ -240,7 +240,6 @@ fn journal_config(config: &ServerConfig, dirs: &[DirFacts], is_direct: bool) -> 
 mod tests {
     use super::*;
     use crate::io::probe::dir::BlockDevice;
-    use crate::io::probe::flush::FlushCosts;
 
     #[test]
     fn each_drive_commits_in_the_way_that_is_faster_on_it() {
@@ -253,10 +252,7 @@ mod tests {
         let mut storage = Storage { journal: Some(JournalConfig::default()), ..Storage::default() };
         let flushing = storage.choose_commits(&dirs, |dir| {
             let dsync_us = if dir.path.ends_with("slow-fua") { 900 } else { 100 };
-            ProbeResults {
-                flush: Some(FlushCosts { dsync_us, fdatasync_us: 100 }),
-                ..Default::default()
-            }
+            Some(FlushCosts { dsync_us, fdatasync_us: 100 })
         });
         assert_eq!(flushing, [PathBuf::from("/slow-fua")]);
         assert!(storage.greeting().contains("by drive"));

@@ -9,9 +9,9 @@ use crate::io::Io;
 use crate::io::blocking::BlockingFs;
 use crate::io::engine::EngineKind;
 use crate::io::host::kernel;
+use crate::io::probe::DirFacts;
 use crate::io::probe::commit::CommitMethod;
-use crate::io::probe::sample::ProbeSample;
-use crate::io::probe::{DirFacts, ProbeResults, flush};
+use crate::io::probe::flush::{self, FlushCosts};
 use crate::server::config::ServerConfig;
 
 pub const FILE_NAME: &str = "ringlog-measured.toml";
@@ -28,8 +28,7 @@ struct Machine {
 #[derive(Debug, Serialize, Deserialize)]
 struct File {
     machine: Machine,
-    #[serde(flatten)]
-    figures: ProbeResults,
+    flush: FlushCosts,
 }
 
 /// Returns the cached results, or measures them if the device has both FUA and a volatile cache.
@@ -37,39 +36,34 @@ pub fn load<I: Io>(
     b: &mut BlockingFs<'_, I>,
     config: &ServerConfig,
     engine: EngineKind,
-    dir: &Path,
-    facts: Option<&DirFacts>,
-) -> ProbeResults {
+    facts: &DirFacts,
+) -> Option<FlushCosts> {
     if !config.autotune.is_on() {
-        return ProbeResults::default();
+        return None;
     }
-    let (machine, path) = (Machine::of(engine, facts), dir.join(FILE_NAME));
+    let (machine, path) = (Machine::of(engine, facts), facts.path.join(FILE_NAME));
     let file = if config.recalibrate { None } else { read(b, &path) };
-    let file = file.filter(|file| file.machine == machine);
-    let mut figures = file.map(|file| file.figures).unwrap_or_default();
-    figures.flush = figures.flush.filter(ProbeSample::is_possible);
-    let Some(facts) = facts.filter(|_| figures.flush.is_none()) else { return figures };
-    CommitMethod::of(facts, || {
-        figures.flush = flush::measure_commits(engine, dir).ok();
-        figures.flush
-    });
-    if figures.flush.is_some() {
-        let values = toml::to_string(&File { machine, figures }).expect("plain values");
-        let text = format!("# Calibration results of ringlog. Safe to delete.\n{values}");
-        if let Err(errno) = b.replace_file(&path, text.as_bytes()) {
-            tracing::warn!("{}: {errno}; the next start measures again", path.display());
-        }
+    let cached = file.filter(|file| file.machine == machine).map(|file| file.flush);
+    let mut costs = cached.filter(|costs| costs.dsync_us > 0 && costs.fdatasync_us > 0);
+    if costs.is_some() {
+        return costs;
     }
-    figures
+    CommitMethod::of(facts, || {
+        costs = flush::measure(engine, &facts.path).ok();
+        costs
+    });
+    let values = toml::to_string(&File { machine, flush: costs? }).expect("plain values");
+    let text = format!("# Calibration results of ringlog. Safe to delete.\n{values}");
+    if let Err(errno) = b.replace_file(&path, text.as_bytes()) {
+        tracing::warn!("{}: {errno}; the next start measures again", path.display());
+    }
+    costs
 }
 
 impl Machine {
-    fn of(engine: EngineKind, facts: Option<&DirFacts>) -> Machine {
-        let device = facts.map_or("unknown".to_string(), |facts| {
-            let device = facts.device.as_ref();
-            let name = device.map_or("no known device", |device| &device.name);
-            format!("{} on {name}", facts.fs)
-        });
+    fn of(engine: EngineKind, facts: &DirFacts) -> Machine {
+        let name = facts.device.as_ref().map_or("no known device", |device| &device.name);
+        let device = format!("{} on {name}", facts.fs);
         Machine { kernel: kernel::release(), engine: engine.to_string(), device }
     }
 }

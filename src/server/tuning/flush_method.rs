@@ -6,7 +6,8 @@ use serde::Serialize;
 use super::{CONFIGURED, log};
 use crate::io::host::kernel::Version;
 use crate::io::probe::commit::CommitMethod;
-use crate::io::probe::{DirFacts, ProbeResults, ext4};
+use crate::io::probe::flush::FlushCosts;
+use crate::io::probe::{DirFacts, ext4};
 use crate::policy::flush::FlushMethod;
 use crate::policy::route::Route;
 
@@ -67,8 +68,8 @@ pub(crate) fn uses_journal(flag: FlushMethodFlag, dirs: &[DirFacts]) -> bool {
 }
 
 /// Returns true if a journal commit is a write and an `fdatasync`, rather than `RWF_DSYNC`.
-pub(crate) fn flushes_commits(dir: &DirFacts, measured: &ProbeResults) -> bool {
-    let method = CommitMethod::of(dir, || measured.flush);
+pub(crate) fn flushes_commits(dir: &DirFacts, measured: Option<FlushCosts>) -> bool {
+    let method = CommitMethod::of(dir, || measured);
     let call = if method.uses_fdatasync() { "write and fdatasync" } else { "RWF_DSYNC" };
     log("journal commit", call, &format!("in {}, {method}", dir.path.display()));
     method.uses_fdatasync()

@@ -137,7 +137,7 @@ pub fn on_ext4_of(kernel: Version, flags: Flags) -> Storage {
     });
     let config =
         ServerConfig::resolve(Flags { data_dir: Some(vec![DATA_DIR.into()]), ..flags }, &[0]);
-    Storage::choose(&config.unwrap(), std::slice::from_ref(&*FACTS), kernel, &Default::default())
+    Storage::choose(&config.unwrap(), std::slice::from_ref(&*FACTS), kernel, None)
 }
 
 /// A journal that wraps after a few commits.

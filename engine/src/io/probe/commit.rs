@@ -31,7 +31,7 @@ enum Evidence {
 impl CommitMethod {
     /// Chooses for a directory. If its device has both methods, this takes about 50 ms.
     pub fn probe(engine: EngineKind, dir: &DirFacts) -> CommitMethod {
-        CommitMethod::of(dir, || flush::measure_commits(engine, &dir.path).ok())
+        CommitMethod::of(dir, || flush::measure(engine, &dir.path).ok())
     }
 
     /// Calls `measure` only if the device has both methods.

@@ -1,15 +1,14 @@
-//! Benchmarks RWF_DSYNC writes against group commit, with O_DIRECT overwrites on the given engine.
+//! Benchmarks RWF_DSYNC against a write and an fdatasync, with O_DIRECT overwrites on the given
+//! engine. It has one write in flight at a time, as the journal has.
 //!
 //! Either can win by more than a factor of two: a device with power-loss protection completes an
-//! RWF_DSYNC write at once, while others gain from sharing one cache flush.
+//! RWF_DSYNC write at once, while others are faster with a cache flush.
 
-use std::fmt;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
 use super::dir::trial_path;
-use super::sample::{ProbeSample, median};
 use crate::io::Io;
 use crate::io::buffers::Pool;
 use crate::io::engine::EngineKind;
@@ -19,69 +18,32 @@ use crate::io::uring::{UringIo, UringOptions};
 use crate::io::{Outcome, blocking::BlockingFs};
 use crate::types::Micros;
 
-const BLOCK_BYTES: usize = 16 << 10;
-/// Queue depth.
-const QUEUE_DEPTH: u64 = 8;
+const BLOCK_BYTES: u64 = 16 << 10;
 /// Maximum rounds per method.
 const ROUNDS: u64 = 8;
 /// No new round begins after this time.
 const TIME_MAX: Micros = Micros(40_000);
 
-/// Microseconds until eight concurrent 16 KiB writes are durable: with RWF_DSYNC each, and with one
-/// fdatasync.
+/// Microseconds until a write of 16 KiB is durable: with RWF_DSYNC, and with an fdatasync after it.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FlushCosts {
     pub dsync_us: u64,
     pub fdatasync_us: u64,
 }
 
-impl fmt::Display for FlushCosts {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let FlushCosts { dsync_us, fdatasync_us } = self;
-        write!(f, "{QUEUE_DEPTH} writes are durable after {dsync_us} us with RWF_DSYNC, ")?;
-        write!(f, "and after {fdatasync_us} us with one fdatasync")
-    }
-}
-
-impl ProbeSample for FlushCosts {
-    fn figures(&self) -> Vec<u64> {
-        vec![self.dsync_us, self.fdatasync_us]
-    }
-
-    fn with(&self, figures: &[u64]) -> FlushCosts {
-        let [dsync_us, fdatasync_us]: [u64; 2] = figures.try_into().expect("as many as it gave");
-        FlushCosts { dsync_us, fdatasync_us }
-    }
-
-    fn is_possible(&self) -> bool {
-        self.dsync_us > 0 && self.fdatasync_us > 0
-    }
-}
-
 /// Measures both methods, in a few tens of milliseconds.
 pub fn measure(engine: EngineKind, dir: &Path) -> Result<FlushCosts, Errno> {
-    measure_at(engine, dir, QUEUE_DEPTH)
-}
-
-/// Like [`measure`] with one write at a time, as the journal commits.
-pub fn measure_commits(engine: EngineKind, dir: &Path) -> Result<FlushCosts, Errno> {
-    measure_at(engine, dir, 1)
-}
-
-fn measure_at(engine: EngineKind, dir: &Path, depth: u64) -> Result<FlushCosts, Errno> {
     match engine {
-        EngineKind::Syscall => {
-            try_with(&mut SyscallIo::new(SyscallOptions::default())?, dir, depth)
-        }
+        EngineKind::Syscall => try_with(&mut SyscallIo::new(SyscallOptions::default())?, dir),
         EngineKind::Auto | EngineKind::Uring => {
             let options = UringOptions { entries: 64, fixed_files_max: 0, ..Default::default() };
             let io = UringIo::new(options).map_err(|_| Errno(libc::ENOSYS));
-            try_with(&mut io?, dir, depth)
+            try_with(&mut io?, dir)
         }
     }
 }
 
-fn try_with<I: Io>(io: &mut I, dir: &Path, depth: u64) -> Result<FlushCosts, Errno> {
+fn try_with<I: Io>(io: &mut I, dir: &Path) -> Result<FlushCosts, Errno> {
     let (path, pool) = (trial_path(dir), Pool::new(1 << 20));
     let how = OpenHow { write: true, create: true, exclusive: true, truncate: false, direct: true };
     let mut b = BlockingFs::new(io, pool.clone());
@@ -91,15 +53,9 @@ fn try_with<I: Io>(io: &mut I, dir: &Path, depth: u64) -> Result<FlushCosts, Err
     let file = opened?;
     let mut round = |how| -> Result<u64, Errno> {
         let began = io.now();
-        for at in 0..depth {
-            let bufs = pool.zeros_of(BLOCK_BYTES as u64);
-            let op = Op::Write { file, pos: at * BLOCK_BYTES as u64, bufs, how };
-            io.submit(op, Tag(at)).map_err(|_| Errno::EAGAIN)?;
-        }
-        wait_for(io, depth as usize)?;
+        complete(io, Op::Write { file, pos: 0, bufs: pool.zeros_of(BLOCK_BYTES), how })?;
         if how == WriteHow::Plain {
-            io.submit(Op::Fdatasync { file }, Tag(0)).map_err(|_| Errno::EAGAIN)?;
-            wait_for(io, 1)?;
+            complete(io, Op::Fdatasync { file })?;
         }
         Ok(io.now().since(began).0)
     };
@@ -115,9 +71,15 @@ fn try_with<I: Io>(io: &mut I, dir: &Path, depth: u64) -> Result<FlushCosts, Err
     Ok(FlushCosts { dsync_us: median(&mut dsync), fdatasync_us: median(&mut shared) })
 }
 
-fn wait_for<I: Io>(io: &mut I, count: usize) -> Result<(), Errno> {
+fn median(all: &mut [u64]) -> u64 {
+    all.sort_unstable();
+    all[all.len() / 2]
+}
+
+fn complete<I: Io>(io: &mut I, op: Op) -> Result<(), Errno> {
+    io.submit(op, Tag(0)).map_err(|_| Errno::EAGAIN)?;
     let mut done = Vec::new();
-    while done.len() < count {
+    while done.is_empty() {
         io.reap(Wait::Forever, &mut done)?;
     }
     done.into_iter().try_for_each(|one| match (one.op, one.result?) {
@@ -140,7 +102,7 @@ mod tests {
         for engine in [EngineKind::Syscall, EngineKind::Uring] {
             if engine == EngineKind::Syscall || needs::has_io_uring() {
                 let costs = measure(engine, dir.path()).unwrap();
-                assert!(costs.dsync_us > 0 && costs.fdatasync_us > 0, "{costs}");
+                assert!(costs.dsync_us > 0 && costs.fdatasync_us > 0, "{costs:?}");
             }
         }
         assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0);

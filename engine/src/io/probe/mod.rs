@@ -11,17 +11,15 @@ pub mod flush;
 pub mod paths;
 pub mod render;
 mod requirements;
-pub mod sample;
 pub mod sending;
 
 use std::path::Path;
 
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use super::engine::{self, EngineChoice, EngineKind};
 use super::op::Errno;
 use super::send_path::SendRates;
-use flush::FlushCosts;
 
 pub use super::engine::features::{Features, UringFacts};
 pub use dir::DirFacts;
@@ -54,14 +52,4 @@ impl ProbeReport {
         let sending = dir.as_ref().and_then(|dir| sending::measure(engine.kind, &dir.path).ok());
         Ok(ProbeReport { features, engine, dir, paths: paths.unwrap_or_default(), sending })
     }
-}
-
-/// The benchmark results for this machine. A field is `None` if it was not needed or not
-/// measurable.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ProbeResults {
-    /// Throughput of the send paths. The server does not measure this.
-    pub fetch: Option<SendRates>,
-    /// Latency of one durable write by either flush method, if the device has FUA and a cache.
-    pub flush: Option<FlushCosts>,
 }

@@ -9,7 +9,6 @@ use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 
 use super::dir::trial_path;
-use super::sample::ProbeSample;
 use crate::io::Io;
 use crate::io::blocking::BlockingFs;
 use crate::io::buffers::{BufList, Pool, Slice};
@@ -43,28 +42,6 @@ impl Spent {
     /// Megabytes per CPU second.
     fn rate(self) -> u32 {
         self.bytes.div_ceil(self.us.max(1)) as u32
-    }
-}
-
-/// Rates from this many MB/s on are measurement errors.
-const RATE_MAX: u64 = 1_000_000;
-
-impl ProbeSample for SendRates {
-    fn figures(&self) -> Vec<u64> {
-        let each = self.0.iter().flat_map(|rate| [rate.send, rate.sendfile, rate.splice]);
-        each.map(u64::from).collect()
-    }
-
-    fn with(&self, figures: &[u64]) -> SendRates {
-        let each = figures.chunks(PATHS.len()).zip(self.0).map(|(figures, rate)| {
-            let of = |at: usize| figures[at].try_into().unwrap_or(u32::MAX);
-            SendRate { send: of(0), sendfile: of(1), splice: of(2), ..rate }
-        });
-        SendRates(each.collect::<Vec<_>>().try_into().expect("as many as it gave"))
-    }
-
-    fn is_possible(&self) -> bool {
-        self.figures().iter().all(|rate| (1..RATE_MAX).contains(rate))
     }
 }
 
