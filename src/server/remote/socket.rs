@@ -126,7 +126,7 @@ impl RoleSocket {
         RoleSocket::listen(dir, STANDBY_SOCKET, Some(to), monitor)
     }
 
-    /// An owner's socket has another name, because versions up to 0.5.0 know a standby by its own.
+    /// An owner's socket has another name, because a standby is recognised by its own.
     pub fn of_owner(dir: &Path, monitor: RemoteMonitor) -> Result<RoleSocket, String> {
         RoleSocket::listen(dir, OWNER_SOCKET, None, monitor)
     }
@@ -245,8 +245,7 @@ pub(crate) fn status(dir: &Path) -> Result<RoleReport, String> {
     if let Some(report) = owner_trouble(dir) {
         return Ok(report);
     }
-    serde_json::from_str(&ask(dir, STATUS)?)
-        .map_err(|_| has_left(dir) + ". One of 0.4.0 cannot be asked")
+    serde_json::from_str(&ask(dir, STATUS)?).map_err(|_| has_left(dir))
 }
 
 /// Returns true if a standby runs on `dir`. Its files outlast a crash, but its lock does not.
